@@ -5,6 +5,8 @@
 export const MAX_WAITING = 1_024;
 /** After an operation has taken so long, the others fail at once until it ends. */
 export const HUNG_AFTER_MS = 30_000;
+/** So many waiting operations keep their places. Urgent ones in a row would otherwise let only one pass at a time. */
+const NEVER_OVERTAKEN = 3;
 
 type Waiting = { readonly resolve: () => void; readonly reject: (error: Error) => void };
 
@@ -25,14 +27,16 @@ export class ThreadShare {
   #state: 'idle' | 'busy' | 'hung' = 'idle';
 
   /**
-   * `operation` must make one call of the file system at a time. If this throws before its turn, it never runs. `isFirst` puts it
-   * before those that wait.
+   * `operation` must make one call of the file system at a time. If this throws before its turn, it never runs. `isUrgent` puts it
+   * before most of those that wait.
    */
-  async run<T>(operation: () => Promise<T>, { isFirst = false } = {}): Promise<T> {
+  async run<T>(operation: () => Promise<T>, { isUrgent = false } = {}): Promise<T> {
     if (this.#state === 'hung') throw hung();
     if (this.#waiting.length >= MAX_WAITING) throw new Error(`${MAX_WAITING} operations wait for its volume`);
     if (this.#state === 'busy')
-      await new Promise<void>((resolve, reject) => this.#waiting[isFirst ? 'unshift' : 'push']({ resolve, reject }));
+      await new Promise<void>((resolve, reject) =>
+        this.#waiting.splice(isUrgent ? NEVER_OVERTAKEN : Infinity, 0, { resolve, reject }),
+      );
     this.#state = 'busy';
     const timer = setTimeout(() => {
       this.#state = 'hung';

@@ -36,6 +36,8 @@ export class HoldingPlace {
   #unfinished: readonly string[] = [];
   /** Why the last write failed; null if it did not. */
   failure: string | null = null;
+  /** When webhooks were last written, on the monotonic clock. */
+  writtenMs = -Infinity;
 
   constructor(store: FileStore, limits: PlaceLimits, isShared = false, writeFile?: WriteFile) {
     this.#writeBesideLabel = writeFile ?? ((name, bytes) => writeBesideLabel(store, name, bytes));
@@ -66,6 +68,7 @@ export class HoldingPlace {
       const { file, bytes } = newHeldFile(lines, owner ?? (await this.#labelledOwner()));
       if (isSafe) await writeVerified(this.#store, file.name, bytes);
       else if (!(await this.#writeBesideLabel(file.name, bytes))) throw new Error(this.#noLabel);
+      this.writtenMs = performance.now();
       this.#written.push(file);
       this.#add(file);
     });

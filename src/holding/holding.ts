@@ -109,7 +109,9 @@ export class Holding {
   }
 
   get #obstacle(): string | null {
-    const isHung = this.#checkBeganMs !== null && performance.now() - this.#checkBeganMs > HUNG_AFTER_MS;
+    // Writes in a row make a listing slow, and show that the place responds.
+    const silentSinceMs = Math.max(this.#checkBeganMs ?? Infinity, this.#place.writtenMs);
+    const isHung = performance.now() - silentSinceMs > HUNG_AFTER_MS;
     return isHung ? 'it does not respond' : (this.#place.failure ?? this.#place.whyFull);
   }
 

@@ -9,6 +9,8 @@ import { writeBesideLabel } from './label.ts';
 
 /** A thread takes tens of megabytes, and most days need none. */
 const IDLE_MS = 30_000;
+/** Until then, no write pays for another start that fails. */
+const RETRY_MS = 30_000;
 const PROGRAM = new URL(`write-thread-main${extname(import.meta.url)}`, import.meta.url);
 
 export type WriteRequest = Pick<FolderStore, 'place' | 'noun'> & { readonly name: string; readonly bytes: Uint8Array };
@@ -16,11 +18,15 @@ export type WriteReply = { readonly hasLabel: boolean } | { readonly failure: st
 
 export class WriteThread {
   readonly #folder: FolderStore;
+  readonly #onFailure: (error: unknown) => void;
   readonly #program: URL;
   #worker: Worker | null = null;
   #idle: NodeJS.Timeout | undefined;
+  /** On the monotonic clock. */
+  #failedMs = -Infinity;
 
-  constructor(folder: FolderStore, program = PROGRAM) {
+  constructor(folder: FolderStore, onFailure: (error: unknown) => void, program = PROGRAM) {
+    this.#onFailure = onFailure;
     this.#folder = folder;
     this.#program = program;
   }
@@ -28,8 +34,8 @@ export class WriteThread {
   /** See `writeBesideLabel`. */
   readonly write = async (name: string, bytes: Buffer): Promise<boolean> => {
     const { place, noun } = this.#folder;
-    // All threads have one pool, so the write takes the turn of its folder here. Before a hand-in, for which no sender waits.
-    const reply = await ThreadShare.of(place).run(() => this.#ask({ place, noun, name, bytes }), { isFirst: true });
+    // All threads have one pool, so the write takes the turn of its folder here. Before most of a hand-in, for which no sender waits.
+    const reply = await ThreadShare.of(place).run(() => this.#ask({ place, noun, name, bytes }), { isUrgent: true });
     // A limit on threads or memory must not cost the webhooks.
     if (reply === null) return writeBesideLabel(this.#folder, name, bytes);
     if ('failure' in reply) throw new Error(reply.failure);
@@ -38,6 +44,7 @@ export class WriteThread {
 
   /** Null if the thread has failed. */
   async #ask(request: WriteRequest): Promise<WriteReply | null> {
+    if (performance.now() - this.#failedMs < RETRY_MS) return null;
     clearTimeout(this.#idle);
     try {
       const worker = (this.#worker ??= this.#start());
@@ -45,13 +52,17 @@ export class WriteThread {
       const [reply] = (await once(worker, 'message')) as [WriteReply];
       this.#idle = setTimeout(() => this.#end(worker), IDLE_MS).unref();
       return reply;
-    } catch {
+    } catch (error) {
+      this.#failedMs = performance.now();
+      this.#onFailure(error);
       return null;
     }
   }
 
   #start(): Worker {
     const worker = new Worker(this.#program).on('error', () => this.#end(worker));
+    // Otherwise a write would wait for ever, and with it the folder.
+    worker.on('exit', (code) => worker.emit('error', new Error(`the thread has ended with code ${code}`)));
     // A listener for a reply still keeps the process alive.
     worker.unref();
     return worker;

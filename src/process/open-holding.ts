@@ -8,12 +8,15 @@ import { WriteThread } from '../holding/write-thread.ts';
 import type { AppDeps } from '../http/app-deps.ts';
 import { HAND_IN } from '../http/overload/senders.ts';
 import { type LateSaveDeps, saveLater } from '../http/webhooks/late-save.ts';
+import { PART_EVENTS } from '../http/webhooks/save-each.ts';
+import { costOfBytes } from '../items/fair-queue.ts';
 import type { MetricSet } from '../observability/metric-set.ts';
 import { waitAtMost } from '../timeout.ts';
 
 /** A place that hangs delays the start no longer. */
 const PREPARE_MS = 2_000;
 const HELD_TOO_LONG = 'webhooks were held for longer than FORGET_AFTER, so some of their events may now be saved twice';
+const NO_THREAD = 'the thread that writes held webhooks has failed, so holding is slower while this instance is busy';
 
 type Needs = Pick<AppDeps, 'readiness' | 'logger' | 'turns'> &
   LateSaveDeps & {
@@ -47,13 +50,18 @@ export function openHolding(needs: Needs): OpenHolding | null {
   const listeners: HandedIn[] = [];
   const holding = new Holding({
     files,
-    writeFile: files instanceof FolderStore ? new WriteThread(files).write : undefined,
+    writeFile:
+      files instanceof FolderStore ? new WriteThread(files, (err) => logger.warn({ err }, NO_THREAD)).write : undefined,
     store,
     canSave: () => readiness.canServe && readiness.report().storeReachable && !readiness.isDraining,
     isPassive: () => readiness.passiveBecause !== null,
     async save(webhook) {
-      await turns.goOn(HAND_IN, webhook.items.length);
-      return saveLater(webhook, needs);
+      const firstPart = webhook.items.slice(0, PART_EVENTS);
+      await turns.goOn(
+        HAND_IN,
+        firstPart.reduce((cost, { item }) => cost + costOfBytes(item.content.text.length), 0),
+      );
+      return saveLater(webhook, needs, (events) => turns.goOn(HAND_IN, events));
     },
     maxItems: admission.batchWindow,
     limits: LIMITS,

@@ -33,9 +33,9 @@ export const senderOfClient = (request: Pick<FastifyRequest, 'caller' | 'ip'>): 
   isUrgent: false,
 });
 
-/** The held webhooks of all sources, when they are saved. Nobody waits for them, and they are never refused. */
+/** The held webhooks of all sources, which are never refused. The key is that of saves without a sender, see `senderOf`. */
 export const HAND_IN: Sender = {
-  key: 'hand-in',
+  key: '',
   weight: 1,
   maxBacklogMs: Infinity,
   maxWaitMs: Infinity,

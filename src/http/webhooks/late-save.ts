@@ -19,8 +19,17 @@ export type LateSaveDeps = Pick<
  * Returns the outcomes in the order of the items, and counts the webhook for its source. An item that was erased since the
  * webhook arrived is a duplicate with `isErased`. Throws if one is not confirmed; calling it again is safe.
  */
-export async function saveLater(webhook: LateWebhook, deps: LateSaveDeps): Promise<readonly StoredOutcome[]> {
-  const stored = await saveEach(webhook.items, deps.admission.batchWindow, (item) => saveOne(item, webhook, deps));
+export async function saveLater(
+  webhook: LateWebhook,
+  deps: LateSaveDeps,
+  betweenParts?: (events: number) => Promise<void>,
+): Promise<readonly StoredOutcome[]> {
+  const stored = await saveEach(
+    webhook.items,
+    deps.admission.batchWindow,
+    (item) => saveOne(item, webhook, deps),
+    betweenParts,
+  );
   const source = deps.sources.get(nameIn(webhook.source));
   // A source that was removed has no metrics.
   if (source === undefined || inSpace(source.space, source.name) !== webhook.source) return stored;

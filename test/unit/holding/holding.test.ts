@@ -153,6 +153,15 @@ describe('holding', () => {
     expect(Math.max(...waitsMs)).toBeLessThanOrEqual(1_000);
   });
 
+  test('a place responds while it takes files, however long its listing waits', async () => {
+    const { holding, hold, files } = await inOutage();
+    files.list = () => ({ [Symbol.asyncIterator]: () => ({ next: never }) }) as never;
+    await pass(60_000);
+    expect(holding.state.canHold).toBe(false);
+    expect(await hold('one')).toBe(true);
+    expect(holding.state).toMatchObject({ canHold: true, problems: [] });
+  });
+
   test('a bucket gets only the write and its check, because the sender waits for each request', async () => {
     const { hold, files } = await inOutage();
     asBucket(files);

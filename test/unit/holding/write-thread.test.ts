@@ -1,8 +1,7 @@
 // Held webhooks are written to a real folder from a real thread.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { FolderStore } from '../../../src/files/folder-store.ts';
 import { ThreadShare } from '../../../src/files/thread-share.ts';
 import { LABEL } from '../../../src/holding/label.ts';
@@ -15,7 +14,8 @@ const BYTES = Buffer.from('webhooks');
 function open(program?: URL) {
   const dir = temporaryFolder('held');
   writeFileSync(join(dir, LABEL), '');
-  return { dir, thread: new WriteThread(new FolderStore(dir, 'the place'), program) };
+  const onFailure = vi.fn<(error: unknown) => void>();
+  return { dir, onFailure, thread: new WriteThread(new FolderStore(dir, 'the place'), onFailure, program) };
 }
 
 test('a file is written without any iteration of the event loop, which a burst makes long', async () => {
@@ -37,16 +37,21 @@ test('a write says why it has failed, and leaves nothing in a folder without a l
   expect(readdirSync(join(dir, 'held'))).toEqual(['taken']);
 });
 
-test('a write goes before other work that waits for the folder', async () => {
+test('a write goes before all but three of those that wait for the folder', async () => {
   const { dir, thread } = open();
-  const share = ThreadShare.of(dir);
-  const running = share.run(async () => {});
-  const waiting = share.run(async () => existsSync(join(dir, 'held/one')));
-  expect(await Promise.all([running, waiting, thread.write('held/one', BYTES)])).toEqual([undefined, true, true]);
+  const others = Array.from({ length: 6 }, () =>
+    ThreadShare.of(dir).run(async () => existsSync(join(dir, 'held/one'))),
+  );
+  expect(await thread.write('held/one', BYTES)).toBe(true);
+  expect(await Promise.all(others)).toEqual([false, false, false, false, true, true]);
 });
 
-test('files are still written if no thread can run', async () => {
-  const { dir, thread } = open(pathToFileURL(join(temporaryFolder('program'), 'missing.js')));
-  expect(await Promise.all([thread.write('held/one', BYTES), thread.write('held/two', BYTES)])).toEqual([true, true]);
-  expect(readdirSync(join(dir, 'held'))).toEqual(['one', 'two']);
-});
+test.each(['throw new Error("broken")', 'process.exit(0)'])(
+  'files are still written, and the failure is reported once, if the thread does: %s',
+  async (program) => {
+    const { dir, thread, onFailure } = open(new URL(`data:text/javascript,${program}`));
+    expect(await Promise.all([thread.write('held/one', BYTES), thread.write('held/two', BYTES)])).toEqual([true, true]);
+    expect(readdirSync(join(dir, 'held'))).toEqual(['one', 'two']);
+    expect(onFailure).toHaveBeenCalledOnce();
+  },
+);

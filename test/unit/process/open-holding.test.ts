@@ -3,6 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { lineOf, newHeldFile } from '../../../src/holding/held-file.ts';
 import { writeLabel } from '../../../src/holding/label.ts';
 import { Turns } from '../../../src/http/overload/turns.ts';
+import { senderOf } from '../../../src/items/save.ts';
 import { openHolding } from '../../../src/process/open-holding.ts';
 import { lateWebhook } from '../../support/late-webhook.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
@@ -12,7 +13,8 @@ import type { AppDeps } from '../../../src/http/app-deps.ts';
 
 test('held webhooks wait for their turns', async () => {
   let isBehind = true;
-  const turns = new Turns({ nowMs: () => 0, isStoreBehind: () => isBehind });
+  const asked = new Set<string>();
+  const turns = new Turns({ nowMs: () => 0, isStoreBehind: (key) => asked.add(key).size > 0 && isBehind });
   const build = vi.fn<typeof buildApp>(buildApp);
   await using service = await createTestApp({ turns }, build);
   const deps = build.mock.calls[0]?.[0] as AppDeps;
@@ -40,5 +42,6 @@ test('held webhooks wait for their turns', async () => {
   expect(submit).not.toHaveBeenCalled();
   isBehind = false;
   await expect.poll(() => files.bytes.has(file.name)).toBe(false);
-  expect(submit).toHaveBeenCalledTimes(2);
+  // The store is asked about the sender under which it counts these saves.
+  expect(submit.mock.calls.map(([request]) => senderOf(request))).toEqual([...asked, ...asked]);
 });
