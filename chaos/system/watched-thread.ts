@@ -1,4 +1,4 @@
-// Preloaded in each process and thread. The thread that writes held webhooks has modules of its own, so it needs its own watch.
+// Preloaded in each process and thread. A worker thread has its own `node:fs/promises`, so its faults are installed here.
 import { isMainThread } from 'node:worker_threads';
 import { Signals } from './archiver/signals.ts';
 import { watchDisk } from './archiver/watched-disk.ts';

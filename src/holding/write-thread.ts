@@ -34,7 +34,7 @@ export class WriteThread {
   /** See `writeBesideLabel`. */
   readonly write = async (name: string, bytes: Buffer): Promise<boolean> => {
     const { place, noun } = this.#folder;
-    // All threads have one pool, so the write takes the turn of its folder here. Before most of a hand-in, for which no sender waits.
+    // The worker uses the same thread pool, so it must wait for the folder, too. It is urgent because senders wait for it.
     const reply = await ThreadShare.of(place).run(() => this.#ask({ place, noun, name, bytes }), { isUrgent: true });
     // A limit on threads or memory must not cost the webhooks.
     if (reply === null) return writeBesideLabel(this.#folder, name, bytes);

@@ -42,6 +42,6 @@ test('held webhooks wait for their turns', async () => {
   expect(submit).not.toHaveBeenCalled();
   isBehind = false;
   await expect.poll(() => files.bytes.has(file.name)).toBe(false);
-  // The store is asked about the sender under which it counts these saves.
+  // The turns and the saves must name the same sender, or a full Redis would not slow these saves down.
   expect(submit.mock.calls.map(([request]) => senderOf(request))).toEqual([...asked, ...asked]);
 });
