@@ -113,7 +113,7 @@ export class Archiver {
       this.#loops.push(new PollLoop(poll, RETRY_MS));
     };
     const trim = async (): Promise<number> =>
-      (await this.trimmer.relieve()) ? 0 : MEMORY_INTERVAL_MS[this.trimmer.hasRoom ? 'roomy' : 'tight'];
+      (await this.trimmer.relieve()) ? 0 : MEMORY_INTERVAL_MS[this.trimmer.isTight ? 'tight' : 'roomy'];
     repeat(RETRY_MS, () => this.#round(attempt));
     repeat(RETRY_MS, () => attempt('trim', trim));
     repeat(SWEEP_RETRY_MS, () => attempt('sweep', () => this.#sweepIfDue()));

@@ -13,6 +13,8 @@ import type { Sealer } from './seal.ts';
 const LOOK_AHEAD_MS = 6_000;
 /** More than a burst brings in three seconds. */
 const ROOM_BYTES = 56 * 1024 * 1024;
+/** Below the share at which the status warns. */
+const MAX_SHARE_WITH_ROOM = 0.75;
 const MIN_SEGMENT_BYTES = 32 * 1024;
 
 type TrimmerDeps = { readonly reconciler: ArchiveReconciler; readonly sealer: Sealer; readonly damage: Damage };
@@ -20,8 +22,10 @@ type TrimmerDeps = { readonly reconciler: ArchiveReconciler; readonly sealer: Se
 export class Trimmer {
   /** Why memory is short and nothing can be trimmed; null otherwise. */
   obstacle: string | null = null;
-  /** Whether every master has room for a burst, and none is about to reach its share. */
+  /** Whether every master has room for a burst. It can be at its share, as it always is after the first trim. */
   hasRoom = false;
+  /** Whether a master lacks that room, or is about to reach its share. */
+  isTight = true;
   readonly #context: Context;
   readonly #deps: TrimmerDeps;
   /** The memory of each master about a second ago. */
@@ -39,7 +43,10 @@ export class Trimmer {
     const masters = await this.#limitedMasters();
     const short = masters.filter((memory) => this.#isShort(memory, memory.usedBytes));
     const willBeShort = masters.filter((memory) => this.#isShort(memory, this.#forecast(memory))).length > 0;
-    this.hasRoom = !willBeShort && masters.every(({ usedBytes, limitBytes }) => limitBytes - usedBytes >= ROOM_BYTES);
+    this.hasRoom = masters.every(
+      ({ usedBytes, limitBytes }) => usedBytes <= Math.min(limitBytes - ROOM_BYTES, limitBytes * MAX_SHARE_WITH_ROOM),
+    );
+    this.isTight = willBeShort || !this.hasRoom;
     if (short.length === 0) this.obstacle = null;
     if (short.length === 0 && (this.#isRaised || !willBeShort)) return false;
 

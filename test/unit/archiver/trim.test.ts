@@ -69,6 +69,22 @@ test('above half of its memory, a master loses its own oldest segment', async ()
   expect(await runAt(50 * MB + 1)).toEqual(['trim 1']);
 });
 
+test.each([
+  [128, 66, true],
+  [128, 73, false],
+  [1_024, 760, true],
+  [1_024, 780, false],
+])(
+  'whether a master of %i MiB that uses %i has room, so that the archiver may pause: %s',
+  async (limit, used, hasRoom) => {
+    const memory = async () => [{ shard: 'a', usedBytes: used * 2 ** 20, limitBytes: limit * 2 ** 20 }];
+    const deps = { reconciler: { states: async () => [] }, damage: { lost: new Map() } };
+    const trimmer = new Trimmer({ store: { memory }, limits: LIMITS } as unknown as Context, deps as never);
+    await trimmer.relieve();
+    expect(trimmer.hasRoom).toBe(hasRoom);
+  },
+);
+
 test('without a segment, the fullest partition is sealed: the sooner, the less room is left, but never tiny', async () => {
   const runAt = trimmerOf([partitionWith(0, { unsealedBytes: MB }), partitionWith(1, { unsealedBytes: 2 * MB })]);
   expect(await runAt(83 * MB)).toEqual([]);
