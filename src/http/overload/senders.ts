@@ -13,10 +13,12 @@ export function senderOfSource({ name, senderRetries, timeoutMs }: Source): Send
   // Its refused webhooks are lost, so it is refused last.
   const neverRetries = senderRetries === false;
   const maxWaitMs = Math.min(MAX_WEBHOOK_WAIT_MS, 0.45 * timeoutMs);
+  const maxBacklogMs = Math.min(neverRetries ? 1_500 : 1_000, 0.6 * maxWaitMs);
   return {
     key: `source:${name}`,
     weight: neverRetries ? 3 : 1,
-    maxBacklogMs: Math.min(neverRetries ? 1_500 : 1_000, 0.6 * maxWaitMs),
+    maxBacklogMs,
+    lastingBacklogMs: maxBacklogMs / 3,
     maxWaitMs,
     isUrgent: true,
   };

@@ -3,6 +3,7 @@
 // Each iteration of the event loop begins only a little work. So all requests are read as they come, and none waits unseen in the
 // kernel, where nobody could refuse it or let another sender pass.
 import { FairQueue, type Lane } from '../../items/fair-queue.ts';
+import { OVERLOAD_AFTER_MS, Pace } from './pace.ts';
 
 /** A source or an API client. */
 export type Sender = {
@@ -13,6 +14,8 @@ export type Sender = {
   readonly minBacklog?: number;
   /** A new request is refused if the waiting ones will take longer than this. */
   readonly maxBacklogMs: number;
+  /** The same in a lasting overload, in which a long queue saves nothing more, and only costs memory and time. */
+  readonly lastingBacklogMs?: number;
   /** A request is refused if it has waited this long after all. */
   readonly maxWaitMs: number;
   /** Whether background work gives way to it. */
@@ -43,23 +46,20 @@ const SLICE = { min: 8, max: 32 };
 const SLICE_MS = 20;
 /** If other work makes iterations long, each begins up to so many slices, or that work would starve the saves. */
 const MAX_SLICES = 3;
-/** They take about as long as a slice. */
-const REFUSALS_PER_ITERATION = 96;
+/** They take about as long as two slices. With fewer, refusals wait, and then cost the garbage collector more than is gained. */
+const REFUSALS_PER_ITERATION = 256;
 /** More than nginx has open for one sender. */
 const MAX_WAITING_REFUSALS = 2_000;
 /** So little can always wait. Then a pause of the process refuses nothing of a quiet sender. */
 export const MIN_BACKLOG = 64;
 /** Bounds the memory of a sender's waiting bodies to 64 MiB. */
 const MAX_BACKLOG = 4_096;
-/** A shorter wait is no overload, and says little about the pace. */
-const OVERLOAD_AFTER_MS = 500;
 /** Some devices hang up as soon as they have sent their event. */
 const LEFT_AFTER_MS = 250;
 /** After so many iterations in a row with new connections, more of them probably wait; see listeners.ts. */
 const ACCEPTS_IN_A_ROW = 4;
 /** All work rests until they are accepted. It goes on earlier, but only after progress that a starved process needs longer for. */
 const ACCEPTING = { usualMs: 200, minConnections: 256, maxMs: 1_000 };
-const PACE_WINDOW_MS = 2_000;
 const STORE_POLL_MS = 2;
 /** Bridges the gaps in a burst. */
 const BUSY_FOR_MS = 2_000;
@@ -72,6 +72,8 @@ export class Turns {
   #budget = SLICE.max;
   #slice = SLICE.max;
   readonly #refusals: (() => void)[] = [];
+  /** How many more this iteration can send. */
+  #refusalsLeft = REFUSALS_PER_ITERATION;
   /** Since when waiting requests have had no slice. */
   #restingSinceMs = 0;
   #isDue = false;
@@ -110,22 +112,31 @@ export class Turns {
   }
 
   /**
-   * Sends a refusal in this iteration or a later one. If they come faster than that, the sender reaches its limit in nginx,
-   * which refuses the rest. Otherwise refusals would leave no time for saves.
+   * Sends a refusal at once, or in a later iteration if this one has sent enough. If they keep coming that fast, the sender
+   * reaches its limit in nginx, which refuses the rest. Otherwise refusals would leave no time for saves.
    */
   refuseSoon(refuse: () => void): void {
-    if (this.#refusals.push(refuse) > MAX_WAITING_REFUSALS) this.#refusals.shift()?.();
+    if (this.#refusalsLeft-- > 0) refuse();
+    else if (this.#refusals.push(refuse) > MAX_WAITING_REFUSALS) this.#refusals.shift()?.();
     this.#workSoon();
   }
 
   /** Whether a new request of this sender is refused. It needs no body, so that a refusal costs little. */
-  isFull({ key, minBacklog = MIN_BACKLOG, maxBacklogMs }: Sender): boolean {
+  isFull(sender: Sender): boolean {
+    const { key, minBacklog = MIN_BACKLOG, maxBacklogMs, lastingBacklogMs } = sender;
     const lane = this.#queue.laneOf(key);
     // Without the first request, because one large event is no backlog.
     if (lane === undefined || lane.cost - (lane.entries[0]?.cost ?? 0) < minBacklog) return false;
     if (lane.cost >= MAX_BACKLOG || maxBacklogMs === 0) return true;
-    const perMs = this.#paces.get(lane)?.perMs(this.#deps.nowMs()) ?? Infinity;
-    return lane.cost > perMs * maxBacklogMs;
+    const pace = this.#paces.get(lane);
+    if (pace === undefined) return false;
+    const nowMs = this.#deps.nowMs();
+    const isLasting = lastingBacklogMs !== undefined && pace.hasRefusedForLong(nowMs);
+    if (lane.cost <= (pace.perMs(nowMs) ?? Infinity) * (isLasting ? lastingBacklogMs : maxBacklogMs)) return false;
+    pace.refused(nowMs);
+    // With the shorter queue, no request may wait long enough to show the overload.
+    if (isLasting) this.#noteBusy(sender, nowMs);
+    return true;
   }
 
   /** Waits until a request may begin. */
@@ -172,8 +183,9 @@ export class Turns {
     }
     const deferred = this.#accepting?.deferred ?? [];
     this.#accepting = null;
-    for (const work of deferred) work();
-    for (const refuse of this.#refusals.splice(0, REFUSALS_PER_ITERATION)) refuse();
+    const refusals = this.#refusals.splice(0, REFUSALS_PER_ITERATION);
+    this.#refusalsLeft = REFUSALS_PER_ITERATION - refusals.length;
+    for (const work of [...refusals, ...deferred]) work();
     if (this.#refusals.length > 0) this.#workSoon();
     if (this.#queue.size > 0) this.#grant(this.#deps.nowMs());
   };
@@ -223,36 +235,15 @@ export class Turns {
       const { sender, sinceMs, hasLeft } = first.value;
       const waitedMs = nowMs - sinceMs;
       const isLong = lane.cost - first.cost > MIN_BACKLOG;
-      if (isLong && sender.isUrgent && waitedMs >= OVERLOAD_AFTER_MS)
-        this.#busy = { sinceMs: nowMs < this.#busy.untilMs ? this.#busy.sinceMs : nowMs, untilMs: nowMs + BUSY_FOR_MS };
+      if (isLong && waitedMs >= OVERLOAD_AFTER_MS) this.#noteBusy(sender, nowMs);
       if (hasLeft === null || !((isLong && waitedMs >= sender.maxWaitMs) || (waitedMs >= LEFT_AFTER_MS && hasLeft())))
         return;
       this.#queue.shift(lane, { isDropped: true }).resolve('refused');
     }
   }
-}
 
-/** How fast a sender's waiting requests have lately got their turns. */
-class Pace {
-  readonly #sinceMs: number;
-  #atMs: number;
-  #cost = 0;
-
-  constructor(nowMs: number) {
-    this.#sinceMs = this.#atMs = nowMs;
-  }
-
-  add(cost: number, nowMs: number): void {
-    this.#cost = cost + this.#cost * fadedAfter(nowMs - this.#atMs);
-    this.#atMs = nowMs;
-  }
-
-  /** Null while it is too early to say. */
-  perMs(nowMs: number): number | null {
-    const ageMs = nowMs - this.#sinceMs;
-    if (ageMs < OVERLOAD_AFTER_MS) return null;
-    return (this.#cost * fadedAfter(nowMs - this.#atMs)) / (PACE_WINDOW_MS * (1 - fadedAfter(ageMs)));
+  #noteBusy({ isUrgent }: Sender, nowMs: number): void {
+    if (!isUrgent) return;
+    this.#busy = { sinceMs: nowMs < this.#busy.untilMs ? this.#busy.sinceMs : nowMs, untilMs: nowMs + BUSY_FOR_MS };
   }
 }
-
-const fadedAfter = (ms: number): number => Math.exp(-ms / PACE_WINDOW_MS);

@@ -46,6 +46,27 @@ test.each([1_600, 3_200])(
   },
 );
 
+test('in a lasting overload, the queue gets short, so that a sudden slowdown refuses nothing late', async () => {
+  const { turns, clock, run, waitsOf } = open();
+  await run(6, [LOUD, 1_600]);
+  expect(Math.max(...waitsOf(LOUD, 'granted').slice(-800))).toBeLessThan(400);
+  for (let i = 0; i < 50; i++) {
+    await run(0.04, [LOUD, 6_400]);
+    clock.nowMs += 120;
+  }
+  expect(new Set(waitsOf(LOUD, 'refused'))).toEqual(new Set([0]));
+  expect(turns.busyMs).toBeGreaterThan(12_000);
+});
+
+test('after an overload, the long queue takes the next short burst again', async () => {
+  const { run, waitsOf } = open();
+  await run(6, [LOUD, 1_600]);
+  await run(2, [LOUD, 775]);
+  const refused = waitsOf(LOUD, 'refused').length;
+  await run(0.6, [LOUD, 1_600]);
+  expect(waitsOf(LOUD, 'refused').length).toBe(refused);
+});
+
 test('a sender that never retries keeps most of the capacity beside a loud one', async () => {
   const { run, waitsOf } = open();
   await run(8, [LOUD, 1_000], [ONCE, 575]);
@@ -102,8 +123,9 @@ test('a flood of refusals leaves time for other work in each iteration', async (
   const { turns } = open();
   let refused = 0;
   for (let i = 0; i < 1_000; i++) turns.refuseSoon(() => refused++);
+  expect(refused).toBe(256);
   await setImmediate();
-  expect(refused).toBe(96);
+  expect(refused).toBe(512);
   await expect.poll(() => refused).toBe(1_000);
 });
 
