@@ -169,8 +169,12 @@ function signaturesIn({ prefix, encoding, in: at }: Signature, written: string):
     new RegExp(`(?<=(^|[,;\\s]{1,3})${prefix.replaceAll(/[^\w=]/g, String.raw`\$&`)})[^,;\\s]+`, 'g');
   patterns.set(prefix, pattern);
   const field = at.place === 'query' && encoding === 'base64' ? written.replaceAll(' ', '+') : written;
-  const found = field.matchAll(pattern).take(MAX_SIGNATURES);
-  return Array.from(found, ([text, before = '']) => ({ bytes: Buffer.from(text, encoding), before }));
+  const given: Given[] = [];
+  // Not with `matchAll`, which copies the expression for each webhook.
+  pattern.lastIndex = 0;
+  for (let found = pattern.exec(field); found !== null && given.length < MAX_SIGNATURES; found = pattern.exec(field))
+    given.push({ bytes: Buffer.from(found[0], encoding), before: found[1] ?? '' });
+  return given;
 }
 
 /** Senders sign with or without the port, and some escape the query anew. */
