@@ -46,10 +46,16 @@ export type TakeArgs = {
   readonly isRetryTurn: boolean;
   /** Partitions that were blocked, to look at them again. */
   readonly blocked: readonly number[];
-  /** `isComplete`: it reaches the end of all logs. */
-  readonly offer?:
-    | { readonly logs: readonly OfferedLog[]; readonly steps: readonly OfferStep[]; readonly isComplete: boolean }
-    | undefined;
+  readonly offer?: Offer | undefined;
+};
+
+type Offer = {
+  readonly logs: readonly OfferedLog[];
+  readonly steps: readonly OfferStep[];
+  /** It reaches the end of its logs. */
+  readonly isComplete: boolean;
+  /** It has only the log of a new entry, and the reply may leave out others. */
+  readonly isNarrow?: true | undefined;
 };
 
 /** A queued item with its version. */
@@ -58,7 +64,10 @@ export type Follower = { readonly partition: number; readonly id: string; readon
 /** What ended a take although items may be left; empty for nothing. `burst`: ready items wait for a delayed one. */
 export type TakeLimit = '' | 'pause' | 'rate' | 'concurrency' | 'order-queue' | 'delay' | 'burst';
 
-/** `flags` has f if the script needs `filterText`, and r if the next turn is that of a retry. See take.lua for the others. */
+/**
+ * `flags` has f if the script needs `filterText`, r if the next turn is that of a retry, and n if `logs` leaves some out. See
+ * take.lua for the others.
+ */
 export type TakeReply =
   | readonly [status: 'taken', pulls: string[], logs: string, limit: TakeLimit, waitMs: number, flags: string]
   | readonly [status: 'missing' | 'elsewhere' | 'busy'];

@@ -80,7 +80,7 @@ export class DeliveryMasters {
   ): Promise<Reply<K>> {
     for (;;) {
       try {
-        const { reply } = await this.of(partition).queue.run(kind, args, deadlineMs, mayWait);
+        const { reply } = await this.of(partition).queue.run(kind, args, deadlineMs, mayWait ? 'later' : 'soon');
         if (isHere(reply)) return reply;
       } catch (error) {
         if (!(error instanceof PartitionMoved) && reasonOf(error as Error) !== 'cluster_down') throw error;

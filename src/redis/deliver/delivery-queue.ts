@@ -15,8 +15,13 @@ const MAX_PENDING = 50_000;
 /** For how long to give back what was handed out to nobody. Then the leases end by themselves. */
 const UNDO_FOR_MS = 60_000;
 const MAX_HOLD_MS = 5;
-/** How long a call with `mayWait` waits for another one. */
 const MAX_WAIT_MS = 250;
+
+/**
+ * When a call leaves. `soon`: with the others of this iteration of the event loop. `now`: only with those that have the same
+ * cause. `later`: with the next call that is not as patient, or after `MAX_WAIT_MS`.
+ */
+export type Departure = 'now' | 'soon' | 'later';
 
 /** A function is called each time that the call is sent. */
 export type ArgsOf<K extends CallKind> = DeliveryCalls[K]['args'] | (() => DeliveryCalls[K]['args']);
@@ -52,16 +57,22 @@ export class DeliveryQueue {
   }
 
   /** Repeats the call until it is confirmed. Throws `ServiceFailure` after the deadline (monotonic), or `PartitionMoved`. */
-  run<K extends CallKind>(kind: K, args: ArgsOf<K>, deadlineMs: number, mayWait = false): Promise<Reply<K>> {
+  run<K extends CallKind>(
+    kind: K,
+    args: ArgsOf<K>,
+    deadlineMs: number,
+    departure: Departure = 'soon',
+  ): Promise<Reply<K>> {
     if (this.#isClosed) return Promise.reject(new ServiceFailure('draining', 'the deliveries are closed'));
     if (this.#pending.length >= MAX_PENDING) {
       return Promise.reject(new ServiceFailure('overloaded', 'too many calls of subscriptions wait'));
     }
     const json = (): string => JSON.stringify({ kind, ...(typeof args === 'function' ? args() : args) });
     return new Promise((resolve, reject) => {
-      if (mayWait && this.#pending.length === 0) this.#waiting = setTimeout(() => this.#sendNow(), MAX_WAIT_MS);
+      if (departure === 'later' && this.#pending.length === 0)
+        this.#waiting = setTimeout(() => this.#sendNow(), MAX_WAIT_MS);
       this.#pending.push({ json, deadlineMs, resolve: resolve as Pending['resolve'], reject });
-      if (!mayWait) this.#sendNow();
+      if (departure !== 'later') this.#sendNow(departure);
     });
   }
 
@@ -85,9 +96,9 @@ export class DeliveryQueue {
     this.#waiting = undefined;
   }
 
-  #sendNow(): void {
+  #sendNow(departure: Departure = 'soon'): void {
     this.#endWait();
-    if (!this.#isSending) void this.#sendAll();
+    if (!this.#isSending) void this.#sendAll(departure);
   }
 
   /** For calls that must be sent again. */
@@ -96,10 +107,14 @@ export class DeliveryQueue {
     this.#pending.unshift(...calls);
   }
 
-  async #sendAll(): Promise<void> {
+  async #sendAll(first: Departure): Promise<void> {
     this.#isSending = true;
-    while ((this.#pending.length > 0 && this.#waiting === undefined) || this.#mustUndo()) {
-      await this.#gather();
+    for (
+      let next = first;
+      (this.#pending.length > 0 && this.#waiting === undefined) || this.#mustUndo();
+      next = 'soon'
+    ) {
+      await this.#gather(next);
       if (!(await this.#send())) await sleep(retryDelayMs());
     }
     this.#lost = null;
@@ -107,8 +122,9 @@ export class DeliveryQueue {
   }
 
   /** Lets the calls join that are about to come. */
-  async #gather(): Promise<void> {
-    await nextTurn();
+  async #gather(departure: Departure): Promise<void> {
+    // A tick that a microtask asks for runs after all microtasks.
+    await (departure === 'now' ? new Promise((resolve) => process.nextTick(resolve)) : nextTurn());
     if (this.#holds.size === 0) return;
     await waitAtMost(Promise.allSettled(this.#holds), MAX_HOLD_MS);
     await nextTurn();

@@ -22,7 +22,7 @@ import { readCandidates, nameOf, type CandidateBatch } from './candidates.ts';
 import { withFreshness } from './compared-versions.ts';
 import { readFailure } from './retry-read.ts';
 import { type Leased, withContents } from './taken-contents.ts';
-import type { Awaited } from './work-watch.ts';
+import { type Awaited, Passed } from './work-watch.ts';
 
 /** Nothing announces the end of a blockage or a pause at another instance, a changed delay, or that a partition has arrived. */
 export const RECHECK_MS = 3_000;
@@ -73,6 +73,8 @@ type Take = {
   readonly offer: CandidateBatch | null;
   readonly reply: Reply;
   readonly hasEntry: boolean;
+  /** Set if only this partition was offered. */
+  readonly only: number | undefined;
 };
 
 type Limits = Pick<TakeArgs, 'leased' | 'perSecond' | 'hasTurn'>;
@@ -89,6 +91,10 @@ export function rateOfTurns({ all }: Pick<Shards, 'all'>, pulls: readonly TakeOp
 /** The first delayed item ends an offer, so no earlier one may be missing from it. */
 const needsOrder = ({ orderKey, delayMs }: Subscription): boolean => orderKey !== undefined || delayMs !== undefined;
 
+/** Whether the watch has brought an entry and goes on reading, so that no round must look for more. */
+const isWatched = (subscription: Subscription, pulls: readonly TakeOptions[], hasEntry: boolean): boolean =>
+  hasEntry && pulls.every(isLongPoll) && !needsOrder(subscription);
+
 const isEarlier = (id: string, other: string): boolean => isBefore(positionOf(id, 0), positionOf(other, 0));
 
 export class Leaser {
@@ -97,6 +103,7 @@ export class Leaser {
   #definition: Definition | null = null;
   /** As of the last reply. Other instances may have moved on. */
   #logs: readonly LogState[] | null = null;
+  #passed = new Passed();
   #needsFilter = true;
   #isRetryTurn = true;
   /** Grows while offers yield nothing, as when their items wait for an order key. */
@@ -119,12 +126,19 @@ export class Leaser {
     const asked = pulls.reduce((sum, { max }) => sum + max, 0);
     const needed = Math.min(asked, limits.leased ?? asked) * this.#reach;
     const amounts = { needed, least: hasEntry ? this.#reach : needed };
-    const offered = await this.#master.queue.holdFor(this.#offer(definition, before, amounts));
+    const only = this.#onlyLogOf(subscription, pulls, hasEntry);
+    const logs = only === undefined ? before : before.filter(({ partition }) => partition === only);
+    const offered = await this.#master.queue.holdFor(this.#offer(definition, logs, amounts));
     const offer = offered instanceof Error ? null : offered;
     // The connection can change while the call waits, or is repeated.
     const validOffer = (): TakeArgs['offer'] =>
       offer !== null && epoch === this.#master.cache.epoch()
-        ? { logs: offer.logs, steps: offer.steps, isComplete: offer.isComplete }
+        ? {
+            logs: offer.logs,
+            steps: offer.steps,
+            isComplete: offer.isComplete,
+            isNarrow: only !== undefined || undefined,
+          }
         : undefined;
     const reply = await this.#call(definition, pulls, limits, validOffer);
     if (reply === 'again') return { deliveries: [], wait: null, failure: null };
@@ -144,11 +158,23 @@ export class Leaser {
     const { deliveries, hasLeftOut, failure } = gathersBursts(subscription)
       ? await this.#lastOfBursts(subscription, prepared, limits.perSecond)
       : prepared;
-    const wait = hasLeftOut ? null : this.#waitAfter(definition, pulls, limits, { before, offer, reply, hasEntry });
+    const wait = hasLeftOut
+      ? null
+      : this.#waitAfter(definition, pulls, limits, { before, offer, reply, hasEntry, only });
     const isFutile = wait === null && deliveries.every((some) => some.length === 0);
     this.#reach = isFutile ? Math.min(MAX_REACH, this.#reach * 4) : 1;
     const isCaughtUp = wait?.forMs === Infinity && reply.limit === '' && hadRoomLeft(pulls, deliveries);
     return { deliveries, wait, isCaughtUp, failure: failure ?? this.#failureAfter(offered) };
+  }
+
+  /** For an entry that has come alone, its log is enough. The watch goes on in the others where it was. */
+  #onlyLogOf(subscription: Subscription, pulls: readonly TakeOptions[], hasEntry: boolean): number | undefined {
+    const { wantedIn } = this.#passed;
+    this.#passed.wantedIn = undefined;
+    const isPlain = !this.#deps.shards.isCluster && this.#logs?.every(({ isBlocked }) => !isBlocked) === true;
+    if (wantedIn !== undefined && isPlain && isWatched(subscription, pulls, hasEntry)) return wantedIn;
+    this.#passed = new Passed();
+    return undefined;
   }
 
   /** Adds the contents and the freshness to leased items. */
@@ -215,6 +241,7 @@ export class Leaser {
         return decisions.get(entry) ?? null;
       };
       this.#definition = { subscription, filterText: text, filter, decideOnce };
+      this.#passed = new Passed();
     }
     return this.#definition;
   }
@@ -286,6 +313,7 @@ export class Leaser {
       'take',
       () => ({ ...args, offer: offer() }),
       this.#deps.masters.deadlineMs(),
+      offer()?.isNarrow ? 'now' : 'soon',
     );
     if (reply[0] !== 'taken') {
       this.#logs = null;
@@ -293,10 +321,13 @@ export class Leaser {
       return reply[0] === 'elsewhere' ? 'elsewhere' : 'again';
     }
     const [, taken, logs, limit, waitMs, flags] = reply;
-    this.#logs = logsIn(logs);
+    const told = logsIn(logs);
+    if (flags.includes('n')) {
+      this.#logs = (this.#logs ?? []).map((log) => told.find(({ partition }) => partition === log.partition) ?? log);
+      for (const log of told) cache.observeOne(log);
+    } else cache.observe((this.#logs = told));
     this.#needsFilter = flags.includes('f');
     this.#isRetryTurn = flags.includes('r');
-    cache.observe(this.#logs);
     return { pulls: taken, logs: this.#logs, limit, waitMs, nowMs };
   }
 
@@ -304,10 +335,13 @@ export class Leaser {
     definition: Definition,
     pulls: readonly TakeOptions[],
     { leased = 0 }: Pick<TakeArgs, 'leased'>,
-    { before, offer, reply, hasEntry }: Take,
+    { before, offer, reply, hasEntry, only }: Take,
   ): Wait | null {
     const { name, orderKey } = definition.subscription;
     const { logs, limit, waitMs } = reply;
+    // After a `seek`, the positions in the other logs are not known.
+    if (only !== undefined && logs.some(({ replay, isBlocked }) => isBlocked || replay !== before[0]?.replay))
+      return null;
     const forMs = Math.min(waitMs, RECHECK_MS);
     // The ready items of a burst would end a wait for open ones at once.
     if (limit === 'pause' || limit === 'rate' || limit === 'burst') return { awaited: null, forMs };
@@ -317,13 +351,14 @@ export class Leaser {
     const open = pulls.every(({ maxRetries }) => maxRetries === 0) ? 'ready' : 'due';
     if (limit === 'delay') return { awaited: { name, logs, newAfter: [], open }, forMs };
     const free = logs.filter(({ isBlocked }) => !isBlocked);
-    // The watch has brought the entry and goes on reading, so no further round must look for more.
-    const isWatched = hasEntry && pulls.every(isLongPoll) && !needsOrder(definition.subscription);
-    const hasAll = offer !== null && (offer.isComplete || (isWatched && offer.hasAllKnown));
-    if (hasAll && free.every((log) => isAtEndOf(offer, log))) {
+    const hasAll =
+      offer !== null &&
+      (offer.isComplete || (isWatched(definition.subscription, pulls, hasEntry) && offer.hasAllKnown));
+    if (hasAll && free.every((log) => (only !== undefined && log.partition !== only) || isAtEndOf(offer, log))) {
       const wants = wakingEntries(definition, pulls.at(-1)?.current);
       const isWhole = free.length === this.#deps.shards.partitionsOf(this.#master.shard).length;
-      return { awaited: { name, logs, newAfter: free, wants, open }, forMs: isWhole ? Infinity : RECHECK_MS };
+      const awaited: Awaited = { name, logs, newAfter: free, wants, passed: this.#passed, open };
+      return { awaited, forMs: isWhole ? Infinity : RECHECK_MS };
     }
     // With an order key, no item may overtake one that a limit holds back.
     const hasMoved = logs.some(({ id }, i) => id !== before[i]?.id);

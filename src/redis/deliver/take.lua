@@ -9,7 +9,7 @@
 -- After so many leases in a row without a response, an item may be what kills its workers. It is then on trial: alone in its
 -- pull, and one such item at a time, so that the others get through.
 local SILENT_BEFORE_TRIAL = 2
-local MAX_TRIAL_MS, TRIAL_RETRY_MS = 30000, 1000
+local TRIAL_MS = { max = 30000, retry = 1000 }
 
 -- The last second that has a date with four digits.
 local NEVER_MS = 253402300799000
@@ -148,7 +148,7 @@ end
 
 local function beginTrial(take, item)
   take.hasTrial, item.isOnTrial = true, true
-  setField(take.parts[1], 'trial', digits(now + MAX_TRIAL_MS) .. ' ' .. item.part.log.number .. ' ' .. memberOf(item))
+  setField(take.parts[1], 'trial', digits(now + TRIAL_MS.max) .. ' ' .. item.part.log.number .. ' ' .. memberOf(item))
 end
 
 local function nextRetry(take, isPullEmpty)
@@ -164,7 +164,7 @@ local function nextRetry(take, isPullEmpty)
       beginTrial(take, item)
       return item
     end
-    postpone(item, tries, isWaiting and now + TRIAL_RETRY_MS or now)
+    postpone(item, tries, isWaiting and now + TRIAL_MS.retry or now)
     -- The other half is for new items, which would otherwise come one by one, too.
     if isHalfSpent() then return nil end
   end
@@ -276,10 +276,26 @@ local function isSeeking(parts)
   return false
 end
 
+-- Without open items, nothing is due or leased anywhere. A narrow offer then needs only its own part, and the first one, which
+-- has the limits. Nil if the take needs all.
+local function narrowParts(call)
+  if not (call.offer and call.offer.isNarrow and hasQueues()) then return nil end
+  for _, log in ipairs(allLogs) do
+    if command('ZCARD', log.subs .. call.name .. ':open') > 0 then return nil end
+  end
+  local parts, number = { partOf(logOf[0], call.name) }, call.offer.logs[1].partition
+  if number ~= 0 then parts[2] = partOf(logOf[number], call.name) end
+  for _, part in ipairs(parts) do
+    if not part.pos or not isOwn(part) or part.seeking or part.filter ~= call.filter then return nil end
+  end
+  return parts
+end
+
 function run.take(call)
-  local parts, here = ownPartsOf(call.name), 0
+  local narrow = narrowParts(call)
+  local parts, here = narrow or ownPartsOf(call.name), 0
   for _, log in ipairs(allLogs) do here = here + (isHere(log) and 1 or 0) end
-  if #parts < here then return { 'missing' } end
+  if not narrow and #parts < here then return { 'missing' } end
   if #parts == 0 or parts[1].space ~= call.space then return { 'elsewhere' } end
   if isSeeking(parts) and not sweepParts(parts) then return { 'busy' } end
   if not call.isOrdered and not dissolveQueues(call.name) then return { 'busy' } end
@@ -300,6 +316,6 @@ function run.take(call)
     local log = string.format('%d %d %d %s', part.log.number, counts.saved, counts.deleted, counts.expired)
     lines[i] = string.format('%s %s %d %d', log, part.pos, part.replay, blocked)
   end
-  local flags = (take.needsFilter and 'f' or '') .. (take.isRetryTurn and 'r' or '')
+  local flags = (take.needsFilter and 'f' or '') .. (take.isRetryTurn and 'r' or '') .. (narrow and 'n' or '')
   return { 'taken', take.pulls, table.concat(lines, '\n'), take.limit, take.waitMs, flags }
 end

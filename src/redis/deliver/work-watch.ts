@@ -1,6 +1,6 @@
 // Wakes pulls that wait. Nothing is taken or written meanwhile, so waiting costs a few reads a second.
 import { readFileSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { idOf, isBefore, type ItemPosition, type LogPosition, positionOf } from '../../items/log-id.ts';
 import { retryDelayMs } from '../../items/retry.ts';
 import { msUntilDue } from '../../poll-loop.ts';
@@ -27,6 +27,17 @@ const ENTRIES_OF_A_LOG = 8;
 /** A Redis Cluster allows no read that waits for several partitions. */
 const CLUSTER_PAUSE_MS = 10;
 
+/** The unwanted entries that waits have moved over since the last offer of all logs. Redis knows nothing of that. */
+export class Passed {
+  /** By partition. */
+  readonly seen = new Map<number, ItemPosition>();
+  entries = 0;
+  size = 0;
+  sinceMs = Infinity;
+  /** Set if the last wait has ended for an entry of this partition, and no other log had new ones. */
+  wantedIn: number | undefined;
+}
+
 /** What the pulls of a subscription wait for at one master. A `seek` always wakes them. */
 export type Awaited = {
   readonly name: string;
@@ -36,6 +47,8 @@ export type Awaited = {
   readonly newAfter: readonly LogPosition[];
   /** Whether such an entry ends the wait. By default, each does. */
   readonly wants?: (entry: Entry) => boolean;
+  /** The wait continues where an earlier one has ended. */
+  readonly passed?: Passed;
   /** An item that is due, or one that no worker has tried, or fewer leases than this number. */
   readonly open: 'due' | 'ready' | { readonly leasedBelow: number };
 };
@@ -43,9 +56,7 @@ export type Awaited = {
 type Waiting = Awaited & {
   /** `hasEntry`: the reason is a wanted entry, which the cache probably has. */
   readonly wake: (hasEntry: boolean) => void;
-  /** `newAfter` by partition, moved over the entries in `passed`. Redis knows nothing of that. */
-  readonly seen: Map<number, ItemPosition>;
-  readonly passed: { entries: number; size: number; sinceMs: number };
+  readonly passed: Passed;
   mayHaveOpen: boolean;
 };
 
@@ -70,8 +81,13 @@ export class WorkWatch {
 
   /** Calls `wake` once, when the subscription may have items. Returns a function that ends the wait. */
   add(awaited: Awaited, wake: Waiting['wake']): () => void {
-    const seen = new Map(awaited.newAfter.map(({ partition, id }) => [partition, positionOf(id, partition)]));
-    const waiting = { ...awaited, wake, seen, passed: { entries: 0, size: 0, sinceMs: Infinity }, mayHaveOpen: true };
+    const { passed = new Passed() } = awaited;
+    const { seen } = passed;
+    for (const { partition, id } of awaited.newAfter) {
+      const [stored, earlier] = [positionOf(id, partition), seen.get(partition)];
+      if (earlier === undefined || isBefore(earlier, stored)) seen.set(partition, stored);
+    }
+    const waiting = { ...awaited, wake, passed, mayHaveOpen: true };
     this.#waiting.add(waiting);
     this.#hasNewWait = true;
     // The running read may have begun after entries that were read for another subscription.
@@ -88,13 +104,15 @@ export class WorkWatch {
   }
 
   /** Ends the wait if the page has a wanted entry. Returns whether the wait has moved over its entries instead. */
-  #passes(waiting: Waiting, page: Page | undefined): boolean {
-    const { seen, passed, wants } = waiting;
+  #passes(waiting: Waiting, page: Page | undefined, isOnlyNews = false): boolean {
+    const { passed, wants } = waiting;
+    const { seen } = passed;
     const at = page && seen.get(page.partition);
     if (page === undefined || at === undefined || !this.#waiting.has(waiting)) return false;
     const entries = page.entries.filter(({ position }) => isBefore(at, position));
     if (entries.length === 0) return false;
     if (wants === undefined || isBefore(at, page.from) || entries.some(wants)) {
+      if (isOnlyNews) passed.wantedIn = page.partition;
       this.#wake(waiting, true);
       return false;
     }
@@ -115,10 +133,11 @@ export class WorkWatch {
         const blockMs = this.#hasNewWait ? LOOK_EVERY_MS : IDLE_READ_MS;
         this.#hasNewWait = false;
         const pages = await this.#cache.readWaiting(positions, ENTRIES_OF_A_LOG, blockMs);
-        for (const page of pages) {
-          if (page.entries.length > 0) for (const waiting of this.#waiting) this.#passes(waiting, page);
-        }
+        const news = pages.filter(({ entries }) => entries.length > 0);
+        for (const page of news) for (const waiting of this.#waiting) this.#passes(waiting, page, news.length === 1);
         if (this.#shards.isCluster) await sleep(CLUSTER_PAUSE_MS);
+        // The takes for these entries go first, because handlers wait for them.
+        else if (news.length > 0) await nextTurn();
       } catch (error) {
         await sleep(retryDelayMs());
         // The next take finds out which partitions are here.
@@ -131,8 +150,8 @@ export class WorkWatch {
   /** For each partition, the earliest position that somebody waits at. */
   #earliest(): LogPosition[] {
     const earliest = new Map<number, ItemPosition>();
-    for (const { seen } of this.#waiting) {
-      for (const at of seen.values()) {
+    for (const { passed } of this.#waiting) {
+      for (const at of passed.seen.values()) {
         const other = earliest.get(at.partition);
         if (other === undefined || isBefore(at, other)) earliest.set(at.partition, at);
       }

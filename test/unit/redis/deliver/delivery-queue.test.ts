@@ -161,7 +161,7 @@ test('a call that is repeated has the arguments of that moment', async () => {
 test('a call that may wait runs before the next one in the same script, or alone after a moment', async () => {
   useFakeTime();
   const { queue, batches, call } = queueWith();
-  const late = (name: string) => queue.run('settle', { name, holdsKey: true, settlements: [] }, Infinity, true);
+  const late = (name: string) => queue.run('settle', { name, holdsKey: true, settlements: [] }, Infinity, 'later');
   const first = late('first');
   await vi.advanceTimersByTimeAsync(200);
   await Promise.all([first, call('next'), vi.advanceTimersByTimeAsync(10)]);

@@ -5,14 +5,15 @@ import { type LogPosition, positionOf } from '../../../../src/items/log-id.ts';
 import type { Shard, Shards } from '../../../../src/redis/data/shards.ts';
 import type { LogState } from '../../../../src/redis/deliver/delivery-calls.ts';
 import type { Entry, LogCache, Page } from '../../../../src/redis/deliver/log-cache.ts';
-import { type Awaited, WorkWatch } from '../../../../src/redis/deliver/work-watch.ts';
+import { type Awaited, Passed, WorkWatch } from '../../../../src/redis/deliver/work-watch.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 
 beforeEach(() => useFakeTime());
 const LOG: LogState = { partition: 0, id: '0-0', saved: 0, deleted: 0, expired: '0-0', replay: 0, isBlocked: false };
 const pass = () => vi.advanceTimersByTimeAsync(1_000);
 const after = (ms: number, partition = 0) => ({ newAfter: [{ partition, id: `${ms}-0` }] });
-const pageTo = (ms: number) => ({ partition: 0, entries: [{ position: positionOf(`${ms}-0`, 0) }] }) as unknown as Page;
+const pageTo = (ms: number) =>
+  ({ partition: 0, from: positionOf('0-0', 0), entries: [{ position: positionOf(`${ms}-0`, 0) }] }) as unknown as Page;
 
 /** `counts` has what Redis counts for each subscription, and `woken` why each was woken. */
 function watching() {
@@ -48,6 +49,20 @@ test('the read begins at the earliest position of each log, and an entry wakes o
   read.mockReturnValue([pageTo(9)]);
   await pass();
   expect(woken).toEqual([['behind', true]]);
+});
+
+test('a later wait continues after the unwanted entries, and ends when the first of them has waited long enough', async () => {
+  const { read, woken, add } = watching();
+  const awaited = { ...after(5), passed: new Passed(), wants: ({ position }: Entry) => position.ms === 12 };
+  read.mockReturnValueOnce([pageTo(9)]);
+  read.mockReturnValueOnce([{ ...pageTo(12), partition: 1 }, pageTo(12)]);
+  add('billing', awaited);
+  for (let i = 0; i < 15; i++) await vi.advanceTimersByTimeAsync(100);
+  expect([woken, awaited.passed.wantedIn]).toEqual([[['billing', true]], undefined]);
+  add('billing', awaited);
+  await vi.advanceTimersByTimeAsync(6_000);
+  expect(woken.at(-1)).toEqual(['billing', false]);
+  expect(read).toHaveBeenLastCalledWith(after(9).newAfter);
 });
 
 test('an entry that was read for another subscription wakes at once', () => {
