@@ -67,6 +67,6 @@ test('after a replay by another instance, the earlier items of other partitions 
   ids.push(...(await savePaid()));
   taken.push(...(await taking));
   scripts.mockRestore();
-  while (taken.length < ids.length) taken.push(...(await take(WAITING)));
+  if (taken.length < ids.length) taken.push(...(await take(WAITING)));
   expect(idsOf(taken).toSorted()).toEqual(ids.toSorted());
 });
