@@ -169,7 +169,7 @@ export class Leaser {
 
   /** For an entry that has come alone, its log is enough. The watch goes on in the others where it was. */
   #onlyLogOf(subscription: Subscription, pulls: readonly TakeOptions[], hasEntry: boolean): number | undefined {
-    const { wantedIn } = this.#passed;
+    const wantedIn = this.#passed.isOld(performance.now()) ? undefined : this.#passed.wantedIn;
     this.#passed.wantedIn = undefined;
     const isPlain = !this.#deps.shards.isCluster && this.#logs?.every(({ isBlocked }) => !isBlocked) === true;
     if (wantedIn !== undefined && isPlain && isWatched(subscription, pulls, hasEntry)) return wantedIn;
@@ -339,9 +339,7 @@ export class Leaser {
   ): Wait | null {
     const { name, orderKey } = definition.subscription;
     const { logs, limit, waitMs } = reply;
-    // After a `seek`, the positions in the other logs are not known.
-    if (only !== undefined && logs.some(({ replay, isBlocked }) => isBlocked || replay !== before[0]?.replay))
-      return null;
+    if (only !== undefined && logs.some((log, i) => log.isBlocked || hasBegunAgain(log, before[i]))) return null;
     const forMs = Math.min(waitMs, RECHECK_MS);
     // The ready items of a burst would end a wait for open ones at once.
     if (limit === 'pause' || limit === 'rate' || limit === 'burst') return { awaited: null, forMs };
@@ -385,6 +383,10 @@ const hadRoomLeft = (pulls: readonly TakeOptions[], deliveries: Round['deliverie
     const got = deliveries[i] ?? [];
     return got.length < max && maxRetries !== 0 && !got.some(({ isRetry }) => isRetry);
   });
+
+/** After a `seek`, or if the subscription was created anew, its positions in the other logs are no longer known. */
+const hasBegunAgain = ({ replay, id }: LogState, before: LogState | undefined): boolean =>
+  replay !== before?.replay || isEarlier(id, before.id);
 
 function isAtEndOf({ logs }: CandidateBatch, { partition, id }: LogState): boolean {
   const offered = logs.find((log) => log.partition === partition);

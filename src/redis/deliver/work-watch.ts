@@ -36,6 +36,11 @@ export class Passed {
   sinceMs = Infinity;
   /** Set if the last wait has ended for an entry of this partition, and no other log had new ones. */
   wantedIn: number | undefined;
+
+  /** Whether it is time to store the positions. The next count may be too late. */
+  isOld(nowMs: number): boolean {
+    return nowMs - this.sinceMs >= MAX_PASSED.ms - IDLE_COUNT_MS;
+  }
 }
 
 /** What the pulls of a subscription wait for at one master. A `seek` always wakes them. */
@@ -177,8 +182,7 @@ export class WorkWatch {
     if (isForAll) {
       this.#countAllAtMs = nowMs + msUntilDue(IDLE_COUNT_MS);
       // Together, so that one script stores their positions.
-      for (const one of this.#waiting)
-        if (nowMs - one.passed.sinceMs >= MAX_PASSED.ms - IDLE_COUNT_MS) this.#wake(one, false);
+      for (const one of this.#waiting) if (one.passed.isOld(nowMs)) this.#wake(one, false);
     }
     const all = [...this.#waiting].filter(({ logs, mayHaveOpen }) => logs.length > 0 && (isForAll || mayHaveOpen));
     const atOnce = Math.ceil(MAX_KEYS_IN_SCRIPT / (all[0]?.logs.length ?? 1));
