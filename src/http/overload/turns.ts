@@ -14,7 +14,7 @@ export type Sender = {
   readonly minBacklog?: number;
   /** A new request is refused if the waiting ones will take longer than this. */
   readonly maxBacklogMs: number;
-  /** The same in a lasting overload, in which a long queue saves nothing more, and only costs memory and time. */
+  /** The same in a lasting overload, in which a long queue costs memory and time, and helps only at the very end. */
   readonly lastingBacklogMs?: number;
   /** A request is refused if it has waited this long after all. */
   readonly maxWaitMs: number;
@@ -127,12 +127,12 @@ export class Turns {
     const lane = this.#queue.laneOf(key);
     // Without the first request, because one large event is no backlog.
     if (lane === undefined || lane.cost - (lane.entries[0]?.cost ?? 0) < minBacklog) return false;
-    if (lane.cost >= MAX_BACKLOG || maxBacklogMs === 0) return true;
     const pace = this.#paces.get(lane);
-    if (pace === undefined) return false;
+    if (pace === undefined || maxBacklogMs === 0) return lane.cost >= MAX_BACKLOG || maxBacklogMs === 0;
     const nowMs = this.#deps.nowMs();
     const isLasting = lastingBacklogMs !== undefined && pace.hasRefusedForLong(nowMs);
-    if (lane.cost <= (pace.perMs(nowMs) ?? Infinity) * (isLasting ? lastingBacklogMs : maxBacklogMs)) return false;
+    const allowed = (pace.perMs(nowMs) ?? Infinity) * (isLasting ? lastingBacklogMs : maxBacklogMs);
+    if (lane.cost <= allowed && lane.cost < MAX_BACKLOG) return false;
     pace.refused(nowMs);
     // With the shorter queue, no request may wait long enough to show the overload.
     if (isLasting) this.#noteBusy(sender, nowMs);
