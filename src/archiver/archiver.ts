@@ -187,7 +187,8 @@ export class Archiver {
   async #journalOnce(sealing = NO_SEALING, startedAtMs = Date.now()): Promise<number> {
     const { store, limits } = this.#context;
     const startedMs = performance.now();
-    const { states, ...written } = await this.journal.write(sealing.partitions);
+    const mustEnd = async (): Promise<boolean> => !this.#isClosed && this.#mustGiveWay();
+    const { states, ...written } = await this.journal.write(sealing.partitions, mustEnd);
     const isComplete = written.isComplete && !sealing.hasMore;
     this.states = states;
     if (written.isComplete) this.sealer.journaled(states.filter(({ partition }) => !sealing.partitions.has(partition)));

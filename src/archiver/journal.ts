@@ -68,9 +68,12 @@ export class Journal {
     this.#itemSize = itemSize;
   }
 
-  /** The items of the partitions in `leftOut` go into segments instead, and the file has only their counts and subscriptions. */
-  write(leftOut: ReadonlySet<number> = new Set()): Promise<Journaling> {
-    return this.#turns(async () => this.#write(await this.#reconciler.states(true), false, leftOut));
+  /**
+   * The items of the partitions in `leftOut` go into segments instead, and the file has only their counts and subscriptions.
+   * A large file takes no further items once `mustEnd` says so.
+   */
+  write(leftOut: ReadonlySet<number> = new Set(), mustEnd?: () => Promise<boolean>): Promise<Journaling> {
+    return this.#turns(async () => this.#write(await this.#reconciler.states(true), false, leftOut, mustEnd));
   }
 
   /**
@@ -91,6 +94,7 @@ export class Journal {
     states: readonly PartitionState[],
     isForced: boolean,
     leftOut?: ReadonlySet<number>,
+    mustEnd?: () => Promise<boolean>,
   ): Promise<Journaling & { hasVersions: boolean }> {
     const { files, store, observer, probe } = this.#context;
     this.lacksSinceMs = lackOf(states, archivedUpTo);
@@ -101,7 +105,11 @@ export class Journal {
     const writer = new FileWriter({ blockBytes: BLOCK_BYTES, hasFilter: false });
     const parts: JournalPart[] = [];
     const isLeftOut = ({ partition }: PartitionState): boolean => leftOut?.has(partition) === true;
-    for (const state of states) parts.push(await this.#addPart(writer, state, isLeftOut(state)));
+    let hasEnded = false;
+    const isFull = async (): Promise<boolean> =>
+      (hasEnded ||=
+        writer.lineBytes >= MAX_FILE_BYTES || (writer.lineBytes >= BLOCK_BYTES && (await mustEnd?.()) === true));
+    for (const state of states) parts.push(await this.#addPart(writer, state, isLeftOut(state), isFull));
     const versions = await this.#versions.add(
       writer,
       states.find(({ partition }) => partition === 0),
@@ -143,11 +151,16 @@ export class Journal {
     for (const state of erasing) await store.step(state, 'listed', { ids: state.unlistedErasures });
   }
 
-  async #addPart(writer: FileWriter, state: PartitionState, isLeftOut: boolean): Promise<JournalPart> {
+  async #addPart(
+    writer: FileWriter,
+    state: PartitionState,
+    isLeftOut: boolean,
+    isFull: () => Promise<boolean>,
+  ): Promise<JournalPart> {
     const { partition, round, sealed, expired, meta, subscriptions, setup, tail, archive, versions } = state;
     let after = archivedUpTo(state);
     let last = after;
-    if (!isLeftOut && isAfter(tail, after) && writer.lineBytes < MAX_FILE_BYTES) {
+    if (!isLeftOut && isAfter(tail, after) && !(await isFull())) {
       const reader = new PartitionReader(this.#context.store.keyspace, state);
       for await (const read of reader.items({ after, last: tail })) {
         for (const item of read.items) {
@@ -155,7 +168,7 @@ export class Journal {
           await writer.yieldAfterBlock();
         }
         last = read.last;
-        if (writer.lineBytes >= MAX_FILE_BYTES) break;
+        if (await isFull()) break;
       }
       // Entries may have left the log meanwhile. The file must not claim to have them.
       after = earliest(last, latest(after, await reader.left()));

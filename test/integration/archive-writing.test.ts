@@ -146,3 +146,12 @@ test('a segment that another archiver has sealed first is not reported, and ends
   await expect(archiver.sealer.sealAll(await state())).rejects.toBeInstanceOf(Overtaken);
   expect(reports).toEqual([]);
 });
+
+test('a large journal file ends early if the archiver must give way, and the next one has the rest', async () => {
+  const { archiver, state, save } = await numberedPartition(redis);
+  await save(20, 256 * 1024);
+  expect(await archiver.journal.write(undefined, async () => true)).toMatchObject({ isComplete: false });
+  expect(await state()).toMatchObject({ journaled: '8-0' });
+  expect(await archiver.journal.write(undefined, async () => false)).toMatchObject({ isComplete: true });
+  expect(await state()).toMatchObject({ journaled: '20-0' });
+});

@@ -67,6 +67,7 @@ test.each(['the burst ends', 'Redis has no room', '90 seconds have passed'])(
     expect(store.report).toHaveBeenLastCalledWith([
       expect.stringMatching(/lacks items since .* pauses during a burst/),
     ]);
+    expect(await journal.mock.calls[0]?.[1]?.()).toBe(true);
     if (end === 'the burst ends') store.busyAtMs.mockResolvedValue(Date.now());
     archiver.trimmer.hasRoom = end !== 'Redis has no room';
     await pass(end === '90 seconds have passed' ? 65 : 5);
@@ -112,7 +113,7 @@ test.each(['seal', 'checkLost'])('after a failure of %s, the journal takes all i
   await pass(2.5);
   expect([archiver.problems, failing.mock.calls.length]).toEqual([['no disk'], 2]);
   await pass(10);
-  expect(journal.mock.calls).toEqual(Array.from({ length: 3 }, () => [new Set()]));
+  expect(journal.mock.calls.map(([leftOut]) => [leftOut])).toEqual(Array.from({ length: 3 }, () => [new Set()]));
 });
 
 test('the journal follows the segments and leaves their partitions out, and the archive is complete as of before', async () => {
@@ -125,7 +126,7 @@ test('the journal follows the segments and leaves their partitions out, and the 
   await pass(2);
   expect(journal).not.toHaveBeenCalled();
   await pass(6);
-  expect([journal.mock.calls, archiver.completeAtMs]).toEqual([[[new Set([1])]], startedAtMs]);
+  expect([journal.mock.calls, archiver.completeAtMs]).toEqual([[[new Set([1]), expect.any(Function)]], startedAtMs]);
 });
 
 test('a backlog of segments delays the journal by one interval at most, and the archive is not complete meanwhile', async () => {
