@@ -1,6 +1,10 @@
 // Sends webhooks as a real sender does in a burst: at its own rate whatever the responses, each on a connection of its own.
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
+import { webhooksOf } from './requests.ts';
 
 /** As Shopify does. */
 const GIVE_UP_MS = 5_000;
@@ -8,6 +12,9 @@ const TICK_MS = 5;
 
 /** The status is 0 after a timeout or a reset. */
 export type Sent = { readonly status: number; readonly tookMs: number };
+
+export const webhooksTo = (host: string, source: string): (() => Buffer) =>
+  webhooksOf(host, randomUUID(), { source, headers: 'connection: close\r\n' });
 
 /** The request must ask the server to close the connection, or this side runs out of ports. */
 export function send(port: number, request: Buffer): Promise<Sent> {
@@ -36,6 +43,21 @@ export async function offer(port: number, next: () => Buffer, perSecond: number,
     await sleep(TICK_MS);
   }
   return Promise.all(all);
+}
+
+export type Aside = {
+  readonly host: string;
+  readonly port: number;
+  readonly source: string;
+  readonly perSecond: number;
+  readonly durationMs: number;
+};
+
+/** Like `offer` in a thread of its own, whose times do not include the delays of a busy sender. Resolves when it begins. */
+export async function offerAside(workerData: Aside): Promise<{ readonly sent: Promise<Sent[]> }> {
+  const worker = new Worker(new URL('burst-thread.ts', import.meta.url), { workerData });
+  await once(worker, 'message');
+  return { sent: once(worker, 'message').then(([sent]) => sent as Sent[]) };
 }
 
 export const isAcknowledged = ({ status }: Sent): boolean => status === 200 || status === 201;

@@ -4,10 +4,9 @@ import { join } from 'node:path';
 import { startSmallStack } from '../../stack/small-stack.ts';
 import { startStack } from '../../stack/stack.ts';
 import { waitFor } from '../../stack/wait.ts';
-import { capacityOf, isAcknowledged, offer, send, type Sent } from '../burst.ts';
+import { capacityOf, isAcknowledged, offer, offerAside, send, type Sent, webhooksTo } from '../burst.ts';
 import { familyMegabytes } from '../footprint.ts';
 import type { Figure } from '../report.ts';
-import { webhooksOf } from '../requests.ts';
 import type { Scenario, ScenarioContext } from '../scenario.ts';
 import { SECRET } from '../webhook-sender.ts';
 import { pidsOf } from '../workshop.ts';
@@ -44,8 +43,7 @@ async function measure(name: 'Sentinel' | 'small', { workshop, say }: ScenarioCo
     : startStack({ ...options, instances: 2, archivers: 1 }));
   const { host, port: portText } = new URL(stack.url);
   const port = Number(portText);
-  const senderOf = (to: string) => webhooksOf(host, to, { source: to, headers: 'connection: close\r\n' });
-  const [loud, quiet] = [senderOf('loud'), senderOf('quiet')];
+  const loud = webhooksTo(host, 'loud');
   const [pid = 0] = pidsOf(stack.parts.filter((part) => /^(?:service|instance)/.test(part.name)));
 
   say(`${name}: the capacity`);
@@ -60,11 +58,9 @@ async function measure(name: 'Sentinel' | 'small', { workshop, say }: ScenarioCo
       what: 'the archiver did not catch up',
     });
     say(`${name}: ${factor} times the capacity`);
+    const quiet = await offerAside({ host, port, source: 'quiet', perSecond: QUIET_PER_SECOND, durationMs: BURST_MS });
     const endMs = performance.now() + BURST_MS;
-    const [ofLoud, ofQuiet] = await Promise.all([
-      offer(port, loud, factor * capacity, BURST_MS),
-      offer(port, quiet, QUIET_PER_SECOND, BURST_MS),
-    ]);
+    const [ofLoud, ofQuiet] = await Promise.all([offer(port, loud, factor * capacity, BURST_MS), quiet.sent]);
     const seconds = (performance.now() - endMs + BURST_MS) / 1_000;
     const isNormal = (sent: Sent): boolean => isAcknowledged(sent) && sent.tookMs < NORMAL_MS;
     await waitFor(async () => isNormal(await send(port, loud())), { timeoutMs: 60_000, what: 'it did not recover' });
