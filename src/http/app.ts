@@ -58,7 +58,7 @@ async function prepareForClients(app: FastifyInstance, deps: AppDeps): Promise<(
 
 /** Builds the application for clients. Routes with their own body parsers are plugins, which keep these to themselves. */
 export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
-  const app = fastify(clientOptions(deps));
+  const app = fastify(serverOptions(deps, routedUrl));
   installFrontDoor(app, deps);
   lookAgainForNames(app, deps);
   const addAllowedMethods = await prepareForClients(app, deps);
@@ -96,7 +96,7 @@ export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
  * request for good if the response has begun and we read slowly.
  */
 export async function buildStreamApp(deps: AppDeps): Promise<FastifyInstance> {
-  const app = fastify({ ...clientOptions(deps), http2: true } as FastifyServerOptions);
+  const app = fastify({ ...serverOptions(deps, routedUrl), http2: true } as FastifyServerOptions);
   const addAllowedMethods = await prepareForClients(app, deps);
   await app.register(batchRoute, deps);
   addAllowedMethods();
@@ -115,5 +115,3 @@ export function buildOpsApp(
     if (status.targets !== undefined) allMetricsRoute(app, { ...status, targets: status.targets });
   });
 }
-
-const clientOptions = (deps: AppDeps): FastifyServerOptions => ({ ...serverOptions(deps), rewriteUrl: routedUrl });

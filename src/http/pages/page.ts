@@ -32,9 +32,10 @@ export type Page = { readonly html: string; readonly headers: Readonly<Record<st
 
 /** A page whose links are relative, so that it works below any path without a setting. `depth` counts the segments of its own path. */
 export function fixedPage(pageAt: (root: string, depth: number) => Page): FixedResponse {
-  // Each URL has only one form of the page.
-  const etag = strongEtag(pageAt('/', 0).html);
+  let etag: string | undefined;
   return (request, reply) => {
+    // Each URL has only one form of the page.
+    etag ??= strongEtag(pageAt('/', 0).html);
     const [, ...segments] = request.url.split('?', 1)[0]?.split('/') ?? [];
     const root = '../'.repeat(Math.max(segments.length - 1, 0)) || './';
     const { html, headers } = pageAt(root, segments.filter(Boolean).length);

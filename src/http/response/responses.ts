@@ -63,8 +63,8 @@ export function fixedResponse(
   type: string,
   body: string | Buffer,
   headers: Readonly<Record<string, string>> = {},
-  etag = strongEtag(body),
+  etag?: string,
 ): FixedResponse {
   const all = { 'content-type': type, 'cache-control': NO_CACHE, 'x-content-type-options': 'nosniff', ...headers };
-  return (request, reply) => sendUnlessKnown(request, reply.headers(all), etag, body);
+  return (request, reply) => sendUnlessKnown(request, reply.headers(all), (etag ??= strongEtag(body)), body);
 }

@@ -1,4 +1,5 @@
 // What every HTTP application has: the options of its server, request ids, the log line and errors as problems.
+import type { IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import {
   type FastifyInstance,
@@ -12,7 +13,7 @@ import type { AppDeps, OpsDeps } from '../app-deps.ts';
 import { limitBodyTime } from '../limits/body-timeout.ts';
 import * as limits from '../limits/limits.ts';
 import { originForm, requestIdOf } from '../request/request-headers.ts';
-import { collectAllowedMethods } from '../response/allowed-methods.ts';
+import { collectAllowedMethods, hideRareMethod, restoreMethod } from '../response/allowed-methods.ts';
 import { checkUrl, installErrorHandler, renderError } from '../response/error-handler.ts';
 import { checkProtocol, type UnreadableHandler } from '../response/protocol-errors.ts';
 import { type Check, installChecks } from './checks.ts';
@@ -59,6 +60,7 @@ export async function prepare(
 }
 
 const identify: Check = (request, reply) => {
+  restoreMethod(request.raw);
   void reply.header('x-request-id', request.id);
   const { headers } = request.raw;
   const forwardedFor = headers['x-forwarded-for'];
@@ -77,7 +79,10 @@ function endConnectionWhenDraining(
   if (readiness.isDraining && raw.httpVersionMajor === 1) void reply.header('connection', 'close');
 }
 
-export function serverOptions({ logger, metrics, readiness, isTrustedProxy }: OpsDeps): FastifyServerOptions {
+export function serverOptions(
+  { logger, metrics, readiness, isTrustedProxy }: OpsDeps,
+  routedUrl: (request: IncomingMessage) => string = originForm,
+): FastifyServerOptions {
   return {
     loggerInstance: logger,
     // Requests need no logger of their own: `recordRequest` writes their id into their one line.
@@ -107,12 +112,17 @@ export function serverOptions({ logger, metrics, readiness, isTrustedProxy }: Op
       ignoreTrailingSlash: true,
       ignoreDuplicateSlashes: true,
     },
-    rewriteUrl: originForm,
+    rewriteUrl(request) {
+      const url = routedUrl(request);
+      hideRareMethod(request);
+      return url;
+    },
     // Accept requests on open connections during a shutdown.
     return503OnClosing: false,
     allowErrorHandlerOverride: false,
     // For a URL that cannot be decoded: Fastify responds before all hooks.
     frameworkErrors: (error, request, reply) => {
+      restoreMethod(request.raw);
       void reply.header('x-request-id', request.id);
       endConnectionWhenDraining(request, reply, readiness);
       renderError(error, request, reply);

@@ -160,6 +160,15 @@ test.each([
   expect(await other.app.inject({ method: 'PUT', url })).toMatchObject({ statusCode: 405, headers: { allow } });
 });
 
+test('a rare method gets 405 like any other, and the response and the log name it', async () => {
+  await using own = await createTestApp();
+  const answer = await own.app.inject({ method: 'PROPFIND' as 'GET', url: '/v1/items/1-0-0' });
+  expect(problemOf(answer, 405, 'method-not-allowed').detail).toBe(
+    'this URL supports DELETE, GET, HEAD, OPTIONS, not PROPFIND',
+  );
+  expect(own.log()).toContain('"method":"PROPFIND","route":"/v1/items/:id"');
+});
+
 test('the URL of an application has an IPv6 address in brackets', () => {
   const server = { address: () => ({ address: '::1', family: 'IPv6', port: 3_000 }) };
   expect(urlOf({ server } as FastifyInstance)).toBe('http://[::1]:3000');
