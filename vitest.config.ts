@@ -2,6 +2,7 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { configDefaults, defineConfig } from 'vitest/config';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 // The tests start hundreds of programs. With this cache, Node strips the types of a file and compiles it only once.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/compiled');
@@ -48,8 +49,19 @@ const SIDE_BY_SIDE = {
   sequence: { groupOrder: 1 },
 };
 
+/** Vitest begins with large files. These are small but long, and would run alone at the end. */
+const LONG = /\/(?:parser-growth|released-lists)\.test\.ts$/;
+
+class LongFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const sorted = await super.sort(files);
+    return sorted.toSorted((a, b) => Number(LONG.test(b.moduleId)) - Number(LONG.test(a.moduleId)));
+  }
+}
+
 export default defineConfig({
   test: {
+    sequence: { sequencer: LongFirst },
     reporters: [
       ...configDefaults.reporters,
       './test/support/skipped-reporter.ts',

@@ -1,5 +1,12 @@
 // For programs that a test starts with an environment of their own. vitest.config.ts says what the cache saves.
+import { execFile } from 'node:child_process';
+import { ROOT } from '../../stack/root.ts';
+
 const { NODE_COMPILE_CACHE } = process.env;
 
 export const COMPILE_CACHE: Readonly<Record<string, string>> =
   NODE_COMPILE_CACHE === undefined ? {} : { NODE_COMPILE_CACHE };
+
+/** Node writes the cache when a process exits, and tests kill the service. Without settings, it exits as soon as it is loaded. */
+export const fillCompileCache = (): Promise<unknown> =>
+  new Promise((ended) => void execFile(process.execPath, ['src/main.ts'], { cwd: ROOT, env: COMPILE_CACHE }, ended));

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { TestProject } from 'vitest/node';
 import { LocalLauncher } from '../../stack/local-launcher.ts';
 import { startRedisSet } from '../../stack/redis-set.ts';
+import { fillCompileCache } from './compile-cache.ts';
 import { ContainerLauncher, whyNoContainers } from './container-launcher.ts';
 import { TEST_PREFIXES } from './open-store.ts';
 
@@ -19,11 +20,13 @@ declare module 'vitest' {
 
 export default async function setup(project: TestProject): Promise<() => Promise<void>> {
   const dir = await mkdtemp(join(tmpdir(), 'items-test-'));
+  const filling = fillCompileCache();
   const why = await whyNoContainers();
   console.log(`Redis of the integration tests: ${why === null ? 'in containers' : `local processes, because ${why}`}`);
   const launcher = new (why === null ? ContainerLauncher : LocalLauncher)(join(dir, 'log'));
   // A long timeout, so that a busy machine causes no failover.
   const set = await startRedisSet({ launcher, dir, keyPrefix: TEST_PREFIXES, downAfterMs: 60_000 });
+  await filling;
   project.provide('sentinels', set.sentinels);
   project.provide('secrets', set.secrets);
   return async () => {
