@@ -1,6 +1,6 @@
 // Opens the data of every release that has webhooks and spaces. Identities must not change, and spaces must stay apart.
 import { describe, expect, test } from 'vitest';
-import { CONFIGURED_RELEASES, readConfiguredLedger, serveRelease } from '../support/released/archive.ts';
+import { CONFIGURED_RELEASES, readConfiguredLedger, sharedRelease } from '../support/released/archive.ts';
 import { itemsOfWebhooks, type SavedItem } from '../support/released/ledger.ts';
 import { sendWebhook } from '../support/released/sample-webhooks.ts';
 
@@ -14,9 +14,10 @@ test('there is such a release', () => {
 
 describe.each(CONFIGURED_RELEASES)('the data of %s', (release) => {
   const { webhooks, spaces, items: outside } = readConfiguredLedger(release);
+  const served = sharedRelease(release);
 
   test('has the items of each webhook, and recognises it when its sender repeats it', async () => {
-    const { url, callerOf } = await serveRelease(release);
+    const { url, callerOf } = served();
     for (const webhook of webhooks) {
       const reader = callerOf(webhook.space ?? 'main');
       for (const item of webhook.items) expect(await reader.get(`/v1/items/${item.id}`)).toMatchObject(item);
@@ -29,7 +30,7 @@ describe.each(CONFIGURED_RELEASES)('the data of %s', (release) => {
   });
 
   test('shows the items of a space in this space only, and recognises them there', async () => {
-    const { callerOf } = await serveRelease(release);
+    const { callerOf } = served();
     for (const [space, { items, erased }] of Object.entries(spaces)) {
       const own = callerOf(space);
       const all = [...items, ...itemsOfWebhooks(webhooks, space)].toSorted(byId);

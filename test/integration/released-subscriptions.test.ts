@@ -3,7 +3,13 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { CONFIGURED_RELEASES, readConfiguredLedger, serveRelease, settingsOf } from '../support/released/archive.ts';
+import {
+  CONFIGURED_RELEASES,
+  readConfiguredLedger,
+  serveRelease,
+  settingsOf,
+  sharedRelease,
+} from '../support/released/archive.ts';
 import type { Caller } from '../support/released/caller.ts';
 import type { Progress, SavedItem, SavedSubscription } from '../support/released/ledger.ts';
 import type { Delivered } from '../support/released/recorded-worker.ts';
@@ -17,9 +23,11 @@ const MAX_EMPTY_PULLS = 30;
 
 describe.each(CONFIGURED_RELEASES)('the subscriptions of %s', (release) => {
   const { subscriptions } = readConfiguredLedger(release);
+  // For the first test, which only reads, and the second.
+  const served = sharedRelease(release);
 
   test('show where their items stand', async () => {
-    const { callerOf } = await serveRelease(release);
+    const { callerOf } = served();
     for (const [name, saved] of Object.entries(subscriptions)) {
       const caller = callerOf(saved.caller);
       const parked = itemsIn(saved, 'parked').map(({ id, attempts, error }) => ({ id, attempts, error, item: { id } }));
@@ -43,7 +51,7 @@ describe.each(CONFIGURED_RELEASES)('the subscriptions of %s', (release) => {
   });
 
   test('deliver what is due, accept old receipts, retry parked items, and deliver nothing twice', async () => {
-    const { callerOf } = await serveRelease(release);
+    const { callerOf } = served();
     for (const [name, saved] of Object.entries(subscriptions)) {
       const operator = callerOf(saved.caller === 'worker' ? 'main' : saved.caller);
       await expectAllDelivered(name, saved, callerOf(saved.caller), operator);

@@ -21,6 +21,7 @@ const FOR_NEW_DATA = ['PARTITIONS', 'INDEX_BUCKETS'];
 
 const contractOf = (path: string) => contractIn(read(path) as Record<string, unknown>);
 const now = await readLists(ROOT);
+const contractNow = contractOf('docs/openapi.json');
 const missing = (before: readonly string[], today: readonly string[]): string[] => {
   const known = new Set(today);
   return before.filter((one) => !known.has(one));
@@ -61,7 +62,7 @@ describe.each(VERSIONS)('%s', (version) => {
   test('requests and responses have the same members', () => {
     const contract = contractOf(`test/released/${version}/openapi.json`);
     expect(contract.length).toBeGreaterThan(3_000);
-    expect(missing(contract, contractOf('docs/openapi.json'))).toEqual([]);
+    expect(missing(contract, contractNow)).toEqual([]);
   });
 });
 

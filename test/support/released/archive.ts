@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
+import { beforeAll } from 'vitest';
 import { RedisServer } from '../redis-server.ts';
 import { ServiceProcess } from '../service-process.ts';
 import { Caller } from './caller.ts';
@@ -48,9 +49,18 @@ export async function startReleasedRedis(release: string): Promise<RedisServer> 
 /** Starts today's service on a copy of the data, until the end of the test. `callerOf` takes a name in `apiKeys`. */
 export async function serveRelease(release: string, settings: Readonly<Record<string, string>> = {}) {
   const redis = await startReleasedRedis(release);
-  const url = await new ServiceProcess({ REDIS_URL: redis.url, ...settingsOf(release), ...settings }).ready();
+  const service = new ServiceProcess({ REDIS_URL: redis.url, ...settingsOf(release), ...settings });
+  const url = await service.ready();
   const { apiKeys = {} } = readLedger(release);
-  return { url, callerOf: (name: string): Caller => new Caller(url, apiKeys[name]) };
+  const close = () => service[Symbol.asyncDispose]().then(redis[Symbol.asyncDispose]);
+  return { url, callerOf: (name: string): Caller => new Caller(url, apiKeys[name]), close };
+}
+
+/** The same for all tests of a suite, because a start takes seconds. Returns a function that gives it to a test. */
+export function sharedRelease(release: string): () => Awaited<ReturnType<typeof serveRelease>> {
+  let served: Awaited<ReturnType<typeof serveRelease>>;
+  beforeAll(async () => (served = await serveRelease(release)).close);
+  return () => served;
 }
 
 const renewExpiries = (commands: string): string =>
