@@ -57,7 +57,7 @@ test('after a replay by another instance, the earlier items of other partitions 
   const ids = [...(await savePaid()), ...(await savePaid())];
   await settle(await take(), DONE);
   // The regular count would notice the replay before the new item comes.
-  const { eval: run } = Redis.prototype;
+  const run = Reflect.get(Redis.prototype, 'eval');
   using scripts = vi.spyOn(Redis.prototype, 'eval').mockImplementation(function (this: Redis, ...args) {
     return String(args[0]).includes('Counts open items') ? Promise.reject(new Error('not now')) : run.apply(this, args);
   });
