@@ -32,6 +32,9 @@ const ALONE = [
   'three-machines*',
 ].map((name) => `test/slow/${name}.test.ts`);
 
+/** These wrap built-in methods. V8 then gives up its fast paths for good, and later files of the process would crawl. */
+const WRAP_BUILT_INS = ['test/unit/search/steps.test.ts'];
+
 const CONSOLE_PATH = 'test/browser/path.test.ts';
 const BUILD_CONSOLE = 'test/support/build-console.ts';
 
@@ -50,7 +53,7 @@ const SIDE_BY_SIDE = {
 };
 
 /** Vitest begins with large files. These are small but long, and would run alone at the end. */
-const LONG = /\/(?:parser-growth|released-lists)\.test\.ts$/;
+const LONG = /\/(?:parser-growth|released-lists|search\/steps)\.test\.ts$/;
 
 class LongFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -77,7 +80,16 @@ export default defineConfig({
       reportOnFailure: true,
     },
     projects: [
-      { test: { name: 'unit', include: ['test/unit/**/*.test.ts'], ...SHARED_PROCESS, ...SIDE_BY_SIDE } },
+      {
+        test: {
+          name: 'unit',
+          include: ['test/unit/**/*.test.ts'],
+          exclude: WRAP_BUILT_INS,
+          ...SHARED_PROCESS,
+          ...SIDE_BY_SIDE,
+        },
+      },
+      { test: { name: 'unit-alone', include: WRAP_BUILT_INS, ...SHARED_PROCESS, isolate: true, ...SIDE_BY_SIDE } },
       {
         test: {
           name: 'integration',

@@ -47,7 +47,7 @@ const filesIn = (folders: string): string[] => globSync(`test/{${folders}}/**/*.
 /** What `npm test` and `npm run test:system` run. `.ci/run` records the same files, so they need not run twice. */
 export const TESTS: readonly Part[] = [
   script('npm run lint'),
-  testFiles(['unit', 'integration', 'cluster'], filesIn('unit,integration,cluster')),
+  testFiles(['unit', 'unit-alone', 'integration', 'cluster'], filesIn('unit,integration,cluster')),
   testFiles(['system', 'browser-path', 'browser'], filesIn('system,browser')),
 ];
 
