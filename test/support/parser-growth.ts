@@ -19,7 +19,7 @@ const { csvForm } = await import('../../client/cli/csv-form.ts');
 const { importLines } = await import('../../client/cli/import-lines.ts');
 const { SseParser } = await import('../../client/sse-parser.ts');
 
-/** A text for each size. */
+/** A text for each size. Only built-in functions may repeat, or their blocks count as those of the parser. */
 type Shape = (times: number) => string;
 
 const around = (opening: readonly string[], closing: readonly string[]): [string, Shape][] =>
@@ -37,7 +37,7 @@ const JSON_SHAPES: readonly [string, Shape][] = [
   ...repeated('[', ['1,', '"a",', '"\\"\\\\",', '{"a":1},', '[],', '1.10,', '0.1000000000000000055,', ' '], '0]'),
   ...repeated('["', ['a', '\\"', '\\\\', '\\u00e4', '[', ','], '"]'),
   ...repeated('[0.', ['0', '1'], '1]'),
-  ['{"0":0,"1":0…}', (n) => `{${Array.from({ length: n }, (_, i) => `"${i}":0`).join()}}`],
+  ['{"0":0,"1":0…}', (n) => `{"${[...Array(n).keys()].join('":0,"')}":0}`],
 ];
 
 /** All texts of two units, in turn or one after the other. */
@@ -199,7 +199,7 @@ const faults: Record<string, string[]> = {};
 for (const [name, shapes, parse] of PARSERS) {
   faults[name] = [];
   // The first call loads and compiles.
-  await parse(shapes[0]?.[1](1) ?? '');
+  await stepsOf(() => parse(shapes[0]?.[1](1) ?? ''));
   for (const [label, shape] of shapes) {
     // Quadratic work shows each time, at both sizes. What the runtime allocates for itself does not come again, and a parser
     // that works in another way above a limit, such as 1,000 members, makes one step.

@@ -60,12 +60,12 @@ let collectedBytes = usedBytes();
 
 export type Steps = { readonly blocks: number; readonly bytes: number; readonly passed: number };
 
+/** Its blocks are all since the last call, because taking the counts is slow. So do little between two calls. */
 export async function stepsOf(work: () => unknown): Promise<Steps> {
   if (usedBytes() > collectedBytes + MAX_UNCOLLECTED_BYTES) {
     globalThis.gc?.();
     collectedBytes = usedBytes();
   }
-  takeBlocks();
   passed = 0;
   const before = usedBytes();
   await work();
