@@ -19,6 +19,7 @@ import { readKeyFile } from '../../../src/access/key-file.ts';
 import { keysFolder } from '../../../src/access/key-path.ts';
 import { Keyring, mayUse } from '../../../src/access/keyring.ts';
 import { ROOT } from '../../../stack/root.ts';
+import { COMPILE_CACHE } from '../../support/compile-cache.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const NOW = new Date();
@@ -268,7 +269,7 @@ test.each([
   [['create', '--help'], 0, /--expires-days/, /^$/],
   [[], 2, /--expires-days/, /^$/],
 ])('the command %j ends with %i, and only its result is on standard output', (args, status, stdout, stderr) => {
-  const options = { cwd: dir, env: {}, encoding: 'utf8' } as const;
+  const options = { cwd: dir, env: COMPILE_CACHE, encoding: 'utf8' } as const;
   const ended = spawnSync(process.execPath, [join(ROOT, 'src/access/main.ts'), ...args], options);
   expect([ended.status, ended.stdout, ended.stderr]).toEqual([
     status,

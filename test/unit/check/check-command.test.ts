@@ -7,6 +7,7 @@ import { expect, test } from 'vitest';
 import { runKeyCommand } from '../../../src/access/key-command.ts';
 import { runCheckCommand, runWithLookups } from '../../../src/check/check-command.ts';
 import { ROOT } from '../../../stack/root.ts';
+import { COMPILE_CACHE } from '../../support/compile-cache.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const SECRET = 'bWFkZS11cC1zZWNyZXQtZm9yLXRoZXNlLXRlc3Rz';
@@ -126,7 +127,7 @@ test.each([
   const { cwd } = project({ 'sources.json': '' }).shell;
   const ended = spawnSync(process.execPath, [join(ROOT, 'src/check/main.ts'), ...args], {
     cwd,
-    env: {},
+    env: COMPILE_CACHE,
     encoding: 'utf8',
   });
   expect([ended.status, ended.stdout, ended.stderr]).toEqual([2, '', expect.stringContaining(text)]);
@@ -152,7 +153,11 @@ test.each(['API_KEYS_FILE', 'SOURCES_FILE', 'SUBSCRIPTIONS_FILE'])(
   'the command checks the file in %s and fails for its mistake, unless it is given a folder',
   (setting) => {
     const { shell } = project({ 'sources.json': '{ "sources": {} }', 'other.json': '{' });
-    const options = { cwd: shell.cwd, env: { [setting]: 'keys/other.json' }, encoding: 'utf8' } as const;
+    const options = {
+      cwd: shell.cwd,
+      env: { ...COMPILE_CACHE, [setting]: 'keys/other.json' },
+      encoding: 'utf8',
+    } as const;
     const run = (...args: string[]) => spawnSync(process.execPath, [join(ROOT, 'src/check/main.ts'), ...args], options);
     expect(run()).toMatchObject({
       status: 1,
