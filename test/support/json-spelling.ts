@@ -1,5 +1,6 @@
 // Formats JSON values in random valid ways.
 import fc from 'fast-check';
+import { anyCharacter } from './any-character.ts';
 
 export type JsonValue =
   | string
@@ -14,7 +15,7 @@ export type Choose = (ways: number) => number;
 
 /** Any JSON value, including names that JavaScript treats specially. */
 export const jsonValues = fc
-  .jsonValue({ stringUnit: 'binary' })
+  .jsonValue({ stringUnit: anyCharacter })
   .chain((value) =>
     fc
       .constantFrom('__proto__', 'constructor', 'toJSON', 'a', '')

@@ -8,12 +8,13 @@ import { doubtsAbout } from '../../../src/access/file-findings.ts';
 import { FileError, jsonIn, parseFile, readTextFile, secretsIn } from '../../../src/access/json-file.ts';
 import { nearest } from '../../../src/access/schema-messages.ts';
 import { secretLinesIn } from '../../../src/access/secret-file.ts';
+import { anyCharacter } from '../../support/any-character.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const dir = temporaryFolder('json-file');
 
 test('JSON means what it means to JSON.parse', () => {
-  const text = fc.oneof(fc.json({ stringUnit: 'binary' }), fc.constant('{"__proto__":{"a":1},"b":"//","b":"/*"}'));
+  const text = fc.oneof(fc.json({ stringUnit: anyCharacter }), fc.constant('{"__proto__":{"a":1},"b":"//","b":"/*"}'));
   fc.assert(
     fc.property(text, (json) => {
       expect(JSON.stringify(jsonIn(json))).toBe(JSON.stringify(JSON.parse(json)));

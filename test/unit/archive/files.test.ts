@@ -20,6 +20,7 @@ import { archivedItemOf, entryOf } from '../../../src/redis/read-through/archive
 import type { StreamEntry } from '../../../src/redis/data/stream-entry.ts';
 import { termOfOrigin, TERMS_VERSION } from '../../../src/search/terms.ts';
 import { event } from '../../../stack/events.ts';
+import { anyCharacter } from '../../support/any-character.ts';
 import { entryFieldsOf } from '../../support/entry-fields.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
@@ -56,7 +57,7 @@ const allItems = async (files: MemoryFiles, segment: Segment, mode: 'whole' | 'p
   (await Array.fromAsync((await openSegment(files, segment, mode)).allLines())).map(itemIn);
 
 test('every entry comes back from a file as it was in the log', async () => {
-  const text = fc.string({ unit: 'binary' });
+  const text = fc.string({ unit: anyCharacter });
   const original = fc.record(
     {
       method: fc.constant('PUT'),

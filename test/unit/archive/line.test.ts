@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { lineOf } from '../../../src/archive/line.ts';
 import { event } from '../../../stack/events.ts';
+import { anyCharacter } from '../../support/any-character.ts';
 
 const ITEM = {
   partition: 3,
@@ -18,7 +19,7 @@ const ITEM = {
 test('for real events, any text, and bytes that are no UTF-8', () => {
   const texts = fc.oneof(
     fc.nat(100).map((n) => event(n).body),
-    fc.string({ unit: 'binary' }),
+    fc.string({ unit: anyCharacter }),
     fc.string({ unit: 'binary-ascii' }),
     fc.constant('\ufeff\u2028\u0085'),
   );

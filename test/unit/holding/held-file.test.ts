@@ -6,6 +6,7 @@ import { identityOfEvent } from '../../../src/items/content.ts';
 import type { LateWebhook } from '../../../src/items/late-webhook.ts';
 import { requestOf } from '../../../src/items/original.ts';
 import { itemsOf } from '../../../src/sources/webhook-items.ts';
+import { anyCharacter } from '../../support/any-character.ts';
 import { lateWebhook } from '../../support/late-webhook.ts';
 import { sourceWith, webhook } from '../../support/sources.ts';
 
@@ -27,7 +28,7 @@ test('every body comes back byte for byte, with the same identity', () => {
   const body = fc.oneof(
     fc.uint8Array(),
     fc.json(),
-    fc.string({ unit: 'binary' }),
+    fc.string({ unit: anyCharacter }),
     fc.constant('[{"id":1}, {"id":2.0}]'),
   );
   const type = fc.constantFrom(

@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readPulled } from '../../../src/push/pulled-items.ts';
+import { anyCharacter } from '../../support/any-character.ts';
 
 const itemOf = (content: string): string =>
   `{"id":"1-0-0","content":${content},"source":"shöp","headers":{"item":"}"}}`;
@@ -10,7 +11,7 @@ const responseOf = (contents: readonly string[]): Buffer => {
   return Buffer.from(`{"deliveries":[${deliveries.join()}],"results":[{"receipt":"q"}],"leaseSeconds":30}`);
 };
 const tricky = fc.constantFrom('"\\\\"', '"\\"}]"', '{"item":{"content":[]}}', '12345678901234567890.0', '"😀"');
-const spaced = fc.jsonValue({ stringUnit: 'binary' }).map((value) => JSON.stringify(value, null, 1));
+const spaced = fc.jsonValue({ stringUnit: anyCharacter }).map((value) => JSON.stringify(value, null, 1));
 const contents = fc.array(fc.oneof(tricky, spaced), { maxLength: 4 });
 
 test('each item keeps its bytes, and the rest is parsed', () => {

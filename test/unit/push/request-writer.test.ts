@@ -10,6 +10,7 @@ import type { PulledItem } from '../../../src/push/pulled-items.ts';
 import { requestWriter } from '../../../src/push/request-writer.ts';
 import { withoutCredentials } from '../../../src/push/withhold.ts';
 import { shownAddress } from '../../../src/subscriptions/shown-setup.ts';
+import { anyCharacter } from '../../support/any-character.ts';
 import { itemWith } from '../../support/own-body.ts';
 import { receiverOf, receiversIn } from '../../support/push.ts';
 
@@ -47,7 +48,7 @@ const SIGNS = [
   '\ud800',
 ];
 const hostile = fc
-  .array(fc.oneof(fc.constantFrom(...SIGNS, '{id}', '$&', 'čĊ'), fc.string({ unit: 'binary', maxLength: 3 })))
+  .array(fc.oneof(fc.constantFrom(...SIGNS, '{id}', '$&', 'čĊ'), fc.string({ unit: anyCharacter, maxLength: 3 })))
   .map((parts) => parts.join(''));
 
 test('no value changes the host, leaves its segment or its parameter, or breaks a header', () => {

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { Body } from '../../../src/items/body/body.ts';
 import { pathOf } from '../../../src/items/json/json-pointer.ts';
 import { keyAt, keyOfRest, keyPlace } from '../../../src/sources/dedup-key.ts';
+import { anyCharacter } from '../../support/any-character.ts';
 
 const key = (rules: readonly string[], json: string | null, headers: Record<string, string> = {}) =>
   keyAt(
@@ -43,7 +44,7 @@ test('a rule can select members of objects and arrays, and needs all of them', (
 
 test('keys are equal only for equal values, even if they are long, malformed or look like a digest', () => {
   const spellings = fc.oneof(
-    fc.string({ unit: 'binary', maxLength: 400 }),
+    fc.string({ unit: anyCharacter, maxLength: 400 }),
     fc.constantFrom('\ud800', '\ud801', '\ufffd', 'x'.repeat(255), 'x'.repeat(256), 'x'.repeat(257)),
   );
   fc.assert(

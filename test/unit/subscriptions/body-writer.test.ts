@@ -3,11 +3,12 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { doubtsAbout } from '../../../src/access/file-findings.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { anyCharacter } from '../../support/any-character.ts';
 import { bodyOf, itemWith, writtenFor } from '../../support/own-body.ts';
 
 const FORM = 'application/x-www-form-urlencoded';
 const anyText = fc.oneof(
-  fc.string({ unit: 'binary' }),
+  fc.string({ unit: anyCharacter }),
   fc.string({ unit: fc.constantFrom(...Array.from('"\\&=+%2,}\n')) }),
 );
 

@@ -4,12 +4,13 @@ import { expect, test } from 'vitest';
 import { MAX_BATCH_VALUES, readBatch } from '../../../../src/http/save/item-body.ts';
 import { MAX_BODY_BYTES } from '../../../../src/http/limits/limits.ts';
 import { partsOf } from '../../../../src/items/json/json-scan.ts';
+import { anyCharacter } from '../../../support/any-character.ts';
 import { choices, jsonValues, spell } from '../../../support/json-spelling.ts';
 
 const NO_LIMITS = { maxContentBytes: Infinity, maxContentLevels: Infinity };
 
 test('the parts of an object or array are its members with their original text', () => {
-  const containers = fc.oneof(fc.array(jsonValues), fc.dictionary(fc.string({ unit: 'binary' }), jsonValues));
+  const containers = fc.oneof(fc.array(jsonValues), fc.dictionary(fc.string({ unit: anyCharacter }), jsonValues));
   fc.assert(
     fc.property(containers, choices, (value, choose) => {
       const text = spell(value, choose);

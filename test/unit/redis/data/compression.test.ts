@@ -4,12 +4,13 @@ import { expect, test } from 'vitest';
 import { EncodedContent } from '../../../../src/items/content.ts';
 import { compressed, decompressed } from '../../../../src/redis/data/compression.ts';
 import { event } from '../../../../stack/events.ts';
+import { anyCharacter } from '../../../support/any-character.ts';
 
 const storedOf = (text: string): Buffer => Buffer.from(compressed({ kind: 'string', text }));
 
 test('every text comes back, and never takes more room', () => {
   const repeated = fc
-    .tuple(fc.string({ unit: 'binary', maxLength: 40 }), fc.nat(300))
+    .tuple(fc.string({ unit: anyCharacter, maxLength: 40 }), fc.nat(300))
     .map(([text, times]) => text.repeat(times));
   fc.assert(
     fc.property(repeated, (text) => {
