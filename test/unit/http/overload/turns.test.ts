@@ -58,6 +58,15 @@ test('in a lasting overload, the queue gets short, so that a sudden slowdown ref
   expect(turns.busyMs).toBeGreaterThan(12_000);
 });
 
+test('the queue also gets short on a machine so fast that only its limit of requests refuses', async () => {
+  const { clock, send, waitsOf } = open();
+  for (; clock.nowMs < 5_000; clock.nowMs += 4) {
+    send(LOUD, 64);
+    await setImmediate();
+  }
+  expect(Math.max(...waitsOf(LOUD, 'granted').slice(-800))).toBeLessThan(400);
+});
+
 test('after an overload, the long queue takes the next short burst again', async () => {
   const { run, waitsOf } = open();
   await run(6, [LOUD, 1_600]);
