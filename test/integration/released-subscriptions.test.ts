@@ -3,13 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import {
-  CONFIGURED_RELEASES,
-  readConfiguredLedger,
-  serveRelease,
-  settingsOf,
-  sharedRelease,
-} from '../support/released/archive.ts';
+import { CONFIGURED_RELEASES, readConfiguredLedger, settingsOf, sharedRelease } from '../support/released/archive.ts';
 import type { Caller } from '../support/released/caller.ts';
 import type { Progress, SavedItem, SavedSubscription } from '../support/released/ledger.ts';
 import type { Delivered } from '../support/released/recorded-worker.ts';
@@ -57,10 +51,28 @@ describe.each(CONFIGURED_RELEASES)('the subscriptions of %s', (release) => {
       await expectAllDelivered(name, saved, callerOf(saved.caller), operator);
     }
   });
+});
+
+describe.each(CONFIGURED_RELEASES)('after a start with an empty file, the subscriptions of %s', (release) => {
+  const { subscriptions } = readConfiguredLedger(release);
+  const file = join(temporaryFolder('subscriptions'), 'subscriptions.json');
+  writeFileSync(file, '{"subscriptions":{}}');
+  // The first test fills the file again. Each works on another subscription.
+  const served = sharedRelease(release, { SUBSCRIPTIONS_FILE: file });
+
+  test('keep their place while they are not in the file', async () => {
+    const main = served().callerOf('main');
+    const saved = subscriptions['work'] as SavedSubscription;
+    const parked = itemsIn(saved, 'parked').length;
+    expect(await main.get('/v1/subscriptions/work')).toMatchObject({ state: 'paused', parked });
+
+    writeFileSync(file, readFileSync(settingsOf(release)['SUBSCRIPTIONS_FILE'] ?? ''));
+    await expect.poll(() => main.get('/v1/subscriptions/work')).toMatchObject({ state: 'active' });
+    await expectAllDelivered('work', saved, main, main);
+  });
 
   test('put a new item behind the old ones with its order key', async () => {
-    const { callerOf } = await serveRelease(release);
-    const main = callerOf('main');
+    const main = served().callerOf('main');
     const saved = subscriptions['ordered'] as SavedSubscription;
     const items = { ...saved.items };
     const orderQueues = [];
@@ -73,19 +85,6 @@ describe.each(CONFIGURED_RELEASES)('the subscriptions of %s', (release) => {
       orderQueues.push({ value, ids: [...ids, id] });
     }
     await expectAllDelivered('ordered', { ...saved, items, orderQueues }, main, main);
-  });
-
-  test('keep their place while they are not in the file', async () => {
-    const file = join(temporaryFolder('subscriptions'), 'subscriptions.json');
-    writeFileSync(file, '{"subscriptions":{}}');
-    const main = (await serveRelease(release, { SUBSCRIPTIONS_FILE: file })).callerOf('main');
-    const saved = subscriptions['work'] as SavedSubscription;
-    const parked = itemsIn(saved, 'parked').length;
-    expect(await main.get('/v1/subscriptions/work')).toMatchObject({ state: 'paused', parked });
-
-    writeFileSync(file, readFileSync(settingsOf(release)['SUBSCRIPTIONS_FILE'] ?? ''));
-    await expect.poll(() => main.get('/v1/subscriptions/work')).toMatchObject({ state: 'active' });
-    await expectAllDelivered('work', saved, main, main);
   });
 });
 

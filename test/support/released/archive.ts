@@ -47,7 +47,7 @@ export async function startReleasedRedis(release: string): Promise<RedisServer> 
 }
 
 /** Starts today's service on a copy of the data, until the end of the test. `callerOf` takes a name in `apiKeys`. */
-export async function serveRelease(release: string, settings: Readonly<Record<string, string>> = {}) {
+async function serveRelease(release: string, settings: Readonly<Record<string, string>> = {}) {
   const redis = await startReleasedRedis(release);
   const service = new ServiceProcess({ REDIS_URL: redis.url, ...settingsOf(release), ...settings });
   const url = await service.ready();
@@ -57,9 +57,11 @@ export async function serveRelease(release: string, settings: Readonly<Record<st
 }
 
 /** The same for all tests of a suite, because a start takes seconds. Returns a function that gives it to a test. */
-export function sharedRelease(release: string): () => Awaited<ReturnType<typeof serveRelease>> {
+export function sharedRelease(
+  ...args: Parameters<typeof serveRelease>
+): () => Awaited<ReturnType<typeof serveRelease>> {
   let served: Awaited<ReturnType<typeof serveRelease>>;
-  beforeAll(async () => (served = await serveRelease(release)).close);
+  beforeAll(async () => (served = await serveRelease(...args)).close);
   return () => served;
 }
 
