@@ -3,7 +3,7 @@ import { Redis } from 'ioredis';
 import { expect, test, vi } from 'vitest';
 import type { TakeArgs } from '../../src/redis/deliver/delivery-calls.ts';
 import { DeliveryScript } from '../../src/redis/deliver/delivery-script.ts';
-import { WorkWatch } from '../../src/redis/deliver/work-watch.ts';
+import { Passed, WorkWatch } from '../../src/redis/deliver/work-watch.ts';
 import { DONE, idsOf, ofType, subscribe } from '../support/delivery-examples.ts';
 import { atEnd } from '../support/ending.ts';
 import { openRedisStore } from '../support/redis-deliveries.ts';
@@ -41,6 +41,14 @@ async function open() {
   return { ...store, ...subscription, wait, savePaid, takes };
 }
 
+/** The regular count would end the wait before the new item comes. */
+function withoutCounts() {
+  const run = Reflect.get(Redis.prototype, 'eval');
+  return vi.spyOn(Redis.prototype, 'eval').mockImplementation(function (this: Redis, ...args) {
+    return String(args[0]).includes('Counts open items') ? Promise.reject(new Error('not now')) : run.apply(this, args);
+  });
+}
+
 test('its take reads at most two partitions, but all of them while an item is open', async () => {
   const { wait, savePaid, takes } = await open();
   for (const told of [[1, 2], [PARTITIONS]]) {
@@ -51,22 +59,31 @@ test('its take reads at most two partitions, but all of them while an item is op
   }
 });
 
-test('after a replay by another instance, the earlier items of other partitions come, too', async () => {
-  const { name, instance, wait, savePaid, take, settle } = await open();
-  const other = await instance();
-  const ids = [...(await savePaid()), ...(await savePaid())];
-  await settle(await take(), DONE);
-  // The regular count would notice the replay before the new item comes.
-  const run = Reflect.get(Redis.prototype, 'eval');
-  using scripts = vi.spyOn(Redis.prototype, 'eval').mockImplementation(function (this: Redis, ...args) {
-    return String(args[0]).includes('Counts open items') ? Promise.reject(new Error('not now')) : run.apply(this, args);
-  });
+test('its take reads all partitions when the positions of passed items are due to be stored', async () => {
+  const { wait, savePaid, takes } = await open();
+  using _counts = withoutCounts();
+  using _isOld = vi.spyOn(Passed.prototype, 'isOld').mockReturnValue(true);
   const { taking } = await wait();
-  await other.seek(name, 'beginning');
-  const taken = [...(await (await subscribe({ deliveries: other }, ofType('paid'))).take({ max: 1 }))];
-  ids.push(...(await savePaid()));
-  taken.push(...(await taking));
-  scripts.mockRestore();
-  if (taken.length < ids.length) taken.push(...(await take(WAITING)));
-  expect(idsOf(taken).toSorted()).toEqual(ids.toSorted());
+  const ids = await savePaid();
+  expect(idsOf(await taking)).toEqual(ids);
+  expect(new Set((await takes()).map(({ told }) => told))).toEqual(new Set([PARTITIONS]));
 });
+
+test.each(['seek', 'remove'] as const)(
+  'after a %s by another instance, the earlier items of other partitions come, too',
+  async (change) => {
+    const { name, instance, wait, savePaid, take, settle } = await open();
+    const other = await instance();
+    const ids = [...(await savePaid()), ...(await savePaid())];
+    await settle(await take(), DONE);
+    using scripts = withoutCounts();
+    const { taking } = await wait();
+    await (change === 'seek' ? other.seek(name, 'beginning') : other.remove(name));
+    const taken = [...(await (await subscribe({ deliveries: other }, ofType('paid'))).take({ max: 1 }))];
+    ids.push(...(await savePaid()));
+    taken.push(...(await taking));
+    scripts.mockRestore();
+    if (taken.length < ids.length) taken.push(...(await take(WAITING)));
+    expect(idsOf(taken).toSorted()).toEqual(ids.toSorted());
+  },
+);
