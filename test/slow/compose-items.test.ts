@@ -126,7 +126,9 @@ async function openServer() {
         // A double save makes the count too high, and so does a webhook that was saved after its 503.
         await sender.expectAllKept();
         const turnedAway = `turned away: ${JSON.stringify(sender.turnedAway)}`;
-        expect(restored, turnedAway).toContain(`Restored ${sender.acknowledged.size - held} items`);
+        expect(restored, turnedAway).toContain(
+          `Restored ${(sender.acknowledged.size - held).toLocaleString('en')} items`,
+        );
         expect(Number(/has also saved (\d+) held or new/.exec(restored)?.[1] ?? 0)).toBe(held);
       };
       return { sender, apiKey, expectWhole, expectRestored };
@@ -279,7 +281,7 @@ test(
     const text = readFileSync(join(server.backups, backups.at(-1) ?? '', 'RESTORE.txt'), 'utf8');
     const commands = text.match(/^ {2}.*\n/gm)?.join('') ?? '';
     const restored = await server.run(commands.replace(join(server.dir, 'backups'), server.backups));
-    expect(restored).toContain(`Restored ${sender.acknowledged.size} items`);
+    expect(restored).toContain(`Restored ${sender.acknowledged.size.toLocaleString('en')} items`);
     await expectWhole();
     expect(sender.turnedAway).toEqual([]);
   },

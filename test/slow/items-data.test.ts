@@ -65,7 +65,7 @@ test.each(CASES)('$name', { timeout: 1_800_000 }, async ({ flags, hasBucket }) =
   expect(readdirSync(join(cwd, 'backups'))).toHaveLength(1);
   for (const lost of ['data', 'keys']) rmSync(join(cwd, lost), { recursive: true });
 
-  expect(await items('restore backups')).toContain(`Restored ${sender.acknowledged.size} items`);
+  expect(await items('restore backups')).toContain(`Restored ${sender.acknowledged.size.toLocaleString('en')} items`);
   await start();
   await sender.send();
   await sender.expectAllKept();
