@@ -61,8 +61,9 @@ test('its take reads at most two partitions, but all of them while an item is op
 
 test('its take reads all partitions when the positions of passed items are due to be stored', async () => {
   const { wait, savePaid, takes } = await open();
-  using _counts = withoutCounts();
-  using _isOld = vi.spyOn(Passed.prototype, 'isOld').mockReturnValue(true);
+  using spies = new DisposableStack();
+  spies.use(withoutCounts());
+  spies.use(vi.spyOn(Passed.prototype, 'isOld').mockReturnValue(true));
   const { taking } = await wait();
   const ids = await savePaid();
   expect(idsOf(await taking)).toEqual(ids);
