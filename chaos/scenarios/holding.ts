@@ -1,5 +1,5 @@
 // Faults of Redis, of instances and of the holding place, while a sender that never repeats posts webhooks.
-import { cpSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../../stack/root.ts';
 import { waitFor } from '../../stack/wait.ts';
@@ -128,7 +128,10 @@ const IN_FOLDER: readonly Scenario[] = [
       try {
         await whileFull(chaos, async () => {
           chaos.fault('the place gets a foreign label and foreign files');
-          cpSync(FOREIGN, `${path}/.`, { recursive: true, dereference: true });
+          cpSync(join(FOREIGN, 'held'), join(path, 'held'), { recursive: true });
+          // In one step, as an installation does it. A copy is empty for a moment, and an empty label adopts all files.
+          cpSync(join(FOREIGN, 'holding.json'), join(path, 'label.new'));
+          renameSync(join(path, 'label.new'), join(path, 'holding.json'));
           await sentMore(chaos, 'held');
         });
         const areLeft = async (): Promise<boolean> => {
