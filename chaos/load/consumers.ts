@@ -63,12 +63,15 @@ export class Consumers {
 
   /** If only the response was lost, the item never comes again, and nobody else learns that it is finished. */
   async #findFinished(): Promise<void> {
-    for (const { name, id, seen } of this.#unconfirmed) {
-      if (seen.doneAtMs < Infinity) continue;
-      const answer = await askService<HistoryAnswer>(this.#url, `items/${id}/deliveries`);
-      const isFinished = answer?.deliveries.some((one) => one.subscription === name && one.state === 'finished');
-      if (isFinished === true) seen.doneAtMs = Math.min(seen.doneAtMs, nowMs());
-    }
+    const open = this.#unconfirmed.filter(({ seen }) => seen.doneAtMs === Infinity);
+    // All at once, because a service that has not recovered takes seconds to refuse each request.
+    await Promise.all(
+      open.map(async ({ name, id, seen }) => {
+        const answer = await askService<HistoryAnswer>(this.#url, `items/${id}/deliveries`);
+        const isFinished = answer?.deliveries.some((one) => one.subscription === name && one.state === 'finished');
+        if (isFinished === true) seen.doneAtMs = Math.min(seen.doneAtMs, nowMs());
+      }),
+    );
   }
 
   async #work(name: string, items: Map<string, Seen>): Promise<void> {
