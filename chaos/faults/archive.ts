@@ -36,15 +36,19 @@ export async function segmentsMore(archiver: ArchiverPart, event: string, count:
   await waitFor(async () => (await read()) >= before + count, options);
 }
 
-/** Waits until any archiver has trimmed some more segments. */
-export async function trimmedMore(chaos: Chaos, count = 3): Promise<void> {
+/** Whether an archiver refuses to catch up, because Redis has other items than the archive. Nothing is saved from then on. */
+export const hasDiverged = ({ stack }: Chaos): boolean =>
+  stack.archivers.some(({ logPath }) => readFileSync(logPath, 'utf8').includes('have different histories'));
+
+/** Waits until any archiver has trimmed some more segments, or until that `isInVain`. */
+export async function trimmedMore(chaos: Chaos, count = 3, isInVain = (): boolean => false): Promise<void> {
   const options = { timeoutMs: TIMEOUT_MS, everyMs: 200, what: `fewer than ${count} segments were trimmed` };
   const read = async (): Promise<number> => {
     const counts = await Promise.all(chaos.stack.archivers.map((one) => metricOf(one, segmentsWith('trimmed'))));
     return counts.reduce((sum, one) => sum + one, 0);
   };
   const before = await waitFor(read, options);
-  await waitFor(async () => (await read()) >= before + count, options);
+  await waitFor(async () => isInVain() || (await read()) >= before + count, options);
 }
 
 /** The paths of the segments, the newest first. Call it while the archivers are frozen. */

@@ -2,13 +2,14 @@
 import type { RedisNode } from '../../stack/redis-node.ts';
 import { RedisSet } from '../../stack/redis-set.ts';
 import { savedAt } from '../faults/counts.ts';
-import { freezeAt, metricOf, trimmedMore } from '../faults/archive.ts';
+import { freezeAt, hasDiverged, metricOf, trimmedMore } from '../faults/archive.ts';
 import { type Chaos, PACKETS_LOST } from '../faults/chaos.ts';
 import { noteLogSize } from '../faults/power.ts';
 import type { Point } from '../system/archiver/signals.ts';
-import { fact, failover, type Scenario, twoFailovers, unconfirmed } from './scenario.ts';
+import { BeyondRepair, fact, failover, type Scenario, twoFailovers, unconfirmed } from './scenario.ts';
 
 export const BROUGHT_BACK = 'items that the failover removed came back from the archive';
+export const DIVERGED = 'the archive has other items than Redis, so the service stays down';
 const ONLY_ON_MASTER = 'items that only the master had';
 const UNSYNCED_LOST = 'files that a power cut took';
 const CAUGHT_UP = 'a Redis that got items from the archive';
@@ -62,7 +63,8 @@ export const ARCHIVE_AND_REDIS: readonly Scenario[] = [
       }
       await chaos.failedOver(master);
       // An archiver catches up before it trims again. That mostly repairs the damage, so the stored data would not show it.
-      await trimmedMore(chaos, 12);
+      await trimmedMore(chaos, 12, () => hasDiverged(chaos));
+      if (hasDiverged(chaos)) throw new BeyondRepair(DIVERGED);
       const restored = (await restoredItems(chaos)) - restoredBefore;
       if (restored > 0) chaos.wrongs.push(`${restored} ${BROUGHT_BACK}`);
     },

@@ -67,3 +67,6 @@ export function fact(name: string): Sign {
 export function missingSigns({ mustSee }: Scenario, evidence: Evidence): string[] {
   return mustSee.filter((sign) => !sign.seen(evidence)).map(({ what }) => what);
 }
+
+/** A scenario throws it for damage that keeps the instances from starting. The run is red, and its data is not read back. */
+export class BeyondRepair extends Error {}

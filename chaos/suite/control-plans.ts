@@ -2,7 +2,7 @@
 import type { FindingKind } from '../check/findings.ts';
 import type { Control } from '../controls/controls.ts';
 import { SCENARIOS } from '../scenarios/all.ts';
-import { BROUGHT_BACK, ONE_POWER_CUT } from '../scenarios/archive-and-redis.ts';
+import { BROUGHT_BACK, DIVERGED, ONE_POWER_CUT } from '../scenarios/archive-and-redis.ts';
 import { BURST, QUIET_FAILED } from '../scenarios/bursts.ts';
 import { LOCKS_STOLEN } from '../scenarios/instances.ts';
 import { POWER_CUT_EVERYWHERE } from '../scenarios/power.ts';
@@ -89,7 +89,7 @@ export function planOf(control: Control): ControlPlan {
         scenario: named('archive-unconfirmed'),
         red: (result) =>
           counted(result, 'stray', 'items archived that the failover removed') ??
-          result.why.find((reason) => reason.endsWith(BROUGHT_BACK)) ??
+          result.why.find((reason) => reason.endsWith(BROUGHT_BACK) || reason === DIVERGED) ??
           null,
       };
     case 'hold-answer-first':

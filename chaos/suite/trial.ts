@@ -25,7 +25,7 @@ import { Orders } from '../load/orders.ts';
 import { Reader } from '../load/reader.ts';
 import { Sender, type SenderStats } from '../load/sender.ts';
 import { Versions } from '../load/versions.ts';
-import { burst, held, missingSigns, outdated, type Scenario, timedPause } from '../scenarios/scenario.ts';
+import { BeyondRepair, burst, held, missingSigns, outdated, type Scenario, timedPause } from '../scenarios/scenario.ts';
 import { epochsOf, shardsOf } from '../system/servers.ts';
 import type { System } from '../system/system.ts';
 
@@ -121,6 +121,7 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
     saved,
     say,
   });
+  let isBeyondRepair = false;
   try {
     await chaos.savedMore(WARM_UP_SAVES, recoveryMs);
     if (trims) {
@@ -129,7 +130,8 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
     }
     await scenario.run(chaos);
   } catch (error) {
-    worse('void', (error as Error).message);
+    isBeyondRepair = error instanceof BeyondRepair;
+    worse(isBeyondRepair ? 'red' : 'void', (error as Error).message);
   }
   try {
     await chaos.recover();
@@ -172,10 +174,12 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   say(`checking ${journal.length} requests`);
   // A wrong view of the master loses no data, but the next fault could.
   await stack.redis.settled(recoveryMs).catch((error: Error) => worse('dead', error.message));
-  const stored = await readStack(stack, files).catch((error: Error) => {
-    worse('red', error.message);
-    return null;
-  });
+  const stored = isBeyondRepair
+    ? null
+    : await readStack(stack, files).catch((error: Error) => {
+        worse('red', error.message);
+        return null;
+      });
   const left = holding === null ? undefined : { files: await holding.files(), erased: erasedHeld };
   const findings =
     stored &&
