@@ -8,6 +8,8 @@ import { contentsAt, expectStoredOnce, statusOfPost, expectUnnoticed } from '../
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const dir = temporaryFolder('compose-operations');
+// Not in `dir`, because the folder of the keys is part of each backup.
+const backups = temporaryFolder('compose-operations-backups');
 // The instances run as their own user.
 chmodSync(dir, 0o755);
 const stack = await composeStack({ keysDir: dir });
@@ -71,10 +73,10 @@ test(
   { timeout },
   async () => {
     const [redis, instances] = [await idsOf(...SET), await idsOf('api')];
-    await load(() => stack.shell(`BACKUP_DIR=${dir}/backups sh ops/compose/update.sh`));
+    await load(() => stack.shell(`BACKUP_DIR=${backups} sh ops/compose/update.sh`));
     expect(await idsOf(...SET)).toEqual(redis);
     expect((await idsOf('api')).filter((id) => instances.includes(id))).toEqual([]);
-    expect(readdirSync(join(dir, 'backups'))).toEqual([expect.stringMatching(/^items-\d{8}T\d{6}Z$/)]);
+    expect(readdirSync(backups)).toEqual([expect.stringMatching(/^items-\d{8}T\d{6}Z$/)]);
     expect(await fired()).toEqual([]);
   },
 );
@@ -106,7 +108,7 @@ test.each([
   ['LOG_LEVEL=loud', 'sh ops/compose/update.sh', 'LOG_LEVEL Invalid option'],
 ])('with %s, the old instances continue after %s', async (mistake, command, reason) => {
   const before = await idsOf('api');
-  await expect(stack.shell(`${mistake} BACKUP_DIR=${dir} ${command}`)).rejects.toThrow(reason);
+  await expect(stack.shell(`${mistake} BACKUP_DIR=${backups} ${command}`)).rejects.toThrow(reason);
   expect(await idsOf('api')).toEqual(before);
 });
 
