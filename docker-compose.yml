@@ -86,7 +86,7 @@ x-site: &site
 
 x-redis: &redis
   <<: [*service, *data-hosts]
-  image: &redis-image ${REDIS_IMAGE:-redis:8.2.10}
+  image: &redis-image ${REDIS_IMAGE:-redis:8.2.11}
   user: redis
   command: [sh, /ops/redis/start-redis.sh]
   tmpfs: [/tmp]
@@ -124,7 +124,7 @@ services:
 
   nginx:
     <<: *service
-    image: nginx:1.30.7
+    image: nginx:1.30.8
     user: '101:101'
     # Not in "environment": a further variable there would replace nginx at the next update, also without a proxy.
     command: ${TRUST_PROXY:+env "TRUST_PROXY=${TRUST_PROXY:-}" "PUBLISH=${PUBLISH:-127.0.0.1}"} sh /ops/nginx/start.sh
@@ -494,7 +494,7 @@ services:
 
   prometheus:
     <<: *service
-    image: prom/prometheus:v3.13.3
+    image: prom/prometheus:v3.13.5
     user: '65534:65534'
     entrypoint: [sh, /etc/prometheus/start.sh]
     environment: { INSTANCES: '${INSTANCES:-2}', PROFILES: '${COMPOSE_PROFILES:-}' }

@@ -73,8 +73,8 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { image: 'redis:8.2.10', server: redis-server }
-          - { image: 'redis:8.6.7', server: redis-server }
+          - { image: 'redis:8.2.11', server: redis-server }
+          - { image: 'redis:8.6.8', server: redis-server }
           - { image: 'redis:8', server: redis-server }
           - { image: 'valkey/valkey:8.0', server: valkey-server }
           - { image: 'valkey/valkey:9', server: valkey-server }

@@ -9,7 +9,7 @@
 set -eu
 
 # Version 1.0.0 shipped 8.6.3, which lacks security fixes.
-NEWEST_8_6=redis:8.6.7
+NEWEST_8_6=redis:8.6.8
 MARK=' # An older Redis cannot read the data, see docs/update.md'
 IMAGE_SETTING="REDIS_IMAGE=\(.*\)${MARK}[[:space:]]*"
 FILE=docker-compose.kept-redis.yml

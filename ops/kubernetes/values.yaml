@@ -3,8 +3,8 @@
 images:
   # Empty: item-integration with the version of the chart.
   service: ''
-  nginx: nginx:1.30.7
-  # Empty: redis:8.2.10, or redis:8.6.7 for a release that has run 8.6, whose data 8.2 cannot read. If your tool renders the
+  nginx: nginx:1.30.8
+  # Empty: redis:8.2.11, or redis:8.6.8 for a release that has run 8.6, whose data 8.2 cannot read. If your tool renders the
   # chart without access to the cluster, as Argo CD does, or if you restore a backup, see docs/update.md#redis-versions.
   redis: ''
   redisExporter: oliver006/redis_exporter:v1.86.0

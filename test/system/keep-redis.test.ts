@@ -101,7 +101,7 @@ test('a rollback to 1.0.0 does not move 8.2 to 8.6', () => {
   expect([run(`redis-1 ${OURS}`).status, images()]).toEqual([0, [OURS]]);
 });
 
-test.each(['redis:8.6.12', 'registry.example.com/redis:8.6.7'])('%s stays if it is written into our line', (image) => {
+test.each(['redis:8.6.12', 'registry.example.com/redis:8.6.8'])('%s stays if it is written into our line', (image) => {
   const first = deployment('');
   first.run('redis-1 redis:8.6.3');
   const { run, images } = deployment(first.settings().replace(NEWEST_8_6, image));

@@ -239,7 +239,7 @@ describe('a Redis that a rollback cannot undo', () => {
   });
 
   test.each([
-    ['redis:8.2.10', 0],
+    ['redis:8.2.11', 0],
     ['mirror.example:5000/library/redis:8.2.9', 0],
     ['redis:latest', 1],
     ['valkey/valkey:8.2.9', 1],

@@ -11,7 +11,7 @@ const server = (version: string) => ({ 'redis-server': `echo Redis server v=${ve
 const FIX = `set REDIS_IMAGE=${NEWEST_8_6} in .env`;
 
 test.each([
-  ['8.6.3', '8.2.10', false],
+  ['8.6.3', '8.2.11', false],
   ['8.6.3', '7.0.15', false],
   ['8.6.3', '8.6.0', true],
   ['8.6.3', '8.10.2', true],
@@ -39,6 +39,6 @@ test.each(['start-redis', 'start-small', 'start-cluster-node'])('%s refuses the 
   writeFileSync(join(dir, 'password'), 'secret');
   const before = readdirSync(REDIS_DIR);
   const env = { REDIS_DIR, SECRETS: dir, ANNOUNCE: '127.0.0.1' };
-  const { status, stderr } = runWith(server('8.2.10'), dir, ['sh', join(ROOT, `ops/redis/${script}.sh`)], env);
+  const { status, stderr } = runWith(server('8.2.11'), dir, ['sh', join(ROOT, `ops/redis/${script}.sh`)], env);
   expect([status, stderr, readdirSync(REDIS_DIR)]).toEqual([1, expect.stringContaining(FIX), before]);
 });
