@@ -3,14 +3,17 @@
 # The target "standalone" adds Redis and nginx.
 # The stages before these two make no native code. They run on the builder's platform, because npm can hang under emulation.
 
-FROM --platform=${BUILDPLATFORM:-linux} node:24.21.0-slim AS dependencies
+# The workflows, the tests and the warning about an old Node read this line.
+ARG NODE_VERSION=24.24.0
+
+FROM --platform=${BUILDPLATFORM:-linux} node:${NODE_VERSION}-slim AS dependencies
 WORKDIR /app
 COPY package.json package-lock.json ./
 COPY src/package.json ./src/
 # No install scripts, because no production package needs one.
 RUN npm ci --workspace src --omit=dev --ignore-scripts --no-audit --no-fund
 
-FROM --platform=${BUILDPLATFORM:-linux} node:24.21.0-slim AS console
+FROM --platform=${BUILDPLATFORM:-linux} node:${NODE_VERSION}-slim AS console
 WORKDIR /app
 COPY package.json package-lock.json tsconfig.json ./
 COPY console/package.json ./console/
@@ -25,7 +28,7 @@ COPY docs ./docs
 RUN node console/build.mjs
 
 # The commands that "./items" passes on, as one file.
-FROM --platform=${BUILDPLATFORM:-linux} node:24.21.0-slim AS client
+FROM --platform=${BUILDPLATFORM:-linux} node:${NODE_VERSION}-slim AS client
 WORKDIR /app
 COPY package.json package-lock.json ./
 COPY client/package.json ./client/
@@ -37,17 +40,17 @@ COPY client ./client
 RUN node release/build.mjs --command
 
 # What "unpack" writes.
-FROM --platform=${BUILDPLATFORM:-linux} node:24.21.0-slim AS deployment
+FROM --platform=${BUILDPLATFORM:-linux} node:${NODE_VERSION}-slim AS deployment
 COPY . /app
 RUN sh /app/ops/items/pack.sh /app /deployment
 
 # Of git, the context has only the files that name the commit.
-FROM --platform=${BUILDPLATFORM:-linux} node:24.21.0-slim AS commit
+FROM --platform=${BUILDPLATFORM:-linux} node:${NODE_VERSION}-slim AS commit
 COPY . /app
 RUN node --print "require('/app/src/process/commit.ts').readCommit() ?? ''" >/COMMIT
 
 # What both images have in /app, besides the packages.
-FROM --platform=${BUILDPLATFORM:-linux} node:24.21.0-slim AS app
+FROM --platform=${BUILDPLATFORM:-linux} node:${NODE_VERSION}-slim AS app
 WORKDIR /app
 COPY package.json ./
 COPY src ./src
@@ -64,7 +67,7 @@ COPY --from=client /app/client/dist ./client/dist
 COPY --from=commit /COMMIT ./
 
 # The small deployment in one container, see docs/small.md: docker build --target standalone .
-FROM node:24.21.0-slim AS standalone
+FROM node:${NODE_VERSION}-slim AS standalone
 # A new volume gets the owner of /data. No VOLUME: Docker would make an unnamed one, which the next container does not get.
 RUN apt-get update \
   && DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends nginx redis-server tini \
@@ -87,7 +90,7 @@ ENTRYPOINT ["items"]
 CMD ["install"]
 
 # The default target.
-FROM node:24.21.0-slim
+FROM node:${NODE_VERSION}-slim
 LABEL org.opencontainers.image.version=1.1.0
 # By this, "./items" knows an image that has its steps.
 LABEL item-integration.command=items

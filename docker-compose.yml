@@ -536,8 +536,7 @@ services:
 
   # The sample receiver: docker compose logs alert-log
   alert-log:
-    <<: *service
-    image: node:24.21.0-slim
+    <<: [*service, *image]
     user: '1000:1000'
     command: [node, /ops/alertmanager/log-alerts.mts]
     networks: [metrics]
@@ -553,8 +552,7 @@ services:
 
   # Earlier releases had a Grafana here. With COMPOSE_PROFILES=grafana, its port now leads to the status page.
   grafana:
-    <<: *service
-    image: node:24.21.0-slim
+    <<: [*service, *image]
     profiles: [grafana]
     user: '1000:1000'
     command:
@@ -565,6 +563,10 @@ services:
         require('node:http').createServer((_, response) => response.writeHead(302, headers).end()).listen(3000);
     ports: ['127.0.0.1:${GRAFANA_PORT:-3030}:3000']
     networks: [dashboards]
+    healthcheck:
+      <<: *healthcheck
+      interval: 10s
+      test: [CMD, bash, -c, ': </dev/tcp/127.0.0.1/3000']
     deploy:
       resources:
         limits: { memory: 128m, pids: 50, cpus: '0.5' }

@@ -84,14 +84,15 @@ jobs:
     timeout-minutes: 15
     permissions:
       contents: write
+      # For trusted publishing to npm.
+      id-token: write
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
-      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with:
-          node-version: 24.21.0
-          registry-url: https://registry.npmjs.org
+      - uses: ./.github/actions/node
+      # npm takes the package only if it names the repository of this workflow.
+      - run: npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
       - run: npm ci --ignore-scripts && npm pkg delete private && npm pack
       - name: Attach it to the release on GitHub
         run: |
@@ -101,6 +102,6 @@ jobs:
           GH_TOKEN: ${{ secrets.GITHUB_TOKEN }}
       - name: Publish it to npm
         run: |
-          if [ -n "$NODE_AUTH_TOKEN" ]; then npm publish ./*.tgz; else echo '::warning::Not published to npm: the secret NPM_TOKEN is not set.'; fi
+          if [ -n "$PUBLISH_TO_NPM" ]; then npm publish ./*.tgz; else echo '::warning::Not published to npm: the variable PUBLISH_TO_NPM is not set.'; fi
         env:
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
+          PUBLISH_TO_NPM: ${{ vars.PUBLISH_TO_NPM }}

@@ -24,9 +24,7 @@ jobs:
           persist-credentials: false
           # For the updates from earlier releases.
           fetch-depth: 0
-      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with:
-          node-version: 24.21.0
+      - uses: ./.github/actions/node
       # Ubuntu forbids the user namespaces in which the chaos suite cuts networks.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: npm run test:all
@@ -38,9 +36,7 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
-      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with:
-          node-version: 24.21.0
+      - uses: ./.github/actions/node
       - run: sh stack/bootstrap.sh --archive --browser
       - run: .ci/without-docker.sh
 
@@ -52,9 +48,7 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
-      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with:
-          node-version: 24.21.0
+      - uses: ./.github/actions/node
       - run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/redis" --override-channels --channel conda-forge redis-server=7.0.4
           echo "REDIS_SERVER=$RUNNER_TEMP/redis/bin/redis-server" >>"$GITHUB_ENV"
@@ -69,15 +63,17 @@ jobs:
   engines:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
+    # Another project's release must not block one of ours. At night, these jobs fail as usual.
+    continue-on-error: ${{ matrix.moves == true && github.event_name == 'push' }}
     strategy:
       fail-fast: false
       matrix:
         include:
           - { image: 'redis:8.2.11', server: redis-server }
           - { image: 'redis:8.6.8', server: redis-server }
-          - { image: 'redis:8', server: redis-server }
-          - { image: 'valkey/valkey:8.0', server: valkey-server }
-          - { image: 'valkey/valkey:9', server: valkey-server }
+          - { image: 'redis:8', server: redis-server, moves: true }
+          - { image: 'valkey/valkey:8.0', server: valkey-server, moves: true }
+          - { image: 'valkey/valkey:9', server: valkey-server, moves: true }
     container:
       image: ${{ matrix.image }}
       # For cut networks and full disks in the chaos suite.
@@ -91,9 +87,7 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
-      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with:
-          node-version: 24.21.0
+      - uses: ./.github/actions/node
       - run: sh stack/bootstrap.sh --cuts --archive
       - run: npx vitest run --project integration --project system
       - run: npm run chaos
@@ -107,9 +101,7 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
-      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with:
-          node-version: 24.21.0
+      - uses: ./.github/actions/node
       - run: |
           image=item-integration:$(node -p 'require("./package.json").version')
           docker build --tag "$image" .

@@ -48,7 +48,7 @@ const removeImages = `docker image ls --format '{{.Repository}}:{{.Tag}}' ${repo
 whenWeHaveEnded(removeImages);
 beforeAll(async () => {
   if (!dockerAnswers()) return;
-  const base = /^FROM (\S+)$/m.exec(readFileSync(join(ROOT, 'Dockerfile'), 'utf8'))?.[1];
+  const base = `node:${/^ARG NODE_VERSION=(.+)$/m.exec(readFileSync(join(ROOT, 'Dockerfile'), 'utf8'))?.[1]}-slim`;
   const later = `FROM ${repository}:${version}
 USER root
 RUN sed -i 's/"version": "${version}"/"version": "${LATER}"/' /app/package.json /deployment/package.json && rm /deployment/ops/unpacked \\

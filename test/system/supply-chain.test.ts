@@ -20,7 +20,7 @@ const valuesOf = (files: readonly string[], key: RegExp): string[] =>
 const EXACT_IMAGE = /: [a-z0-9./_-]+:v?\d+\.\d+\.\d+(-[a-z0-9.]+)?$/;
 
 test('every action is pinned to a commit, with its version in a comment', () => {
-  const uses = valuesOf(WORKFLOWS, /^ *(?:- )?uses: (?!\.\/)(.+)$/gm);
+  const uses = valuesOf([...WORKFLOWS, '.github/actions/node/action.yml'], /^ *(?:- )?uses: (?!\.\/)(.+)$/gm);
   expect(uses.length).toBeGreaterThan(6);
   expect(uses.filter((line) => !/: [\w./-]+@[0-9a-f]{40} # v\d+\.\d+\.\d+$/.test(line))).toEqual([]);
 });
@@ -28,7 +28,9 @@ test('every action is pinned to a commit, with its version in a comment', () => 
 test('workflows can only read, except the one that publishes', () => {
   for (const file of WORKFLOWS) expect(read(file), file).toMatch(/^permissions:\n {2}contents: read\n\n/m);
   const rights = valuesOf(WORKFLOWS, /^ +([a-z-]+: (?:write|admin))/gm);
-  expect(rights).toEqual(['packages', 'contents'].map((what) => `.github/workflows/image.yml: ${what}: write`));
+  expect(rights).toEqual(
+    ['packages', 'contents', 'id-token'].map((what) => `.github/workflows/image.yml: ${what}: write`),
+  );
   expect(valuesOf(WORKFLOWS, /(pull_request_target|workflow_run)/g)).toEqual([]);
 });
 
@@ -45,7 +47,6 @@ test('whatever publishes waits for all tests, and those run the Redis images tha
 test('every image has an exact version, the same wherever it is named', () => {
   const images = [
     ...valuesOf(COMPOSE, /^ *image: (?!\$\{IMAGE:-\}$|\*)(?:&\S+ \$\{\w+:-)?([^\s}]+)/gm),
-    ...valuesOf(['Dockerfile'], /^FROM (?:--\S+ )?(\S+)/gm),
     // It also needs the images of 8.6, for data of that version.
     ...valuesOf(['.ci/run'], /(?<=^images=\([^)]*\s)(?!redis:8\.6\.)([^\s)]+)/gm),
   ];
@@ -56,6 +57,12 @@ test('every image has an exact version, the same wherever it is named', () => {
     (image) => image.split(':')[0],
   );
   expect([...versions.values()].filter((list) => list.length > 1)).toEqual([]);
+});
+
+test('one line names the version of Node', () => {
+  expect(read('Dockerfile')).toMatch(/^ARG NODE_VERSION=\d+\.\d+\.\d+$/m);
+  expect(read('Dockerfile').match(/^FROM (?!.*node:\$\{NODE_VERSION\}-slim).*/gm)).toBeNull();
+  expect(valuesOf([...COMPOSE, ...WORKFLOWS, '.ci/run'], /\b(node(?:-version)?: ?\d.*)/g)).toEqual([]);
 });
 
 test('the chart and the manual name the Redis images that are tested', () => {
