@@ -28,6 +28,7 @@ const PROGRAMS = [
 /** What the service reads besides JavaScript. */
 const FILES = [
   'items',
+  'Dockerfile',
   'console/dist',
   'ops',
   'nginx.conf',

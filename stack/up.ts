@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { keysFolder } from '../src/access/key-path.ts';
 import { parsePlace } from '../src/files/place.ts';
+import { nodeWarning } from '../src/node-version.ts';
 import { msUntilDue, PollLoop } from '../src/poll-loop.ts';
 import { HAS_CHECKSUM } from '../src/zstd.ts';
 import { canOpenStandardOutput, containerOf, whereTheContainerIs } from './container.ts';
@@ -93,6 +94,8 @@ async function run(flags: UpFlags): Promise<void> {
       ...archiveFolders(settings),
       ...setupSettings(dir, folder, settings, flags.isContainer),
     };
+    const warning = nodeWarning(Date.now());
+    if (warning !== null) say(`Warning: ${warning}`);
     if (!HAS_CHECKSUM) say('The archive needs Node 20.15 or later. Without it, all contents stay in Redis.');
     const keyPrefix = settings['REDIS_KEY_PREFIX'];
     let ofArchiver = {};

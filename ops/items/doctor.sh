@@ -15,6 +15,9 @@ verb_doctor() {
     shortage=$(cpu_shortage)
     [ -z "$shortage" ] || say "$shortage, so senders can get no answer in time. Stop other work, or add CPUs."
   )
+  # A warning leaves the exit code alone, on which scripts rely.
+  say "$findings" | sed -n '/^Warning: /p'
+  findings=$(say "$findings" | sed '/^Warning: /d')
   [ -n "$findings" ] || { say 'No problem was found.' && return; }
   say "$findings" | awk '$0 != "" && !seen[$0]++ { print "Problem: " $0; count++ } END { print count (count == 1 ? " problem was" : " problems were") " found. Nothing was changed." }'
   exit 1

@@ -9,6 +9,7 @@ import { isLiveAt, readKeyFile, SETUP_SCOPE } from '../access/key-file.ts';
 import { lookUp } from '../check/check-addresses.ts';
 import { expiriesInFolder, expiryFindings } from '../expiry/expiries.ts';
 import { SetupCopy } from '../holding/setup-copy.ts';
+import { nodeWarning } from '../node-version.ts';
 import { type Config, ConfigError, loadConfig, mayStartWithoutKeyFile, readSettings } from '../process/config.ts';
 import { openFiles } from '../process/open-archive-files.ts';
 import { settingsSchema } from '../process/settings.ts';
@@ -32,6 +33,8 @@ async function recordsOf(config: Config): Promise<Records> {
 
 /** With the settings of an instance. Its last line has the stored entries as JSON, for `checkEndpoints`. */
 export const checkInstance: Step = async (_args, { env, readFile, say }) => {
+  const warning = nodeWarning(Date.now());
+  if (warning !== null) say(`Warning: ${warning}`);
   let records: Records = {};
   try {
     const config = loadConfig(env, readFile);

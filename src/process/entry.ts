@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import closeWithGrace from 'close-with-grace';
 import { ConfigError, type Environment } from './config.ts';
+import { nodeWarning } from '../node-version.ts';
 import { createLogger, type Logger } from '../observability/logger.ts';
 
 type ProcessSettings = { readonly LOG_LEVEL: string; readonly SHUTDOWN_GRACE_MS: number };
@@ -57,6 +58,8 @@ export async function runAsProcess<C extends ProcessSettings>(
 
   try {
     running = await start(config, version, logger, exitWithError);
+    const warning = nodeWarning(Date.now());
+    if (warning !== null) logger.warn(warning);
     logger.info({ url: running.url, opsUrl: running.opsUrl, version }, 'listening');
   } catch (error) {
     exitWithError(error as Error);

@@ -148,6 +148,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   },
   reshard: { ours: ['access', 'items', 'process', 'redis'], packages: ['ioredis'] },
   main: { ours: ['process'], packages: [] },
+  'node-version': { ours: [], packages: [] },
   'poll-loop': { ours: [], packages: [] },
   timeout: { ours: [], packages: [] },
   zstd: { ours: [], packages: ['@hpcc-js/wasm-zstd'] },
@@ -208,7 +209,7 @@ function whyForbidden(from: string, to: string, sources: Sources): string | null
   // The instances show what a push has sent. This file has no I/O, and writes the request as the push workers do.
   if (layer === 'http' && path === 'push/sent-request.ts') return null;
   const target = layerOf(path);
-  if (['poll-loop', 'timeout', 'zstd'].includes(target)) return null;
+  if (['node-version', 'poll-loop', 'timeout', 'zstd'].includes(target)) return null;
   if (target === 'redis' && layer === 'redis' && posix.dirname(path) !== posix.dirname(from)) {
     return from === 'redis/store.ts' || floorOf(path) < floorOf(from)
       ? null

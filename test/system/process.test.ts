@@ -110,6 +110,13 @@ test.each([
   expect((await service.ended()).code).toBe(code);
 });
 
+test('the start warns of a Node that is out of support', async () => {
+  const pretend = 'data:text/javascript,Object.defineProperty(process.versions,"node",{value:"25.0.0"})';
+  await using service = new ServiceProcess(settings(), undefined, ['--import', pretend, 'src/main.ts', '--check']);
+  expect((await service.ended()).code).toBe(0);
+  expect(service.stdout).toContain('Node 25.0.0 is out of support');
+});
+
 test('without Redis it starts, reports that it is not ready, and accepts requests once Redis responds', async () => {
   await using late = await RedisServer.reserve();
   await using service = new ServiceProcess({ REDIS_URL: late.url });

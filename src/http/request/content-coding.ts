@@ -3,6 +3,7 @@ import { finished, type Readable } from 'node:stream';
 import zlib from 'node:zlib';
 import type { FastifyRequest } from 'fastify';
 import { isCharsetLabel } from '../../items/body/media-type.ts';
+import { whyNoBrotli } from '../../node-version.ts';
 import { ProblemError } from '../response/problems.ts';
 import { ZstdFrames } from './zstd-frames.ts';
 
@@ -23,7 +24,9 @@ const DECODERS: Readonly<Record<string, (head: Buffer | undefined) => Decoder>> 
 };
 /** Values without meaning. Some clients send the charset here. */
 const NO_CODINGS = ['', 'identity', 'utf-8', 'utf8'];
-const ACCEPTED = ['gzip', 'deflate', 'br', 'zstd'].filter((coding) => coding in DECODERS).join(', ');
+
+const isAccepted = (coding: string): boolean =>
+  Object.hasOwn(DECODERS, coding) && (coding !== 'br' || whyNoBrotli() === null);
 
 /** The compression of the body, or null. Throws an `unsupported-media-type` problem that lists the supported ones. */
 export function contentCodingOf({ headers }: Pick<FastifyRequest, 'headers'>, takesCharsets = false): string | null {
@@ -36,9 +39,11 @@ export function contentCodingOf({ headers }: Pick<FastifyRequest, 'headers'>, ta
     .filter((coding) => !NO_CODINGS.includes(coding) && !(takesCharsets && isCharsetLabel(coding)));
   const [coding] = codings;
   if (coding === undefined) return null;
-  if (codings.length === 1 && Object.hasOwn(DECODERS, coding)) return coding;
-  throw new ProblemError('unsupported-media-type', `the content encoding must be one of ${ACCEPTED}`, {
-    headers: { 'accept-encoding': ACCEPTED },
+  if (codings.length === 1 && isAccepted(coding)) return coding;
+  const accepted = ['gzip', 'deflate', 'br', 'zstd'].filter(isAccepted).join(', ');
+  const cause = coding === 'br' && !isAccepted(coding) ? `${whyNoBrotli()}; ` : '';
+  throw new ProblemError('unsupported-media-type', `${cause}the content encoding must be one of ${accepted}`, {
+    headers: { 'accept-encoding': accepted },
   });
 }
 

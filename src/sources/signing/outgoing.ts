@@ -3,11 +3,15 @@ import zlib from 'node:zlib';
 import { Body, FORM_TYPE } from '../../items/body/body.ts';
 import type { JsonValue } from '../../items/body/json-value.ts';
 import type { OriginalRequest } from '../../items/original.ts';
+import { whyNoBrotli } from '../../node-version.ts';
 import { filteredQuery, spellingsOf, type Webhook } from '../webhook.ts';
 import type { FieldSelector } from '../../items/field-selector.ts';
 
 /** They describe the connection and the proxies of the first request. */
 const OF_FIRST_REQUEST = /^(?:host|accept-encoding|forwarded|via|x-real-ip|x-forwarded-.*)$/;
+
+/** The body was stored under a Node that could decompress it, and this one must not. */
+export class UndecodableBody extends Error {}
 
 export class Outgoing implements Webhook {
   readonly id = '';
@@ -101,7 +105,11 @@ function withValue(root: JsonValue, path: readonly string[], text: string): stri
 function unpack(bytes: Buffer, coding: string): Buffer {
   if (bytes.length === 0) return bytes;
   if (/gzip/i.test(coding)) return zlib.gunzipSync(bytes);
-  if (/\bbr\b/i.test(coding)) return zlib.brotliDecompressSync(bytes);
+  if (/\bbr\b/i.test(coding)) {
+    const why = whyNoBrotli();
+    if (why !== null) throw new UndecodableBody(why);
+    return zlib.brotliDecompressSync(bytes);
+  }
   if (/zstd/i.test(coding)) return zlib.zstdDecompressSync(bytes);
   if (!/deflate/i.test(coding)) return bytes;
   try {

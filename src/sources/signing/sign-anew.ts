@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { IMPORTED, type Proof } from '../../items/content.ts';
 import type { OriginalRequest } from '../../items/original.ts';
-import { Outgoing } from './outgoing.ts';
+import { Outgoing, UndecodableBody } from './outgoing.ts';
 import { digestOf, signaturesOf, signedPieces, slotText, textAt } from './signed-text.ts';
 import type { Slot } from './template.ts';
 import {
@@ -38,8 +38,15 @@ export function signAnew(
   signer: Signer | null,
   { url, nowMs }: { readonly url: string; readonly nowMs: number },
 ): SignedRequest {
-  const outgoing = new Outgoing(request, url);
-  const unsigned = signer === null ? 'its source has no secret' : sign(outgoing, request.proof, signer, nowMs);
+  let outgoing = new Outgoing(request, url);
+  let unsigned;
+  try {
+    unsigned = signer === null ? 'its source has no secret' : sign(outgoing, request.proof, signer, nowMs);
+  } catch (error) {
+    if (!(error instanceof UndecodableBody)) throw error;
+    // As it came, because a new time would not fit the old signature.
+    [outgoing, unsigned] = [new Outgoing(request, url), error.message];
+  }
   const { method, headers, bytes: body } = outgoing;
   return { method, url: outgoing.url.href, headers, body, unsigned };
 }

@@ -10,6 +10,7 @@ import type { Receiver } from '../../../src/push/read-receivers.ts';
 import { rulesFor } from '../../../src/setup/push-targets.ts';
 import { certifyIn } from '../../support/certificates.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
+import { pretendNode20 } from '../../support/node-version.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { METRIC_LABELS } from '../../support/test-app.ts';
 
@@ -51,18 +52,25 @@ test.each([
     /there is no API key, so the instances do not start/,
   ],
 ])('a missing API key is a finding only if it stops the instances: %j', async (settings, expected) => {
-  const lines: string[] = [];
-  const env = { REDIS_URL: 'redis://127.0.0.1:1', HOLD_URL: temporaryFolder('holding'), ...settings };
-  await checkInstance([], { env, readFile: () => '', say: (line) => lines.push(line) });
+  const lines = await findingsWith({ HOLD_URL: temporaryFolder('holding'), ...settings });
   expect(lines.join('\n')).toMatch(expected);
 });
 
-async function findingsWith(settings: Readonly<Record<string, string>>): Promise<string[]> {
+async function linesWith(settings: Readonly<Record<string, string>>): Promise<string[]> {
   const lines: string[] = [];
   const env = { REDIS_URL: 'redis://127.0.0.1:1', ...settings };
   await checkInstance([], { env, readFile: () => '', say: (line) => lines.push(line) });
   return lines;
 }
+
+const findingsWith: typeof linesWith = async (settings) =>
+  (await linesWith(settings)).filter((line) => !line.startsWith('Warning: '));
+
+test('a Node that is out of support gets a warning', async () => {
+  pretendNode20();
+  const [first] = await linesWith({ HOLD_URL: temporaryFolder('holding') });
+  expect(first).toMatch(/^Warning: Node 20.20.2 is out of support/);
+});
 
 test('an expired certificate is found while the service is down', async () => {
   const TLS = temporaryFolder('tls');

@@ -11,6 +11,7 @@ case "$*" in
   *"\${FAILS_AT:-no command}"*) echo 'it has failed' >&2; exit "\${CODE:-1}" ;;
   *'{{.MemTotal}}') echo "$MEMORY_BYTES" ;;
   'compose ps --services '*) printf '%s\\n' api \${NODES:-redis-1} ;;
+  *' check-instance') printf '%s\\n' "$OF_INSTANCE" '{}' ;;
   *' du -sk '*) echo "$REDIS_KB" ;;
   *' begin-backup '*) [ -z "$MEANWHILE" ] || MEANWHILE= sh -c "$MEANWHILE" || true ;;
   *'/ops/redis/backup.sh') echo "$6" ;;
@@ -208,6 +209,17 @@ test.each([
     status: 1,
     output: expect.stringContaining(`Problem: ${text}`) as string,
   });
+});
+
+test('doctor prints a warning, and does not count it as a problem', () => {
+  const { output } = deployment().items(['doctor'], {
+    ...RUNS,
+    OF_INSTANCE: 'Warning: Node is old.\nA file is wrong.',
+  });
+  expect(output.match(/.*(Node is old|A file is wrong)/g)).toEqual([
+    'Warning: Node is old',
+    'Problem: A file is wrong',
+  ]);
 });
 
 test('doctor does not take an empty note, which a full disk leaves, for a backup', () => {

@@ -18,6 +18,7 @@ import {
   senderSources,
   sentBy,
 } from '../../support/senders.ts';
+import { decodable, pretendNode20 } from '../../support/node-version.ts';
 import { secretOf, sourceWith, webhook } from '../../support/sources.ts';
 import { type Headers, sharedTestApp } from '../../support/test-app.ts';
 
@@ -156,19 +157,32 @@ test('of two secrets, an imported event has the newest', () => {
   expect(signedLater(item, source).headers['x-who']).toBe('the new secret');
 });
 
-test.each([
-  ['gzip', gzipSync],
-  ['br', brotliCompressSync],
-  ['zstd', zstdCompressSync],
-  ['deflate', deflateSync],
-  ['deflate', deflateRawSync],
-])('a body that was signed before it was compressed is signed like that again: %s (%#)', async (coding, pack) => {
+test.each(
+  decodable([
+    ['gzip', gzipSync],
+    ['br', brotliCompressSync],
+    ['zstd', zstdCompressSync],
+    ['deflate', deflateSync],
+    ['deflate', deflateRawSync],
+  ]),
+)('a body that was signed before it was compressed is signed like that again: %s (%#)', async (coding, pack) => {
   const sent = sentBy('stripe');
   const packed = pack(sent.body);
   const item = await itemOf('stripe', { ...sent, headers: { ...sent.headers, 'content-encoding': coding } }, packed);
   const { body, headers } = signedLater(item, sourceNamed('stripe'));
   expect(body.equals(packed)).toBe(true);
   expect(headers).toMatchObject({ ...sentBy('stripe').headers, 'content-encoding': coding });
+});
+
+test('on a Node without the fix, a stored Brotli body is sent as it came, with the reason', async () => {
+  const sent = sentBy('stripe');
+  const packed = brotliCompressSync(sent.body);
+  const item = await itemOf('stripe', { ...sent, headers: { ...sent.headers, 'content-encoding': 'br' } }, packed);
+  pretendNode20();
+  const { body, headers, unsigned } = signedLater(item, sourceNamed('stripe'));
+  expect(unsigned).toContain('CVE-2026-111497');
+  expect(body.equals(packed)).toBe(true);
+  expect(headers).toMatchObject(sent.headers);
 });
 
 test('a body that was signed after it was compressed is signed like that again', async () => {

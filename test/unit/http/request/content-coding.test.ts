@@ -4,6 +4,7 @@ import zlib from 'node:zlib';
 import { expect, test, vi } from 'vitest';
 import { MemoryShare } from '../../../../src/http/limits/memory-share.ts';
 import { unpack } from '../../../../src/http/request/content-coding.ts';
+import { decodable } from '../../../support/node-version.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';
 
@@ -14,46 +15,52 @@ const [gzip, brotli, zstd] = [zlib.gzipSync(BODY), zlib.brotliCompressSync(BODY)
 const half = (packed: Buffer) => packed.subarray(0, packed.length / 2);
 const and = (...parts: (Buffer | string)[]) => Buffer.concat(parts.map((part) => Buffer.from(part)));
 
-test.each([
-  ['gzip', 'gzip', gzip],
-  ['gzip in capitals', 'GZIP', gzip],
-  ['gzip by its old name', 'x-gzip', gzip],
-  ['gzip in two members', 'gzip', and(zlib.gzipSync(BODY.slice(0, 9)), zlib.gzipSync(BODY.slice(9)))],
-  ['gzip beside identity', 'identity, gzip', gzip],
-  ['deflate', 'deflate', zlib.deflateSync(BODY)],
-  ['deflate without its header', 'deflate', zlib.deflateRawSync(BODY)],
-  ['Brotli', 'br', brotli],
-  ['Zstandard', 'zstd', zstd],
-])('%s is decompressed', async (_name, encoding, body) => {
+test.each(
+  decodable([
+    ['gzip', 'gzip', gzip],
+    ['gzip in capitals', 'GZIP', gzip],
+    ['gzip by its old name', 'x-gzip', gzip],
+    ['gzip in two members', 'gzip', and(zlib.gzipSync(BODY.slice(0, 9)), zlib.gzipSync(BODY.slice(9)))],
+    ['gzip beside identity', 'identity, gzip', gzip],
+    ['deflate', 'deflate', zlib.deflateSync(BODY)],
+    ['deflate without its header', 'deflate', zlib.deflateRawSync(BODY)],
+    ['Brotli', 'br', brotli],
+    ['Zstandard', 'zstd', zstd],
+  ]),
+)('%s is decompressed', async (_name, encoding, body) => {
   const answer = await service.post(body, { 'content-encoding': encoding });
   expect(answer.statusCode).toBe(201);
   expect(answer.json()).toMatchObject(JSON.parse(BODY) as object);
 });
 
 const WIDE_WINDOW = { params: { [zlib.constants.ZSTD_c_windowLog]: 24 } };
-test.each([
-  ['plain text', 'gzip', Buffer.from(BODY)],
-  ['nothing', 'gzip', Buffer.alloc(0)],
-  ['one byte of deflate', 'deflate', Buffer.of(0x78)],
-  ['gzip that is cut off', 'gzip', half(gzip)],
-  ['gzip with a wrong checksum', 'gzip', and(gzip.subarray(0, -8), Buffer.alloc(8))],
-  ['gzip with something behind it', 'gzip', and(gzip, 'x')],
-  ['Brotli that is cut off', 'br', half(brotli)],
-  ['Brotli with something behind it', 'br', and(brotli, 'x')],
-  ['a second Zstandard frame', 'zstd', and(zstd, zlib.zstdCompressSync(' '))],
-  ['a Zstandard window of 16 MB', 'zstd', zlib.zstdCompressSync(Buffer.alloc(2 ** 25), WIDE_WINDOW)],
-])('%s is a 400', async (_name, encoding, body) => {
+test.each(
+  decodable([
+    ['plain text', 'gzip', Buffer.from(BODY)],
+    ['nothing', 'gzip', Buffer.alloc(0)],
+    ['one byte of deflate', 'deflate', Buffer.of(0x78)],
+    ['gzip that is cut off', 'gzip', half(gzip)],
+    ['gzip with a wrong checksum', 'gzip', and(gzip.subarray(0, -8), Buffer.alloc(8))],
+    ['gzip with something behind it', 'gzip', and(gzip, 'x')],
+    ['Brotli that is cut off', 'br', half(brotli)],
+    ['Brotli with something behind it', 'br', and(brotli, 'x')],
+    ['a second Zstandard frame', 'zstd', and(zstd, zlib.zstdCompressSync(' '))],
+    ['a Zstandard window of 16 MB', 'zstd', zlib.zstdCompressSync(Buffer.alloc(2 ** 25), WIDE_WINDOW)],
+  ]),
+)('%s is a 400', async (_name, encoding, body) => {
   const answer = await service.post(body, { 'content-encoding': encoding });
   expect(problemOf(answer, 400, 'bad-request').detail).toContain(encoding);
   expect(service.items.saves).toEqual([]);
 });
 
 const FAST = { params: { [zlib.constants.BROTLI_PARAM_QUALITY]: 1 } };
-test.each<[string, (bytes: Buffer) => Buffer]>([
-  ['gzip', (bytes) => zlib.gzipSync(bytes)],
-  ['br', (bytes) => zlib.brotliCompressSync(bytes, FAST)],
-  ['zstd', (bytes) => zlib.zstdCompressSync(bytes)],
-])('a body that is too large in %s is a 413, and not decompressed completely', async (encoding, pack) => {
+test.each(
+  decodable<[string, (bytes: Buffer) => Buffer]>([
+    ['gzip', (bytes) => zlib.gzipSync(bytes)],
+    ['br', (bytes) => zlib.brotliCompressSync(bytes, FAST)],
+    ['zstd', (bytes) => zlib.zstdCompressSync(bytes)],
+  ]),
+)('a body that is too large in %s is a 413, and not decompressed completely', async (encoding, pack) => {
   // Its end is missing, so complete decompression would be a 400.
   const bomb = half(pack(Buffer.alloc(64 * 2 ** 20, ' ')));
   problemOf(await service.post(bomb, { 'content-encoding': encoding }), 413, 'payload-too-large');

@@ -3,10 +3,11 @@ import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import zlib from 'node:zlib';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { unpack } from '../../../../src/http/request/content-coding.ts';
 import { ZstdFrames } from '../../../../src/http/request/zstd-frames.ts';
 import { skippableHeader } from '../../../../src/zstd.ts';
+import { decodable, pretendNode20 } from '../../../support/node-version.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { sourceWith } from '../../../support/sources.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';
@@ -22,19 +23,22 @@ const PACKERS: [string, (text: string) => Buffer][] = [
 ];
 const ITEM = '{"content":"order 17"}';
 
-test.each(PACKERS)('%s that is cut at any byte is rejected, also in a second frame', async (coding, pack) => {
-  const packed = pack(ITEM);
-  const unpacked = async (...pieces: Buffer[]) =>
-    Buffer.concat(await Array.fromAsync(unpack(Readable.from(pieces), coding))).toString();
-  expect(await unpacked(...Array.from(packed, (byte) => Buffer.of(byte)))).toBe(ITEM);
-  for (let length = 1; length < packed.length; length++) {
-    const cut = packed.subarray(0, length);
-    for (const pieces of [[cut], [packed, cut], [Buffer.concat([packed, cut])]])
-      await expect(unpacked(...pieces)).rejects.toMatchObject({ code: 'bad-request' });
-  }
-});
+test.each(decodable(PACKERS))(
+  '%s that is cut at any byte is rejected, also in a second frame',
+  async (coding, pack) => {
+    const packed = pack(ITEM);
+    const unpacked = async (...pieces: Buffer[]) =>
+      Buffer.concat(await Array.fromAsync(unpack(Readable.from(pieces), coding))).toString();
+    expect(await unpacked(...Array.from(packed, (byte) => Buffer.of(byte)))).toBe(ITEM);
+    for (let length = 1; length < packed.length; length++) {
+      const cut = packed.subarray(0, length);
+      for (const pieces of [[cut], [packed, cut], [Buffer.concat([packed, cut])]])
+        await expect(unpacked(...pieces)).rejects.toMatchObject({ code: 'bad-request' });
+    }
+  },
+);
 
-test.each(PACKERS)(
+test.each(decodable(PACKERS))(
   'an item, a batch or a webhook without the last byte of its %s is not saved',
   async (coding, pack) => {
     for (const [path, body] of [
@@ -51,7 +55,7 @@ test.each(PACKERS)(
   },
 );
 
-test.each(PACKERS)('a stream without the last byte of its %s ends with an error', async (coding, pack) => {
+test.each(decodable(PACKERS))('a stream without the last byte of its %s ends with an error', async (coding, pack) => {
   const headers = { 'content-type': 'application/x-ndjson', 'content-encoding': coding };
   const { body } = await service.post(pack(`${ITEM}\n`).subarray(0, -1), headers, '/v1/items/batch');
   expect(body.trim().split('\n').at(-1)).toContain(`not valid ${coding}`);
@@ -85,4 +89,18 @@ test('the ends of all zstd frames are found, however the data is divided', () =>
       expect(frames.isWhole).toBe(true);
     }),
   );
+});
+
+test.each([
+  ['/v1/sources/one', 'application/json'],
+  ['/v1/items', 'application/json'],
+  ['/v1/items/batch', 'application/x-ndjson'],
+])('on a Node without the fix, Brotli for %s gets a 415 and reaches no decoder', async (url, type) => {
+  pretendNode20();
+  using decode = vi.spyOn(zlib, 'createBrotliDecompress');
+  const headers = { 'content-type': type, 'content-encoding': 'identity, BR' };
+  const answer = await service.app.inject({ method: 'POST', url, headers, body: zlib.brotliCompressSync(ITEM) });
+  expect(problemOf(answer, 415, 'unsupported-media-type').detail).toContain('CVE-2026-111497');
+  expect(answer.headers['accept-encoding']).toBe('gzip, deflate, zstd');
+  expect(decode).not.toHaveBeenCalled();
 });

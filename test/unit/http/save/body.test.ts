@@ -1,5 +1,6 @@
 // POST /v1/items: invalid bodies, and the largest valid ones.
 import { describe, expect, test } from 'vitest';
+import { whyNoBrotli } from '../../../../src/node-version.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { MAX_CONTENT_BYTES, sharedTestApp } from '../../../support/test-app.ts';
 
@@ -62,7 +63,7 @@ test('415 for unknown content encodings, with those that are known', async () =>
   for (const encoding of ['compress', 'gzip, gzip', 'constructor', '*']) {
     const answer = await service.post(A, { 'content-encoding': encoding });
     problemOf(answer, 415, 'unsupported-media-type');
-    expect(answer.headers['accept-encoding']).toBe('gzip, deflate, br, zstd');
+    expect(answer.headers['accept-encoding']).toBe(`gzip, deflate, ${whyNoBrotli() === null ? 'br, ' : ''}zstd`);
   }
   for (const encoding of ['identity', 'Identity', '', 'utf-8']) {
     service.reset();
