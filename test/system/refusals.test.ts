@@ -42,12 +42,13 @@ test('nginx refuses the excess of one source with 503, which is counted, and ser
   const responses: string[] = [];
   const sockets = Array.from({ length: 80 }, () => {
     const socket = connect(Number(new URL(stack.url).port), '127.0.0.1').on('error', () => {});
-    socket.write('POST /v1/sources/loud HTTP/1.1\r\nHost: localhost\r\nContent-Length: 500000\r\n\r\n');
+    socket.write('POST /v1/sources/loud?a=b HTTP/1.1\r\nHost: localhost\r\nContent-Length: 500000\r\n\r\n');
     return socket.once('data', (bytes) => responses.push(String(bytes)));
   });
   onTestFinished(() => sockets.forEach((socket) => socket.destroy()));
   await expect.poll(() => responses.length).toBe(5);
-  for (const response of responses) expect(response).toMatch(/^HTTP\/1.1 503 [^]*Retry-After: 1/);
+  // On an open connection, the next request would wait for the report of this one.
+  for (const response of responses) expect(response).toMatch(/^HTTP\/1.1 503 [^]*Connection: close[^]*Retry-After: 1/);
   expect((await post('code', 'beside', 500_000)).ok).toBe(true);
 
   const forged = { 'x-refused-request': 'POST /v1/sources/loud HTTP/1.1' };

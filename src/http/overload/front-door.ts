@@ -1,5 +1,6 @@
 // Sees each request before Fastify does. In an overload, it refuses the excess of a sender by the headers alone.
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { unescape } from 'node:querystring';
 import type { FastifyInstance } from 'fastify';
 import { costOfBytes } from '../../items/fair-queue.ts';
 import type { Source } from '../../sources/source.ts';
@@ -15,8 +16,8 @@ import { senderOfClient, senderOfSource } from './senders.ts';
 import { MIN_BACKLOG, type Turn } from './turns.ts';
 
 const TO_SOURCE = /^\/+v1\/+sources\/+([^/?]+)\/*(?:\?|$)/;
-/** nginx reports the webhooks that it refuses, or one in sixteen. It passes no request of a client to this path. */
-const REPORT_PATH = '/problem/refused-webhook';
+/** nginx reports the webhooks that it refuses, or one in sixteen, with their query. It passes no request of a client here. */
+const REPORT_URL = /^\/problem\/refused-webhook(?:\?|$)/;
 const REFUSED_BY_PROXY = new ProblemError(
   'overloaded',
   'nginx refused it, because too many webhooks from this IP address were open',
@@ -29,7 +30,7 @@ export function installFrontDoor(app: FastifyInstance, deps: AppDeps): void {
   /** What it lets pass can still be refused in its route, see `awaitTurn`. */
   const admit = (request: IncomingMessage, response: ServerResponse): void => {
     const { method = '', url = '', headers } = request;
-    if (url === REPORT_PATH && deps.isTrustedProxy(request.socket.remoteAddress))
+    if (REPORT_URL.test(url) && deps.isTrustedProxy(request.socket.remoteAddress))
       return takeReport(request, response, deps);
     const isCalm = !floods.isAny && turns.waiting === 0 && !response.destroyed;
     // Browsers need the headers of CORS, and a shutdown closes connections.
@@ -79,7 +80,7 @@ export function installFrontDoor(app: FastifyInstance, deps: AppDeps): void {
 }
 
 const sourceAt = (method: string, url: string, { sources }: AppDeps): Source | undefined =>
-  sources.get(TO_SOURCE.exec(routedUrl({ method, url, headers: {} }))?.[1] ?? '');
+  sources.get(unescape(TO_SOURCE.exec(routedUrl({ method, url, headers: {} }))?.[1] ?? ''));
 
 /** Our nginx leaves only the address of the client in X-Forwarded-For. */
 function described({ method = '', headers, socket: { remoteAddress } }: IncomingMessage, { isTrustedProxy }: AppDeps) {

@@ -64,7 +64,8 @@ test('a source with too much waiting gets 503 at all its URLs, and the others ar
   expect(await statusOf('//v1/sources/loud/orders/paid')).toBe(503);
   // Fastify has seen neither.
   expect(service.log()).not.toContain('"status":503');
-  expect(await statusOf('/v1/sources/l%6Fud')).toBe(503);
+  // The route refuses that of a browser.
+  expect(await statusOf('/v1/sources/loud', { origin: 'https://shop.example' })).toBe(503);
   expect([service.items.saves, await refusals()]).toEqual([[], ['loud overloaded 3']]);
   expect([await statusOf('/v1/sources/quiet'), await statusOf('/v1/items')]).toEqual([201, 201]);
 });
@@ -118,8 +119,8 @@ test.each([
   [false, 404, []],
 ])('the report of a refusal counts only if it comes from a proxy: %s', async (isTrusted, status, counted) => {
   const { url, refusals } = await open({ isTrustedProxy: () => isTrusted });
-  const headers = { 'x-refused-request': 'POST /v1/sources/loud/below?a=b HTTP/1.1', 'x-refused-count': '16' };
-  expect([(await fetch(`${url}/problem/refused-webhook`, { headers })).status, await refusals()]).toEqual([
+  const headers = { 'x-refused-request': 'POST /v1/sources/l%6Fud/below?a=b HTTP/1.1', 'x-refused-count': '16' };
+  expect([(await fetch(`${url}/problem/refused-webhook?a=b`, { headers })).status, await refusals()]).toEqual([
     status,
     counted,
   ]);
