@@ -17,12 +17,12 @@ export const webhooksTo = (host: string, source: string): (() => Buffer) =>
   webhooksOf(host, randomUUID(), { source, headers: 'connection: close\r\n' });
 
 /** The request must ask the server to close the connection, or this side runs out of ports. */
-export function send(port: number, request: Buffer): Promise<Sent> {
+export function send(port: number, request: Buffer, giveUpMs = GIVE_UP_MS): Promise<Sent> {
   return new Promise((resolve) => {
     const sentMs = performance.now();
     const end = (status: number): void => resolve({ status, tookMs: performance.now() - sentMs });
     const socket = connect(port, '127.0.0.1');
-    const timer = setTimeout(() => socket.destroy(), GIVE_UP_MS);
+    const timer = setTimeout(() => socket.destroy(), giveUpMs);
     socket.once('data', (bytes: Buffer) => end(Number(bytes.toString('latin1', 9, 12))));
     socket.on('error', () => {});
     socket.on('close', () => {

@@ -1,4 +1,4 @@
-// A loud source offers more than the machine can save, while a quiet one posts twice a second.
+// A loud source sends a short burst. Then it offers more than the machine can save, while a quiet one posts twice a second.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startSmallStack } from '../../stack/small-stack.ts';
@@ -17,13 +17,15 @@ const WARM_UP_MS = 5_000;
 /** Two rounds of the archiver. */
 const CAPACITY_MS = 20_000;
 const BURST_MS = 40_000;
+/** GitHub's timeout. */
+const SHORT_BURST = { webhooks: 1_800, giveUpMs: 10_000 };
 const FACTORS = [1, 2, 4];
 const QUIET_PER_SECOND = 2;
 const NORMAL_MS = 250;
 
 export const overload: Scenario = {
   name: 'overload',
-  title: 'One source offers 1, 2 and 4 times the capacity, beside a quiet one',
+  title: 'One source sends a short burst, and then 1, 2 and 4 times the capacity, beside a quiet one',
   run: async (context) => [...(await measure('Sentinel', context)), ...(await measure('small', context))],
 };
 
@@ -46,10 +48,15 @@ async function measure(name: 'Sentinel' | 'small', { workshop, say }: ScenarioCo
   const loud = webhooksTo(host, 'loud');
   const [pid = 0] = pidsOf(stack.parts.filter((part) => /^(?:service|instance)/.test(part.name)));
 
+  say(`${name}: a short burst`);
+  const figures = await shortBurst(`${name}, just started`, port, loud);
   say(`${name}: the capacity`);
   await capacityOf(port, loud, SENDERS, WARM_UP_MS);
   const capacity = await capacityOf(port, loud, SENDERS, CAPACITY_MS);
-  const figures: Figure[] = [{ what: `${name}: capacity, webhooks per second`, value: capacity }];
+  figures.push(...(await shortBurst(`${name}, warm`, port, loud)), {
+    what: `${name}: capacity, webhooks per second`,
+    value: capacity,
+  });
   for (const factor of FACTORS) {
     const idleMs = performance.now();
     await waitFor(() => hasArchived(archiverUrl, performance.now() - idleMs), {
@@ -78,6 +85,15 @@ async function measure(name: 'Sentinel' | 'small', { workshop, say }: ScenarioCo
     );
   }
   return figures;
+}
+
+async function shortBurst(name: string, port: number, next: () => Buffer): Promise<Figure[]> {
+  const { webhooks, giveUpMs } = SHORT_BURST;
+  const all = await Promise.all(Array.from({ length: webhooks }, next).map((one) => send(port, one, giveUpMs)));
+  return [
+    { what: `${name}: lost of ${webhooks} at once`, value: webhooks - all.filter(isAcknowledged).length },
+    { what: '… the slowest response, ms', value: Math.max(...all.map(({ tookMs }) => tookMs)) },
+  ];
 }
 
 const p99Of = (all: readonly Sent[]): number =>

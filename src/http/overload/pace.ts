@@ -1,17 +1,13 @@
-// How fast a sender's waiting requests have lately got their turns, and for how long its further ones have been refused.
+// How fast a sender's waiting requests have lately got their turns.
 
 /** A shorter wait is no overload, and says little about the pace. */
 export const OVERLOAD_AFTER_MS = 500;
 const WINDOW_MS = 2_000;
-/** An overload lasts if requests were refused for this long, without a longer gap. */
-const LASTING = { afterMs: 2_000, maxGapMs: 1_000 };
 
 export class Pace {
   readonly #sinceMs: number;
   #atMs: number;
   #cost = 0;
-  #firstRefusalMs = 0;
-  #lastRefusalMs = -Infinity;
 
   constructor(nowMs: number) {
     this.#sinceMs = this.#atMs = nowMs;
@@ -27,19 +23,6 @@ export class Pace {
     const ageMs = nowMs - this.#sinceMs;
     if (ageMs < OVERLOAD_AFTER_MS) return null;
     return (this.#cost * fadedAfter(nowMs - this.#atMs)) / (WINDOW_MS * (1 - fadedAfter(ageMs)));
-  }
-
-  refused(nowMs: number): void {
-    if (!this.#isRefusing(nowMs)) this.#firstRefusalMs = nowMs;
-    this.#lastRefusalMs = nowMs;
-  }
-
-  hasRefusedForLong(nowMs: number): boolean {
-    return this.#isRefusing(nowMs) && nowMs - this.#firstRefusalMs >= LASTING.afterMs;
-  }
-
-  #isRefusing(nowMs: number): boolean {
-    return nowMs - this.#lastRefusalMs <= LASTING.maxGapMs;
   }
 }
 

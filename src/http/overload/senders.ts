@@ -8,18 +8,27 @@ import type { Sender, Turns } from './turns.ts';
 
 /** Leaves time to hold the webhook before nginx takes the instance for dead. */
 const MAX_WEBHOOK_WAIT_MS = 2_750;
+/** After 4.5 s nginx sends a webhook again, and in the last round it waits 20 s. */
+const MAX_BURST_WAIT_MS = 15_000;
 
-export function senderOfSource({ name, senderRetries, timeoutMs }: Source): Sender {
+export function senderOfSource({ name, senderRetries, timeoutMs }: Source, { canHold = false } = {}): Sender {
   // Its refused webhooks are lost, so it is refused last.
   const neverRetries = senderRetries === false;
   const maxWaitMs = Math.min(MAX_WEBHOOK_WAIT_MS, 0.45 * timeoutMs);
-  const maxBacklogMs = Math.min(neverRetries ? 1_500 : 1_000, 0.6 * maxWaitMs);
+  const behindAfterMs = Math.min(neverRetries ? 1_500 : 1_000, 0.6 * maxWaitMs);
   return {
     key: `source:${name}`,
     weight: neverRetries ? 3 : 1,
-    maxBacklogMs,
-    lastingBacklogMs: maxBacklogMs / 3,
+    // In a lasting overload, a long queue costs memory and time, and helps only at the very end.
+    maxBacklogMs: behindAfterMs / 3,
     maxWaitMs,
+    burst: {
+      behindAfterMs,
+      // The rest of the timeout is for saving or holding it.
+      maxWaitMs: Math.min(MAX_BURST_WAIT_MS, 0.75 * timeoutMs),
+      // So early that a slow Redis alone never puts the source behind.
+      maxStoreWaitMs: canHold ? behindAfterMs / 2 : null,
+    },
     isUrgent: true,
   };
 }

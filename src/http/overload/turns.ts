@@ -3,6 +3,7 @@
 // Each iteration of the event loop begins only a little work. So all requests are read as they come, and none waits unseen in the
 // kernel, where nobody could refuse it or let another sender pass.
 import { FairQueue, type Lane } from '../../items/fair-queue.ts';
+import { Overloads } from './overloads.ts';
 import { OVERLOAD_AFTER_MS, Pace } from './pace.ts';
 
 /** A source or an API client. */
@@ -14,12 +15,20 @@ export type Sender = {
   readonly minBacklog?: number;
   /** A new request is refused if the waiting ones will take longer than this. */
   readonly maxBacklogMs: number;
-  /** The same in a lasting overload, in which a long queue costs memory and time, and helps only at the very end. */
-  readonly lastingBacklogMs?: number;
   /** A request is refused if it has waited this long after all. */
   readonly maxWaitMs: number;
+  /** With this, the two limits above apply only in a lasting overload, see overloads.ts. */
+  readonly burst?: Burst;
   /** Whether background work gives way to it. */
   readonly isUrgent: boolean;
+};
+
+type Burst = {
+  /** The sender is behind if its oldest request has waited this long. */
+  readonly behindAfterMs: number;
+  readonly maxWaitMs: number;
+  /** After this time, a request no longer waits for a slow Redis, but goes on to be held. Null if it cannot be held. */
+  readonly maxStoreWaitMs: number | null;
 };
 
 export type Turn = 'granted' | 'refused';
@@ -29,6 +38,7 @@ type Waiting = {
   readonly sinceMs: number;
   /** Null for a further part of a request that has begun, which is never refused. */
   readonly hasLeft: (() => boolean) | null;
+  readonly isFirst: boolean;
   readonly resolve: (turn: Turn) => void;
 };
 
@@ -54,6 +64,8 @@ const MAX_WAITING_REFUSALS = 2_000;
 export const MIN_BACKLOG = 64;
 /** Bounds the memory of a sender's waiting bodies to 64 MiB. */
 const MAX_BACKLOG = 4_096;
+/** For the bursts of several sources. It leaves quiet ones a quarter of nginx's limit for an IP address, and of the memory for bodies. */
+const ALL_BURSTS = { requests: 3_000, cost: 6_144 };
 /** Some devices hang up as soon as they have sent their event. */
 const LEFT_AFTER_MS = 250;
 /** After so many iterations in a row with new connections, more of them probably wait; see listeners.ts. */
@@ -68,6 +80,9 @@ export class Turns {
   readonly #deps: TurnsDeps;
   readonly #queue = new FairQueue<Waiting>();
   readonly #paces = new WeakMap<object, Pace>();
+  readonly #overloads = new Overloads();
+  /** How many waiting requests have begun since the queue was last empty. */
+  #begun = 0;
   /** What this iteration can still begin. */
   #budget = SLICE.max;
   #slice = SLICE.max;
@@ -123,20 +138,37 @@ export class Turns {
 
   /** Whether a new request of this sender is refused. It needs no body, so that a refusal costs little. */
   isFull(sender: Sender): boolean {
-    const { key, minBacklog = MIN_BACKLOG, maxBacklogMs, lastingBacklogMs } = sender;
+    const { key, minBacklog = MIN_BACKLOG, burst } = sender;
     const lane = this.#queue.laneOf(key);
     // Without the first request, because one large event is no backlog.
     if (lane === undefined || lane.cost - (lane.entries[0]?.cost ?? 0) < minBacklog) return false;
-    const pace = this.#paces.get(lane);
-    if (pace === undefined || maxBacklogMs === 0) return lane.cost >= MAX_BACKLOG || maxBacklogMs === 0;
     const nowMs = this.#deps.nowMs();
-    const isLasting = lastingBacklogMs !== undefined && pace.hasRefusedForLong(nowMs);
-    const allowed = (pace.perMs(nowMs) ?? Infinity) * (isLasting ? lastingBacklogMs : maxBacklogMs);
-    if (lane.cost <= allowed && lane.cost < MAX_BACKLOG) return false;
-    pace.refused(nowMs);
-    // With the shorter queue, no request may wait long enough to show the overload.
-    if (isLasting) this.#noteBusy(sender, nowMs);
-    return true;
+    if (burst === undefined) return this.#takesTooLong(lane, sender, nowMs);
+    const isLasting = this.#overloads.isLasting(key, nowMs);
+    const isFull = isLasting ? this.#takesTooLong(lane, sender, nowMs) : this.#lacksRoom(lane);
+    const oldestMs = lane.entries.find(({ value }) => !value.isFirst)?.value.sinceMs ?? nowMs;
+    if (isFull || nowMs - oldestMs >= burst.behindAfterMs)
+      this.#overloads.note(key, this.#begun + this.#queue.size, nowMs);
+    // With the short queue, no request may wait long enough to show the overload.
+    if (isFull && isLasting) this.#noteBusy(sender, nowMs);
+    return isFull;
+  }
+
+  #takesTooLong(lane: Readonly<Lane<Waiting>>, { maxBacklogMs }: Sender, nowMs: number): boolean {
+    if (lane.cost >= MAX_BACKLOG || maxBacklogMs === 0) return true;
+    return lane.cost > (this.#paces.get(lane)?.perMs(nowMs) ?? Infinity) * maxBacklogMs;
+  }
+
+  /** If several bursts together are too large, only those with at least an equal share are refused. */
+  #lacksRoom(lane: Readonly<Lane<Waiting>>): boolean {
+    if (lane.cost >= MAX_BACKLOG) return true;
+    const bursts = this.#queue.lanes.filter(
+      ({ cost, entries }) => cost > MIN_BACKLOG && entries[0]?.value.sender.burst,
+    );
+    const isOver = (limit: number, sizeOf: (one: typeof lane) => number): boolean =>
+      sizeOf(lane) >= limit / bursts.length && bursts.reduce((sum, one) => sum + sizeOf(one), 0) >= limit;
+    if (bursts.length < 2) return false;
+    return isOver(ALL_BURSTS.requests, ({ entries }) => entries.length) || isOver(ALL_BURSTS.cost, ({ cost }) => cost);
   }
 
   /** Waits until a request may begin. */
@@ -158,8 +190,8 @@ export class Turns {
     }
     const sinceMs = this.#deps.nowMs();
     return new Promise((resolve) => {
-      if (this.#queue.size === 0) this.#restingSinceMs = sinceMs;
-      this.#queue.add(key, { sender, sinceMs, hasLeft, resolve }, { cost, weight, isFirst });
+      if (this.#queue.size === 0) [this.#restingSinceMs, this.#begun] = [sinceMs, 0];
+      this.#queue.add(key, { sender, sinceMs, hasLeft, isFirst, resolve }, { cost, weight, isFirst });
     });
   }
 
@@ -199,17 +231,33 @@ export class Turns {
     // A tick that a microtask asks for runs after all microtasks, and so after the work that begins here.
     queueMicrotask(() => process.nextTick(() => this.#resize(nowMs, slices)));
     while (this.#budget > 0 && this.#queue.size > 0) {
-      const lane = this.#queue.next((key) => !this.#deps.isStoreBehind(key));
+      const lane = this.#queue.next((key) => !this.#deps.isStoreBehind(key) || this.#goesOnToBeHeld(key, nowMs));
       if (lane === undefined) return this.#workLater();
       const cost = lane.entries[0]?.cost ?? 0;
       const { hasLeft, resolve } = this.#queue.shift(lane);
       this.#budget -= cost;
-      if (hasLeft !== null) this.#paceOf(lane, nowMs).add(cost, nowMs);
+      if (hasLeft !== null) {
+        this.#paceOf(lane, nowMs).add(cost, nowMs);
+        this.#begun++;
+      }
       resolve('granted');
       this.#dropLate(lane, nowMs);
     }
     if (nowMs < this.#busy.untilMs) this.#deps.onBusy?.();
     this.#workSoon();
+  }
+
+  /** A list that is being read does not wait for Redis at all, because only a whole list can be held. */
+  #goesOnToBeHeld(key: string, nowMs: number): boolean {
+    const first = this.#queue.laneOf(key)?.entries[0]?.value;
+    if (first === undefined) return false;
+    const maxStoreWaitMs = this.#burstOf(first.sender, nowMs)?.maxStoreWaitMs ?? null;
+    return maxStoreWaitMs !== null && (first.isFirst || nowMs - first.sinceMs >= maxStoreWaitMs);
+  }
+
+  /** Undefined in a lasting overload. */
+  #burstOf({ key, burst }: Sender, nowMs: number): Burst | undefined {
+    return this.#overloads.isLasting(key, nowMs) ? undefined : burst;
   }
 
   /** It begins with the first turn, because a rest before that says nothing about the pace. */
@@ -236,8 +284,8 @@ export class Turns {
       const waitedMs = nowMs - sinceMs;
       const isLong = lane.cost - first.cost > MIN_BACKLOG;
       if (isLong && waitedMs >= OVERLOAD_AFTER_MS) this.#noteBusy(sender, nowMs);
-      if (hasLeft === null || !((isLong && waitedMs >= sender.maxWaitMs) || (waitedMs >= LEFT_AFTER_MS && hasLeft())))
-        return;
+      const { maxWaitMs } = this.#burstOf(sender, nowMs) ?? sender;
+      if (hasLeft === null || !((isLong && waitedMs >= maxWaitMs) || (waitedMs >= LEFT_AFTER_MS && hasLeft()))) return;
       this.#queue.shift(lane, { isDropped: true }).resolve('refused');
     }
   }

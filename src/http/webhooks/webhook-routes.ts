@@ -29,7 +29,7 @@ import {
   withEventInQuery,
 } from './webhook-request.ts';
 import { NO_EVENT, sendAnswer, sendConsent, sendHeld, sendSaved, sendText } from './webhook-response.ts';
-import { holds, saveWebhook } from './webhook-save.ts';
+import { canHold, saveWebhook } from './webhook-save.ts';
 
 /** Eight of the largest, and half of what all requests share. So one source leaves memory for the others. */
 const MAX_BODIES_BYTES_OF_SOURCE = 67_108_864;
@@ -60,7 +60,7 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
       },
       mayBeHeld(request) {
         const source = findSource(request, deps);
-        return deps.hold !== null && source !== undefined && holds(source, deps);
+        return source !== undefined && canHold(source, deps);
       },
       statusCodes: [200, 201, 400, 401, 403, 404, 413, 415, 429, 500, 503, 507],
     },
@@ -126,7 +126,8 @@ async function receive(
     throw overLimit;
   }
   watchProxy(request, reply, source, deps);
-  await awaitTurn(deps.turns, senderOfSource(source), webhook.unpacked.length, reply);
+  const sender = senderOfSource(source, { canHold: canHold(source, deps) });
+  await awaitTurn(deps.turns, sender, webhook.unpacked.length, reply);
 
   const event = withEventInQuery(webhook, source);
   const items = eachItemOf(source, event, proof, checkedElements(source, event, deps.maxContentBytes));

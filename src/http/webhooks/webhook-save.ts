@@ -27,8 +27,10 @@ const OUTAGE_AFTER_MS = 2_000;
 export const isAlwaysNew = ({ key }: Source): boolean => key?.some(({ place }) => place === 'delivery') === true;
 
 /** With two sites, a source holds unless it refuses to: a standby could take none of its webhooks. */
-export const holds = (source: Source, { history }: AppDeps): boolean =>
+const holds = (source: Source, { history }: AppDeps): boolean =>
   source.holds || (history !== undefined && source.refusesHolding !== true);
+
+export const canHold = (source: Source, deps: AppDeps): boolean => deps.hold !== null && holds(source, deps);
 
 type Stored = readonly StoredOutcome[];
 
@@ -58,7 +60,7 @@ export async function saveWebhook(
   deps: AppDeps,
   arrivedMs = deps.nowMs(),
 ): Promise<Stored | 'held'> {
-  const sender = senderOfSource(source);
+  const sender = senderOfSource(source, { canHold: canHold(source, deps) });
   const events: Saving['events'][number][] = [];
   for (const event of withTokens(items, source, request, deps)) {
     // Before the sender's other lists, because only a whole list can be held.

@@ -6,12 +6,14 @@ import { type Sender, Turns } from '../../../../src/http/overload/turns.ts';
 import { costOfBytes } from '../../../../src/items/fair-queue.ts';
 import { sourceWith } from '../../../support/sources.ts';
 
-const senderOf = (name: string, entry = {}) => senderOfSource({ ...sourceWith({ verify: 'none', ...entry }), name });
+const senderOf = (name: string, entry = {}, canHold = false) =>
+  senderOfSource({ ...sourceWith({ verify: 'none', ...entry }), name }, { canHold });
+const GITHUB = { senderRetries: false, timeout: '10s' };
 const [LOUD, QUIET, ONCE] = [senderOf('loud'), senderOf('quiet'), senderOf('once', { senderRetries: false })];
 
-function open() {
+function open(isStoreBehind = false) {
   const clock = { nowMs: 0 };
-  const turns = new Turns({ nowMs: () => clock.nowMs, isStoreBehind: () => false });
+  const turns = new Turns({ nowMs: () => clock.nowMs, isStoreBehind: () => isStoreBehind });
   const results: { sender: Sender; turn: string; waitedMs: number }[] = [];
   const send = (sender: Sender, count: number, hasLeft = false): void => {
     const sentMs = clock.nowMs;
@@ -29,13 +31,19 @@ function open() {
   }
   const waitsOf = (sender: Sender, turn: string) =>
     results.filter((one) => one.sender === sender && one.turn === turn).map(({ waitedMs }) => waitedMs);
-  return { turns, clock, send, run, waitsOf };
+  return { turns, clock, results, send, run, waitsOf };
 }
 
 test.each([1_600, 3_200])(
-  'at %i a second, the excess is refused at once, and a quiet sender does not wait',
+  'at %i a second, the excess is soon refused at once, and a quiet sender does not wait',
   async (rate) => {
-    const { turns, run, waitsOf } = open();
+    const { turns, results, run, waitsOf } = open();
+    await run(4, [LOUD, rate], [QUIET, 25]);
+    expect(waitsOf(LOUD, 'refused')).toContain(0);
+    await run(2, [LOUD, rate], [QUIET, 25]);
+    expect(Math.max(...results.map(({ waitedMs }) => waitedMs))).toBeLessThan(2_500);
+    expect(waitsOf(QUIET, 'granted')).toEqual(Array(150).fill(0));
+    results.length = 0;
     await run(6, [LOUD, rate], [QUIET, 25]);
     expect(new Set(waitsOf(LOUD, 'refused'))).toEqual(new Set([0]));
     expect(waitsOf(LOUD, 'granted').length).toBeGreaterThanOrEqual(6 * 775);
@@ -47,9 +55,10 @@ test.each([1_600, 3_200])(
 );
 
 test('in a lasting overload, the queue gets short, so that a sudden slowdown refuses nothing late', async () => {
-  const { turns, clock, run, waitsOf } = open();
-  await run(6, [LOUD, 1_600]);
+  const { turns, clock, results, run, waitsOf } = open();
+  await run(8, [LOUD, 1_600]);
   expect(Math.max(...waitsOf(LOUD, 'granted').slice(-800))).toBeLessThan(400);
+  results.length = 0;
   for (let i = 0; i < 50; i++) {
     await run(0.04, [LOUD, 6_400]);
     clock.nowMs += 120;
@@ -72,7 +81,7 @@ test('after an overload, the long queue takes the next short burst again', async
   await run(6, [LOUD, 1_600]);
   await run(2, [LOUD, 775]);
   const refused = waitsOf(LOUD, 'refused').length;
-  await run(0.6, [LOUD, 1_600]);
+  await run(2, [LOUD, 1_600]);
   expect(waitsOf(LOUD, 'refused').length).toBe(refused);
 });
 
@@ -85,9 +94,90 @@ test('a sender that never retries keeps most of the capacity beside a loud one',
 test('of a sudden burst, all that can begin in time is served, and the rest is refused before its sender gives up', async () => {
   const { send, run, waitsOf } = open();
   send(LOUD, 4_000);
-  await run(3);
-  expect(waitsOf(LOUD, 'granted').length).toBeGreaterThan(1_800);
+  await run(4);
+  expect(waitsOf(LOUD, 'granted').length).toBeGreaterThan(3_000);
   expect(waitsOf(LOUD, 'granted').length + waitsOf(LOUD, 'refused').length).toBe(4_000);
+});
+
+test.each([
+  ['3s', 40],
+  ['5s', 60],
+  ['10s', 160],
+])(
+  'with a timeout of %s, none of 1,800 is refused by a cold process whose iterations take %i ms',
+  async (timeout, eachMs) => {
+    const { turns, clock, send, waitsOf } = open();
+    const sender = senderOf('code', { timeout });
+    // The process also reads them slowly, and most slowly at first.
+    for (let i = 0; i < 25 || turns.waiting > 0; i++) {
+      if (i < 25) send(sender, 72);
+      await setImmediate();
+      clock.nowMs += i < 2 ? 400 : eachMs;
+    }
+    expect(waitsOf(sender, 'granted').length).toBe(1_800);
+  },
+);
+
+test('an overload also lasts on a machine so slow that few requests come', async () => {
+  const { clock, send, waitsOf } = open();
+  const sender = senderOf('code', { timeout: '1m' });
+  for (; clock.nowMs < 14_000; clock.nowMs += 800) {
+    send(sender, 128);
+    await setImmediate();
+  }
+  expect(waitsOf(sender, 'refused')).toContain(0);
+});
+
+test('a lasting overload does not begin anew when its queue is empty for a moment', async () => {
+  const { turns, run } = open();
+  await run(8, [LOUD, 1_600]);
+  await run(0.4);
+  expect(turns.waiting).toBe(0);
+  await run(2, [LOUD, 1_600]);
+  expect(turns.waiting).toBeLessThan(400);
+});
+
+test.each([
+  [1, 3_000],
+  [4, 1_536],
+])(
+  'bursts of several sources with a cost of %i share %i places, and a small burst still passes',
+  async (cost, places) => {
+    const { turns, send, run, waitsOf } = open();
+    for (let i = 0; i < 2_000; i++) for (const sender of [LOUD, ONCE]) void turns.take(sender, cost, () => false);
+    expect(turns.waiting).toBe(places);
+    send(QUIET, 300);
+    await run(5);
+    expect(waitsOf(QUIET, 'granted').length).toBe(300);
+  },
+);
+
+test.each([GITHUB, {}, { timeout: '3s' }])(
+  'however long Redis is slow, webhooks of %o go on to be held',
+  async (entry) => {
+    const { turns, run, waitsOf } = open(true);
+    const sender = senderOf('code', entry, true);
+    // It wakes the turns in each iteration, as their timer does in real time.
+    const wake = () => turns.refuseSoon(() => {});
+    await run(15, [sender, 400]);
+    for (let i = 0; i < 25; i++) await run(0.04).then(wake);
+    const waits = waitsOf(sender, 'granted');
+    expect([waits.length, Math.min(...waits) > 400, Math.max(...waits) < 900]).toEqual([6_000, true, true]);
+  },
+);
+
+test('webhooks that cannot be held wait for a slow Redis for most of their timeout', async () => {
+  const { turns, clock, send, run, waitsOf } = open(true);
+  const sender = senderOf('code', GITHUB);
+  let hasLeft = false;
+  send(sender, 1);
+  for (let i = 0; i < 100; i++) void turns.take(sender, 1, () => hasLeft);
+  clock.nowMs = 7_400;
+  await run(0.04);
+  clock.nowMs = 7_500;
+  await expect.poll(() => waitsOf(sender, 'refused')).toEqual([7_500]);
+  hasLeft = true;
+  await expect.poll(() => turns.waiting).toBe(0);
 });
 
 test('after a pause of the process, a few waiting requests are served, unless their senders have left', async () => {
