@@ -93,12 +93,11 @@ test('nothing is acknowledged until all items are stored', async () => {
   expect(await deliverAll('batches', events)).toEqual([201, [true, false, true]]);
 });
 
-test('a large delivery saves 100 items at a time, all of them in order', async () => {
+test('a large delivery saves 1,000 items at a time, all of them in order', async () => {
   const events = Array.from({ length: 1_200 }, (_, i) => event(i));
   const release = service.items.hold();
   const answer = deliverAll('batches', events);
-  await expect.poll(() => saved().length).toBeGreaterThan(0);
-  expect(saved()).toHaveLength(100);
+  await expect.poll(() => saved().length).toBe(1_000);
   release();
   expect(await answer).toEqual([201, events.map(() => false)]);
   expect(saved().map(({ dedupKey }) => dedupKey)).toEqual(events.map(({ event_id }) => event_id));
