@@ -23,6 +23,8 @@ type HandInDeps = {
   readonly isOurs: (file: HeldFile) => Promise<boolean>;
   /** The most items that the save queue can spare. */
   readonly maxItems: number;
+  /** `save` submits a longer list in several parts. */
+  readonly partItems: number;
 };
 
 /** Remembered between passes, so that a webhook which cannot be saved does not make us repeat its neighbours. */
@@ -78,7 +80,9 @@ export class HandIn {
     const state = { items: 0, bytes: 0, confirmed: 0, hasEnded: false, wake: (): void => {} };
 
     const save = async ({ file, index, webhook }: Line): Promise<void> => {
-      const [items, bytes] = [webhook.items.length, Math.ceil(file.plainBytes / file.webhooks)];
+      // A list of several parts takes the whole window, or the next webhook would get between its parts.
+      const items = webhook.items.length > this.#deps.partItems ? maxItems : webhook.items.length;
+      const bytes = Math.ceil(file.plainBytes / file.webhooks);
       state.items += items;
       state.bytes += bytes;
       try {

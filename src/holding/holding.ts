@@ -33,6 +33,8 @@ export type HoldingDeps = {
   readonly save: (webhook: LateWebhook) => Promise<unknown>;
   /** The most items that the save queue can spare. */
   readonly maxItems: number;
+  /** `save` submits a longer list in several parts. */
+  readonly partItems: number;
   readonly observer: { handedIn(webhooks: number, sinceMs: number): void };
   readonly limits: PlaceLimits;
 };

@@ -64,6 +64,7 @@ export function openHolding(needs: Needs): OpenHolding | null {
       return saveLater(webhook, needs, (events) => turns.goOn(HAND_IN, events));
     },
     maxItems: admission.batchWindow,
+    partItems: PART_EVENTS,
     limits: LIMITS,
     observer: {
       handedIn(webhooks, sinceMs) {

@@ -60,6 +60,7 @@ function world() {
         redis.saved.push(textOf(webhook));
       },
       maxItems: 4,
+      partItems: 4,
       limits: { ...LIMITS, ...limits },
       observer: { handedIn() {} },
     });

@@ -3,6 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { lineOf, newHeldFile } from '../../../src/holding/held-file.ts';
 import { writeLabel } from '../../../src/holding/label.ts';
 import { Turns } from '../../../src/http/overload/turns.ts';
+import type { LateWebhook } from '../../../src/items/late-webhook.ts';
 import { senderOf } from '../../../src/items/save.ts';
 import { openHolding } from '../../../src/process/open-holding.ts';
 import { lateWebhook } from '../../support/late-webhook.ts';
@@ -11,16 +12,14 @@ import { createTestApp } from '../../support/test-app.ts';
 import { buildApp } from '../../../src/http/app.ts';
 import type { AppDeps } from '../../../src/http/app-deps.ts';
 
-test('held webhooks wait for their turns', async () => {
-  let isBehind = true;
-  const asked = new Set<string>();
-  const turns = new Turns({ nowMs: () => 0, isStoreBehind: (key) => asked.add(key).size > 0 && isBehind });
+async function handIn(webhooks: readonly LateWebhook[], turns: Turns) {
   const build = vi.fn<typeof buildApp>(buildApp);
-  await using service = await createTestApp({ turns }, build);
+  const service = await createTestApp({ turns }, build);
+  onTestFinished(() => service[Symbol.asyncDispose]());
   const deps = build.mock.calls[0]?.[0] as AppDeps;
   const submit = vi.fn<AppDeps['submit']>(deps.submit);
   const files = new MemoryFiles();
-  const { file, bytes } = newHeldFile([lineOf(lateWebhook('one')), lineOf(lateWebhook('two'))], 'ours');
+  const { file, bytes } = newHeldFile(webhooks.map(lineOf), 'ours');
   await Promise.all([writeLabel(files, 'ours'), files.write(file.name, bytes)]);
   const holding = openHolding({
     ...deps,
@@ -37,11 +36,30 @@ test('held webhooks wait for their turns', async () => {
     },
   });
   onTestFinished(() => holding?.close());
+  return { submit, isHeld: () => files.bytes.has(file.name) };
+}
+
+test('held webhooks wait for their turns', async () => {
+  let isBehind = true;
+  const asked = new Set<string>();
+  const turns = new Turns({ nowMs: () => 0, isStoreBehind: (key) => asked.add(key).size > 0 && isBehind });
+  const { submit, isHeld } = await handIn([lateWebhook('one'), lateWebhook('two')], turns);
 
   await expect.poll(() => turns.waiting + submit.mock.calls.length).toBe(2);
   expect(submit).not.toHaveBeenCalled();
   isBehind = false;
-  await expect.poll(() => files.bytes.has(file.name)).toBe(false);
+  await expect.poll(isHeld).toBe(false);
   // The turns and the saves must name the same sender, or a full Redis would not slow these saves down.
   expect(submit.mock.calls.map(([request]) => senderOf(request))).toEqual([...asked, ...asked]);
+});
+
+test('no held webhook overtakes a list, however long that is', async () => {
+  let count = 0;
+  const lists = [150, 1, 100, 1, 101, 2, 199, 101, 200, 1, 350, 1].map((length, at) => ({
+    ...lateWebhook('', Date.now() + at),
+    items: Array.from({ length }, () => lateWebhook(String(count++)).items).flat(),
+  }));
+  const { submit, isHeld } = await handIn(lists, new Turns({ nowMs: () => 0, isStoreBehind: () => false }));
+  await expect.poll(isHeld).toBe(false);
+  expect(submit.mock.calls.map(([{ item }]) => Number(item.content.text))).toEqual([...Array(count).keys()]);
 });
