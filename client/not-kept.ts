@@ -2,7 +2,7 @@
 
 const TEXTS: Readonly<Record<string, string>> = {
   'no-room': 'did not fit into the quota for rejected webhooks',
-  'too-large': 'had more than 1 MiB',
+  'too-large': 'exceeded the size limit',
   overloaded: 'came faster than Redis could take them',
   'no-signature': 'had no signature, a malformed one, or an old time',
   password: 'had a wrong password or token, which is never stored',

@@ -3,9 +3,11 @@ import { setTimeout } from 'node:timers/promises';
 import type { KeptStore, KeptWrite, NotKeptReason, ToKeep } from './kept-store.ts';
 
 const MIB = 1_048_576;
-/** Of webhooks that wait or are being written. One source leaves room for the others. */
-const MAX_WAITING_BYTES = 16 * MIB;
-const MAX_WAITING_BYTES_OF_SOURCE = 4 * MIB;
+/** Of webhooks that wait or are being written. One source leaves room for the others, and its largest webhook for its next ones. */
+const MAX_WAITING_BYTES = 32 * MIB;
+const MAX_WAITING_BYTES_OF_SOURCE = 14 * MIB;
+/** Redis refuses a value over 16 MiB, and that write would be retried for ever. Only a compressed body, kept in both forms, gets there. */
+const MAX_RECORD_BYTES = 15 * MIB;
 /** Limits how long a script takes. */
 const WRITTEN_BYTES_AT_ONCE = MIB;
 const PAUSE_MS = 50;
@@ -48,15 +50,14 @@ export class KeptQueue {
     const leastBytes = Math.max(MIN_COST_BYTES, bodyBytes * MIN_COST_OF_SIZE);
     const roomBytes = performance.now() < this.#room.untilMs ? this.#room.bytes.get(source) : undefined;
     if (leastBytes > (roomBytes ?? Infinity)) return this.countNotKept(source, 'no-room', atMs);
-    const ownBytes = this.#waitingBytes.get(source) ?? 0;
-    const allBytes = [...this.#waitingBytes.values()].reduce((sum, bytes) => sum + bytes, 0);
-    if (ownBytes >= MAX_WAITING_BYTES_OF_SOURCE || allBytes >= MAX_WAITING_BYTES)
-      return this.countNotKept(source, 'overloaded', atMs);
+    if (this.#isFullFor(source)) return this.countNotKept(source, 'overloaded', atMs);
 
     const record = pack();
     const costBytes = Math.ceil(Math.max(leastBytes, record.length * ROUNDING + ENTRY_BYTES));
+    if (record.length > MAX_RECORD_BYTES) return this.countNotKept(source, 'too-large', atMs);
+    if (costBytes > (roomBytes ?? Infinity)) return this.countNotKept(source, 'no-room', atMs);
     this.#waiting.push({ ...webhook, costBytes, record });
-    this.#waitingBytes.set(source, ownBytes + costBytes);
+    this.#waitingBytes.set(source, (this.#waitingBytes.get(source) ?? 0) + costBytes);
     this.#writing ??= this.#writeAll();
   }
 
@@ -71,6 +72,11 @@ export class KeptQueue {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#writing;
+  }
+
+  #isFullFor(source: string): boolean {
+    const allBytes = [...this.#waitingBytes.values()].reduce((sum, bytes) => sum + bytes, 0);
+    return (this.#waitingBytes.get(source) ?? 0) >= MAX_WAITING_BYTES_OF_SOURCE || allBytes >= MAX_WAITING_BYTES;
   }
 
   async #writeAll(): Promise<void> {

@@ -212,3 +212,19 @@ test.each([
   use('github', right.get('github'));
   expect(await accept('github')).toMatchObject({ invalid: 1, saved: 1 });
 });
+
+test.each([
+  ['the limit of its preset', {}, [2 ** 23 - 4]],
+  ['its "maxBytes"', { maxBytes: 2_000_000 }, [2_000_000 - 4]],
+  ['that limit for each event of a list', { maxBytes: 800_000, items: 'body:/*' }, [700_000, 700_001]],
+])('a source keeps and accepts a webhook up to %s', async (_, fields, lengths) => {
+  const entry = { verify: { scheme: 'github', secretFile: 'secret' }, ...fields };
+  const body = JSON.stringify(lengths.map((length) => 'x'.repeat(length)));
+  const headers = { 'x-hub-signature-256': `sha256=${hmac(body)}` };
+  use('github', sourceWith(entry));
+  expect((await post('github', { body, headers, query: '' })).statusCode).toBe(401);
+  await expectKept({ count: 1 });
+  use('github', sourceWith(entry, SECRET));
+  expect(await accept('github')).toMatchObject({ saved: 1 });
+  expect(service.items.saves.map(({ item }) => item.content.text.replaceAll(/[^x]/g, '').length)).toEqual(lengths);
+});

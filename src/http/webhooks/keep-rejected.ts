@@ -9,21 +9,28 @@ import { isSignature } from '../../sources/signing/auth-scheme.ts';
 import type { Source } from '../../sources/source.ts';
 import type { Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
+import { MAX_BODY_BYTES } from '../limits/limits.ts';
 import { isAlwaysNew } from './webhook-save.ts';
 
-const MAX_KEPT_BODY_BYTES = 1_048_576;
+/** Also for a source with a lower limit, which can be raised before the webhook is accepted. */
+const ALWAYS_KEPT_BYTES = 1_048_576;
 /** 96 bits. */
 const ID_LENGTH = 16;
 
 /** Returns at once. What is not kept is counted. */
-export function keepRejected(webhook: Webhook, source: Source, receivedMs: number, { kept }: AppDeps): void {
+export function keepRejected(
+  webhook: Webhook,
+  source: Source,
+  receivedMs: number,
+  { kept, maxContentBytes }: AppDeps,
+): void {
   if (!source.keepsRejected || source.signer === null) return;
   const name = inSpace(source.space, source.name);
   const bodyBytes = Math.max(webhook.bytes.length, webhook.unpacked.length);
   const reason =
     lackOfSignature(source.signer, webhook, receivedMs) ??
     // The sender's own retry would be saved as a second event.
-    (isAlwaysNew(source) ? 'always-new' : bodyBytes > MAX_KEPT_BODY_BYTES ? 'too-large' : null);
+    (isAlwaysNew(source) ? 'always-new' : bodyBytes > maxKeptBytes(source, maxContentBytes) ? 'too-large' : null);
   if (reason !== null) return kept.queue.countNotKept(name, reason, receivedMs);
   kept.queue.keep({
     source: name,
@@ -33,6 +40,10 @@ export function keepRejected(webhook: Webhook, source: Source, receivedMs: numbe
     pack: () => packWebhook({ webhook, receivedMs }, source),
   });
 }
+
+/** In a list, the limit of the source applies to each event; see `checkedElements`. */
+const maxKeptBytes = ({ items, keepsEnvelope, maxBytes }: Source, maxContentBytes: number): number =>
+  items !== null && !keepsEnvelope ? MAX_BODY_BYTES : Math.max(ALWAYS_KEPT_BYTES, maxBytes ?? maxContentBytes);
 
 /** A wrong password or token is not kept: it may be the right one of tomorrow, or that of another service. */
 function lackOfSignature(signer: Verifier, webhook: Webhook, nowMs: number): NotKeptReason | null {

@@ -4,7 +4,7 @@ import { KeptQueue } from '../../../src/evidence/kept-queue.ts';
 import type { KeptWrite } from '../../../src/evidence/kept-store.ts';
 import { ServiceFailure } from '../../../src/items/errors.ts';
 
-const LARGE = Buffer.alloc(500_000);
+const LARGE = Buffer.alloc(1_750_000);
 
 function opened(roomBytes = Infinity) {
   const store = {
@@ -64,4 +64,13 @@ test('a shutdown does not wait for a store that is away', async () => {
   keep('shop', 'lost');
   await queue.close();
   expect(ids()).toEqual([]);
+});
+
+test('the largest webhook leaves room for the next, and one that Redis would refuse is only counted', async () => {
+  const { queue, keep, ids, counts } = opened();
+  keep('code', 'both forms', () => Buffer.alloc(2 ** 24 + 1));
+  keep('code', 'largest', () => Buffer.alloc(2 ** 23));
+  keep('code', 'next');
+  await queue.close();
+  expect([ids(), counts()]).toMatchObject([['largest', 'next'], [{ reason: 'too-large', count: 1 }]]);
 });
