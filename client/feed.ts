@@ -68,7 +68,9 @@ async function* openFeed(
 ): AsyncGenerator<string, void, undefined> {
   const query = after === undefined ? '' : `?after=${encodeURIComponent(after)}`;
   const resume = position === '' ? {} : { 'last-event-id': position };
-  const request = { headers: { accept: 'text/event-stream', ...resume }, cache: 'no-store' } as const;
+  // Without this preference, the largest items come without their content.
+  const headers = { accept: 'text/event-stream', prefer: 'return=representation', ...resume };
+  const request = { headers, cache: 'no-store' } as const;
   const decoder = new TextDecoder();
   for await (const chunk of streamed(connection, `/v1/items/feed${query}`, request, silenceMs, signal)) {
     yield decoder.decode(chunk, { stream: true });

@@ -3,5 +3,8 @@
 /** Far above the configurable limit of the service. */
 export const MAX_MESSAGE_BYTES = 16_777_216;
 
+/** Characters of an event of the feed. A webhook has up to 8 MiB, and JSON needs up to six characters for a byte. */
+export const MAX_EVENT_LENGTH = 67_108_864;
+
 /** A line of a complete export has the content and the body of a webhook. The service has the same limit. */
 export const MAX_EXPORTED_LINE_BYTES = 33_554_432;

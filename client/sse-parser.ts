@@ -1,6 +1,6 @@
 // Reads an event stream (WHATWG HTML, section 9.2), however its text is divided into chunks.
 
-import { MAX_MESSAGE_BYTES } from './limits.ts';
+import { MAX_EVENT_LENGTH } from './limits.ts';
 
 export type SseEvent = { readonly type: string; readonly data: string; readonly lastEventId: string };
 
@@ -39,7 +39,7 @@ export class SseParser {
     }
     this.#rest += text.slice(start);
     if (text !== '') this.#endedWithReturn = text.endsWith('\r');
-    if (this.#rest.length + this.#dataLength > MAX_MESSAGE_BYTES) throw new RangeError('an event is too long');
+    if (this.#rest.length + this.#dataLength > MAX_EVENT_LENGTH) throw new RangeError('an event is too long');
     return events;
   }
 

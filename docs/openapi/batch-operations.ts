@@ -81,10 +81,14 @@ export const batchOperations: ZodOpenApiPathsObject = {
       tags: ['items'],
       summary: 'Follow new items',
       description:
-        'Server-sent events, one for each acknowledged item. `id` is the cursor to resume after the item, `data` is an `Item`. Items of one partition are in order. Without new items, a comment is sent every 15 seconds: `nothing new` if you have everything, else `still reading`. If items after the cursor have expired, the response is `cursor-expired`.',
+        'Server-sent events, one for each acknowledged item. `id` is the cursor to resume after the item, `data` is an `Item`. If its line would exceed 16,777,216 characters, it has `"content": null` and `"contentOmitted": true`, unless you send `Prefer: return=representation`. Items of one partition are in order. Without new items, a comment is sent every 15 seconds: `nothing new` if you have everything, else `still reading`. If items after the cursor have expired, the response is `cursor-expired`.',
       requestParams: {
         query: feedQuery,
-        header: z.object({ 'X-Request-Id': requestId, 'Last-Event-ID': lastEventId }),
+        header: z.object({
+          'X-Request-Id': requestId,
+          'Last-Event-ID': lastEventId,
+          Prefer: prefer('return=representation: items of any size have their content'),
+        }),
       },
       responses: {
         200: {

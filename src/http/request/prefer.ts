@@ -7,12 +7,21 @@ import type { IncomingHttpHeaders } from 'node:http';
  */
 export type Preferences = { readonly lenient: boolean; readonly minimal: boolean; readonly each: boolean };
 
-/** The supported preferences. Ignores unknown ones, and all parameters. The first value of each counts (RFC 7240, section 2). */
-export function readPreferences(headers: IncomingHttpHeaders): Preferences {
+/** Finds a preference by its name, without its parameters. The first value of each counts (RFC 7240, section 2). */
+function preferencesIn(headers: IncomingHttpHeaders): (name: string) => string | undefined {
   const given = String(headers['prefer'] ?? '').toLowerCase();
   // A value can have quotes, and white space around it.
   const wanted = given.split(',').map((one) => one.split(';', 1)[0]?.replaceAll(/[\s"]/g, ''));
-  const first = (name: string): string | undefined => wanted.find((one) => one?.startsWith(`${name}=`));
+  return (name) => wanted.find((one) => one?.startsWith(`${name}=`));
+}
+
+/** Whether a reader of the feed takes items of any size. */
+export const prefersWholeItems = (headers: IncomingHttpHeaders): boolean =>
+  preferencesIn(headers)('return') === 'return=representation';
+
+/** The preferences of a save. Ignores unknown ones. */
+export function readPreferences(headers: IncomingHttpHeaders): Preferences {
+  const first = preferencesIn(headers);
   return {
     lenient: first('handling') === 'handling=lenient',
     minimal: first('return') === 'return=minimal',

@@ -2,7 +2,7 @@
 import { finished, Readable } from 'node:stream';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
-import { itemJson, onOneLine } from '../../items/item.ts';
+import { type Item, itemJson, onOneLine, withMember } from '../../items/item.ts';
 import type { FeedEvent, FeedReader, FeedStart, ListCursor } from '../../items/ports.ts';
 import { inSpace, spaceOf } from '../../items/space.ts';
 import type { AppDeps } from '../app-deps.ts';
@@ -12,12 +12,15 @@ import { ProblemError } from '../response/problems.ts';
 import { clientOf } from '../limits/rate-limit.ts';
 import { recordRequest } from '../server/request-log.ts';
 import { EVENT_HEADERS, sendEvents } from '../response/responses.ts';
+import { prefersWholeItems } from '../request/prefer.ts';
 import { feedQuery } from '../request/queries.ts';
 import { parseQuery } from '../request/validation.ts';
 import { FeedSlots } from './feed-slots.ts';
 
 /** Small events are sent together. One write for each took three times as long with 100 consumers. */
 const CHUNK_LENGTH = 65_536;
+/** Clients up to 1.1.0 stop at a longer line. A smaller body can get there, because a control byte takes six characters in JSON. */
+const MAX_DATA_LENGTH = 16_777_216 - 'data: '.length;
 
 export function feedRoute(app: FastifyInstance, deps: AppDeps): void {
   const { feed, partitions, cursorSecret, logger, metrics, maxFeedConsumers, times } = deps;
@@ -91,6 +94,7 @@ async function* eventText(
   /** Whether the filter left out items after the last id that was sent. */
   let hasSkipped = false;
   const hasSpace = spaceIn(request) !== '';
+  const maxDataLength = prefersWholeItems(request.headers) ? Infinity : MAX_DATA_LENGTH;
   /** Items that the filter leaves out do not delay the next heartbeat. */
   const next = () => reader.next(Math.max(0, writtenMs + heartbeatMs - performance.now()));
   try {
@@ -118,7 +122,7 @@ async function* eventText(
       metrics.itemFeedEvents.inc({}, events.length);
       let text = '';
       for (const event of events) {
-        text += textOf(event, encode);
+        text += `id: ${encode(event.cursor)}\nevent: item\ndata: ${dataOf(event.item, maxDataLength)}\n\n`;
         if (text.length < CHUNK_LENGTH) continue;
         yield text;
         text = '';
@@ -141,5 +145,10 @@ function withoutMessage({ name, message, stack = '' }: Error): Error {
 }
 
 /** The item must be on one line: a line feed ends the data of an event. */
-const textOf = ({ item, cursor }: FeedEvent, encode: Cursors['encode']): string =>
-  `id: ${encode(cursor)}\nevent: item\ndata: ${onOneLine(itemJson(item))}\n\n`;
+function dataOf(item: Item, maxLength: number): string {
+  const json = onOneLine(itemJson(item));
+  if (json.length <= maxLength) return json;
+  return onOneLine(
+    withMember(itemJson({ ...item, content: { kind: 'json', text: 'null' } }), 'contentOmitted', 'true'),
+  );
+}

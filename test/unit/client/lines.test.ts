@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readResult } from '../../../client/batch-results.ts';
-import { MAX_MESSAGE_BYTES } from '../../../client/limits.ts';
+import { MAX_EVENT_LENGTH } from '../../../client/limits.ts';
 import { LineSplitter } from '../../../client/line-splitter.ts';
 import { readRetryAfterMs } from '../../../client/retry-after.ts';
 import { SseParser } from '../../../client/sse-parser.ts';
@@ -48,11 +48,11 @@ test('any chunks and any line ends give the same events', () => {
 });
 
 test('an endless event is rejected', () => {
-  expect(() => new SseParser().push('data: '.padEnd(MAX_MESSAGE_BYTES + 1))).toThrow(RangeError);
+  expect(() => new SseParser().push('data: '.padEnd(MAX_EVENT_LENGTH + 1))).toThrow(RangeError);
 });
 
 test('the limit is for all lines of one event, and not for the whole stream', () => {
-  const half = `data: ${'x'.repeat(MAX_MESSAGE_BYTES / 2)}\n`;
+  const half = `data: ${'x'.repeat(MAX_EVENT_LENGTH / 2)}\n`;
   const parser = new SseParser();
   expect([`${half}\n`, half, half].map((text) => parser.push(text).length)).toEqual([1, 0, 0]);
   expect(() => parser.push('data: x\n')).toThrow(RangeError);
