@@ -1,5 +1,5 @@
 // Turns what workers report into evidence.
-import { formatItemId, type ItemPosition } from '../items/log-id.ts';
+import { formatItemId } from '../items/log-id.ts';
 import { inSpace } from '../items/space.ts';
 import type { EndedAttempt } from '../subscriptions/dispatcher.ts';
 import type { Subscription } from '../subscriptions/deliveries.ts';
@@ -19,14 +19,10 @@ type Named = Pick<Subscription, 'name' | 'space'>;
 
 export const seriesOf = ({ name, space }: Named): Series => ({ kind: 'subscription', name: inSpace(space, name) });
 
-export function recordAttempts(
-  recorder: Recorder,
-  subscription: Named & Pick<Consumer, 'push'>,
-  ended: readonly EndedAttempt[],
-): void {
+/** For the delivery history of each item. */
+export function noteAttempts(recorder: Recorder, subscription: Named, ended: readonly EndedAttempt[]): void {
   const atMs = Date.now();
-  const counted: AttemptTally[] = [];
-  for (const { position, receipt, attemptNumber, result, error, details, isCorrection } of ended) {
+  for (const { position, receipt, attemptNumber, result, error, details } of ended) {
     const isSuccess = result === 'delivered';
     const { durationMs = null, status = null, answer, requestDigest } = details ?? {};
     const note: AttemptNote = {
@@ -43,9 +39,18 @@ export function recordAttempts(
       requestDigest,
     };
     recorder.note(position, note);
-    if (isCorrection !== true) counted.push(tallyOf(note, position, subscription.push !== undefined));
   }
-  if (counted.length === 0) return;
+}
+
+/** For the figures of the subscription. */
+export function countAttempts(
+  recorder: Recorder,
+  subscription: Named & Pick<Consumer, 'push'>,
+  ended: readonly EndedAttempt[],
+): void {
+  if (ended.length === 0) return;
+  const atMs = Date.now();
+  const counted = ended.map((attempt) => tallyOf(attempt, atMs, subscription.push !== undefined));
   const delivered = counted.filter(({ streak }) => streak > 0).length;
   recorder.add({
     series: seriesOf(subscription),
@@ -55,8 +60,8 @@ export function recordAttempts(
   });
 }
 
-function tallyOf(note: AttemptNote, position: ItemPosition, isPush: boolean): AttemptTally {
-  const { result, status, error, durationMs, atMs } = note;
+function tallyOf({ position, result, error, details }: EndedAttempt, atMs: number, isPush: boolean): AttemptTally {
+  const { durationMs = null, status = null } = details ?? {};
   const cause = result === 'delivered' ? null : causeOf(status, error);
   const isOfHandler = !isPush || isResponseTime(status, error);
   return {

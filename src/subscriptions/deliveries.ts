@@ -38,6 +38,8 @@ export const isLongPoll = ({ waitMs }: Pick<TakeOptions, 'waitMs'>): boolean => 
 export type SettleOptions = {
   /** Nobody needs the outcomes soon, so the store may wait a moment for other work to do with them. */
   readonly mayWait?: boolean;
+  /** Gets the index of each settlement that is `settled` because an earlier one has ended its attempt. */
+  readonly onRepeated?: (index: number) => void;
 };
 
 export type TakeOptions = {

@@ -36,8 +36,6 @@ export type EndedAttempt = {
   readonly result: 'delivered' | 'failed' | 'parked' | 'postponed';
   readonly error: string | null;
   readonly details: AttemptDetails | undefined;
-  /** It replaces what was said about this attempt before. */
-  readonly isCorrection?: true;
 };
 
 type Checked = { readonly settlement: Settlement; readonly ended: EndedAttempt | null };
@@ -46,7 +44,9 @@ const RESULTS = { done: 'delivered', retry: 'failed', park: 'parked', release: '
 
 type Deps = {
   readonly deliveries: Deliveries;
-  /** Must not throw. */
+  /** Gets every report. A later one replaces what was said about its attempt. Must not throw. */
+  readonly onReported?: (consumer: Consumer, reported: readonly EndedAttempt[]) => void;
+  /** Gets an attempt once, when its report has ended it in the store. Must not throw. */
   readonly onEnded?: (consumer: Consumer, ended: readonly EndedAttempt[]) => void;
   /** The time of day. */
   readonly nowMs: () => number;
@@ -96,20 +96,28 @@ export class Dispatcher {
   ): Promise<readonly ReportOutcome[]> {
     if (reports.length === 0) return [];
     const secret = await this.#receiptSecret();
-    const { deliveries, onEnded = () => {} } = this.#deps;
+    const { deliveries, onReported = () => {}, onEnded = () => {} } = this.#deps;
     const checked = reports.map((report) => this.#check(consumer, report, secret));
     const valid = checked.filter((one) => one !== null);
     // First, so that whoever sees a failure finds its answer.
-    onEnded(
+    onReported(
       consumer,
       valid.flatMap(({ ended }) => ended ?? []),
     );
     const settlements = valid.map(({ settlement }) => settlement);
-    const outcomes = valid.length === 0 ? [] : await deliveries.settle(consumer, settlements, options);
+    // A worker sends a report again if the pull that carried it is cut off.
+    const repeated = new Set<number>();
+    const onRepeated = (index: number): void => void repeated.add(index);
+    const outcomes =
+      valid.length === 0 ? [] : await deliveries.settle(consumer, settlements, { ...options, onRepeated });
     valid.forEach(({ ended }, i) => {
       if (ended?.result === 'parked' && outcomes[i] !== 'settled')
-        onEnded(consumer, [{ ...ended, result: 'failed', isCorrection: true }]);
+        onReported(consumer, [{ ...ended, result: 'failed' }]);
     });
+    onEnded(
+      consumer,
+      valid.flatMap(({ ended }, i) => (repeated.has(i) || outcomes[i] === 'taken-over' ? [] : (ended ?? []))),
+    );
     let next = 0;
     return checked.map((one) => (one === null ? 'invalid' : (outcomes[next++] ?? 'taken-over')));
   }

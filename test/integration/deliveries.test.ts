@@ -15,6 +15,8 @@ import {
 } from '../../src/redis/data/keys.ts';
 import { type LogReader, redisLogReader } from '../../src/redis/data/log-reader.ts';
 import { DeliveryScript } from '../../src/redis/deliver/delivery-script.ts';
+import { Dispatcher, type Report } from '../../src/subscriptions/dispatcher.ts';
+import { readSubscriptions } from '../../src/subscriptions/subscription-file.ts';
 import {
   AT_ONCE,
   DONE,
@@ -329,6 +331,35 @@ describe('a connection', () => {
       expect(lost).toBeLessThan(0);
     },
   );
+
+  test.each([0, 2])('that loses %i replies counts each attempt once, however often it is reported', async (losses) => {
+    const { redis, keyspace, save, instance } = await openRedisStore();
+    let lost = 0;
+    const ackRule = () => ({ commands: [], judge: () => (lost-- > 0 ? ('short_wait' as const) : null) });
+    const shards = singleShard({ ...onlyShard(redis, keyspace).shardOf(0), deliveries: { redis, ackRule } }, keyspace);
+    const counted: string[] = [];
+    const dispatcher = new Dispatcher({
+      deliveries: await instance({ shards }),
+      onEnded: (_consumer, ended) => void counted.push(...ended.map(({ result }) => result)),
+      nowMs: Date.now,
+      random: () => 0,
+    });
+    const consumer = readSubscriptions('{"subscriptions":{"shop":{"from":"beginning"}}}').get('shop')!;
+    const take = () => dispatcher.take(consumer, { max: 1, leaseMs: HOUR_MS, ...WAITS });
+    await save(numbered(4));
+    const reports: Report[] = [];
+    for (const verdict of ['done', 'park', 'release', 'retry'] as const) {
+      const { receipt } = (await take())[0]!;
+      reports.push({ receipt, verdict, reason: 'down', afterMs: verdict === 'retry' ? 0 : HOUR_MS });
+    }
+    for (let n = 0; n < 2; n++) {
+      lost = losses;
+      expect(await dispatcher.report(consumer, reports)).toEqual(reports.map(() => 'settled'));
+    }
+    await take();
+    expect((await dispatcher.report(consumer, reports)).at(-1)).toBe('taken-over');
+    expect(counted).toEqual(['delivered', 'parked', 'postponed', 'failed']);
+  });
 
   test('that loses a reply takes nothing away from the consumers of another instance', async () => {
     const { redis, save, instance } = await openRedisStore();

@@ -1,7 +1,7 @@
 // Workers: POST …/pull takes items, POST …/settle says what became of them.
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { z } from 'zod';
-import { recordAttempts } from '../../evidence/attempts.ts';
+import { countAttempts, noteAttempts } from '../../evidence/attempts.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import { itemPieces, joinPieces } from '../../items/item.ts';
 import { isLongPoll } from '../../subscriptions/deliveries.ts';
@@ -49,7 +49,8 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
     deliveries,
     nowMs: Date.now,
     random: Math.random,
-    onEnded: (consumer, ended) => recordAttempts(deps.evidence.recorder, consumer, ended),
+    onReported: (consumer, reported) => noteAttempts(deps.evidence.recorder, consumer, reported),
+    onEnded: (consumer, ended) => countAttempts(deps.evidence.recorder, consumer, ended),
   });
   const waitingPulls = new WaitingPulls(deps);
 

@@ -46,7 +46,13 @@ import { UnreadItems } from './unread-items.ts';
 const MAX_SETTLED_AT_ONCE = 100;
 const MAX_REASON_LENGTH = 500;
 const NOT_HERE = -1;
-const OUTCOMES: Readonly<Record<number, SettleOutcome>> = { 0: 'taken-over', 1: 'settled', 2: 'too-many-parked' };
+const REPEATED = 3;
+const OUTCOMES: Readonly<Record<number, SettleOutcome>> = {
+  0: 'taken-over',
+  1: 'settled',
+  2: 'too-many-parked',
+  [REPEATED]: 'settled',
+};
 
 type Deps = {
   readonly shards: Shards;
@@ -128,7 +134,7 @@ export class RedisDeliveries implements Deliveries {
   async settle(
     subscription: Pick<Subscription, 'name' | 'whenParked'>,
     settlements: readonly Settlement[],
-    { mayWait = false }: SettleOptions = {},
+    { mayWait = false, onRepeated }: SettleOptions = {},
   ): Promise<readonly SettleOutcome[]> {
     const asked = settlements.map((settlement) => ({
       ...parseAttempt(settlement.attempt),
@@ -138,7 +144,7 @@ export class RedisDeliveries implements Deliveries {
       isUntried: 'isUntried' in settlement ? settlement.isUntried : undefined,
     }));
     // With several masters, the next take may run at another one, and its items would wait for this report.
-    return this.#settle(subscription, asked, mayWait && !this.#deps.shards.isCluster);
+    return this.#settle(subscription, asked, mayWait && !this.#deps.shards.isCluster, onRepeated);
   }
 
   itemOf(attempt: string): ItemPosition {
@@ -323,6 +329,7 @@ export class RedisDeliveries implements Deliveries {
     { name, whenParked }: Pick<Subscription, 'name' | 'whenParked'>,
     asked: readonly ScriptSettlement[],
     mayWait = false,
+    onRepeated?: SettleOptions['onRepeated'],
   ): Promise<readonly SettleOutcome[]> {
     const outcomes: SettleOutcome[] = [];
     const deadlineMs = this.#masters.deadlineMs();
@@ -331,7 +338,10 @@ export class RedisDeliveries implements Deliveries {
         const some = entries.slice(from, from + MAX_SETTLED_AT_ONCE);
         const call = { name, holdsKey: whenParked !== 'continue', settlements: some.map(([, one]) => one) };
         const reply = await this.#masters.at(partition, 'settle', call, deadlineMs, isHere, mayWait && from === 0);
-        some.forEach(([place], i) => (outcomes[place] = OUTCOMES[reply[i] as number] as SettleOutcome));
+        for (const [i, [place]] of some.entries()) {
+          outcomes[place] = OUTCOMES[reply[i] as number] as SettleOutcome;
+          if (reply[i] === REPEATED) onRepeated?.(place);
+        }
       }
     };
     await Promise.all([...Map.groupBy(asked.entries(), ([, { partition }]) => partition)].map(settleSome));

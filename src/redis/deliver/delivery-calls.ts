@@ -102,7 +102,7 @@ export type DeliveryCalls = {
   take: { args: TakeArgs; reply: TakeReply };
   /** 0 for a turn, or the ms until the next one. With `isUnused`, it gives one back. */
   turn: { args: { name: string; perSecond: number; isUnused?: true }; reply: number };
-  /** For each one 1: settled, 0: taken over, 2: too many are parked, -1: its partition is on another master. */
+  /** For each one 1: settled, 0: taken over, 2: too many are parked, 3: settled before, -1: its partition is on another master. */
   settle: { args: { name: string; holdsKey: boolean; settlements: readonly ScriptSettlement[] }; reply: number[] };
   /** `orderKey` is the digest that the item has by now. The reply is empty for an item that no worker gets. */
   compare: {

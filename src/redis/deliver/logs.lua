@@ -4,7 +4,7 @@
 -- ARGV:
 --   1 logs        for each partition of this master a line: its number, its lock (see keys.ts), the keys of its log and counts,
 --                 and the start of the keys of subscriptions
---   2 given       string with a TTL: what the last script of this instance handed out
+--   2 given       string with a TTL: what the last script of this instance handed out, and after "!" what it settled
 --   3 calls       a line of JSON for each, see delivery-calls.ts
 --   4 batch       the number of this batch of calls. Those of an instance grow
 --   5 maxWaiting  the most items of a subscription that wait, or are parked, in one partition

@@ -9,10 +9,14 @@ function run.undo(call)
   local last, items = (command('GET', given) or ''):match('^(%d+)\n(.*)$')
   if not last or tonumber(last) < call.since then return 1 end
   for line in items:gmatch('[^\n]+') do
-    local name, number, id, serial, replay, key = line:match('^(%S+) (%d+) (%S+) (%d+) (%d+) (%S*)$')
-    local one = { partition = tonumber(number), id = id, serial = tonumber(serial), replay = tonumber(replay), key = key }
-    one.verdict = 'release'
-    run.settle({ name = name, settlements = { one } })
+    if line:sub(1, 1) == '!' then
+      lostEndings[line] = true
+    else
+      local name, number, id, serial, replay, key = line:match('^(%S+) (%d+) (%S+) (%d+) (%d+) (%S*)$')
+      local one = { partition = tonumber(number), id = id, serial = tonumber(serial), replay = tonumber(replay), key = key }
+      one.verdict = 'release'
+      run.settle({ name = name, settlements = { one } })
+    end
   end
   return 1
 end

@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { figuresOf, type Points } from '../../../src/evidence/attempt-figures.ts';
 import { roundedMs } from '../../../src/evidence/attempt-tally.ts';
 import { troubleOf } from '../../../src/evidence/attempt-trouble.ts';
-import { recordAttempts } from '../../../src/evidence/attempts.ts';
+import { countAttempts } from '../../../src/evidence/attempts.ts';
 import { causeOf } from '../../../src/evidence/failure-causes.ts';
 import { Recorder } from '../../../src/evidence/recorder.ts';
 import type { EvidenceStore } from '../../../src/evidence/store.ts';
@@ -28,7 +28,7 @@ async function stepOf(attempts: readonly Attempt[], name = 'crm'): Promise<Point
   const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
   attempts.forEach(({ error = null, ...details }, n) => {
     const attempt = { position: { ms: n, seq: 0, partition: 0 }, receipt: 'receipt', attemptNumber: 1, error, details };
-    recordAttempts(recorder, consumers.get(name)!, [{ ...attempt, result: error === null ? 'delivered' : 'failed' }]);
+    countAttempts(recorder, consumers.get(name)!, [{ ...attempt, result: error === null ? 'delivered' : 'failed' }]);
   });
   await recorder.flush();
   return { atMs: 0, counts: [], ...addTallies.mock.lastCall?.[0].counts[0] };

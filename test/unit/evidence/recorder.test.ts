@@ -1,6 +1,6 @@
 // A flood costs bounded work and memory, also while the store does not respond.
 import { beforeEach, expect, test, vi } from 'vitest';
-import { recordAttempts } from '../../../src/evidence/attempts.ts';
+import { countAttempts, noteAttempts } from '../../../src/evidence/attempts.ts';
 import { Recorder } from '../../../src/evidence/recorder.ts';
 import { countSourceTraffic } from '../../../src/evidence/source-traffic.ts';
 import type { AttemptNote, EvidenceStore, ItemNote, Rejection } from '../../../src/evidence/store.ts';
@@ -62,14 +62,13 @@ test('of large repeats, one is compared in a second', async () => {
   expect(addNotes.mock.calls.flat(2)).toHaveLength(1);
 });
 
-test('attempts add up for their subscription in its space, and a correction does not count again', async () => {
+test('attempts add up for their subscription in its space', async () => {
   const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
   const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
   const attempt = { position: POSITION, receipt: 'receipt', attemptNumber: 1, error: null, details: undefined };
   const billing = { name: 'billing', space: 'acme' };
-  recordAttempts(recorder, billing, [{ ...attempt, result: 'parked' }]);
-  recordAttempts(recorder, billing, [{ ...attempt, result: 'failed', isCorrection: true }]);
-  recordAttempts(recorder, billing, [{ ...attempt, result: 'delivered' }]);
+  countAttempts(recorder, billing, [{ ...attempt, result: 'parked' }]);
+  countAttempts(recorder, billing, [{ ...attempt, result: 'delivered' }]);
   await recorder.flush();
   expect(addTallies.mock.calls).toMatchObject([[{ counts: [{ series: { name: 'acme/billing' }, counts: [1, 1] }] }]]);
 });
@@ -170,7 +169,7 @@ test('less is kept of the answer to a success than to a failure, and no half of 
   const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
   const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);
   const attempt = { position: POSITION, receipt: 'receipt', attemptNumber: 1, error: null };
-  recordAttempts(recorder, { name: 'billing' }, [
+  noteAttempts(recorder, { name: 'billing' }, [
     { ...attempt, result: 'delivered', details: { answer: '😀'.repeat(500) } },
     { ...attempt, result: 'failed', details: { answer: '😀'.repeat(500) } },
   ]);

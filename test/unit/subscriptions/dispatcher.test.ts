@@ -22,8 +22,8 @@ test('an instance whose first pull met a store that was down delivers once it is
 async function afterTaking(count: number) {
   const deliveries = new MemoryDeliveries();
   const ended: EndedAttempt[] = [];
-  const onEnded = (_consumer: unknown, some: readonly EndedAttempt[]) => void ended.push(...some);
-  const dispatcher = new Dispatcher({ deliveries, onEnded, nowMs: () => deliveries.nowMs, random: () => 0 });
+  const onReported = (_consumer: unknown, some: readonly EndedAttempt[]) => void ended.push(...some);
+  const dispatcher = new Dispatcher({ deliveries, onReported, nowMs: () => deliveries.nowMs, random: () => 0 });
   const consumer = readSubscriptions('{"subscriptions":{"shop":{"from":"beginning","parkAfter":2}}}').get('shop')!;
   const take = (waitMs = 0) => dispatcher.take(consumer, { max: count, leaseMs: 1_000, waitMs });
   for (let n = 0; n < count; n++) deliveries.save(`${n}`);
@@ -59,17 +59,17 @@ test('an attempt is noted as failed instead of parked if another worker has take
   deliveries.nowMs += 1_001;
   expect(await take()).toHaveLength(1);
   await report([{ receipt: receipts[0]!, verdict: 'park', reason: 'broken' }]);
-  expect(ended.at(-1)).toMatchObject({ receipt: receipts[0], result: 'failed', isCorrection: true });
+  expect(ended.at(-1)).toMatchObject({ receipt: receipts[0], result: 'failed' });
 });
 
 test('an attempt is noted as failed instead of parked if too many are parked', async () => {
   const { deliveries, receipts, report, ended } = await afterTaking(2);
   deliveries.maxWaiting = 1;
   await report(['wrong', ...receipts].map((receipt) => ({ receipt, verdict: 'park', reason: 'broken' })));
-  expect(ended.map(({ receipt, result, isCorrection }) => [receipt, result, isCorrection])).toEqual([
-    [receipts[0], 'parked', undefined],
-    [receipts[1], 'parked', undefined],
-    [receipts[1], 'failed', true],
+  expect(ended.map(({ receipt, result }) => [receipt, result])).toEqual([
+    [receipts[0], 'parked'],
+    [receipts[1], 'parked'],
+    [receipts[1], 'failed'],
   ]);
 });
 
