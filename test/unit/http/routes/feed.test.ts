@@ -66,20 +66,20 @@ test('headers arrive at once, then a cursor, then items with theirs', async () =
   expect([await metric('item_feed_consumers'), await metric('item_feed_events_total')]).toEqual([1, 2]);
 });
 
-describe('a large item', () => {
-  async function readBy(Client: typeof ItemsClient, texts: readonly string[]) {
-    const pushed = push(...texts.map((text, seq) => eventAt(seq, text)));
-    const items: object[] = [];
-    for await (const { item } of new Client({ baseUrl: new URL(url).origin }).feed())
-      if (
-        items.push({ ...item, isWhole: item.content === texts[items.length], content: item.content && 'some' }) ===
-        texts.length
-      )
-        break;
-    await pushed;
-    return items;
-  }
+async function readBy(Client: typeof ItemsClient, texts: readonly string[]) {
+  const pushed = push(...texts.map((text, seq) => eventAt(seq, text)));
+  const items: object[] = [];
+  for await (const { item } of new Client({ baseUrl: new URL(url).origin }).feed())
+    if (
+      items.push({ ...item, isWhole: item.content === texts[items.length], content: item.content && 'some' }) ===
+      texts.length
+    )
+      break;
+  await pushed;
+  return items;
+}
 
+describe('a large item', () => {
   test('does not stop the client of 1.1.0, which gets every content that it can read', async () => {
     const dir = temporaryFolder('feed-client');
     execFileSync('tar', ['-xzf', join(import.meta.dirname, '../../../released/1.1.0/client.tgz'), '-C', dir]);
