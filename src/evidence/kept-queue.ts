@@ -45,20 +45,28 @@ export class KeptQueue {
     this.#sources = sources;
   }
 
-  keep({ bodyBytes, pack, ...webhook }: Rejected): void {
-    const { source, atMs } = webhook;
+  /** Returns whether it waits for the store. Otherwise it is counted. */
+  keep(webhook: Rejected): boolean {
+    const reason = this.#add(webhook);
+    if (reason !== null) this.countNotKept(webhook.source, reason, webhook.atMs);
+    return reason === null;
+  }
+
+  #add({ bodyBytes, pack, ...webhook }: Rejected): NotKeptReason | null {
+    const { source } = webhook;
     const leastBytes = Math.max(MIN_COST_BYTES, bodyBytes * MIN_COST_OF_SIZE);
     const roomBytes = performance.now() < this.#room.untilMs ? this.#room.bytes.get(source) : undefined;
-    if (leastBytes > (roomBytes ?? Infinity)) return this.countNotKept(source, 'no-room', atMs);
-    if (this.#isFullFor(source)) return this.countNotKept(source, 'overloaded', atMs);
+    if (leastBytes > (roomBytes ?? Infinity)) return 'no-room';
+    if (this.#isFullFor(source)) return 'overloaded';
 
     const record = pack();
     const costBytes = Math.ceil(Math.max(leastBytes, record.length * ROUNDING + ENTRY_BYTES));
-    if (record.length > MAX_RECORD_BYTES) return this.countNotKept(source, 'too-large', atMs);
-    if (costBytes > (roomBytes ?? Infinity)) return this.countNotKept(source, 'no-room', atMs);
+    if (record.length > MAX_RECORD_BYTES) return 'too-large';
+    if (costBytes > (roomBytes ?? Infinity)) return 'no-room';
     this.#waiting.push({ ...webhook, costBytes, record });
     this.#waitingBytes.set(source, (this.#waitingBytes.get(source) ?? 0) + costBytes);
     this.#writing ??= this.#writeAll();
+    return null;
   }
 
   countNotKept(source: string, reason: NotKeptReason, atMs: number): void {

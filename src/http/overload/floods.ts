@@ -19,10 +19,19 @@ const marksOf = ({ ip, headers }: Client): string[] => [
   `${ip} ${headers['user-agent']?.slice(0, MAX_AGENT_LENGTH)}`,
 ];
 
+type Flood = { readonly untilMs: number; readonly unkeptUntilMs: number; readonly suspects: Set<string> };
+
+type Unverified = Sender & {
+  readonly mayBeSigned: boolean;
+  /** The failures are being kept, so they may be a burst of the real sender with a wrong secret. The quota limits that work. */
+  readonly isRecoverable: boolean;
+};
+
 export class Floods {
   readonly #nowMs: () => number;
   readonly #failures = new TokenBuckets({ ...USUAL_FAILURES, maxKeys: 2 * MAX_SOURCES });
-  readonly #floods = new Map<string, { readonly untilMs: number; readonly suspects: Set<string> }>();
+  readonly #unkept = new TokenBuckets({ ...USUAL_FAILURES, maxKeys: 2 * MAX_SOURCES });
+  readonly #floods = new Map<string, Flood>();
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
@@ -34,31 +43,40 @@ export class Floods {
   }
 
   /** Counts a request that has failed verification. */
-  failed(source: Source, client: Client): void {
+  failed(source: Source, client: Client, { isKept = false } = {}): void {
     const nowMs = this.#nowMs();
+    const hasManyUnkept = !isKept && this.#unkept.take(source.name, nowMs).waitMs > 0;
     if (this.#failures.take(source.name, nowMs).waitMs === 0) return;
-    const suspects = this.#floods.get(source.name)?.suspects ?? new Set();
+    const { suspects = new Set<string>(), unkeptUntilMs = -Infinity } = this.#floods.get(source.name) ?? {};
     if (suspects.size >= MAX_SUSPECTS) suspects.clear();
     for (const mark of marksOf(client)) suspects.add(mark);
-    this.#floods.set(source.name, { untilMs: nowMs + FLOOD_FOR_MS, suspects });
+    const untilMs = nowMs + FLOOD_FOR_MS;
+    this.#floods.set(source.name, { untilMs, unkeptUntilMs: hasManyUnkept ? untilMs : unkeptUntilMs, suspects });
   }
 
-  /** Null without a flood. A real sender waits behind the flood only if its IP address and headers look the same. */
-  senderOf(source: Source, client: Client): (Sender & { readonly mayBeSigned: boolean }) | null {
-    const suspects = this.#floods.get(source.name)?.suspects;
-    if (suspects === undefined) return null;
+  /**
+   * Null without a flood. A real sender waits behind the flood only if its IP address and headers look the same. `burst` is
+   * that of the source's verified webhooks.
+   */
+  senderOf(source: Source, client: Client, burst?: Sender['burst']): Unverified | null {
+    const flood = this.#floods.get(source.name);
+    if (flood === undefined) return null;
+    const { suspects, unkeptUntilMs } = flood;
     const mayBeSigned = (source.signer?.ways ?? [])
       .map(fieldOf)
       .some((at) => at.place !== 'header' || spellingsOf(at.name).some((name) => name in client.headers));
     const likeness = mayBeSigned ? marksOf(client).filter((mark) => suspects.has(mark)).length : 'unsigned';
     const maxBacklogMs = mayBeSigned ? 250 : 0;
+    const isRecoverable = mayBeSigned && unkeptUntilMs < this.#nowMs();
     return {
       key: `unverified:${source.name} ${likeness}`,
       weight: 1,
       maxBacklogMs,
       maxWaitMs: 1_500,
+      ...(isRecoverable && burst && { burst }),
       isUrgent: true,
       mayBeSigned,
+      isRecoverable,
     };
   }
 }

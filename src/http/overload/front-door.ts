@@ -26,6 +26,7 @@ const FLOODED = new ProblemError('rate-limited', 'too many requests with a wrong
 
 export function installFrontDoor(app: FastifyInstance, deps: AppDeps): void {
   const { turns, floods, readiness } = deps;
+  let unverifiedWaiting = 0;
 
   /** What it lets pass can still be refused in its route, see `awaitTurn`. */
   const admit = (request: IncomingMessage, response: ServerResponse): void => {
@@ -47,24 +48,30 @@ export function installFrontDoor(app: FastifyInstance, deps: AppDeps): void {
 
   const admitWebhook = (source: Source, request: IncomingMessage, response: ServerResponse): void => {
     const client = described(request, deps);
-    const unverified = floods.senderOf(source, client);
+    const sender = senderOfSource(source);
+    const unverified = floods.senderOf(source, client, sender.burst);
     const refuse = (problem = OVERLOADED): void => {
       record(problem, source, client, deps, { mayBeSigned: problem !== FLOODED && unverified?.mayBeSigned !== false });
       sendRefusal(response, problem, { id: client.id, route: SOURCE_ROUTE }, deps);
     };
-    if (response.destroyed || turns.isFull(senderOfSource(source))) return turns.refuseSoon(refuse);
+    if (response.destroyed || turns.isFull(sender)) return turns.refuseSoon(refuse);
     if (unverified === null) return route(request, response);
     const bytes = Math.min(Number(request.headers['content-length'] ?? 0), MAX_BODY_BYTES);
     const check = (turn: Turn): void => {
       // With time to spare, the route stores a webhook with a wrong signature, so that it can be recovered.
-      if (turn === 'granted' && turns.waiting <= MIN_BACKLOG / 2) return route(request, response);
+      // Its own burst is no reason to drop it.
+      const isRecoverable = floods.senderOf(source, client)?.isRecoverable !== false;
+      const othersWaiting = turns.waiting - (isRecoverable ? unverifiedWaiting : 0);
+      if (turn === 'granted' && othersWaiting <= MIN_BACKLOG / 2) return route(request, response);
       const isRight = unverified.mayBeSigned && isVerified(source, request, client, deps);
       if (isRight ?? turn === 'granted') route(request, response);
       else refuse(isRight === false && unverified.mayBeSigned ? FLOODED : OVERLOADED);
     };
-    void Promise.resolve(turns.take(unverified, costOfBytes(bytes), () => response.destroyed)).then((turn) =>
-      turn === 'granted' ? check(turn) : turns.refuseSoon(() => check(turn)),
-    );
+    unverifiedWaiting++;
+    void Promise.resolve(turns.take(unverified, costOfBytes(bytes), () => response.destroyed)).then((turn) => {
+      unverifiedWaiting--;
+      return turn === 'granted' ? check(turn) : turns.refuseSoon(() => check(turn));
+    });
   };
 
   const route = (request: IncomingMessage, response: ServerResponse): void => {

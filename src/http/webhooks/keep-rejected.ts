@@ -17,22 +17,25 @@ const ALWAYS_KEPT_BYTES = 1_048_576;
 /** 96 bits. */
 const ID_LENGTH = 16;
 
-/** Returns at once. What is not kept is counted. */
+/** Returns at once whether it is kept. What is not kept is counted. */
 export function keepRejected(
   webhook: Webhook,
   source: Source,
   receivedMs: number,
   { kept, maxContentBytes }: AppDeps,
-): void {
-  if (!source.keepsRejected || source.signer === null) return;
+): boolean {
+  if (!source.keepsRejected || source.signer === null) return false;
   const name = inSpace(source.space, source.name);
   const bodyBytes = Math.max(webhook.bytes.length, webhook.unpacked.length);
   const reason =
     lackOfSignature(source.signer, webhook, receivedMs) ??
     // The sender's own retry would be saved as a second event.
     (isAlwaysNew(source) ? 'always-new' : bodyBytes > maxKeptBytes(source, maxContentBytes) ? 'too-large' : null);
-  if (reason !== null) return kept.queue.countNotKept(name, reason, receivedMs);
-  kept.queue.keep({
+  if (reason !== null) {
+    kept.queue.countNotKept(name, reason, receivedMs);
+    return false;
+  }
+  return kept.queue.keep({
     source: name,
     id: hash('sha256', `${name} ${webhook.id}`, 'base64url').slice(0, ID_LENGTH),
     atMs: receivedMs,

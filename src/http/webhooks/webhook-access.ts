@@ -65,9 +65,9 @@ export function proofOf(webhook: Webhook, source: Source, request: FastifyReques
     recordCheck('signature-test', 401, source, request, deps);
   } else {
     noteRefusal(request, source.lacksSecret ?? result, signer.ways, webhook);
-    deps.floods.failed(source, request);
     // Also if the response is 429: a sender with a wrong secret soon reaches that limit.
-    keepRejected(webhook, source, nowMs, deps);
+    const isKept = keepRejected(webhook, source, nowMs, deps);
+    deps.floods.failed(source, request, { isKept });
   }
   if (source.lacksSecret === 'locked') throw new ProblemError('secrets-locked', REFUSALS.locked);
   // RFC 9110, section 11.3.

@@ -1,0 +1,53 @@
+// A burst with a wrong secret is kept for recovery. A flood that cannot be kept is refused cheaply.
+import { request } from 'node:http';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { KeptQueue } from '../../../../src/evidence/kept-queue.ts';
+import type { KeptStore } from '../../../../src/evidence/kept-store.ts';
+import { Floods } from '../../../../src/http/overload/floods.ts';
+import { Turns } from '../../../../src/http/overload/turns.ts';
+import { NO_KEPT } from '../../../support/no-kept.ts';
+import { sign } from '../../../support/source-app.ts';
+import { sourceWith } from '../../../support/sources.ts';
+import { createTestApp } from '../../../support/test-app.ts';
+
+/** Sends enough to count as a flood, and then 150 that all wait for two seconds. */
+async function burstWith(signature: string) {
+  const state = { nowMs: 0, isStopped: true };
+  const nowMs = () => state.nowMs;
+  const turns = new Turns({ nowMs, isStoreBehind: () => state.isStopped });
+  const add = vi.fn<KeptStore['add']>(async () => new Map());
+  const queue = new KeptQueue({ add }, () => 1);
+  const sources = new Map([['one', sourceWith({ verify: { scheme: 'github', secretFile: 'secret' } })]]);
+  const service = await createTestApp({ sources, turns, floods: new Floods(nowMs), kept: { queue, store: NO_KEPT } });
+  const url = await service.app.listen({ host: '127.0.0.1', port: 0 });
+  onTestFinished(() => {
+    state.isStopped = false;
+    return service.app.close();
+  });
+  const options = { method: 'POST', agent: false, headers: { 'x-hub-signature-256': signature } };
+  const post = () =>
+    new Promise((resolve, reject) => {
+      request(`${url}/v1/sources/one`, options, (response) => resolve(response.resume()))
+        .on('error', reject)
+        .end('{}');
+    });
+  for (let n = 0; n < 101; n++) await post();
+  const responses = Array.from({ length: 150 }, post);
+  await expect.poll(() => turns.waiting).toBe(150);
+  Object.assign(state, { nowMs: 2_000, isStopped: false });
+  await Promise.all(responses);
+  await queue.close();
+  const writes = add.mock.calls.flat();
+  return {
+    kept: writes.flatMap(({ webhooks }) => webhooks).length,
+    reasons: new Set(writes.flatMap(({ notKept }) => notKept.map(({ reason }) => reason))),
+  };
+}
+
+test('a burst with a wrong secret is kept whole, although its own requests wait', async () => {
+  expect(await burstWith(sign('{}'))).toEqual({ kept: 251, reasons: new Set() });
+});
+
+test('the excess of a flood that is never kept does not reach the route', async () => {
+  expect(await burstWith('malformed')).toEqual({ kept: 0, reasons: new Set(['no-signature', 'overloaded']) });
+});
