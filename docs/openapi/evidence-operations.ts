@@ -583,7 +583,7 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
       tags: ['operation'],
       summary: 'The figures of the status page',
       description:
-        'An API key needs `subscriptions:manage` for all subscriptions, and no space. The first request takes up to two seconds. Fields other than `version`, `commit`, `openProblems`, `problems`, `holding` and `backup` are for the console, and may change.',
+        'An API key needs `subscriptions:manage` for all subscriptions, and no space. The first request takes up to two seconds, or nine if Redis is slow. Fields other than `version`, `commit`, `openProblems`, `problems`, `holding` and `backup` are for the console, and may change.',
       requestParams: { header },
       responses: {
         200: ok('The latest figures.', status, {

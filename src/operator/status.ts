@@ -26,6 +26,7 @@ export async function readSnapshot(url: string): Promise<Snapshot> {
     const all = [...text.matchAll(/^data: (.*)\n/gm)];
     if (all.length < SNAPSHOTS) continue;
     const snapshot = JSON.parse(all.at(-1)?.[1] ?? '') as Snapshot;
+    if (snapshot.isReadingSources === true) continue;
     if (!isUnchecked(snapshot) || all.length >= MAX_SNAPSHOTS) return snapshot;
   }
   throw new Error('the instance is shutting down');

@@ -50,6 +50,8 @@ export type AggregatorDeps = StoreReports & {
 
 /** Counting the items and reading the sources takes Redis longer than the rest. */
 const STORAGE_EVERY_MS = 5_000;
+/** So long viewers wait for the first read of the sources. It allows for a second try. */
+const SOURCES_WITHIN_MS = 8_000;
 /** After this time, a silent instance is no longer shown. One that was shutting down is hidden as soon as it is silent. */
 const HIDE_AFTER_MS = 60_000;
 const MAX_INSTANCES = 500;
@@ -70,7 +72,9 @@ export class StatusAggregator {
   readonly #received = new Map<string, { readonly report: InstanceReport; readonly atMs: number }>();
   /** By the id of the instance. */
   readonly #findings = new Map<string, readonly Finding[]>();
-  #ofSources: readonly Problem[] = [];
+  /** Null until they have been read for the present viewers. */
+  #ofSources: readonly Problem[] | null = null;
+  #watchedSinceMs = 0;
   #before: { readonly totals: PerOutcome; readonly atMs: number } | null = null;
   #past: InstanceReport['past'] = [];
   #storage: StorageReport | null = null;
@@ -93,6 +97,9 @@ export class StatusAggregator {
   watch(): Watch | null {
     if (this.#isDraining) return null;
     if (this.#viewers++ === 0) {
+      // A new viewer must not see what was true hours ago.
+      this.#ofSources = null;
+      this.#watchedSinceMs = performance.now();
       this.#stopListening = this.#deps.channel.listen((text) => {
         const report = readReport(text);
         if (report !== null) return this.#receive(report);
@@ -108,8 +115,6 @@ export class StatusAggregator {
         this.#stopListening();
         this.#received.clear();
         this.#findings.clear();
-        // The next viewer must not see what was true hours ago.
-        this.#ofSources = [];
         this.#storageAskedMs = Number.NEGATIVE_INFINITY;
       },
     };
@@ -237,12 +242,16 @@ export class StatusAggregator {
     };
     const findings = instances.flatMap((instance) => this.#findingsOf(instance));
     const [version = '', commit = null] = reporter.version.split('+');
+    const isReady = reporter.state === 'ready';
+    const isReadingSources = this.#ofSources === null && isReady && nowMs - this.#watchedSinceMs < SOURCES_WITHIN_MS;
+    const areSourcesDue = isReady ? !isReadingSources : reporter.state === 'store-unreachable';
     return {
       ...figures,
+      ...(isReadingSources && { isReadingSources }),
       reporterId: reporter.id,
       version,
       commit,
-      ...problemsIn({ ...figures, findings, ofSources: this.#ofSources }),
+      ...problemsIn({ ...figures, findings, ofSources: this.#ofSources ?? (areSourcesDue ? null : []) }),
       failover: latest(instances.map(({ failover }) => failover)),
       past,
       ...forecastOf(this.#storage, savedPerSecond),

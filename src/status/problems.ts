@@ -31,19 +31,29 @@ export const subscriptionPath = (name: string): string => `/console/subscription
 
 type Figures = Pick<Snapshot, 'instances' | 'at' | 'backup' | 'subscriptions' | 'holding' | 'sets' | 'storage'> & {
   readonly findings: readonly Finding[];
-  /** Those that Redis knows of, see source-problems.ts. */
-  readonly ofSources: readonly Problem[];
+  /** Those that Redis knows of, see source-problems.ts. Null if they could not be read. */
+  readonly ofSources: readonly Problem[] | null;
 };
+
+const SOURCES_UNCHECKED = problem(
+  'sources-unchecked',
+  null,
+  REDIS,
+  'The sources could not be checked, because Redis did not respond in time.',
+  'Their problems are missing from this list. Try again.',
+);
 
 const has = (some: readonly Problem[], name: string | null, ...kinds: ProblemKind[]): boolean =>
   some.some((one) => one.name === name && kinds.includes(one.kind));
 
 /** Both lists of a snapshot. The service and sources come first, because they can lose events. */
 export function problemsIn(figures: Figures): Pick<Snapshot, 'problems' | 'openProblems'> {
-  const { findings, ofSources, subscriptions } = figures;
+  const { findings, subscriptions } = figures;
+  const ofService = problemsOfService(figures);
+  const ofSources = figures.ofSources ?? (has(ofService, null, 'redis-away') ? [] : [SOURCES_UNCHECKED]);
   const found = [...new Map(findings.map((one) => [one.text, problemOfFinding(one, figures)])).values()];
   const others = [
-    ...problemsOfService(figures).filter(({ kind }) => kind !== 'memory' || !has(found, null, 'memory')),
+    ...ofService.filter(({ kind }) => kind !== 'memory' || !has(found, null, 'memory')),
     ...ofSources,
     ...subscriptions.flatMap(problemsOfSubscription),
     ...problemsOfBackup(figures),

@@ -77,6 +77,7 @@ export const PROBLEM_KINDS = [
   'setup',
   'proxy-untrusted',
   'instance-silent',
+  'sources-unchecked',
   'source-rejected',
   'source-partly-rejected',
   'source-rejections',
@@ -252,6 +253,8 @@ export type Snapshot = {
   readonly problems: readonly ReleasedProblem[];
   /** Instances of 0.4.0 do not report it. */
   readonly openProblems?: readonly Problem[];
+  /** The problems of sources are still missing. Whoever takes only one snapshot waits for a later one. */
+  readonly isReadingSources?: true;
   readonly instances: readonly (Omit<InstanceReport, 'past'> & { readonly silentMs: number })[];
   /** Sums over all responding instances, ordered by name. */
   readonly sources: readonly SourceCounts[];

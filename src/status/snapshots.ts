@@ -5,6 +5,14 @@ import type { Snapshot } from './report.ts';
 /** The aggregator listens to other instances only while it has a viewer. */
 const KEEP_WATCHING_MS = 30_000;
 
+async function firstComplete(watch: Watch): Promise<Snapshot | null> {
+  await watch.next();
+  // By the second one, every instance has sent its figures.
+  let snapshot = await watch.next();
+  while (snapshot?.isReadingSources === true) snapshot = await watch.next();
+  return snapshot;
+}
+
 /** The returned function resolves with the latest snapshot, or with null when this instance shuts down. */
 export function latestSnapshots(aggregator: Pick<StatusAggregator, 'watch'>): () => Promise<Snapshot | null> {
   let latest: Promise<Snapshot | null> | null = null;
@@ -24,8 +32,7 @@ export function latestSnapshots(aggregator: Pick<StatusAggregator, 'watch'>): ()
     if (latest !== null) return latest;
     const watch = aggregator.watch();
     if (watch === null) return null;
-    // By the second one, every instance has sent its figures.
-    latest = watch.next().then(() => watch.next());
+    latest = firstComplete(watch);
     void follow(watch, latest);
     return latest;
   };

@@ -34,6 +34,7 @@ test('status does not say "no problem" if Redis could not be checked', async () 
     code: 1,
     output: expect.stringContaining('not be checked'),
   });
+  expect((await run({ isReadingSources: true }, 'status')).output).not.toContain('no problem');
   // A managed Redis may refuse INFO.
   expect((await run({ storage: null, backup: null }, 'status')).code).toBe(0);
 });

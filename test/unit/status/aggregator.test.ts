@@ -2,6 +2,7 @@
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { type AggregatorDeps, StatusAggregator } from '../../../src/status/aggregator.ts';
 import { PAST_SECONDS, readReport, type SetReport, type Snapshot } from '../../../src/status/report.ts';
+import { latestSnapshots } from '../../../src/status/snapshots.ts';
 import { sourceRejected } from '../../../src/status/source-problems.ts';
 import { aggregatorDeps } from '../../support/aggregator-deps.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
@@ -121,6 +122,20 @@ test('the problems are those of all instances, sources and subscriptions', async
   )(2);
   expect([problems.map(({ kind }) => kind), subscriptions]).toEqual([['setup', 'source', 'parked'], [crm]]);
 });
+
+test.each([
+  ['ready', 4_000, 'source-rejected'],
+  ['ready', 60_000, 'sources-unchecked'],
+  ['store-unreachable', 4_000, 'redis-away'],
+] as const)(
+  'a single request to an instance that is %s, and reads its sources in %i ms, gets %s',
+  async (state, readMs, kind) => {
+    const slowly = () => new Promise((resolve) => void setTimeout(resolve, readMs)).then(problemsOfSources);
+    const asked = latestSnapshots(open('a', () => ({ state }), { problemsOfSources: slowly }))();
+    await vi.advanceTimersByTimeAsync(9_000);
+    expect((await asked)?.openProblems).toMatchObject([{ kind }]);
+  },
+);
 
 test('a new viewer does not see an instance that has stopped while nobody watched', async () => {
   const aggregator = open('a');
