@@ -190,7 +190,7 @@ const source = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      'Whether the sender retries a webhook that has failed. With `false`, the source is refused last in an overload, and notices say that its refused webhooks are lost. Unset: the value of the preset, or else unknown.',
+      'Whether the sender retries a webhook that has failed, which without a preset includes a 429. With `false`, the source is refused last in an overload, and notices say that its refused webhooks are lost. Unset: the value of the preset, or else unknown.',
     ),
   allow: z
     .array(ipRange)
@@ -216,7 +216,7 @@ const source = z.strictObject({
     })
     .optional()
     .describe(
-      'A limit for a sender in a loop. Webhooks over it get 429 with `Retry-After`, and are not saved. Only verified webhooks count, a list counts as one, and each instance counts by itself.',
+      'A limit for a sender in a loop. Webhooks over it get 429 or 503, depending on the preset, with `Retry-After`, and are not saved. Only verified webhooks count, a list counts as one, and each instance counts by itself.',
     ),
   expectEvery: readBy(durationMs, 'a duration like 1h')
     .optional()

@@ -42,7 +42,12 @@ export function tooManyText(name: string, { spans: all, senderRetries }: Refusal
       ? [['they came faster than the service could save them', 'If that happens again, add CPU cores and instances.']]
       : []),
     ...(limited > 0
-      ? [['they were over its "rateLimit"', 'Check whether the sender is in a loop, or raise the limit.']]
+      ? [
+          [
+            'they were over its "rateLimit" or a limit for each client',
+            'Check whether the sender is in a loop, or raise the limit that its rejections name.',
+          ],
+        ]
       : []),
   ];
   const endMs = Math.ceil((spans.at(-1)?.toMs ?? 0) / 60_000) * 60_000;

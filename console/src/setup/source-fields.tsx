@@ -95,7 +95,7 @@ function RateLimitFields({ entry, onChange }: DraftProps) {
         {...draft}
         path="rateLimit.perSecond"
         label="Most webhooks a second"
-        hint="At each instance. Further ones get 429, and are not saved. If empty, there is no limit."
+        hint="At each instance. Further ones get 429 or 503, and are not saved. If empty, there is no limit."
       />
       <Member {...draft} path="rateLimit.burst" label="Most webhooks at once" hint="If empty, ten times as many." />
     </div>

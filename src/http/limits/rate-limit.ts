@@ -21,6 +21,13 @@ type RateLimitOptions = {
   readonly nowMs: () => number;
 };
 
+/** A request over a limit that the operator has set. Nothing is wrong with the request itself. */
+export class OverLimit extends ProblemError {
+  constructor(detail: string, retryAfterSeconds: number) {
+    super('rate-limited', detail, { headers: { 'retry-after': String(retryAfterSeconds) } });
+  }
+}
+
 export class RateLimit {
   readonly #buckets: TokenBuckets | null;
   readonly #running: ClientSlots | null;
@@ -46,11 +53,11 @@ export class RateLimit {
       const resetSeconds = seconds(waitMs > 0 ? waitMs : this.#buckets.fillMs / this.#buckets.burst);
       void reply.header('ratelimit-policy', this.#policy);
       void reply.header('ratelimit', `"default";r=${remaining};t=${resetSeconds}`);
-      if (waitMs > 0) throw tooMany('too many requests and items', resetSeconds);
+      if (waitMs > 0) throw new OverLimit('too many requests and items from this client', resetSeconds);
     }
     if (this.#running === null) return;
     const leave = this.#running.take(key);
-    if (leave === null) throw tooMany('too many concurrent requests', 1);
+    if (leave === null) throw new OverLimit('too many concurrent requests from this client', 1);
     reply.raw.once('close', leave);
   }
 

@@ -1,14 +1,14 @@
 // The `rateLimit` of each source.
 import type { Source } from '../../sources/source.ts';
+import { OverLimit } from '../limits/rate-limit.ts';
 import { TokenBuckets } from '../limits/token-buckets.ts';
-import { ProblemError } from '../response/problems.ts';
 
 export class SourceLimits {
   /** By name, because a change of any source makes new objects of all. */
   readonly #limits = new Map<string, { readonly rule: string; readonly buckets: TokenBuckets }>();
 
   /** Counts a verified webhook. Returns its problem if it is over the limit. */
-  take({ name, rateLimit }: Source, nowMs: number): ProblemError | null {
+  take({ name, rateLimit }: Source, nowMs: number): OverLimit | null {
     if (rateLimit === null) return null;
     const rule = `${rateLimit.perSecond} a second, and ${rateLimit.burst} at once`;
     let limit = this.#limits.get(name);
@@ -16,9 +16,6 @@ export class SourceLimits {
       this.#limits.set(name, (limit = { rule, buckets: new TokenBuckets({ ...rateLimit, maxKeys: 1 }) }));
     const { waitMs } = limit.buckets.take(name, nowMs);
     if (waitMs === 0) return null;
-    const headers = { 'retry-after': String(Math.ceil(waitMs / 1_000)) };
-    return new ProblemError('rate-limited', `too many webhooks: the rateLimit of this source allows ${rule}`, {
-      headers,
-    });
+    return new OverLimit(`too many webhooks: the rateLimit of this source allows ${rule}`, Math.ceil(waitMs / 1_000));
   }
 }

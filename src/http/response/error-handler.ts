@@ -6,6 +6,16 @@ import type { Check } from '../server/checks.ts';
 import { MAX_BODY_BYTES } from '../limits/limits.ts';
 import { ProblemError, sendProblem } from './problems.ts';
 
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    /** What the client gets in place of a problem. The log keeps the original. */
+    problemFor?: (problem: ProblemError, request: FastifyRequest) => ProblemError;
+  }
+}
+
+export const problemOfRoute = (problem: ProblemError, request: FastifyRequest): ProblemError =>
+  request.routeOptions.config?.problemFor?.(problem, request) ?? problem;
+
 export function installErrorHandler(app: FastifyInstance): void {
   app.setErrorHandler((error: FastifyError, request, reply) => {
     // Fastify closes the connection after a faulty body. A client that is still sending would get a reset instead of
@@ -26,7 +36,7 @@ export function renderError(error: FastifyError, request: FastifyRequest, reply:
   const problem = toProblem(error);
   // Parser errors can quote the body, which must not be logged. So log only our own errors.
   request.failure = problem.code === 'internal-error' || error instanceof ServiceFailure ? error : problem;
-  return sendProblem(request, reply, sentProblem(problem, request));
+  return sendProblem(request, reply, sentProblem(problemOfRoute(problem, request), request));
 }
 
 /**

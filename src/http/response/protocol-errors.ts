@@ -5,7 +5,8 @@ import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { Logger } from '../../observability/logger.ts';
 import type { Check } from '../server/checks.ts';
 import { LINGER_MS } from '../limits/limits.ts';
-import { type ProblemCode, PROBLEMS, problemBody, ProblemError } from './problems.ts';
+import { problemOfRoute } from './error-handler.ts';
+import { hasRetryAfter, type ProblemCode, PROBLEMS, problemBody, ProblemError } from './problems.ts';
 import { requestIdOf } from '../request/request-headers.ts';
 
 type ParseError = Error & {
@@ -23,6 +24,8 @@ export type UnreadableHandler = (
   problem: { readonly code: ProblemCode; readonly requestId: string },
 ) => boolean;
 
+export const LATE_BODY = new ProblemError('request-timeout', 'the body did not arrive in time');
+
 /** Handles requests that cannot be parsed, have no Host, or have an unknown Expect header. */
 export function checkProtocol(app: FastifyInstance, logger: Logger, onUnreadable?: UnreadableHandler): Check {
   // An entry for each connection: new entries for all requests keep the garbage collector busy.
@@ -39,10 +42,17 @@ export function checkProtocol(app: FastifyInstance, logger: Logger, onUnreadable
     const isIdle = reply === undefined || (reply.request.raw.complete && reply.raw.writableEnded);
     return isIdle && onUnreadable?.(error, socket, problem) === true;
   };
+  const sentCode = (code: ProblemCode, socket: Socket): ProblemCode => {
+    const request = latest.get(socket)?.reply.request;
+    if (code !== 'request-timeout' || request?.raw.complete !== false) return code;
+    // The route itself sees only that the connection has ended.
+    request.failure = LATE_BODY;
+    return problemOfRoute(LATE_BODY, request).code;
+  };
   // Replaces the handler of Fastify.
   app.server
     .removeAllListeners('clientError')
-    .on('clientError', unreadableRequestHandler(logger, isAnswered, isTakenOver));
+    .on('clientError', unreadableRequestHandler(logger, isAnswered, isTakenOver, sentCode));
   return ({ raw }, reply) => {
     const known = latest.get(raw.socket);
     if (known === undefined) latest.set(raw.socket, { reply });
@@ -75,6 +85,7 @@ function unreadableRequestHandler(
   logger: Logger,
   isAnswered: (socket: Socket) => boolean,
   isTakenOver: UnreadableHandler,
+  sentCode: (code: ProblemCode, socket: Socket) => ProblemCode,
 ): (error: ParseError, socket: Socket) => void {
   const answered = new WeakSet<Socket>();
   return (error, socket) => {
@@ -94,11 +105,13 @@ function unreadableRequestHandler(
       socket.end();
       return;
     }
-    const { status, title } = PROBLEMS[code];
+    const sent = sentCode(code, socket);
+    const { status, title } = PROBLEMS[sent];
     logger.info({ requestId, status, reason: error.code }, 'unreadable request');
-    const body = JSON.stringify(problemBody(code, 'the request cannot be read', '/', requestId));
+    const body = JSON.stringify(problemBody(sent, 'the request cannot be read', '/', requestId));
     socket.end(
       `HTTP/1.1 ${status} ${title}\r\nContent-Type: application/problem+json\r\nX-Request-Id: ${requestId}\r\n` +
+        (hasRetryAfter(sent) ? 'Retry-After: 1\r\n' : '') +
         `Content-Length: ${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n${body}`,
     );
   };

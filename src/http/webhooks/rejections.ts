@@ -14,6 +14,7 @@ import { trustedProxies } from '../access/trusted-proxy.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { sentProblem, toProblem } from '../response/error-handler.ts';
 import { PROBLEMS } from '../response/problems.ts';
+import { retriedProblem } from './retried-problem.ts';
 
 const MAX_HEADER_NAMES = 30;
 const MAX_NAME_LENGTH = 40;
@@ -73,7 +74,7 @@ export function recordRejection(error: Error, source: Source, request: Described
   const acceptedBeforeMs = sourceWatch.acceptedMs(source.name);
   evidence.recorder.rejected(inSpace(source.space, source.name), reason, () => ({
     detail: cut(detail(source), MAX_DETAIL_LENGTH),
-    status: PROBLEMS[sentProblem(problem, request).code].status,
+    status: PROBLEMS[sentProblem(retriedProblem(problem, source), request).code].status,
     ...describeRequest(request, source),
     ...(acceptedBeforeMs > 0 && { acceptedBeforeMs }),
   }));

@@ -7,14 +7,17 @@ import type { Source } from '../../sources/source.ts';
 import { eachItemOf } from '../../sources/webhook-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { MemoryShare } from '../limits/memory-share.ts';
+import { OverLimit } from '../limits/rate-limit.ts';
 import { countRefusal } from '../overload/refusals.ts';
 import { SourceLimits } from '../overload/source-limits.ts';
 import { awaitTurn, senderOfSource } from '../overload/senders.ts';
 import { addBodyParser } from '../request/body-parser.ts';
 import { ProblemError } from '../response/problems.ts';
+import { LATE_BODY } from '../response/protocol-errors.ts';
 import { recordCheck, wasCheck } from './checks.ts';
 import { wasPassedOn, watchProxy } from './passed-on.ts';
 import { recordRejection } from './rejections.ts';
+import { retriedProblem } from './retried-problem.ts';
 import { SOURCE_ROUTE } from './sub-path.ts';
 import { UnknownSources } from './unknown-sources.ts';
 import { checkOrigin, findSource, proofOf, visibleSource } from './webhook-access.ts';
@@ -62,15 +65,21 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
         const source = findSource(request, deps);
         return source !== undefined && canHold(source, deps);
       },
+      problemFor: (problem, request) => retriedProblem(problem, findSource(request, deps)),
       statusCodes: [200, 201, 400, 401, 403, 404, 413, 415, 429, 500, 503, 507],
     },
-    errorHandler(error, request, reply) {
+    errorHandler(thrown, request, reply) {
+      const error = request.failure === LATE_BODY ? LATE_BODY : thrown;
       const source = findSource(request, deps);
       if (source === undefined && hasCode(error, 'not-found')) unknownSources.record(request);
       if (source === undefined || wasCheck(request)) throw error;
       if (!wasPassedOn(request)) recordRejection(error, source, request, deps);
       if (error instanceof ServiceFailure && error.code === 'overloaded' && !wasPassedOn(request))
         countRefusal('overloaded', source, deps);
+      if (error instanceof OverLimit) {
+        recordFailed(source, request, deps);
+        countRefusal('rate-limited', source, deps);
+      }
       if (request.saveLog === null) recordRejected(error, source, request, deps);
       if (source.sender.wantsEmpty401 !== true || !hasCode(error, 'unauthorized')) throw error;
       void sendText(reply.code(401).header('www-authenticate', 'Bearer realm="items"'), '');
@@ -120,11 +129,7 @@ async function receive(
   // Only now, so that unsigned requests use up neither the limit nor the turns of a source.
   const arrivedMs = deps.nowMs();
   const overLimit = limits.take(source, arrivedMs);
-  if (overLimit !== null) {
-    recordFailed(source, request, deps);
-    countRefusal('rate-limited', source, deps);
-    throw overLimit;
-  }
+  if (overLimit !== null) throw overLimit;
   watchProxy(request, reply, source, deps);
   const sender = senderOfSource(source, { canHold: canHold(source, deps) });
   await awaitTurn(deps.turns, sender, webhook.unpacked.length, reply);

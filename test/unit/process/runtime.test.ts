@@ -24,6 +24,7 @@ import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { readSeries } from '../../support/metrics-text.ts';
 import { identityOfContent, newItem } from '../../support/new-item.ts';
 import { NO_EVIDENCE } from '../../support/no-evidence.ts';
+import { NO_KEPT } from '../../support/no-kept.ts';
 import { recordedReporting } from '../../support/reporting.ts';
 import { MemorySetupStore } from '../../support/setup-app.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
@@ -55,6 +56,7 @@ function memoryStore() {
     deliveries: new MemoryDeliveries(),
     storedSetup: new MemorySetupStore(),
     evidence: { ...NO_EVIDENCE, addTallies: vi.fn<() => Promise<void>>(async () => {}) },
+    kept: NO_KEPT,
     reports: aggregatorDeps('unused'),
     usedFiles: { wasUsed: async (name: string) => used.has(name), remember: async (name: string) => used.add(name) },
     lastBackup: () => 1_234,

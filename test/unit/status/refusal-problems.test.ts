@@ -35,5 +35,5 @@ test.each([
   [null, 'They are lost unless'],
 ])('the text names the rateLimit, and whether the sender retries: %s', (senderRetries, fate) => {
   const text = tooManyText('shop', { senderRetries, tooLarge: [], spans: [span(0, 0, 1)] }, minute(1));
-  expect(text?.join(' ')).toContain(`over its "rateLimit". ${fate}`);
+  expect(text?.join(' ')).toContain(`over its "rateLimit" or a limit for each client. ${fate}`);
 });
