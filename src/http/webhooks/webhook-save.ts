@@ -22,6 +22,8 @@ import type { StoredOutcome } from '../../items/save.ts';
 const HOLD_AFTER_MS = 1_000;
 /** Longer than one failed ping. */
 const OUTAGE_AFTER_MS = 2_000;
+/** The windows of so many lists take half of the save queue. */
+const FEW_WAITING = 4;
 
 /** Whether each webhook is another event. */
 export const isAlwaysNew = ({ key }: Source): boolean => key?.some(({ place }) => place === 'delivery') === true;
@@ -79,7 +81,7 @@ export async function saveWebhook(
     (event, index) => saveEvent(event, index, saving),
     async (count) => {
       await saving.pause;
-      await deps.turns.goOn(sender, count / 2);
+      await deps.turns.goOn(senderOfPart(sender, deps), count / 2);
       if (saving.isHeld || wasPassedOn(request))
         throw new ServiceFailure('not-replicated', 'the rest of the list is saved elsewhere');
     },
@@ -96,6 +98,12 @@ export async function saveWebhook(
     throw error;
   }
 }
+
+/** A list that cannot be held must be saved in time. So it fills its window although Redis is behind, unless many others wait. */
+const senderOfPart = (sender: Sender, { turns }: AppDeps): Sender =>
+  sender.burst?.maxStoreWaitMs === null && turns.waiting < FEW_WAITING
+    ? { ...sender, burst: { ...sender.burst, maxStoreWaitMs: 0 } }
+    : sender;
 
 /** The save goes on during the write, and whichever succeeds first decides. So a slow holding place delays no save. */
 async function saveOrHold(

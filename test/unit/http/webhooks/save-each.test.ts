@@ -1,7 +1,10 @@
 // The parts of a list wait for their turns, but not for each other's replies.
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { Turns } from '../../../../src/http/overload/turns.ts';
 import { saveEach } from '../../../../src/http/webhooks/save-each.ts';
+import { sourceWith } from '../../../support/sources.ts';
+import { createTestApp } from '../../../support/test-app.ts';
 
 function begin(length: number, window: number, between?: () => Promise<void>) {
   const saves: PromiseWithResolvers<number>[] = [];
@@ -31,4 +34,15 @@ test('no part begins after a failure that came while it waited for its turn', as
   await setImmediate();
   turn.resolve();
   expect([await result, saves.length]).toEqual([failure, 100]);
+});
+
+test('a list that cannot be held fills its window while Redis has not replied', async () => {
+  const turns: Turns = new Turns({ nowMs: () => 0, isStoreBehind: () => service.items.saves.length > 0 });
+  const sources = new Map([['one', sourceWith({ verify: 'none', items: 'body:/*', timeout: '10m' })]]);
+  await using service = await createTestApp({ sources, turns });
+  const release = service.items.hold();
+  const response = service.post(JSON.stringify([...Array(1_100).keys()]), {}, '/v1/sources/one');
+  await expect.poll(() => service.items.saves.length).toBe(1_000);
+  release();
+  expect((await response).statusCode).toBe(201);
 });
