@@ -339,7 +339,7 @@ services:
     stop_grace_period: 30s
     deploy:
       resources:
-        # Ten events of 8 MiB can be on their way at once, each in several copies.
+        # An instance of 1.1.0 sends ten events of 8 MiB at once, and each needs several copies.
         limits: { memory: 768m, pids: 50, cpus: '0.5' }
 
   # --- Redis ---

@@ -3,6 +3,7 @@ import type { ZodOpenApiPathsObject } from 'zod-openapi';
 import { z } from 'zod';
 import { matchesQuery, parkedQuery } from '../../src/http/request/queries.ts';
 import {
+  contentBody,
   idsBody,
   pauseBody,
   pullBody,
@@ -431,6 +432,28 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
         200: ok('An outcome for each receipt.', z.strictObject({ results }), {
           results: [{ receipt: RECEIPT, outcome: 'settled' }],
         }),
+        ...problemResponses(...BODY_CODES, ...READ_CODES),
+      },
+    },
+  },
+  '/v1/subscriptions/{name}/content': {
+    post: {
+      operationId: 'getPushedContent',
+      tags: ['subscriptions'],
+      summary: 'Fetch a large item for a push',
+      description: 'Only for the push workers of the service, which pull large items without their contents.',
+      requestParams: inSubscription,
+      requestBody: { required: true, content: jsonOf(contentBody, { body: { receipt: RECEIPT, part: 'body' } }) },
+      responses: {
+        200: {
+          description: 'The bytes.',
+          headers: headersOf(['Cache-Control']),
+          content: { 'application/octet-stream': { schema: z.unknown() } },
+        },
+        204: {
+          description: 'The content is gone, or the subscription is paused.',
+          headers: headersOf(['Cache-Control']),
+        },
         ...problemResponses(...BODY_CODES, ...READ_CODES),
       },
     },

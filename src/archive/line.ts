@@ -30,6 +30,7 @@ export type Line = Pick<ItemKey, 'partition' | 'id'> & { readonly bytes: Buffer 
 
 const LINE_FEED = 0x0a;
 const QUOTE = 0x22;
+const BEFORE_DIGEST = '"digest":"';
 const ID_AT = '{"id":"'.length;
 
 export function lineOf(item: ArchivedItem): Buffer {
@@ -47,6 +48,12 @@ export function lineOf(item: ArchivedItem): Buffer {
 }
 
 export const itemIn = (line: Line): ArchivedItem => itemWith(line, JSON.parse(line.bytes.toString()) as object);
+
+/** The digest, without parsing the content. It is near the end, and quotes inside of values are escaped. */
+export function digestIn({ bytes }: Line): string {
+  const at = bytes.lastIndexOf(BEFORE_DIGEST) + BEFORE_DIGEST.length;
+  return bytes.toString('latin1', at, bytes.indexOf(QUOTE, at));
+}
 
 /** For a line that is parsed already. */
 export function itemWith({ partition, id }: Line, members: object): ArchivedItem {

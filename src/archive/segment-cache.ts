@@ -16,6 +16,9 @@ const CACHED_KEYS = 100_000;
 /** Otherwise rare reads fill the cache for good, and erased items stay in it. */
 const CACHED_MS = 5 * 60_000;
 const READS_AT_ONCE = 16;
+/** Only a large item makes a block so large. */
+const LARGE_BLOCK_BYTES = 2 * 1024 * 1024;
+const LARGE_READS_AT_ONCE = 3;
 
 type Load<T> = () => Promise<T>;
 
@@ -34,6 +37,7 @@ const loadingCache = <T extends object>(maxSize: number, sizeOf: (value: T) => n
 export class SegmentCache {
   readonly #files: FileStore;
   readonly #turns = pLimit(READS_AT_ONCE);
+  readonly #largeTurns = pLimit(LARGE_READS_AT_ONCE);
   readonly #readers = loadingCache<FileReader<AboutSegment>>(CACHED_TABLES, () => 0);
   readonly #blocks = loadingCache<Line[]>(CACHE_BYTES, (lines) =>
     lines.reduce((sum, { bytes }) => sum + bytes.length + 200, 0),
@@ -51,7 +55,8 @@ export class SegmentCache {
       ({ last }, i, all) => isAfter(last, range.after) && isAfter(range.last, all[i - 1]?.last ?? segment.after),
     );
     for (const block of order === 'asc' ? blocks : blocks.toReversed()) {
-      const all = await this.#cached(this.#blocks, `${segment.name} ${block.at}`, () => reader.lines(block));
+      const turns = block.size > LARGE_BLOCK_BYTES ? this.#largeTurns : this.#turns;
+      const all = await this.#cached(this.#blocks, `${segment.name} ${block.at}`, () => reader.lines(block), turns);
       const lines = all.filter(({ id }) => isIn(id, range));
       yield order === 'asc' ? lines : lines.toReversed();
     }
@@ -66,10 +71,15 @@ export class SegmentCache {
     return this.#cached(this.#readers, segment.name, () => openSegment(this.#files, segment, 'parts'));
   }
 
-  #cached<T extends object>(cache: LRUCache<string, T, Load<T>>, key: string, load: Load<T>): Promise<T> {
+  #cached<T extends object>(
+    cache: LRUCache<string, T, Load<T>>,
+    key: string,
+    load: Load<T>,
+    turns = this.#turns,
+  ): Promise<T> {
     return cache.forceFetch(key, {
       context: () =>
-        inTime((isLate) => this.#turns(() => (isLate() ? Promise.reject(new TooLate(this.#files.noun)) : load()))),
+        inTime((isLate) => turns(() => (isLate() ? Promise.reject(new TooLate(this.#files.noun)) : load()))),
     });
   }
 }

@@ -50,6 +50,8 @@ const CLOSED = new Set(['ECONNRESET', 'EPIPE']);
  */
 const STALE_MARGIN_MS = 100;
 
+type Attempted = { readonly answer: Answer; readonly wasStale: boolean };
+
 export class Connection {
   readonly #agent: Agent;
   readonly #timeoutSeconds: number;
@@ -87,58 +89,63 @@ export class Connection {
     this.#agent.destroy();
   }
 
-  #attempt(outgoing: OutgoingRequest, endMs: number): Promise<{ readonly answer: Answer; readonly wasStale: boolean }> {
-    return new Promise((resolve) => {
-      let hasHead = false;
-      const fail = (reason: string, wasReached: boolean, wasStale = false): void => {
-        if (!hasHead) resolve({ answer: { status: null, reason, wasReached }, wasStale });
-      };
-      const startedMs = performance.now();
-      const request = this.#start(outgoing);
-      // The item may be at fault, so this does not count as a receiver that is away.
-      if (request === null) return fail('the request has a header that HTTP does not allow', true);
-      let isConnected = false;
-      whenConnected(request, () => {
-        isConnected = true;
-        if (!request.reusedSocket) this.#connectMs = performance.now() - startedMs;
-      });
-      const timer = setTimeout(() => {
-        fail(`no ${isConnected ? 'answer' : 'connection'} within ${this.#timeoutSeconds} s`, isConnected);
-        request.destroy();
-      }, endMs - performance.now());
-      request.on('response', (response) => {
-        const { statusCode: status = 0, headers } = response;
-        hasHead = this.#hasAnswered = true;
-        this.#read(response, (body) =>
-          resolve({
-            answer: {
-              status,
-              retryAfter: headers['retry-after'],
-              body,
-              type: headers['content-type'],
-              location: headers.location,
-            },
-            wasStale: false,
-          }),
-        );
-      });
-      request.on('error', (error: NodeJS.ErrnoException) => {
-        const mayRejectUs = outgoing.url.protocol === 'https:' && !this.#hasAnswered;
-        const { reason, wasReached } = reasonOf(error, { isConnected, mayRejectUs });
-        const isAtOnce = performance.now() - startedMs <= this.#connectMs + STALE_MARGIN_MS;
-        fail(reason, wasReached, request.reusedSocket && isAtOnce && CLOSED.has(error.code ?? ''));
-      });
-      request.on('close', () => {
-        clearTimeout(timer);
-        this.#open = this.#open.filter((other) => other !== request);
-        fail('the connection ended without a response', isConnected);
-      });
-      this.#open.push(request);
-      // If `end` gets the body, Node decodes Content-Disposition as UTF-8 and sends the low byte of each character, which
-      // can be a line break. It also does so if Content-Length comes before that header.
-      if (outgoing.body.length > 0) request.write(outgoing.body);
-      request.end();
+  #attempt(outgoing: OutgoingRequest, endMs: number): Promise<Attempted> {
+    const { promise, resolve } = Promise.withResolvers<Attempted>();
+    // No listener refers to `outgoing`, or a response that stays open would keep its body in memory.
+    const isSecure = outgoing.url.protocol === 'https:';
+    let hasHead = false;
+    const fail = (reason: string, wasReached: boolean, wasStale = false): void => {
+      if (!hasHead) resolve({ answer: { status: null, reason, wasReached }, wasStale });
+    };
+    const startedMs = performance.now();
+    const request = this.#start(outgoing);
+    // The item may be at fault, so this does not count as a receiver that is away.
+    if (request === null) {
+      fail('the request has a header that HTTP does not allow', true);
+      return promise;
+    }
+    let isConnected = false;
+    whenConnected(request, () => {
+      isConnected = true;
+      if (!request.reusedSocket) this.#connectMs = performance.now() - startedMs;
     });
+    const timer = setTimeout(() => {
+      fail(`no ${isConnected ? 'answer' : 'connection'} within ${this.#timeoutSeconds} s`, isConnected);
+      request.destroy();
+    }, endMs - performance.now());
+    request.on('response', (response) => {
+      const { statusCode: status = 0, headers } = response;
+      hasHead = this.#hasAnswered = true;
+      this.#read(response, (body) =>
+        resolve({
+          answer: {
+            status,
+            retryAfter: headers['retry-after'],
+            body,
+            type: headers['content-type'],
+            location: headers.location,
+          },
+          wasStale: false,
+        }),
+      );
+    });
+    request.on('error', (error: NodeJS.ErrnoException) => {
+      const mayRejectUs = isSecure && !this.#hasAnswered;
+      const { reason, wasReached } = reasonOf(error, { isConnected, mayRejectUs });
+      const isAtOnce = performance.now() - startedMs <= this.#connectMs + STALE_MARGIN_MS;
+      fail(reason, wasReached, request.reusedSocket && isAtOnce && CLOSED.has(error.code ?? ''));
+    });
+    request.on('close', () => {
+      clearTimeout(timer);
+      this.#open = this.#open.filter((other) => other !== request);
+      fail('the connection ended without a response', isConnected);
+    });
+    this.#open.push(request);
+    // If `end` gets the body, Node decodes Content-Disposition as UTF-8 and sends the low byte of each character, which
+    // can be a line break. It also does so if Content-Length comes before that header.
+    if (outgoing.body.length > 0) request.write(outgoing.body);
+    request.end();
+    return promise;
   }
 
   #start({ method, url, headers, spell, body }: OutgoingRequest): ClientRequest | null {

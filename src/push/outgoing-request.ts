@@ -64,7 +64,8 @@ export function requestFor(
   }
 
   const { bodyBase64, ways, ...head } = item.original;
-  const request = { ...head, method: method ?? head.method, body: Buffer.from(bodyBase64, 'base64') };
+  const body = item.originalBody ?? Buffer.from(bodyBase64, 'base64');
+  const request = { ...head, method: method ?? head.method, body };
   const signed = signAnew(request, destination.signerOf(item), { url: addressFor(destination, head.path), nowMs });
   const isNeeded = (name: string): boolean => Object.hasOwn(item.headers ?? {}, name) || isRead(name, ways);
   // A handler trusts the freshness, so it never comes from the sender.

@@ -1,6 +1,7 @@
 // Reads the response to a pull without parsing the contents, so that they go out as the bytes that came in.
 // `items listen` uses it too, so it imports no package.
 import type { PulledOriginal } from '../http/subscriptions/pulled-original.ts';
+import type { DeferredBytes } from '../subscriptions/deferred-content.ts';
 
 /** An item as bytes. */
 export type PulledItem = {
@@ -12,6 +13,10 @@ export type PulledItem = {
   readonly json: Buffer;
   /** If the pull has asked for it. */
   readonly original?: PulledOriginal;
+  /** The pull has left out the content and the original body, see `LargeItems`. */
+  readonly deferredBytes?: DeferredBytes;
+  /** It was fetched afterwards, and replaces `bodyBase64`. */
+  readonly originalBody?: Buffer;
 };
 
 const codeOf = (char: string): number => char.charCodeAt(0);

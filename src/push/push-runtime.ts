@@ -9,6 +9,7 @@ import type { Logger } from '../observability/logger.ts';
 import { Readiness } from '../observability/readiness.ts';
 import type { Running } from '../process/entry.ts';
 import { curableStatuses, isRequestNew } from './curable-statuses.ts';
+import { LargeItems } from './large-items.ts';
 import { openReceivers } from './open-receivers.ts';
 import type { PushConfig } from './push-config.ts';
 import { createPushMetrics } from './push-metrics.ts';
@@ -36,7 +37,8 @@ export async function startPush(
   const { proxy } = config;
   if (proxy !== null) logger.info({ host: proxy.url?.host }, 'endpoints with https:// are reached through HTTPS_PROXY');
   const reports = new ReceiverReports(baseUrl, key);
-  const deps = { channels, network: { lookup, proxy }, mark: pushMarkOf(key), metrics, logger, reports };
+  const largeItems = new LargeItems(channels);
+  const deps = { channels, largeItems, network: { lookup, proxy }, mark: pushMarkOf(key), metrics, logger, reports };
   const workers = new Map<string, { readonly worker: PushWorker | null; readonly receiver: string }>();
   /** Also while a file has a mistake. */
   const lastUsable = new Map<string, { readonly receiver: Receiver; readonly worker: PushWorker }>();

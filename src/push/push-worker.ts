@@ -17,6 +17,7 @@ import { chatResultOf } from './chat-refusal.ts';
 import { type Answer, Connection } from './connection.ts';
 import { ConsoleOrigin } from './console-origin.ts';
 import { DirectNotices } from './direct-notices.ts';
+import type { LargeItems } from './large-items.ts';
 import { MissedItems, type Next } from './missed-items.ts';
 import { credentialsOf, lackingIn, type Prepared } from './outgoing-request.ts';
 import type { PulledItem } from './pulled-items.ts';
@@ -32,6 +33,7 @@ import { TOKEN_TIMEOUT_SECONDS, tokenSource } from './token-request.ts';
 
 type Deps = {
   readonly channels: Pick<ServiceChannels, 'of' | 'outage'>;
+  readonly largeItems: Pick<LargeItems, 'load'>;
   readonly network: Network;
   /** A header value by which the service recognises its own requests. */
   readonly mark: string | null;
@@ -162,9 +164,11 @@ export class PushWorker {
       lingerMs: LINGER_MS,
       leaseSeconds: longestSeconds + LEASE_MARGIN_SECONDS,
     };
+    const push = (delivery: Pushed): Promise<void> =>
+      delivery.item.deferredBytes === undefined ? this.#push(delivery, delivery.item) : this.#pushLarge(delivery);
     while (!signal.aborted) {
       try {
-        await new Worker(channel, (delivery: Pushed) => this.#push(delivery), options).run();
+        await new Worker(channel, push, options).run();
       } catch (error) {
         // The instances may not have read the file yet.
         logger.warn({ subscription: this.#name, reason: (error as Error).message }, 'no items can be taken');
@@ -200,12 +204,26 @@ export class PushWorker {
     return false;
   }
 
-  async #push(delivery: Pushed): Promise<void> {
+  async #pushLarge(delivery: Pushed): Promise<void> {
+    const { largeItems, logger } = this.#deps;
+    const { signal } = this.#stop;
+    using loaded = await largeItems
+      .load(delivery, this.#writer.parts, signal)
+      .catch(async ({ message: reason }: Error) => {
+        if (!signal.aborted) logger.warn({ subscription: this.#name, reason }, 'a large item cannot be fetched');
+        await setTimeout(RETRY_MS, undefined, { signal }).catch(() => {});
+        return null;
+      });
+    if (loaded === null) delivery.release();
+    else await this.#push(delivery, loaded.item);
+  }
+
+  async #push(delivery: Pushed, item: PulledItem): Promise<void> {
     // A pull that began before the pause has brought it.
     if (this.#health.pauseMs > 0) return delivery.release();
     if (this.#consoleOrigin !== null && !(await this.#consoleOrigin.isReady()))
       return delivery.release({ afterSeconds: 1 });
-    const request = this.#requestFor(delivery.item, delivery.freshness);
+    const request = this.#requestFor(item, delivery.freshness);
     if ('error' in request) return delivery.park(request.error);
     const before = this.#credentials;
     const startedMs = performance.now();
@@ -226,7 +244,7 @@ export class PushWorker {
     this.#limited.delete(delivery.item.id);
     if (result.kind === 'gone') return this.#standBy(delivery, result.reason);
     if (!this.#health.isDown) this.#resendAfterOutage();
-    if (result.kind === 'delivered') return this.#direct?.delivered(delivery.item);
+    if (result.kind === 'delivered') return this.#direct?.delivered(item);
     if (this.#health.isDown && result.kind === 'failed' && result.retryAfterMs === null)
       this.#outageStatuses.add(answer.status ?? 0);
     const { counts, afterMs: ownMs } = this.#retryOf(result, delivery, next);

@@ -5,6 +5,7 @@ import { JsonValue } from '../items/body/json-value.ts';
 import { EncodedContent, type ItemDetails } from '../items/content.ts';
 import type { Item } from '../items/item.ts';
 import { inSpace, SERVICE_SPACE } from '../items/space.ts';
+import type { ContentPart } from '../subscriptions/deferred-content.ts';
 import { linkTo, type NotSent } from '../subscriptions/placeholder-values.ts';
 import { isChatFormat } from '../subscriptions/push-target.ts';
 import { placeholderNamesOf, sendsNoBody } from '../subscriptions/request-template.ts';
@@ -29,6 +30,8 @@ export type RequestWriter = {
   readonly destination: Destination;
   /** Whether an item must come with its original request. */
   readonly needsOriginal: boolean;
+  /** What must be fetched of an item that has come without its content. */
+  readonly parts: readonly ContentPart[];
   readonly needsConsoleOrigin: boolean;
   /** What an answer must not repeat: these secrets, and those in the URL and the headers. */
   readonly credentialsWith: (secrets: readonly string[]) => string[];
@@ -82,6 +85,7 @@ export function requestWriter(
     destination,
     // Values are also in headers, and a form can be read only with its Content-Type.
     needsOriginal: as === 'original' || body !== undefined || names.some((name) => name.includes(':')),
+    parts: as !== 'original' ? ['item'] : hasTemplate || space === SERVICE_SPACE ? ['item', 'body'] : ['body'],
     needsConsoleOrigin: space !== SERVICE_SPACE && names.includes('link'),
     credentialsWith: (others) =>
       credentialsIn({ ...destination, url: new URL(withoutPlaceholders(destination.url.href)) }, others),

@@ -9,6 +9,7 @@ import { DEFAULT_RETRY } from '../../client/retry.ts';
 import type { LocalPull } from '../http/subscriptions/pull-routes.ts';
 import type { Outage } from '../notices/notice.ts';
 import type { StoredEntry } from '../setup/stored-entry.ts';
+import { type ContentPart, DEFERS_HEADER } from '../subscriptions/deferred-content.ts';
 import { DIGEST_HEADER } from '../subscriptions/request-digest.ts';
 import { AGENT_OPTIONS } from './connection.ts';
 import { CHECK_TIMEOUT_MS, HEALTH, type Health, Instances, type Target } from './instances.ts';
@@ -64,7 +65,11 @@ export class ServiceChannels {
 
   /** `members` are added to each pull. Its items are `PulledItem`s. `requestDigest` is kept with each reported attempt. */
   of(name: string, members: object, requestDigest?: string): Channel {
-    const headers = { ...this.#headers, ...(requestDigest !== undefined && { [DIGEST_HEADER]: requestDigest }) };
+    const headers = {
+      ...this.#headers,
+      [DEFERS_HEADER]: '1',
+      ...(requestDigest !== undefined && { [DIGEST_HEADER]: requestDigest }),
+    };
     const giveBack = (late: unknown): void => {
       const release = deliveriesIn(late).map(({ receipt }) => receipt);
       // If this fails, they are due again after their lease.
@@ -91,6 +96,25 @@ export class ServiceChannels {
       return answer;
     };
     return { name, retry: DEFAULT_RETRY, send };
+  }
+
+  /** A part of an item that was pulled without its content. Null if it is gone, or the subscription is paused. */
+  content(
+    name: string,
+    request: { readonly receipt: string; readonly part: ContentPart; readonly hasWaited: boolean },
+    signal: AbortSignal,
+  ): Promise<Buffer | null> {
+    const post = async (target: Target): Promise<Buffer | null> => {
+      try {
+        const path = `/v1/subscriptions/${name}/content`;
+        const response = await this.#sendTo(target, 'POST', path, JSON.stringify(request), { signal });
+        return response.status === 204 ? null : bytesOf(response);
+      } catch (error) {
+        if (!signal.aborted) this.#instances.noteFailure(name, target);
+        throw error;
+      }
+    };
+    return this.#instances.send(name, post, () => {});
   }
 
   /** Null if no instance answers. One of version 0.4.0 does not know the route, and reports nothing. */
@@ -154,7 +178,9 @@ export class ServiceChannels {
         const { statusCode: status = 0, headers } = response;
         const chunks: Buffer[] = [];
         response.on('data', (chunk: Buffer) => chunks.push(chunk));
-        response.on('end', () => resolve({ status, retryAfter: headers['retry-after'], body: Buffer.concat(chunks) }));
+        response.on('end', () =>
+          resolve({ status, retryAfter: headers['retry-after'], body: Buffer.concat(chunks.splice(0)) }),
+        );
         response.on('error', fail);
       });
       const abort = (): void => void request.destroy(new Error('the request was ended'));
@@ -173,10 +199,15 @@ export class ServiceChannels {
   }
 }
 
-function bodyOf({ status, retryAfter, body }: Response): unknown {
+function bytesOf({ status, retryAfter, body }: Response): Buffer {
   if (status !== 200) {
     throw problemFrom(status, new Headers(retryAfter === undefined ? {} : { 'retry-after': retryAfter }), String(body));
   }
+  return body;
+}
+
+function bodyOf(response: Response): unknown {
+  const body = bytesOf(response);
   try {
     return readPulled(body);
   } catch (error) {

@@ -310,6 +310,8 @@ export interface Deliveries {
     settlements: readonly Settlement[],
     options?: SettleOptions,
   ): Promise<readonly SettleOutcome[]>;
+  /** Reads the item of an attempt again. Null if it was erased or has expired. Throws like `settle`. */
+  read(name: string, attempt: string): Promise<Item | null>;
   /** The item of an attempt. Throws like `settle`. */
   itemOf(attempt: string): ItemPosition;
   /** Hands out no item for so long. It never shortens a pause. */
@@ -319,6 +321,8 @@ export interface Deliveries {
    * call only replaces the end. Creates the subscription if necessary.
    */
   halt(subscription: Subscription, by: string, end?: HaltEnd): Promise<void>;
+  /** By `halt` or `pause`. Unlike `state`, it reads no item. */
+  isPaused(name: string): Promise<boolean>;
   /** Ends `halt` and `pause`. */
   resume(name: string): Promise<void>;
   /** 32 random bytes, the same for all instances, to sign receipts. */

@@ -112,8 +112,17 @@ export class MemoryDeliveries implements Deliveries {
     return this.#change(name, (known) => settlements.map((one) => known?.settle(one, whenParked) ?? 'settled'));
   }
 
+  async read(_name: string, attempt: string): Promise<Item | null> {
+    return this.items.find(({ id }) => id === attempt.split('.')[0]) ?? null;
+  }
+
   itemOf(attempt: string): ItemPosition {
     return parseItemId(attempt.split('.')[0] ?? '') as ItemPosition;
+  }
+
+  async isPaused(name: string): Promise<boolean> {
+    const state = await this.state(name);
+    return state !== null && (state.halt !== null || state.pausedUntilMs !== null);
   }
 
   async pause(name: string, ms: number): Promise<void> {

@@ -7,6 +7,7 @@ import type { AddressInfo, Server as NetServer } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { FileError } from '../../src/access/json-file.ts';
 import { createLogger } from '../../src/observability/logger.ts';
+import { LargeItems } from '../../src/push/large-items.ts';
 import { createPushMetrics } from '../../src/push/push-metrics.ts';
 import { PushWorker } from '../../src/push/push-worker.ts';
 import { readReceivers, type Receiver } from '../../src/push/read-receivers.ts';
@@ -80,13 +81,22 @@ export async function startReceiver(
 }
 
 /** The push worker of a subscription. */
-export function startWorker(baseUrl: string, name: string, receiver: Receiver) {
+export function startWorker(baseUrl: string, name: string, receiver: Receiver, shared?: LargeItems) {
   const metrics = createPushMetrics({ connections: [], buildInfo: { version: '1', node: '24' } });
   const channels = new ServiceChannels(baseUrl, undefined);
   const reports = new ReceiverReports(baseUrl, undefined);
   const logger = createLogger('silent');
   const network = { lookup, proxy: null };
-  const worker = new PushWorker(name, receiver, { channels, network, mark: 'own', metrics, logger, reports });
+  const largeItems = shared ?? new LargeItems(channels);
+  const worker = new PushWorker(name, receiver, {
+    channels,
+    largeItems,
+    network,
+    mark: 'own',
+    metrics,
+    logger,
+    reports,
+  });
   const stop = async (): Promise<void> => {
     await worker.close(0);
     reports.close();

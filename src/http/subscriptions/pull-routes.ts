@@ -4,6 +4,7 @@ import type { z } from 'zod';
 import { countAttempts, noteAttempts } from '../../evidence/attempts.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import { itemPieces, joinPieces } from '../../items/item.ts';
+import { DEFERS_HEADER, isDeferred } from '../../subscriptions/deferred-content.ts';
 import { isLongPoll } from '../../subscriptions/deliveries.ts';
 import { Dispatcher, type Receipted, type Report, type ReportOutcome } from '../../subscriptions/dispatcher.ts';
 import { DIGEST_HEADER, digestIn } from '../../subscriptions/request-digest.ts';
@@ -12,7 +13,7 @@ import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { unauthorized } from '../access/authentication.ts';
 import { giveWay } from '../overload/give-way.ts';
 import { JSON_TYPE } from '../response/responses.ts';
-import { type PulledOriginal, pulledOriginalOf } from './pulled-original.ts';
+import { deferredJson, type PulledOriginal, pulledOriginalOf } from './pulled-original.ts';
 import { pullBody, readBody, settleBody } from './subscription-bodies.ts';
 import { consumerOf } from './subscription-access.ts';
 import { WaitingPulls } from './waiting-pulls.ts';
@@ -41,6 +42,8 @@ type Puller = {
   readonly signal: AbortSignal;
   readonly isGone: () => boolean;
   readonly requestDigest: string | undefined;
+  /** It fetches large contents afterwards. */
+  readonly defers: boolean;
 };
 
 export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDeps): void {
@@ -58,7 +61,7 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
   async function pull(
     consumer: Consumer,
     body: z.output<typeof pullBody>,
-    { signal, isGone, requestDigest }: Puller,
+    { signal, isGone, requestDigest, defers }: Puller,
   ): Promise<Buffer> {
     const { max, maxRetries, waitSeconds, leaseSeconds, original, done } = body;
     const { name, space, push, orderKey } = consumer;
@@ -92,19 +95,35 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
     ]);
     signal.removeEventListener('abort', abort);
     let items = taken.status === 'fulfilled' ? taken.value : [];
-    if (reported.status === 'rejected' || isGone()) {
+    const giveBack = (): void => {
       const released = items.map(({ receipt }) => ({ receipt, verdict: 'release' }) as const);
       // If this fails, somebody else gets them after the lease.
       dispatcher.report(consumer, released).catch(() => {});
       items = [];
-    }
+    };
+    if (reported.status === 'rejected' || isGone()) giveBack();
     if (reported.status === 'rejected') throw reported.reason;
     if (taken.status === 'rejected') throw taken.reason;
     const results = done.length === 0 ? '' : `,"results":${JSON.stringify(resultsOf(reports, reported.value))}`;
-    const entries = items.flatMap((one, index) =>
-      deliveryJson(one, original ? pulledOriginalOf(one.item, deps.sources, push !== undefined) : null, index === 0),
-    );
-    return joinPieces(['{"deliveries":[', ...entries, `],"leaseSeconds":${options.leaseMs / 1_000}${results}}`]);
+    const isPush = push !== undefined;
+    const entries = items.flatMap((one, index) => {
+      const isWhole = !(defers && isPush && isDeferred(one.item));
+      const request = original ? pulledOriginalOf(one.item, deps.sources, isPush, isWhole) : null;
+      return deliveryJson(one, isWhole ? itemPieces(one.item) : [deferredJson(one.item)], request, index === 0);
+    });
+    const response = joinPieces([
+      '{"deliveries":[',
+      ...entries,
+      `],"leaseSeconds":${options.leaseMs / 1_000}${results}}`,
+    ]);
+    try {
+      // Later, the items of a refused response would wait for the end of their leases.
+      app.responseShare.rejectWhenFull(response.length);
+    } catch (error) {
+      giveBack();
+      throw error;
+    }
+    return response;
   }
 
   app.post(
@@ -118,7 +137,7 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
       const isGone = (): boolean => reply.raw.destroyed || isRevoked();
       const requestDigest = digestIn(request.headers[DIGEST_HEADER]);
       const pulled = await waitingPulls.run(request, reply, (signal) =>
-        pull(consumer, body, { signal, isGone, requestDigest }),
+        pull(consumer, body, { signal, isGone, requestDigest, defers: DEFERS_HEADER in request.headers }),
       );
       if (isRevoked()) throw unauthorized();
       return reply.headers(NO_STORE).send(pulled);
@@ -130,7 +149,8 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
     const consumer = deps.consumers().get(name);
     const { data: body } = pullBody.safeParse(given);
     if (consumer === undefined || body === undefined || !readiness.canServe || readiness.isDraining) return null;
-    return pull(consumer, body, { signal, isGone: () => signal.aborted, requestDigest }).catch((error: Error) => {
+    const puller = { signal, isGone: () => signal.aborted, requestDigest, defers: true };
+    return pull(consumer, body, puller).catch((error: Error) => {
       if (error instanceof ServiceFailure) logger.warn({ subscription: name, reason: error.message }, 'a pull failed');
       else logger.error({ subscription: name, err: error }, 'a pull failed');
       throw error;
@@ -196,12 +216,21 @@ function reportsIn({ done, release, retry, park, extend }: Settle): Report[] {
 }
 
 /** In pieces of bytes, so that the content is not decoded and encoded again. */
-function deliveryJson(delivery: Receipted, original: PulledOriginal | null, isFirst: boolean): (string | Buffer)[] {
-  const { receipt, attemptNumber, leasedUntilMs, isRetry, item, freshness, outdatedBy } = delivery;
+function deliveryJson(
+  delivery: Receipted,
+  item: readonly (string | Buffer)[],
+  original: PulledOriginal | null,
+  isFirst: boolean,
+): (string | Buffer)[] {
+  const { receipt, attemptNumber, leasedUntilMs, isRetry, freshness, outdatedBy } = delivery;
   const leasedUntil = new Date(leasedUntilMs).toISOString();
   const redelivered = isRetry ? '"redelivered":true,' : '';
   const compared = freshness === undefined ? '' : `${JSON.stringify({ freshness, outdatedBy }).slice(1, -1)},`;
   const start = `{"receipt":"${receipt}","attempt":${attemptNumber},"leasedUntil":"${leasedUntil}",${redelivered}${compared}"item":`;
-  const end = original === null ? '}' : `,"original":${JSON.stringify(original)}}`;
-  return [isFirst ? start : `,${start}`, ...itemPieces(item), end];
+  return [isFirst ? start : `,${start}`, ...item, ...(original === null ? [] : originalPieces(original)), '}'];
+}
+
+/** Base64 needs no escapes, so a large body is not copied for them. */
+function originalPieces({ bodyBase64, ...head }: PulledOriginal): string[] {
+  return [`,"original":${JSON.stringify(head).slice(0, -1)},"bodyBase64":"`, bodyBase64, '"}'];
 }

@@ -1,6 +1,7 @@
 // The request bodies of subscription routes.
 import { z } from 'zod';
 import { MAX_ANSWER_LENGTH } from '../../evidence/attempts.ts';
+import { CONTENT_PARTS } from '../../subscriptions/deferred-content.ts';
 import type { HaltEnd } from '../../subscriptions/deliveries.ts';
 import { MAX_RECEIPT_LENGTH } from '../../subscriptions/receipt.ts';
 import { deliveryStart, duration, MAX_LEASE_SECONDS, MAX_PAUSE_MS } from '../../subscriptions/subscription-file.ts';
@@ -74,6 +75,15 @@ export const pullBody = z
     OBJECT,
   )
   .meta({ id: 'Pull' });
+
+export const contentBody = z.strictObject(
+  {
+    receipt,
+    part: z.enum(CONTENT_PARTS).meta({ description: 'The item as JSON, or the body of its original request.' }),
+    hasWaited: z.boolean().default(false).meta({ description: 'Checks that the subscription is not paused.' }),
+  },
+  OBJECT,
+);
 
 const entryOf = <T extends z.ZodRawShape>(members: T) =>
   z

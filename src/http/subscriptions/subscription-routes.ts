@@ -6,6 +6,7 @@ import { errorRoutes } from '../evidence/error-routes.ts';
 import { sentRequestRoute } from '../evidence/sent-request-route.ts';
 import { timelineRoute } from '../evidence/timeline-route.ts';
 import { actionRoutes } from './action-routes.ts';
+import { contentRoute } from './content-route.ts';
 import { historyRoutes } from './item-history.ts';
 import { itemPage } from '../pages/item-page.ts';
 import { logWarnings } from './log-warnings.ts';
@@ -18,6 +19,7 @@ export async function subscriptionRoutes(app: FastifyInstance, deps: AppDeps): P
   const stopLogging = logWarnings(all.consumers, all.warnings, deps.logger);
   app.addHook('onClose', async () => stopLogging());
   pullRoutes(app, all);
+  contentRoute(app, all);
   stateRoutes(app, all);
   actionRoutes(app, all);
   errorRoutes(app, all);

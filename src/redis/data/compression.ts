@@ -4,7 +4,7 @@ import { compressFast, decompress } from '../../zstd.ts';
 
 /**
  * A compressed content is this byte, which UTF-8 never has, then its size in four bytes, big-endian, then a zstd frame.
- * read-log.lua and save-items.lua read the size, to limit their replies.
+ * read-log.lua, read-pages.lua and save-items.lua read the size, to limit their replies.
  */
 const MARK = 0xff;
 const HEAD_BYTES = 5;
@@ -24,6 +24,9 @@ export function compressed(content: Content): string | Buffer {
   frame.copy(stored, HEAD_BYTES);
   return stored;
 }
+
+/** The bytes of a stored content once it is decompressed. */
+export const plainBytes = (stored: Buffer): number => (stored[0] === MARK ? stored.readUInt32BE(1) : stored.length);
 
 /** The text of a stored content in UTF-8. Throws if it is damaged. */
 export function decompressed(stored: Buffer): Buffer {

@@ -4,17 +4,18 @@ import { versionedOf } from '../../subscriptions/versions.ts';
 import { type Attempt, parseAttempt } from './attempt.ts';
 import { type Follower, type Taken, takenIn } from './delivery-calls.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';
-import type { Entry, LogCache } from './log-cache.ts';
+import type { Entry, LogCache, Omitted } from './log-cache.ts';
+import type { ReadTurn } from './read-turn.ts';
 
 const READ_AT_ONCE = 16;
 /** Of the contents that one round reads, because the leases run meanwhile. Beyond it, more versions are delivered. */
 const MAX_SIZE = 67_108_864;
 
-type Deps = { readonly masters: DeliveryMasters; readonly cache: LogCache };
+type Deps = { readonly masters: DeliveryMasters; readonly cache: LogCache; readonly turn: ReadTurn };
 
 /** The deliveries that no worker may get, each with the item that has its lease now, if any. Throws `ServiceFailure`. */
 export async function overtake(
-  { masters, cache }: Deps,
+  { masters, cache, turn }: Deps,
   { name, orderKey, outdated }: Subscription,
   deliveries: readonly Delivery[],
 ): Promise<ReadonlyMap<Delivery, readonly Taken[]>> {
@@ -26,7 +27,10 @@ export async function overtake(
   async function versionsIn(queued: readonly string[], { object }: Attempt): Promise<Follower[]> {
     const followers: Follower[] = [];
     for (let from = 0; from < queued.length && size < MAX_SIZE; from += READ_AT_ONCE) {
-      for (const entry of await Promise.all(queued.slice(from, from + READ_AT_ONCE).map((one) => read(cache, one)))) {
+      for (const listed of await Promise.all(queued.slice(from, from + READ_AT_ONCE).map((one) => read(cache, one)))) {
+        if (listed === null || size >= MAX_SIZE || (listed.item === undefined && !(await turn.take())))
+          return followers;
+        const entry = await cache.whole(listed).catch(() => null);
         const versioned = entry && versionedOf(orderKey!, outdated!, entry.item);
         if (entry === null || versioned === null || versioned.object !== object) return followers;
         size += entry.size;
@@ -56,7 +60,7 @@ export async function overtake(
 }
 
 /** Null also if it cannot be read now. That only shortens the burst, and its own turn will report it. */
-function read(cache: LogCache, queued: string): Promise<Entry | null> {
+function read(cache: LogCache, queued: string): Promise<Entry | Omitted | null> {
   const [partition, id = ''] = queued.split(' ');
   return cache.at({ partition: Number(partition), id }).catch(() => null);
 }

@@ -2,7 +2,8 @@
 import { comparePositions, isBefore, type ItemPosition, type LogPosition, positionOf } from '../../items/log-id.ts';
 import type { Wanted } from '../../subscriptions/selection.ts';
 import type { OfferedLog, OfferStep } from './delivery-calls.ts';
-import type { Entry, LogCache, Page } from './log-cache.ts';
+import type { Entry, LogCache, Omitted, Page } from './log-cache.ts';
+import type { ReadTurn } from './read-turn.ts';
 
 /** These bound the work of the script, and for how long judging keeps the instance from other work. */
 const MAX_STEPS = 500;
@@ -35,6 +36,7 @@ type Request = {
   readonly isOrdered: boolean;
   /** No other instance seems to take items of this subscription. */
   readonly isAlone: boolean;
+  readonly turn: Pick<ReadTurn, 'take'>;
 };
 
 export const nameOf = ({ partition, id }: LogPosition): string => `${id}-${partition}`;
@@ -47,7 +49,7 @@ class Cursor {
   position: ItemPosition;
   /** That of `next`; without one, the page that ends here, if there is one. */
   page: Page | undefined;
-  next: Entry | undefined;
+  next: Entry | Omitted | undefined;
   /** The fewest erasures that were known when one of its entries was read. */
   deleted: number | undefined;
 
@@ -63,7 +65,7 @@ class Cursor {
     this.next = page?.entries.find(({ position }) => isBefore(this.position, position));
   }
 
-  advance(entry: Entry, cache: LogCache): void {
+  advance(entry: Entry | Omitted, cache: LogCache): void {
     const page = this.page as Page;
     this.id = entry.id;
     this.position = entry.position;
@@ -143,7 +145,7 @@ function earliestOf(cursors: readonly Cursor[]): Cursor | undefined {
 
 /** Throws the errors of `LogReader`. */
 export async function readCandidates(cache: LogCache, request: Request): Promise<CandidateBatch> {
-  const { positions, decide, needed, least = needed, isOrdered, isAlone } = request;
+  const { positions, decide, needed, least = needed, isOrdered, isAlone, turn } = request;
   const startedAt = cache.now();
   const cursors = positions.map((position) => new Cursor(position));
   for (const cursor of cursors) cursor.use(cache.pageAfter(cursor.position));
@@ -172,7 +174,12 @@ export async function readCandidates(cache: LogCache, request: Request): Promise
     } else if (earliest?.next === undefined) {
       isComplete = true;
     } else {
-      steps.add(earliest, earliest.next, decide(earliest.next));
+      let entry: Entry | Omitted | null = earliest.next;
+      if (entry.item === undefined) {
+        entry = steps.independent < least && (await turn.take()) ? await cache.whole(entry) : null;
+        if (entry === null) break;
+      }
+      steps.add(earliest, entry, decide(entry));
       earliest.advance(earliest.next, cache);
     }
   }

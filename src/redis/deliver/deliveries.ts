@@ -1,5 +1,6 @@
 // Delivers items to subscriptions. Only the script changes anything; the files of this folder prepare its calls.
 import { randomBytes, randomUUID } from 'node:crypto';
+import { ServiceFailure } from '../../items/errors.ts';
 import type { ExpiredItem, Item } from '../../items/item.ts';
 import { type ItemPosition, positionOf } from '../../items/log-id.ts';
 import type { ItemStore } from '../../items/ports.ts';
@@ -39,8 +40,10 @@ import { ItemStates } from './item-states.ts';
 import { NewSubscriptions } from './new-subscriptions.ts';
 import { parkedPage, unpark } from './parked-items.ts';
 import { Pulls } from './pulls.ts';
+import { ReadTurn } from './read-turn.ts';
+import { retryRead } from './retry-read.ts';
 import { SingleItems, sweep } from './single-items.ts';
-import { readState } from './subscription-state.ts';
+import { readIsPaused, readState } from './subscription-state.ts';
 import { UnreadItems } from './unread-items.ts';
 
 const MAX_SETTLED_AT_ONCE = 100;
@@ -147,9 +150,26 @@ export class RedisDeliveries implements Deliveries {
     return this.#settle(subscription, asked, mayWait && !this.#deps.shards.isCluster, onRepeated);
   }
 
+  async read(name: string, attempt: string): Promise<Item | null> {
+    const position = parseAttempt(attempt);
+    using turn = new ReadTurn(this.#masters.reads, name);
+    return await retryRead(this.#masters.deadlineMs(), async () => {
+      const { cache } = this.#masters.of(position.partition);
+      const entry = await cache.at(position);
+      if (entry === null) return null;
+      if (entry.item === undefined && !(await turn.take()))
+        throw new ServiceFailure('overloaded', 'too many large items are being read');
+      return (await cache.whole(entry))?.item ?? null;
+    });
+  }
+
   itemOf(attempt: string): ItemPosition {
     const { id, partition } = parseAttempt(attempt);
     return positionOf(id, partition);
+  }
+
+  isPaused(name: string): Promise<boolean> {
+    return readIsPaused(this.#masters, name);
   }
 
   async pause(name: string, ms: number): Promise<void> {

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ServiceFailure } from '../../items/errors.ts';
 import { retryDelayMs } from '../../items/retry.ts';
+import { BUDGET_BYTES, ByteBudget } from '../../subscriptions/byte-budget.ts';
 import { reasonOf } from '../connection/faults.ts';
 import type { AckObserver } from '../confirm/confirmed-script.ts';
 import { metaKey } from '../data/keys.ts';
@@ -33,6 +34,8 @@ export type Master = {
 type Reply<K extends CallKind> = DeliveryCalls[K]['reply'];
 
 export class DeliveryMasters {
+  /** For the large entries of all masters. */
+  readonly reads = new ByteBudget(BUDGET_BYTES.reads);
   readonly #deps: Deps;
   readonly #script: DeliveryScript;
   readonly #masters = new Map<Shard, Master>();

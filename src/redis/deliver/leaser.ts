@@ -20,6 +20,7 @@ import type { DeliveryMasters, Master } from './delivery-masters.ts';
 import type { Entry } from './log-cache.ts';
 import { readCandidates, nameOf, type CandidateBatch } from './candidates.ts';
 import { withFreshness } from './compared-versions.ts';
+import { ReadTurn } from './read-turn.ts';
 import { readFailure } from './retry-read.ts';
 import { type Leased, withContents } from './taken-contents.ts';
 import { type Awaited, Passed } from './work-watch.ts';
@@ -110,6 +111,7 @@ export class Leaser {
   #reach = 1;
   #offersTakenFirst = 0;
   #failedReads = 0;
+  #hasMissedTurn = false;
 
   constructor(deps: LeaserDeps, master: Master) {
     this.#deps = deps;
@@ -118,6 +120,9 @@ export class Leaser {
 
   /** `hasEntry`: a new entry has ended a wait, and should not wait for a search for others. Throws `ServiceFailure`. */
   async round(subscription: Subscription, pulls: readonly TakeOptions[], hasEntry: boolean): Promise<Round> {
+    using turn = new ReadTurn(this.#deps.masters.reads, subscription.name);
+    // Before any lease runs, so that it can wait longer this time.
+    if (this.#hasMissedTurn) await turn.take();
     const definition = this.#definitionOf(subscription);
     const limits = this.#shareOf(pulls);
     if (this.#logs === null) await this.#call(definition, [], limits, () => undefined);
@@ -128,7 +133,7 @@ export class Leaser {
     const amounts = { needed, least: hasEntry ? this.#reach : needed };
     const only = this.#onlyLogOf(subscription, pulls, hasEntry);
     const logs = only === undefined ? before : before.filter(({ partition }) => partition === only);
-    const offered = await this.#master.queue.holdFor(this.#offer(definition, logs, amounts));
+    const offered = await this.#master.queue.holdFor(this.#offer(definition, logs, amounts, turn));
     const offer = offered instanceof Error ? null : offered;
     // The connection can change while the call waits, or is repeated.
     const validOffer = (): TakeArgs['offer'] =>
@@ -144,6 +149,7 @@ export class Leaser {
     if (reply === 'again') return { deliveries: [], wait: null, failure: null };
     if (reply === 'elsewhere') return { deliveries: [], wait: { awaited: null, forMs: RECHECK_MS }, failure: null };
 
+    for (const { leaseMs } of pulls) turn.noteLease(leaseMs);
     const taken = reply.pulls.map((text, i) => ({
       items: takenIn(text),
       leasedUntilMs: reply.nowMs + (pulls[i]?.leaseMs ?? 0),
@@ -154,10 +160,11 @@ export class Leaser {
       this.#offersTakenFirst = isTaken ? this.#offersTakenFirst + 1 : 0;
     }
     const entries = (validOffer() && offer?.entries) ?? new Map<string, Entry>();
-    const prepared = await this.#prepare(subscription, taken, entries, limits.perSecond);
+    const prepared = await this.#prepare(subscription, taken, entries, limits.perSecond, turn);
     const { deliveries, hasLeftOut, failure } = gathersBursts(subscription)
-      ? await this.#lastOfBursts(subscription, prepared, limits.perSecond)
+      ? await this.#lastOfBursts(subscription, prepared, limits.perSecond, turn)
       : prepared;
+    this.#hasMissedTurn = turn.isMissed;
     const wait = hasLeftOut
       ? null
       : this.#waitAfter(definition, pulls, limits, { before, offer, reply, hasEntry, only });
@@ -183,9 +190,10 @@ export class Leaser {
     taken: readonly Leased[],
     offered: ReadonlyMap<string, Entry>,
     perSecond: number | undefined,
+    turn: ReadTurn,
   ): Promise<Prepared> {
     const { masters, settle } = this.#deps;
-    const sources = { subscription, offered, cache: this.#master.cache, deadlineMs: masters.deadlineMs() };
+    const sources = { subscription, offered, cache: this.#master.cache, turn, deadlineMs: masters.deadlineMs() };
     const { deliveries: leased, returned, failure } = await withContents(taken, sources);
     // If this fails, they are due again after their lease.
     if (returned.length > 0) await settle(subscription, returned).catch(() => {});
@@ -200,16 +208,21 @@ export class Leaser {
   }
 
   /** Replaces each item by the highest version that waits behind it. */
-  async #lastOfBursts(subscription: Subscription, first: Prepared, perSecond: number | undefined): Promise<Prepared> {
+  async #lastOfBursts(
+    subscription: Subscription,
+    first: Prepared,
+    perSecond: number | undefined,
+    turn: ReadTurn,
+  ): Promise<Prepared> {
     const replace = async (): Promise<Prepared> => {
-      const deps = { masters: this.#deps.masters, cache: this.#master.cache };
+      const deps = { masters: this.#deps.masters, cache: this.#master.cache, turn };
       const overtaken = await overtake(deps, subscription, first.deliveries.flat());
       if (overtaken.size === 0) return first;
       const taken = first.deliveries.map((some) => ({
         items: some.flatMap((one) => overtaken.get(one) ?? []),
         leasedUntilMs: some[0]?.leasedUntilMs ?? 0,
       }));
-      const { deliveries: higher, failure } = await this.#prepare(subscription, taken, new Map(), perSecond);
+      const { deliveries: higher, failure } = await this.#prepare(subscription, taken, new Map(), perSecond, turn);
       const deliveries = first.deliveries.map((some, i) => [
         ...some.filter((one) => !overtaken.has(one)),
         ...(higher[i] ?? []),
@@ -264,6 +277,7 @@ export class Leaser {
     { subscription, decideOnce }: Definition,
     logs: readonly LogState[],
     amounts: { needed: number; least: number },
+    turn: ReadTurn,
   ) {
     const hasOrderKey = subscription.orderKey !== undefined;
     const isOrdered = needsOrder(subscription);
@@ -276,6 +290,7 @@ export class Leaser {
         ...amounts,
         isOrdered,
         isAlone,
+        turn,
       });
     } catch (error) {
       return error as Error;

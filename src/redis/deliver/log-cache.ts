@@ -4,7 +4,7 @@
 // connection of the script, and count only while that connection lasts: a confirmed script there confirms them, too.
 import type { Item } from '../../items/item.ts';
 import { isAfter, isBefore, type ItemPosition, type LogPosition, positionOf } from '../../items/log-id.ts';
-import type { LogPage, LogReader } from '../data/log-reader.ts';
+import { LARGE_ENTRY_BYTES, type LogEntry, type LogPage, type LogReader, READ_BYTES } from '../data/log-reader.ts';
 import type { Shard } from '../data/shards.ts';
 import { itemOf, type RawEntry } from '../data/stream-entry.ts';
 import type { LogState } from './delivery-calls.ts';
@@ -13,9 +13,8 @@ import type { LogState } from './delivery-calls.ts';
 const MAX_CACHED_SIZE = 16_777_216;
 const MAX_PAGES_OF_A_LOG = 16;
 const UNUSED_FOR_MS = 10_000;
-/** Redis can limit only the number of entries in a read, so their size is guessed from the last ones. */
-const READ_SIZE = 4_194_304;
 const MAX_READ_ENTRIES = 192;
+/** A read that waits can limit only the number of entries, so their size is guessed from the last ones. */
 const FIRST_GUESS = 65_536;
 
 export type Entry = {
@@ -25,6 +24,9 @@ export type Entry = {
   readonly size: number;
 };
 
+/** A large entry whose content was not read. `LogCache.whole` reads it. */
+export type Omitted = Omit<Entry, 'item'> & { readonly item?: undefined };
+
 /** When a read began and ended, by the clock of the cache. */
 export type Read = { readonly startedAt: number; readonly endedAt: number };
 
@@ -32,7 +34,9 @@ export type Page = {
   readonly partition: number;
   /** The entries follow this position without a gap. */
   readonly from: ItemPosition;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly (Entry | Omitted)[];
+  /** One large entry that was read by its id. Nothing is known of those around it. */
+  readonly isSingle?: true;
   readonly isEnd: boolean;
   readonly read: Read;
   /** What was known of the log before the read. */
@@ -49,7 +53,11 @@ export function entryOf(entry: RawEntry, partition: number): Entry {
   return { id, position: positionOf(id, partition), item: itemOf(entry, partition), size };
 }
 
-const sizeOf = ({ entries }: Page): number => entries.reduce((sum, { size }) => sum + size, 0);
+function listedOf([id, fields, size]: LogEntry, partition: number): Entry | Omitted {
+  return size === undefined ? entryOf([id, fields], partition) : { id, position: positionOf(id, partition), size };
+}
+
+const sizeOf = ({ entries }: Page): number => entries.reduce((sum, { item, size }) => sum + (item ? size : 0), 0);
 
 export class LogCache {
   readonly #shard: Shard;
@@ -110,7 +118,7 @@ export class LogCache {
     let ending: Page | undefined;
     for (const page of this.#pages.get(position.partition) ?? []) {
       const last = page.entries.at(-1)?.position ?? null;
-      if (isBefore(position, page.from) || isBefore(last, position)) continue;
+      if (page.isSingle || isBefore(position, page.from) || isBefore(last, position)) continue;
       if (isBefore(position, last)) return page;
       ending ??= page;
     }
@@ -118,14 +126,20 @@ export class LogCache {
   }
 
   /** The entry with this id, from the cache or else from the log. See `LogReader.at`. */
-  async at({ partition, id }: LogPosition): Promise<Entry | null> {
-    this.epoch();
-    for (const { entries } of this.#pages.get(partition) ?? []) {
-      const cached = entries.find((entry) => entry.id === id);
-      if (cached !== undefined) return cached;
-    }
-    const entry = await this.#log.at(this.#shard.deliveries.redis, { partition, id });
-    return entry && entryOf(entry, partition);
+  async at(position: LogPosition): Promise<Entry | Omitted | null> {
+    return this.#cached(position) ?? this.#loadSingle(position, LARGE_ENTRY_BYTES);
+  }
+
+  /** The entry with its content, or null if it is gone. The caller bounds how many it reads, see `ReadTurn`. */
+  async whole(entry: Entry | Omitted): Promise<Entry | null> {
+    if (entry.item !== undefined) return entry;
+    const position = { partition: entry.position.partition, id: entry.id };
+    const cached = this.#cached(position);
+    if (cached?.item !== undefined) return cached;
+    const read = await this.#loadSingle(position);
+    if (read?.item !== undefined) return read;
+    for (const page of this.#pages.get(position.partition) ?? []) this.#remove(page);
+    return null;
   }
 
   /** Reads a page after each position, of about `count` entries if they are small enough. */
@@ -160,6 +174,28 @@ export class LogCache {
     this.#size = 0;
   }
 
+  #cached({ partition, id }: LogPosition): Entry | Omitted | undefined {
+    this.epoch();
+    let omitted: Omitted | undefined;
+    for (const { entries } of this.#pages.get(partition) ?? []) {
+      const cached = entries.find((entry) => entry.id === id);
+      if (cached?.item !== undefined) return cached;
+      omitted ??= cached;
+    }
+    return omitted;
+  }
+
+  async #loadSingle({ partition, id }: LogPosition, maxBytes?: number): Promise<Entry | Omitted | null> {
+    const [epoch, before, startedAt] = [this.epoch(), this.#logs.get(partition) ?? NOTHING_KNOWN, this.now()];
+    const found = await this.#log.at(this.#shard.deliveries.redis, { partition, id }, maxBytes);
+    const entry = found && listedOf(found, partition);
+    if (entry !== null && entry.size > LARGE_ENTRY_BYTES && epoch === this.epoch()) {
+      const read = { startedAt, endedAt: this.now() };
+      this.#keep({ partition, from: entry.position, entries: [entry], isSingle: true, isEnd: false, read, before });
+    }
+    return entry;
+  }
+
   async #load(
     positions: readonly LogPosition[],
     count: number,
@@ -167,14 +203,14 @@ export class LogCache {
     mayKeep = true,
   ): Promise<Page[]> {
     const [epoch, logs, startedAt] = [this.epoch(), this.#logs, this.now()];
-    const inAll = Math.min(MAX_READ_ENTRIES, READ_SIZE / this.#largest);
+    const inAll = Math.min(MAX_READ_ENTRIES, READ_BYTES / this.#largest);
     const found = await read(Math.max(1, Math.min(count, Math.floor(inAll / positions.length))));
     const times = { startedAt, endedAt: this.now() };
     const starts = new Map(positions.map(({ partition, id }) => [partition, id]));
     const pages = found.map(({ partition, entries, isEnd }) => ({
       partition,
       from: positionOf(starts.get(partition) ?? '0-0', partition),
-      entries: entries.map((entry) => entryOf(entry, partition)),
+      entries: entries.map((entry) => listedOf(entry, partition)),
       isEnd,
       read: times,
       before: logs.get(partition) ?? NOTHING_KNOWN,
@@ -201,7 +237,8 @@ export class LogCache {
     for (const old of ofLog.slice(MAX_PAGES_OF_A_LOG)) this.#remove(old);
     for (const old of this.#allPages) {
       if (this.#size <= MAX_CACHED_SIZE) break;
-      this.#remove(old);
+      // Its removal would free nothing, and Redis would have to measure its large entry again.
+      if (sizeOf(old) > 0) this.#remove(old);
     }
     this.#expiry = this.#expiry?.refresh() ?? setTimeout(() => this.clear(), UNUSED_FOR_MS).unref();
   }

@@ -106,6 +106,10 @@ export async function readState(deps: Deps, name: string): Promise<SubscriptionS
   };
 }
 
+/** See `Deliveries.isPaused`. */
+export const readIsPaused = async (masters: DeliveryMasters, name: string): Promise<boolean> =>
+  (await readParts(masters, name)).some(({ halt, paused, nowMs }) => halt !== undefined || paused > nowMs);
+
 /** One call for each master, unless the budget of its script ends first. */
 async function readParts(masters: DeliveryMasters, name: string): Promise<PartState[]> {
   const deadlineMs = masters.deadlineMs();

@@ -7,6 +7,7 @@ import { formatAttempt } from './attempt.ts';
 import type { ScriptSettlement, Taken } from './delivery-calls.ts';
 import type { Entry, LogCache } from './log-cache.ts';
 import { nameOf } from './candidates.ts';
+import type { ReadTurn } from './read-turn.ts';
 import { retryRead } from './retry-read.ts';
 
 /** Of the items that are read by their id, whose size is not known before. Those beyond it are given back. */
@@ -20,6 +21,7 @@ type Sources = {
   readonly subscription: Subscription;
   readonly offered: ReadonlyMap<string, Entry>;
   readonly cache: LogCache;
+  readonly turn: ReadTurn;
   readonly deadlineMs: number;
 };
 
@@ -75,21 +77,27 @@ export async function withContents(pulls: readonly Leased[], sources: Sources): 
 const byId = (a: Taken, b: Taken): number =>
   comparePositions(positionOf(a.id, a.partition), positionOf(b.id, b.partition));
 
-async function readEntries(items: readonly Taken[], { cache, deadlineMs }: Sources) {
+/** Leaves out those that must wait for another round. */
+async function readEntries(items: readonly Taken[], { cache, turn, deadlineMs }: Sources) {
   const entries = new Map<Taken, Entry | ServiceFailure | null>();
   let size = 0;
-  const readOne = async (taken: Taken): Promise<void> => {
-    try {
-      const entry = await retryRead(deadlineMs, () => cache.at(taken));
-      entries.set(taken, entry);
-      size += entry?.size ?? 0;
-    } catch (error) {
-      entries.set(taken, error as ServiceFailure);
+  const read = <T>(load: () => Promise<T>) => retryRead(deadlineMs, load).catch((error: ServiceFailure) => error);
+  for (let from = 0; from < items.length && size < MAX_SIZE; from += READ_AT_ONCE) {
+    const some = items.slice(from, from + READ_AT_ONCE);
+    const found = await Promise.all(some.map((taken) => read(() => cache.at(taken))));
+    let isFull = false;
+    for (const [i, entry] of found.entries()) {
+      const taken = some[i] as Taken;
+      if (entry === null || entry instanceof Error) {
+        entries.set(taken, entry);
+      } else if (size > 0 && size + entry.size > MAX_SIZE) {
+        isFull = true;
+      } else if (entry.item !== undefined || (await turn.take())) {
+        size += entry.size;
+        entries.set(taken, entry.item === undefined ? await read(() => cache.whole(entry)) : entry);
+      }
     }
-  };
-  for (let from = 0; from < items.length; from += READ_AT_ONCE) {
-    await Promise.all(items.slice(from, from + READ_AT_ONCE).map(readOne));
-    if (size >= MAX_SIZE) break;
+    if (isFull) break;
   }
   return entries;
 }

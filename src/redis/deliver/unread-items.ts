@@ -5,7 +5,7 @@ import { SERVICE_SPACE, spaceOf } from '../../items/space.ts';
 import type { Subscription } from '../../subscriptions/deliveries.ts';
 import { wants } from '../../subscriptions/selection.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';
-import type { Entry, LogCounts } from './log-cache.ts';
+import type { Entry, LogCounts, Omitted } from './log-cache.ts';
 import { MAX_PASSED } from './work-watch.ts';
 
 /** Beyond these, the subscription is really behind, and its count stays an estimate. */
@@ -69,8 +69,10 @@ export class UnreadItems {
     for (const part of parts) {
       const one = { wanted: 0, unwanted: 0, oldestMs: Infinity };
       for await (const entries of this.#entriesOf(part)) {
-        for (const entry of entries) {
-          if ((size += entry.size) > MAX_SIZE) return judged;
+        for (const listed of entries) {
+          if ((size += listed.size) > MAX_SIZE) return judged;
+          const entry = await this.#masters.of(part.partition).cache.whole(listed);
+          if (entry === null) return judged;
           if (wants(subscription, entry.item)) {
             one.wanted++;
             one.oldestMs = Math.min(one.oldestMs, entry.position.ms);
@@ -83,7 +85,13 @@ export class UnreadItems {
   }
 
   /** Without those that were saved after the state was read. */
-  async *#entriesOf({ partition, pos, unread, own = 0, log }: UnreadPart): AsyncGenerator<readonly Entry[]> {
+  async *#entriesOf({
+    partition,
+    pos,
+    unread,
+    own = 0,
+    log,
+  }: UnreadPart): AsyncGenerator<readonly (Entry | Omitted)[]> {
     const { cache } = this.#masters.of(partition);
     cache.epoch();
     if (log !== undefined) cache.observeOne({ partition, ...log });

@@ -116,7 +116,7 @@ export class WorkWatch {
     if (page === undefined || at === undefined || !this.#waiting.has(waiting)) return false;
     const entries = page.entries.filter(({ position }) => isBefore(at, position));
     if (entries.length === 0) return false;
-    if (wants === undefined || isBefore(at, page.from) || entries.some(wants)) {
+    if (wants === undefined || isBefore(at, page.from) || entries.some((one) => one.item === undefined || wants(one))) {
       if (isOnlyNews) passed.wantedIn = page.partition;
       this.#wake(waiting, true);
       return false;

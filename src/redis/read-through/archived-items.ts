@@ -2,12 +2,14 @@
 import type { Redis } from 'ioredis';
 import { FileError, isMissing } from '../../files/errors.ts';
 import { earliest, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, only } from '../../items/log-id.ts';
-import { type ArchivedItem, itemIn, type ItemKey, type Line } from '../../archive/line.ts';
+import { type ArchivedItem, digestIn, itemIn, type ItemKey, type Line } from '../../archive/line.ts';
 import type { Segment } from '../../archive/names.ts';
 import type { SegmentCache } from '../../archive/segment-cache.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import type { ListOrder } from '../../items/ports.ts';
 import type { Keyspace } from '../data/keys.ts';
+import type { LogEntry } from '../data/log-reader.ts';
+import { entryOf } from './archived-entry.ts';
 import { Catalog } from './catalog.ts';
 import { existing } from './index-entries.ts';
 
@@ -38,13 +40,28 @@ export class ArchivedItems {
   }
 
   /** The first items in a range. It may stop early, but returns none only if the range has none. */
-  read(redis: Redis, { partition, range, order, count, maxBytes }: ArchiveRead): Promise<ArchivedItem[]> {
+  read(redis: Redis, read: ArchiveRead): Promise<ArchivedItem[]> {
+    return this.#first(redis, read, itemIn);
+  }
+
+  /** The same as log entries. A line over `entryBytes` is not parsed, and its fields are omitted. */
+  async entries(redis: Redis, read: ArchiveRead, entryBytes: number): Promise<LogEntry[]> {
+    const found = await this.#first(redis, read, (line) => {
+      const { partition, id, bytes } = line;
+      if (bytes.length <= entryBytes) return itemIn(line);
+      return { partition, id, digest: digestIn(line), source: '', omittedBytes: bytes.length };
+    });
+    return found.map((one) => ('omittedBytes' in one ? [one.id, [], one.omittedBytes] : entryOf(one)));
+  }
+
+  #first<T extends ItemKey>(redis: Redis, read: ArchiveRead, parse: (line: Line) => T): Promise<T[]> {
+    const { partition, range, order, count, maxBytes } = read;
     return this.#reading(async (cache) => {
       for await (const segment of this.#segments(redis, partition, range, order)) {
         for await (const lines of cache.lines(segment, range, order)) {
           while (lines.length > 0) {
             const next = lines.splice(0, countWithin(lines, count, maxBytes));
-            const items = await existing(redis, this.#keyspace, next.map(itemIn));
+            const items = await existing(redis, this.#keyspace, next.map(parse));
             if (items.length > 0) return items;
           }
         }

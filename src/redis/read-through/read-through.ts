@@ -13,7 +13,7 @@ import {
   only,
 } from '../../items/log-id.ts';
 import type { ItemKey } from '../../archive/line.ts';
-import type { LogPage, LogReader } from '../data/log-reader.ts';
+import { LARGE_ENTRY_BYTES, type LogEntry, type LogPage, type LogReader } from '../data/log-reader.ts';
 import type { Shards } from '../data/shards.ts';
 import type { StreamEntry } from '../data/stream-entry.ts';
 import type { LogPart, LogRange, Logs } from '../read/read-log.ts';
@@ -57,7 +57,8 @@ export class ReadThrough {
   reader(inRedis: LogReader): LogReader {
     return {
       after: (redis, positions, count, blockMs) => this.#pages(inRedis, redis, positions, count, blockMs),
-      at: async (redis, position) => (await inRedis.at(redis, position)) ?? this.entry(redis, position),
+      at: async (redis, position, maxBytes) =>
+        (await inRedis.at(redis, position, maxBytes)) ?? this.#entryUpTo(redis, position, maxBytes),
       countAfter: async (redis, position) => {
         const [stored, archived] = await Promise.all([
           inRedis.countAfter(redis, position),
@@ -79,6 +80,12 @@ export class ReadThrough {
   async keys(redis: Redis, partition: number, range: IdRange, count: number): Promise<ItemKey[]> {
     const archived = await this.#archivedIn(redis, partition, range);
     return isEmpty(archived) ? [] : this.#archive.keys(redis, partition, archived, count);
+  }
+
+  async #entryUpTo(redis: Redis, { partition, id }: LogPosition, entryBytes = Infinity): Promise<LogEntry | null> {
+    if (isEmpty(await this.#archivedIn(redis, partition, only(id)))) return null;
+    const read = { partition, range: only(id), order: 'asc', count: 1, maxBytes: 0 } as const;
+    return (await this.#archive.entries(redis, read, entryBytes))[0] ?? null;
   }
 
   async #up(inRedis: Logs, redis: Redis, range: LogRange): Promise<LogPart> {
@@ -133,8 +140,8 @@ export class ReadThrough {
       const range = divide({ after: id, last: MAX_ID }, marks[i] as Watermarks).archived;
       if (isEmpty(range) && recent.includes(position)) return stored.filter((page) => page.partition === partition);
       const read = { partition, range, order: 'asc', count, maxBytes: PAGE_BYTES } as const;
-      const items = isEmpty(range) ? [] : await this.#archive.read(redis, read);
-      if (items.length > 0) return [{ partition, entries: items.map(entryOf), isEnd: false }];
+      const entries = isEmpty(range) ? [] : await this.#archive.entries(redis, read, LARGE_ENTRY_BYTES);
+      if (entries.length > 0) return [{ partition, entries, isEnd: false }];
       // All that was trimmed is erased or expired. This page is read later than the others, so it must not claim an end.
       const [next] = await this.#pages(inRedis, redis, [{ partition, id: latest(id, range.last) }], count);
       return next === undefined ? [] : [{ ...next, isEnd: next.entries.length === 0 }];

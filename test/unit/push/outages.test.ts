@@ -76,6 +76,7 @@ function start(answer: (content: string) => Answer, more = {}) {
   const startWorker = () =>
     new PushWorker('shop', receiversIn(subscriptions).get('shop') as ConstructorParameters<typeof PushWorker>[1], {
       channels: { outage: async () => null, of: (name) => ({ name, retry: DEFAULT_RETRY, send }) },
+      largeItems: { load: async () => null },
       network: { lookup: () => {}, proxy: null },
       mark: null,
       metrics,

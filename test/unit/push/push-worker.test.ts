@@ -47,6 +47,7 @@ function start(pulls: (string[] | Error)[], answers: (Answer | Promise<Answer>)[
   const logger = createLogger('silent');
   const worker = new PushWorker('erp', receiverOf({ url: 'https://receiver.test', concurrency: 1, ...push }, files), {
     channels: { of: (name) => ({ name, retry: DEFAULT_RETRY, send }), outage: async () => null },
+    largeItems: { load: async () => null },
     network: { lookup: () => {}, proxy: null },
     mark: null,
     metrics,

@@ -45,6 +45,7 @@ const SCOPE_OF: Readonly<Record<string, Scope>> = {
   'GET /v1/erasure': 'items:delete',
   'POST /v1/subscriptions/{name}/pull': 'items:deliver',
   'POST /v1/subscriptions/{name}/settle': 'items:deliver',
+  'POST /v1/subscriptions/{name}/content': 'items:deliver',
   'PUT /v1/receivers': 'items:deliver',
   'PUT /v1/subscriptions/{name}/receiver': 'items:deliver',
   'DELETE /v1/subscriptions/{name}': 'subscriptions:manage',

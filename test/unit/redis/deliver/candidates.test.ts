@@ -10,6 +10,7 @@ import { useFakeTime } from '../../../support/fake-time.ts';
 
 beforeEach(() => useFakeTime());
 const FIELDS = entryFieldsOf({ content: { kind: 'json', text: event(1, 'small').body }, details: {} }, 'shop', 'token');
+const turn = { take: async () => true };
 const upTo = (last: number): number[] => Array.from({ length: last }, (_, n) => n + 1);
 const at = (partition: number, ms: number) => ({ partition, id: `${ms}-0` });
 
@@ -37,6 +38,7 @@ function cacheOf(...logs: number[][]) {
       needed: 1,
       isOrdered: false,
       isAlone: false,
+      turn,
       ...more,
     });
   return { logs, cache, observe, offer, endWait: waited.resolve };
@@ -137,5 +139,5 @@ test('an offer of large items ends after a few, however many are needed', async 
   ];
   const cache = new LogCache({ deliveries: { redis: {} } } as Shard, { after } as LogReader);
   const request = { positions: [at(0, 0)], decide: () => ({ key: '' }), needed: 100, isOrdered: false, isAlone: true };
-  expect((await readCandidates(cache, request)).entries.size).toBeLessThan(8);
+  expect((await readCandidates(cache, { ...request, turn })).entries.size).toBeLessThan(8);
 });

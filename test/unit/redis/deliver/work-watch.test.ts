@@ -13,7 +13,11 @@ const LOG: LogState = { partition: 0, id: '0-0', saved: 0, deleted: 0, expired: 
 const pass = () => vi.advanceTimersByTimeAsync(1_000);
 const after = (ms: number, partition = 0) => ({ newAfter: [{ partition, id: `${ms}-0` }] });
 const pageTo = (ms: number) =>
-  ({ partition: 0, from: positionOf('0-0', 0), entries: [{ position: positionOf(`${ms}-0`, 0) }] }) as unknown as Page;
+  ({
+    partition: 0,
+    from: positionOf('0-0', 0),
+    entries: [{ item: {}, position: positionOf(`${ms}-0`, 0) }],
+  }) as unknown as Page;
 
 /** `counts` has what Redis counts for each subscription, and `woken` why each was woken. */
 function watching() {
@@ -186,7 +190,11 @@ const pageOf = (from: number, to: number, size = 1) =>
   ({
     partition: 0,
     from: positionOf(`${from}-0`, 0),
-    entries: Array.from({ length: to - from }, (_, n) => ({ position: positionOf(`${from + n + 1}-0`, 0), size })),
+    entries: Array.from({ length: to - from }, (_, n) => ({
+      item: {},
+      position: positionOf(`${from + n + 1}-0`, 0),
+      size,
+    })),
   }) as unknown as Page;
 const wanting = (ms: number) => ({ ...after(5), wants: ({ position }: Entry) => position.ms === ms });
 

@@ -88,6 +88,10 @@ async function partition() {
     async callBuffer(command: string, ...args: string[]) {
       beforeLogRead();
       if (command === 'XREAD') return [[args.at(-2), inLog(`(${args.at(-1)}`, '+').slice(0, Number(args[1]))]];
+      if (args[0]?.includes('pageBytes')) {
+        const next = inLog(args[7]!, args[6]!);
+        return [[Number(next.length < Number(args[3])), ...next.slice(0, Number(args[3]))]];
+      }
       const [order, first = '', last = '', count] = args.slice(3);
       const all = order === 'asc' ? inLog(first, last) : inLog(last, first).toReversed();
       return [all.length < Number(count) ? 1 : 0, ...all.slice(0, Number(count))];
@@ -134,6 +138,14 @@ async function partition() {
   const stored = { files, segments, marks, erased, redis, beforeLogRead, replaceWhenRead };
   return { ...stored, observer, archive, through, logs, reader, events, part, page, slicesOf, scan };
 }
+
+test('of an archived entry over the limit, subscriptions get only the size, and nothing once it is erased', async () => {
+  const { reader, redis, erased } = await partition();
+  const at = (maxBytes?: number) => reader.at(redis, { partition: 0, id: '3-0' }, maxBytes);
+  expect([await at(10), await at()]).toEqual([['3-0', [], expect.any(Number)], entryOf(itemNumber(3))]);
+  erased.add(3);
+  expect(await at(10)).toBeNull();
+});
 
 describe('a page', () => {
   test.each<[Partial<LogRange>, number[]]>([
