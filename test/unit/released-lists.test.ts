@@ -26,6 +26,8 @@ const missing = (before: readonly string[], today: readonly string[]): string[] 
   const known = new Set(today);
   return before.filter((one) => !known.has(one));
 };
+/** Redis gets its patches. Another minor version would change which data it opens. */
+const withoutPatch = (one: string): string => one.replace(/(?<=^REDIS_IMAGE=redis:\d+\.\d+)\.\d+$/, '');
 
 test('there are archives', () => {
   expect(VERSIONS).toEqual(expect.arrayContaining(['e2ab88c', '09824f2']));
@@ -55,8 +57,9 @@ describe.each(VERSIONS)('%s', (version) => {
 
   test('the compose project has the same services, volumes, networks, profiles and variables', () => {
     // With an empty default, the service decides.
-    const names = now.compose.flatMap((one) => [one, one.replace(/=$/, '')]);
-    expect(missing(before.compose, names).filter((one) => !names.includes(one.split('=')[0] ?? ''))).toEqual([]);
+    const names = now.compose.map(withoutPatch).flatMap((one) => [one, one.replace(/=$/, '')]);
+    const gone = missing(before.compose.map(withoutPatch), names);
+    expect(gone.filter((one) => !names.includes(one.split('=')[0] ?? ''))).toEqual([]);
   });
 
   test('requests and responses have the same members', () => {

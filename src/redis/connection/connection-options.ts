@@ -131,7 +131,10 @@ function targetOptions({ target, tlsCa }: StoreAccess): NodeOptions {
 
 const UNKNOWN_MASTER_POLL_MS = 20;
 
-type NodeOptions = RedisOptions & { readonly address: string | (() => string | null) };
+type NodeOptions = Omit<RedisOptions, 'tls'> & {
+  readonly address: string | (() => string | null);
+  readonly tls?: ConnectionOptions;
+};
 type Stream = Awaited<ReturnType<SentinelConnector['connect']>>;
 
 class NodeConnector extends AbstractConnector {
