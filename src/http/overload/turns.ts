@@ -96,6 +96,8 @@ export class Turns {
   #acceptsInARow = 0;
   /** Null unless work rests for new connections. */
   #accepting: { readonly sinceMs: number; connections: number; readonly deferred: (() => void)[] } | null = null;
+  /** Whether this iteration works although connections still wait. */
+  #isSwamped = false;
   #storePoll: NodeJS.Timeout | undefined;
   #busy = { sinceMs: 0, untilMs: -Infinity };
 
@@ -139,6 +141,8 @@ export class Turns {
   /** Whether a new request of this sender is refused. It needs no body, so that a refusal costs little. */
   isFull(sender: Sender): boolean {
     const { key, minBacklog = MIN_BACKLOG, burst } = sender;
+    // Its backlog is then in the kernel, ahead of the quiet senders, and only refusals clear that fast enough.
+    if (this.#isSwamped && this.#overloads.isLasting(key, this.#deps.nowMs())) return true;
     const lane = this.#queue.laneOf(key);
     // Without the first request, because one large event is no backlog.
     if (lane === undefined || lane.cost - (lane.entries[0]?.cost ?? 0) < minBacklog) return false;
@@ -147,8 +151,8 @@ export class Turns {
     const isLasting = this.#overloads.isLasting(key, nowMs);
     const isFull = isLasting ? this.#takesTooLong(lane, sender, nowMs) : this.#lacksRoom(lane);
     const oldestMs = lane.entries.find(({ value }) => !value.isFirst)?.value.sinceMs ?? nowMs;
-    if (isFull || nowMs - oldestMs >= burst.behindAfterMs)
-      this.#overloads.note(key, this.#begun + this.#queue.size, nowMs);
+    const behindMs = Math.max(0, nowMs - oldestMs - burst.behindAfterMs);
+    if (isFull || behindMs > 0) this.#overloads.note(key, { behindMs, cost: lane.cost, requests: this.#begun + this.#queue.size }, nowMs);
     // With the short queue, no request may wait long enough to show the overload.
     if (isFull && isLasting) this.#noteBusy(sender, nowMs);
     return isFull;
@@ -173,6 +177,7 @@ export class Turns {
 
   /** Waits until a request may begin. */
   take(sender: Sender, cost: number, hasLeft: () => boolean): Turn | Promise<Turn> {
+    if (sender.burst !== undefined) this.#overloads.arrived(sender.key, this.#deps.nowMs());
     return this.isFull(sender) ? 'refused' : this.#wait(sender, cost, hasLeft, false);
   }
 
@@ -205,6 +210,7 @@ export class Turns {
     this.#acceptsInARow = this.#hasAccepted ? this.#acceptsInARow + 1 : 0;
     this.#isDue = this.#hasAccepted = false;
     this.#budget = this.#slice;
+    this.#isSwamped = false;
     if (this.#acceptsInARow > 0) this.#workSoon();
     if (this.#acceptsInARow >= ACCEPTS_IN_A_ROW) {
       this.#accepting ??= { sinceMs: nowMs, connections: 0, deferred: [] };
@@ -212,6 +218,7 @@ export class Turns {
       if (nowMs - this.#accepting.sinceMs < limitMs) return;
       // Some iterations of work, because a save needs several.
       this.#acceptsInARow = 0;
+      this.#isSwamped = true;
     }
     const deferred = this.#accepting?.deferred ?? [];
     this.#accepting = null;
@@ -237,9 +244,9 @@ export class Turns {
       const { hasLeft, resolve } = this.#queue.shift(lane);
       this.#budget -= cost;
       if (hasLeft !== null) {
-        this.#paceOf(lane, nowMs).add(cost, nowMs);
-        this.#begun++;
-      }
+this.#paceOf(lane, nowMs).add(cost, nowMs);
+this.#begun++;
+}
       resolve('granted');
       this.#dropLate(lane, nowMs);
     }

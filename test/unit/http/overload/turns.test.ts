@@ -79,7 +79,7 @@ test('the queue also gets short on a machine so fast that only its limit of requ
 test('after an overload, the long queue takes the next short burst again', async () => {
   const { run, waitsOf } = open();
   await run(6, [LOUD, 1_600]);
-  await run(2, [LOUD, 775]);
+  await run(5, [LOUD, 775]);
   const refused = waitsOf(LOUD, 'refused').length;
   await run(2, [LOUD, 1_600]);
   expect(waitsOf(LOUD, 'refused').length).toBe(refused);
@@ -118,20 +118,56 @@ test.each([
   },
 );
 
-test('an overload also lasts on a machine so slow that few requests come', async () => {
+test('an overload also lasts on a machine so slow that it reads few requests, and only now and then', async () => {
   const { clock, send, waitsOf } = open();
   const sender = senderOf('code', { timeout: '1m' });
-  for (; clock.nowMs < 14_000; clock.nowMs += 800) {
+  for (; clock.nowMs < 14_000; clock.nowMs += 1_500) {
     send(sender, 128);
     await setImmediate();
   }
   expect(waitsOf(sender, 'refused')).toContain(0);
 });
 
+test.each([
+  [0, false],
+  [1, true],
+])('a starved process reads %i other webhooks in each iteration, and refuses a growing backlog: %s', async (others, refuses) => {
+  const { clock, send, waitsOf } = open();
+  const sender = senderOf('code', GITHUB);
+  for (; clock.nowMs < 5_000; clock.nowMs += 400) {
+    send(QUIET, others);
+    send(sender, 128);
+    await setImmediate();
+  }
+  expect(waitsOf(sender, 'refused').includes(0)).toBe(refuses);
+});
+
+test('ordinary traffic behind a burst does not make it a lasting overload', async () => {
+  const { clock, send, run, waitsOf } = open();
+  const sender = senderOf('code', GITHUB);
+  send(sender, 1_800);
+  for (; clock.nowMs < 8_000; clock.nowMs += 60) await run(0.04, [sender, 50], [QUIET, 25]);
+  expect([waitsOf(sender, 'granted').length, waitsOf(sender, 'refused')]).toEqual([1_960, []]);
+});
+
+test('while connections come faster than they are accepted, only a source in a lasting overload is refused', async () => {
+  const { turns, clock, run } = open();
+  await run(8, [LOUD, 1_600]);
+  await run(1);
+  const refused = new Set<Sender>();
+  for (let i = 0; i < 20; i++, clock.nowMs += 100) {
+    turns.accepted();
+    for (const sender of [LOUD, QUIET]) turns.afterAccepting(() => turns.isFull(sender) && refused.add(sender));
+    await setImmediate();
+  }
+  await run(0.2);
+  expect([[...refused], turns.isFull(LOUD)]).toEqual([[LOUD], false]);
+});
+
 test('a lasting overload does not begin anew when its queue is empty for a moment', async () => {
   const { turns, run } = open();
   await run(8, [LOUD, 1_600]);
-  await run(0.4);
+  await run(2);
   expect(turns.waiting).toBe(0);
   await run(2, [LOUD, 1_600]);
   expect(turns.waiting).toBeLessThan(400);
