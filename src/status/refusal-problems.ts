@@ -39,7 +39,12 @@ export function tooManyText(name: string, { spans: all, senderRetries }: Refusal
   const [overloaded, limited] = [sum(spans.map((one) => one.overloaded)), sum(spans.map((one) => one.limited))];
   const causes = [
     ...(overloaded > 0
-      ? [['they came faster than the service could save them', 'If that happens again, add CPU cores and instances.']]
+      ? [
+          [
+            'they came faster than the service could save them',
+            'If Redis was slow then, fix that, and let the source hold webhooks. Otherwise add CPU cores and instances.',
+          ],
+        ]
       : []),
     ...(limited > 0
       ? [

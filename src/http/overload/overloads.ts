@@ -17,7 +17,12 @@ type Backlog = {
   readonly requests: number;
 };
 
-type Overload = { readonly sinceMs: number; readonly untilMs: number; readonly peakCost: number; readonly isLasting: boolean };
+type Overload = {
+  readonly sinceMs: number;
+  readonly untilMs: number;
+  readonly peakCost: number;
+  readonly isLasting: boolean;
+};
 
 export class Overloads {
   /** At most one for each source. */
@@ -25,7 +30,7 @@ export class Overloads {
   /** The source that sent last, and since when no other one has. */
   #alone = { key: '', sinceMs: 0 };
 
-  /** Call it for each verified webhook. */
+  /** Call it for each webhook that asks for a turn. */
   arrived(key: string, nowMs: number): void {
     if (key !== this.#alone.key) this.#alone = { key, sinceMs: nowMs };
   }

@@ -152,7 +152,8 @@ export class Turns {
     const isFull = isLasting ? this.#takesTooLong(lane, sender, nowMs) : this.#lacksRoom(lane);
     const oldestMs = lane.entries.find(({ value }) => !value.isFirst)?.value.sinceMs ?? nowMs;
     const behindMs = Math.max(0, nowMs - oldestMs - burst.behindAfterMs);
-    if (isFull || behindMs > 0) this.#overloads.note(key, { behindMs, cost: lane.cost, requests: this.#begun + this.#queue.size }, nowMs);
+    if (isFull || behindMs > 0)
+      this.#overloads.note(key, { behindMs, cost: lane.cost, requests: this.#begun + this.#queue.size }, nowMs);
     // With the short queue, no request may wait long enough to show the overload.
     if (isFull && isLasting) this.#noteBusy(sender, nowMs);
     return isFull;
@@ -244,9 +245,9 @@ export class Turns {
       const { hasLeft, resolve } = this.#queue.shift(lane);
       this.#budget -= cost;
       if (hasLeft !== null) {
-this.#paceOf(lane, nowMs).add(cost, nowMs);
-this.#begun++;
-}
+        this.#paceOf(lane, nowMs).add(cost, nowMs);
+        this.#begun++;
+      }
       resolve('granted');
       this.#dropLate(lane, nowMs);
     }

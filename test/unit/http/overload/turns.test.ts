@@ -131,16 +131,19 @@ test('an overload also lasts on a machine so slow that it reads few requests, an
 test.each([
   [0, false],
   [1, true],
-])('a starved process reads %i other webhooks in each iteration, and refuses a growing backlog: %s', async (others, refuses) => {
-  const { clock, send, waitsOf } = open();
-  const sender = senderOf('code', GITHUB);
-  for (; clock.nowMs < 5_000; clock.nowMs += 400) {
-    send(QUIET, others);
-    send(sender, 128);
-    await setImmediate();
-  }
-  expect(waitsOf(sender, 'refused').includes(0)).toBe(refuses);
-});
+])(
+  'a starved process reads %i other webhooks in each iteration, and refuses a growing backlog: %s',
+  async (others, refuses) => {
+    const { clock, send, waitsOf } = open();
+    const sender = senderOf('code', GITHUB);
+    for (; clock.nowMs < 5_000; clock.nowMs += 400) {
+      send(QUIET, others);
+      send(sender, 128);
+      await setImmediate();
+    }
+    expect(waitsOf(sender, 'refused').includes(0)).toBe(refuses);
+  },
+);
 
 test('ordinary traffic behind a burst does not make it a lasting overload', async () => {
   const { clock, send, run, waitsOf } = open();
