@@ -40,7 +40,7 @@ describe('with the rights of an instance', async () => {
     const atMs = Date.now();
     const many = Array.from({ length: 250 }, () => webhook('shop', { atMs }));
     await add(kept, ...many, webhook('acme/shop'));
-    await add(kept, ...many.slice(0, 3));
+    await add(kept, ...many.slice(0, 3), webhook('shop', { id: many[3]!.id, costBytes: 2_049 }));
     expect(await recordsOf(kept, 'shop')).toEqual(many.map(({ record }) => record));
     expect(await kept.read('acme/shop', 0)).toMatchObject({ count: 1, notKept: [] });
   });

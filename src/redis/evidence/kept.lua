@@ -103,8 +103,8 @@ end
 
 local function keep(webhook, record)
   local source, member = webhook.source, webhook.id .. ' ' .. digits(webhook.costBytes)
-  -- A write whose reply was lost comes again.
-  if redis.call('ZSCORE', indexOf(source), member) then return end
+  -- A write whose reply was lost comes again. So does a request that nginx repeats, whose cost can differ.
+  if redis.call('GET', recordOf(member)) or redis.call('ZSCORE', indexOf(source), member) then return end
   if webhook.costBytes > roomOf(source) then return countNotKept(source, 'no-room', 1, webhook.atMs, webhook.atMs) end
   local state = stateOf(source)
   local position = math.max(tonumber(state.last) + 1, math.min(now, webhook.atMs) * 1000)
