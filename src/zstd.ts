@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 import zlib from 'node:zlib';
 
 /** The installed package also runs on Node before 22.15, which has no zstd. WebAssembly is slower, and writes the same format. */
-const portable = 'zstdCompressSync' in zlib ? null : await loadPortable();
+const portable = 'zstdCompressSync' in zlib ? null : await (await import('@hpcc-js/wasm-zstd')).Zstd.load();
 /** False before Node 20.15. */
 export const HAS_CHECKSUM = 'crc32' in zlib;
 
@@ -11,16 +11,6 @@ const SKIPPABLE_MAGIC = 0x184d2a50;
 export const SKIPPABLE_HEADER_BYTES = 8;
 /** The smallest buffer that Node accepts. */
 const MIN_CHUNK_BYTES = 64;
-
-type Heap = Record<'heapView' | 'heapToUint8Array', (block: object) => Uint8Array>;
-
-async function loadPortable() {
-  const zstd = await (await import('@hpcc-js/wasm-zstd')).Zstd.load();
-  // The package copies each result through an array of numbers, which holds the event loop for over a second at 8 MB.
-  const heap = Reflect.get(zstd, '_mainModule') as Heap;
-  heap.heapToUint8Array = (block) => heap.heapView(block).slice();
-  return zstd;
-}
 
 /** At the default level, 3: level 9 saves only 7 % more of real events. */
 export function compress(bytes: Buffer): Buffer {

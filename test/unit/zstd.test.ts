@@ -28,7 +28,6 @@ test('a Node without zstd reads the frames of one with it, and writes frames tha
     import zlib from 'node:zlib';
     for (const name of ['zstdCompressSync', 'zstdDecompressSync', 'crc32']) delete zlib[name];
     const { compress, compressFast, decompress, HAS_CHECKSUM } = await import('./src/zstd.ts');
-    Uint8Array.prototype[Symbol.iterator] = () => { throw new Error('it copies one byte at a time'); };
     const [first, second] = JSON.parse(readFileSync(0)).map((hex) => decompress(Buffer.from(hex, 'hex'), ${BYTES.length}));
     const frames = [compress(first), compressFast(second)].map((frame) => frame.toString('hex'));
     console.log(JSON.stringify({ text: first.toString(), frames, HAS_CHECKSUM }));`;
