@@ -42,7 +42,7 @@ export function tooManyText(name: string, { spans: all, senderRetries }: Refusal
       ? [
           [
             'they came faster than the service could save them',
-            'If Redis was slow then, fix that, and let the source hold webhooks. Otherwise add CPU cores and instances.',
+            'Some may have been saved when nginx tried again: the delivery log of the sender shows which. If Redis was slow then, fix that, and let the source hold webhooks. Otherwise add CPU cores and instances.',
           ],
         ]
       : []),

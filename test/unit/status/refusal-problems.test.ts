@@ -19,7 +19,7 @@ test('a burst is reported from its start, without an earlier one', () => {
   expect(problemsOfRefusals('code', BURSTS, minute(37))).toMatchObject([
     {
       kind: 'source-overloaded',
-      text: 'Source code has refused 1,234 webhooks between 2026-11-27 12:30 and 2026-11-27 12:37 UTC, because they came faster than the service could save them. Its sender does not retry, so they are lost until you have it send them again. If Redis was slow then, fix that, and let the source hold webhooks. Otherwise add CPU cores and instances.',
+      text: 'Source code has refused 1,234 webhooks between 2026-11-27 12:30 and 2026-11-27 12:37 UTC, because they came faster than the service could save them. Its sender does not retry, so they are lost until you have it send them again. Some may have been saved when nginx tried again: the delivery log of the sender shows which. If Redis was slow then, fix that, and let the source hold webhooks. Otherwise add CPU cores and instances.',
     },
   ]);
 });
