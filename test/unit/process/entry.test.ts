@@ -1,6 +1,7 @@
 // Tests the start and the shutdown of a process. Small programs stand in for the service.
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { nodeWarning } from '../../../src/node-version.ts';
 import { ServiceProcess } from '../../support/service-process.ts';
 
 const ROOT = new URL('../../../', import.meta.url);
@@ -24,8 +25,9 @@ async function run(start: string, LOG_LEVEL = 'info') {
     await runAsProcess(() => (${JSON.stringify({ LOG_LEVEL, SHUTDOWN_GRACE_MS: GRACE_MS })}), ${start});`;
   const program = new ServiceProcess({}, CLOCK, ['--input-type=module', '--eval', code]);
   const { code: exitCode } = await program.ended();
-  const { lines, stderr } = program;
-  return { exitCode, lines, stderr, messages: lines.map(({ msg }) => msg) };
+  // The Node of the tests can be an old one.
+  const lines = program.lines.filter(({ msg }) => msg !== nodeWarning(Date.now()));
+  return { exitCode, lines, stderr: program.stderr, messages: lines.map(({ msg }) => msg) };
 }
 
 const TERMINATE = "process.kill(process.pid, 'SIGTERM')";
