@@ -1,6 +1,7 @@
 // docs/update.md word for word with real compose: update, go back and update again, under load and with a subscription.
 import { expect } from 'vitest';
 import { ItemsClient } from '../../client/index.ts';
+import { isOlder } from '../../src/node-version.ts';
 import { SOURCES } from '../../stack/events.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { commandsOf, commitOf, operatorsClone } from './operator.ts';
@@ -65,7 +66,10 @@ export async function expectUpdateFrom(from: string, skip: (note: string) => nev
     );
   }
   expect(await runningVersions()).not.toBe(older);
-  const redisImages = () => run('docker compose ps --format "{{.Image}}" | grep ^redis: | sort -u');
+  // From 1.1.0 on, a rollback keeps the minor version of Redis, and takes the patch of its release.
+  const numbers = isOlder(from, '1.1.0') ? 3 : 2;
+  const redisImages = () =>
+    run(`docker compose ps --format "{{.Image}}" | grep ^redis: | sort -u | cut -d . -f 1-${numbers}`);
   const newerRedis = await redisImages();
 
   await step(from.startsWith('0.') ? backTo(from) : `./items update ${from}\n`);
