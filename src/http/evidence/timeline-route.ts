@@ -26,8 +26,7 @@ const ERASED = '(erased)';
 export function timelineRoute(app: FastifyInstance, deps: AppDeps & SubscriptionDeps): void {
   const { deliveries, consumers, store, evidence } = deps;
 
-  const config = { ...READ_EVIDENCE.config, statusCodes: [200, 401, 403, 404, 422, 429, 500, 503] };
-  app.get<{ Params: { id: string } }>('/v1/items/:id/timeline', { config }, async (request, reply) => {
+  app.get<{ Params: { id: string } }>('/v1/items/:id/timeline', READ_EVIDENCE, async (request, reply) => {
     const position = parseItemId(request.params.id);
     const item = position && (await findVisible(request, store, position));
     if (position === null || item === null) throw new ProblemError('item-not-found', 'no item has this id');
@@ -74,7 +73,7 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
     });
   });
 
-  const erasing = { scope: 'items:delete' as const, statusCodes: [204, 401, 403, 404, 429, 500, 503] };
+  const erasing = { scope: 'items:delete' as const };
   app.delete<{ Params: { id: string } }>('/v1/items/:id/timeline', { config: erasing }, async (request, reply) => {
     const position = parseItemId(request.params.id);
     const item = position && (await store.find(position, spaceIn(request)));

@@ -19,8 +19,6 @@ declare module 'fastify' {
     failure: Error | Problem | null;
   }
   interface FastifyContextConfig {
-    /** The status codes whose series exist from the start. The routes of the error budget list all of theirs. */
-    statusCodes?: readonly number[];
     /** Health checks and scrapes: logged at debug level only, not measured. */
     isProbe?: boolean;
     /** Responses without an end, whose duration is not measured. */
