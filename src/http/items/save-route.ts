@@ -1,4 +1,4 @@
-// POST /v1/items: saves one item.
+// POST /v1/items: saves one item. `saveItem` queues it, and redis/save/save-store.ts then takes its lock and runs the script.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { identityOf } from '../../items/content.ts';
 import { type ExpiredItem, type Item, itemBytes, itemJson, withMember } from '../../items/item.ts';
@@ -35,6 +35,7 @@ export function saveRoute(app: FastifyInstance, deps: AppDeps): void {
       const sender = senderOfClient(request);
       await awaitTurn(deps.turns, sender, request.body?.length ?? 0, reply);
       const item = readItem(request.body, deps);
+      // An item over today's limits still gets its 409 if an earlier release has saved it.
       await rejectIfNew(item, source, deps);
       const identity = identityOf(item, source);
       const outcome = await saveItem(

@@ -1,4 +1,5 @@
--- Saves a batch of items atomically. It alone decides whether an item is new.
+-- Saves a batch of items atomically. It alone decides whether an item is new, in decideNext at the end.
+-- A claim is one request for an item. save-script.ts writes the arguments, and adds numbersOf and isAfter from ids.lua.
 --
 -- It always writes, if only a count: without a write, WAIT confirms nothing (Redis 7.2 and later).
 --
