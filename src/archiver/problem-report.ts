@@ -7,6 +7,8 @@ import { SPEED_UP_ARCHIVER } from '../status/limits.ts';
 export const TOLERANCE_MS = 45_000;
 /** The share of the alert ArchiveDiskFills. A large disk has time with that much. */
 const LOW_DISK = { share: 0.15, bytes: 1_000_000_000 };
+/** It names no time, because that advances while the archiver works. */
+const BEHIND = `The archive lacks items that are over ${TOLERANCE_MS / 1_000} s old, which a lost Redis would cost: items come faster than the archiver writes them. ${SPEED_UP_ARCHIVER}`;
 
 export type Condition = {
   /** When the archive last had all items, since 1970. */
@@ -34,13 +36,10 @@ export function problemsIn(condition: Condition, nowMs: number): string[] {
   const lagReason = failures.find(({ job }) => job === 'journal')?.reason ?? mismatch;
   if (givesWay || nowMs - completeAtMs > TOLERANCE_MS) {
     const since = new Date(completeAtMs).toISOString().replace(/\.\d+/, '');
-    const reason =
-      lagReason ??
-      (givesWay
-        ? 'the archiver pauses during a burst of webhooks, and will catch up'
-        : 'items come faster than the archiver writes them');
-    const cure = lagReason === null && !givesWay ? ` ${SPEED_UP_ARCHIVER}` : '';
-    problems.push(`The archive lacks items since ${since}, which a lost Redis would cost: ${reason}.${cure}`);
+    const reason = lagReason ?? (givesWay ? 'the archiver pauses during a burst of webhooks, and will catch up' : null);
+    problems.push(
+      reason === null ? BEHIND : `The archive lacks items since ${since}, which a lost Redis would cost: ${reason}.`,
+    );
   }
   if (lost[0] !== undefined) problems.push(lostFileText(lost[0]));
   else if (trimObstacle !== null) problems.push(`No content can leave Redis for the archive: ${trimObstacle}.`);

@@ -52,7 +52,7 @@ test('an instance shows what the archiver reports, until that is mended', async 
   await patiently(() => archiver.report(Date.now() + MINUTE_MS));
   expect(await problemsAt(0)).toEqual([
     expect.stringContaining('The disk of the archive is full'),
-    expect.stringContaining('The archive lacks items since'),
+    expect.stringContaining('The archive lacks items'),
   ]);
 
   files.isFull = false;
