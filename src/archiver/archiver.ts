@@ -7,11 +7,12 @@ import { PollLoop } from '../poll-loop.ts';
 import { Completeness } from './completeness.ts';
 import type { Context } from './context.ts';
 import { Damage } from './damage.ts';
+import { Estimates } from './estimates.ts';
 import { Journal } from './journal.ts';
 import { besideLabel } from './labelled-store.ts';
 import { type Condition, problemsIn } from './problem-report.ts';
 import { ArchiveReconciler, type ReconcilerOptions } from './reconciler.ts';
-import { ItemSize, Sealer } from './seal.ts';
+import { Sealer } from './seal.ts';
 import type { SealThreads } from './seal-threads.ts';
 import { hasErasures, Sweeper } from './sweep.ts';
 import { Trimmer } from './trim.ts';
@@ -68,11 +69,11 @@ export class Archiver {
 
   constructor(given: Context, options: ReconcilerOptions, threads?: SealThreads) {
     const context = { ...given, files: besideLabel(given.files) };
-    const itemSize = new ItemSize();
+    const estimates = new Estimates();
     this.#context = context;
     this.reconciler = new ArchiveReconciler(context, options);
-    this.journal = new Journal(context, this.reconciler, itemSize);
-    this.sealer = new Sealer(context, itemSize, threads);
+    this.journal = new Journal(context, this.reconciler, estimates);
+    this.sealer = new Sealer(context, estimates, threads);
     this.damage = new Damage(context);
     this.trimmer = new Trimmer(context, this);
     this.sweeper = new Sweeper(context, this);
@@ -204,7 +205,9 @@ export class Archiver {
   async #journalOnce(sealing = NO_SEALING, startedAtMs = Date.now()): Promise<number> {
     const { store, limits } = this.#context;
     const startedMs = performance.now();
-    const mustEnd = async (): Promise<boolean> => !this.#isClosed && this.#mustGiveWay();
+    // Threads get no work until the next round.
+    const isOverdue = (): boolean => this.sealer.canUseThreads && performance.now() - startedMs > limits.journalMs;
+    const mustEnd = async (): Promise<boolean> => !this.#isClosed && (isOverdue() || this.#mustGiveWay());
     const { states, isComplete } = await this.journal.write(sealing, mustEnd);
     this.states = states;
     if (states.some(hasErasures) && startedMs >= this.#sweepEndedMs) this.#sweepEarly();

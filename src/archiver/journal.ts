@@ -10,8 +10,8 @@ import type { PartitionState } from '../redis/archiver-store/partition-state.ts'
 import { VersionJournal } from './confirmed-versions.ts';
 import { chunksOf, type Context } from './context.ts';
 import { listDigests } from './erased-digests.ts';
+import type { Estimates } from './estimates.ts';
 import type { ArchiveReconciler } from './reconciler.ts';
-import type { ItemSize } from './seal.ts';
 import { SetupFiles } from './stored-setup.ts';
 
 /** Only a rebuild reads these files, and it reads all of them. */
@@ -56,16 +56,16 @@ export class Journal {
   readonly setup: SetupFiles;
   readonly #context: Context;
   readonly #reconciler: ArchiveReconciler;
-  readonly #itemSize: ItemSize;
+  readonly #estimates: Estimates;
   readonly #versions: VersionJournal;
   readonly #turns = pLimit(1);
 
-  constructor(context: Context, reconciler: ArchiveReconciler, itemSize: ItemSize) {
+  constructor(context: Context, reconciler: ArchiveReconciler, estimates: Estimates) {
     this.setup = new SetupFiles(context);
     this.#versions = new VersionJournal(context);
     this.#context = context;
     this.#reconciler = reconciler;
-    this.#itemSize = itemSize;
+    this.#estimates = estimates;
   }
 
   /**
@@ -109,7 +109,9 @@ export class Journal {
     const isFull = async (): Promise<boolean> =>
       (hasEnded ||=
         writer.lineBytes >= MAX_FILE_BYTES || (writer.lineBytes >= BLOCK_BYTES && (await mustEnd?.()) === true));
+    const startedMs = performance.now();
     for (const state of states) parts.push(await this.#addPart(writer, state, isLeftOut(state), isFull));
+    const buildMs = performance.now() - startedMs;
     const versions = await this.#versions.add(
       writer,
       states.find(({ partition }) => partition === 0),
@@ -134,7 +136,7 @@ export class Journal {
       return last === state.journaled ? [] : [store.step(state, 'journaled', { last })];
     });
     await Promise.all(marks);
-    this.#itemSize.measured(writer);
+    this.#estimates.measured({ items: writer.items, lineBytes: writer.lineBytes, buildMs });
     observer.journaled(writer.items);
     return result;
   }

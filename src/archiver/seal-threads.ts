@@ -84,6 +84,10 @@ export class SealThreads {
     this.#deps = deps;
   }
 
+  get isEnabled(): boolean {
+    return this.#deps.maxThreads > 0;
+  }
+
   /** Of those that can build. */
   get count(): number {
     return [...this.#threads].filter(({ phase }) => phase !== 'starting').length;

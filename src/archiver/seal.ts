@@ -1,6 +1,5 @@
 // Writes segments. Their items are read from Redis, so journal files are never merged, only deleted.
 import pLimit from 'p-limit';
-import type { FileWriter } from '../archive/file-writer.ts';
 import type { Segment } from '../archive/names.ts';
 import { writeVerified } from '../files/file-store.ts';
 import { isAfter, msOf } from '../items/log-id.ts';
@@ -8,6 +7,7 @@ import type { PartitionState } from '../redis/archiver-store/partition-state.ts'
 import { memberOf } from '../redis/read-through/catalog.ts';
 import { buildNext, type BuiltSegment, type OnProgress, Overtaken } from './build-segment.ts';
 import type { Context } from './context.ts';
+import type { Estimates } from './estimates.ts';
 import { SealClaims } from './seal-claim.ts';
 import type { SealThreads } from './seal-threads.ts';
 
@@ -16,10 +16,10 @@ import type { SealThreads } from './seal-threads.ts';
  * items out. Its growth counts and not its size, so that a quiet service keeps its large segments.
  */
 const BUSY_SHARE = 1 / 4;
-/** Of a typical webhook. */
-const FIRST_ITEM_BYTES = 8_192;
-/** So many items outweigh what was measured before. */
-const ITEMS_FOR_AVERAGE = 100;
+/** Slow cores are busy with less, see `#busyBytes`. This bounds the number of their files. */
+const MIN_BUSY_SHARE = 1 / 32;
+/** Of its interval. The rest is for the trims, which need the same thread. */
+const JOURNAL_TIME_SHARE = 1 / 2;
 /** An urgent seal starts another thread each time it has waited so long for its turn. */
 const GROW_AFTER_MS = 1_000;
 
@@ -30,20 +30,11 @@ type SealOptions = {
   readonly isForced?: boolean;
 };
 
-/** The average size of recent items, to estimate how much a partition has without reading it. */
-export class ItemSize {
-  bytes = FIRST_ITEM_BYTES;
-
-  measured({ items, lineBytes }: Pick<FileWriter, 'items' | 'lineBytes'>): void {
-    if (lineBytes > 0) this.bytes += Math.min(1, items / ITEMS_FOR_AVERAGE) * (lineBytes / items - this.bytes);
-  }
-}
-
 export class Sealer {
   /** Why the last seal has failed, or null. */
   failure: Error | null = null;
   readonly #context: Context;
-  readonly #itemSize: ItemSize;
+  readonly #estimates: Estimates;
   readonly #threads: SealThreads | undefined;
   readonly #claims: SealClaims;
   /** One for each thread. Beside threads, the main thread builds nothing, or it would delay their files and the trims. */
@@ -55,9 +46,9 @@ export class Sealer {
   /** How many items each partition had saved when the journal last took all of them. */
   readonly #journaled = new Map<number, number>();
 
-  constructor(context: Context, itemSize: ItemSize, threads?: SealThreads) {
+  constructor(context: Context, estimates: Estimates, threads?: SealThreads) {
     this.#context = context;
-    this.#itemSize = itemSize;
+    this.#estimates = estimates;
     this.#claims = new SealClaims(context);
     this.#threads = threads;
     if (threads) threads.onChange = () => void (this.#turns.concurrency = Math.max(1, threads.count));
@@ -65,6 +56,10 @@ export class Sealer {
 
   get threadCount(): number {
     return this.#threads?.count ?? 0;
+  }
+
+  get canUseThreads(): boolean {
+    return this.#threads?.isEnabled === true;
   }
 
   get isIdle(): boolean {
@@ -82,7 +77,7 @@ export class Sealer {
   }
 
   unsealedBytes({ saved, sealedItems, oldestUnsealed }: PartitionState): number {
-    return oldestUnsealed === null ? 0 : Math.max(1, saved - sealedItems) * this.#itemSize.bytes;
+    return oldestUnsealed === null ? 0 : Math.max(1, saved - sealedItems) * this.#estimates.itemBytes;
   }
 
   /** The journal has all items of these states. */
@@ -142,7 +137,19 @@ export class Sealer {
     const minBytes = early !== undefined && performance.now() < early.untilMs ? early.minBytes : Infinity;
     if (this.unsealedBytes(state) >= Math.min(minBytes, (1 + BUSY_SHARE) * segmentBytes)) return true;
     const newItems = state.saved - Math.max(state.sealedItems, this.#journaled.get(state.partition) ?? state.saved);
-    return newItems * this.#itemSize.bytes >= BUSY_SHARE * segmentBytes;
+    return newItems * this.#estimates.itemBytes >= this.#busyBytes();
+  }
+
+  /** The journal has one thread. It must not take more than it writes in time, while other threads could seal it. */
+  #busyBytes(): number {
+    const { limits, store } = this.#context;
+    const usualBytes = BUSY_SHARE * limits.segmentBytes;
+    if (!this.canUseThreads) return usualBytes;
+    const bytesInTime = this.#estimates.bytesPerMs * limits.journalMs * JOURNAL_TIME_SHARE;
+    return Math.min(
+      usualBytes,
+      Math.max(MIN_BUSY_SHARE * limits.segmentBytes, bytesInTime / store.keyspace.partitions),
+    );
   }
 
   async #sealNow(state: PartitionState, isForced: boolean): Promise<Segment | null> {
@@ -152,10 +159,13 @@ export class Sealer {
     let readItems = 0;
     let segment: Segment | null = null;
     try {
+      const startedMs = performance.now();
       const built = await this.#build(state, (items) => {
         readItems = items;
         claim.renew();
       });
+      const buildMs = performance.now() - startedMs;
+      this.#estimates.measured({ items: built.segment.items, lineBytes: built.lineBytes, buildMs });
       segment = await this.#commit(state, built);
       this.failure = null;
     } catch (error) {
@@ -185,11 +195,10 @@ export class Sealer {
   }
 
   /** Null if another archiver was faster; a sweep removes the file. */
-  async #commit(state: PartitionState, { segment, bytes, lineBytes }: BuiltSegment): Promise<Segment | null> {
+  async #commit(state: PartitionState, { segment, bytes }: BuiltSegment): Promise<Segment | null> {
     const { files, store, observer, probe } = this.#context;
     const { name, after, last, items } = segment;
     await writeVerified(files, name, Buffer.from(bytes));
-    this.#itemSize.measured({ items, lineBytes });
     await probe?.('segment-written');
     const sealedItems = last === state.tail ? state.saved : state.sealedItems + items;
     if (!(await store.step(state, 'seal', { after, last, member: memberOf(segment), sealedItems }))) return null;

@@ -83,6 +83,18 @@ test.each(['the burst ends', 'Redis has no room', '90 seconds have passed'])(
   },
 );
 
+test.each([true, false])('a journal file ends after its interval if threads can seal the rest: %s', async (can) => {
+  const { archiver, start, journal, states } = idleArchiver();
+  vi.spyOn(archiver.sealer, 'canUseThreads', 'get').mockReturnValue(can);
+  journal.mockImplementation(() => after(30, { states, isComplete: true }));
+  start();
+  await pass(9);
+  const mustEnd = journal.mock.calls[0]![1]!;
+  expect(await mustEnd()).toBe(false);
+  await pass(2);
+  expect(await mustEnd()).toBe(can);
+});
+
 test('a partition that is away is asked for every two seconds', async () => {
   const { start, journal } = idleArchiver();
   journal.mockResolvedValue({ states: [IDLE], isComplete: true });

@@ -1,7 +1,8 @@
 // When a segment is due.
 import { expect, test, vi } from 'vitest';
 import { type Context, LIMITS } from '../../../src/archiver/context.ts';
-import { ItemSize, Sealer } from '../../../src/archiver/seal.ts';
+import { Estimates } from '../../../src/archiver/estimates.ts';
+import { Sealer } from '../../../src/archiver/seal.ts';
 import type { SealThreads } from '../../../src/archiver/seal-threads.ts';
 import type { PartitionState } from '../../../src/redis/archiver-store/partition-state.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
@@ -9,8 +10,8 @@ import { useFakeTime } from '../../support/fake-time.ts';
 const savedAgo = (hours: number): string => `${Date.now() - hours * 3_600_000}-0`;
 const FEW = { saved: 5_001, sealedItems: 5_000, sealed: '5-0', left: '5-0', oldestUnsealed: savedAgo(0) };
 
-function isDue(changes: Partial<PartitionState>, itemSize = new ItemSize()): boolean {
-  return new Sealer({ limits: LIMITS } as Context, itemSize).isDue({ ...FEW, ...changes } as PartitionState);
+function isDue(changes: Partial<PartitionState>, estimates = new Estimates()): boolean {
+  return new Sealer({ limits: LIMITS } as Context, estimates).isDue({ ...FEW, ...changes } as PartitionState);
 }
 
 test.each([
@@ -26,20 +27,20 @@ test.each([
 });
 
 test('the size of items follows many that were measured, but not a single one or an empty file', () => {
-  const itemSize = new ItemSize();
-  const measure = (items: number) => itemSize.measured({ items, lineBytes: items * 1_000_000 });
+  const estimates = new Estimates();
+  const measure = (items: number) => estimates.measured({ items, lineBytes: items * 1_000_000, buildMs: 1 });
   measure(0);
   measure(1);
-  expect(isDue({ saved: 5_020 }, itemSize)).toBe(false);
+  expect(isDue({ saved: 5_020 }, estimates)).toBe(false);
   measure(1_000);
-  expect(itemSize.bytes).toBeCloseTo(1_000_000);
-  expect(isDue({ saved: 5_020 }, itemSize)).toBe(true);
+  expect(estimates.itemBytes).toBeCloseTo(1_000_000);
+  expect(isDue({ saved: 5_020 }, estimates)).toBe(true);
 });
 
 const withItems = (saved: number, sealedItems = 0) => ({ ...FEW, partition: 0, saved, sealedItems }) as PartitionState;
 
 test('a partition is due when it gets 4 MB between two journal files, but not when it gets them slowly', () => {
-  const sealer = new Sealer({ limits: LIMITS } as Context, new ItemSize());
+  const sealer = new Sealer({ limits: LIMITS } as Context, new Estimates());
   const isDueInTurn = [500, 1_000, 1_511, 2_023].map((saved) => {
     const result = sealer.isDue(withItems(saved));
     if (!result) sealer.journaled([withItems(saved)]);
@@ -49,9 +50,27 @@ test('a partition is due when it gets 4 MB between two journal files, but not wh
   expect([2_534, 2_535].map((saved) => sealer.isDue(withItems(saved, 2_023)))).toEqual([false, true]);
 });
 
+test.each([
+  ['a fast core', 20_000, true, 512],
+  ['a core that writes 2 MB a second', 2_000, true, 102],
+  ['a core that has nearly stood still', 1, true, 64],
+  ['a slow core without threads', 2_000, false, 512],
+])(
+  'the new items from which a partition is sealed instead of journaled, with %s',
+  (_, bytesPerMs, isEnabled, items) => {
+    const estimates = new Estimates();
+    estimates.measured({ items: 100, lineBytes: 819_200, buildMs: 819_200 / bytesPerMs });
+    estimates.measured({ items: 1, lineBytes: 8_192, buildMs: 1_000 });
+    const context = { limits: LIMITS, store: { keyspace: { partitions: 12 } } } as Context;
+    const sealer = new Sealer(context, estimates, { isEnabled } as SealThreads);
+    sealer.journaled([withItems(0)]);
+    expect([items - 1, items].map((saved) => sealer.isDue(withItems(saved)))).toEqual([false, true]);
+  },
+);
+
 test('while a master lacks room, its partitions are due although they no longer grow', () => {
   useFakeTime();
-  const sealer = new Sealer({ limits: LIMITS } as Context, new ItemSize());
+  const sealer = new Sealer({ limits: LIMITS } as Context, new Estimates());
   const isDueAt = (shard: string, items: number): boolean => sealer.isDue({ ...withItems(items), shard });
   sealer.hurry('a', 10 * 8_192);
   expect([isDueAt('a', 10), isDueAt('a', 9), isDueAt('b', 10)]).toEqual([true, false, false]);
@@ -67,7 +86,7 @@ test.each([
   useFakeTime();
   const grow = vi.fn<() => void>();
   const context = { limits: LIMITS, store: { step: () => new Promise(() => {}) } } as unknown as Context;
-  const sealer = new Sealer(context, new ItemSize(), { grow } as unknown as SealThreads);
+  const sealer = new Sealer(context, new Estimates(), { grow } as unknown as SealThreads);
   for (const [partition, saved] of items.entries()) void sealer.seal({ ...withItems(saved), partition });
   await vi.advanceTimersByTimeAsync(3_000);
   expect(grow).toHaveBeenCalledTimes(expected);
