@@ -262,7 +262,7 @@ async function gather({ sweeper }: Archiver, _context: Context, { say }: Options
 }
 
 async function repair(
-  { reconciler, damage, sealer, sweeper }: Archiver,
+  { reconciler, damage, sweeper }: Archiver,
   context: Context,
   { say, acceptsLoss }: Options,
 ): Promise<number> {
@@ -275,8 +275,8 @@ async function repair(
       // After an interruption, or from release 0.4.0, the index can still have what was given up.
       else if (acceptsLoss && isRight) givenUp += await dropLostItems(context, state, segment);
     }
-    await sealer.sealAll(state);
   }
+  await sweeper.sealAll();
   await sweeper.sweep();
   if (damage.lost.size > 0) {
     say(

@@ -133,13 +133,13 @@ export class Sweeper {
   /** Only sealed items can be counted. */
   async #markForgotten(states: readonly PartitionState[]): Promise<void> {
     if (!states.some(({ forgettable, sealed }) => isAfter(forgettable, sealed))) return this.#forgetter.mark(states);
-    await this.#sealAll();
+    await this.sealAll();
     await this.#forgetter.mark(await this.#deps.reconciler.allStates());
   }
 
   /** Any journal file can have an erased item, or a receiver's error that quotes it. With all items sealed, none is needed. */
   async #sealIfNeeded({ states, mustEmptyJournal, journalFiles }: Inventory): Promise<void> {
-    if (mustEmptyJournal || !this.#isJournalWhole(journalFiles, states)) await this.#sealAll();
+    if (mustEmptyJournal || !this.#isJournalWhole(journalFiles, states)) await this.sealAll();
   }
 
   async #rewriteSegments({ erased, states }: Inventory): Promise<Cleaned[]> {
@@ -204,7 +204,7 @@ export class Sweeper {
   }
 
   /** Seals the items that exist now. Under load, other jobs seal too, and a sweep that began again each time would never end. */
-  async #sealAll(): Promise<void> {
+  async sealAll(): Promise<void> {
     const { reconciler, sealer } = this.#deps;
     const first = await reconciler.allStates();
     const isBehind = ({ partition, tail, sealed }: PartitionState): boolean =>

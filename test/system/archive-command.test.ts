@@ -6,6 +6,7 @@ import { FolderStore } from '../../src/files/folder-store.ts';
 import { readLabel } from '../../src/archive/label.ts';
 import { LABEL } from '../../src/archive/names.ts';
 import { ARCHIVE_HELP, runArchiveCommand } from '../../src/archiver/archive-command.ts';
+import { Damage } from '../../src/archiver/damage.ts';
 import * as archiveFiles from '../../src/process/open-archive-files.ts';
 import { event } from '../../stack/events.ts';
 import { loginAs } from '../../stack/secrets.ts';
@@ -87,6 +88,17 @@ test('verify fails for a lost file, and repair writes it and the label again', a
   rmSync(join(place.files.place, LABEL));
   expect(await run(place, 'repair')).toEqual([0, 'The archive is whole.']);
   expect(await run(place, 'verify')).toEqual(whole);
+});
+
+test('repair does not begin again because the archiver seals beside it, or it would never end under load', async () => {
+  const { place, store, sealAll } = await filled();
+  await saved(store, ...webhooks(12, 12));
+  const [first] = pathsIn(place.files, 'items');
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(Damage.prototype, 'checkSome').mockResolvedValue();
+  const check = vi.spyOn(Damage.prototype, 'check').mockImplementationOnce(() => sealAll().then(() => true));
+  expect(await run(place, 'repair')).toEqual([0, 'The archive is whole.']);
+  expect(check.mock.calls.filter(([, { name }]) => first?.endsWith(name))).toHaveLength(1);
 });
 
 test('the only copy of items is given up only by repair with --accept-loss', async () => {
