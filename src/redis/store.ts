@@ -150,7 +150,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     settings.hasWebhookSources,
   );
   const evidence = openEvidence(shards, items);
-  const keyClaims = shards.isCluster ? new KeyClaims(shards, observers) : null;
+  const keyClaims = shards.isCluster ? new KeyClaims(shards, observers, archive.isMakingRoom) : null;
   const expiry =
     contentRetentionMs === undefined
       ? null

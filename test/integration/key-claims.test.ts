@@ -4,10 +4,12 @@ import { setImmediate } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
 import type { AckRule } from '../../src/redis/confirm/acknowledgement.ts';
-import { newRecordsKey, partitionOfToken, recordKey } from '../../src/redis/data/keys.ts';
+import { countsKey, newRecordsKey, partitionOfToken, recordKey } from '../../src/redis/data/keys.ts';
+import { openArchive } from '../../src/redis/read-through/open-archive.ts';
 import { KeyClaims } from '../../src/redis/save/key-claims.ts';
 import type { Shard } from '../../src/redis/data/shards.ts';
 import { atEnd } from '../support/ending.ts';
+import { MemoryFiles } from '../support/memory-files.ts';
 import { identityOfContent } from '../support/new-item.ts';
 import { onlyShard, redisAtMaster, singleShard } from '../support/open-store.ts';
 import { RedisServer } from '../support/redis-server.ts';
@@ -129,4 +131,20 @@ test('a full Redis knows its keys, and refuses a new one without a retry', async
   expect([await claim('known', 'item', by), await claim('known', 'another', by)]).toEqual([true, false]);
   const endless = { token: 'new-key', identity: identityOfContent('item'), deadlineMs: Infinity };
   await expect(by.claim(endless)).rejects.toMatchObject({ code: 'storage-full' });
+});
+
+test('while an archiver makes room, a new key waits for it, and times out as an overload', async () => {
+  const { own } = await claimsAtOwnRedis();
+  const shards = onlyShard(own, SPACE);
+  const { isMakingRoom, roomWaits } = openArchive(shards, new MemoryFiles(), { archiveFailed() {} });
+  const by = new KeyClaims(shards, OBSERVER, isMakingRoom);
+  // Each counts for ten seconds before and after its time, so together they outlast a slow test.
+  for (let i = 0; i < SPACE.partitions; i++) await own.hset(countsKey(SPACE, i), 'relieved', Date.now() + i * 18_000);
+  await own.config('SET', 'maxmemory', '1');
+  const late = { token: 'late-key', identity: identityOfContent('item'), deadlineMs: 0 };
+  await expect(by.claim(late)).rejects.toMatchObject({ code: 'overloaded' });
+  const waiting = claim('new-key', 'item', by);
+  await expect.poll(roomWaits).toBeGreaterThan(1);
+  await own.config('SET', 'maxmemory', '0');
+  expect(await waiting).toBe(true);
 });

@@ -10,7 +10,7 @@ import { ArchiveWatch } from './archive-watch.ts';
 import { ArchivedItems, type ArchiveObserver } from './archived-items.ts';
 import { ArchivedOriginals } from './archived-originals.ts';
 import { ReadThrough } from './read-through.ts';
-import { RoomWait } from './room-wait.ts';
+import { RoomWait, RoomWatch } from './room-wait.ts';
 
 export function openArchive(shards: Shards, files: FileStore | null, given: ArchiveObserver) {
   const { keyspace } = shards;
@@ -23,9 +23,10 @@ export function openArchive(shards: Shards, files: FileStore | null, given: Arch
   };
   const items = new ArchivedItems(keyspace, files && new SegmentCache(files), observer);
   const through = new ReadThrough(shards, items);
-  let roomWaits = 0;
+  const room = files && new RoomWatch(shards);
   return {
-    roomWaits: () => roomWaits,
+    roomWaits: () => room?.waits ?? 0,
+    isMakingRoom: async (partition: number) => room !== null && (await room.next(partition)) !== null,
     observer,
     health,
     watch: new ArchiveWatch(shards, files, health),
@@ -34,7 +35,7 @@ export function openArchive(shards: Shards, files: FileStore | null, given: Arch
     trimmedKeys: through.keys.bind(through),
     withOriginals: (saves: SaveStore, hasWebhookSources?: () => boolean): SaveStore =>
       new ArchivedOriginals(
-        files === null ? saves : new RoomWait(saves, shards, () => void roomWaits++),
+        room === null ? saves : new RoomWait(saves, shards, room),
         shards,
         items,
         hasWebhookSources,

@@ -14,6 +14,7 @@ const MAX_SILENCE_MS = 10_000;
 const PAUSE_MS = 100;
 /** About what an item takes besides its content. */
 const ENTRY_BYTES = 512;
+const SEND_AGAIN: Verdict = { kind: 'making_room' };
 
 /** The free memory that no waiting item has taken yet. Null if no archiver makes room. */
 type Room = { freeBytes: number } | null;
@@ -21,14 +22,12 @@ type Room = { freeBytes: number } | null;
 export class RoomWait implements SaveStore {
   readonly #saves: SaveStore;
   readonly #shards: Shards;
-  readonly #onWait: () => void;
-  /** The running look at each master, by its name. All items that wait for it share one. */
-  readonly #looks = new Map<string, Promise<Room>>();
+  readonly #watch: RoomWatch;
 
-  constructor(saves: SaveStore, shards: Shards, onWait = (): void => {}) {
-    this.#onWait = onWait;
+  constructor(saves: SaveStore, shards: Shards, watch = new RoomWatch(shards)) {
     this.#saves = saves;
     this.#shards = shards;
+    this.#watch = watch;
   }
 
   shardOf(identity: Identity): string {
@@ -40,38 +39,52 @@ export class RoomWait implements SaveStore {
     if (!verdicts.some((verdict, i) => needsRoom(verdict, commands[i] as SaveCommand))) return verdicts;
     return verdicts.map((verdict, i) => {
       const command = commands[i] as SaveCommand;
-      return needsRoom(verdict, command) ? { kind: 'full', later: this.#afterLook(command, verdict) } : verdict;
+      return needsRoom(verdict, command)
+        ? { kind: 'full', later: this.#afterLook(command, withoutWaiting(verdict)) }
+        : verdict;
     });
   }
 
-  async #afterLook(command: SaveCommand, first: Verdict): Promise<Verdict> {
-    const room = await this.#nextLook(command.identity);
-    // A duplicate still answers requests that have joined, unless its original would have to be read from the archive.
-    if (room === null) return 'item' in first && first.item !== null ? first : { kind: 'full' };
+  async #afterLook(command: SaveCommand, withoutArchiver: Verdict): Promise<Verdict> {
+    const room = await this.#watch.next(partitionOf(this.#shards.keyspace, command.identity));
+    if (room === null) return withoutArchiver;
     // Before compression, which leaves a share of the room to the other instances.
     const { content } = command.item;
     const bytes = ENTRY_BYTES + (content.bytes ?? content.text).length;
-    if (bytes > room.freeBytes) return stillFull(() => this.#afterLook(command, first));
+    // After a wait, only a new commit may decide: the item can have been saved or erased meanwhile.
+    if (bytes > room.freeBytes) return stillFull(() => this.#afterLook(command, SEND_AGAIN));
     room.freeBytes -= bytes;
-    return { kind: 'making_room' };
+    return SEND_AGAIN;
+  }
+}
+
+/** Looks at the memory of the masters. All who wait for one master share each look. */
+export class RoomWatch {
+  /** How many looks have found an archiver at work. */
+  waits = 0;
+  readonly #shards: Shards;
+  readonly #looks = new Map<Shard, Promise<Room>>();
+
+  constructor(shards: Shards) {
+    this.#shards = shards;
   }
 
-  #nextLook(identity: Identity): Promise<Room> {
-    const name = this.shardOf(identity);
-    const look =
-      this.#looks.get(name) ??
-      this.#look(identity)
-        // As in a failover. The next commit finds out more.
-        .catch(() => ({ freeBytes: Infinity }))
-        .finally(() => this.#looks.delete(name));
-    this.#looks.set(name, look);
-    return look;
+  /** At the master of this partition, after a short pause. Never rejects. */
+  async next(partition: number): Promise<Room> {
+    try {
+      const shard = this.#shards.shardOf(partition);
+      const look = this.#looks.get(shard) ?? this.#look(shard).finally(() => this.#looks.delete(shard));
+      this.#looks.set(shard, look);
+      return await look;
+    } catch {
+      // As in a failover. The next attempt finds out more.
+      return { freeBytes: Infinity };
+    }
   }
 
-  async #look(identity: Identity): Promise<Room> {
-    const shard = this.#shards.shardOf(partitionOf(this.#shards.keyspace, identity));
+  async #look(shard: Shard): Promise<Room> {
     if (!(await this.#isMakingRoom(shard))) return null;
-    this.#onWait();
+    this.waits++;
     await sleep(PAUSE_MS);
     const { usedBytes, limitBytes } = await readMemory(shard.commands);
     return { freeBytes: limitBytes === 0 ? Infinity : limitBytes - usedBytes };
@@ -92,3 +105,7 @@ export class RoomWait implements SaveStore {
 /** A new item, or a duplicate whose requests all have a new idempotency key, which Redis must remember. */
 const needsRoom = (verdict: Verdict, { claims }: SaveCommand): boolean =>
   verdict.kind === 'full' || (verdict.kind === 'duplicate' && verdict.unrecorded.length === claims.length);
+
+/** A duplicate still answers requests that have joined, unless its original would have to be read from the archive. */
+const withoutWaiting = (verdict: Verdict): Verdict =>
+  'item' in verdict && verdict.item !== null ? verdict : { kind: 'full' };

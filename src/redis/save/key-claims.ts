@@ -21,15 +21,20 @@ type Waiting = KeyClaim & {
   readonly reject: (error: Error) => void;
 };
 
+/** Whether an archiver is freeing memory at the master of this partition. */
+type IsMakingRoom = (partition: number) => Promise<boolean>;
+
 export class KeyClaims {
   readonly #shards: Shards;
   readonly #script: ScriptWhenFull;
+  readonly #isMakingRoom: IsMakingRoom;
   /** The claims that wait for the next batch. A shard has an entry only while `#sendAll` is due or running. */
   readonly #gathering = new Map<Shard, Waiting[]>();
   #waiting = 0;
 
-  constructor(shards: Shards, observer: AckObserver) {
+  constructor(shards: Shards, observer: AckObserver, isMakingRoom: IsMakingRoom = async () => false) {
     this.#shards = shards;
+    this.#isMakingRoom = isMakingRoom;
     this.#script = new ScriptWhenFull(SOURCE, observer);
   }
 
@@ -38,10 +43,18 @@ export class KeyClaims {
     if (this.#waiting >= MAX_WAITING) throw new ServiceFailure('overloaded', 'too many idempotency keys wait');
     this.#waiting++;
     try {
-      return await retryUntil(claim.deadlineMs, () => this.#claimOnce(claim), isTemporary);
+      return await retryUntil(claim.deadlineMs, () => this.#attempt(claim), isTemporary);
     } finally {
       this.#waiting--;
     }
+  }
+
+  /** While room is being made, a key waits for it as its item would. */
+  #attempt(claim: KeyClaim): Promise<boolean> {
+    return this.#claimOnce(claim).catch(async (error: Error) => {
+      const mayWait = isFull(error) && (await this.#isMakingRoom(this.#partitionOf(claim)));
+      throw mayWait ? new ServiceFailure('overloaded', 'Redis is full') : error;
+    });
   }
 
   #claimOnce(key: KeyClaim): Promise<boolean> {
@@ -89,12 +102,13 @@ export class KeyClaims {
     answer(ordered, await this.#script.run(commits, { keys: [], args }));
   }
 
-  #partitionOf({ token }: Waiting): number {
+  #partitionOf({ token }: KeyClaim): number {
     return partitionOfToken(this.#shards.keyspace, token);
   }
 }
 
-const isTemporary = (error: Error): boolean => error instanceof ServiceFailure && error.code !== 'storage-full';
+const isFull = (error: Error): boolean => error instanceof ServiceFailure && error.code === 'storage-full';
+const isTemporary = (error: Error): boolean => error instanceof ServiceFailure && !isFull(error);
 
 function answer(claims: readonly Waiting[], result: ScriptResult): void {
   claims.forEach(({ resolve, reject }, i) => {

@@ -71,6 +71,15 @@ test('a duplicate with a new idempotency key waits too, but only for an archiver
   expect(await finalOf(answering([known], async () => null).store, 'known')).toEqual([known]);
 });
 
+test('if the archiver stops during the wait, Redis decides again, because the original may have been erased', async () => {
+  let relievedAt = NOW_MS;
+  const { store, info } = answering([{ kind: 'duplicate', item: {}, unrecorded: ['token'] }], async () => relievedAt);
+  info.mockResolvedValue('used_memory:100000\r\nmaxmemory:100000\r\n');
+  const waiting = (await finalOf(store, 'known')).find(isStillFull);
+  relievedAt = 0;
+  expect(await waiting?.wait()).toEqual(RETRY);
+});
+
 test('Redis is asked for its memory after a pause of 100 ms', async () => {
   useFakeTime();
   const { store, info } = answering([FULL]);
