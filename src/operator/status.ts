@@ -50,14 +50,20 @@ export const printStatus: Step = async ([url = '', format], { say }) => {
   return problemsOf(snapshot).length === 0 ? 0 : 1;
 };
 
+/** A service at its limit works, so that must not fail a script that checks the exit code. */
+const isLimit = ({ kind }: { readonly kind: string }): boolean => kind === 'at-limit';
+
 /** No problem is known, but only because the checks in Redis have failed. A managed Redis has no `backup`, and may refuse them. */
 const isUnchecked = ({ openProblems, storage, backup, instances }: Snapshot): boolean =>
-  openProblems?.length === 0 && !storage && Boolean(backup) && instances.some(({ state }) => state === 'ready');
+  openProblems?.every(isLimit) === true &&
+  !storage &&
+  Boolean(backup) &&
+  instances.some(({ state }) => state === 'ready');
 
 export const problemsOf = (snapshot: Snapshot): string[] =>
   isUnchecked(snapshot)
     ? ['The items and the memory of Redis could not be checked. Read "./items logs api", and try again.']
-    : (snapshot.openProblems ?? snapshot.problems).map(({ text }) => text);
+    : (snapshot.openProblems?.filter((one) => !isLimit(one)) ?? snapshot.problems).map(({ text }) => text);
 
 const drillAgeMs = ({ at, backup }: Snapshot): number => (backup?.drillAt ? at - Date.parse(backup.drillAt) : Infinity);
 
@@ -78,7 +84,7 @@ export const wasDrilled: Step = async ([url = '', days]) => {
 };
 
 export function statusLines(snapshot: Snapshot): string[] {
-  const { instances, sets, storage, holding, subscriptions, backup, at } = snapshot;
+  const { instances, sets, storage, holding, subscriptions, backup, at, openProblems = [] } = snapshot;
   const ready = instances.filter(({ state, silentMs }) => state === 'ready' && silentMs <= SILENT_AFTER_MS);
   const limit = storage?.limitBytes ? ` of ${sizeText(storage.limitBytes)}` : '';
   const rows: (readonly [string, string])[] = [
@@ -100,6 +106,7 @@ export function statusLines(snapshot: Snapshot): string[] {
   return [
     ...rows.map(([name, value]) => `${name.padEnd(14)}${value}`),
     '',
+    ...openProblems.filter(isLimit).map(({ text }) => `Limit: ${text}`),
     ...problems.map((text) => `Problem: ${text}`),
     problems.length === 0
       ? 'The service runs, and reports no problem.'

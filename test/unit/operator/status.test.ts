@@ -39,6 +39,15 @@ test('status does not say "no problem" if Redis could not be checked', async () 
   expect((await run({ storage: null, backup: null }, 'status')).code).toBe(0);
 });
 
+test('status names a limit, but that fails neither status nor doctor', async () => {
+  const openProblems = [{ kind: 'at-limit', text: 'Add instances.' }];
+  const output = expect.stringContaining('Limit: Add instances.');
+  expect(await run({ openProblems }, 'status')).toEqual({ code: 0, output });
+  expect(await run({ openProblems }, 'status', '--problems')).toEqual({ code: 0, output: '' });
+  expect(await run({ openProblems, storage: null }, 'status')).toEqual({ code: 1, output });
+  expect(await run({ openProblems: [...openProblems, { kind: 'backup' }] }, 'status')).toEqual({ code: 1, output });
+});
+
 test.each([
   [drilled(null), /^No drill has proved a backup yet/],
   [drilled(32), /^No drill has proved a backup for 32 days/],
