@@ -31,10 +31,12 @@ const MONEY = /amount|price|total|tax|fee|cost|discount|balance|revenue/i;
 /** The fields of a preset in which `20` is twenty euros. In a custom field, the author of the push knows the unit. */
 const IN_MAJOR_UNITS: Readonly<Record<string, RegExp>> = {
   calendly: MONEY,
+  github: /in_dollars/,
   hubspot: MONEY,
   meta: /item_price/,
   quickbooks: MONEY,
   shopify: MONEY,
+  telegram: /star_count/,
   typeform: /payment/,
   woocommerce: MONEY,
   xero: MONEY,
@@ -69,8 +71,9 @@ export function amountWriter(amount: Amount): (text: string) => Formatted | null
     return (text) => (/^-?\d+(?:\.\d+)?$/.test(text.trim()) ? { text, doubt: DOUBTS.major } : null);
   const code = currencyOf(amount);
   if (code !== undefined && !CURRENCY.test(code)) return () => null;
-  // As Twitch does.
-  const stated = beside('decimal_places');
+  // Twitch states the decimals, and WhatsApp the divisor.
+  const [, zeros] = (sender === 'meta' && /^1(0*)$/.exec(beside('offset'))) || [];
+  const stated = zeros === undefined ? beside('decimal_places') : String(zeros.length);
   const { decimals, ...doubt } = /^\d$/.test(stated) ? { decimals: Number(stated) } : decimalsOf(code, sender);
   return (text) => {
     const [, sign, digits] = (text.length <= 100 && /^(-?)0*(\d{1,30})(?:\.0)?$/.exec(text.trim())) || [];
@@ -89,6 +92,8 @@ function decimalsOf(code: string | undefined, sender: string): { readonly decima
   return { decimals: (own ?? STRIPE)[code] ?? STANDARD[code] ?? 2, ...(isDisputed && { doubt: DOUBTS.disputed }) };
 }
 
+const inPresentObject = (field: string): string => (field === 'previous_attributes' ? 'object' : field);
+
 /** By default the one that is nearest to the amount. Several different ones, an object, or a missing named one, make no code. */
 function currencyOf({ item, path, currency }: Amount): string | undefined {
   if (typeof currency === 'string') return currency.toUpperCase();
@@ -103,7 +108,9 @@ function currencyOf({ item, path, currency }: Amount): string | undefined {
     const own = twin === field ? [] : [twin];
     return [...own, 'currency', 'currency_code', 'currencyCode'].map((name) => [...path.slice(0, -1 - up), name]);
   });
-  return places
+  // Stripe lists only the fields that have changed, so the currency of a former amount is in the present object.
+  const present = path[1] === 'previous_attributes' ? places.map((place) => place.map(inPresentObject)) : [];
+  return [...places, ...present]
     .values()
     .map((place) => textsAt(place, item))
     .find((codes) => codes !== '');
