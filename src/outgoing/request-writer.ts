@@ -10,7 +10,7 @@ import { linkTo, type NotSent } from '../subscriptions/placeholder-values.ts';
 import { isChatFormat } from '../subscriptions/push-target.ts';
 import { placeholderNamesOf, sendsNoBody } from '../subscriptions/request-template.ts';
 import { templateWriter } from '../subscriptions/template-writer.ts';
-import { literalsIn, namesInUrl, withoutPlaceholders } from '../subscriptions/url-template.ts';
+import { hasValueOfEvent, literalsIn, withoutPlaceholders } from '../subscriptions/url-template.ts';
 import { chatRequestFor, confirmingUrl, withDiscordVersion } from './chat-formats.ts';
 import {
   credentialsIn,
@@ -78,7 +78,7 @@ export function requestWriter(
   const hasTemplate = names.length > 0 || body !== undefined || template.headers !== undefined;
   const writer = hasTemplate ? templateWriter(template, destination.url) : null;
   const isEmpty = sendsNoBody(template);
-  const isUrlOfEvent = namesInUrl(url).some((name) => !name.startsWith('nowMs'));
+  const isUrlOfEvent = hasValueOfEvent(url);
   const { named, unnamed } = writtenSecretsOf(template);
   const fixed = { ...destination, url: fixedPartOf(destination.url) };
   const secretsWith = (others: readonly string[]) => [

@@ -1,11 +1,16 @@
 // Which failures a new `push` entry may have cured, so that their items need not wait for the end of their pauses.
 import type { Receiver } from '../outgoing/read-receivers.ts';
-import { namesInUrl } from '../subscriptions/url-template.ts';
+import { hasValueOfEvent, namesInUrl } from '../subscriptions/url-template.ts';
 
 /** A wrong address or wrong credentials. The entry can also change while no worker runs, so each start tries these. */
 const WRONG_ENTRY = [301, 302, 303, 307, 308, 401, 403, 404, 405, 407, 410, 421];
 /** Handlers also answer so if they cannot verify or read a request. Otherwise these are about the item. A chat can refuse with 200. */
 const WRONG_REQUEST = [200, 400, 415, 500];
+/** No restart brings back the object that an event has named in the URL. */
+const NO_SUCH_OBJECT = new Set([404, 410]);
+
+/** Some APIs respond with 404 to a client that may not see an object. */
+const targetOf = ({ url, appendPath, oauth2 }: Receiver): string => JSON.stringify([url, appendPath, oauth2]);
 
 const requestOf = (receiver: Receiver): string => {
   const { as, method, url, secrets, signers, sources, headers, headerTemplates, body, type, defaults } = receiver;
@@ -19,5 +24,9 @@ export const isRequestNew = (receiver: Receiver, before: Receiver | undefined): 
 
 /** `before` is the last receiver of the subscription in this process. */
 export function curableStatuses(receiver: Receiver, before: Receiver | undefined): number[] {
-  return [...new Set([...WRONG_ENTRY, ...(isRequestNew(receiver, before) ? WRONG_REQUEST : []), ...receiver.accept])];
+  const isNew = isRequestNew(receiver, before);
+  const isCorrected = isNew || (before !== undefined && targetOf(before) !== targetOf(receiver));
+  const namesObjects = hasValueOfEvent(receiver.url) || receiver.appendPath === true;
+  const ofEntry = WRONG_ENTRY.filter((status) => isCorrected || !namesObjects || !NO_SUCH_OBJECT.has(status));
+  return [...new Set([...ofEntry, ...(isNew ? WRONG_REQUEST : []), ...receiver.accept])];
 }

@@ -26,6 +26,8 @@ export const literalsIn = (part: string): string[] => part.split(WORD).filter((_
 
 export const namesInUrl = (url: URL | undefined): string[] => namesIn(url?.href ?? '');
 
+export const hasValueOfEvent = (url: URL): boolean => namesInUrl(url).some((name) => !name.startsWith('nowMs'));
+
 export function mistakesInUrl(url: URL): string[] {
   const { host, username, password, hash, searchParams } = url;
   if (namesIn([host, username, password, hash].join()).length > 0)

@@ -139,6 +139,19 @@ test('a notice needs no instance for its link', () => {
   ]);
 });
 
+test('a missing object is asked for again after a change of the URL, and not after a restart', () => {
+  const [fixed, wrong, right] = ['a', 'a/{id}', 'b/{id}'].map((path) =>
+    receiverOf({ url: `https://a.example/${path}` }),
+  );
+  const starts = [[fixed], [wrong], [wrong, wrong], [right, wrong]];
+  expect(starts.map(([now, before]) => curableStatuses(now!, before).includes(404))).toEqual([
+    true,
+    false,
+    false,
+    true,
+  ]);
+});
+
 test('after a change of the body, the items that got 400 are sent at once', () => {
   const [before, after] = ['a', 'b'].map((body) => receiverOf({ url: to.url, body }));
   expect([curableStatuses(after!, before).includes(400), curableStatuses(after!, after).includes(400)]).toEqual([
