@@ -147,6 +147,8 @@ export function lackingIn({ headers, url }: OutgoingRequest, { original }: Pulle
 
 /** A shorter value could be a part of any answer. */
 export const MIN_SECRET_LENGTH = 8;
+/** Of a value whose name says that it is a secret. */
+const MIN_NAMED_LENGTH = 4;
 
 /** What a receiver could repeat of our credentials, the longest first. Error pages often quote the address or a header. */
 export function credentialsIn({ url, isUrlSecret, headers }: Destination, secrets: readonly string[]): string[] {
@@ -165,7 +167,12 @@ export function credentialsIn({ url, isUrlSecret, headers }: Destination, secret
     ...secretsInPath(url.pathname),
   ];
   const long = all.filter(({ length }) => length >= MIN_SECRET_LENGTH);
-  return [...new Set([...long, ...(isUrlSecret === true ? partsOf(url) : [])])].toSorted((a, b) => b.length - a.length);
+  const named = [...url.searchParams, ...Object.entries(headers)]
+    .filter(([name, value]) => value.length >= MIN_NAMED_LENGTH && isCredentialParameter(name, value))
+    .map(([, value]) => value.replace(/^\w+ /, ''));
+  return [...new Set([...long, ...named, ...(isUrlSecret === true ? partsOf(url) : [])])].toSorted(
+    (a, b) => b.length - a.length,
+  );
 }
 
 export const isUnusualWord = (word: string): boolean => firstSecretSegment([word]) === 0;

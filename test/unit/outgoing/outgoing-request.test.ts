@@ -17,6 +17,16 @@ test('the token of a header is a credential also without the name of its scheme'
   expect(credentialsIn(destination, [])).toEqual(['Bearer a-long-token', 'a-long-token']);
 });
 
+test('a short value is a credential if its parameter or header is named like one', () => {
+  const url = new URL('https://hooks.example/?key=k3y4u2&format=json');
+  const headers = { authorization: 'Bearer t0k3n', 'x-mode': 'live' };
+  expect(credentialsIn({ url, keys: [], headers, signerOf: () => null }, [])).toEqual([
+    'Bearer t0k3n',
+    'k3y4u2',
+    't0k3n',
+  ]);
+});
+
 test('a credential has at least 8 characters, and a plain word of the path is none by itself', () => {
   const url = new URL('https://hooks.example/services/T0123456/comments');
   const destination = { url, keys: [], headers: {}, signerOf: () => null };
