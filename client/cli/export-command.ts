@@ -8,6 +8,7 @@ import { stringifyExactly } from './exact-json.ts';
 import { withZone } from './local-time.ts';
 
 const OWNER_ONLY = 0o600;
+const SOURCES_DEADLINE_MS = 20_000;
 
 export const exportItems: Command = {
   summary: 'Prints every item, oldest first, one JSON object per line. Says what it has left out.',
@@ -61,12 +62,23 @@ export const exportItems: Command = {
     }
     await file?.sync();
     for (const note of gaps.notes()) output.say(note);
+    if (selection.all ?? selection.requests) await nameRejected(context);
     if (count === 0 && (selection.source ?? selection.since ?? selection.until) !== undefined)
       output.say('No item matches these options.');
     if (path !== undefined) output.say(`${count} items written to ${path}.`);
     return EXIT.ok;
   },
 };
+
+/** A move would leave them behind. The export is whole by now, so this must not fail it. */
+async function nameRejected({ client, output, signal }: Context): Promise<void> {
+  const soon = AbortSignal.any([signal, AbortSignal.timeout(SOURCES_DEADLINE_MS)]);
+  for (const { name, kept } of await client.sources({ signal: soon }).catch(() => []))
+    if (kept.count > 0)
+      output.say(
+        `Rejected webhooks of ${name} that are not exported: ${kept.count}. Recover them with "items accept ${name}".`,
+      );
+}
 
 function selectionOf(context: Context): ExportCall {
   const { values } = context;

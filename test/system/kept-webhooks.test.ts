@@ -104,6 +104,8 @@ test('items accept counts, accepts and discards, and says what was not kept', as
   for (const [n, secret] of [RIGHT, 'a guess', RIGHT].entries()) await send('command', n, secret);
   await fetch(`${url}/v1/sources/command`, { method: 'POST', body: '{}' });
   await expect.poll(() => keptBy('command')).toMatchObject({ count: 3, notKept: [{ count: 1 }] });
+  const exported = await items(url, 'export', '--requests', '--source', 'command');
+  expect(exported.stderr).toContain('Rejected webhooks of command that are not exported: 3.');
   expect(await items(url, 'accept', 'command')).toMatchObject({
     code: 1,
     stdout: expect.stringMatching(/^0 of 3 rejected webhooks are valid now[^]*Not kept since .*: 1 had no signature/),
