@@ -16,6 +16,11 @@ type ResendOptions = Call & {
   readonly idempotencyKey?: string;
 };
 
+type ResendOrder = {
+  /** Finished items also take turns with the unfinished items of their order key. Services up to 1.1 reject it. */
+  readonly keepOrder?: boolean;
+};
+
 export type WorkOptions = {
   /** Ends the work: the current item is finished and confirmed, others are given back. */
   readonly signal?: AbortSignal;
@@ -121,9 +126,9 @@ export class Subscription implements AsyncIterable<Delivery> {
   /** Delivers items again now, whether they wait, are parked or are finished. They keep their ids. */
   async resend(
     ids: string | readonly string[],
-    { signal, idempotencyKey = randomKey() }: ResendOptions = {},
+    { signal, idempotencyKey = randomKey(), keepOrder }: ResendOptions & ResendOrder = {},
   ): Promise<ResendResult[]> {
-    return await this.#actOn('/resend', ids, signal, idempotencyKey);
+    return await this.#actOn('/resend', ids, signal, { idempotencyKey, ...(keepOrder && { keepOrder }) });
   }
 
   /** Delivers those of the items now that still wait or are parked, so none that was delivered meanwhile. Returns how many. */
@@ -274,12 +279,12 @@ export class Subscription implements AsyncIterable<Delivery> {
     path: string,
     ids: string | readonly string[],
     signal?: AbortSignal,
-    idempotencyKey?: string,
+    { idempotencyKey, keepOrder }: ResendOptions & ResendOrder = {},
   ): Promise<ActionResult[]> {
     const all = [ids].flat();
     const results: ActionResult[] = [];
     for (let from = 0; from < all.length; from += MAX_IDS) {
-      const asked = postOf(path, { ids: all.slice(from, from + MAX_IDS) }, idempotencyKey);
+      const asked = postOf(path, { ids: all.slice(from, from + MAX_IDS), keepOrder }, idempotencyKey);
       const answer = await this.#ask({ ...asked, expected: [200] }, signal);
       results.push(...(answer as { readonly results: ActionResult[] }).results);
     }

@@ -243,8 +243,10 @@ export type ResendOptions = {
   /** Names the request for a day. Its repetition gets the same result for each resent item, and changes nothing. */
   readonly token?: string | undefined;
   readonly onRepeated?: (position: ItemPosition) => void;
-  /** False for one of several. Then it also waits for a later item of its order key that is parked. */
-  readonly isOnlyOne?: boolean;
+  /** Whether a finished item returns to the queue of its order key. */
+  readonly keepOrder?: boolean | undefined;
+  /** Otherwise it keeps its order only among the items that are resent under this name. */
+  readonly batch?: string | undefined;
 };
 
 /** One item in one subscription. */

@@ -1,7 +1,8 @@
 // Decides whether a subscription wants an item, and what became of one that it has decided about.
+import { hash } from 'node:crypto';
 import type { ExpiredItem, Item } from '../items/item.ts';
 import { spaceOf } from '../items/space.ts';
-import type { Outcome, ResendOutcome, Subscription } from './deliveries.ts';
+import type { Outcome, ResendOptions, ResendOutcome, Subscription } from './deliveries.ts';
 import { meets, orderKeyOf, where as whereSchema } from './item-filter.ts';
 import { legacyOrderKeyOf } from './legacy-order-key.ts';
 
@@ -66,4 +67,13 @@ export function refusalToResend(
   }
   const wasWanted = outcome === 'done' || outcome === 'dropped' || outcome === 'outdated';
   return wasWanted || passesFilter(subscription, item) ? null : 'not-wanted';
+}
+
+/** The order queue that a finished item joins when it is resent. Empty for none. */
+export function resendQueueOf({ orderKey, outdated }: Subscription, item: Item, options: ResendOptions): string {
+  const key = orderKey === undefined ? '' : orderKeyOf(orderKey, item);
+  if (key === '' || options.keepOrder === true) return key;
+  // compare.lua keeps versions apart, and knows only one queue for each object.
+  if (options.batch === undefined || outdated !== undefined) return '';
+  return hash('sha1', key + options.batch).slice(0, key.length);
 }

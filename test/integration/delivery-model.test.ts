@@ -123,7 +123,9 @@ test.each<[string, fc.Arbitrary<Step>, number]>([
           [attempts.length, hasSought] = [0, true];
           await expectSame((deliveries) => deliveries.replay(subscription, items));
         } else if ('resend' in next && positions.length > 0) {
-          await expectSame((deliveries) => deliveries.resend(subscription, positions[next.resend % positions.length]!));
+          const position = positions[next.resend % positions.length]!;
+          const order = [{ keepOrder: true }, { batch: 'a' }, {}][next.resend % 3];
+          await expectSame((deliveries) => deliveries.resend(subscription, position, order));
         } else if ('setAside' in next && positions.length > 0) {
           const position = positions[next.which % positions.length]!;
           await expectSame((deliveries) =>

@@ -1,17 +1,23 @@
-// A step of a bulk action is repeated after its response was lost.
+// A step of a bulk action is repeated after its response was lost, and resent items keep their order.
 import { expect, test } from 'vitest';
 import { choicesFor, stepsFor } from '../../console/src/bulk/plan.ts';
 import { evidenceService } from '../support/evidence-service.ts';
 
-const { client } = await evidenceService({ sources: {}, subscriptions: { erp: { from: 'beginning' } } });
+const { client } = await evidenceService({
+  sources: {},
+  subscriptions: { erp: { from: 'beginning', orderKey: '/cart' } },
+});
 const erp = client.subscription('erp');
 
-async function handleOne(isParked = false): Promise<void> {
+async function handleOne(isParked = false): Promise<string> {
+  let id = '';
   const end = new AbortController();
   for await (const delivery of erp.deliveries({ signal: end.signal })) {
     if (isParked) delivery.park('no such order');
+    id = delivery.item.id;
     end.abort();
   }
+  return id;
 }
 
 test.each(['parked', 'dropped', 'delivered'] as const)('a %s event is sent, counted and noted once', async (status) => {
@@ -31,4 +37,24 @@ test.each(['parked', 'dropped', 'delivered'] as const)('a %s event is sent, coun
   await erp.resend(id);
   expect(await erp.state()).toMatchObject({ waiting: 1 });
   await handleOne();
+});
+
+test('a list keeps its order, and waits for a parked item only in a bulk action', async () => {
+  const ids: string[] = [];
+  for (const n of [1, 2, 3]) {
+    ids.push((await client.save({ cart: 1, n })).item.id);
+    await handleOne(n === 3);
+  }
+  const done = ids.slice(0, 2);
+  const outcomes = async () => (await erp.resend(done)).map(({ outcome }) => outcome);
+  await erp.resend(done.toReversed());
+  expect(await outcomes()).toEqual(['resent', 'queued']);
+  expect([await handleOne(), await handleOne()]).toEqual(done);
+
+  const deliveries = [{ subscription: 'erp', status: 'delivered', httpStatus: null }] as const;
+  const events = done.map((id) => ({ id, deliveries }));
+  await stepsFor(client, 'resend', events, new Set(choicesFor('resend', events).map(({ key }) => key)))[0]!.run();
+  expect(await outcomes()).toEqual(['queued', 'queued']);
+  await erp.resend(ids.slice(2));
+  expect([await handleOne(), await handleOne(), await handleOne()]).toEqual(ids);
 });

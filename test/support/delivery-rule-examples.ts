@@ -202,7 +202,7 @@ export function ruleExamples(open: OpenExampleStore): void {
         const last = await take();
         if (state !== 'leased') await settle(last, state === 'parked' ? PARK : LATER);
         for (const id of ids.slice(0, 3))
-          await deliveries.resend({ name, from: 'beginning', ...ORDERED }, positionAt(id), { isOnlyOne: false });
+          await deliveries.resend({ name, from: 'beginning', ...ORDERED }, positionAt(id), { keepOrder: true });
         if (state === 'leased') await settle(last, { ...LATER, afterMs: 0 });
         await deliveries.retryParked(name, 'all');
         for (const id of ids) {
@@ -213,10 +213,11 @@ export function ruleExamples(open: OpenExampleStore): void {
       },
     );
 
-    test('resends a single item at once although a later one of its key is parked', async () => {
+    test.each([PARK, null])('resends a single item at once, whatever a later one of its key does', async (verdict) => {
       const { ids, take, settle, resend } = await start(numbered(2, { order: 1 }), ORDERED);
       await settle(await take(), DONE);
-      await settle(await take(), PARK);
+      const later = await take();
+      if (verdict !== null) await settle(later, verdict);
       await resend(ids[0]);
       expect(idsOf(await take())).toEqual([ids[0]]);
     });

@@ -18,8 +18,7 @@ import {
   type SubscriptionState,
   type TakeOptions,
 } from '../../src/subscriptions/deliveries.ts';
-import { orderKeyOf } from '../../src/subscriptions/item-filter.ts';
-import { refusalToResend } from '../../src/subscriptions/selection.ts';
+import { refusalToResend, resendQueueOf } from '../../src/subscriptions/selection.ts';
 import { MemorySubscription } from './memory-subscription.ts';
 
 const START_MS = Date.UTC(2027, 0, 1);
@@ -185,8 +184,8 @@ export class MemoryDeliveries implements Deliveries {
     const known = this.#known(subscription);
     const refusal = refusalToResend(subscription, item, known.historyOf(id).outcome);
     if (refusal === 'not-found') return refusal;
-    const key = subscription.orderKey === undefined ? '' : orderKeyOf(subscription.orderKey, item);
-    return this.#change(subscription.name, () => known.resend(item, refusal, key, options?.isOnlyOne));
+    const key = resendQueueOf(subscription, item, options ?? {});
+    return this.#change(subscription.name, () => known.resend(item, refusal, key));
   }
 
   async resendUnfinished(name: string, positions: readonly ItemPosition[]): Promise<ItemPosition[]> {

@@ -160,12 +160,11 @@ export class MemorySubscription {
     return meant.length;
   }
 
-  resend(item: Item, refusal: ResendOutcome | null, key = '', isOnlyOne = true): ResendOutcome {
+  resend(item: Item, refusal: ResendOutcome | null, key = ''): ResendOutcome {
     const entry = this.entries.get(item.id);
     if (this.#placeOf(item.id) >= this.#next) return this.#withdrawn.delete(item.id) ? 'resent' : 'unread';
     if (entry === undefined) {
-      if (refusal === null)
-        this.#reopenInOrder({ ...UNTRIED, item, state: 'waiting', key, serial: 1, isResent: true }, isOnlyOne);
+      if (refusal === null) this.#reopenInOrder({ ...UNTRIED, item, state: 'waiting', key, serial: 1, isResent: true });
       return refusal ?? 'resent';
     }
     if (entry.state === 'queued') return 'queued';
@@ -452,12 +451,11 @@ export class MemorySubscription {
     return this.#in('queued', 'ready', 'leased', 'waiting', 'parked').find((one) => key !== '' && one.key === key);
   }
 
-  #reopenInOrder(entry: Entry, isOnlyOne: boolean): void {
+  #reopenInOrder(entry: Entry): void {
     const other = this.#firstWith(entry.key);
     this.#reopen(entry);
     if (other === undefined) return;
-    if (isOnlyOne && other.state === 'parked' && this.#firstWith(entry.key) === entry) entry.key = '';
-    else entry.state = 'queued';
+    entry.state = 'queued';
     if (other.state === 'ready' || other.state === 'waiting') this.#giveWay(other);
   }
 

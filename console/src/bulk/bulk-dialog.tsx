@@ -264,6 +264,9 @@ function Choices({ action, choices, chosen, onChange }: ChoicesProps) {
           With <code>"whenParked": "continue"</code>, parked events no longer wait for their order key.
         </p>
       )}
+      {action === 'resend' && has('dropped', 'skipped', 'delivered', 'outdated', 'unknown') && (
+        <p class="muted">If a parked event holds their order key, they wait until you retry or drop that event.</p>
+      )}
       {has('delivered', 'unknown') && (
         <Notice tone="warn">
           Delivered events come a second time with the same id, so a handler that does not skip known ids handles them

@@ -83,7 +83,7 @@ export function stepsFor(
       if (change === 'resend' && isTroubled(first)) return await target.resendUnfinished(ids, { idempotencyKey });
       const results: readonly { readonly outcome: string }[] = await (change === 'drop'
         ? target.drop(ids)
-        : target.resend(ids, { idempotencyKey }));
+        : target.resend(ids, { idempotencyKey, keepOrder: true }));
       return results.filter(({ outcome }) => outcome === 'resent' || outcome === 'dropped').length;
     };
     return Array.from({ length: Math.ceil(list.length / IDS_PER_REQUEST) }, (_, n) => {

@@ -1,5 +1,5 @@
 // Operators: send items again, park and drop them, and pause, move or delete a subscription. Each action is in the audit log.
-import { hash } from 'node:crypto';
+import { hash, randomUUID } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { type Mark, setMark } from '../../evidence/marks.ts';
 import type { Action } from '../../evidence/store.ts';
@@ -63,8 +63,11 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
   app.post('/v1/subscriptions/:name/resend', options, async (request, reply) => {
     const wanted = readBody(resendBody, request.body);
     if ('ids' in wanted) {
+      const { keepOrder } = wanted;
+      // The client sends a long list in several requests with one key.
+      const batch = wanted.ids.length > 1 ? (idempotencyKeyOf(request.headers) ?? randomUUID()) : undefined;
       const results = await actOnEach(request, 'resend', wanted.ids, (consumer, position, acting) =>
-        deliveries.resend(consumer, position, { ...acting.once(wanted), isOnlyOne: wanted.ids.length === 1 }),
+        deliveries.resend(consumer, position, { ...acting.once(wanted), keepOrder, batch }),
       );
       await continueAfterGone(consumerOf(request, deps).name, deps);
       return sendFresh<typeof schemas.resent>(reply, {

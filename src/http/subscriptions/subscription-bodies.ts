@@ -136,13 +136,16 @@ const idsUpTo = (most: number) => z.strictObject({ ids: z.array(itemPosition).mi
 const all = z.strictObject({ all: z.literal(true) });
 const unfinished = z.strictObject({ unfinished: z.array(itemPosition).min(1).max(MAX_IDS) });
 const group = z.strictObject({ group: z.string().regex(/^[0-9a-f]{16}$/) });
+const keepOrder = z.boolean().optional().meta({
+  description: 'Whether finished items also take turns with the unfinished items of their order key.',
+});
 
 export const retryBody = z
   .union([idsUpTo(MAX_RECEIPTS), all], `must be {"ids": […]} with up to ${MAX_RECEIPTS} ids of items, or {"all": true}`)
   .meta({ id: 'RetryParked' });
 export const resendBody = z
   .union(
-    [idsUpTo(MAX_IDS), all, group, unfinished],
+    [idsUpTo(MAX_IDS).extend({ keepOrder }), all, group, unfinished],
     `must be {"ids": […]} or {"unfinished": […]} with up to ${MAX_IDS} ids of items, {"group": …} with the id of a group of errors, or {"all": true}`,
   )
   .meta({ id: 'Resend' });

@@ -130,7 +130,7 @@ export type DeliveryCalls = {
     reply: [ids: string[], last?: string];
   };
   resend: {
-    args: OfItem & { mayReopen: boolean; key?: string; isOnlyOne?: boolean; token: string | undefined };
+    args: OfItem & { mayReopen: boolean; key?: string; token: string | undefined };
     reply: 'resent' | 'repeated' | Exclude<ItemState, 'waiting' | 'parked'>;
   };
   /** `key` is the digest of the order key, or empty. */

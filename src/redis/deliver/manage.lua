@@ -200,7 +200,7 @@ do
     elseif isAfter(call.id, part.pos) then
       command('ZREM', part.endings, withdrawalOf(call.id))
     else
-      reopenInOrder(itemOf(part, call.id, call.key), call.isOnlyOne)
+      reopenInOrder(itemOf(part, call.id, call.key))
       -- Shown when it is finished again. Any other end replaces it.
       setEnding(part, call.id, 'done')
     end

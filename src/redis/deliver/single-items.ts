@@ -11,8 +11,7 @@ import {
   type SetAsideOutcome,
   type Subscription,
 } from '../../subscriptions/deliveries.ts';
-import { orderKeyOf } from '../../subscriptions/item-filter.ts';
-import { filterText, outcomeUnder, refusalToResend } from '../../subscriptions/selection.ts';
+import { filterText, outcomeUnder, refusalToResend, resendQueueOf } from '../../subscriptions/selection.ts';
 import type { DeliveryCalls } from './delivery-calls.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';
 import { outcomeNamed } from './item-states.ts';
@@ -63,15 +62,15 @@ export class SingleItems {
     position: ItemPosition,
     options: ResendOptions = {},
   ): Promise<ResendOutcome> {
-    const { name, orderKey } = subscription;
-    const { token, onRepeated, isOnlyOne = true } = options;
+    const { name } = subscription;
+    const { token, onRepeated } = options;
     const { partition } = position;
     const item = await this.#deps.items.find(position);
     const history = await this.#historyIn(name, position, async () => item);
     const refusal = refusalToResend(subscription, item, history?.outcome ?? null);
     if (refusal === 'not-found') return refusal;
-    const key = orderKey === undefined || item === null || 'contentExpired' in item ? '' : orderKeyOf(orderKey, item);
-    const args = { name, partition, id: idOf(position), mayReopen: refusal === null, key, isOnlyOne, token };
+    const key = item === null || 'contentExpired' in item ? '' : resendQueueOf(subscription, item, options);
+    const args = { name, partition, id: idOf(position), mayReopen: refusal === null, key, token };
     const reply = await this.#deps.masters.at(partition, 'resend', args);
     if (reply === 'finished') return refusal ?? 'not-found';
     if (reply !== 'repeated') return reply;

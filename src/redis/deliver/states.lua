@@ -305,11 +305,10 @@ local function reopen(item)
   postpone(item, { serial = serial, since = 0, uncounted = serial, silent = 0, isWanted = true, isResent = isResent }, AT_ONCE)
 end
 
--- finished -> waiting or queued. One that is resent alone does not wait for a later item that is parked, maybe for good.
-local function reopenInOrder(item, isOnlyOne)
+-- finished -> waiting or queued.
+local function reopenInOrder(item)
   local name = item.part.name
   local other = item.key ~= '' and firstInQueue(name, item.key)
-  if other and isOnlyOne and isAfter(other.id, item.id) and parkedAt(other.part, other.id) then item.key = '' end
   reopen(item)
   if item.key == '' then return end
   command('ZADD', queuesOf(name), 0, queueMemberOf(item))
