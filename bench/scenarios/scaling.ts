@@ -44,6 +44,7 @@ export const scaling: Scenario = {
         ];
         const comparison = { workshop, quotas, sizes, shareOfCore, durationMs: minutes * 60_000, say };
         const [many, one] = (await MEASURE[load](comparison)) as [Rate, Rate];
+        say(`${many.perSecond.toFixed(0)}, and ${one.perSecond.toFixed(0)} with 1 instance`);
         const isLevel = many.trend.isLevel && one.trend.isLevel;
         figures.push(...figuresOf(isLevel ? what : `${what}: DOES NOT COUNT, because memory or lag grew`, many, one));
         if (!isLevel) process.exitCode = 1;
@@ -57,11 +58,12 @@ export const scaling: Scenario = {
   },
 };
 
-const detailsOf = ({ details, trend: { first, last } }: Rate): Record<string, number> => ({
+const detailsOf = ({ details, trend: { first, last, maxLagSeconds } }: Rate): Record<string, number> => ({
   'memory of Redis in the first quarter, MB': first.memoryBytes / 1e6,
   'memory of Redis in the last quarter, MB': last.memoryBytes / 1e6,
-  'lag of the archive in the first quarter, s': first.lagSeconds,
-  'lag of the archive in the last quarter, s': last.lagSeconds,
+  'lowest lag of the archive in the first quarter, s': first.lagSeconds,
+  'lowest lag of the archive in the last quarter, s': last.lagSeconds,
+  'highest lag of the archive, s': maxLagSeconds,
   ...details,
 });
 

@@ -6,6 +6,7 @@ const MB = 1e6;
 
 test.each([
   ['both go up and down', (i: number) => [(30 + (i % 5) * 4) * MB, 5 + (i % 7) * 3], true],
+  ['the lag has a late peak and returns', (i: number) => [30 * MB, i > 75 && i < 97 ? 3 * (i - 73) : 8], true],
   ['only the index grows', (i: number) => [(30 + i * 0.12) * MB, 10], true],
   ['contents pile up', (i: number) => [(30 + i * 0.3) * MB, 10], false],
   ['the archive falls behind', (i: number) => [30 * MB, 10 + i / 2], false],
