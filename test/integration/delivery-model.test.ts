@@ -124,8 +124,8 @@ test.each<[string, fc.Arbitrary<Step>, number]>([
           await expectSame((deliveries) => deliveries.replay(subscription, items));
         } else if ('resend' in next && positions.length > 0) {
           const position = positions[next.resend % positions.length]!;
-          const order = [{ keepOrder: true }, { batch: 'a' }, {}][next.resend % 3];
-          await expectSame((deliveries) => deliveries.resend(subscription, position, order));
+          const options = [{ keepOrder: true }, { batch: 'a' }, {}][next.resend % 3];
+          await expectSame((deliveries) => deliveries.resend(subscription, position, options));
         } else if ('setAside' in next && positions.length > 0) {
           const position = positions[next.which % positions.length]!;
           await expectSame((deliveries) =>
