@@ -1,8 +1,8 @@
-// A histogram whose series can start at 0 without their buckets, which are 15 of the 17 lines of a series.
+// A histogram whose series can start at 0 without their finite buckets, which are 14 of the 17 lines of a series.
 import type { Histogram, Metric, Registry } from 'prom-client';
 
 export type SparseHistogram<L extends string> = Pick<Histogram<L>, 'observe' | 'zero'> & {
-  /** Shows `_sum` and `_count` as 0 until the first observation, which adds the buckets. */
+  /** Shows `_sum`, `_count` and the bucket `+Inf` as 0 until the first observation, which adds the other buckets. */
   readonly zeroCount: (labels: Readonly<Record<L, string>>) => void;
 };
 
@@ -16,9 +16,11 @@ export function makeSparse<L extends string>(histogram: Histogram<L>, registry: 
     const metric = await histogram.get();
     const totals = [`${name}_sum`, `${name}_count`];
     for (const { metricName, labels } of metric.values) if (metricName === totals[0]) unused.delete(keyOf(labels));
-    // Not even the bucket +Inf: if it alone had a 0, rate() would count the first requests as slower than every bound.
-    for (const labels of unused.values())
+    for (const labels of unused.values()) {
+      // The text format requires this bucket, and some collectors drop a histogram without it.
+      metric.values.push({ metricName: `${name}_bucket`, labels: { le: '+Inf', ...labels }, value: 0 });
       for (const metricName of totals) metric.values.push({ metricName, labels, value: 0 });
+    }
     return metric;
   };
   const reset = (): void => histogram.reset();

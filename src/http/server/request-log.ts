@@ -41,10 +41,12 @@ type SaveLog =
 const UNKNOWN_ROUTE = 'unknown';
 const OTHER_METHOD = 'other';
 
-/** The responses whose buckets a rule or a query of the manual reads. */
+const SERVER_ERRORS = [500, 503, 507];
+/** These start with all buckets. Rules read those of successes, and errors of saves come in bursts that would distort a quantile. */
 const TIMED_STATUSES: Readonly<Record<string, readonly number[]>> = {
-  'POST /v1/items': [200, 201, 409],
-  'POST /v1/sources/:source': [200, 201],
+  'POST /v1/items': [200, 201, 409, ...SERVER_ERRORS],
+  'POST /v1/items/batch': SERVER_ERRORS,
+  'POST /v1/sources/:source': [200, 201, ...SERVER_ERRORS],
 };
 
 /** Installs the hooks. Call it before any route is registered. */
@@ -99,7 +101,7 @@ export function recordRequest(
 /** rate() misses the first requests of a series that did not exist. So those that rules and dashboards read start at 0. */
 function startSeries({ httpRequestDuration }: CommonMetrics, method: string, route: string): void {
   const isInErrorBudget = route.startsWith('/v1/items') || route === '/v1/sources/:source';
-  for (const status of isInErrorBudget ? [500, 503, 507] : [500])
+  for (const status of isInErrorBudget ? SERVER_ERRORS : [500])
     httpRequestDuration.zeroCount(labelsOf(method, route, status));
   for (const status of TIMED_STATUSES[`${method} ${route}`] ?? [])
     httpRequestDuration.zero(labelsOf(method, route, status));

@@ -35,15 +35,23 @@ test('series that no alert needs begin with their first request', async () => {
   expect(await labels()).toContain('GET /v1/stats 200');
 });
 
-test('a series that alerts only count gets its buckets with its first request, and appears once', async () => {
+test('a series that alerts only count gets its finite buckets with its first request, and appears once', async () => {
   await using service = await createTestApp();
   const lines = async () =>
-    (await service.metrics.registry.metrics()).match(/^.*"POST",route="\/v1\/items",status_code="500".*/gm);
-  expect(await lines()).toEqual([expect.stringMatching(/_sum.* 0$/), expect.stringMatching(/_count.* 0$/)]);
-  service.items.onSave = () => Promise.reject(new Error('bug'));
-  await service.save('hello');
+    (await service.metrics.registry.metrics()).match(/^.*"GET",route="\/v1\/items",status_code="500".*/gm);
+  const atStart = [/_bucket\{le="\+Inf",.* 0$/, /_sum.* 0$/, /_count.* 0$/];
+  expect(await lines()).toEqual(atStart.map((line) => expect.stringMatching(line)));
+  service.items.onRead = () => Promise.reject(new Error('bug'));
+  await service.get('/v1/items');
   expect(await lines()).toHaveLength(17);
   expect((await lines())?.at(-1)).toMatch(/_count.* 1$/);
+});
+
+test('the errors of a save start with all buckets, so that a first outage distorts no quantile', async () => {
+  await using service = await createTestApp();
+  const text = await service.metrics.registry.metrics();
+  for (const route of ['/v1/items', '/v1/items/batch', '/v1/sources/:source'])
+    expect(text).toContain(`{le="0.1",method="POST",route="${route}",status_code="503"} 0`);
 });
 
 test('requests are counted by their route, without probes and without the methods that clients invent', async () => {
