@@ -6,6 +6,7 @@ import { keepPathInHeaders } from './access/forwarded.ts';
 import { checkHost } from './access/known-hosts.ts';
 import type { AppDeps, OpsDeps, StatusDeps } from './app-deps.ts';
 import { clientRoutes } from './clients/client-routes.ts';
+import { recordMisdirectedPosts } from './clients/misdirected-posts.ts';
 import { eventRoutes } from './events/event-routes.ts';
 import { accessRoutes } from './evidence/access-routes.ts';
 import { sourceRoutes } from './evidence/source-routes.ts';
@@ -44,6 +45,7 @@ export { urlOf } from './server/base-app.ts';
 async function prepareForClients(app: FastifyInstance, deps: AppDeps): Promise<() => void> {
   installResponseShare(app);
   keepPathInHeaders(app, deps);
+  recordMisdirectedPosts(app, deps.clients);
   const { corsOrigins, tracer } = deps;
   const beforeChecks = async () => (corsOrigins === null ? undefined : installCors(app, corsOrigins));
   return prepare(app, deps, { tracer, beforeChecks, onUnreadable: unreadableWebhooks(app, deps) }, () => [

@@ -109,3 +109,21 @@ test('the metrics tell clients apart, on their port only for an operator', async
   expect(text).toContain('client_saves_total{client="nightly",outcome="invalid"} 0');
   expect(await scrapeAs('shop')).toMatch(/^(?!.*buggy).*item_saves_total/s);
 });
+
+test('a post with a wrong URL or method counts for its API key, unlike other requests that find no route', async () => {
+  const send = async (method: string, path: string, headers: Record<string, string> = headersOf('tenant')) =>
+    (await fetch(url + path, { method, headers })).text();
+  await send('POST', '/api/items', {});
+  await send('GET', '/v1/item');
+  await send('POST', '/v1/stats');
+  await send('PUT', '/v1/setup/subscription/items');
+  await send('POST', '/v1/item?token=secret');
+  await send('PUT', '/v1/items/batch');
+  await expect
+    .poll(() => as('tenant').client('tenant').rejections())
+    .toMatchObject([
+      { status: 405, count: 1, detail: 'it was sent as PUT /v1/items/batch; use POST /v1/items/batch' },
+      { status: 404, count: 1, detail: 'it was sent as POST /v1/item; use POST /v1/items' },
+    ]);
+  expect(await scrapeAs('admin')).toContain('client_saves_total{client="_unknown",outcome="invalid"} 3');
+});
