@@ -1,17 +1,22 @@
 // The series of clients stay few, and follow the key file.
 import type { FastifyRequest } from 'fastify';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { createKey, EMPTY_KEY_FILE, type KeyRecord } from '../../../../src/access/key-file.ts';
+import { Recorder } from '../../../../src/evidence/recorder.ts';
+import type { EvidenceStore } from '../../../../src/evidence/store.ts';
 import { unauthorized } from '../../../../src/http/access/authentication.ts';
 import { ClientWatch } from '../../../../src/http/clients/client-watch.ts';
 import { MetricSet } from '../../../../src/observability/metric-set.ts';
+import { useFakeTime } from '../../../support/fake-time.ts';
+import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 
 const WANTED = { client: 'job', scopes: ['items:write'], expiresAt: null };
 const first = createKey(EMPTY_KEY_FILE, { ...WANTED, expectEvery: '26h' }, new Date());
 
-function watching(keys: readonly KeyRecord[]) {
+function watching(keys: readonly KeyRecord[], store = NO_EVIDENCE) {
+  useFakeTime();
   const clientSaves = new MetricSet().counter('saves', 'Saves.', { client: [], outcome: [] });
-  const watch = new ClientWatch({ clientSaves }, { count: () => {}, rejected: () => {} });
+  const watch = new ClientWatch({ clientSaves }, new Recorder(store, Date.now));
   watch.useKeys(keys);
   return { watch, series: async () => (await clientSaves.get()).values };
 }
@@ -19,7 +24,7 @@ function watching(keys: readonly KeyRecord[]) {
 test('a thousand clients have about 800 series, and the last one is named when it is rejected', async () => {
   const keys = Array.from({ length: 1_000 }, (_, n) => ({ ...first.record, id: `${n}`, client: `c${n}` }));
   const { watch, series } = watching(keys);
-  const requests = keys.map(({ client }) => ({ caller: { client } }) as FastifyRequest);
+  const requests = keys.map(({ client }) => ({ caller: { client }, headers: {}, id: 'a' }) as FastifyRequest);
   for (const request of requests) watch.accepted(request, 1, 0);
   for (const request of requests.toReversed()) watch.answered(request, [{ status: 422, code: 'validation-failed' }]);
   const all = await series();
@@ -33,7 +38,22 @@ test('a thousand clients have about 800 series, and the last one is named when i
 test('after a rotation, a client is still expected, and is named if it sends its revoked API key', async () => {
   const { watch, series } = watching(first.file.keys);
   watch.useKeys([createKey(first.file, WANTED, new Date()).record]);
-  watch.rejected({ caller: null, headers: { authorization: `Bearer ${first.key}` } } as FastifyRequest, unauthorized());
+  watch.rejected(
+    { caller: null, id: 'a', headers: { authorization: `Bearer ${first.key}` } } as FastifyRequest,
+    unauthorized(),
+  );
   expect(await series()).toContainEqual({ labels: { client: 'job', outcome: 'invalid' }, value: 1 });
   expect(watch.known.get('job')?.expectEveryMs).toBe(26 * 3_600_000);
+});
+
+test('all posts of a second share one write to Redis, and a quiet second has none', async () => {
+  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
+  const { watch } = watching(first.file.keys, { ...NO_EVIDENCE, addTallies });
+  for (let n = 0; n < 20; n++) {
+    watch.accepted({ caller: { client: 'job' } } as FastifyRequest, 1, 0);
+    await vi.advanceTimersByTimeAsync(100);
+  }
+  await vi.advanceTimersByTimeAsync(10_000);
+  const second = [{ counts: [{ counts: [10, 0] }] }];
+  expect(addTallies.mock.calls).toMatchObject([second, second]);
 });
