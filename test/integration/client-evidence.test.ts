@@ -110,9 +110,10 @@ test('the metrics tell clients apart, on their port only for an operator', async
   expect(await scrapeAs('shop')).toMatch(/^(?!.*buggy).*item_saves_total/s);
 });
 
+const send = async (method: string, path: string, headers: Record<string, string> = headersOf('tenant')) =>
+  (await fetch(url + path, { method, headers })).text();
+
 test('a post with a wrong URL or method counts for its API key, unlike other requests that find no route', async () => {
-  const send = async (method: string, path: string, headers: Record<string, string> = headersOf('tenant')) =>
-    (await fetch(url + path, { method, headers })).text();
   await send('POST', '/api/items', {});
   await send('GET', '/v1/item');
   await send('POST', '/v1/stats');
