@@ -56,7 +56,9 @@ const NETWORKS: Readonly<Record<string, string>> = {
 };
 const PRELOADED = ['source-address.ts', 'shifted-clock.ts', 'watched-thread.ts'];
 /** A push needs 25 of its `concurrency` for each instance, and 1.1.0 allows no more than 100. */
-const SCALED = { instances: 4, concurrency: 100, archivers: 3, threads: 2 };
+const SCALED = { instances: 4, concurrency: 100, archivers: 3 };
+/** A stop under a backlog gets the time that it has in production. */
+const SCALED_ARCHIVER = { SEAL_THREADS: '2', SHUTDOWN_GRACE_MS: '15000' };
 
 export class System implements AsyncDisposable {
   readonly stack: ChaosStack;
@@ -122,7 +124,7 @@ export class System implements AsyncDisposable {
       },
       archivers: archive === null ? 0 : 1,
       ...(trims ? { archivers: 2, archiverMain: 'chaos/system/archiver/main.ts' } : {}),
-      ...(scales ? { archivers: SCALED.archivers, archiverEnv: { SEAL_THREADS: `${SCALED.threads}` } } : {}),
+      ...(scales ? { archivers: SCALED.archivers, archiverEnv: SCALED_ARCHIVER } : {}),
       ...(given.mixesReleases === true ? { launcher: mixedLauncher(dir) } : {}),
       keeperEnv: preloads(dir),
       ...(control !== undefined && OF_INSTANCES.includes(control) ? { main: 'chaos/controls/instance.ts' } : {}),
