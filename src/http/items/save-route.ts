@@ -35,7 +35,7 @@ export function saveRoute(app: FastifyInstance, deps: AppDeps): void {
       const sender = senderOfClient(request);
       await awaitTurn(deps.turns, sender, request.body?.length ?? 0, reply);
       const item = readItem(request.body, deps);
-      // An item over today's limits still gets its 409 if an earlier release has saved it.
+      // A content with too many levels still gets its 409 if it is saved already.
       await rejectIfNew(item, source, deps);
       const identity = identityOf(item, source);
       const outcome = await saveItem(
