@@ -83,7 +83,8 @@ provide_short_install() {
   if ! is_current; then
     say 'Installing the npm packages of the service (once).'
     run_npm ci --workspaces --ignore-scripts
-  elif [ -e client/dist/index.js ]; then
+  elif [ -e client/dist/index.js ] || [ "$1" = --packages ]; then
+    # The operator's scripts need no client. After "npm ci --omit=dev", its build would reinstall under a running service.
     return
   fi
   # The examples import the built client.
@@ -122,7 +123,7 @@ provide_node() {
 if [ "${1:-}" != --programs ]; then
   case " $* " in *' --short '* | *' --or-build '*) is_short=yes ;; *) is_short='' ;; esac
   # Whoever has the packages of the tests keeps them after an update.
-  if [ -n "$is_short" ] && ! has_test_packages; then provide_short_install; else provide_full_install; fi
+  if [ -n "$is_short" ] && ! has_test_packages; then provide_short_install "$1"; else provide_full_install; fi
   provide_node "${1:-}"
 fi
 [ "${1:-}" != --packages ] || exit 0

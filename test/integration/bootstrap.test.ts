@@ -82,6 +82,13 @@ test('builds the client of the examples if the first start was interrupted befor
   expect(stepsOf('up')).toEqual(SHORT_INSTALL.slice(1));
 });
 
+test("an operator's script builds nothing in an installation without the client", () => {
+  const { stepsOf, dir } = freshClone();
+  stepsOf('up');
+  rmSync(join(dir, 'client/dist'), { recursive: true });
+  expect(stepsOf('key')).toEqual([]);
+});
+
 test('the tests add their packages without deleting those of a running service, and keep them', () => {
   const { stepsOf, outdate } = freshClone();
   stepsOf('up');
