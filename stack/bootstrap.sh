@@ -91,12 +91,21 @@ provide_short_install() {
   run_npm run prepare --workspace client
 }
 
+# Redlock writes a "v" before its version. npm takes that for another version, and removes the package while it adds others.
+keep_redlock() {
+  manifest=node_modules/redlock/package.json
+  grep -qs '"version": "v' $manifest || return 0
+  sed 's/"version": "v/"version": "/' $manifest >$manifest.new
+  mv $manifest.new $manifest
+}
+
 provide_full_install() {
   if ! is_current; then
     say 'Installing the npm packages (once).'
     run_npm ci
   elif ! has_test_packages; then
     say 'Installing the npm packages of the tests (once).'
+    keep_redlock
     # The service may be running: npm ci would delete its packages, and the script "prepare" its build.
     run_npm install --no-save --ignore-scripts
     # Tests read the built console.

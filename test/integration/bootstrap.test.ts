@@ -98,6 +98,15 @@ test('the tests add their packages without deleting those of a running service, 
   expect(stepsOf('up')).toEqual(['ci']);
 });
 
+test('npm finds the locked version of Redlock, and so leaves it to a service that is starting', () => {
+  const { stepsOf, dir } = freshClone();
+  stepsOf('up');
+  mkdirSync(join(dir, 'node_modules/redlock'));
+  writeFileSync(join(dir, 'node_modules/redlock/package.json'), '{ "version": "v5.0.0-beta.2" }');
+  bootstrap(['--packages'], { ...INSTALLERS, npm: 'cp node_modules/redlock/package.json found' }, {}, dir);
+  expect(JSON.parse(readFileSync(join(dir, 'found'), 'utf8'))).toEqual({ version: '5.0.0-beta.2' });
+});
+
 test.runIf(process.platform === 'linux')('no second installation can begin during one', () => {
   const { dir } = bootstrap(['--packages'], { npm: 'flock -n stack/bootstrap.sh true || touch locked' });
   expect(existsSync(join(dir, 'locked'))).toBe(true);
