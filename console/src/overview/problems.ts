@@ -65,7 +65,7 @@ export function problemsIn(states: readonly WithProblems[]): OpenProblem[] {
   const stopped = new Set(all.filter(({ kind }) => kind === 'subscription-stopped').map(({ name }) => name));
   return all
     .filter(({ kind, name }) => !EFFECTS.has(kind) || !stopped.has(name))
-    .toSorted((a, b) => rankOf(a) - rankOf(b));
+    .toSorted((a, b) => rankOf(a) - rankOf(b) || toneOf(a).localeCompare(toneOf(b)));
 }
 
 /** The states of subscriptions and sources are newer than the status, and also come with keys that may not see that. */

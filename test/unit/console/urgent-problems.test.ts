@@ -8,7 +8,7 @@ const having = (...kinds: string[]) => kinds.map((kind) => ({ problems: [{ kind,
 const of = (name: string, ...kinds: string[]) => ({ problems: kinds.map((kind) => ({ kind, name }) as OpenProblem) });
 
 test('a handler that is down comes first, and rejected requests last', () => {
-  const subscriptions = having('items-parked', 'items-missed', 'items-failing', 'subscription-stopped');
+  const subscriptions = having('items-parked', 'items-failing', 'items-missed', 'subscription-stopped');
   const sources = having('source-rejections', 'unknown-source', 'source-quiet', 'source-rejected', 'source-repeats');
   expect(byUrgency(subscriptions, sources).map(({ kind }) => kind)).toEqual([
     'subscription-stopped',
