@@ -1,4 +1,5 @@
 // Keeps the receivers of the push workers up to date: those of the subscriptions file, and the stored ones.
+import { existsSync } from 'node:fs';
 import type { SetupKeys } from '../access/setup-key.ts';
 import type { ReadFile } from '../config/json-file.ts';
 import { type Mistake, readReceivers, type Receiver, signersIn } from '../outgoing/read-receivers.ts';
@@ -55,6 +56,8 @@ export function openReceivers(
     use(receivers);
   };
   const read = (file: string, readFile: ReadFile): Receivers => {
+    // An error is reported under the name of the file that was read first.
+    if (path !== undefined && existsSync(path)) readFile(path);
     fileSigners = readSigners(sources, readFile, fileSigners);
     if (path === undefined) return new Map();
     const receivers = readReceivers({ subscriptions: file, sources, signers: fileSigners, allowsLoopback }, readFile);
