@@ -163,7 +163,7 @@ test('the service starts everything, rebuilds Redis from its archive, and brings
 test('under load, its archiver seals on threads', async () => {
   const port = await (await opened(Ports.reserve())).get('nginx');
   const options = { cwd: project.dir, env: { ...process.env, PATH, SEAL_THREADS: '2' } };
-  const up = spawnForTest('npx', ['item-integration', 'up', '--port', `${port}`, '--data', 'busy'], options);
+  const up = spawnForTest('npx', ['item-integration', 'up', '--port', `${port}`, '--keep', 'busy'], options);
   const url = `http://127.0.0.1:${port}`;
   await expect.poll(async () => (await fetch(`${url}/readyz`).catch(() => null))?.ok).toBe(true);
   const log = (): string => readFileSync(join(project.dir, 'busy/logs/archiver-1.log'), 'utf8');
