@@ -183,12 +183,11 @@ groups:
           summary: A source rejects all webhooks. Its sender may stop sending them.
           description: Compare the secret and `verify` with the settings of the sender. Then accept the rejected webhooks in the console, or with `items accept SOURCE`.
           runbook_url: docs/runbook.md#sourcerejected
-      # The problem client-rejected has the same numbers.
+      # The problem client-rejected has the same numbers. Any `for` would add a whole minute at the default evaluation interval.
       - alert: ClientRejected
         expr: |
           round(sum by (client) (increase(client_saves_total{job="items", outcome="invalid"}[5m])))
             >= clamp_min(0.01 * sum by (client) (increase(client_saves_total{job="items"}[5m])), 3)
-        for: 25s
         labels: { severity: ticket }
         annotations:
           summary: An API client keeps being rejected, so some of its items are not saved.
