@@ -1,5 +1,6 @@
 // The queries of the manual in a real Prometheus, after known traffic, and while one instance hangs.
 import { execFileSync, spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -8,7 +9,7 @@ import { ROOT } from '../../stack/root.ts';
 import { dockerAnswers } from '../support/compose.ts';
 import { atEnd, opened, spawnForTest } from '../support/ending.ts';
 import { openStack } from '../support/open-stack.ts';
-import { SECRET, startReceiver } from '../support/push.ts';
+import { startReceiver } from '../support/push.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
@@ -44,7 +45,7 @@ async function startPrometheus(target: string) {
   return async (query = '') => ask(query, String((await ask('max(timestamp(up))'))['']));
 }
 
-/** Three clients, a source, and subscriptions of that source. `steady` and `slow` get their responses after 1.1 and 5 s. */
+/** Three clients, a source, and pushes of that source. `steady` and `slow` get their responses after 1.1 and 5 s. */
 async function startService() {
   const cwd = temporaryFolder('dashboard');
   mkdirSync(join(cwd, 'keys'));
@@ -63,12 +64,18 @@ async function startService() {
   const pull = { sources: ['shop'], from: 'beginning', retryAfter: ['1h'] };
   const push = (name: string, timeoutSeconds: number) => ({
     ...pull,
-    push: { url: `${receiver.url}/${name}`, secretFile: 'push.secret', allow: ['127.0.0.1'], timeoutSeconds },
+    push: { url: `${receiver.url}/${name}`, secretFile: `${name}.secret`, allow: ['127.0.0.1'], timeoutSeconds },
   });
-  write('push.secret', SECRET);
+  for (const name of ['picky', 'steady', 'slow'])
+    write(`${name}.secret`, `whsec_${randomBytes(32).toString('base64')}`);
   write('shop.secret', TOKEN);
   const sources = { shop: { verify: { scheme: 'token', in: 'header:x-token', secretFile: 'shop.secret' } } };
-  const subscriptions = { idle: pull, picky: push('picky', 15), steady: push('steady', 3), slow: push('slow', 7) };
+  const subscriptions = {
+    idle: { from: 'beginning' },
+    picky: push('picky', 15),
+    steady: push('steady', 3),
+    slow: push('slow', 7),
+  };
   const env = {
     API_KEYS_FILE: join(cwd, 'keys/api-keys.json'),
     SOURCES_FILE: write('sources.json', JSON.stringify({ sources })),
@@ -111,27 +118,25 @@ test.skipIf(!canRun)('the queries show what has happened (needs Docker or promet
   await post('/v1/sources/shop', {}, { 'x-token': 'wrong' });
 
   await poll(() => valuesOf('sum(push_attempts_total)')).toEqual({ '': 12 });
-  await poll(() => countsOf(backlog, 1)).toEqual({ 'unread idle': 4, 'waiting picky': 1 });
-  expect(await countsOf(items)).toEqual({ saved: 10, duplicate: 3, invalid: 4 });
-  expect(await countsOf(clients)).toEqual({
+  await poll(() => countsOf(backlog, 1)).toEqual({ 'unread idle': 10, 'waiting picky': 1 });
+  expect.soft(await countsOf(items)).toEqual({ saved: 10, duplicate: 3, invalid: 4 });
+  expect.soft(await countsOf(clients)).toEqual({
     'crm saved': 5,
     'crm duplicate': 2,
     'billing invalid': 3,
     'nightly saved': 1,
   });
-  expect(await countsOf(webhooks)).toEqual({ 'saved shop': 4, 'duplicate shop': 1, 'invalid shop': 1 });
+  expect.soft(await countsOf(webhooks)).toEqual({ 'saved shop': 4, 'duplicate shop': 1, 'invalid shop': 1 });
   // The bounds of a bucket differ by up to this factor.
   const asMeasured = between(0.001, 2.5 * longestSeconds);
-  expect(await valuesOf(latency)).toEqual({ '/v1/items': asMeasured, '/v1/sources/:source': asMeasured });
-  expect(await countsOf(errors)).toEqual({});
-  expect(await valuesOf(failedPushes)).toEqual({ picky: expect.closeTo(0.25), steady: 0, slow: 0 });
+  expect.soft(await valuesOf(latency)).toEqual({ '/v1/items': asMeasured, '/v1/sources/:source': asMeasured });
+  expect.soft(await countsOf(errors)).toEqual({});
+  expect.soft(await valuesOf(failedPushes)).toEqual({ picky: expect.closeTo(0.25), steady: 0, slow: 0 });
   const p95 = { picky: between(0, 1), steady: between(1, 2), slow: between(4.9, 7.5) };
-  expect(await valuesOf(handlers)).toEqual(p95);
-  expect(await Promise.all(queriesIn('docs/push.md').map((query) => valuesOf(query)))).toEqual([
-    p95,
-    { slow: 1 },
-    { picky: expect.closeTo(0.25) },
-  ]);
+  expect.soft(await valuesOf(handlers)).toEqual(p95);
+  expect
+    .soft(await Promise.all(queriesIn('docs/push.md').map((query) => valuesOf(query))))
+    .toEqual([p95, { slow: 1 }, { picky: expect.closeTo(0.25) }]);
 
   // Each in turn, because one of them collects the metrics.
   const scrapes = async () => (await valuesOf('sum(count_over_time(scrape_samples_scraped[1h]))'))[''] ?? 0;
@@ -144,14 +149,14 @@ test.skipIf(!canRun)('the queries show what has happened (needs Docker or promet
     await afterScrapes(1);
     instance.pause();
     await afterScrapes(2);
-    expect(await valuesOf('sum by (instance) (up == 0)')).toEqual({ [name]: 0 });
-    expect(await valuesOf(processes)).toEqual({ ...ALL, items: 1 });
+    expect.soft(await valuesOf('sum by (instance) (up == 0)')).toEqual({ [name]: 0 });
+    expect.soft(await valuesOf(processes)).toEqual({ ...ALL, items: 1 });
     instance.resume();
     await poll(() => valuesOf(stalls)).toMatchObject({ [`${name} items`]: between(9, 30) });
   }
-  expect(await valuesOf('min(min_over_time(scrape_samples_scraped[1h])) > bool 0')).toEqual({ '': 1 });
+  expect.soft(await valuesOf('min(min_over_time(scrape_samples_scraped[1h])) > bool 0')).toEqual({ '': 1 });
 
   await Promise.all(stack.redis.nodes.map((node) => node.kill()));
-  expect(await save('crm', { content: 'j' })).toBe(503);
+  expect.soft(await save('crm', { content: 'j' })).toBe(503);
   await poll(() => countsOf(errors)).toEqual({ '/v1/items 503': 1 });
 });

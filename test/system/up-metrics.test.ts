@@ -23,6 +23,8 @@ test.each([
 
   const response = await fetch(`${statusUrl}/metrics`);
   expect(response.headers.get('content-encoding')).toBe('gzip');
-  const instances = jobs.filter((job) => job === 'items').length;
-  expect(readSeries(await response.text()).size).toBeLessThan(1_500 * instances);
+  const series = readSeries(await response.text()).keys();
+  const byProcess = Map.groupBy(series, (name) => /instance="[^"]*"/.exec(name)?.[0]);
+  expect(byProcess.size).toBe(jobs.length);
+  for (const own of byProcess.values()) expect(own.length).toBeLessThan(1_500);
 });
