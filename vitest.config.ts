@@ -14,8 +14,8 @@ process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.c
 const WAITS = { testTimeout: 300_000, hookTimeout: 900_000, expect: { poll: { timeout: 120_000 } } };
 
 /**
- * These measure CPU time, expect no alert about latency, or start two sets or three Docker engines. Or they use Chromium,
- * which loses its requests whenever a container adds a network interface.
+ * These measure CPU time, send bursts, expect no alert about latency, or start two sets or three Docker engines. Or they use
+ * Chromium, which loses its requests whenever a container adds a network interface.
  */
 const ALONE = [
   'compose-operations',
@@ -27,6 +27,7 @@ const ALONE = [
   'docs-page',
   'packages',
   'proxies',
+  'same-traffic*',
   'save-cost',
   'status-page',
   'three-machines*',

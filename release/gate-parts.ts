@@ -59,7 +59,7 @@ export const TESTS: readonly Part[] = [
 
 export const GATE: readonly Part[] = [
   ...TESTS,
-  testFiles(['slow-alone'], ['test/slow/packages.test.ts']),
+  testFiles(['slow-alone'], ['test/slow/same-traffic.test.ts', 'test/slow/packages.test.ts']),
   chaos('--only', GATE_SCENARIOS),
   chaos('--only', ['master-kill'], 3),
   chaos('--control', GATE_CONTROLS),

@@ -1,12 +1,15 @@
 // A TCP relay on loopback, as a name in DNS or as the link between two nodes.
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 export class Relay implements Disposable {
   /** The port that new connections lead to. Open ones stay where they are, as after a change in DNS. Null refuses them. */
   to: number | null;
   /** The ports for the next connections, in place of `to`, as from DNS caches that expire at different times. */
   readonly next: number[] = [];
+  /** How much longer a round trip takes. */
+  delayMs = 0;
   readonly #server = createServer((socket) => this.#accept(socket));
   readonly #sockets = new Set<Socket>();
   #isHeld = false;
@@ -63,7 +66,13 @@ export class Relay implements Disposable {
 
   #forward(from: Socket, to: Socket): void {
     this.#sockets.add(from.setNoDelay(true));
-    from.on('data', (bytes) => to.write(bytes));
+    let delayed: Promise<unknown> | undefined;
+    from.on('data', (bytes) => {
+      const due = this.delayMs === 0 ? undefined : sleep(this.delayMs / 2);
+      if (due === undefined && delayed === undefined) to.write(bytes);
+      // Keeps the order when the delay gets shorter.
+      else delayed = Promise.all([delayed, due]).then(() => to.write(bytes));
+    });
     from.on('error', () => {});
     from.on('close', () => {
       this.#sockets.delete(from);

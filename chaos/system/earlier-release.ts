@@ -15,12 +15,18 @@ export const isEarlier = ({ name }: { readonly name: string }): boolean => EARLI
 export const hasEarlierRelease = (): boolean =>
   spawnSync('git', ['cat-file', '-e', `${COMMIT}^{commit}`], { cwd: ROOT }).status === 0;
 
-export function mixedLauncher(dir: string): Launcher {
+/** Puts the code of a commit into a new folder in `dir`, and returns that folder. */
+export function unpackRelease(commit: string, dir: string): string {
   const checkout = join(dir, 'earlier-release');
   mkdirSync(checkout);
-  const input = execFileSync('git', ['archive', COMMIT, ':!test'], { cwd: ROOT, maxBuffer: 2 ** 28 });
+  const input = execFileSync('git', ['archive', commit, ':!test'], { cwd: ROOT, maxBuffer: 2 ** 28 });
   execFileSync('tar', ['-xf', '-'], { cwd: checkout, input });
   symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
+  return checkout;
+}
+
+export function mixedLauncher(dir: string): Launcher {
+  const checkout = unpackRelease(COMMIT, dir);
   const launcher = new LocalLauncher(join(dir, 'logs'));
   return { start: (command) => launcher.start(isEarlier(command) ? { ...command, dir: checkout } : command) };
 }

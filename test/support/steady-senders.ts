@@ -18,7 +18,7 @@ function repeat(step: () => Promise<void>): () => Promise<void> {
   });
 }
 
-type Delivery = { readonly receipt: string; readonly item: { readonly id: string } };
+type Delivery = { readonly receipt: string; readonly item: { readonly id: string; readonly content: unknown } };
 type Answer = { readonly id?: string; readonly deliveries?: readonly Delivery[] };
 
 /** Status 0: there was no response. */

@@ -1,0 +1,104 @@
+// Gives two versions the same traffic, one after the other, and compares what became of each event.
+import { expect } from 'vitest';
+import { waitFor } from '../../../stack/wait.ts';
+import { postJson } from '../steady-senders.ts';
+import { deploy, type Deployment } from './deployment.ts';
+import { type Content, TRAFFIC } from './traffic.ts';
+
+const OUTCOMES = ['acknowledged', 'saved once', 'pulled', 'pushed', 'pushed in order'] as const;
+
+/** The names of the events with each outcome. */
+type Outcomes = Readonly<Record<(typeof OUTCOMES)[number], ReadonlySet<string>>>;
+
+const SENT = Object.values(TRAFFIC).flatMap(({ contents }) => contents);
+const NAME_OF_JSON = new Map(SENT.map((content) => [JSON.stringify(content), content.name]));
+
+/** Leaves out contents that are not as they were sent. */
+const namesOf = (contents: readonly unknown[]): string[] =>
+  contents.flatMap((content) => NAME_OF_JSON.get(JSON.stringify(content)) ?? []);
+
+/** A line for each outcome that events had only with the former commit. The later one is this checkout by default. */
+export async function lossesSince(formerCommit: string, laterCommit?: string): Promise<string[]> {
+  const [former, later] = [await outcomesOf(formerCommit), await outcomesOf(laterCommit)];
+  const rows = Object.entries(TRAFFIC).map(([kind, { contents }]) => {
+    const sent = new Set(namesOf(contents));
+    const counts = OUTCOMES.map((outcome) => {
+      const [before, after] = [sent.intersection(former[outcome]), sent.intersection(later[outcome])];
+      return { outcome, text: `${outcome} ${before.size}/${after.size}`, lost: [...before.difference(after)] };
+    });
+    console.log(`${kind}, ${sent.size} events, former/later: ${counts.map(({ text }) => text).join(', ')}`);
+    return { kind, counts, isVoid: sent.isDisjointFrom(former['saved once']) };
+  });
+  const unproved = [
+    ...rows.filter(({ isVoid }) => isVoid).map(({ kind }) => kind),
+    ...OUTCOMES.filter((outcome) => former[outcome].size === 0),
+  ];
+  expect(unproved, 'the former release leaves nothing to compare').toEqual([]);
+  return rows.flatMap(({ kind, counts }) =>
+    counts
+      .filter(({ lost }) => lost.length > 0)
+      .map(({ outcome, lost }) => `${kind}: ${lost.length} no longer ${outcome}, such as ${lost[0]}`),
+  );
+}
+
+async function outcomesOf(commit: string | undefined): Promise<Outcomes> {
+  await using deployment = await deploy(commit);
+  const { client, pushes } = deployment;
+  const acknowledged: Content[] = [];
+  for (const [kind, { contents, send }] of Object.entries(TRAFFIC)) {
+    acknowledged.push(...(await send(deployment, contents)));
+    await waitFor(() => !deployment.isHolding(), { what: `the held webhooks of ${kind} were not saved` });
+  }
+  await recoverRejected(deployment);
+  const pulled = await deliverAll(deployment);
+  const stored = (await Array.fromAsync(client.list())).flatMap(({ items }) => items.map(({ content }) => content));
+  const copies = Map.groupBy(namesOf(stored), (name) => name).values();
+  const pushed = new Set(namesOf(pushes.map(({ body }) => (JSON.parse(String(body)) as { content: unknown }).content)));
+  return {
+    acknowledged: new Set(namesOf(acknowledged)),
+    'saved once': new Set(copies.flatMap((names) => (names.length === 1 ? names : []))),
+    pulled: new Set(namesOf(pulled)),
+    pushed,
+    'pushed in order': inOrder([...pushed]),
+  };
+}
+
+/** A rejected webhook counts as kept only if it can be saved after its secret is corrected. */
+async function recoverRejected({ client, correctSecret }: Deployment): Promise<void> {
+  correctSecret();
+  await waitFor(async () => (await client.source('rotated').acceptKept()).invalid === 0, {
+    what: 'the corrected secret did not apply',
+    everyMs: 250,
+  });
+}
+
+/** Pulls until no subscription has an unfinished item, and returns the pulled contents. */
+async function deliverAll({ client, url }: Deployment): Promise<unknown[]> {
+  const pulled: unknown[] = [];
+  let done: string[] = [];
+  async function isFinished(): Promise<boolean> {
+    const { body } = await postJson(`${url}/v1/subscriptions/pulled/pull`, JSON.stringify({ max: 100, done }));
+    const deliveries = body?.deliveries ?? [];
+    pulled.push(...deliveries.map(({ item }) => item.content));
+    done = deliveries.map(({ receipt }) => receipt);
+    if (done.length > 0) return false;
+    const unfinished = (await client.subscriptions()).filter(({ oldestUnfinishedAt }) => oldestUnfinishedAt !== null);
+    // It becomes the cause of the timeout.
+    if (unfinished.length > 0) throw new Error(JSON.stringify(unfinished));
+    return true;
+  }
+  await waitFor(isFinished, { what: 'the deliveries did not end', everyMs: 20 });
+  return pulled;
+}
+
+/** The changes that have overtaken no earlier change of their order. */
+function inOrder(arrivals: readonly string[]): Set<string> {
+  const latest = new Map<string, number>();
+  const names = new Set<string>();
+  for (const { name, order } of SENT) {
+    if (order === undefined || arrivals.indexOf(name) < (latest.get(order) ?? 0)) continue;
+    latest.set(order, arrivals.indexOf(name));
+    names.add(name);
+  }
+  return names;
+}

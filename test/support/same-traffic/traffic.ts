@@ -1,0 +1,129 @@
+// The seeded traffic that each version gets. No sender retries, so whatever is refused is lost.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isAcknowledged, send } from '../../../bench/burst.ts';
+import { event } from '../../../stack/events.ts';
+import { waitFor } from '../../../stack/wait.ts';
+import { postBatch, statusOfPost } from '../http-load.ts';
+import { hmac } from '../senders.ts';
+import type { Deployment, SourceName } from './deployment.ts';
+
+/** As GitHub does. */
+const GIVE_UP_MS = 10_000;
+
+export type Content = { readonly name: string; readonly order?: string; readonly data: unknown };
+
+type Traffic = {
+  readonly contents: readonly Content[];
+  /** Returns the acknowledged ones. */
+  readonly send: (to: Deployment, contents: readonly Content[]) => Promise<Content[]>;
+};
+
+const events = (name: string, count: number, kind: Parameters<typeof event>[1]): Content[] =>
+  Array.from({ length: count }, (_, n) => ({ name: `${name}-${n}`, data: JSON.parse(event(n, kind).body) as unknown }));
+
+/** Changes of one order, which its handler must get one after the other. */
+const changes = (order: string, count: number): Content[] =>
+  events(order, count, 'small').map(({ name, data }) => ({ name, order, data }));
+
+function large(name: string, bytes: number): Content {
+  const data = Array.from({ length: bytes / 40 }, (_, n) => `vendor/lib/generated/file-${10_000_000 + n}.js`);
+  return { name: `${name}-${bytes}`, data };
+}
+
+/** Signs a webhook, and returns the function that sends it. Signing during a burst would spread the burst out. */
+function webhook({ port }: Deployment, source: SourceName, content: Content | Content[]): () => Promise<Content[]> {
+  const [body, contents] = [JSON.stringify(content), [content].flat()];
+  const head = [
+    `POST /v1/sources/${source} HTTP/1.1`,
+    `host: 127.0.0.1:${port}`,
+    'connection: close',
+    'content-type: application/json',
+    `content-length: ${Buffer.byteLength(body)}`,
+    `x-github-delivery: ${contents[0]?.name}`,
+    `x-hub-signature-256: sha256=${hmac(body)}`,
+  ];
+  const request = Buffer.from([...head, '', body].join('\r\n'));
+  return async () => (isAcknowledged(await send(port, request, GIVE_UP_MS)) ? contents : []);
+}
+
+async function burst(to: Deployment, source: SourceName, contents: readonly Content[], gapMs = 0): Promise<Content[]> {
+  const posts = contents.map((content) => webhook(to, source, content));
+  return (await Promise.all(posts.map((post, n) => sleep(n * gapMs).then(post)))).flat();
+}
+
+async function inTurn<T>(parts: readonly T[], post: (part: T) => Promise<Content[]>): Promise<Content[]> {
+  const acknowledged: Content[] = [];
+  for (const part of parts) acknowledged.push(...(await post(part)));
+  return acknowledged;
+}
+
+/** A short list after a long one, which it could overtake. */
+const twoLists = (to: Deployment, contents: readonly Content[]): Promise<Content[]> =>
+  inTurn([contents.slice(0, -1), contents.slice(-1)], (list) => webhook(to, 'orders', list)());
+
+function withLateRedis({ toRedis }: Deployment, delayMs: number, work: () => Promise<Content[]>): Promise<Content[]> {
+  toRedis.delayMs = delayMs;
+  return work().finally(() => (toRedis.delayMs = 0));
+}
+
+async function withoutRedis({ toRedis, url }: Deployment, work: () => Promise<Content[]>): Promise<Content[]> {
+  const { to: port } = toRedis;
+  toRedis.reset(null);
+  const isNoticed = async () => (await (await fetch(`${url}/readyz`)).text()).includes('"storeReachable":false');
+  await waitFor(isNoticed, { what: 'the outage was not noticed' });
+  return await work().finally(() => toRedis.reset(port));
+}
+
+/** In the order of sending. The burst comes first, because a process that has just started is slowest. */
+export const TRAFFIC: Readonly<Record<string, Traffic>> = {
+  'a short burst': {
+    contents: events('burst', 1_000, 'code'),
+    send: (to, contents) => burst(to, 'code', contents),
+  },
+  'a burst with a wrong secret': {
+    contents: events('rejected', 300, 'payments'),
+    send: (to, contents) => burst(to, 'rotated', contents),
+  },
+  'large bodies with a wrong secret': {
+    contents: [500_000, 2_000_000].map((bytes) => large('large-rejected', bytes)),
+    send: (to, contents) => inTurn(contents, (content) => webhook(to, 'rotated', content)()),
+  },
+  'single posts, each twice': {
+    contents: events('post', 20, 'mix'),
+    send: ({ url }, contents) =>
+      inTurn([...contents, ...contents], async (one) => ((await statusOfPost(url, one)) === 201 ? [one] : [])),
+  },
+  'single webhooks, each twice': {
+    contents: events('webhook', 20, 'mix'),
+    send: (to, contents) => inTurn([...contents, ...contents], (content) => webhook(to, 'code', content)()),
+  },
+  'batches that overlap': {
+    contents: events('batch', 150, 'payments'),
+    send: ({ url }, contents) =>
+      inTurn([contents.slice(0, 100), contents.slice(50)], async (batch) => {
+        const results = await postBatch(url, batch);
+        return batch.filter((_, n) => results?.[n]?.status === 201);
+      }),
+  },
+  lists: { contents: changes('list', 121), send: twoLists },
+  'large bodies': {
+    contents: [100_000, 1_000_000, 8_000_000].map((bytes) => large('large', bytes)),
+    send: (to, contents) => burst(to, 'code', contents),
+  },
+  'a burst with a slow Redis': {
+    contents: events('slow', 400, 'code'),
+    send: (to, contents) => withLateRedis(to, 250, () => burst(to, 'code', contents, 2)),
+  },
+  'a long list with a distant Redis': {
+    contents: events('long', 3_000, 'small'),
+    send: (to, contents) => withLateRedis(to, 70, webhook(to, 'stock', [...contents])),
+  },
+  'lists without Redis': {
+    contents: changes('held-list', 151),
+    send: (to, contents) => withoutRedis(to, () => twoLists(to, contents)),
+  },
+  'a burst without Redis': {
+    contents: events('held', 200, 'mix'),
+    send: (to, contents) => withoutRedis(to, () => burst(to, 'code', contents)),
+  },
+};
