@@ -59,6 +59,7 @@ For "scaling", which takes about 75 minutes:
   --loads A,B     (${LOADS.join()})
   --instances A,B the numbers to compare with one instance, 2 to 10 (2,4)
   --minutes N     of each lasting rate, 1 to 15 (10)
+  --burst         compare saves with a burst to as many instances instead; up to 5 minutes
   --archivers N   1 to 3 (1)
   --shards N      Redis masters, 1 to 3 (1)`;
 
@@ -79,9 +80,10 @@ const { values } = parseArgs({
     rounds: { type: 'string', default: '15' },
     milliseconds: { type: 'string', default: '300' },
     items: { type: 'string', default: '10000000' },
-    loads: { type: 'string', default: LOADS.join() },
+    loads: { type: 'string' },
     instances: { type: 'string', default: '2,4' },
-    minutes: { type: 'string', default: '10' },
+    minutes: { type: 'string' },
+    burst: { type: 'boolean', default: false },
     archivers: { type: 'string', default: '1' },
     shards: { type: 'string', default: '1' },
   },
@@ -104,18 +106,22 @@ async function run(scenario: Scenario | undefined): Promise<void> {
   console.log(`\n${tableOf(figures)}\n\n${conditions()}`);
 }
 
-function loadOf(name: string): LoadName {
-  const load = LOADS.find((known) => known === name);
-  if (load === undefined) throw new Error(`--loads takes ${LOADS.join(', ')}, not "${name}".`);
+function loadOf(name: string, known: readonly LoadName[]): LoadName {
+  const load = known.find((one) => one === name);
+  if (load === undefined) throw new Error(`--loads takes ${known.join(', ')}, not "${name}".`);
   return load;
 }
 
 function scalingOptions(): ScalingOptions {
+  const known = LOADS.filter((load) => !values.burst || load !== 'pushes');
   return {
-    loads: values.loads.split(',').map(loadOf),
+    loads: values.loads?.split(',').map((name) => loadOf(name, known)) ?? known,
     instances: values.instances.split(',').map((count) => wholeNumber('--instances', count, 2, 10)),
-    // After that, the index would fill the small Redis.
-    minutes: wholeNumber('--minutes', values.minutes, 1, 15),
+    isBesideBurst: values.burst,
+    // After that, the burst or the index would fill Redis.
+    minutes: values.burst
+      ? wholeNumber('--minutes', values.minutes ?? '5', 1, 5)
+      : wholeNumber('--minutes', values.minutes ?? '10', 1, 15),
     archivers: wholeNumber('--archivers', values.archivers, 1, 3),
     shards: wholeNumber('--shards', values.shards, 1, 3),
   };

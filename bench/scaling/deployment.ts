@@ -49,7 +49,7 @@ export class Deployment {
 
   /** With what `./items scale` starts. */
   static async start(workshop: Workshop, { limitBytes, subscriptionsFile, ...size }: Options): Promise<Deployment> {
-    const name = `scaled-${size.instances}`;
+    const name = `scaled-${size.instances}-${size.archivers}`;
     const options = {
       ...size,
       dir: join(workshop.dir, name),
@@ -128,7 +128,8 @@ export class Deployment {
 
   /** The archive has what any of the archivers has found in it. */
   async #lagSeconds(): Promise<number> {
-    return Math.min(...(await this.#ofArchivers('archive_lag_seconds')));
+    const lags = await this.#ofArchivers('archive_lag_seconds');
+    return lags.length === 0 ? 0 : Math.min(...lags);
   }
 
   async #sealed(): Promise<{ readonly all: number; readonly inVain: number }> {

@@ -11,8 +11,8 @@ const BYTES_PER_CORE = 640 * 2 ** 20;
 const BYTES_IN_REDIS = 2_800;
 /** Until the sealing threads have started. */
 const SETTLE_MS = 30_000;
-/** Redis has room for it. */
-const BURST_MS = 15_000;
+/** Without an archiver, so much more memory has room for the whole load. */
+const ROOM_FOR_BURST = 16;
 
 const savedIn = ({ timeline }: LoadResult, fromMs: number, durationMs: number): number =>
   timeline.slice(fromMs / MOMENT_MS, (fromMs + durationMs) / MOMENT_MS).reduce((sum, { saved }) => sum + saved, 0);
@@ -21,29 +21,27 @@ export async function lastingSaves(kind: 'event' | 'webhook', comparison: Compar
   const { workshop, quotas, sizes, shareOfCore, durationMs, say } = comparison;
   const limitBytes = Math.round(BYTES_PER_CORE * shareOfCore);
   const deployments: Deployment[] = [];
-  for (const size of sizes) deployments.push(await Deployment.start(workshop, { ...size, limitBytes }));
-  const withQuotas = async <T>(measure: (deployment: Deployment) => Promise<T>): Promise<T[]> => {
-    await Promise.all(deployments.map((one) => one.untilArchived()));
-    using _ = quotas.limit(deployments.flatMap(({ pids }) => pids));
-    return await Promise.all(deployments.map(measure));
-  };
+  for (const size of sizes) {
+    const room = size.archivers === 0 ? ROOM_FOR_BURST : 1;
+    deployments.push(await Deployment.start(workshop, { ...size, limitBytes: room * limitBytes }));
+  }
 
   say('filling Redis until contents leave it');
   await Promise.all(deployments.map((one, i) => one.fill(kind, (sizes[i]!.shards * limitBytes) / 2 / BYTES_IN_REDIS)));
+  await Promise.all(deployments.map((one) => one.untilArchived()));
   say('the lasting load');
-  const runs = await withQuotas((one) =>
-    Promise.all([one.send(kind, SETTLE_MS + durationMs), sleep(SETTLE_MS).then(() => one.observe(durationMs))]),
+  using _ = quotas.limit(deployments.flatMap(({ pids }) => pids));
+  const runs = await Promise.all(
+    deployments.map((one) =>
+      Promise.all([one.send(kind, SETTLE_MS + durationMs), sleep(SETTLE_MS).then(() => one.observe(durationMs))]),
+    ),
   );
-  // Last, so that the code is as warm as it was for the lasting rate.
-  say('a burst');
-  const bursts = await withQuotas((one) => one.send(kind, BURST_MS));
 
-  return runs.map(([result, { readings, cpuSeconds, shareSealedInVain }], i) => {
+  return runs.map(([result, { readings, cpuSeconds, shareSealedInVain }]) => {
     const savedItems = savedIn(result, SETTLE_MS, durationMs);
     const perSecond = (savedItems / durationMs) * 1_000;
     const others = Object.entries({ 507: 0, ...result.statuses }).filter(([status]) => status !== '201');
     const details = {
-      'per second in a burst': (savedIn(bursts[i]!, 0, BURST_MS) / BURST_MS) * 1_000,
       ...Object.fromEntries(others.map(([status, count]) => [`responses with ${status}`, count])),
       'slowest response, ms': result.latencyMs.at(-1) ?? Number.NaN,
       'sealed in vain, %': 100 * shareSealedInVain,

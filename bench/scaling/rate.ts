@@ -13,6 +13,8 @@ export type ScalingOptions = {
   readonly instances: readonly number[];
   readonly archivers: number;
   readonly shards: number;
+  /** Whether they run beside as many instances without an archive instead, whose Redis has room for the whole load. */
+  readonly isBesideBurst: boolean;
   /** Of each lasting rate. */
   readonly minutes: number;
 };

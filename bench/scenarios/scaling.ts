@@ -25,12 +25,13 @@ export const scaling: Scenario = {
   name: 'scaling',
   title: 'How the lasting rates of saves and pushes grow with the instances',
   async run({ scalingOptions, say }) {
-    const { loads, instances: counts, archivers, shards, minutes } = scalingOptions();
+    const { loads, instances: counts, archivers, shards, minutes, isBesideBurst } = scalingOptions();
     const neededCores = CORES_PER_INSTANCE * (1 + Math.max(4, ...counts));
     const shareOfCore = Math.min(1, Math.floor((100 * availableParallelism()) / neededCores) / 100);
     const cores = shareOfCore === 1 ? 'a core' : `a CPU quota of ${shareOfCore} cores`;
     const conditions = `Each instance, push worker and archiver thread has ${cores}.`;
     say(conditions);
+    const beside = isBesideBurst ? 'a burst' : '1 instance';
     const figures: Figure[] = [];
     for (const load of loads) {
       for (const instances of counts) {
@@ -40,16 +41,18 @@ export const scaling: Scenario = {
         await using workshop = await Workshop.open();
         const sizes = [
           { instances, archivers, shards },
-          { instances: 1, archivers: 1, shards: 1 },
+          isBesideBurst ? { instances, archivers: 0, shards } : { instances: 1, archivers: 1, shards: 1 },
         ];
         const comparison = { workshop, quotas, sizes, shareOfCore, durationMs: minutes * 60_000, say };
-        const [many, one] = (await MEASURE[load](comparison)) as [Rate, Rate];
-        say(`${many.perSecond.toFixed(0)}, and ${one.perSecond.toFixed(0)} with 1 instance`);
-        const isLevel = many.trend.isLevel && one.trend.isLevel;
-        figures.push(...figuresOf(isLevel ? what : `${what}: DOES NOT COUNT, because memory or lag grew`, many, one));
+        const [many, reference] = (await MEASURE[load](comparison)) as [Rate, Rate];
+        say(`${many.perSecond.toFixed(0)}, and ${reference.perSecond.toFixed(0)} with ${beside}`);
+        const isLevel = many.trend.isLevel && (isBesideBurst || reference.trend.isLevel);
+        figures.push(
+          ...figuresOf(isLevel ? what : `${what}: DOES NOT COUNT, because memory or lag grew`, beside, many, reference),
+        );
         if (!isLevel) process.exitCode = 1;
-        else if (archivers === 1 && shards === 1) {
-          addToChart({ load, instances, ratio: many.perSecond / one.perSecond }, conditions);
+        else if (archivers === 1 && shards === 1 && !isBesideBurst) {
+          addToChart({ load, instances, ratio: many.perSecond / reference.perSecond }, conditions);
           say(`${CHART} has this rate`);
         }
       }
@@ -67,16 +70,17 @@ const detailsOf = ({ details, trend: { first, last, maxLagSeconds } }: Rate): Re
   ...details,
 });
 
-const figureOf = (what: string, value = 0, other = 0): Figure => ({
-  what,
-  value,
-  beside: { what: '1 instance', value: other, ratio: value / other },
-});
-
-function figuresOf(title: string, many: Rate, one: Rate): Figure[] {
-  const [ofMany, ofOne] = [detailsOf(many), detailsOf(one)];
-  const details = Object.keys({ ...ofMany, ...ofOne }).map((name) => figureOf(`… ${name}`, ofMany[name], ofOne[name]));
-  return [figureOf(title, many.perSecond, one.perSecond), ...details];
+function figuresOf(title: string, beside: string, many: Rate, reference: Rate): Figure[] {
+  const figureOf = (what: string, value = 0, other = 0): Figure => ({
+    what,
+    value,
+    beside: { what: beside, value: other, ratio: value / other },
+  });
+  const [ofMany, ofReference] = [detailsOf(many), detailsOf(reference)];
+  const details = Object.keys({ ...ofMany, ...ofReference }).map((name) =>
+    figureOf(`… ${name}`, ofMany[name], ofReference[name]),
+  );
+  return [figureOf(title, many.perSecond, reference.perSecond), ...details];
 }
 
 /** It keeps the latest point of each kind, so that a long run can be done in parts. */
