@@ -169,7 +169,7 @@ export function credentialsIn({ url, isUrlSecret, headers }: Destination, secret
   const long = all.filter(({ length }) => length >= MIN_SECRET_LENGTH);
   const named = [...url.searchParams, ...Object.entries(headers)]
     .filter(([name, value]) => value.length >= MIN_NAMED_LENGTH && isCredentialParameter(name, value))
-    .map(([, value]) => value.replace(/^\w+ /, ''));
+    .map(([, value]) => value.replace(/^\w+ (?=\S)/, ''));
   return [...new Set([...long, ...named, ...(isUrlSecret === true ? partsOf(url) : [])])].toSorted(
     (a, b) => b.length - a.length,
   );
