@@ -64,7 +64,7 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
     const wanted = readBody(resendBody, request.body);
     if ('ids' in wanted) {
       const { keepOrder } = wanted;
-      // The client sends a long list in several requests with one key.
+      // The client sends a long list in several requests with one Idempotency-Key.
       const batch = wanted.ids.length > 1 ? (idempotencyKeyOf(request.headers) ?? randomUUID()) : undefined;
       const results = await actOnEach(request, 'resend', wanted.ids, (consumer, position, acting) =>
         deliveries.resend(consumer, position, { ...acting.once(wanted), keepOrder, batch }),

@@ -77,7 +77,7 @@ export class RoomWatch {
       this.#looks.set(shard, look);
       return await look;
     } catch {
-      // As in a failover. The next attempt finds out more.
+      // Redis may be failing over, so let the save try again.
       return { freeBytes: Infinity };
     }
   }
