@@ -80,6 +80,8 @@ export function openUncheckedStore(settings: Partial<StoreSettings> = {}): TestS
 
 /** An erasure is confirmed like a save, and this one changes nothing. */
 async function untilConfirming(store: OpenStore): Promise<void> {
+  // First, because each check of the data that comes too early fails with 512 commands.
+  await waitFor(() => store.ping(), { everyMs: 10, what: 'the store did not connect' });
   const fits = async (): Promise<boolean> => (await store.checkDataVersion()) === null;
   await waitFor(fits, { what: 'the store did not respond' });
   const erased = async (): Promise<boolean> =>

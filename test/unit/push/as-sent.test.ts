@@ -2,6 +2,7 @@
 import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
 import { Agent, type IncomingMessage, request as httpRequest } from 'node:http';
+import { EventWebhook } from '@sendgrid/eventwebhook';
 import fc from 'fast-check';
 import { Webhook } from 'standardwebhooks';
 import { Stripe } from 'stripe';
@@ -15,7 +16,6 @@ import { Connection } from '../../../src/push/connection.ts';
 import { packWebhook, unpackWebhook } from '../../../src/sources/kept-webhook.ts';
 import { itemsOf } from '../../../src/sources/webhook-items.ts';
 import { startReceiver } from '../../support/push.ts';
-import { accepts } from '../../support/sender-handlers.ts';
 import { SECRETS, sentBy } from '../../support/senders.ts';
 import { sourcesIn, sourceWith, webhook } from '../../support/sources.ts';
 import { sharedTestApp } from '../../support/test-app.ts';
@@ -228,7 +228,11 @@ test('with "items": "none", a list that SendGrid has signed is one item, and its
   const item = await saved('mail', sent.headers, sent.body);
   const { headers, url, body } = pushed(item);
   const request = { method: 'POST', url: url.href, headers, body: String(body) };
-  expect([request.body, await accepts('sendgrid', request, SECRETS['sendgrid'] ?? '')]).toEqual([sent.body, true]);
+  expect(request.body).toBe(sent.body);
+  const sendgrid = new EventWebhook();
+  const key = sendgrid.convertPublicKeyToECDSA(SECRETS['sendgrid'] ?? '');
+  const header = (name: string): string => request.headers[`x-twilio-email-event-webhook-${name}`] ?? '';
+  expect(sendgrid.verifySignature(key, request.body, header('signature'), header('timestamp'))).toBe(true);
   expect(sources.get('mail')).toMatchObject({ items: null, key: null });
   expect((await saved('mail', sent.headers, sent.body)).id).toBe(item.id);
 });
