@@ -2,7 +2,6 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { configDefaults, defineConfig } from 'vitest/config';
-import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 // The tests start hundreds of programs. With this cache, Node strips the types of a file and compiles it only once.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/compiled');
@@ -33,15 +32,14 @@ const ALONE = [
   'three-machines*',
 ].map((name) => `test/slow/${name}.test.ts`);
 
-/** These wrap built-in methods. V8 then gives up its fast paths for good, and later files of the process would crawl. */
-const WRAP_BUILT_INS = ['test/unit/search/steps.test.ts'];
-
 const CONSOLE_PATH = 'test/browser/path.test.ts';
 const BUILD_CONSOLE = 'test/support/build-console.ts';
 
 /** The files of a worker share its process, so that modules are loaded once and not once for each file. */
 const SHARED_PROCESS = {
   isolate: false,
+  // Most objects of a test die young. In a small young generation, they would be copied first.
+  execArgv: ['--min-semi-space-size=64'],
   unstubEnvs: true,
   setupFiles: ['test/support/seed-properties.ts', 'test/support/require-real-timers.ts'],
 };
@@ -53,20 +51,8 @@ const SIDE_BY_SIDE = {
   sequence: { groupOrder: 1 },
 };
 
-/** Vitest begins with large files. These are small but long, and would run alone at the end. */
-const LONG = /\/(?:parser-growth|search\/steps)\.test\.ts$/;
-
-class LongFirst extends BaseSequencer {
-  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    // oxlint-disable-next-line no-array-sort
-    const sorted = await super.sort(files);
-    return sorted.toSorted((a, b) => Number(LONG.test(b.moduleId)) - Number(LONG.test(a.moduleId)));
-  }
-}
-
 export default defineConfig({
   test: {
-    sequence: { sequencer: LongFirst },
     reporters: [
       ...configDefaults.reporters,
       './test/support/skipped-reporter.ts',
@@ -81,16 +67,7 @@ export default defineConfig({
       reportOnFailure: true,
     },
     projects: [
-      {
-        test: {
-          name: 'unit',
-          include: ['test/unit/**/*.test.ts'],
-          exclude: WRAP_BUILT_INS,
-          ...SHARED_PROCESS,
-          ...SIDE_BY_SIDE,
-        },
-      },
-      { test: { name: 'unit-alone', include: WRAP_BUILT_INS, ...SHARED_PROCESS, isolate: true, ...SIDE_BY_SIDE } },
+      { test: { name: 'unit', include: ['test/unit/**/*.test.ts'], ...SHARED_PROCESS, ...SIDE_BY_SIDE } },
       {
         test: {
           name: 'integration',

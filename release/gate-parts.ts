@@ -48,7 +48,7 @@ const filesIn = (folders: string): string[] => globSync(`test/{${folders}}/**/*.
 /** What `npm test` and `npm run test:system` run. `.ci/run` records the same files, so they need not run twice. */
 export const TESTS: readonly Part[] = [
   script('npm run lint'),
-  testFiles(['unit', 'unit-alone', 'integration', 'cluster'], filesIn('unit,integration,cluster')),
+  testFiles(['unit', 'integration', 'cluster'], filesIn('unit,integration,cluster')),
   // Not beside the system tests: Chromium aborts its requests when one of their containers changes the network.
   testFiles(['browser-path'], [CONSOLE_PATH]),
   testFiles(

@@ -1,4 +1,4 @@
-// A stored webhook, signed anew three days later. test/unit/sources/sender-packages.test.ts has the checks of the senders.
+// A stored webhook, signed anew three days later. test/system/sender-packages.test.ts has the checks of the senders.
 import { createHmac, hash } from 'node:crypto';
 import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 
-const SCRIPT = new URL('../../../support/parser-growth.ts', import.meta.url).pathname;
+const SCRIPT = new URL('../support/parser-growth.ts', import.meta.url).pathname;
 
 // A process of its own, because only modules that are loaded after the start are counted.
 const { stdout } = await promisify(execFile)(process.execPath, [

@@ -9,12 +9,12 @@ import { Stripe } from 'stripe';
 import { Webhook as Svix } from 'svix';
 import twilio from 'twilio';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import type { NewItem } from '../../../src/items/content.ts';
-import { requestOf } from '../../../src/items/original.ts';
-import { signAnew, type SignedRequest } from '../../../src/sources/signing/sign-anew.ts';
-import { accepts, eventOf, WITH_HANDLERS } from '../../support/sender-handlers.ts';
-import { FORM, HOST, NOW_MS, requestTo, SECRET, SECRETS, type Sent, senderSources } from '../../support/senders.ts';
-import { sharedTestApp } from '../../support/test-app.ts';
+import type { NewItem } from '../../src/items/content.ts';
+import { requestOf } from '../../src/items/original.ts';
+import { signAnew, type SignedRequest } from '../../src/sources/signing/sign-anew.ts';
+import { accepts, eventOf, WITH_HANDLERS } from '../support/sender-handlers.ts';
+import { FORM, HOST, NOW_MS, requestTo, SECRET, SECRETS, type Sent, senderSources } from '../support/senders.ts';
+import { sharedTestApp } from '../support/test-app.ts';
 
 const ADYEN_KEY = '44782DEF547AAA06C910C43932B1EB0C71FC68D9D0C057550C48EC2ACF6BA056';
 const sources = senderSources({ adyen: `user:${SECRET}\n${ADYEN_KEY}` });

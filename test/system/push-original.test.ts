@@ -4,16 +4,16 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { Webhook } from 'standardwebhooks';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { urlOf } from '../../../src/http/app.ts';
-import type { Item } from '../../../src/items/item.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
-import { spawnForTest } from '../../support/ending.ts';
-import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
-import { type Received, receiverOf, SECRET as OURS, startReceiver, startWorker } from '../../support/push.ts';
-import { accepts as handlerAccepts, eventOf, WITH_HANDLERS } from '../../support/sender-handlers.ts';
-import { requestTo, SECRET, SECRETS } from '../../support/senders.ts';
-import { sourcesIn } from '../../support/sources.ts';
-import { sharedTestApp } from '../../support/test-app.ts';
+import { urlOf } from '../../src/http/app.ts';
+import type { Item } from '../../src/items/item.ts';
+import { readSubscriptions } from '../../src/subscriptions/subscription-file.ts';
+import { spawnForTest } from '../support/ending.ts';
+import { MemoryDeliveries } from '../support/memory-deliveries.ts';
+import { type Received, receiverOf, SECRET as OURS, startReceiver, startWorker } from '../support/push.ts';
+import { accepts as handlerAccepts, eventOf, WITH_HANDLERS } from '../support/sender-handlers.ts';
+import { requestTo, SECRET, SECRETS } from '../support/senders.ts';
+import { sourcesIn } from '../support/sources.ts';
+import { sharedTestApp } from '../support/test-app.ts';
 
 const header = ({ headers }: Received, name: string): string => String(headers[name]);
 // Only SendGrid has its private key.
@@ -131,7 +131,7 @@ test('a pull of the original request gives away no secret', async () => {
 });
 
 describe('items listen', () => {
-  const MAIN = fileURLToPath(new URL('../../../client/cli/main.ts', import.meta.url));
+  const MAIN = fileURLToPath(new URL('../../client/cli/main.ts', import.meta.url));
   const MINE = `whsec_${btoa('the secret of a developer')}`;
   function listen(...options: string[]) {
     const args = [MAIN, 'listen', name, '--url', urlOf(service.app), ...options];
