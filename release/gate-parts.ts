@@ -45,7 +45,7 @@ const chaos = (flag: '--only' | '--control', names: readonly string[], shards = 
 const CONSOLE_PATH = 'test/browser/path.test.ts';
 const filesIn = (folders: string): string[] => globSync(`test/{${folders}}/**/*.test.ts`, { cwd: ROOT }).toSorted();
 
-/** What `npm test` and `npm run test:system` run. `.ci/run` records the same files, so they need not run twice. */
+/** The lint, `npm test` and `npm run test:system`. `.ci/run` records the same files, so they need not run twice. */
 export const TESTS: readonly Part[] = [
   script('npm run lint'),
   testFiles(['unit', 'integration', 'cluster'], filesIn('unit,integration,cluster')),
