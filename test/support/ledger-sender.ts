@@ -29,6 +29,7 @@ export function ledgerSender(url: string, apiKey: string) {
     const all: (readonly [number, string])[] = [];
     for (let cursor = ''; ;) {
       const response = await fetch(`${url}/v1/items?limit=100${cursor}`, { headers: { authorization } });
+      if (!response.ok) throw new Error(`the listing got ${response.status}: ${await response.text()}`);
       const page = (await response.json()) as {
         items: { id: string; content: { n: number } }[];
         nextCursor: string | null;
