@@ -38,7 +38,7 @@ const BUILD_CONSOLE = 'test/support/build-console.ts';
 /** The files of a worker share its process, so that modules are loaded once and not once for each file. */
 const SHARED_PROCESS = {
   isolate: false,
-  // Most objects of a test die young. In a small young generation, they would be copied first.
+  // With a larger young generation, V8 collects garbage less often.
   execArgv: ['--min-semi-space-size=64'],
   unstubEnvs: true,
   setupFiles: ['test/support/seed-properties.ts', 'test/support/require-real-timers.ts'],

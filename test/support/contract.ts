@@ -40,7 +40,7 @@ const DOCUMENT = JSON.parse(readFileSync(new URL('../../docs/openapi.json', impo
 const withoutOthers = (_name: string, value: unknown): unknown =>
   isObject(value) && isObject(value['properties']) ? { additionalProperties: false, ...value } : value;
 const isObject = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null;
-// Most schemas check only a few responses, so compiling them takes longer than that.
+// Most schemas check only a few responses, so quick compiling matters more than quick checks.
 const ajv = new Ajv2020({ strict: false, validateSchema: false, inlineRefs: false, code: { optimize: false } });
 formats.default(ajv);
 ajv.addSchema(JSON.parse(JSON.stringify(DOCUMENT), withoutOthers) as object, 'openapi.json');

@@ -80,7 +80,7 @@ export function openUncheckedStore(settings: Partial<StoreSettings> = {}): TestS
 
 /** An erasure is confirmed like a save, and this one changes nothing. */
 async function untilConfirming(store: OpenStore): Promise<void> {
-  // First, because each check of the data that comes too early fails with 512 commands.
+  // Ping first: a check of the data makes 512 commands, which all fail until the store is connected.
   await waitFor(() => store.ping(), { everyMs: 10, what: 'the store did not connect' });
   const fits = async (): Promise<boolean> => (await store.checkDataVersion()) === null;
   await waitFor(fits, { what: 'the store did not respond' });
