@@ -99,7 +99,10 @@ test('a full Redis: the timeline has both times, and only a repeat of the sender
   const beforeMs = Date.now();
   expect([await sendEvent(url, 0), await sendEvent(url, 0)]).toEqual([HELD, HELD]);
   const afterMs = Date.now();
-  cpSync(folder, `${folder}.copy`, { recursive: true });
+  // Not the whole folder, in which the instance writes and deletes probes.
+  const files = new FolderStore(folder);
+  const copies = (await listHeld(files)).map(({ name }) => [name, readFileSync(join(folder, name))] as const);
+  expect(copies).not.toEqual([]);
   await setMaxMemory('0');
   await handedIn();
   const [item, ...others] = await itemsAt(url);
@@ -112,7 +115,7 @@ test('a full Redis: the timeline has both times, and only a repeat of the sender
 
   // As after a crash between the save and the deletion, with an erasure in between.
   expect((await fetch(`${url}/v1/items/${item!.id}`, { method: 'DELETE' })).status).toBe(204);
-  cpSync(`${folder}.copy`, folder, { recursive: true });
+  for (const [name, bytes] of copies) await files.write(name, bytes);
   await handedIn();
   expect(await itemsAt(url)).toEqual([]);
   expect(await read(url, '/v1/stats')).toMatchObject({ saved: 1, duplicates: 1, replayed: 0 });
