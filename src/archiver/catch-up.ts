@@ -217,13 +217,13 @@ class PartitionCatchUp {
   async #writeCatalog(chain: readonly Segment[]): Promise<void> {
     const { store } = this.#context;
     const { state } = this.#found;
-    const present = new Set((await Array.fromAsync(this.#reader.catalog.allAfter(NO_ID))).map(memberOf));
-    const wanted = new Set(chain.map(memberOf));
-    for (const added of chunksOf([...wanted.difference(present)], KEYS_PER_STEP)) {
-      await store.catchUp(state, this.#round, 'catalog', { added, removed: [] });
-    }
-    for (const removed of chunksOf([...present.difference(wanted)], KEYS_PER_STEP)) {
-      await store.catchUp(state, this.#round, 'catalog', { added: [], removed });
+    const chunks = chain.length === 0 ? [[]] : chunksOf(chain, KEYS_PER_STEP);
+    for (const [i, segments] of chunks.entries()) {
+      await store.catchUp(state, this.#round, 'catalog', {
+        after: segments[0]?.after ?? NO_ID,
+        last: chunks[i + 1]?.[0]?.after,
+        members: segments.map(memberOf),
+      });
     }
   }
 

@@ -7,6 +7,7 @@ import { type JournalPart, storeJournal } from '../../src/archive/journal-file.t
 import { JOURNAL, listSegments, segmentFolder } from '../../src/archive/names.ts';
 import { catchUp } from '../../src/archiver/catch-up.ts';
 import { ArchiverStore } from '../../src/redis/archiver-store/archiver-store.ts';
+import { memberOf } from '../../src/redis/read-through/catalog.ts';
 import { itemOf, numberedPartition, shortName } from '../support/numbered-partition.ts';
 import { redisAtMaster } from '../support/open-store.ts';
 
@@ -148,18 +149,58 @@ test('a backup notes when it has erased an item again, because the files of Redi
   expect(await redis.hget(empty.keys.counts, 'erasedAgainMs')).toBeNull();
 });
 
-test.each(
-  ['erase', 'catalog', 'catalog', 'erase', 'index', 'subscription', 'finish'].map((step, n) => [n + 1, step] as const),
-)('catching up ends at once if its step %i fails, which is %s, and can be repeated', async (count, failing) => {
-  const { run, store, steps, state, indexed } = await restoredBackup();
+test.each(['erase', 'catalog', 'erase', 'index', 'subscription', 'finish'].map((step, n) => [n + 1, step] as const))(
+  'catching up ends at once if its step %i fails, which is %s, and can be repeated',
+  async (count, failing) => {
+    const { run, store, steps, state, indexed } = await restoredBackup();
+    steps.mockImplementation(async (...args) => {
+      if (steps.mock.calls.length === count) throw new Error(`${args[2]} is not confirmed`);
+      return ArchiverStore.prototype.catchUp.apply(store, args);
+    });
+    await expect(run()).rejects.toThrow(`${failing} is not confirmed`);
+    expect(steps).toHaveBeenCalledTimes(count);
+    await run();
+    expect([await indexed(), await state()]).toMatchObject([[2, 4], { round: ROUND + 1, sealed: '4-0' }]);
+  },
+);
+
+test('of the segments that two archivers write for one range, the catalog gets one', async () => {
+  const { run, store, steps, segments, catalog, indexed } = await restoredBackup();
+  const bothHaveWritten = Promise.withResolvers<void>();
+  let waiting = 0;
   steps.mockImplementation(async (...args) => {
-    if (steps.mock.calls.length === count) throw new Error(`${args[2]} is not confirmed`);
+    if (args[2] === 'catalog') await (++waiting < 2 ? bothHaveWritten.promise : bothHaveWritten.resolve());
     return ArchiverStore.prototype.catchUp.apply(store, args);
   });
-  await expect(run()).rejects.toThrow(`${failing} is not confirmed`);
-  expect(steps).toHaveBeenCalledTimes(count);
+  const results = await Promise.allSettled([run(), run()]);
+  expect(results.map(({ status }) => status).toSorted()).toEqual(['fulfilled', 'rejected']);
+  expect(await segments()).toEqual(['0-2 v0', '0-2 v1', '2-4 v2', '2-4 v2']);
+  expect((await catalog()).map(shortName)).toEqual(['0-2 v1', '2-4 v2']);
+  expect(await indexed()).toEqual([2, 4]);
+});
+
+test('a catalog of more segments than one step takes gets all of them, and keeps no other', async () => {
+  const { keys, files, addSegment, addJournal, run, catalog } = await behind();
+  for (const n of [1, 1_000, 1_001, 1_002]) {
+    const stale = await addSegment(n);
+    await redis.zadd(keys.catalog, 0, memberOf(stale));
+    await files.remove(stale.name);
+  }
+  const wanted = [];
+  for (let n = 1; n <= 1_001; n++) wanted.push(await addSegment(n));
+  await addJournal(1_001, 1_001);
   await run();
-  expect([await indexed(), await state()]).toMatchObject([[2, 4], { round: ROUND + 1, sealed: '4-0' }]);
+  expect(await catalog()).toEqual(wanted);
+});
+
+test('a slow archiver changes nothing after another one has caught up and written a journal file', async () => {
+  const { context, states, run, addJournal } = await restoredBackup();
+  const outdated = await states();
+  await run();
+  await addJournal(4, 4, { round: ROUND + 1 });
+  await expect(catchUp(context, 'ours', outdated, { acceptsLoss: false, isUnexpected: false })).rejects.toThrow(
+    'refused',
+  );
 });
 
 test.each([

@@ -124,6 +124,19 @@ test('a restored backup catches up before it saves', async () => {
   expect(await restored.items.counts()).toEqual(await store.items.counts());
 });
 
+test('after two archivers have caught up at once, as in a restore, a sweep leaves every item readable', async () => {
+  const { place, store, journal } = await filled();
+  const backup = await backUp(redis, place);
+  await saved(store, ...webhooks(400, 60));
+  await journal();
+  const items = await listAll(store);
+
+  const [archiver, command] = [await openArchiver(backup), await openArchiver(backup, { rebuilds: true })];
+  await Promise.all([archiver.states(), command.states()]);
+  await command.sweep();
+  expect(await listAll(await openStoreAt(backup))).toEqual(items);
+});
+
 test('a Redis that has lost its last items and saved others gets them back, and no item twice', async () => {
   const place = newArchivePlace();
   const store = await openStoreAt(place);

@@ -63,7 +63,7 @@ type Steps = {
 
 /** The arguments of catch-up.lua and forget.lua. */
 type CatchUpSteps = {
-  catalog: { added: readonly string[]; removed: readonly string[] };
+  catalog: { after: string; last: string | undefined; members: readonly string[] };
   expire: { last: string };
   unindex: { items: readonly IndexEntry[] };
   erase: { items: readonly IndexEntry[] };
@@ -221,7 +221,8 @@ export class ArchiverStore {
     const shard = this.#shards.shardOf(partition);
     if (shard.feeds.redis.stream !== state.connection.stream)
       throw new Interrupted('the connection to Redis has changed');
-    const [reply] = await this.#run(shard, step, [{ ...args, partition }]);
+    const call = { ...args, partition, roundBefore: state.round };
+    const [reply] = await this.#run(shard, step, [call]);
     if (reply?.[0] !== 'done') throw new Interrupted(`partition ${partition} has changed: ${reply?.[0]}`);
     return reply[1];
   }

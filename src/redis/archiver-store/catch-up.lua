@@ -1,9 +1,12 @@
 -- The steps that bring an empty or older Redis up to date. They add items only to the index, and leave their contents in the
 -- archive. All can be repeated, and `finish` comes last.
 
+-- Replaces the segments that end after `call.after`, up to `call.last` if it is given. In one step, because each archiver that
+-- catches up writes its own file for a range, and only one may count.
 function catchUp.catalog(keys, call)
-  for _, member in ipairs(call.added) do redis.call('ZADD', keys.catalog, 0, member) end
-  for _, member in ipairs(call.removed) do redis.call('ZREM', keys.catalog, member) end
+  local first, last = '[' .. sortable(call.after) .. '~', call.last and '(' .. sortable(call.last) .. '~' or '+'
+  for _, member in ipairs(redis.call('ZRANGEBYLEX', keys.catalog, first, last)) do redis.call('ZREM', keys.catalog, member) end
+  for _, member in ipairs(call.members) do redis.call('ZADD', keys.catalog, 0, member) end
   return 1
 end
 
