@@ -21,6 +21,7 @@ import { Archiver } from './archiver.ts';
 import { connectToRedis, UNOBSERVED } from './connect-archiver.ts';
 import { type Context, LIMITS } from './context.ts';
 import { HAND_OVER_MS } from './site/hand-over.ts';
+import { removeDuplicateSegments } from './legacy-catalog.ts';
 import { dropLostItems } from './losses.ts';
 
 export const ARCHIVE_HELP = `archive COMMAND, with the settings of the archiver in the environment
@@ -269,6 +270,7 @@ async function repair(
   await restoreLabel(context);
   let givenUp = 0;
   for (const state of await reconciler.allStates()) {
+    await removeDuplicateSegments(context, state);
     for await (const segment of new PartitionReader(context.store.keyspace, state).catalog.allAfter(NO_ID)) {
       const isRight = await damage.check(state, segment);
       if (acceptsLoss && damage.lost.has(segment.name)) givenUp += await damage.giveUp(state, segment);

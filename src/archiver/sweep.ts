@@ -21,6 +21,7 @@ import { Forgetter, isForgetting, mayBecomeStub } from './forgetter.ts';
 import { type Catalogued, Gatherer } from './gatherer.ts';
 import type { Journal } from './journal.ts';
 import { requireLabel } from './labelled-store.ts';
+import { removeDuplicateSegments } from './legacy-catalog.ts';
 import { noteLegacyErasures } from './legacy-erasures.ts';
 import type { ArchiveReconciler } from './reconciler.ts';
 import type { Sealer } from './seal.ts';
@@ -117,7 +118,10 @@ export class Sweeper {
     const { reconciler, journal } = this.#deps;
     const unfinished = await Array.fromAsync(this.#context.files.list(UNFINISHED));
     const first = await reconciler.allStates();
-    for (const state of first) await noteLegacyErasures(this.#context, state);
+    for (const state of first) {
+      await removeDuplicateSegments(this.#context, state);
+      await noteLegacyErasures(this.#context, state);
+    }
     await this.#markForgotten(first);
     const setupFiles = await listOurs(this.#context.files, SETUP);
     // This writes erasures and `forgotten` into the archive, which must come before their items leave its files.

@@ -4,10 +4,12 @@ import { join } from 'node:path';
 import { expect, inject, onTestFinished, test, vi } from 'vitest';
 import { FolderStore } from '../../src/files/folder-store.ts';
 import { readLabel } from '../../src/archive/label.ts';
-import { LABEL } from '../../src/archive/names.ts';
+import { LABEL, segmentFolder } from '../../src/archive/names.ts';
 import { ARCHIVE_HELP, runArchiveCommand } from '../../src/archiver/archive-command.ts';
+import { copyFromRedis } from '../../src/archiver/build-segment.ts';
 import { Damage } from '../../src/archiver/damage.ts';
 import * as archiveFiles from '../../src/process/open-archive-files.ts';
+import { memberOf } from '../../src/redis/read-through/catalog.ts';
 import { event } from '../../stack/events.ts';
 import { loginAs } from '../../stack/secrets.ts';
 import {
@@ -226,6 +228,24 @@ test('repair --accept-loss gives up only the lost segments, and adds up their it
     expect.stringContaining('The archive works again. The contents of 3 items are lost.'),
   ]);
   expect((await place.catalog())[1]).toEqual(whole);
+});
+
+test.each([
+  ['sweep', 'is still there'],
+  ['sweep', 'was deleted'],
+  ['repair --accept-loss', 'was deleted'],
+])('%s loses nothing if 1.2.0 has put a range into the catalog twice, and the first file %s', async (command, fate) => {
+  const place = await numbered();
+  const [before, segment, after] = await place.seal(1, 2, 1);
+  const copy = await copyFromRedis(place.context, await place.state(), segment!, {});
+  await redis.zadd(place.keys.catalog, 0, memberOf(copy.segment));
+  await place.leaveLog('trimmed', 4);
+  const [, first, second] = await place.catalog();
+  if (fate === 'was deleted') await place.files.remove(first!.name);
+
+  expect(await run(place, ...command.split(' '))).toEqual([0, expect.not.stringContaining('lost')]);
+  expect(await place.catalog()).toEqual([before, second, after]);
+  expect(await place.contentsIn(segmentFolder(0))).toEqual([[1], [2, 3], [4]]);
 });
 
 test('repair replaces a damaged label, but never that of another archive', async () => {
