@@ -270,7 +270,7 @@ async function repair(
   await restoreLabel(context);
   let givenUp = 0;
   for (const state of await reconciler.allStates()) {
-    await removeDuplicateSegments(context, state);
+    await removeDuplicateSegments(context, damage, state);
     for await (const segment of new PartitionReader(context.store.keyspace, state).catalog.allAfter(NO_ID)) {
       const isRight = await damage.check(state, segment);
       if (acceptsLoss && damage.lost.has(segment.name)) givenUp += await damage.giveUp(state, segment);

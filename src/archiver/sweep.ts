@@ -119,7 +119,7 @@ export class Sweeper {
     const unfinished = await Array.fromAsync(this.#context.files.list(UNFINISHED));
     const first = await reconciler.allStates();
     for (const state of first) {
-      await removeDuplicateSegments(this.#context, state);
+      await removeDuplicateSegments(this.#context, this.#deps.damage, state);
       await noteLegacyErasures(this.#context, state);
     }
     await this.#markForgotten(first);

@@ -230,22 +230,37 @@ test('repair --accept-loss gives up only the lost segments, and adds up their it
   expect((await place.catalog())[1]).toEqual(whole);
 });
 
-test.each([
-  ['sweep', 'is still there'],
-  ['sweep', 'was deleted'],
-  ['repair --accept-loss', 'was deleted'],
-])('%s loses nothing if 1.2.0 has put a range into the catalog twice, and the first file %s', async (command, fate) => {
+/** As a restore with release 1.2.0 could leave it. The items 2 and 3 are in two segments, and have left Redis. */
+async function withRangeTwice() {
   const place = await numbered();
-  const [before, segment, after] = await place.seal(1, 2, 1);
+  const [, segment] = await place.seal(1, 2, 1);
   const copy = await copyFromRedis(place.context, await place.state(), segment!, {});
   await redis.zadd(place.keys.catalog, 0, memberOf(copy.segment));
   await place.leaveLog('trimmed', 4);
-  const [, first, second] = await place.catalog();
-  if (fate === 'was deleted') await place.files.remove(first!.name);
+  return place;
+}
+
+test.each([
+  ['sweep', 'none'],
+  ['sweep', 'first'],
+  ['repair --accept-loss', 'first'],
+  ['repair --accept-loss', 'second'],
+] as const)('%s loses nothing of a range that the catalog has twice; deleted file: %s', async (command, deleted) => {
+  const place = await withRangeTwice();
+  const [before, first, second, after] = await place.catalog();
+  if (deleted !== 'none') await place.files.remove({ first, second }[deleted]!.name);
 
   expect(await run(place, ...command.split(' '))).toEqual([0, expect.not.stringContaining('lost')]);
-  expect(await place.catalog()).toEqual([before, second, after]);
+  expect(await place.catalog()).toEqual([before, deleted === 'second' ? first : second, after]);
   expect(await place.contentsIn(segmentFolder(0))).toEqual([[1], [2, 3], [4]]);
+});
+
+test('an erasure that counts as swept also leaves the second segment of its range', async () => {
+  const place = await withRangeTwice();
+  await place.erase(2);
+  await redis.del(place.keys.erased);
+  await run(place, 'sweep');
+  expect(await place.contentsIn(segmentFolder(0))).toEqual([[1], [3], [4]]);
 });
 
 test('repair replaces a damaged label, but never that of another archive', async () => {
