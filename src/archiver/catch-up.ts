@@ -12,7 +12,7 @@ import type { ItemKey } from '../archive/line.ts';
 import { ERASED, listOurs, type Segment } from '../archive/names.ts';
 import { LOST_SETUP, readSetup, type SavedSetup } from '../archive/setup-file.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
-import { type IndexEntry, indexEntryOf } from '../redis/archiver-store/archiver-store.ts';
+import { type IndexEntry, indexEntryOf, Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { lostVersionsNote, rebuiltNote } from '../redis/data/data-loss.ts';
@@ -43,6 +43,28 @@ export async function catchUp(
   context: Context,
   archive: string,
   states: readonly PartitionState[],
+  options: CatchUpOptions,
+): Promise<void> {
+  try {
+    await planAndRestore(context, archive, states, options);
+  } catch (error) {
+    if (error instanceof FileError) await checkNotOvertaken(context, states);
+    throw error;
+  }
+}
+
+/** An archiver that has finished first writes and deletes files, so these no longer fit the states. */
+async function checkNotOvertaken({ store }: Context, states: readonly PartitionState[]): Promise<void> {
+  const present = await store.states({ archive: null, roundOf: () => 0 });
+  const counts = new Map(present.map(({ partition, catchUps }) => [partition, catchUps]));
+  if (states.some(({ partition, catchUps }) => counts.get(partition) !== catchUps))
+    throw new Interrupted('another archiver has caught up first, or a partition is not available');
+}
+
+async function planAndRestore(
+  context: Context,
+  archive: string,
+  states: readonly PartitionState[],
   { acceptsLoss, isUnexpected }: CatchUpOptions,
 ): Promise<void> {
   const { files, observer } = context;
@@ -66,6 +88,7 @@ export async function catchUp(
     partitions.push(new PartitionCatchUp(context, { state, journaled, plan, forgotten, erased, digests, setup }));
   }
   if (losses.length > 0 && !acceptsLoss) throw lossRefused(losses);
+  await checkNotOvertaken(context, states);
   for (const loss of losses) observer.noticed('warn', `lost: ${loss}`);
 
   let added = 0;
@@ -76,7 +99,8 @@ export async function catchUp(
       `${i + 1} of ${partitions.length} partitions are read, with ${added} items that Redis lacked`,
     );
   }
-  const newest = latest(...partitions.map(({ last }) => last));
+  // An earlier attempt may have finished some partitions.
+  const newest = latest(...[...partitions, ...journal.partitions.values()].map(({ last }) => last));
   // Partition 0 comes last, because a site is active as soon as that one has its archive.
   for (const partition of partitions.toReversed()) await partition.finish(archive, newest, isUnexpected);
   observer.caughtUp(added);

@@ -6,7 +6,7 @@ import { msOf, NO_ID } from '../../src/items/log-id.ts';
 import { type JournalPart, storeJournal } from '../../src/archive/journal-file.ts';
 import { JOURNAL, listSegments, segmentFolder } from '../../src/archive/names.ts';
 import { catchUp } from '../../src/archiver/catch-up.ts';
-import { ArchiverStore } from '../../src/redis/archiver-store/archiver-store.ts';
+import { ArchiverStore, Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
 import { memberOf } from '../../src/redis/read-through/catalog.ts';
 import { itemOf, numberedPartition, shortName } from '../support/numbered-partition.ts';
 import { redisAtMaster } from '../support/open-store.ts';
@@ -193,14 +193,49 @@ test('a catalog of more segments than one step takes gets all of them, and keeps
   expect(await catalog()).toEqual(wanted);
 });
 
-test('a slow archiver changes nothing after another one has caught up and written a journal file', async () => {
-  const { context, states, run, addJournal } = await restoredBackup();
-  const outdated = await states();
-  await run();
-  await addJournal(4, 4, { round: ROUND + 1 });
-  await expect(catchUp(context, 'ours', outdated, { acceptsLoss: false, isUnexpected: false })).rejects.toThrow(
-    'refused',
-  );
+test.each([
+  ['new items', 4, false],
+  ['a gap', 5, false],
+  ['a gap that it may accept', 5, true],
+])(
+  'a slow archiver writes nothing after another has caught up, although it finds %s',
+  async (_, after, acceptsLoss) => {
+    const { context, states, run, addJournal, segments } = await restoredBackup();
+    const outdated = await states();
+    await run();
+    await addJournal(after, 6, { round: ROUND + 1 });
+    const late = catchUp(context, 'ours', outdated, { acceptsLoss, isUnexpected: false });
+    await expect(late).rejects.toBeInstanceOf(Interrupted);
+    expect(await segments()).toEqual(['0-2 v0', '0-2 v1', '2-4 v2']);
+  },
+);
+
+test('a file that a faster archiver has swept only interrupts the slower one', async () => {
+  const { run, files, store, steps, addJournal } = await behind();
+  await addJournal(0, 2);
+  steps.mockImplementationOnce(async (...args) => {
+    const reply = await ArchiverStore.prototype.catchUp.apply(store, args);
+    await run();
+    for await (const { name } of listSegments(files, 0)) await files.remove(name);
+    return reply;
+  });
+  await expect(run()).rejects.toBeInstanceOf(Interrupted);
+});
+
+test('a step of an archiver that knows only an older journal does not stop the catching up', async () => {
+  const { context, store, states, state, indexed } = await restoredBackup();
+  const before = await states();
+  await store.confirm(await state());
+  await catchUp(context, 'ours', before, { acceptsLoss: false, isUnexpected: false });
+  expect(await indexed()).toEqual([2, 4]);
+});
+
+test('the clock also gets the newest id of a partition that an earlier attempt has finished', async () => {
+  const { context, addJournal, state, keys } = await behind({ partitions: 2 });
+  await addJournal(0, 2);
+  await addJournal(0, 3, { partition: 1 });
+  await catchUp(context, 'ours', [await state()], { acceptsLoss: false, isUnexpected: false });
+  expect(await redis.hget(keys.counts, 'clock')).toBe('3-0');
 });
 
 test.each([

@@ -99,8 +99,7 @@ test('a step is refused by a Redis that has become older since its state was rea
 
 test('catching up is refused after another archiver has finished it', async () => {
   const { archiverStore, look, state } = await sealed();
-  const before = { ...state, round: state.round - 1 };
-  const late = archiverStore.catchUp(before, state.round, 'catalog', { after: '0-0', last: undefined, members: [] });
+  const late = archiverStore.catchUp(state, state.round, 'catalog', { after: '0-0', last: undefined, members: [] });
   await expect(late).rejects.toThrow('refused');
   expect((await look()).untrimmed).toEqual(state.untrimmed);
 });

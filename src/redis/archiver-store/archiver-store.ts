@@ -221,8 +221,7 @@ export class ArchiverStore {
     const shard = this.#shards.shardOf(partition);
     if (shard.feeds.redis.stream !== state.connection.stream)
       throw new Interrupted('the connection to Redis has changed');
-    const call = { ...args, partition, roundBefore: state.round };
-    const [reply] = await this.#run(shard, step, [call]);
+    const [reply] = await this.#run(shard, step, [{ ...args, partition }]);
     if (reply?.[0] !== 'done') throw new Interrupted(`partition ${partition} has changed: ${reply?.[0]}`);
     return reply[1];
   }

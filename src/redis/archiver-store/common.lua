@@ -15,6 +15,7 @@
 -- The fields in its counts:
 --   archive      the id of the archive
 --   round        grows with each step. Journal files have it, too, which reveals a Redis that is older than the archive
+--   catchUps     how often Redis has caught up with the archive
 --   journaled    the last id in the journal
 --   sealed       the last id in a segment; sealedItems: about how many items were saved until then
 --   claimedBy    the archiver that is building the next segment; claimedMs: when it last made progress. See seal-claim.ts

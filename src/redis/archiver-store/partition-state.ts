@@ -17,6 +17,7 @@ export type Status = 'current' | 'behind' | 'unknown' | 'foreign';
 const MARKS = ['journaled', 'sealed', 'trimmed', 'expired', 'cleared', 'forgettable', 'unfiled'] as const;
 const NUMBERS = [
   'round',
+  'catchUps',
   'saved',
   'deleted',
   'duplicates',

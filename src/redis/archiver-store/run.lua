@@ -20,7 +20,7 @@ local function run(keys, call)
     return { 'done', steps[step](keys, call) }
   end
   -- Another archiver has finished first, and saves may have begun.
-  if round ~= call.roundBefore then return { 'refused' } end
+  if round >= call.round then return { 'refused' } end
   redis.call('HINCRBY', keys.counts, 'catchingUp', 1)
   return { 'done', catchUp[step](keys, call) }
 end
