@@ -13,3 +13,10 @@ export class ServiceFailure extends Error {
     this.code = code;
   }
 }
+
+/** Redis works, but the file with an item cannot be read. */
+export class ArchiveFailure extends ServiceFailure {
+  constructor(cause: Error) {
+    super('store-unavailable', 'cannot read the archive', { cause });
+  }
+}

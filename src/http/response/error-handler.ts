@@ -1,6 +1,6 @@
 // Converts every error into a problem, and decides its status.
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { ServiceFailure } from '../../items/errors.ts';
+import { ArchiveFailure, ServiceFailure } from '../../items/errors.ts';
 import { SetupRefusal } from '../../setup/refusal.ts';
 import type { Check } from '../checks.ts';
 import { MAX_BODY_BYTES } from '../limits/limits.ts';
@@ -75,8 +75,9 @@ export function toProblem(
 }
 
 /** The message for clients: what the failure means for their item, without internal details. */
-function failureDetail({ code }: ServiceFailure): string {
-  switch (code) {
+function failureDetail(failure: ServiceFailure): string {
+  if (failure instanceof ArchiveFailure) return 'the archive cannot be read; retry the request';
+  switch (failure.code) {
     case 'store-unavailable':
       return 'Redis did not respond in time; retry the request';
     case 'not-replicated':

@@ -103,7 +103,7 @@ export const PROBLEMS = {
   'store-unavailable': kindOf(
     503,
     'Store unavailable',
-    'Redis did not respond in time. The item may or may not be saved or erased. Retrying the request is safe.',
+    'Redis did not respond in time, or the archive cannot be read. The item may or may not be saved or erased. Retrying the request is safe.',
   ),
   'not-replicated': kindOf(
     503,

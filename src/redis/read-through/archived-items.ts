@@ -5,7 +5,7 @@ import { earliest, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, only 
 import { type ArchivedItem, digestIn, itemIn, type ItemKey, type Line } from '../../archive/line.ts';
 import type { Segment } from '../../archive/names.ts';
 import type { SegmentCache } from '../../archive/segment-cache.ts';
-import { ServiceFailure } from '../../items/errors.ts';
+import { ArchiveFailure } from '../../items/errors.ts';
 import type { ListOrder } from '../../items/ports.ts';
 import type { Keyspace } from '../data/keys.ts';
 import type { LogEntry } from '../data/log-reader.ts';
@@ -27,7 +27,7 @@ export type ArchiveRead = {
 
 const NOT_SET = 'items are in the archive, and ARCHIVE_URL is not set';
 
-/** All methods throw the errors of ioredis, or `ServiceFailure` if the archive cannot be read. None returns "absent" for that. */
+/** All methods throw the errors of ioredis, or `ArchiveFailure` if the archive cannot be read. None returns "absent" for that. */
 export class ArchivedItems {
   readonly #keyspace: Keyspace;
   readonly #cache: SegmentCache | null;
@@ -123,7 +123,7 @@ export class ArchivedItems {
     } catch (error) {
       if (!(error instanceof FileError)) throw error;
       this.#observer.archiveFailed(error);
-      throw new ServiceFailure('store-unavailable', 'cannot read the archive', { cause: error });
+      throw new ArchiveFailure(error);
     }
   }
 }

@@ -1,7 +1,7 @@
 // Items that are read, listed, looked up, erased and counted.
 import { createHash } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
+import { ArchiveFailure, ServiceFailure } from '../../../../src/items/errors.ts';
 import type { Item } from '../../../../src/items/item.ts';
 import { encodeCursor } from '../../../../src/items/list-cursor.ts';
 import { problemOf } from '../../../support/problem-of.ts';
@@ -28,6 +28,13 @@ test.each<[string, () => ReturnType<typeof erase>]>([
   problemOf(answer, 503, 'store-unavailable');
   expect(answer.headers['retry-after']).toBe('1');
   expect(answer.body).not.toMatch(/ECONN|10\.1/);
+});
+
+test('the 503 for an unreadable archive blames neither Redis nor a file by its name', async () => {
+  service.items.onRead = () => Promise.reject(new ArchiveFailure(new Error('items/007/a.zst is missing')));
+  const answer = await service.get('/v1/items');
+  problemOf(answer, 503, 'store-unavailable');
+  expect(answer.json()).toMatchObject({ detail: 'the archive cannot be read; retry the request' });
 });
 
 describe('GET /v1/items/{id}', () => {
