@@ -37,8 +37,8 @@ export class ArchiveReader {
 function entriesIn(name: string, bytes: Buffer): Entry[] {
   if (SUM.exec(name)?.[1] !== hash('sha256', bytes).slice(0, 16)) return [];
   const entries: Entry[] = [];
-  for (let at = 0; bytes.readUInt32LE(at) === ORDINARY_FRAME;) {
-    // Node reads one frame, and reports its length.
+  for (let at = 0; at < bytes.length && bytes.readUInt32LE(at) === ORDINARY_FRAME;) {
+    // Node reads one frame or all, depending on its version, and reports their length.
     const { buffer, engine } = zstdDecompressSync(bytes.subarray(at), { info: true }) as unknown as Frame;
     at += engine.bytesWritten;
     for (const text of buffer.toString().split('\n').slice(0, -1)) {
