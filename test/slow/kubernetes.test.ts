@@ -224,7 +224,13 @@ describe.skipIf(cut === undefined)('the Helm chart', { timeout: 1_800_000 }, () 
     expect(errorsIn(repeats).filter((reason) => !['502', '503', '504'].includes(reason))).toEqual([]);
   });
 
-  test('load adds instances', async () => {
+  test('load adds instances', async ({ onTestFinished }) => {
+    const replicas = await read('deployment items-api', '.spec.replicas');
+    // Helm 4 refuses later upgrades that would overwrite the autoscaler's number.
+    onTestFinished(async () => {
+      await kubectl('delete', 'horizontalpodautoscaler', 'items-api');
+      await kubectl('scale', 'deployment/items-api', `--replicas=${replicas}`);
+    });
     await run(
       'helm',
       'upgrade',
