@@ -2,7 +2,7 @@
 import { unlessLost } from '../files/errors.ts';
 import type { FileStore, StoredFile } from '../files/file-store.ts';
 import { compareIds, gapsIn, type IdRange, isAfter, isEmpty, latest, NO_ID } from '../items/log-id.ts';
-import { type JournalPart, readJournalParts } from './journal-file.ts';
+import { type JournalPart, readAboutJournal } from './journal-file.ts';
 import { JOURNAL, listOurs, type Segment } from './names.ts';
 
 export type JournalRange = IdRange & { readonly file: StoredFile };
@@ -16,16 +16,24 @@ export type Journaled = {
   readonly ranges: readonly JournalRange[];
 };
 
-/** Reads the tables of all journal files. `unreadable` are the names of the damaged ones. */
-export async function readJournal(
-  files: FileStore,
-): Promise<{ readonly partitions: ReadonlyMap<number, Journaled>; readonly unreadable: readonly string[] }> {
+export type JournalInventory = {
+  readonly partitions: ReadonlyMap<number, Journaled>;
+  /** The names of the damaged files. */
+  readonly unreadable: readonly string[];
+  /** The names of the segments that a sweep may delete at any moment. */
+  readonly condemned: ReadonlySet<string>;
+};
+
+/** Reads the tables of all journal files. */
+export async function readJournal(files: FileStore): Promise<JournalInventory> {
   const partitions = new Map<number, { newest: JournalPart; last: string; ranges: JournalRange[] }>();
   const unreadable: string[] = [];
+  const condemned = new Set<string>();
   for (const file of await listOurs(files, JOURNAL)) {
-    const parts = await unlessLost(readJournalParts(files, file));
-    if (parts === null) unreadable.push(file.name);
-    for (const part of parts ?? []) {
+    const about = await unlessLost(readAboutJournal(files, file));
+    if (about === null) unreadable.push(file.name);
+    for (const name of about?.condemned ?? []) condemned.add(name);
+    for (const part of about?.parts ?? []) {
       const known = partitions.get(part.partition) ?? { newest: part, last: NO_ID, ranges: [] };
       partitions.set(part.partition, known);
       if (part.round > known.newest.round) known.newest = part;
@@ -34,7 +42,7 @@ export async function readJournal(
     }
   }
   for (const { ranges } of partitions.values()) ranges.sort((a, b) => compareIds(a.after, b.after));
-  return { partitions, unreadable };
+  return { partitions, unreadable, condemned };
 }
 
 /**
@@ -58,9 +66,12 @@ export function chainOf(segments: readonly Segment[]): Segment[] {
   return chain;
 }
 
-/** The ranges up to the newest known item that are neither in the chain nor in the journal. */
-export function lostRanges(chain: readonly Segment[], { last, ranges }: Journaled): IdRange[] {
-  return gapsIn({ after: NO_ID, last: latest(last, chain.at(-1)?.last ?? NO_ID) }, [...chain, ...ranges]);
+/** The ranges up to the newest known item that are neither in one of these segments nor in the journal. */
+export function lostRanges(segments: readonly Segment[], { last, ranges }: Journaled): IdRange[] {
+  return gapsIn({ after: NO_ID, last: latest(last, chainOf(segments).at(-1)?.last ?? NO_ID) }, [
+    ...segments,
+    ...ranges,
+  ]);
 }
 
 export const describeRange = (partition: number, { after, last }: IdRange): string =>

@@ -46,7 +46,12 @@ export type JournalPart = IdRange & {
   readonly versions?: { readonly archive: string; readonly kept: KeptVersions };
 };
 
-export type AboutJournal = { readonly parts: readonly JournalPart[]; readonly versionPages?: readonly VersionPage[] };
+export type AboutJournal = {
+  readonly parts: readonly JournalPart[];
+  readonly versionPages?: readonly VersionPage[];
+  /** Only in a checkpoint: the names of the segments that its sweep deletes. No catch-up puts them into the catalog. */
+  readonly condemned?: readonly string[];
+};
 
 export async function storeJournal(files: FileStore, writer: FileWriter, about: AboutJournal): Promise<void> {
   const bytes = writer.finish(about);
@@ -54,9 +59,12 @@ export async function storeJournal(files: FileStore, writer: FileWriter, about: 
   await writeVerified(files, newJournalName(rounds, bytes), bytes);
 }
 
+export async function readAboutJournal(files: FileStore, file: StoredFile): Promise<AboutJournal> {
+  return (await openFile<AboutJournal>(files, file, 'parts')).table.about;
+}
+
 export async function readJournalParts(files: FileStore, file: StoredFile): Promise<readonly JournalPart[]> {
-  const { table } = await openFile<AboutJournal>(files, file, 'parts');
-  return table.about.parts;
+  return (await readAboutJournal(files, file)).parts;
 }
 
 /** The parts of the newest readable journal file; none in an archive without items. */

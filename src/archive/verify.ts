@@ -49,15 +49,15 @@ export async function verifyArchive(files: FileStore, onProgress: (progress: Pro
   let sealedItems = 0;
   for (const partition of await partitionsIn(files)) {
     const segments = await Array.fromAsync(listSegments(files, partition));
-    const chain = chainOf(segments.filter(({ name }) => !damaged.has(name)));
-    sealedItems += chain.reduce((sum, { items }) => sum + items, 0);
+    const readable = segments.filter(({ name }) => !damaged.has(name));
+    sealedItems += chainOf(readable).reduce((sum, { items }) => sum + items, 0);
     const journaled = partitions.get(partition);
     if (journaled === undefined) {
       if (segments.length > 0) problems.push(`no journal file describes partition ${partition}`);
       continue;
     }
     const ranges = journaled.ranges.filter(({ file }) => !damaged.has(file.name));
-    const lost = lostRanges(chain, { ...journaled, ranges });
+    const lost = lostRanges(readable, { ...journaled, ranges });
     problems.push(...lost.map((range) => `no readable file has ${describeRange(partition, range)}`));
   }
   return { files: all.length, bytes, sealedItems, journaledItems, problems };
@@ -124,8 +124,7 @@ export async function copyArchive(
 export async function hasNoGaps(files: FileStore): Promise<boolean> {
   const { partitions, unreadable } = await readJournal(files);
   for (const [partition, journaled] of partitions) {
-    const chain = chainOf(await Array.fromAsync(listSegments(files, partition)));
-    if (lostRanges(chain, journaled).length > 0) return false;
+    if (lostRanges(await Array.fromAsync(listSegments(files, partition)), journaled).length > 0) return false;
   }
   return partitions.size > 0 && unreadable.length === 0 && !(await lacksSetup(files, partitions.get(0)));
 }

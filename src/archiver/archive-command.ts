@@ -2,10 +2,9 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { FileError, unlessLost } from '../files/errors.ts';
+import { FileError, VanishedFile } from '../files/errors.ts';
 import type { FileStore } from '../files/file-store.ts';
-import { NO_ID } from '../items/log-id.ts';
-import { readLabel, writeLabel } from '../archive/label.ts';
+import { readLabel } from '../archive/label.ts';
 import { type FileLocation, parsePlace, PLACE_FORMS } from '../files/place.ts';
 import { copyArchive, type Progress, verifyArchive } from '../archive/verify.ts';
 import { retryDelayMs, retryUntil } from '../items/retry.ts';
@@ -13,16 +12,14 @@ import { ConfigError, type Environment, readSettings } from '../process/config.t
 import { openArchiveFiles } from '../process/open-archive-files.ts';
 import { settingsSchema } from '../process/settings.ts';
 import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
-import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import { isRefusal, reasonOf } from '../redis/connection/faults.ts';
 import { lostVersionsNote } from '../redis/data/data-loss.ts';
 import { loadArchiverConfig } from './archiver-config.ts';
 import { Archiver } from './archiver.ts';
 import { connectToRedis, UNOBSERVED } from './connect-archiver.ts';
-import { type Context, LIMITS } from './context.ts';
+import { type Context, counted, LIMITS } from './context.ts';
 import { HAND_OVER_MS } from './site/hand-over.ts';
-import { removeDuplicateSegments } from './legacy-catalog.ts';
-import { dropLostItems } from './losses.ts';
+import { repair } from './repair.ts';
 
 export const ARCHIVE_HELP = `archive COMMAND, with the settings of the archiver in the environment
 
@@ -31,7 +28,7 @@ export const ARCHIVE_HELP = `archive COMMAND, with the settings of the archiver 
   rebuild     fills an empty or older Redis from the archive
   sweep       removes erased items and expired contents from the files now
   gather      gathers the search filters of all files now. The archiver does that every hour
-  repair      writes damaged and missing files again, where Redis or the journal has their items
+  repair      writes damaged and missing files again, where Redis or any other file has their items
   take-over   at a standby: says what a takeover would miss. With --yes, makes this site the active one
   recover [FROM]  after a takeover: brings what the old site has saved and erased last. Needs the settings of an instance
 
@@ -179,9 +176,10 @@ async function patiently<T>(work: () => Promise<T>): Promise<T> {
       const nowMs = performance.now();
       // A rebuild can take hours. An attempt that ran for a while has made progress, so the deadline starts again.
       if (deadlineMs === Infinity || nowMs - startedMs > PATIENCE_MS / 2) deadlineMs = nowMs + PATIENCE_MS;
-      if (!(error instanceof Interrupted) && !isPassingFault(error as Error)) throw error;
+      const isOvertaken = error instanceof Interrupted || error instanceof VanishedFile;
+      if (!isOvertaken && !isPassingFault(error as Error)) throw error;
       if (nowMs < deadlineMs) continue;
-      if (error instanceof Interrupted) throw error;
+      if (isOvertaken) throw error;
       const advice = `Redis has been unavailable for ${PATIENCE_MS / 1_000} s. Run the command again when it works`;
       throw new Error(advice, { cause: error });
     }
@@ -213,7 +211,6 @@ async function openContext(
   return { files, store, limits: LIMITS, observer };
 }
 
-const counted = (count: number, thing: string): string => `${count} ${thing}${count === 1 ? '' : 's'}`;
 const megabytes = (bytes: number): string => `${(bytes / 1_000_000).toFixed(1)} MB`;
 
 function showProgress({ say }: CommandDeps): (progress: Progress) => void {
@@ -260,40 +257,4 @@ async function gather({ sweeper }: Archiver, _context: Context, { say }: Options
   say('Reading the files that no gathered filter has yet. An interrupted run goes on where it was.');
   say(`Gathered the filters of ${counted(await sweeper.gather(() => true), 'file')}.`);
   return 0;
-}
-
-async function repair(
-  { reconciler, damage, sweeper }: Archiver,
-  context: Context,
-  { say, acceptsLoss }: Options,
-): Promise<number> {
-  await restoreLabel(context);
-  let givenUp = 0;
-  for (const state of await reconciler.allStates()) {
-    await removeDuplicateSegments(context, damage, state);
-    for await (const segment of new PartitionReader(context.store.keyspace, state).catalog.allAfter(NO_ID)) {
-      const isRight = await damage.check(state, segment);
-      if (acceptsLoss && damage.lost.has(segment.name)) givenUp += await damage.giveUp(state, segment);
-      // After an interruption, or from release 0.4.0, the index can still have what was given up.
-      else if (acceptsLoss && isRight) givenUp += await dropLostItems(context, state, segment);
-    }
-  }
-  await sweeper.sealAll();
-  await sweeper.sweep();
-  if (damage.lost.size > 0) {
-    say(
-      `${damage.lost.size} files are lost, and Redis no longer has their items. Bring them back, or use --accept-loss.`,
-    );
-    return 1;
-  }
-  const loss = `The contents of ${givenUp} items are lost. They are listed above, and are saved again if their senders resend them.`;
-  say(givenUp === 0 ? 'The archive is whole.' : `The archive works again. ${loss}`);
-  return 0;
-}
-
-/** A place without a readable label becomes that of the archive which Redis names. */
-async function restoreLabel({ files, store }: Context): Promise<void> {
-  if ((await unlessLost(readLabel(files))) !== null) return;
-  const [state] = await store.states({ archive: null, roundOf: () => 0 });
-  if (state?.archive) await writeLabel(files, state.archive);
 }

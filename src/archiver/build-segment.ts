@@ -1,8 +1,9 @@
 // Builds a segment from what Redis has. That takes nearly all CPU time of a seal, so it can run on another thread.
 import { FileWriter, finishSegment } from '../archive/file-writer.ts';
 import { forgottenAfter } from '../archive/forgotten.ts';
-import { itemIn, type Line } from '../archive/line.ts';
+import { itemIn } from '../archive/line.ts';
 import type { Segment } from '../archive/names.ts';
+import { lineFor, type Lines } from '../archive/salvage.ts';
 import { writeVerified } from '../files/file-store.ts';
 import { earliest, type IdRange, isAfter, latest, NO_ID } from '../items/log-id.ts';
 import { type ArchiverStore, checkConnection, Interrupted } from '../redis/archiver-store/archiver-store.ts';
@@ -26,8 +27,8 @@ type BuildOptions = {
   readonly version?: number;
   /** With it, the segment can end before the range does. */
   readonly maxBytes?: number;
-  /** Lines for items that have left the log, by their id. */
-  readonly lines?: ReadonlyMap<string, Line>;
+  /** Lines for items that have left the log. */
+  readonly lines?: Lines;
   readonly onProgress?: OnProgress;
 };
 
@@ -84,7 +85,7 @@ async function buildSegment(
     const remembered = { after: latest(after, state.forgotten.last), last };
     const keys = await reader.indexedKeys(remembered, maxBytes === undefined ? undefined : MAX_KEYS);
     for (const key of keys) {
-      const line = isAfter(key.id, state.expired) ? lines?.get(key.id) : undefined;
+      const line = isAfter(key.id, state.expired) ? lineFor(lines, key) : undefined;
       if (line === undefined) writer.addKey(key);
       else writer.add(itemIn(line));
       await writer.yieldAfterBlock();

@@ -13,6 +13,7 @@ import { ERASED, listOurs, type Segment } from '../archive/names.ts';
 import { LOST_SETUP, readSetup, type SavedSetup } from '../archive/setup-file.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
 import { type IndexEntry, indexEntryOf, Interrupted } from '../redis/archiver-store/archiver-store.ts';
+import { nextEpoch } from '../redis/archiver-store/epochs.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { lostVersionsNote, rebuiltNote } from '../redis/data/data-loss.ts';
@@ -79,7 +80,7 @@ async function planAndRestore(
     if (journaled === undefined)
       throw new FileError('refused', `no journal file describes partition ${state.partition}`);
     checkLayout(context, journaled);
-    const { plan, forgotten } = await planFor(context, state, journaled);
+    const { plan, forgotten } = await planFor(context, state, journaled, journal.condemned);
     losses.push(...plan.lost.map((range) => describeRange(state.partition, range)));
     const setup = state.partition === 0 ? await findSetup(context, journaled) : null;
     const { setup: stamp } = journaled.newest;
@@ -107,11 +108,11 @@ async function planAndRestore(
 }
 
 /** Forgotten items count as expired from the start, so that no plan misses them. */
-async function planFor(context: Context, state: PartitionState, journaled: Journaled) {
+async function planFor(context: Context, state: PartitionState, journaled: Journaled, condemned: ReadonlySet<string>) {
   const { newest } = journaled;
   const planWith = (forgotten: Forgotten): Promise<ChainPlan> => {
     const marks = { expired: latest(state.expired, forgotten.last), left: latest(state.left, forgotten.last) };
-    return ChainPlan.make(context, { ...state, ...marks, forgotten }, journaled);
+    return ChainPlan.make(context, { ...state, ...marks, forgotten }, journaled, condemned);
   };
   // An erasure lowers the count without moving the mark, so of two equal marks the newer one counts.
   const known =
@@ -176,7 +177,7 @@ class PartitionCatchUp {
     this.#context = context;
     this.#found = found;
     this.#reader = new PartitionReader(context.store.keyspace, state);
-    this.#round = Math.max(state.round, journaled.newest.round) + 1;
+    this.#round = nextEpoch(state.round, journaled.newest.round);
     this.#expired = latest(journaled.newest.expired, found.forgotten.last);
   }
 
@@ -257,7 +258,6 @@ class PartitionCatchUp {
     const file = await openSegment(files, segment, 'parts');
     const keys = (await file.keys()).filter((key) => !this.#isForgotten(key));
     this.#expired = latest(this.#expired, file.table.about.expired);
-    await this.#checkLogIsIn(segment, keys);
     await this.#erase(keys);
     let added = 0;
     for (const some of chunksOf(
@@ -270,17 +270,6 @@ class PartitionCatchUp {
       });
     }
     return added;
-  }
-
-  /** The entries in the range of a segment may leave the log, so it must have all of them. */
-  async #checkLogIsIn(segment: Segment, keys: readonly ItemKey[]): Promise<void> {
-    const ids = new Set(keys.map(({ id }) => id));
-    for await (const { items } of this.#reader.items(segment)) {
-      const extra = items.find(({ id }) => !ids.has(id));
-      if (extra === undefined) continue;
-      const text = `Redis has the item ${extra.id}-${extra.partition}, and ${segment.name} has others in its place`;
-      throw new FileError('refused', `${text}: this Redis and this archive have different histories`);
-    }
   }
 
   async #erase(keys: readonly ItemKey[]): Promise<void> {

@@ -1,17 +1,17 @@
-// Finds damaged and missing segments, and writes them again where Redis or the journal still has their items.
+// Finds damaged and missing segments, and writes them again where Redis or any readable file still has their items.
 import { ColdFile, unlessLost } from '../files/errors.ts';
-import { openFile, openSegment, readWhole } from '../archive/file-reader.ts';
-import { readJournal } from '../archive/inventory.ts';
-import { gapsIn, idBefore, type IdRange, isAfter, isEmpty, isIn, NO_ID } from '../items/log-id.ts';
-import type { Line } from '../archive/line.ts';
-import type { Segment } from '../archive/names.ts';
+import type { StoredFile } from '../files/file-store.ts';
+import { readWhole } from '../archive/file-reader.ts';
+import { type JournalInventory, readJournal } from '../archive/inventory.ts';
+import { idBefore, isAfter, isEmpty, NO_ID, overlaps } from '../items/log-id.ts';
+import { listSegments, type Segment } from '../archive/names.ts';
+import { type Lines, salvageLines } from '../archive/salvage.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
 import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
-import { divide } from '../redis/read-through/watermarks.ts';
 import type { Context } from './context.ts';
-import { dropLostItems } from './losses.ts';
+import { dropLostItems, keysWithoutLine, onlyInFiles } from './losses.ts';
 import { copyFromRedis } from './build-segment.ts';
 
 /** Of each partition in a sweep, so that in time all are read again. */
@@ -19,18 +19,15 @@ const SAMPLED_SEGMENTS = 2;
 /** A bucket charges for downloads, so a small archive is not read again in each sweep. */
 const MIN_SWEEPS_PER_ROUND = 24;
 
-type Journal = Awaited<ReturnType<typeof readJournal>>;
-
-/** Whether the segment has the only copy of some contents. */
-const isOnlyCopy = (segment: Segment, state: PartitionState): boolean => !isEmpty(divide(segment, state).archived);
-
 export class Damage {
   /** The segments that only a person can bring back, by name. While there are any, nothing is trimmed. */
   readonly lost = new Map<string, Segment>();
   /** The segments in a cold storage class, by name. They are whole, but nobody can read or rewrite them. */
   readonly cold = new Map<string, Segment>();
   readonly #context: Context;
-  #journal: Journal | null = null;
+  #journal: JournalInventory | null = null;
+  /** The files that did not have all items of a lost segment. They are read again only when another one has appeared. */
+  readonly #tried = new WeakMap<Segment, ReadonlySet<string>>();
   /** For each partition, where the samples go on, and when they began with the first segment. */
   readonly #sampled = new Map<number, { readonly after: string; readonly beganMs: number }>();
 
@@ -52,13 +49,15 @@ export class Damage {
     const current = await new PartitionReader(store.keyspace, state).catalog.continuing(idBefore(segment.last));
     if (current.name !== segment.name) {
       this.lost.delete(segment.name);
-    } else if (!isOnlyCopy(segment, state)) {
+    } else if (isEmpty(onlyInFiles(segment, state))) {
       await this.#replace(state, segment);
       return true;
-    } else if (!this.lost.has(segment.name)) {
-      if (await this.#restore(state, segment)) return true;
-      this.lost.set(segment.name, segment);
-      observer.noticed('warn', `${segment.name} is damaged or missing, and nothing is trimmed until it is back`);
+    } else {
+      const known = this.lost.get(segment.name) ?? segment;
+      if (await this.#restore(state, known)) return true;
+      if (!this.lost.has(segment.name))
+        observer.noticed('warn', `${segment.name} is damaged or missing, and nothing is trimmed until it is back`);
+      this.lost.set(segment.name, known);
     }
     return false;
   }
@@ -104,65 +103,64 @@ export class Damage {
     }
   }
 
-  /** Writes a lost segment again if the journal still has all its items, as it can until the next sweep. */
+  /** The lines of a segment's range that any readable file still has. */
+  async salvage(segment: Segment): Promise<Lines> {
+    return salvageLines(this.#context.files, await this.#sourcesOf(segment), segment);
+  }
+
+  /**
+   * Replaces a segment by what all readable files have, and drops the items that none has. Returns how many those are.
+   * Unless `acceptsLoss`, it changes nothing if there is such an item.
+   */
+  async giveUp(state: PartitionState, segment: Segment, acceptsLoss = true): Promise<number> {
+    const lines = await this.salvage(segment);
+    const lost = await keysWithoutLine(this.#context, state, segment, lines);
+    if (lost.length > 0 && !acceptsLoss) return 0;
+    // First, so that the catalog never has a readable segment that lacks an item of the index.
+    await dropLostItems(this.#context, state, lost);
+    await this.#replace(state, segment, lines);
+    return lost.length;
+  }
+
+  /** Writes a lost segment again if other files have every item that the index has in its range. */
   async #restore(state: PartitionState, segment: Segment): Promise<boolean> {
-    const { lines, isWhole } = await this.#journaledLines(segment);
+    const sources = await this.#sourcesOf(segment);
+    const tried = this.#tried.get(segment);
+    if (tried !== undefined && sources.every(({ name }) => tried.has(name))) return false;
+    // A cold file is as good as none, until somebody moves it back.
+    const lines = await salvageLines(this.#context.files, sources, segment).catch((error: unknown) => {
+      if (error instanceof ColdFile) return new Map();
+      throw error;
+    });
+    // Asking the index means reading all of it, which is too much for each of thousands of missing files.
+    const isWhole = lines.size > 0 && (await keysWithoutLine(this.#context, state, segment, lines)).length === 0;
     if (isWhole) await this.#replace(state, segment, lines);
+    else this.#tried.set(segment, new Set(sources.map(({ name }) => name)));
     return isWhole;
   }
 
-  /** Replaces a lost segment by what it and the journal still have, and drops the other items. Returns how many those are. */
-  async giveUp(state: PartitionState, segment: Segment): Promise<number> {
-    const lines = new Map([...(await this.#journaledLines(segment)).lines, ...(await this.#readableLines(segment))]);
-    const replacement = await this.#replace(state, segment, lines);
-    return dropLostItems(this.#context, state, replacement);
+  async #sourcesOf(segment: Segment): Promise<StoredFile[]> {
+    const { partition, after } = segment;
+    const segments = await Array.fromAsync(listSegments(this.#context.files, partition, after));
+    const journal = (await this.#journalAfter(segment)).partitions.get(partition)?.ranges ?? [];
+    return [...segments.map((file) => ({ ...file, file })), ...journal]
+      .filter((range) => overlaps(range, segment))
+      .map(({ file }) => file);
   }
 
-  async #replace(
-    state: PartitionState,
-    segment: Segment,
-    lines: ReadonlyMap<string, Line> = new Map(),
-  ): Promise<Segment> {
+  async #replace(state: PartitionState, segment: Segment, lines: Lines = new Map()): Promise<void> {
     const { store, observer } = this.#context;
     const copy = await copyFromRedis(this.#context, state, segment, { version: segment.version + 1, lines });
     const isReplaced = await store.step(state, 'replace', { old: memberOf(segment), member: memberOf(copy.segment) });
     if (!isReplaced) throw new Interrupted('another archiver has replaced the segment');
     observer.rewritten(copy.segment, 'damage');
     this.lost.delete(segment.name);
-    return copy.segment;
-  }
-
-  async #journaledLines(segment: Segment): Promise<{ readonly lines: Map<string, Line>; readonly isWhole: boolean }> {
-    const { files } = this.#context;
-    const lines = new Map<string, Line>();
-    const read: IdRange[] = [];
-    for (const range of (await this.#journalAfter(segment)).partitions.get(segment.partition)?.ranges ?? []) {
-      if (!isAfter(range.last, segment.after) || !isAfter(segment.last, range.after)) continue;
-      const reader = await unlessLost(openFile(files, range.file, 'whole'));
-      if (reader === null) continue;
-      for await (const line of reader.allLines()) {
-        // A copy, or the line would keep a block with the items of all partitions in memory.
-        if (line.partition === segment.partition && isIn(line.id, segment))
-          lines.set(line.id, { ...line, bytes: Buffer.from(line.bytes) });
-      }
-      read.push(range);
-    }
-    return { lines, isWhole: gapsIn(segment, read).length === 0 };
   }
 
   /** The journal has thousands of files, and many segments can be lost at once. So it is read once for all that it covers. */
-  async #journalAfter({ partition, last }: Segment): Promise<Journal> {
+  async #journalAfter({ partition, last }: Segment): Promise<JournalInventory> {
     const known = this.#journal?.partitions.get(partition)?.newest.sealed ?? NO_ID;
     if (this.#journal === null || isAfter(last, known)) this.#journal = await readJournal(this.#context.files);
     return this.#journal;
-  }
-
-  async #readableLines(segment: Segment): Promise<Map<string, Line>> {
-    const lines = new Map<string, Line>();
-    const reader = await unlessLost(openSegment(this.#context.files, segment, 'parts'));
-    for (const block of reader?.table.blocks ?? []) {
-      for (const line of (await unlessLost(reader!.lines(block))) ?? []) lines.set(line.id, line);
-    }
-    return lines;
   }
 }

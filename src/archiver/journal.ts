@@ -5,6 +5,7 @@ import { FileWriter } from '../archive/file-writer.ts';
 import { forgottenAfter } from '../archive/forgotten.ts';
 import { earliest, isAfter, isEmpty, latest, msOf, NO_ID } from '../items/log-id.ts';
 import { type JournalPart, storeJournal } from '../archive/journal-file.ts';
+import { epochOf } from '../redis/archiver-store/epochs.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { VersionJournal } from './confirmed-versions.ts';
@@ -26,6 +27,13 @@ export type Journaling = {
   readonly isComplete: boolean;
 };
 
+type WriteOptions = {
+  readonly isForced?: boolean;
+  readonly condemned?: readonly string[];
+  readonly leftOut?: ReadonlySet<number>;
+  readonly mustEnd?: (() => Promise<boolean>) | undefined;
+};
+
 /** Without what changes even while the service is idle. The push workers renew the field `receiver` every few seconds. */
 function textOf(part: JournalPart | undefined): string {
   const subscriptions = Object.entries(part?.subscriptions ?? {}).map(([name, { state, ...others }]) => {
@@ -33,7 +41,8 @@ function textOf(part: JournalPart | undefined): string {
     // Redis changes the order of the fields of a large hash while it moves them to a larger table.
     return [name, fields.map(String).toSorted(), others];
   });
-  return JSON.stringify({ ...part, round: 0, after: '', subscriptions });
+  // A new epoch needs a file, or the next catch-up would begin the same epoch again.
+  return JSON.stringify({ ...part, round: epochOf(part?.round ?? 0), after: '', subscriptions });
 }
 
 /** Since when items were saved that are in no file, if the files end at these ids. */
@@ -73,18 +82,19 @@ export class Journal {
    * A large file takes no further items once `mustEnd` says so.
    */
   write(leftOut: ReadonlySet<number> = new Set(), mustEnd?: () => Promise<boolean>): Promise<Journaling> {
-    return this.#turns(async () => this.#write(await this.#reconciler.states(true), false, leftOut, mustEnd));
+    return this.#turns(async () => this.#write(await this.#reconciler.states(true), { leftOut, mustEnd }));
   }
 
   /**
    * Writes a file about all partitions, even if nothing is new. A Redis that lacks an earlier step then counts as older. It also
-   * writes all confirmed versions again, so that no earlier file is needed for them.
+   * writes all confirmed versions again, so that no earlier file is needed for them. `condemned` names the segments that the
+   * caller is about to delete.
    */
-  checkpoint(): Promise<Journaling> {
+  checkpoint(condemned: readonly string[] = []): Promise<Journaling> {
     return this.#turns(async () => {
       this.#versions.beginAnew();
       for (;;) {
-        const written = await this.#write(await this.#reconciler.allStates(true), true);
+        const written = await this.#write(await this.#reconciler.allStates(true), { isForced: true, condemned });
         if (written.hasVersions) return written;
       }
     });
@@ -92,9 +102,7 @@ export class Journal {
 
   async #write(
     states: readonly PartitionState[],
-    isForced: boolean,
-    leftOut?: ReadonlySet<number>,
-    mustEnd?: () => Promise<boolean>,
+    { isForced = false, condemned = [], leftOut, mustEnd }: WriteOptions,
   ): Promise<Journaling & { hasVersions: boolean }> {
     const { files, store, observer, probe } = this.#context;
     this.lacksSinceMs = lackOf(states, archivedUpTo);
@@ -126,7 +134,11 @@ export class Journal {
     if (versions.pages.length === 0 && !(isWanted && (isForced || parts.some((part) => this.#isNew(part)))))
       return result;
 
-    await storeJournal(files, writer, { parts: [...parts, ...this.#othersThan(parts)], versionPages: versions.pages });
+    await storeJournal(files, writer, {
+      parts: [...parts, ...this.#othersThan(parts)],
+      versionPages: versions.pages,
+      ...(condemned.length > 0 && { condemned }),
+    });
     versions.stored();
     this.#reconciler.remember(parts);
     this.lacksSinceMs = lackOf(states, (_, i) => parts[i]?.last ?? NO_ID);

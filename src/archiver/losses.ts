@@ -1,9 +1,9 @@
 // Records a loss that a person has accepted: the items leave the index, so that a repeat is saved anew, and count as missed.
-import { openSegment } from '../archive/file-reader.ts';
 import type { Forgotten } from '../archive/forgotten.ts';
-import { isAfter, msOf } from '../items/log-id.ts';
+import { earliest, type IdRange, isAfter, latest, msOf } from '../items/log-id.ts';
 import type { JournalPart, SavedKey, SavedSubscriptions } from '../archive/journal-file.ts';
-import type { Segment } from '../archive/names.ts';
+import type { ItemKey } from '../archive/line.ts';
+import { lineFor, type Lines } from '../archive/salvage.ts';
 import { indexEntryOf } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
@@ -12,22 +12,32 @@ import { chunksOf, type Context } from './context.ts';
 /** A step goes through them once for each subscription. */
 const ITEMS_PER_STEP = 500;
 
-/** Names and removes the items of which a segment has only the key, although they have not expired. Returns how many. */
-export async function dropLostItems(context: Context, state: PartitionState, segment: Segment): Promise<number> {
-  const { files, store, observer } = context;
-  const file = await openSegment(files, segment, 'whole');
-  const readable = new Set<string>();
-  for await (const { id } of file.allLines()) readable.add(id);
-  const expired = [state.expired, file.table.about.expired];
-  const keys = (await file.keys()).filter(({ id }) => !readable.has(id) && expired.every((last) => isAfter(id, last)));
-  const lost = await new PartitionReader(store.keyspace, state).existing(keys);
+/** The part of a range whose contents have left Redis, and have not expired. */
+export const onlyInFiles = ({ after, last }: IdRange, state: PartitionState): IdRange => ({
+  after: latest(after, state.expired, state.forgotten.last),
+  last: earliest(last, state.trimmed),
+});
+
+/** The items of a range that exist, and whose content neither Redis nor these lines have. It reads the whole index. */
+export async function keysWithoutLine(
+  { store }: Context,
+  state: PartitionState,
+  range: IdRange,
+  lines: Lines,
+): Promise<ItemKey[]> {
+  const keys = await new PartitionReader(store.keyspace, state).indexedKeys(onlyInFiles(range, state));
+  return keys.filter((key) => lineFor(lines, key) === undefined);
+}
+
+/** Names these items, and removes them. */
+export async function dropLostItems(context: Context, state: PartitionState, lost: readonly ItemKey[]): Promise<void> {
+  const { store, observer } = context;
   for (const some of chunksOf(lost, ITEMS_PER_STEP)) {
     // First, because nothing knows them afterwards.
     for (const { id, partition } of some)
       observer.noticed('warn', `lost: item ${id}-${partition}, saved at ${new Date(msOf(id)).toISOString()}`);
     await store.step(state, 'lose', { items: some.map((key) => indexEntryOf(store.keyspace, key)) });
   }
-  return lost.length;
 }
 
 export type Recount = { readonly lost: number; readonly subscriptions: SavedSubscriptions };

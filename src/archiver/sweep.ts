@@ -4,7 +4,18 @@ import { openSegment } from '../archive/file-reader.ts';
 import type { StoredFile } from '../files/file-store.ts';
 import { FileWriter, storeSegment } from '../archive/file-writer.ts';
 import { type Forgotten, forgottenAfter, NOTHING_FORGOTTEN } from '../archive/forgotten.ts';
-import { earliest, gapsIn, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, NO_ID } from '../items/log-id.ts';
+import {
+  earliest,
+  gapsIn,
+  idBefore,
+  type IdRange,
+  isAfter,
+  isEmpty,
+  isIn,
+  latest,
+  NO_ID,
+  overlaps,
+} from '../items/log-id.ts';
 import { readJournalParts } from '../archive/journal-file.ts';
 import { JOURNAL, listOurs, listSegments, type Segment } from '../archive/names.ts';
 import { UNFINISHED } from '../files/folder-store.ts';
@@ -56,6 +67,8 @@ type Cleaned = {
   readonly cleared: string;
   readonly unfiled: string;
   readonly needless: readonly StoredFile[];
+  /** The segments of the catalog that are lost. Any other file with their range may be the last copy of some items. */
+  readonly unreadable: readonly Segment[];
   /** False if a file can still have an erased item or an expired content. */
   readonly isWhole: boolean;
 };
@@ -69,6 +82,18 @@ export const hasErasures = (state: PartitionState): boolean =>
 const hasTakenAll = ({ unlistedErasures, deleted, noted }: PartitionState, taken: readonly string[]): boolean =>
   Math.max(unlistedErasures.length, taken.length) < MAX_ERASURES && deleted <= noted;
 
+/** The files that are not in the catalog, and that no step can put there. The listing must be older than the catalog. */
+function unusedIn(listed: readonly Segment[], catalog: readonly Segment[]): Segment[] {
+  const sealed = catalog.at(-1)?.last ?? NO_ID;
+  const byRange = new Map(catalog.map((segment) => [`${segment.after} ${segment.last}`, segment]));
+  return listed.filter((file) => {
+    if (mayBecomeStub(file, catalog)) return false;
+    const same = byRange.get(`${file.after} ${file.last}`);
+    if (same === undefined) return isAfter(sealed, file.after);
+    return same.name !== file.name && file.version !== same.version + 1;
+  });
+}
+
 export class Sweeper {
   readonly #context: Context;
   readonly #deps: SweeperDeps;
@@ -76,8 +101,6 @@ export class Sweeper {
   readonly #forgetter: Forgetter;
   /** By the name of the journal file. */
   #journalRanges = new Map<string, JournalRanges>();
-  /** For each partition, the id up to which its folder has no needless files. A bucket charges for listings. */
-  readonly #tidied = new Map<number, string>();
 
   constructor(context: Context, deps: SweeperDeps) {
     this.#context = context;
@@ -161,21 +184,25 @@ export class Sweeper {
     { unfinished, mustEmptyJournal, journalFiles, states: journaled }: Inventory,
     cleaned: readonly Cleaned[],
   ): Promise<void> {
-    const { files, probe } = this.#context;
+    const { files, store, probe } = this.#context;
+    const unreadable = cleaned.flatMap((one) => one.unreadable);
+    const condemned = cleaned.flatMap(({ needless }) => needless);
     const lists = journaled.some(isForgetting) ? await this.#forgetter.needlessLists(journaled) : [];
     // It runs twice. The states at hand say whether a checkpoint is worth a file. Only those in the checkpoint outlast a power
     // cut, so only they may decide what is deleted.
     const needlessOf = (states: readonly PartitionState[]): StoredFile[] => [
-      ...journalFiles.slice(0, mustEmptyJournal ? undefined : -1).filter((file) => this.#isSealed(file, states)),
-      ...cleaned.flatMap(({ needless }) => needless),
+      ...journalFiles
+        .slice(0, mustEmptyJournal ? undefined : -1)
+        .filter((file) => this.#isSealed(file, states, unreadable)),
+      ...condemned,
       ...lists,
     ];
     if (journalFiles.length === 0 || needlessOf(cleaned.map(({ state }) => state)).length > 0) {
       // A power cut can take the last steps from Redis. It then counts as older, and gets its catalog from the files.
-      const { states } = await this.#deps.journal.checkpoint();
-      if (cleaned.some(({ state }, i) => state.connection.stream !== states[i]?.connection.stream)) {
-        throw new Interrupted('the connection to Redis has changed');
-      }
+      const { states } = await this.#deps.journal.checkpoint(condemned.map(({ name }) => name));
+      // This step changes nothing. It fails unless Redis still has the catalog that has condemned the files, so every catch-up
+      // that could take one of them comes later, and finds the checkpoint.
+      await Promise.all(cleaned.map(({ state }) => store.step(state, 'journaled', { last: NO_ID })));
       await probe?.('before-removal');
       for (const { name } of needlessOf(states)) await files.remove(name);
     }
@@ -187,9 +214,11 @@ export class Sweeper {
   }
 
   async #recordProgress({ states }: Inventory, cleaned: readonly Cleaned[]): Promise<void> {
+    // A journal file that stays beside a lost segment has the items of all partitions.
+    const hasLost = cleaned.some(({ unreadable }) => unreadable.length > 0);
     for (const { state, erased: ids, cleared, unfiled, isWhole } of cleaned) {
       const first = states.find(({ partition }) => partition === state.partition);
-      const isClean = isWhole && first !== undefined && hasTakenAll(first, ids);
+      const isClean = isWhole && !hasLost && first !== undefined && hasTakenAll(first, ids);
       await this.#context.store.step(state, 'swept', {
         ids,
         cleared,
@@ -197,7 +226,6 @@ export class Sweeper {
         ...(first && hasErasedReasons(first) && { redacted: first.redacted }),
       });
       if (isAfter(unfiled, state.unfiled)) await this.#context.store.step(state, 'unfiled', { last: unfiled });
-      this.#tidied.set(state.partition, state.sealed);
     }
     if (cleaned.some(({ erased }) => erased.length > 0)) await this.#warnOfFormerCopies();
   }
@@ -245,15 +273,11 @@ export class Sweeper {
     }
 
     const lost: Segment[] = [];
-    let tidied = forgets ? NO_ID : (this.#tidied.get(state.partition) ?? NO_ID);
     for (const segment of due.values()) {
       const rewrite = (): Promise<boolean> => this.#rewrite(state, segment, new Set(sealedIds), forgotten);
       if ((await this.#deps.damage.unlessCold(segment, rewrite)) !== true) lost.push(segment);
-      tidied = earliest(tidied, segment.after);
     }
-    const needless = await this.#needlessSegments(state, tidied);
-    // The former versions of a lost segment are not deleted.
-    const hasLost = [...this.#deps.damage.lost.values()].some(({ partition }) => partition === state.partition);
+    const { needless, unreadable } = await this.#compareWithCatalog(state);
     const isSealed = sealedIds.length === erased.length && !isAfter(earliest(state.expired, state.tail), state.sealed);
     return {
       state,
@@ -264,7 +288,8 @@ export class Sweeper {
       ),
       unfiled: lost.reduce((id, { after }) => earliest(id, after), forgotten.last),
       needless,
-      isWhole: lost.length === 0 && !hasLost && isSealed,
+      unreadable,
+      isWhole: lost.length === 0 && isSealed,
     };
   }
 
@@ -307,27 +332,21 @@ export class Sweeper {
     return true;
   }
 
-  /** The files after an id that are not in the catalog, and can never get into it. */
-  async #needlessSegments(state: PartitionState, after: string): Promise<Segment[]> {
-    const listed = await Array.fromAsync(listSegments(this.#context.files, state.partition, after));
-    const current = await Array.fromAsync(this.#readerOf(state).catalog.allAfter(after));
+  /** Lists all segments each time, because the upload of any process can arrive late, and have an erased item. */
+  async #compareWithCatalog(state: PartitionState): Promise<Pick<Cleaned, 'needless' | 'unreadable'>> {
+    const { damage } = this.#deps;
+    const listed = await Array.fromAsync(listSegments(this.#context.files, state.partition));
+    const current = await Array.fromAsync(this.#readerOf(state).catalog.allAfter(NO_ID));
     const names = new Set(listed.map(({ name }) => name));
-    for (const segment of current) {
-      if (!names.has(segment.name) && !isAfter(segment.last, state.sealed))
-        await this.#deps.damage.check(state, segment);
-    }
-    const sealed = current.at(-1)?.last ?? after;
-    const byRange = new Map(current.map((segment) => [`${segment.after} ${segment.last}`, segment]));
-    // A file beside a lost one may be the last copy of some items.
-    const lost = [...this.#deps.damage.lost.values()].filter(({ partition }) => partition === state.partition);
     const absent = current.filter(({ name }) => !names.has(name));
-    return listed.filter((file) => {
-      if ([...lost, ...absent].some((one) => isAfter(one.last, file.after) && isAfter(file.last, one.after)))
-        return false;
-      if (mayBecomeStub(file, current)) return false;
-      const same = byRange.get(`${file.after} ${file.last}`);
-      return same === undefined ? isAfter(sealed, file.after) : same.name !== file.name && same.version >= file.version;
-    });
+    let hasChanged = false;
+    // Most of them were only sealed or replaced after the listing.
+    for (const segment of absent)
+      if (!(await damage.check(state, segment)) && !damage.lost.has(segment.name)) hasChanged = true;
+    if (hasChanged) return this.#compareWithCatalog(state);
+    const unreadable = [...damage.lost.values()].filter(({ partition }) => partition === state.partition);
+    const needless = unusedIn(listed, current).filter((file) => !unreadable.some((one) => overlaps(one, file)));
+    return { needless, unreadable };
   }
 
   async #readJournal(): Promise<StoredFile[]> {
@@ -362,9 +381,12 @@ export class Sweeper {
   }
 
   /** An unreadable file counts, because it has caused all items to be sealed. */
-  #isSealed({ name }: StoredFile, states: readonly PartitionState[]): boolean {
-    const ranges = this.#journalRanges.get(name) ?? [];
-    return ranges.every(({ partition, last }) => !isAfter(last, states[partition]?.sealed ?? NO_ID));
+  #isSealed({ name }: StoredFile, states: readonly PartitionState[], unreadable: readonly Segment[]): boolean {
+    return (this.#journalRanges.get(name) ?? []).every(
+      (range) =>
+        !isAfter(range.last, states[range.partition]?.sealed ?? NO_ID) &&
+        !unreadable.some((segment) => segment.partition === range.partition && overlaps(segment, range)),
+    );
   }
 
   #readerOf(state: PartitionState): PartitionReader {

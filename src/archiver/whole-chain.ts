@@ -1,27 +1,51 @@
 // Finds the segments of a partition among the files, and writes those that are missing up to the end of the journal.
-import { unlessLost } from '../files/errors.ts';
+import { FileError, unlessLost } from '../files/errors.ts';
 import { openFile, openSegment } from '../archive/file-reader.ts';
 import { FileWriter, storeSegment } from '../archive/file-writer.ts';
 import { type Forgotten, furthest } from '../archive/forgotten.ts';
-import { compareIds, earliest, gapsIn, type IdRange, isAfter, isIn, latest, NO_ID } from '../items/log-id.ts';
-import { chainOf, type Journaled } from '../archive/inventory.ts';
-import { type ArchivedItem, itemIn } from '../archive/line.ts';
+import {
+  compareIds,
+  earliest,
+  gapsIn,
+  type IdRange,
+  isAfter,
+  isEmpty,
+  isIn,
+  latest,
+  type LogPosition,
+  NO_ID,
+  overlaps,
+} from '../items/log-id.ts';
+import { chainOf, type Journaled, type JournalRange } from '../archive/inventory.ts';
+import { type ItemKey, lineOf } from '../archive/line.ts';
 import { listSegments, type Segment } from '../archive/names.ts';
+import { salvageLines } from '../archive/salvage.ts';
+import type { AboutSegment } from '../archive/table.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';
 import { copyFromRedis } from './build-segment.ts';
 
 const rangeText = ({ after, last }: IdRange): string => `${after} ${last}`;
-const overlaps = (a: IdRange, b: IdRange): boolean => isAfter(a.last, b.after) && isAfter(b.last, a.after);
+
+const differentHistories = ({ id, partition }: ItemKey, { name }: Segment): FileError =>
+  new FileError(
+    'refused',
+    `Redis has the item ${id}-${partition}, and ${name} has others in its place: this Redis and this archive have different histories. To go on with the archive, empty Redis and rebuild it, see "Rebuild Redis" in docs/backup.md`,
+  );
+
+/** An item for a segment. It has no line if its content has expired. */
+type Entry = { readonly key: ItemKey; readonly line: Buffer | undefined; readonly isExpired?: boolean };
 
 type Parts = {
   readonly state: PartitionState;
   readonly chain: readonly Segment[];
   /** The ranges without a segment. */
   readonly gaps: readonly IdRange[];
-  /** The readable journal files with items of the gaps. */
-  readonly journal: Journaled['ranges'];
+  /** The readable files with items of the gaps, ordered by their beginning: the journal, and segments that fit no chain. */
+  readonly sources: readonly JournalRange[];
+  /** The segments up to this id were sealed before the newest journal file. */
+  readonly journaledSeals: string;
   /** Above that of every file. */
   readonly version: number;
 };
@@ -33,36 +57,56 @@ export class ChainPlan {
   readonly #parts: Parts;
 
   /** Only reads. */
-  static async make(context: Context, state: PartitionState, journaled: Journaled): Promise<ChainPlan> {
+  static async make(
+    context: Context,
+    state: PartitionState,
+    journaled: Journaled,
+    condemned: ReadonlySet<string>,
+  ): Promise<ChainPlan> {
     const listed = await Array.fromAsync(listSegments(context.files, state.partition));
-    const usable = await usableSegments(context, state, journaled, listed);
+    const doomed = new Set(listed.map(({ name }) => name)).intersection(condemned);
+    const usable = await usableSegments(
+      context,
+      state,
+      journaled,
+      listed.filter(({ name }) => !doomed.has(name)),
+    );
     // If such a file is lost, Redis still has the keys of its items, and readers get errors.
     const { catalog } = new PartitionReader(context.store.keyspace, state);
     const found = new Set(usable.map(rangeText));
     const known = (await Array.fromAsync(catalog.allAfter(NO_ID))).filter(
-      (segment) => !isAfter(segment.last, earliest(state.left, state.sealed)) && !found.has(rangeText(segment)),
+      (segment) =>
+        !isAfter(segment.last, earliest(state.left, state.sealed)) &&
+        !found.has(rangeText(segment)) &&
+        !doomed.has(segment.name),
     );
     const chain = chainOf([...usable, ...known]);
     const last = latest(journaled.last, state.sealed, state.journaled, chain.at(-1)?.last ?? NO_ID);
     const gaps = gapsIn({ after: NO_ID, last }, chain);
-    const journal: Journaled['ranges'][number][] = [];
-    for (const range of journaled.ranges.filter((one) => gaps.some((gap) => overlaps(gap, one)))) {
-      if ((await unlessLost(openFile(context.files, range.file, 'whole'))) !== null) journal.push(range);
+    const sources: JournalRange[] = [];
+    // A condemned segment is a source, too: its items are copied before anything relies on them.
+    const others = [
+      ...listed.toSorted((a, b) => b.version - a.version).map((file) => ({ ...file, file })),
+      ...journaled.ranges,
+    ];
+    for (const range of others.filter((one) => gaps.some((gap) => overlaps(gap, one)))) {
+      if ((await unlessLost(openFile(context.files, range.file, 'whole'))) !== null) sources.push(range);
     }
+    sources.sort((a, b) => compareIds(a.after, b.after));
     const version = listed.reduce((highest, segment) => Math.max(highest, segment.version + 1), 0);
-    return new ChainPlan(context, { state, chain, gaps, journal, version });
+    return new ChainPlan(context, { state, chain, gaps, sources, journaledSeals: journaled.newest.sealed, version });
   }
 
   private constructor(context: Context, parts: Parts) {
     this.#context = context;
     this.#parts = parts;
-    const { state, gaps, journal } = parts;
+    const { state, gaps, sources } = parts;
     const inRedis = [
       { after: NO_ID, last: earliest(state.expired, this.#inRedis) },
       { after: state.left, last: this.#inRedis },
     ];
     this.lost = gaps.flatMap((gap) =>
-      gapsIn(gap, [{ after: NO_ID, last: state.forgotten.last }, ...inRedis, ...journal]),
+      gapsIn(gap, [{ after: NO_ID, last: state.forgotten.last }, ...inRedis, ...sources]),
     );
   }
 
@@ -74,20 +118,16 @@ export class ChainPlan {
     return furthest(...files.map((file) => file?.table.about.forgotten));
   }
 
-  /** Writes segments for the gaps, and returns all in order. */
+  /** Writes segments for the gaps, and returns all in order. The erasures of the archive must have reached Redis. */
   async complete(): Promise<Segment[]> {
-    const { state, chain, gaps, version } = this.#parts;
-    const segments = [...chain];
+    const { chain, gaps } = this.#parts;
+    const segments: Segment[] = [];
+    for (const segment of chain) segments.push(await this.#withLog(segment, true));
     for (const gap of gaps) {
-      let { after } = gap;
-      const fromRedis = earliest(gap.last, this.#inRedis);
-      while (isAfter(fromRedis, after)) {
-        const options = { version, maxBytes: this.#context.limits.segmentBytes };
-        const { segment } = await copyFromRedis(this.#context, state, { after, last: fromRedis }, options);
-        segments.push(segment);
-        after = segment.last;
-      }
-      if (isAfter(gap.last, after)) segments.push(...(await this.#sealJournal({ after, last: gap.last })));
+      const fromRedis = { after: gap.after, last: earliest(gap.last, this.#inRedis) };
+      segments.push(...(await this.#sealRedis(fromRedis)));
+      const rest = { after: latest(gap.after, fromRedis.last), last: gap.last };
+      for (const segment of await this.#sealSources(rest)) segments.push(await this.#withLog(segment, false));
     }
     return segments.toSorted((a, b) => compareIds(a.last, b.last));
   }
@@ -97,37 +137,108 @@ export class ChainPlan {
     return latest(this.#parts.state.sealed, this.#parts.state.journaled);
   }
 
-  async #sealJournal(range: IdRange): Promise<Segment[]> {
+  /**
+   * The entries in the range of a segment may leave the log, so it must have all of them. It lacks one whose erasure was lost
+   * with Redis before the archive listed it. That item stays, like any other that was erased in the last seconds.
+   */
+  async #withLog(segment: Segment, isListed: boolean): Promise<Segment> {
+    const { files, store, observer } = this.#context;
+    const { state, journaledSeals, version } = this.#parts;
+    if (!overlaps(segment, { after: latest(state.sealed, state.left), last: state.tail })) return segment;
+    const file = await openSegment(files, segment, 'parts');
+    const keys = await file.keys();
+    const ids = new Set(keys.map(({ id }) => id));
+    const extra: Entry[] = [];
+    for await (const { items } of new PartitionReader(store.keyspace, state).items(segment)) {
+      for (const item of items.filter(({ id }) => !ids.has(id))) {
+        // A journal file after the seal would have come with the list of that erasure.
+        const mayBeErased = !isAfter(item.id, this.#inRedis) || (isListed && isAfter(segment.last, journaledSeals));
+        if (!mayBeErased) throw differentHistories(item, segment);
+        extra.push({ key: item, line: lineOf(item) });
+      }
+    }
+    if (extra.length === 0) return segment;
+    const lines = new Map(await Array.fromAsync(file.allLines(), ({ id, bytes }) => [id, bytes] as const));
+    const writer = new FileWriter();
+    const entries = [...keys.map((key) => ({ key, line: lines.get(key.id) })), ...extra];
+    for (const entry of entries.toSorted((a, b) => compareIds(a.key.id, b.key.id))) await addTo(writer, entry);
+    for (const { key } of extra)
+      observer.noticed(
+        'warn',
+        `the item ${key.id}-${key.partition} stays. If it was erased just before Redis was lost, erase it again`,
+      );
+    return storeSegment(files, writer, file.table.about, Math.max(version, segment.version + 1));
+  }
+
+  async #sealRedis(range: IdRange): Promise<Segment[]> {
+    const { files, limits } = this.#context;
+    const { state, sources, version } = this.#parts;
+    const trimmed = {
+      partition: state.partition,
+      after: latest(range.after, state.expired),
+      last: earliest(range.last, state.left),
+    };
+    const copies = isEmpty(trimmed) ? [] : sources.filter((source) => overlaps(source, trimmed));
+    const lines = await salvageLines(
+      files,
+      copies.map(({ file }) => file),
+      trimmed,
+    );
+    const options = { version, lines, maxBytes: limits.segmentBytes };
+    const segments: Segment[] = [];
+    for (let { after } = range; isAfter(range.last, after);) {
+      const { segment } = await copyFromRedis(this.#context, state, { after, last: range.last }, options);
+      segments.push(segment);
+      after = segment.last;
+    }
+    return segments;
+  }
+
+  async #sealSources(range: IdRange): Promise<Segment[]> {
+    if (isEmpty(range)) return [];
     const { files, limits } = this.#context;
     const { state, version } = this.#parts;
     const segments: Segment[] = [];
     let writer = new FileWriter();
+    let expired = NO_ID;
     const storeUpTo = async (last: string): Promise<void> => {
-      const about = { partition: state.partition, after: segments.at(-1)?.last ?? range.after, last, expired: NO_ID };
+      const about = { partition: state.partition, after: segments.at(-1)?.last ?? range.after, last, expired };
       segments.push(await storeSegment(files, writer, about, version));
       writer = new FileWriter();
+      expired = NO_ID;
     };
-    for await (const item of this.#journalItems(range)) {
-      writer.add(item);
-      if (writer.lineBytes >= limits.segmentBytes && item.id !== range.last) await storeUpTo(item.id);
+    for await (const entry of this.#entriesIn(range)) {
+      const { id } = entry.key;
+      await addTo(writer, entry);
+      if (entry.isExpired === true) expired = id;
+      if (writer.lineBytes >= limits.segmentBytes && id !== range.last) await storeUpTo(id);
     }
     await storeUpTo(range.last);
     return segments;
   }
 
-  /** In the order of ids, and each once, although two archivers may have written it. */
-  async *#journalItems(range: IdRange): AsyncGenerator<ArchivedItem> {
-    const { state, journal } = this.#parts;
+  /** In the order of ids, and each once, although several files may have it. */
+  async *#entriesIn(range: IdRange): AsyncGenerator<Entry> {
+    const { state, sources } = this.#parts;
     let { after } = range;
-    for (const part of journal) {
-      if (!overlaps({ after, last: range.last }, part)) continue;
-      const wanted = { after: latest(after, part.after), last: earliest(range.last, part.last) };
-      for await (const line of (await openFile(this.#context.files, part.file, 'whole')).allLines()) {
-        if (line.partition === state.partition && isIn(line.id, wanted)) yield itemIn(line);
-      }
+    for (const source of sources) {
+      if (!overlaps({ after, last: range.last }, source)) continue;
+      const wanted = { after: latest(after, source.after), last: earliest(range.last, source.last) };
+      const isWanted = ({ partition, id }: LogPosition): boolean => partition === state.partition && isIn(id, wanted);
+      const file = await openFile<Partial<AboutSegment>>(this.#context.files, source.file, 'whole');
+      const lines = new Map<string, Buffer>();
+      for await (const line of file.allLines()) if (isWanted(line)) lines.set(line.id, Buffer.from(line.bytes));
+      for (const key of (await file.keys()).filter(isWanted))
+        yield { key, line: lines.get(key.id), isExpired: !isAfter(key.id, file.table.about.expired ?? NO_ID) };
       after = wanted.last;
     }
   }
+}
+
+async function addTo(writer: FileWriter, { key, line }: Entry): Promise<void> {
+  if (line === undefined) writer.addKey(key);
+  else writer.addLine(key, line);
+  await writer.yieldAfterBlock();
 }
 
 /** Reading years of contents would take long, so only doubtful segments are read whole. Of the others, the keys must be right. */

@@ -25,6 +25,13 @@ export class ColdFile extends FileError {
   }
 }
 
+/** A new file was gone when it was read back. The sweep of another process deletes one that has lost a race. */
+export class VanishedFile extends FileError {
+  constructor(name: string, noun: string) {
+    super('unavailable', `${name} was written to ${noun}, and was missing when it was read back`);
+  }
+}
+
 export const missing = (name: string, noun: string): FileError =>
   new FileError('missing', `${name} is missing in ${noun}`, { file: name });
 

@@ -1,6 +1,6 @@
 // What the archive, the holding place and the sites need of a folder or a bucket. Redis decides between writers,
 // so there are no locks or conditional writes.
-import { FileError, unlessLost } from './errors.ts';
+import { FileError, unlessLost, VanishedFile } from './errors.ts';
 
 /** The noun of a store unless another is given. */
 export const THE_ARCHIVE = 'the archive';
@@ -51,5 +51,6 @@ export async function writeVerified(files: FileStore, name: string, bytes: Buffe
   const stored = await unlessLost(files.read(name, 0, bytes.length + 1));
   if (stored?.equals(bytes) === true) return;
   await files.remove(name);
+  if (stored === null) throw new VanishedFile(name, files.noun);
   throw new FileError('unavailable', `${name} was written to ${files.noun}, and came back changed`);
 }

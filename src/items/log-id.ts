@@ -30,6 +30,7 @@ export const earliest = (...ids: readonly LogId[]): LogId => ids.reduce((a, b) =
 
 export const isIn = (id: LogId, { after, last }: IdRange): boolean => isAfter(id, after) && !isAfter(id, last);
 export const only = (id: LogId): IdRange => ({ after: idBefore(id), last: id });
+export const overlaps = (a: IdRange, b: IdRange): boolean => isAfter(a.last, b.after) && isAfter(b.last, a.after);
 export const isEmpty = ({ after, last }: IdRange): boolean => !isAfter(last, after);
 
 /** The greatest id before this one. */

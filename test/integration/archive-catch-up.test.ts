@@ -15,6 +15,7 @@ const redis = await redisAtMaster();
 
 /** Of the journal files. The steps that prepare a test leave Redis below it. */
 const ROUND = 100;
+const NEXT_EPOCH = 1_000_000_000;
 
 async function behind(options: Parameters<typeof numberedPartition>[1] = {}) {
   const partition = await numberedPartition(redis, options);
@@ -60,8 +61,8 @@ test('all partitions are read before one is finished, and the clock gets the new
     'catalog 0,index 0,catalog 1,index 1,finish 1,finish 0',
   );
   expect(await states()).toMatchObject([
-    { archive: 'ours', round: ROUND + 1, sealed: '2-0', saved: 2 },
-    { archive: 'ours', round: ROUND + 1, sealed: '3-0', saved: 3 },
+    { archive: 'ours', round: NEXT_EPOCH, sealed: '2-0', saved: 2 },
+    { archive: 'ours', round: NEXT_EPOCH, sealed: '3-0', saved: 3 },
   ]);
   expect(await redis.hget(keys.counts, 'clock')).toBe('3-0');
   expect(reports).toEqual([
@@ -160,7 +161,7 @@ test.each(['erase', 'catalog', 'erase', 'index', 'subscription', 'finish'].map((
     await expect(run()).rejects.toThrow(`${failing} is not confirmed`);
     expect(steps).toHaveBeenCalledTimes(count);
     await run();
-    expect([await indexed(), await state()]).toMatchObject([[2, 4], { round: ROUND + 1, sealed: '4-0' }]);
+    expect([await indexed(), await state()]).toMatchObject([[2, 4], { round: NEXT_EPOCH, sealed: '4-0' }]);
   },
 );
 
@@ -239,9 +240,9 @@ test('the clock also gets the newest id of a partition that an earlier attempt h
 });
 
 test.each([
-  ['an older Redis gets those of the archive', ROUND - 1, ROUND + 1, 'archive'],
-  ['a Redis of the same round keeps its own', ROUND, ROUND + 1, 'Redis'],
-  ['a newer Redis keeps its own, and its round goes on', 200, 201, 'Redis'],
+  ['an older Redis gets those of the archive', ROUND - 1, NEXT_EPOCH, 'archive'],
+  ['a Redis of the same round keeps its own', ROUND, NEXT_EPOCH, 'Redis'],
+  ['a newer Redis keeps its own, and its round goes on', NEXT_EPOCH + 200, 2 * NEXT_EPOCH, 'Redis'],
 ])('of the notes about the service, %s', async (_, round, nextRound, from) => {
   const { keys, meta, state, addJournal, run } = await behind();
   await addJournal(0, 1, { meta: { ...meta, from: 'archive', version: '7' } });

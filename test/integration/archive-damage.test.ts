@@ -2,7 +2,7 @@
 import { appendFileSync, existsSync, rmSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { FileError } from '../../src/files/errors.ts';
-import { segmentFolder } from '../../src/archive/names.ts';
+import { listSegments, segmentFolder } from '../../src/archive/names.ts';
 import { verifyArchive } from '../../src/archive/verify.ts';
 import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
 import { countsKey } from '../../src/redis/data/keys.ts';
@@ -71,8 +71,7 @@ test('a segment that is given up keeps no expired content, and does not count it
     const [path = ''] = pathsIn(rest.files, 'items');
     appendFileSync(path, 'x');
     const [state] = await states();
-    await archiver.damage.checkSome(state!);
-    const [segment] = archiver.damage.lost.values();
+    const [segment] = await Array.fromAsync(listSegments(rest.files, 0));
     const count = await archiver.damage.giveUp(state!, segment!);
     rmSync(path);
     return { ...rest, lost: count };

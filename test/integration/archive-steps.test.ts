@@ -163,7 +163,8 @@ test('an entry that the index does not name is an error, and not left out of the
 });
 
 test('catching up with an erasure leaves the item that was saved again', async () => {
-  const { keyspace, archiverStore, look, state, ids } = await sealed();
+  const { keyspace, archiverStore, look, ids } = await sealed();
+  const state = await look();
   const { hex, digest } = webhook(0).identity;
   const bucket = bucketOf(keyspace, hex);
   await patiently(() => archiverStore.catchUp(state, state.round + 1, 'erase', { items: [[`${bucket}`, hex, '1-0']] }));

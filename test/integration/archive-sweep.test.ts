@@ -1,5 +1,5 @@
 // Which files a sweep writes again or removes, and when an erasure counts as done.
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { readErased } from '../../src/archive/erased-file.ts';
 import { ColdFile } from '../../src/files/errors.ts';
 import { openSegment } from '../../src/archive/file-reader.ts';
@@ -78,15 +78,13 @@ test('an erasure also removes a segment that an earlier sweep has found in order
   expect(await contentsIn(SEGMENTS)).toEqual([[2], [3, 4]]);
 });
 
-test('a sweep with nothing to do changes no file, and lists no segment again', async () => {
+test('a sweep with nothing to do changes no file', async () => {
   const { archiver, files, seal } = await numberedPartition(redis);
   await seal(2, 2);
   await archiver.sweeper.sweep();
   const before = [...files.bytes.keys()];
-  const list = vi.spyOn(files, 'list');
   await archiver.sweeper.sweep();
   expect([...files.bytes.keys()]).toEqual(before);
-  expect(list).toHaveBeenCalledWith(SEGMENTS, `${SEGMENTS}/000000000000004-000000000000000~`);
 });
 
 test('a journal that has lost all its files is written again, although nothing is new', async () => {
@@ -174,12 +172,16 @@ test('the files of archivers that lost a race are removed, unless they may stand
   expect(await segmentsIn(files)).toEqual(['0-2 v0', '2-3 v0', '2-4 v0', '4-6 v0', '6-7 v0']);
 });
 
-test('a file beside a missing segment is not removed by the sweep that misses the segment', async () => {
-  const { archiver, files, seal } = await numberedPartition(redis);
+test.each([
+  ['stays if the sweep cannot write the segment again', 6, ['0-2 v0', '2-4 v0', '4-5 v0']],
+  ['goes once the sweep has written the segment again', 4, ['0-2 v0', '2-4 v0', '4-6 v1']],
+])('a file beside a missing segment %s', async (_, trimmed, left) => {
+  const { archiver, files, seal, leaveLog } = await numberedPartition(redis);
   await files.remove((await seal(2, 2, 2))[2]!.name);
+  await leaveLog('trimmed', trimmed);
   await storeSegment(files, new FileWriter(), { partition: 0, after: '4-0', last: '5-0', expired: NO_ID }, 0);
   await archiver.sweeper.sweep();
-  expect(await segmentsIn(files)).toEqual(['0-2 v0', '2-4 v0', '4-5 v0', '4-6 v1']);
+  expect(await segmentsIn(files)).toEqual(left);
 });
 
 test('a lost segment keeps only its own erasures due', async () => {

@@ -2,8 +2,8 @@
 import { rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { Context } from '../../src/archiver/context.ts';
-import { dropLostItems } from '../../src/archiver/losses.ts';
 import { copyFromRedis } from '../../src/archiver/build-segment.ts';
+import { repair } from '../../src/archiver/repair.ts';
 import { formatItemId } from '../../src/items/log-id.ts';
 import { memberOf } from '../../src/redis/read-through/catalog.ts';
 import {
@@ -81,7 +81,7 @@ test('lost items are named, count as missed where they were unfinished, and are 
 });
 
 test('the items of a file that 0.4.0 has given up are duplicates, until the loss is accepted again', async () => {
-  const { archiverStore, states, segment, store, place, unread } = await withLostFile();
+  const { archiver, archiverStore, states, segment, store, place, unread } = await withLostFile();
   const [state] = await states();
   const context = { files: place.files, store: archiverStore, observer: { noticed() {} } } as unknown as Context;
   const { segment: keysOnly } = await copyFromRedis(context, state!, segment, { version: 1 });
@@ -89,8 +89,10 @@ test('the items of a file that 0.4.0 has given up are duplicates, until the loss
 
   expect(await finalVerdicts(store, repeats())).toMatchObject(LOST.map(() => ({ kind: 'duplicate', item: null })));
 
-  const giveUp = () => patiently(async () => dropLostItems(context, (await states())[0]!, keysOnly));
-  expect([await giveUp(), await giveUp()]).toEqual([5, 0]);
+  const said: string[] = [];
+  const options = { acceptsLoss: true, say: (line: string) => void said.push(line) };
+  for (let run = 0; run < 2; run++) await patiently(() => repair(archiver, context, options));
+  expect([said[0], said.at(-1)]).toEqual(['No readable file has 5 items.', 'The archive is whole.']);
   expect(await unread.state()).toMatchObject({ missed: 5, unread: 4 });
   expect(await finalVerdicts(store, repeats())).toMatchObject(LOST.map(() => ({ kind: 'saved' })));
 });

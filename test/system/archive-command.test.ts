@@ -230,6 +230,18 @@ test('repair --accept-loss gives up only the lost segments, and adds up their it
   expect((await place.catalog())[1]).toEqual(whole);
 });
 
+test('repair goes on if another sweep deletes its new file before it is read back', async () => {
+  const place = await numbered();
+  await place.save(2);
+  const { write } = place.files;
+  place.files.write = async (name, bytes) => {
+    if (name.startsWith(segmentFolder(0))) place.files.write = write;
+    else await write(name, bytes);
+  };
+  expect(await run(place, 'repair')).toEqual([0, 'The archive is whole.']);
+  expect(await place.contentsIn(segmentFolder(0))).toEqual([[1, 2]]);
+});
+
 /** As a restore with release 1.2.0 could leave it. The items 2 and 3 are in two segments, and have left Redis. */
 async function withRangeTwice() {
   const place = await numbered();

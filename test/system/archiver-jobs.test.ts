@@ -171,15 +171,15 @@ test('a sweep removes what a killed archiver has left half written', async () =>
   expect(existsSync(path)).toBe(false);
 });
 
-test('a sweep keeps a further copy of a segment while the one in the catalog is lost', async () => {
+test('a sweep writes a lost segment again from a further copy', async () => {
   const { files, trimAll, sweep } = await opened();
   await trimAll();
   const [path = ''] = pathsIn(files, 'items');
   const copy = path.replace(/\w{8}(?=\.ndjson)/, '00000000');
   renameSync(path, copy);
   await sweep();
-  copyFileSync(copy, path);
-  expect(pathsIn(files, 'items')).toContain(copy);
+  expect(await verifyArchive(files, () => {})).toMatchObject({ problems: [], sealedItems: 12 });
+  expect(pathsIn(files, 'items')).not.toContain(copy);
 });
 
 test('an archive without items has no journal, so that it demands nothing of the next Redis', async () => {
@@ -235,10 +235,13 @@ test('a sweep removes nothing if the master has changed since it chose the files
   await sealAll();
   const segments = pathsIn(files, 'items');
   await store.erasure.erase(positions[0]!);
-  vi.spyOn(archiver.journal, 'checkpoint').mockImplementation(async () => ({
-    states: (await states()).map((state) => ({ ...state, connection: { ...state.connection, stream: {} } })),
-    isComplete: true,
-  }));
+  vi.spyOn(archiver.journal, 'checkpoint').mockImplementation(async () => {
+    const { redis: connection } = (await states())[0]!.connection;
+    const isBack = new Promise((resolve) => connection.once('ready', resolve));
+    connection.disconnect(true);
+    await isBack;
+    return { states: await states(), isComplete: true };
+  });
   await expect(archiver.sweeper.sweep()).rejects.toMatchObject({ name: 'Interrupted' });
   expect(pathsIn(files, 'items')).toEqual(expect.arrayContaining(segments));
 });

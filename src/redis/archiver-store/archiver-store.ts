@@ -169,7 +169,7 @@ export class ArchiverStore {
     step: S,
     args: CatchUpSteps[S],
   ): Promise<number> {
-    return (await this.#runFor(state, step, { ...args, round })) as number;
+    return (await this.#runFor(state, step, { ...args, round, sealed: state.sealed })) as number;
   }
 
   /** Returns how many entries Redis has afterwards, or 0 if it lacked nothing. `round` is that of a catch-up. */
@@ -177,7 +177,7 @@ export class ArchiverStore {
     const present = state.setup ?? { stamp: '', records: {} };
     const restored = restoredSetup(present, archived);
     if (restored.stamp === present.stamp) return 0;
-    const args = { ...restored, base: present.stamp, round: round ?? state.round };
+    const args = { ...restored, base: present.stamp, round: round ?? state.round, sealed: state.sealed };
     if ((await this.#runFor(state, round === undefined ? 'restoreSetup' : 'setup', args)) !== 1)
       throw new Interrupted('the configuration has changed');
     return countOfEntries(restored);
@@ -216,7 +216,11 @@ export class ArchiverStore {
     });
   }
 
-  async #runFor(state: PartitionState, step: string, args: Omit<Call, 'partition'>): Promise<unknown> {
+  async #runFor(
+    state: PartitionState,
+    step: string,
+    args: Omit<Call, 'partition'> & { sealed?: string },
+  ): Promise<unknown> {
     const { partition } = state;
     const shard = this.#shards.shardOf(partition);
     if (shard.feeds.redis.stream !== state.connection.stream)

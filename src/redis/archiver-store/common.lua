@@ -15,6 +15,7 @@
 -- The fields in its counts:
 --   archive      the id of the archive
 --   round        grows with each step. Journal files have it, too, which reveals a Redis that is older than the archive
+--   catchingUp   set from the first step of a catch-up until its last
 --   catchUps     how often Redis has caught up with the archive
 --   journaled    the last id in the journal
 --   sealed       the last id in a segment; sealedItems: about how many items were saved until then
@@ -33,6 +34,8 @@ local step, calls = ARGV[1], ARGV[2]
 local NO_ID = '0-0'
 -- See data-version.ts.
 local TRIMMED_VERSION, COMPRESSED_VERSION, FORGETTING_VERSION = 6, 7, 8
+-- See epochs.ts.
+local EPOCH_ROUNDS = 1e9
 
 local steps, catchUp = {}, {}
 
@@ -41,6 +44,8 @@ local function bytesOf(hex) return (hex:gsub('..', function(pair) return string.
 local function markOf(keys, name) return redis.call('HGET', keys.counts, name) or NO_ID end
 local function countOf(keys, name) return tonumber(redis.call('HGET', keys.counts, name) or 0) end
 local function setCount(keys, name, count) redis.call('HSET', keys.counts, name, string.format('%.0f', count)) end
+
+local function isCatchingUp(keys) return countOf(keys, 'catchingUp') > 0 end
 
 local function raiseVersion(keys, version)
   if tonumber(redis.call('HGET', keys.meta, 'version') or 0) < version then redis.call('HSET', keys.meta, 'version', version) end

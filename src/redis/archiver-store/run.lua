@@ -14,13 +14,14 @@ local function run(keys, call)
   if step == 'report' then return { 'done', report(keys, call) } end
   local round = countOf(keys, 'round')
   if steps[step] then
-    -- Redis was replaced by an older one since the archiver has read its state.
-    if round < call.round then return { 'refused' } end
+    -- Since the archiver has read its state, Redis was replaced by an older one, or a catch-up has begun another history.
+    local isSameEpoch = math.floor(round / EPOCH_ROUNDS) == math.floor(call.round / EPOCH_ROUNDS)
+    if round < call.round or not isSameEpoch or isCatchingUp(keys) then return { 'refused' } end
     redis.call('HINCRBY', keys.counts, 'round', 1)
     return { 'done', steps[step](keys, call) }
   end
-  -- Another archiver has finished first, and saves may have begun.
-  if round >= call.round then return { 'refused' } end
+  -- Another archiver has finished first, or has sealed items that the plan lacks. Saves may have begun.
+  if round >= call.round or markOf(keys, 'sealed') ~= call.sealed then return { 'refused' } end
   redis.call('HINCRBY', keys.counts, 'catchingUp', 1)
   return { 'done', catchUp[step](keys, call) }
 end

@@ -2,7 +2,7 @@
 --
 -- The status of a partition, see partition-state.ts:
 --   'current'  the archiver can work
---   'behind'   Redis is older than the archive
+--   'behind'   Redis is older than the archive, or has not finished catching up
 --   'unknown'  Redis has never had this archive
 --   'foreign'  Redis belongs to another archive
 
@@ -73,7 +73,7 @@ local function statusOf(keys, call)
   local archive = redis.call('HGET', keys.counts, 'archive')
   if archive and archive ~= call.archive then return 'foreign' end
   if not archive and (call.round > 0 or call.archive == '' or redis.call('EXISTS', keys.meta) == 0) then return 'unknown' end
-  if countOf(keys, 'round') < call.round or not hasCatalog(keys) then return 'behind' end
+  if countOf(keys, 'round') < call.round or isCatchingUp(keys) or not hasCatalog(keys) then return 'behind' end
   if not archive then redis.call('HSET', keys.counts, 'archive', call.archive, 'noted', countOf(keys, 'deleted')) end
   redis.call('HINCRBY', keys.counts, 'round', 1)
   return 'current'

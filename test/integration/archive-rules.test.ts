@@ -1,0 +1,283 @@
+// The four rules by which several processes share the archive through losses and restores; see docs/internals/invariants.md.
+import { describe, expect, test } from 'vitest';
+import { FileWriter, storeSegment } from '../../src/archive/file-writer.ts';
+import type { ArchivedItem } from '../../src/archive/line.ts';
+import { JOURNAL, listSegments, segmentFolder } from '../../src/archive/names.ts';
+import { verifyArchive } from '../../src/archive/verify.ts';
+import { Archiver } from '../../src/archiver/archiver.ts';
+import { catchUp } from '../../src/archiver/catch-up.ts';
+import { repair } from '../../src/archiver/repair.ts';
+import { msOf, NO_ID } from '../../src/items/log-id.ts';
+import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
+import { itemOf, numberedPartition, shortName } from '../support/numbered-partition.ts';
+import { redisAtMaster } from '../support/open-store.ts';
+
+const redis = await redisAtMaster();
+
+const SEGMENTS = segmentFolder(0);
+const range = (first: number, last: number): number[] => Array.from({ length: last - first + 1 }, (_, i) => first + i);
+
+async function installation() {
+  const partition = await numberedPartition(redis);
+  const { files, keys, context, reports } = partition;
+  const names = Object.values(keys);
+  const newProcess = (): Archiver => new Archiver(context, { rebuilds: true });
+
+  /** Returns the function that restores it. */
+  async function snapshot(): Promise<() => Promise<void>> {
+    const dumps = await Promise.all(names.map((name) => redis.dumpBuffer(name)));
+    return async () => {
+      await redis.del(names);
+      for (const [i, dump] of dumps.entries()) if (dump !== null) await redis.restore(names[i]!, 0, dump);
+    };
+  }
+
+  /** Returns the function that puts this copy in the place of the archive. */
+  function copy(): () => void {
+    const copied = new Map(files.bytes);
+    return () => {
+      files.bytes.clear();
+      for (const [name, bytes] of copied) files.bytes.set(name, bytes);
+    };
+  }
+
+  /** A segment that no catalog has, as another archiver leaves it. */
+  function addFile(after: number, last: number, version = 0, items = range(after + 1, last).map((n) => itemOf(n))) {
+    const writer = new FileWriter();
+    for (const item of items) writer.add(item);
+    return storeSegment(
+      files,
+      writer,
+      { partition: 0, after: `${after}-0`, last: `${last}-0`, expired: NO_ID },
+      version,
+    );
+  }
+
+  return {
+    ...partition,
+    snapshot,
+    copy,
+    addFile,
+    newProcess,
+    emptyRedis: () => redis.del(names),
+    rebuild: () => newProcess().reconciler.allStates(),
+    repair: (acceptsLoss = false) => repair(newProcess(), context, { acceptsLoss, say: (line) => reports.push(line) }),
+    indexed: async () => (await redis.hvals(keys.index)).map(msOf).toSorted((a, b) => a - b),
+    segments: () => Array.fromAsync(listSegments(files, 0), shortName),
+  };
+}
+
+describe('any readable file with an item is a source for it', () => {
+  test.each([
+    ['an erasure', [2, 3], [2, 3]],
+    ['an expiry', [2, 3], [1, 2, 3]],
+  ])('a copy from before %s has all other items of the segment', async (what, contents, index) => {
+    const { archiver, seal, erase, leaveLog, copy, repair, contentsIn, indexed } = await installation();
+    await seal(3);
+    await leaveLog('trimmed', 3);
+    const restoreCopy = copy();
+    await (what === 'an erasure' ? erase(1) : leaveLog('expired', 1));
+    await archiver.sweeper.sweep();
+    restoreCopy();
+    expect([await repair(), await contentsIn(SEGMENTS), await indexed()]).toEqual([0, [contents], index]);
+  });
+
+  test('files whose ranges leave a gap are enough if the items of the gap are erased', async () => {
+    const { files, seal, erase, leaveLog, addFile, repair, contentsIn } = await installation();
+    const [segment] = await seal(4);
+    await leaveLog('trimmed', 4);
+    await erase(2);
+    await files.remove(segment!.name);
+    await addFile(0, 1);
+    await addFile(2, 4);
+    expect([await repair(), await contentsIn(SEGMENTS)]).toEqual([0, [[1, 3, 4]]]);
+  });
+
+  test('a missing segment whose items are all erased is no loss', async () => {
+    const { files, seal, erase, leaveLog, repair, reports } = await installation();
+    const [segment] = await seal(1);
+    await leaveLog('trimmed', 1);
+    await erase(1);
+    await files.remove(segment!.name);
+    expect([await repair(), reports.at(-1)]).toEqual([0, 'The archive is whole.']);
+  });
+
+  test.each<[string, ArchivedItem[]]>([
+    ['lacks an item', [itemOf(1)]],
+    ['has another item with its id', [itemOf(1), itemOf(2, 0, 'of a former history')]],
+  ])('a file for the same range that %s is not enough, and the loss is counted first', async (_, items) => {
+    const { files, seal, leaveLog, addFile, repair, reports, contentsIn, indexed } = await installation();
+    const [segment] = await seal(2);
+    await leaveLog('trimmed', 2);
+    await files.remove(segment!.name);
+    await addFile(0, 2, 0, items);
+    expect([await repair(), await indexed()]).toEqual([1, [1, 2]]);
+
+    reports.length = 0;
+    expect([await repair(true), await contentsIn(SEGMENTS), await indexed()]).toEqual([0, [[1]], [1]]);
+    expect(reports.slice(1, 3)).toEqual(['No readable file has 1 item.', expect.stringContaining('lost: item 2-0-0')]);
+  });
+
+  test('no sweep deletes a journal file with some items of a lost segment', async () => {
+    const { archiver, files, save, seal, leaveLog, repair, contentsIn, state } = await installation();
+    await save(2);
+    await archiver.journal.write();
+    const [segment] = await seal(1);
+    await leaveLog('trimmed', 3);
+    await files.remove(segment!.name);
+    expect([await repair(), await repair(), (await state()).sweptMs]).toEqual([1, 1, 0]);
+    await repair(true);
+    expect([await contentsIn(SEGMENTS), (await contentsIn(JOURNAL)).flat()]).toEqual([[[1, 2]], []]);
+  });
+
+  test('a running archiver notices an earlier version that a person has brought back', async () => {
+    const { archiver, files, seal, erase, leaveLog, catalog, state, contentsIn } = await installation();
+    const [{ name } = { name: '' }] = await seal(2);
+    const former = files.bytes.get(name)!;
+    await leaveLog('trimmed', 2);
+    await erase(1);
+    await archiver.sweeper.sweep();
+    await files.remove((await catalog())[0]!.name);
+    await archiver.sweeper.sweep();
+    expect(archiver.damage.lost.size).toBe(1);
+    await files.write(name, former);
+    await archiver.damage.checkLost([await state()]);
+    await archiver.sweeper.sweep();
+    expect([archiver.damage.lost.size, await contentsIn(SEGMENTS)]).toEqual([0, [[2]]]);
+  });
+
+  test('a rebuild and verify use a segment that fits no chain', async () => {
+    const { archiver, files, seal, addFile, emptyRedis, rebuild, indexed, catalog } = await installation();
+    const [first] = await seal(2, 2);
+    await archiver.journal.write();
+    await files.remove(first!.name);
+    await addFile(0, 3);
+    expect((await verifyArchive(files, () => {})).problems).toEqual([]);
+    await emptyRedis();
+    await rebuild();
+    expect([await indexed(), (await catalog()).map(shortName)]).toEqual([range(1, 4), ['0-3 v0', '3-4 v1']]);
+  });
+});
+
+describe('each sweep lists all segments', () => {
+  test.each([1, 3])('it deletes a late upload of version %i, which has an erased item', async (version) => {
+    const { archiver, seal, erase, addFile, contentsIn } = await installation();
+    await seal(2, 2);
+    await erase(1);
+    await archiver.sweeper.sweep();
+    await addFile(0, 2, version);
+    await archiver.sweeper.sweep();
+    expect(await contentsIn(SEGMENTS)).toEqual([[2], [3, 4]]);
+  });
+});
+
+describe('rounds never repeat', () => {
+  test.each([1, 2])('a snapshot of a quiet time catches up with what was saved after rebuild %i', async (rebuilds) => {
+    const { archiver, keys, save, snapshot, emptyRedis, rebuild, indexed } = await installation();
+    await save(1);
+    await archiver.journal.write();
+    for (let left = rebuilds - 1; left > 0; left--) {
+      await emptyRedis();
+      await archiver.journal.write();
+    }
+    await redis.hincrby(keys.counts, 'round', 100_000);
+    const restoreSnapshot = await snapshot();
+    await emptyRedis();
+    await rebuild();
+    await save(1);
+    await archiver.journal.write();
+    await restoreSnapshot();
+    await rebuild();
+    expect(await indexed()).toEqual([1, 2]);
+  });
+
+  test('a step that was prepared before a catch-up is refused after it', async () => {
+    const { archiver, store, save, state, emptyRedis, rebuild } = await installation();
+    await save(1);
+    await archiver.journal.write();
+    const former = await state();
+    await emptyRedis();
+    await rebuild();
+    await expect(store.step(former, 'swept', { ids: [], cleared: NO_ID })).rejects.toBeInstanceOf(Interrupted);
+  });
+
+  test('a catch-up is refused if another archiver has sealed since its plan', async () => {
+    const { archiver, context, save, seal, states, catalog } = await installation();
+    await save(1);
+    await archiver.journal.write();
+    const planned = await states();
+    const sealed = await seal(1);
+    const late = catchUp(context, 'ours', planned, { acceptsLoss: false, isUnexpected: false });
+    await expect(late).rejects.toBeInstanceOf(Interrupted);
+    expect(await catalog()).toEqual(sealed);
+  });
+
+  test('once a catch-up has begun, an archiver that knows only an older journal seals nothing until its end', async () => {
+    const { archiver, store, save, state, catalog } = await installation();
+    await save(1);
+    await archiver.journal.write();
+    const before = await state();
+    await store.catchUp(before, 1_000_000_000, 'catalog', { after: NO_ID, last: undefined, members: [] });
+    await expect(archiver.sealer.sealAll(before)).rejects.toBeInstanceOf(Interrupted);
+    expect(await catalog()).toEqual([]);
+    expect(await archiver.reconciler.allStates()).toMatchObject([{ catchUps: 1, sealed: '1-0' }]);
+  });
+});
+
+describe('no catch-up takes a file that a sweep may delete', () => {
+  /** Two files have the same range, and a rebuild would choose the one that the catalog lacks. */
+  async function withRival() {
+    const place = await installation();
+    await place.seal(2);
+    await place.archiver.journal.write();
+    await place.addFile(0, 2, 2);
+    return place;
+  }
+
+  test('also if Redis is lost just before the deletion', async () => {
+    const { context, emptyRedis, rebuild, catalog, segments } = await withRival();
+    const probe = async (point: string) => {
+      if (point !== 'before-removal') return;
+      await emptyRedis();
+      await rebuild();
+    };
+    await new Archiver({ ...context, probe }, { rebuilds: false }).sweeper.sweep().catch(() => {});
+    expect([(await catalog()).map(shortName), await segments()]).toEqual([['0-2 v0'], ['0-2 v0']]);
+  });
+
+  test('a sweep deletes nothing if Redis was rebuilt before its checkpoint arrived', async () => {
+    const { archiver, files, emptyRedis, rebuild, catalog, segments, indexed } = await withRival();
+    const { write } = files;
+    files.write = async (name, bytes) => {
+      files.write = write;
+      await emptyRedis();
+      await rebuild();
+      await write(name, bytes);
+    };
+    await expect(archiver.sweeper.sweep()).rejects.toBeInstanceOf(Interrupted);
+    expect([(await catalog()).map(shortName), await segments()]).toEqual([['0-2 v2'], ['0-2 v0', '0-2 v2']]);
+
+    // The checkpoint condemns the file that counts. A further rebuild copies its items, if no other file has them.
+    await files.remove((await Array.fromAsync(listSegments(files, 0)))[0]!.name);
+    await emptyRedis();
+    await rebuild();
+    expect([(await catalog()).map(shortName), await indexed()]).toEqual([['0-2 v3'], [1, 2]]);
+  });
+});
+
+describe('an item whose erasure was lost with Redis stays in a restored snapshot', () => {
+  test.each(['before', 'after'])('if the snapshot is from %s its journal file', async (when) => {
+    const { archiver, save, seal, erase, snapshot, rebuild, repair, indexed, contentsIn } = await installation();
+    await save(2);
+    await archiver.reconciler.states();
+    if (when === 'after') await archiver.journal.write();
+    const restoreSnapshot = await snapshot();
+    await save(1);
+    await archiver.journal.write();
+    await erase(2);
+    await seal(0);
+    await restoreSnapshot();
+    await rebuild();
+    expect([await repair(), await indexed(), await contentsIn(SEGMENTS)]).toEqual([0, [1, 2, 3], [[1, 2, 3]]]);
+  });
+});
