@@ -1,4 +1,5 @@
-# Everything that can be set. Change it with --set or a file of your own: helm upgrade items … --reuse-values -f mine.yaml
+# Everything that can be set. Change it with --set or a file of your own:
+# helm upgrade items … --reset-then-reuse-values -f mine.yaml
 
 images:
   # Empty: item-integration with the version of the chart.
@@ -95,6 +96,7 @@ replicas: { api: 2, nginx: 2, push: 2 }
 resources:
   api: { requests: { cpu: 100m, memory: 192Mi }, limits: { memory: 512Mi } }
   # Its memory limit decides how many threads it starts under load. Without a CPU limit, it requests 400m.
+  # A request above 2Gi raises this limit to the request. With `limits: null`, it has no limits.
   archiver: { requests: { memory: 192Mi }, limits: { memory: 2Gi } }
   keeper: { requests: { cpu: 20m, memory: 96Mi }, limits: { memory: 256Mi } }
   nginx: { requests: { cpu: 50m, memory: 64Mi }, limits: { memory: 2560Mi } }

@@ -267,3 +267,35 @@ test.skipIf(!hasHelm()).each([
   );
   expect(archiver).toMatchObject({ spec: { template: { spec: { containers: [{ resources: expected }] } } } });
 });
+
+function archiverLimitsOf(resources: object): unknown {
+  const archiver = manifestsOf({ ...OPTIONS['with an archive'], resources }).find(
+    ({ kind, metadata }) => kind === 'Deployment' && metadata.name === 'items-archiver',
+  ) as unknown as { spec: { template: { spec: { containers: { resources: Record<string, unknown> }[] } } } };
+  return archiver.spec.template.spec.containers[0]?.resources['limits'] ?? {};
+}
+
+test.skipIf(!hasHelm()).each([
+  [{ archiver: { limits: null } }, {}],
+  [{ archiver: { limits: null, requests: null } }, {}],
+  [{ archiver: { limits: null }, api: { limits: { cpu: '200m' } } }, {}],
+  [{ archiver: { limits: { memory: null } } }, {}],
+  [{ archiver: { limits: { memory: null, cpu: 2 } } }, { cpu: 2 }],
+  [{ archiver: { requests: { memory: '3Gi' } } }, { memory: '3Gi' }],
+  [{ archiver: { requests: { memory: '2.5G' } } }, { memory: '2.5G' }],
+  [{ archiver: { requests: { memory: 3e9 } } }, { memory: 3e9 }],
+  [{ archiver: { requests: { memory: '2100M' } } }, { memory: '2Gi' }],
+  [{ archiver: { requests: { memory: '3Gi' }, limits: { memory: '4Gi' } } }, { memory: '4Gi' }],
+  [{ archiver: { requests: { memory: '3Gi' }, limits: { memory: '1Gi' } } }, { memory: '1Gi' }],
+  [
+    { archiver: { requests: { cpu: 2 } }, api: { limits: { cpu: '500m' } } },
+    { memory: '2Gi', cpu: 2 },
+  ],
+])('with the resources %j, the archiver has the limits %j (needs helm)', (resources, limits) => {
+  expect(archiverLimitsOf(resources)).toEqual(limits);
+});
+
+test('the chart advises the same upgrade as the manual, which takes the new defaults', () => {
+  for (const path of ['ops/kubernetes/values.yaml', 'docs/kubernetes.md'])
+    expect(read(path).match(/(?<=helm upgrade .*)--[\w-]*reuse-values/g)).toEqual(['--reset-then-reuse-values']);
+});

@@ -49,6 +49,39 @@ securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true
 resources: {{ index (index . 0).Values.resources (index . 1) | toJson }}
 {{- end }}
 
+{{/* A quantity of Kubernetes, such as 500m or 2Gi, as a plain number. */}}
+{{- define "quantity" -}}
+{{- $units := dict "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- $unit := regexFind "[A-Za-z]+$" (toString .) }}
+{{- mulf (toString . | trimSuffix $unit | float64) (get $units $unit | default 1) }}
+{{- end }}
+
+{{/* The archiver inherits from an instance what resources.archiver lacks, but no limit that null has removed. */}}
+{{- define "archiver-resources" -}}
+{{- $api := .api | default dict | deepCopy }}
+{{- $own := .archiver | default dict | deepCopy }}
+{{- $given := $own.limits | default dict }}
+{{- $limits := dict }}
+{{- if not (kindIs "map" .archiver) }}
+{{- $limits = $api.limits | default dict }}
+{{- else if kindIs "map" $own.limits }}
+{{- $limits = merge (deepCopy $given) (omit ($api.limits | default dict) "memory") }}
+{{- end }}
+{{- /* It works for all instances, so it requests more CPU than one of them. */}}
+{{- $requests := merge ($own.requests | default dict) (empty $limits.cpu | ternary (dict "cpu" "400m") dict) ($api.requests | default dict) }}
+{{- range $name, $limit := $limits }}
+{{- $request := get $requests $name }}
+{{- /* Kubernetes rejects a request above its limit. So a limit rises if it is inherited, or the 2Gi of values.yaml. */}}
+{{- $isChosen := and (get $given $name) (ne (toString $limit) "2Gi") }}
+{{- if not $limit }}
+{{- $_ := unset $limits $name }}
+{{- else if and $request (not $isChosen) (gt (include "quantity" $request | float64) (include "quantity" $limit | float64)) }}
+{{- $_ := set $limits $name $request }}
+{{- end }}
+{{- end }}
+{{- merge (dict "requests" $requests "limits" $limits) (omit $own "requests" "limits") (omit $api "requests" "limits") | toJson }}
+{{- end }}
+
 {{/* One disruption at a time. A pod that is not ready must not block the draining of a node. */}}
 {{- define "budget" -}}
 apiVersion: policy/v1

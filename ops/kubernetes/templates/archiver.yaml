@@ -31,11 +31,7 @@ spec:
               (include "redis-settings" (list . "archiver") | fromJson)) | trim | nindent 12 }}
           ports: [{ name: metrics, containerPort: 3000 }]
           {{- include "probes" . | nindent 10 }}
-          {{- /* It works for all instances. But it inherits what resources.archiver lacks, and no request may exceed a limit. */}}
-          {{- if not (or (dig "archiver" "limits" "cpu" "" .Values.resources) (dig "api" "limits" "cpu" "" .Values.resources)) }}
-          {{- $_ := merge .Values.resources (dict "archiver" (dict "requests" (dict "cpu" "400m"))) }}
-          {{- end }}
-          {{- $_ := merge .Values.resources (dict "archiver" .Values.resources.api) }}
+          {{- $_ := set .Values.resources "archiver" (include "archiver-resources" .Values.resources | fromJson) }}
           {{- include "container" (list . "archiver") | nindent 10 }}
           volumeMounts:
             - { name: redis, mountPath: /run/secrets/redis, readOnly: true }
