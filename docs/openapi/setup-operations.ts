@@ -122,7 +122,7 @@ function operationsOf(kind: Kind, noun: string, deletion: string): ZodOpenApiPat
         ...operation(
           `put${noun}Secrets`,
           `Set the secrets of a ${one}`,
-          'What is left out stays, and null removes it.',
+          'What is left out stays. Null removes `url`, `authorization`, `headers` or `clientSecret`, and an empty list removes `secrets`.',
         ),
         requestBody: {
           required: true,

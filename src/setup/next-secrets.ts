@@ -84,10 +84,13 @@ function withSigningSecret({ name, entry }: Subject, secrets: Secrets, warnings:
   return { secrets: isGenerated ? { ...secrets, secrets: [generated()] } : secrets, isGenerated, warnings };
 }
 
+export const replacesSecrets = ({ secrets, generate, keep }: NewSecrets): boolean =>
+  secrets !== undefined || generate === true || keep !== undefined;
+
 /** For new secrets. Throws `SetupRefusal`. */
 export function secretsWith(given: NewSecrets, subject: Subject, present: Secrets): NextSecrets {
   const { generate = false, keep } = given;
-  const isReplaced = given.secrets !== undefined || generate || keep !== undefined;
+  const isReplaced = replacesSecrets(given);
   const kept = isReplaced ? present.secrets.slice(Math.max(0, present.secrets.length - (keep ?? 0))) : present.secrets;
   const secrets = [...new Set([...kept, ...(given.secrets ?? []), ...(generate ? [generated()] : [])])];
   const isDropped = present.secrets.some((secret) => !secrets.includes(secret));

@@ -6,7 +6,6 @@ import { FileError, jsonIn } from '../../config/json-file.ts';
 import { requestToken } from '../../items/request-token.ts';
 import { objectIn } from '../../setup/definition.ts';
 import { type Author, type ChangeRequest, type ChangeResult, noEntry } from '../../setup/editor.ts';
-import { newSecrets } from '../../setup/next-secrets.ts';
 import { invalid, SetupRefusal } from '../../setup/refusal.ts';
 import { type Definition, type Kind, KINDS } from '../../setup/stored-entry.ts';
 import { type EntryView, fileView, storedView } from '../../setup/view.ts';
@@ -18,11 +17,12 @@ import type * as schemas from '../contract/setup-schemas.ts';
 import { sendFresh, withTime } from '../evidence/responses.ts';
 import { withoutNullFields } from '../request/null-fields.ts';
 import { attemptIdOf, idempotencyKeyOf } from '../request/request-headers.ts';
-import { parseBody, parseQuery } from '../request/validation.ts';
+import { parseQuery } from '../request/validation.ts';
 import { ProblemError } from '../response/problems.ts';
 import { nameIn } from '../subscriptions/subscription-access.ts';
 import { lookAgain } from './look-again.ts';
 import { sealedRoute } from './sealed-route.ts';
+import { readSecrets } from './secrets-body.ts';
 import { forbidden, whyNotSetup } from './setup-access.ts';
 import { testEventRoute } from './test-event-route.ts';
 
@@ -126,7 +126,7 @@ export function setupRoutes(app: FastifyInstance, deps: AppDeps): void {
     app.put(
       `${path}/secrets`,
       options,
-      changing('secrets', (asked, body) => editor.setSecrets(asked, parseBody(newSecrets, secretsIn(body)))),
+      changing('secrets', (asked, body) => editor.setSecrets(asked, readSecrets(secretsIn(body)))),
     );
   }
 }
