@@ -91,7 +91,10 @@ restore() {
 
   say 'Starting the service.'
   if [ "$deployment" = small ]; then start redis-1; else start redis-1 redis-2 redis-3 sentinel-1 sentinel-2 sentinel-3 keeper; fi
-  # The instances hold webhooks until Redis has caught up.
+  # The instances hold webhooks until Redis has caught up. That of the small deployment cannot start without its archiver.
+  [ "$deployment" = small ] || compose up --detach --scale archiver=0
+  # Before the archiver starts, so that only one process catches up. Reading every file takes longer, and comes afterwards.
+  step_in archiver catch-up --no-verify
   compose up --detach
   say 'Verifying Redis and the archive.'
   step_in archiver catch-up

@@ -66,8 +66,11 @@ export const printArchivedUntil: Step = async (_args, deps) => {
   return 0;
 };
 
-/** Redis gets what only the archive has, and the archive what only Redis has. Then every file is read. */
-export const catchUpAndVerify: Step = async (_args, deps) => {
+/**
+ * `[--no-verify]`: Redis gets what only the archive has. Without the option, the archive also gets what only Redis has, and then
+ * every file is read.
+ */
+export const catchUpAndVerify: Step = async ([option], deps) => {
   // The lines for each partition and file would hide those that matter.
   const say = (line: string): void => {
     if (
@@ -77,7 +80,7 @@ export const catchUpAndVerify: Step = async (_args, deps) => {
     )
       deps.say(line);
   };
-  for (const command of ['rebuild', 'repair', 'verify']) {
+  for (const command of option === '--no-verify' ? ['rebuild'] : ['rebuild', 'repair', 'verify']) {
     if ((await runArchiveCommand([command], { ...deps, say })) !== 0) return 1;
   }
   return 0;

@@ -7,11 +7,13 @@ import { runWith } from '../support/fake-programs.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const DOCKER = `
+echo "$*" >>"$DIR/calls"
 case "$*" in
   *"\${FAILS_AT:-no command}"*) echo 'it has failed' >&2; exit "\${CODE:-1}" ;;
   *'{{.MemTotal}}') echo "$MEMORY_BYTES" ;;
   'compose ps --services '*) printf '%s\\n' api \${NODES:-redis-1} ;;
   *' check-instance') printf '%s\\n' "$OF_INSTANCE" '{}' ;;
+  *' open-backup '*) echo "$FACTS" ;;
   *' du -sk '*) echo "$REDIS_KB" ;;
   *' begin-backup '*) [ -z "$MEANWHILE" ] || MEANWHILE= sh -c "$MEANWHILE" || true ;;
   *'/ops/redis/backup.sh') echo "$6" ;;
@@ -307,6 +309,26 @@ describe('backup', () => {
     expect(output).toMatch(/keeps: \.[^]*it has failed[^]*is not proved/);
     expect([status, here.read('.last-backup')]).toEqual([1, null]);
   });
+});
+
+test.each([
+  ['Sentinel', '', ['up --detach --scale archiver=0']],
+  ['small', 'SMALL=1\n', []],
+])('a restore of the %s deployment catches up before an archiver starts', (_, env, holding) => {
+  const { items, write, read, dir } = deployment(env);
+  for (const path of ['from/setup.key', 'from/redis-all.tar']) write(path, 'x');
+  runWith({}, dir, ['tar', '-cf', 'from/settings.tar', 'package.json']);
+  const FACTS = `path=${dir}/from\narchiveId=a\nbeganAt=2027-01-31T03:17:00Z`;
+  expect(items(['restore', 'from'], { FACTS })).toMatchObject({ status: 0 });
+  const calls = read('calls')?.match(/(?<= )(up|catch-up)( .*|$)/gm) ?? [];
+  expect(calls).toEqual([
+    expect.stringMatching(/^up --detach --wait redis-1( (redis-\d|sentinel-\d|keeper))*$/),
+    ...holding,
+    'catch-up --no-verify',
+    'up --detach',
+    'catch-up',
+    'up --detach --wait',
+  ]);
 });
 
 const nodeOf = (version: string): string => `#!/bin/sh
