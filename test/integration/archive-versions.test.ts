@@ -264,6 +264,13 @@ describe('the journal', () => {
     expect(await (await handOver(site)).marks('new', 1)).toEqual(['outdated']);
   });
 
+  test.each(['forgotten', 'removed with their subscription'])('loses versions that are %s in a sweep', async (how) => {
+    const site = await withVersion6();
+    await (how === 'forgotten' ? site.forget() : site.deliveries.remove('example'));
+    await site.archiver.sweeper.sweep();
+    expect(new Set(await versionsInFiles(site))).toEqual(new Set([0]));
+  });
+
   test('brings no forgotten version back, also not into a backup that has it', async () => {
     const site = await withVersion6();
     const [backup, other] = [await backupOf(site), await backupOf(site)];

@@ -193,6 +193,29 @@ export function ruleExamples(open: OpenExampleStore): void {
       expect(await state()).toMatchObject({ unread: 0, filtered: 0 });
     });
 
+    test('drops an unread item, which stays dropped when a seek skips it, until it is resent', async () => {
+      const { ids, name, deliveries, take, settle, resend, outcomes } = await start(numbered(3));
+      await deliveries.drop(name, positionAt(ids[1]));
+      await deliveries.seek(name, 'now');
+      expect(await take()).toEqual([]);
+      expect(await outcomes(ids)).toEqual(['skipped', 'dropped', 'skipped']);
+      expect(await deliveries.drop(name, positionAt(ids[1]))).toBe('dropped');
+      await resend(ids[1]);
+      await settle(await take(), DONE);
+      expect(await outcomes(ids)).toEqual(['skipped', 'done', 'skipped']);
+    });
+
+    test('drops an unread item, which stays dropped and is not missed when its content expires', async () => {
+      const { ids, name, deliveries, take, erase, expireAll, outcomes, state } = await start(numbered(4));
+      for (const id of [ids[1], ids[3]]) await deliveries.drop(name, positionAt(id));
+      await erase(ids[3]!);
+      await expireAll();
+      expect(await state()).toMatchObject({ missed: 2 });
+      expect(await take()).toEqual([]);
+      expect(await outcomes(ids.slice(0, 3))).toEqual(['expired', 'dropped', 'expired']);
+      expect(await state()).toMatchObject({ missed: 2, unread: 0 });
+    });
+
     test.each(['waiting', 'leased', 'parked'])(
       'resends items in their order, before a later one that is %s',
       async (state) => {

@@ -246,6 +246,7 @@ export class MemorySubscription {
   forget(id: string): void {
     const entry = this.entries.get(id);
     if (entry !== undefined && !this.#leased().includes(entry)) this.#finish(entry, null);
+    this.#withdrawn.delete(id);
     this.#attempts = this.#attempts.filter((attempt) => attempt.id !== id);
   }
 
@@ -271,13 +272,10 @@ export class MemorySubscription {
     }
     const place = this.#placeOf(id);
     const gone = this.#store.gone.get(id);
-    if (this.#withdrawn.has(id))
-      return {
-        state: 'finished',
-        outcome: place < this.#next ? (this.#outcomes.get(id) ?? null) : 'dropped',
-        dueMs: null,
-        attempts,
-      };
+    if (this.#withdrawn.has(id)) {
+      const outcome = (place < this.#next ? this.#outcomes.get(id) : undefined) ?? 'dropped';
+      return { state: 'finished', outcome, dueMs: null, attempts };
+    }
     if (place !== -1 && place < this.#next) {
       const outcome = gone === 'erased' ? null : (this.#outcomes.get(id) ?? 'skipped');
       return { state: 'finished', outcome, dueMs: null, attempts };
@@ -307,7 +305,7 @@ export class MemorySubscription {
       waiting: open.length - this.#leased().length,
       parked: this.#in('parked').length,
       oldestUnfinishedMs: oldest === undefined ? null : Date.parse(oldest.createdAt),
-      missed: expired + later.filter(({ id }) => gone.get(id) === 'expired').length,
+      missed: expired + later.filter(({ id }) => gone.get(id) === 'expired' && !this.#withdrawn.has(id)).length,
       done,
       hasLegacyDone: false,
       filtered,

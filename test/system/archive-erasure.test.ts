@@ -80,20 +80,41 @@ test('an erased item is gone at once, and leaves segments and journal with the n
   expect(await finalVerdicts(store, [webhook(5)])).toMatchObject([{ kind: 'saved' }]);
 });
 
-test('the erased reason of a parked item leaves the journal with the next sweep, although no item was erased', async () => {
+async function withJournaledReason() {
   const { place, store, journal, sweep } = await opened();
   const [position] = await saved(store, webhook(0));
-  const { take, settle } = await subscribe(store);
-  await settle(await take(), { verdict: 'park', reason: 'belongs to jo@example.com' });
+  const subscription = await subscribe(store);
+  await subscription.settle(await subscription.take(), { verdict: 'park', reason: 'belongs to jo@example.com' });
   await journal();
   const journaledStates = async () =>
     JSON.stringify(
       await Array.fromAsync(listOursBackwards(place.files, JOURNAL), (file) => readJournalParts(place.files, file)),
     );
   expect(await journaledStates()).toContain('belongs to jo@');
-  await store.deliveries.redact(position!, '(erased)');
-  await sweep();
-  expect(await journaledStates()).not.toContain('belongs to jo@');
+  return { ...subscription, deliveries: store.deliveries, position: position!, place, sweep, journaledStates };
+}
+type Parked = Awaited<ReturnType<typeof withJournaledReason>>;
+
+// No search finds a reason that has left Redis, so nobody could erase it later.
+test.each<[string, (parked: Parked) => Promise<unknown>]>([
+  ['its history is erased', ({ deliveries, position }) => deliveries.redact(position, '(erased)')],
+  ['it is retried', ({ deliveries, name }) => deliveries.retryParked(name, 'all')],
+  ['it is dropped', ({ deliveries, name, position }) => deliveries.drop(name, position)],
+  ['a seek goes back', ({ deliveries, name }) => deliveries.seek(name, 'beginning')],
+  ['its subscription is removed', ({ deliveries, name }) => deliveries.remove(name)],
+  [
+    'an earlier release has retried it, and its history is erased',
+    async ({ deliveries, name, position, place }) => {
+      await deliveries.retryParked(name, 'all');
+      await redis.hdel(countsKey(place.keyspace, position.partition), 'redacted');
+      await deliveries.redact(position, '(erased)');
+    },
+  ],
+])('the reason of a parked item leaves the journal with the next sweep if %s', async (_, remove) => {
+  const parked = await withJournaledReason();
+  await remove(parked);
+  await parked.sweep();
+  expect(await parked.journaledStates()).not.toContain('belongs to jo@');
 });
 
 test('a held copy brings no erased webhook back after a rebuild from a copy, or a restore', async () => {

@@ -23,7 +23,7 @@ import {
   textOfFiles,
   webhook,
 } from '../support/archive.ts';
-import { DONE, idsOf, LATER, ofType, ORDERED, PARK, subscribe } from '../support/delivery-examples.ts';
+import { DONE, idsOf, LATER, ofType, ORDERED, PARK, positionAt, subscribe } from '../support/delivery-examples.ts';
 import {
   accessTo,
   command,
@@ -190,15 +190,19 @@ test('undelivered events are announced, and count as missed where they were want
   const [onlyParked, finished] = [await add('parked'), await add('finished')];
   await onlyParked.settle(await onlyParked.take(), PARK);
   await finished.settle(await finished.take(), DONE);
+  const dropping = await add('dropping');
+  await store.deliveries.drop('dropping', positionAt(done?.item.id));
 
   const job = instance();
   await waitADay(job);
   await job.lookAtSubscriptions();
-  expect(job.problemsOf('health').at(-1)?.summary).toMatch(/not be delivered to busy, unread, filtered, parked\.$/);
+  expect(job.problemsOf('health').at(-1)?.summary).toMatch(
+    /not be delivered to busy, unread, filtered, parked, dropping\.$/,
+  );
   await job.round();
   await busy.settle([leased], PARK);
   expect(
-    await Promise.all([busy, unread, filtered, other, onlyParked, finished].map((one) => one.state())),
+    await Promise.all([busy, unread, filtered, other, onlyParked, finished, dropping].map((one) => one.state())),
   ).toMatchObject([
     { missed: 4, done: 1, unread: 0, waiting: 0, leased: 0, parked: 0, lastFailure: null },
     { missed: 5, unread: 1 },
@@ -206,6 +210,7 @@ test('undelivered events are announced, and count as missed where they were want
     { missed: 0, unread: 1 },
     { missed: 5, parked: 1 },
     { missed: 0, done: 6 },
+    { missed: 4, unread: 1 },
   ]);
   expect(idsOf(await unread.take())).toEqual(kept);
 });

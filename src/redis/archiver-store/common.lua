@@ -25,7 +25,7 @@
 --   sweptMs      no file has an item that was erased before this time, or a content that had expired by then
 --   erasedAgainMs  when an erased item last left a restored backup, or the copy of a move; see erasure-facts.ts
 --   noted        how many erasures reached `erased`. Release 0.3.0 only counts its erasures in `deleted`
---   redacted     how often the reason of a parked item was erased; redactedSwept: how many of these are in no file
+--   redacted     how often a text of a subscription was removed, see deliver/parts.lua; redactedSwept: how many of these are in no file
 --   raised       when the data version was raised, in milliseconds
 --   problems     only in partition 0: JSON with what an archiver has last reported, and when; see archive-health.ts
 --   relieved     when an archiver last did a step to free memory, in milliseconds; see room-wait.ts

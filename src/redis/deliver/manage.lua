@@ -38,6 +38,7 @@ do
   end
 
   local function deleteKeys(part)
+    if command('ZCARD', part.parked) + command('ZCARD', part.confirmed) > 0 then eraseFromJournal(part.log) end
     local keys = {}
     for i, name in ipairs(KEY_NAMES) do keys[i] = part[name] end
     command('DEL', unpack(keys))
@@ -290,6 +291,7 @@ do
     elseif call.wasErased and isAfter(call.id, part.pos) then
       moveTo(part, part.pos, part.passed + 1)
     end
+    command('ZREM', part.endings, withdrawalOf(call.id))
     for _, attempt in ipairs(attemptsOf(part, call.id)) do command('XDEL', part.failures, attempt[1]) end
     return 1
   end
@@ -301,9 +303,9 @@ do
     if parked then
       command('ZREM', part.parked, parked.record)
       command('ZADD', part.parked, 0, parked.record:match('^%S+ %d+ %S* ') .. call.text)
-      -- The journal of the archive has this reason, too.
-      command('HINCRBY', part.log.counts, 'redacted', 1)
     end
+    -- Also if it is no longer parked: an instance up to 1.2.1 may have retried it.
+    eraseFromJournal(part.log)
     if #attemptsOf(part, call.id) == 0 then return 1 end
     -- A new stream, because XDEL only flags an entry, and a snapshot would keep its bytes.
     local attempts = list('XRANGE', part.failures, '-', '+')

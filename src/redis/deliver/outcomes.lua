@@ -5,8 +5,9 @@
 --   endings  sorted set  "PLACE OUTCOME" of single items that ended otherwise than their mark says
 -- Both keep only the newest. The field `forgotten` is the last item whose ending was removed: up to it, marks prove nothing.
 --
--- An item that is dropped while it is unread has the ending `withdrawn` until the position passes it. Version 1.1 delivers it
--- all the same, and it must not look dropped then. The field `withdrawn` is the last such item, so that later ones cost no lookup.
+-- An item that is dropped while it is unread has the ending `withdrawn` until a pull passes it. Version 1.1 delivers it all
+-- the same, and it must not look dropped then. A seek or an expiry passes any number of items and leaves their endings, but its
+-- mark proves that they were not delivered. The field `withdrawn` is the last such item, so that later ones cost no lookup.
 --
 -- Exports all its top-level names.
 
@@ -50,10 +51,11 @@ end
 local function outcomeOf(part, id)
   if isAfter(id, part.pos) then return isWithdrawn(part, id) and 'dropped' or 'expired' end
   local place = placeOf(id)
-  local ending = memberWith(part.endings, place)
-  if ending or isForgotten(part, id) then return afterPlace(ending) end
+  local ending = afterPlace(memberWith(part.endings, place))
+  if ending ~= 'withdrawn' and (ending or isForgotten(part, id)) then return ending end
   local mark = afterPlace(command('ZRANGE', part.marks, '(' .. place, '-', 'BYLEX', 'REV', 'LIMIT', 0, 1)[1])
   spend(#(mark or '') / 1024)
+  if ending then return (mark == 'skipped' or mark == 'expired') and 'dropped' or nil end
   return mark
 end
 

@@ -92,6 +92,10 @@ local function count(part, field, number)
   counted[part][field] = (counted[part][field] or 0) + number
 end
 
+-- Earlier journal files of the archive still have a text that has left Redis, and no search finds it there. This makes the next
+-- sweep of the archiver delete them.
+local function eraseFromJournal(log) command('HINCRBY', log.counts, 'redacted', 1) end
+
 -- After an error, the position stays where it was, so that no item is passed.
 local function forgetParts()
   for _, log in ipairs(allLogs) do log.parts = {} end
@@ -175,7 +179,10 @@ local function expiredIn(part)
   local counts = countsOf(part.log)
   if not isAfter(counts.expired, part.pos) then return 0, 0 end
   local expired = math.max(0, counts.saved - part.passed - storedIn(part.log))
-  return expired, math.max(0, expired - countOwn(part, part.pos, counts.expired))
+  -- An unread item has an ending only if an operator has dropped it, see outcomes.lua.
+  local dropped = part.withdrawn and isAfter(part.withdrawn, part.pos)
+    and #list('ZRANGEBYLEX', part.endings, '(' .. placeOf(part.pos) .. '!', '(' .. placeOf(counts.expired) .. '!') or 0
+  return expired, math.max(0, expired - dropped - countOwn(part, part.pos, counts.expired))
 end
 
 -- What waiting pulls of this instance should know, by subscription: a place became free, or an item became due.

@@ -295,12 +295,18 @@ local function park(item, tries, reason, holdsKey)
   setDoubt(part, item.id)
 end
 
+-- The first half of each transition from parked.
+local function removeRecord(item)
+  command('ZREM', item.part.parked, item.record)
+  eraseFromJournal(item.part.log)
+end
+
 -- parked, finished -> waiting, and due before all other retries. Its attempts count from 1 again.
 local function reopen(item)
   local part = item.part
   local before = triesOf(part, item.id)
   local serial, isResent = before.serial, before.isResent or not item.record
-  if item.record then command('ZREM', part.parked, item.record) end
+  if item.record then removeRecord(item) end
   if item.key ~= '' then command('HSET', part.keys, item.id, item.key) end
   postpone(item, { serial = serial, since = 0, uncounted = serial, silent = 0, isWanted = true, isResent = isResent }, AT_ONCE)
 end
@@ -321,7 +327,7 @@ end
 -- queued, ready, leased, waiting, parked -> unread: the position has moved back. Also the first half of `finish`.
 local function discard(item)
   if item.score then command('ZREM', item.part.open, memberOf(item)) end
-  if item.record then command('ZREM', item.part.parked, item.record) end
+  if item.record then removeRecord(item) end
   if command('HDEL', item.part.tried, item.id) == 1 then clearDoubt(item.part, item.id) end
   leaveQueue(item)
 end

@@ -133,7 +133,7 @@ end
 
 function run.forgetVersions(call)
   local home = partOf(logAt(0), call.name)
-  command('DEL', home.versions, home.confirmed)
+  if command('DEL', home.versions, home.confirmed) > 0 then eraseFromJournal(home.log) end
   command('HDEL', home.state, 'doubted')
   if home.pos then command('HSET', home.state, 'versionsSince', digits(now)) end
   return 1

@@ -76,7 +76,7 @@ local function countMissed(call)
         or redis.call('ZRANGEBYLEX', start .. 'parked', '[' .. place .. ' ', '(' .. place .. '!')[1]
     elseif pos and isAfter(id, redis.call('HGET', counts, 'expired')) then
       redis.call('HINCRBY', start .. 'state', 'passed', 1)
-      isMissed = isWanted[name]
+      isMissed = isWanted[name] and not redis.call('ZSCORE', start .. 'endings', place .. ' withdrawn')
     end
     if isMissed then
       for _, field in ipairs({ 'missed', 'missedWanted' }) do redis.call('HINCRBY', start .. 'state', field, 1) end
