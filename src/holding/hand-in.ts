@@ -17,8 +17,8 @@ const FAULT_PAUSE_MS = 15_000;
 
 type HandInDeps = {
   readonly place: Pick<HoldingPlace, 'read' | 'remove'>;
-  /** Throws unless all items are confirmed. */
-  readonly save: (webhook: LateWebhook) => Promise<unknown>;
+  /** Throws unless all items are confirmed. Items that still wait are not saved once `isWithdrawn` is true. */
+  readonly save: (webhook: LateWebhook, isWithdrawn: () => boolean) => Promise<unknown>;
   /** Whether Redis has the data that this file belongs to. */
   readonly isOurs: (file: HeldFile) => Promise<boolean>;
   /** The most items that the save queue can spare. */
@@ -86,7 +86,8 @@ export class HandIn {
       state.items += items;
       state.bytes += bytes;
       try {
-        await this.#deps.save(webhook);
+        // Otherwise the later ones would overtake a webhook that has waited for room in vain.
+        await this.#deps.save(webhook, () => state.hasEnded);
         state.confirmed++;
         if (this.#of(file.name).saved.add(index).size === file.webhooks) track(this.#finish(file));
       } catch (error) {

@@ -30,7 +30,7 @@ export type HoldingDeps = {
   /** Whether another site saves what this one holds. */
   readonly isPassive?: () => boolean;
   /** Throws unless all items are confirmed. */
-  readonly save: (webhook: LateWebhook) => Promise<unknown>;
+  readonly save: (webhook: LateWebhook, isWithdrawn: () => boolean) => Promise<unknown>;
   /** The most items that the save queue can spare. */
   readonly maxItems: number;
   /** `save` submits a longer list in several parts. */

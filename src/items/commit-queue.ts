@@ -1,7 +1,8 @@
 // Group commit: the saves of one shard gather while it commits, and leave with its next commit. Other shards do not wait.
 import { costOfBytes, FairQueue } from './fair-queue.ts';
 import type { PendingSave } from './pending-save.ts';
-import type { Clock, SaveStore, Verdict } from './ports.ts';
+import type { Clock, NextRoom, Overtaking, SaveStore, Verdict } from './ports.ts';
+import { RoomQueue } from './room-queue.ts';
 
 // Limits how long a commit blocks the store: 500 items of 1 KB take about 10 ms.
 const MAX_COMMIT_ITEMS = 500;
@@ -33,6 +34,12 @@ const STALLED_AFTER_MS = 600;
 
 type Queued = { readonly save: PendingSave; readonly length: number };
 
+type Commit = {
+  readonly senders: ReadonlySet<string>;
+  /** When it ends: the senders whose saves must wait for room, with that verdict. */
+  readonly refused: PromiseWithResolvers<ReadonlyMap<string, Verdict>>;
+};
+
 type CommitQueueDeps = {
   readonly store: Pick<SaveStore, 'commit'>;
   readonly clock: Clock;
@@ -49,8 +56,9 @@ export class CommitQueue {
   /** With the size of their contents when they were added. */
   readonly #saves = new FairQueue<Queued>();
   #length = 0;
-  /** The number of unfinished commits. */
-  #commits = 0;
+  readonly #withoutRoom: RoomQueue;
+  /** The unfinished ones. */
+  readonly #commits = new Set<Commit>();
   #isCommitDue = false;
   #isFailing = false;
   #isSlow = false;
@@ -61,6 +69,12 @@ export class CommitQueue {
 
   constructor(deps: CommitQueueDeps) {
     this.#deps = deps;
+    this.#withoutRoom = new RoomQueue({
+      clock: deps.clock,
+      isCommitting: (sender) => this.#commits.values().some(({ senders }) => senders.has(sender)),
+      released: (save) => this.#enqueue(save),
+      expired: deps.expired,
+    });
   }
 
   /** Whether the last commit decided nothing. */
@@ -86,10 +100,26 @@ export class CommitQueue {
 
   /** Whether it has had nothing to do since then. */
   isIdleSince(sinceMs: number): boolean {
-    return this.#commits === 0 && this.#saves.size === 0 && this.#lastCommitEndedMs <= sinceMs;
+    const isEmpty = this.#saves.size === 0 && this.#withoutRoom.isEmpty;
+    return this.#commits.size === 0 && isEmpty && this.#lastCommitEndedMs <= sinceMs;
   }
 
   add(save: PendingSave): void {
+    if (!this.#withoutRoom.addIfSenderWaits(save)) this.#enqueue(save);
+  }
+
+  /** The store has refused this save. The others of its sender wait with it, or they would overtake it. */
+  waitForRoom(save: PendingSave, nextRoom: NextRoom): void {
+    this.#withoutRoom.add(save, nextRoom);
+    const lane = this.#saves.laneOf(save.sender);
+    while (lane !== undefined && lane.entries.length > 0) {
+      const queued = this.#saves.shift(lane);
+      this.#length -= queued.length;
+      this.#withoutRoom.add(queued.save, nextRoom);
+    }
+  }
+
+  #enqueue(save: PendingSave): void {
     save.enter('queue');
     const length = save.contentLength;
     this.#saves.add(save.sender, { save, length }, { cost: costOfBytes(length) });
@@ -118,7 +148,7 @@ export class CommitQueue {
 
   get #canCommit(): boolean {
     const mayGoAhead = this.#saves.size >= MIN_SAVES_AHEAD || this.#length >= ENOUGH_LENGTH;
-    return this.#commits === 0 || (this.#commits < MAX_COMMITS && mayGoAhead && !this.#isSlow);
+    return this.#commits.size === 0 || (this.#commits.size < MAX_COMMITS && mayGoAhead && !this.#isSlow);
   }
 
   /** Removes the saves of the next commit. Senders take turns, each in its order. */
@@ -142,10 +172,15 @@ export class CommitQueue {
 
   async #commit(batch: readonly PendingSave[]): Promise<void> {
     const { clock, settled } = this.#deps;
-    this.#commits++;
+    const commit: Commit = { senders: new Set(batch.map(({ sender }) => sender)), refused: Promise.withResolvers() };
+    const before = this.#commits.values().find(({ senders }) => !senders.isDisjointFrom(commit.senders));
+    this.#commits.add(commit);
     const sentMs = clock.nowMs();
-    const verdicts = await this.#send(batch, sentMs).catch((error: Error) => error);
-    this.#commits--;
+    const verdicts = await this.#send(batch, sentMs, before).catch((error: Error) => error);
+    commit.refused.resolve(refusalsIn(batch, verdicts));
+    // Lets the next commit leave first, so that the store works while these requests are answered.
+    if (this.#commits.size > 1) await commit.refused.promise.then();
+    this.#commits.delete(commit);
     this.#commitSoon();
     // The store reports its faults as verdicts, so an error here is a bug.
     const resultOf = (i: number): Verdict | Error =>
@@ -155,10 +190,11 @@ export class CommitQueue {
     batch.forEach((save, i) => settled(save, resultOf(i), sentMs));
   }
 
-  async #send(batch: readonly PendingSave[], sentMs: number): Promise<readonly Verdict[]> {
+  async #send(batch: readonly PendingSave[], sentMs: number, before?: Commit): Promise<readonly Verdict[]> {
     const { store, clock, committed } = this.#deps;
     for (const save of batch) save.enter('commit');
-    const verdicts = await store.commit(batch.map((save) => save.command()));
+    const commands = batch.map((save) => save.command());
+    const verdicts = await store.commit(commands, before && overtakingIn(batch, before));
     const endedMs = clock.nowMs();
     committed(batch.length, endedMs - sentMs);
     this.#measure(sentMs, endedMs, !verdicts.every(({ kind }) => kind === 'unknown'));
@@ -177,4 +213,18 @@ export class CommitQueue {
     this.#commitMs ??= durationMs;
     this.#commitMs += NEWEST_WEIGHT * (durationMs - this.#commitMs);
   }
+}
+
+function refusalsIn(batch: readonly PendingSave[], verdicts: readonly Verdict[] | Error): Map<string, Verdict> {
+  const refusals = new Map<string, Verdict>();
+  if (verdicts instanceof Error) return refusals;
+  batch.forEach(({ sender }, i) => verdicts[i]?.kind === 'making_room' && refusals.set(sender, verdicts[i]));
+  return refusals;
+}
+
+/** A store at its limit can refuse one commit and accept the next, most of all a smaller one. */
+async function overtakingIn(batch: readonly PendingSave[], before: Commit): Overtaking {
+  const refused = await before.refused.promise;
+  const overtaking = batch.filter(({ sender }) => refused.has(sender));
+  return new Map(overtaking.map(({ identity, sender }) => [identity.hex, refused.get(sender) as Verdict]));
 }

@@ -25,22 +25,26 @@ export class PendingSave {
   readonly identity: Identity;
   /** Of its first request. */
   readonly sender: string;
+  /** Later saves have higher numbers. */
+  readonly arrival: number;
   readonly #onAnswer: OnAnswer;
+  #step: SaveStep = 'queue';
   #waiting: Waiting[];
   /** When another instance was first found to save the item. */
   #busySinceMs: number | null = null;
   /** The last commit without a result. If the store has one of our tokens, such a commit saved the item. */
   #unknown: Unknown | null = null;
-  /** The last commit found the store full, and making room. That needs no operator, so it counts as an overload. */
+  /** The store was last found full, and making room. That needs no operator, so it counts as an overload. */
   #lacksRoom = false;
   /** In the last command. */
   #claims: readonly Claim[] = [];
   /** A request got `saved`. Later requests with the same token get `replayed`. */
   #isAnsweredAsSaved = false;
 
-  constructor(request: SaveRequest, waiter: Waiter, onAnswer: OnAnswer) {
+  constructor(request: SaveRequest, waiter: Waiter, onAnswer: OnAnswer, arrival = 0) {
     this.identity = request.identity;
     this.sender = senderOf(request);
+    this.arrival = arrival;
     this.#onAnswer = onAnswer;
     this.#waiting = [{ request, waiter }];
   }
@@ -53,8 +57,19 @@ export class PendingSave {
     return (content.bytes ?? content.text).length + (original?.body ?? original?.around?.join('') ?? '').length;
   }
 
+  get isWaitingForRoom(): boolean {
+    return this.#lacksRoom && this.#step !== 'commit';
+  }
+
+  /** Also for a save that was not sent, because earlier ones of its sender wait. */
+  waitForRoom(): void {
+    this.#lacksRoom = true;
+    if (this.#step !== 'retry') this.enter('retry');
+  }
+
   /** Records the step in the traces of all requests. The save queue decides when it begins. */
   enter(step: SaveStep): void {
+    this.#step = step;
     for (const { request } of this.#waiting) request.trace?.enter(step);
   }
 

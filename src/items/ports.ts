@@ -53,12 +53,24 @@ export type Verdict =
   | { readonly kind: 'busy' }
   /** The index refers to a missing log entry, because the data was changed by hand. */
   | { readonly kind: 'damaged'; readonly position: ItemPosition }
-  /** A new item, and the store is full. Nothing was saved. `later` is as above. */
-  | { readonly kind: 'full'; readonly later?: Promise<Verdict> }
-  /** The same, but the store is making room. Retry it. */
-  | { readonly kind: 'making_room' }
+  /** A new item, and the store is full. Nothing was saved. */
+  | { readonly kind: 'full' }
+  /** The same, but the store is making room. Retry it when there is some. */
+  | { readonly kind: 'making_room'; readonly nextRoom: NextRoom }
   /** Not confirmed: the item may or may not be saved. Retry it with the same tokens. */
   | { readonly kind: 'unknown'; readonly failure: FailureCode; readonly detail: string };
+
+/** The free memory of a shard. Null if nobody makes room there. */
+export type Room = { readonly freeBytes: number } | null;
+
+/** Resolves after a short pause. Never rejects. */
+export type NextRoom = () => Promise<Room>;
+
+/**
+ * Resolves when the commit before has ended, with the verdicts of the commands that would overtake a save that it has left
+ * waiting for room, by `identity.hex`. Never rejects.
+ */
+export type Overtaking = Promise<ReadonlyMap<string, Verdict>>;
 
 export type ItemPage = {
   readonly items: readonly Item[];
@@ -91,9 +103,9 @@ export interface SaveStore {
   shardOf(identity: Identity): string;
   /**
    * Decides the commands and returns their verdicts in the same order. Identities must be unique. Faults of the store are
-   * verdicts, not errors.
+   * verdicts, not errors. With `overtaking`, it prepares the commit, but saves nothing before that has resolved.
    */
-  commit(commands: readonly SaveCommand[]): Promise<readonly Verdict[]>;
+  commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly Verdict[]>;
 }
 
 export interface ItemStore {

@@ -10,7 +10,7 @@
 //           the store is full                                          507; after a retry 503
 //           … but it is making room                           retry    503 at the deadline
 //   busy    25 to 100 ms have passed                          queue
-//   retry   the same, and a full store has room for the item  queue
+//   retry   the same; or it gets room, see room-queue.ts      queue
 //
 // Requests whose deadline passes get a 503 when their save leaves the queue, or would wait again. A full or closed queue
 // accepts none (503). `PendingSave.settle` decides what follows a commit.
@@ -21,7 +21,6 @@ import { PendingSave } from './pending-save.ts';
 import type { Clock, OpenStore, Verdict } from './ports.ts';
 import { retryDelayMs } from './retry.ts';
 import { type SaveOutcome, type SaveRequest, senderOf, type Waiter } from './save.ts';
-import { isStillFull } from './still-full.ts';
 import { TransientMap } from './transient-map.ts';
 
 type SaveObserver = {
@@ -76,6 +75,7 @@ export class SaveQueue {
   /** Saves that wait for their retry. */
   readonly #retries: PendingSave[] = [];
   #pending = 0;
+  #arrivals = 0;
   readonly #pendingOf = new Map<string, number>();
   #lacksRoom = false;
   #savedMs = Number.NEGATIVE_INFINITY;
@@ -118,7 +118,9 @@ export class SaveQueue {
     if (refusal !== null) return waiter(refusal);
     if (this.#isFullFor(request)) return waiter(new ServiceFailure('overloaded', 'too many saves are waiting'));
     const inFlight = this.#byIdentity.get(request.identity.hex);
-    if (inFlight !== undefined) {
+    // A held webhook must not inherit the place of its withdrawn save, because it would overtake older held ones from there.
+    const isAbandoned = inFlight?.isWaitingForRoom === true && inFlight.expire(this.#deps.clock.nowMs());
+    if (inFlight !== undefined && !isAbandoned) {
       this.#count(request, 1);
       this.#deps.observer.joined();
       inFlight.join(request, waiter);
@@ -129,7 +131,7 @@ export class SaveQueue {
     if (queue.waitMsOf(senderOf(request)) > request.deadlineMs - this.#deps.clock.nowMs())
       return waiter(new ServiceFailure('overloaded', 'so many saves are waiting that this one would be too late'));
     this.#count(request, 1);
-    const save = new PendingSave(request, waiter, this.#onAnswer);
+    const save = new PendingSave(request, waiter, this.#onAnswer, this.#arrivals++);
     this.#byIdentity.set(save.identity.hex, save);
     queue.add(save);
   }
@@ -174,7 +176,9 @@ export class SaveQueue {
     if (this.#pending === 0) for (const wake of this.#idle) wake();
   };
 
-  readonly #end = (save: PendingSave): void => this.#byIdentity.delete(save.identity.hex);
+  readonly #end = (save: PendingSave): void => {
+    if (this.#byIdentity.get(save.identity.hex) === save) this.#byIdentity.delete(save.identity.hex);
+  };
 
   #queueOf(identity: Identity): CommitQueue {
     const shard = this.#deps.store.saves.shardOf(identity);
@@ -203,7 +207,7 @@ export class SaveQueue {
     const next = save.settle(result, sentMs, clock.nowMs(), this.#options.maxBusyMs);
     if (next === null) return this.#end(save);
     if (next === 'queue') return this.#queueOf(save.identity).add(save);
-    if (isStillFull(result)) return void result.wait().then((verdict) => this.#settled(save, verdict, sentMs));
+    if ('nextRoom' in result) return this.#queueOf(save.identity).waitForRoom(save, result.nextRoom);
     // One retry for all. Thousands of single ones would keep the process too busy to reconnect.
     if (this.#retries.push(save) > 1) return;
     void clock.delay(retryDelayMs(random())).then(() => this.#retryAll());
@@ -211,9 +215,8 @@ export class SaveQueue {
 
   #noteRoom(verdict: Verdict): void {
     if (verdict.kind === 'saved') this.#savedMs = this.#deps.clock.nowMs();
-    if (verdict.kind === 'saved' || verdict.kind === 'unknown') this.#lacksRoom = false;
-    // With `later`, the store has not said yet whether it makes room.
-    if (verdict.kind === 'full') this.#lacksRoom = 'later' in verdict;
+    if (verdict.kind === 'saved' || verdict.kind === 'unknown' || verdict.kind === 'full') this.#lacksRoom = false;
+    if (verdict.kind === 'making_room') this.#lacksRoom = true;
   }
 
   #retryAll(): void {

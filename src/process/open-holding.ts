@@ -55,13 +55,13 @@ export function openHolding(needs: Needs): OpenHolding | null {
     store,
     canSave: () => readiness.canServe && readiness.report().storeReachable && !readiness.isDraining,
     isPassive: () => readiness.passiveBecause !== null,
-    async save(webhook) {
+    async save(webhook, isWithdrawn) {
       const firstPart = webhook.items.slice(0, PART_EVENTS);
       await turns.goOn(
         HAND_IN,
         firstPart.reduce((cost, { item }) => cost + costOfBytes(item.content.text.length), 0),
       );
-      return saveLater(webhook, needs, (events) => turns.goOn(HAND_IN, events));
+      return saveLater(webhook, needs, { betweenParts: (events) => turns.goOn(HAND_IN, events), isWithdrawn });
     },
     maxItems: admission.batchWindow,
     partItems: PART_EVENTS,

@@ -158,8 +158,8 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   const forgetting = forgetAfterMs === undefined ? null : new Forgetting(shards, forgetAfterMs);
   const watchedSaves: SaveStore = {
     shardOf: (identity) => saves.shardOf(identity),
-    async commit(commands) {
-      const verdicts = await saves.commit(clock.dated(commands));
+    async commit(commands, overtaking) {
+      const verdicts = await saves.commit(clock.dated(commands), overtaking);
       clock.acknowledged(verdicts);
       loss?.acknowledged(verdicts);
       return verdicts;

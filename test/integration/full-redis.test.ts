@@ -1,12 +1,27 @@
 // A full Redis, over HTTP: duplicates are still recognized, and new items are rejected.
-import { randomUUID } from 'node:crypto';
-import { afterEach, expect, inject, test } from 'vitest';
-import { parseItemId } from '../../src/items/log-id.ts';
+import { randomBytes, randomUUID } from 'node:crypto';
+import { afterEach, expect, inject, test, vi } from 'vitest';
+import { compareIds, idOf, parseItemId } from '../../src/items/log-id.ts';
+import { systemClock, type Verdict } from '../../src/items/ports.ts';
+import { saveConfirmed } from '../../src/items/save.ts';
+import { SaveQueue } from '../../src/items/save-queue.ts';
+import { RoomWait } from '../../src/redis/read-through/room-wait.ts';
+import { readMemory } from '../../src/redis/connection/node-info.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import { loginSettings } from '../../stack/secrets.ts';
 import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
 import { read, saveAll, withReader } from '../support/feed-reading.ts';
-import { accessTo, command, confirmed, expire, openTestStore, redisAtMaster, saved } from '../support/open-store.ts';
+import {
+  accessTo,
+  command,
+  confirmed,
+  DECIDES_AT_ONCE,
+  expire,
+  onlyShard,
+  openTestStore,
+  redisAtMaster,
+  saved,
+} from '../support/open-store.ts';
 import { ownRedisSet } from '../support/own-redis-set.ts';
 import { post as postTo } from '../support/http-load.ts';
 import { ServiceProcess } from '../support/service-process.ts';
@@ -93,6 +108,39 @@ test('a full Redis still delivers its items, and erasing frees memory', async ()
   expect(last?.item.content.text).toBe('the last that went in');
   expect(await store.erasure.erase(parseItemId(last!.item.id)!)).toBe('erased');
   expect(await store.items.counts()).toMatchObject({ saved: 1, deleted: 1, stored: 0 });
+});
+
+test('while an archiver makes room, the small items of a sender stay behind one that is larger than the room', async () => {
+  await using store = await openTestStore({ access: accessTo(own.sentinels), ...DECIDES_AT_ONCE });
+  const redis = await redisAtMaster(own.sentinels);
+  // An archiver that always has just worked, however slow this machine is.
+  const commands = Object.assign(Object.create(redis) as typeof redis, { hget: async () => `${Date.now()}` });
+  const saves = new RoomWait(store.saves, onlyShard(commands, store.keyspace));
+  const commit = vi.spyOn(saves, 'commit');
+  const observer = { joined() {}, committed() {} };
+  const queue = new SaveQueue(
+    { store: { ...store, saves }, clock: systemClock, random: Math.random, observer },
+    { maxPendingSaves: 100, maxBusyMs: LONGEST_MS },
+  );
+  await saved(store, command('loads the script'));
+  async function savedIds(): Promise<string[] | false> {
+    commit.mockClear();
+    await setMaxMemory(`${(await readMemory(redis)).usedBytes + 500_000}`);
+    // The first takes a commit of its own, and the others are enough for the next to leave before its reply.
+    const texts = [randomBytes(1_200_000).toString('base64'), ...Array.from({ length: 20 }, () => randomUUID())];
+    const outcomes = texts.map((text) => {
+      const request = { ...command(text), source: 'anonymous', tokenKind: 'random', deadlineMs: Infinity } as const;
+      return saveConfirmed(queue.submit.bind(queue), request);
+    });
+    await waitFor(() => commit.mock.calls.length > 2 || queue.pending === 0, { what: 'nothing was sent again' });
+    await setMaxMemory('0');
+    const ids = (await Promise.all(outcomes)).map(({ item }) => idOf(parseItemId(item.id)!));
+    const kinds = commit.mock.settledResults.flatMap(({ value }) => value as Verdict[]).map(({ kind }) => kind);
+    // On a busy machine, a lock can expire. Its retry keeps no order.
+    return kinds.includes('making_room') && !kinds.includes('unknown') && ids;
+  }
+  const ids = await waitFor(savedIds, { what: 'no attempt met a full Redis and no other fault' });
+  expect(ids).toEqual(ids.toSorted(compareIds));
 });
 
 test('contents still expire, and such an item can be erased', async () => {

@@ -2,7 +2,7 @@
 import type { Identity, NewItem } from '../../src/items/content.ts';
 import type { ItemPosition } from '../../src/items/log-id.ts';
 import type { Probe } from '../../src/redis/save/save-store.ts';
-import type { Claim, Clock, EraseOutcome, SaveCommand, SaveStore, Verdict } from '../../src/items/ports.ts';
+import type { Claim, Clock, EraseOutcome, Overtaking, SaveCommand, SaveStore, Verdict } from '../../src/items/ports.ts';
 
 /** How a commit fails: before it had an effect, or after. */
 export type CommitFault = {
@@ -109,16 +109,19 @@ export class FakeStore implements SaveStore {
     return 'only';
   }
 
-  async commit(commands: readonly SaveCommand[]): Promise<readonly Verdict[]> {
+  async commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly Verdict[]> {
     const { redis, name, probe } = this.#deps;
     this.commits.push(commands);
     await probe?.('before-lock');
     this.#lock(commands.map(({ identity }) => identity));
     await probe?.('after-lock');
     if (this.gate !== null) await this.gate;
+    const withheld = overtaking && (await overtaking);
     const fault = this.faults.shift();
     if (fault?.when === 'before') return verdictsOf(fault, commands);
-    const verdicts = commands.map((command) => redis.decide(command, name, this.isFull));
+    const verdicts = commands.map(
+      (command) => withheld?.get(command.identity.hex) ?? redis.decide(command, name, this.isFull),
+    );
     await probe?.('after-acknowledgement');
     return fault === undefined ? verdicts : verdictsOf(fault, commands);
   }

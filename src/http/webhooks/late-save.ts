@@ -1,7 +1,7 @@
 // Saves a webhook without its request: one that was held, or that was rejected and is valid now.
 import { identityOfEvent, type NewItem } from '../../items/content.ts';
 import type { LateItem, LateWebhook } from '../../items/late-webhook.ts';
-import { saveConfirmed, type StoredOutcome } from '../../items/save.ts';
+import { saveConfirmed, type SaveRequest, type StoredOutcome } from '../../items/save.ts';
 import { inSpace, nameIn } from '../../items/space.ts';
 import { TEST_TYPE } from '../../sources/test-event.ts';
 import type { AppDeps } from '../app-deps.ts';
@@ -15,6 +15,10 @@ export type LateSaveDeps = Pick<
   'admission' | 'auditLog' | 'evidence' | 'metrics' | 'nowMs' | 'saveDeadlineMs' | 'sources' | 'store' | 'submit'
 >;
 
+type LateSaveOptions = Pick<SaveRequest, 'isWithdrawn'> & {
+  readonly betweenParts?: ((events: number) => Promise<void>) | undefined;
+};
+
 /**
  * Returns the outcomes in the order of the items, and counts the webhook for its source. An item that was erased since the
  * webhook arrived is a duplicate with `isErased`. Throws if one is not confirmed; calling it again is safe.
@@ -22,12 +26,12 @@ export type LateSaveDeps = Pick<
 export async function saveLater(
   webhook: LateWebhook,
   deps: LateSaveDeps,
-  betweenParts?: (events: number) => Promise<void>,
+  { betweenParts, isWithdrawn }: LateSaveOptions = {},
 ): Promise<readonly StoredOutcome[]> {
   const stored = await saveEach(
     webhook.items,
     deps.admission.batchWindow,
-    (item) => saveOne(item, webhook, deps),
+    (item) => saveOne(item, webhook, deps, isWithdrawn),
     betweenParts,
   );
   const source = deps.sources.get(nameIn(webhook.source));
@@ -40,7 +44,12 @@ export async function saveLater(
   return stored;
 }
 
-async function saveOne(late: LateItem, webhook: LateWebhook, deps: LateSaveDeps): Promise<StoredOutcome> {
+async function saveOne(
+  late: LateItem,
+  webhook: LateWebhook,
+  deps: LateSaveDeps,
+  isWithdrawn?: () => boolean,
+): Promise<StoredOutcome> {
   const { source, receivedMs, request } = webhook;
   const item = withArrival(await formToSave(late, source, deps), receivedMs);
   const identity = identityOfEvent(item, source);
@@ -52,6 +61,7 @@ async function saveOne(late: LateItem, webhook: LateWebhook, deps: LateSaveDeps)
     token: late.token,
     tokenKind: 'attempt',
     deadlineMs,
+    isWithdrawn,
   });
   // To its sender, a webhook that finds its own first save was saved once.
   const kind = outcome.kind === 'duplicate' ? 'duplicate' : 'saved';

@@ -6,7 +6,7 @@ import type { ItemKey } from '../../archive/line.ts';
 import { TooLate } from '../../files/in-time.ts';
 import { Identity } from '../../items/content.ts';
 import { ServiceFailure } from '../../items/errors.ts';
-import type { SaveCommand, SaveStore, Verdict } from '../../items/ports.ts';
+import type { Overtaking, SaveCommand, SaveStore, Verdict } from '../../items/ports.ts';
 import { failureOf, reasonOf } from '../connection/faults.ts';
 import { countsKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
@@ -44,8 +44,8 @@ export class ArchivedOriginals implements SaveStore {
     return this.#saves.shardOf(identity);
   }
 
-  async commit(commands: readonly SaveCommand[]): Promise<readonly Verdict[]> {
-    const verdicts = await this.#saves.commit(commands);
+  async commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly Verdict[]> {
+    const verdicts = await this.#saves.commit(commands, overtaking);
     if (!verdicts.some(lacksOriginal)) return verdicts;
     const complete = (verdict: Verdict, i: number): Promise<Verdict> =>
       lacksOriginal(verdict)

@@ -26,7 +26,8 @@ export function openArchive(shards: Shards, files: FileStore | null, given: Arch
   const room = files && new RoomWatch(shards);
   return {
     roomWaits: () => room?.waits ?? 0,
-    isMakingRoom: async (partition: number) => room !== null && (await room.next(partition)) !== null,
+    isMakingRoom: async (partition: number) =>
+      room !== null && (await room.mayWait(partition)) && (await room.next(partition)) !== null,
     observer,
     health,
     watch: new ArchiveWatch(shards, files, health),

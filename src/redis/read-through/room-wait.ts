@@ -1,9 +1,8 @@
 // A burst can fill Redis faster than the archiver empties it. New items then wait for room instead of being rejected.
-// They are sent again only when they fit, because each attempt takes CPU time that the archiver and Redis need.
+// This file tells whether an archiver makes room, and how much there is. items/room-queue.ts decides who gets it.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Identity } from '../../items/content.ts';
-import type { SaveCommand, SaveStore, Verdict } from '../../items/ports.ts';
-import { stillFull } from '../../items/still-full.ts';
+import type { Overtaking, Room, SaveCommand, SaveStore, Verdict } from '../../items/ports.ts';
 import { readMemory } from '../connection/node-info.ts';
 import { countsKey, partitionOf } from '../data/keys.ts';
 import type { Shard, Shards } from '../data/shards.ts';
@@ -12,12 +11,6 @@ import type { Shard, Shards } from '../data/shards.ts';
 const MAX_SILENCE_MS = 10_000;
 /** Between two looks at the memory of a master. */
 const PAUSE_MS = 100;
-/** About what an item takes besides its content. */
-const ENTRY_BYTES = 512;
-const SEND_AGAIN: Verdict = { kind: 'making_room' };
-
-/** The free memory that no waiting item has taken yet. Null if no archiver makes room. */
-type Room = { freeBytes: number } | null;
 
 export class RoomWait implements SaveStore {
   readonly #saves: SaveStore;
@@ -34,27 +27,20 @@ export class RoomWait implements SaveStore {
     return this.#saves.shardOf(identity);
   }
 
-  async commit(commands: readonly SaveCommand[]): Promise<readonly Verdict[]> {
-    const verdicts = await this.#saves.commit(commands);
-    if (!verdicts.some((verdict, i) => needsRoom(verdict, commands[i] as SaveCommand))) return verdicts;
-    return verdicts.map((verdict, i) => {
-      const command = commands[i] as SaveCommand;
-      return needsRoom(verdict, command)
-        ? { kind: 'full', later: this.#afterLook(command, withoutWaiting(verdict)) }
-        : verdict;
-    });
-  }
-
-  async #afterLook(command: SaveCommand, withoutArchiver: Verdict): Promise<Verdict> {
-    const room = await this.#watch.next(partitionOf(this.#shards.keyspace, command.identity));
-    if (room === null) return withoutArchiver;
-    // Before compression, which leaves a share of the room to the other instances.
-    const { content } = command.item;
-    const bytes = ENTRY_BYTES + (content.bytes ?? content.text).length;
+  async commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly Verdict[]> {
+    const verdicts = await this.#saves.commit(commands, overtaking);
+    const isRefused = (verdict: Verdict, i: number): boolean => needsRoom(verdict, commands[i] as SaveCommand);
+    const refused = commands[verdicts.findIndex(isRefused)];
+    if (refused === undefined) return verdicts;
+    const partition = partitionOf(this.#shards.keyspace, refused.identity);
+    // Before the commit ends, so that no later save of these senders is sent meanwhile.
+    const mayWait = await this.#watch.mayWait(partition);
     // After a wait, only a new commit may decide: the item can have been saved or erased meanwhile.
-    if (bytes > room.freeBytes) return stillFull(() => this.#afterLook(command, SEND_AGAIN));
-    room.freeBytes -= bytes;
-    return SEND_AGAIN;
+    const waiting: Verdict = { kind: 'making_room', nextRoom: () => this.#watch.next(partition) };
+    return verdicts.map((verdict, i) => {
+      if (!isRefused(verdict, i)) return verdict;
+      return mayWait ? waiting : withoutWaiting(verdict);
+    });
   }
 }
 
@@ -69,6 +55,15 @@ export class RoomWatch {
     this.#shards = shards;
   }
 
+  /** Whether an archiver works at the master of this partition. Also true if Redis does not say, because it may be failing over. */
+  async mayWait(partition: number): Promise<boolean> {
+    try {
+      return await this.#isMakingRoom(this.#shards.shardOf(partition));
+    } catch {
+      return true;
+    }
+  }
+
   /** At the master of this partition, after a short pause. Never rejects. */
   async next(partition: number): Promise<Room> {
     try {
@@ -78,15 +73,19 @@ export class RoomWatch {
       return await look;
     } catch {
       // Redis may be failing over, so let the save try again.
+      await sleep(PAUSE_MS);
       return { freeBytes: Infinity };
     }
   }
 
   async #look(shard: Shard): Promise<Room> {
-    if (!(await this.#isMakingRoom(shard))) return null;
-    this.waits++;
     await sleep(PAUSE_MS);
-    const { usedBytes, limitBytes } = await readMemory(shard.commands);
+    const [isMakingRoom, { usedBytes, limitBytes }] = await Promise.all([
+      this.#isMakingRoom(shard),
+      readMemory(shard.commands),
+    ]);
+    if (!isMakingRoom) return null;
+    this.waits++;
     return { freeBytes: limitBytes === 0 ? Infinity : limitBytes - usedBytes };
   }
 

@@ -1,7 +1,7 @@
 // Saves a posted item although an event of release 1.1.x or earlier has its digest. See `Identity.spare`.
 import type { Identity } from '../../items/content.ts';
 import { idOf } from '../../items/log-id.ts';
-import type { SaveCommand, SaveStore, Verdict } from '../../items/ports.ts';
+import type { Overtaking, SaveCommand, SaveStore, Verdict } from '../../items/ports.ts';
 
 export class LegacyEvents implements SaveStore {
   readonly #saves: SaveStore;
@@ -17,8 +17,8 @@ export class LegacyEvents implements SaveStore {
     return this.#saves.shardOf(identity);
   }
 
-  async commit(commands: readonly SaveCommand[]): Promise<readonly Verdict[]> {
-    return this.#checked(commands, await this.#saves.commit(commands));
+  async commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly Verdict[]> {
+    return this.#checked(commands, await this.#saves.commit(commands, overtaking));
   }
 
   /** Repeats the posts that met an event, in one commit: all other saves would wait behind one commit for each. */

@@ -1,7 +1,7 @@
 // Commits items: takes their locks, runs save-items.lua on their master, waits until the replicas confirm, and releases the locks.
 import type { Redis } from 'ioredis';
 import type { Identity } from '../../items/content.ts';
-import type { SaveCommand, SaveStore, Verdict } from '../../items/ports.ts';
+import type { Overtaking, SaveCommand, SaveStore, Verdict } from '../../items/ports.ts';
 import { type AckObserver, type ConfirmingConnection, ScriptWhenFull } from '../confirm/confirmed-script.ts';
 import { failureOf, reasonOf, type UnconfirmedReason } from '../connection/faults.ts';
 import { compressed } from '../data/compression.ts';
@@ -58,7 +58,7 @@ export class RedisSaveStore implements SaveStore {
   readonly #deps: SaveStoreDeps;
   readonly #locks: ContentLocks;
   readonly #script: ScriptWhenFull;
-  /** How long the last confirmed script on each connection took. */
+  /** How long the last confirmed script on each connection took, with its wait for the commit before. */
   readonly #commitMs = new WeakMap<Redis, number>();
 
   constructor(deps: SaveStoreDeps) {
@@ -77,7 +77,7 @@ export class RedisSaveStore implements SaveStore {
     }
   }
 
-  async commit(commands: readonly SaveCommand[]): Promise<readonly Verdict[]> {
+  async commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly Verdict[]> {
     const [first] = commands;
     if (first === undefined) return [];
     const shard = await this.#checkedShard(first.identity);
@@ -86,7 +86,12 @@ export class RedisSaveStore implements SaveStore {
     const obstacles = await this.#deps.prepare?.(shard, partitions);
     if (obstacles !== undefined && obstacles.size > 0) {
       const reasons = partitions.map((partition) => obstacles.get(partition));
-      const others = [...(await this.commit(commands.filter((_, i) => reasons[i] === undefined)))];
+      const others = [
+        ...(await this.commit(
+          commands.filter((_, i) => reasons[i] === undefined),
+          overtaking,
+        )),
+      ];
       return reasons.map((reason) => (reason === undefined ? (others.shift() as Verdict) : unknownVerdict(reason)));
     }
     const at = shard.commits;
@@ -98,9 +103,14 @@ export class RedisSaveStore implements SaveStore {
     const locks = await locking;
     try {
       await this.#deps.probe?.('after-lock');
+      const startedMs = performance.now();
+      const withheld = overtaking && (await overtaking);
       // Meanwhile the connection may have gone to another master, whose data nobody has checked yet.
       if (!this.#deps.data.isCheckedAt(at.redis)) return commands.map(() => unknownVerdict('connection'));
-      return await this.#save(at, packed, locks);
+      if (withheld === undefined || withheld.size === 0) return await this.#save(at, packed, locks, startedMs);
+      const others = packed.filter(({ command }) => !withheld.has(command.identity.hex));
+      const verdicts = others.length === 0 ? [] : await this.#save(at, others, locks, startedMs);
+      return commands.map(({ identity }) => withheld.get(identity.hex) ?? (verdicts.shift() as Verdict));
     } finally {
       this.#locks.release(shard.commands, locks);
     }
@@ -138,14 +148,18 @@ export class RedisSaveStore implements SaveStore {
   }
 
   /** Also sends the items whose lock we did not get: if they are duplicates, they need none. */
-  async #save(at: ConfirmingConnection, commands: readonly PackedCommand[], locks: Locks): Promise<Verdict[]> {
+  async #save(
+    at: ConfirmingConnection,
+    commands: readonly PackedCommand[],
+    locks: Locks,
+    startedMs: number,
+  ): Promise<Verdict[]> {
     const { shards, data, observer, probe } = this.#deps;
     const locked = commands.map(({ command, packed }): LockedCommand => {
       const lockKey = contentLockKey(shards.keyspace, command.identity);
       const result = locks.get(lockKey);
       return { command, packed, lockKey, lockValue: result?.outcome === 'acquired' ? result.lock.value : '' };
     });
-    const startedMs = performance.now();
     const result = await this.#script.run(at, saveCall(locked, shards, data.mayCompress));
     if (result.kind !== 'confirmed') return commands.map(() => unknownVerdict(result.reason));
     this.#commitMs.set(at.redis, performance.now() - startedMs);

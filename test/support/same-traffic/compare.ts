@@ -45,11 +45,12 @@ async function outcomesOf(commit: string | undefined): Promise<Outcomes> {
   await using deployment = await deploy(commit);
   const { client, pushes } = deployment;
   const acknowledged: Content[] = [];
-  for (const [kind, { contents, send }] of Object.entries(TRAFFIC)) {
+  for (const [kind, { contents, send, fillsRedis }] of Object.entries(TRAFFIC)) {
+    // A full Redis may give up rejected webhooks.
+    if (fillsRedis) await recoverRejected(deployment);
     acknowledged.push(...(await send(deployment, contents)));
     await waitFor(() => !deployment.isHolding(), { what: `the held webhooks of ${kind} were not saved` });
   }
-  await recoverRejected(deployment);
   const pulled = await deliverAll(deployment);
   const stored = (await Array.fromAsync(client.list())).flatMap(({ items }) => items.map(({ content }) => content));
   const copies = Map.groupBy(namesOf(stored), (name) => name).values();

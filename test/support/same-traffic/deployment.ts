@@ -4,12 +4,14 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { unpackRelease } from '../../../chaos/system/earlier-release.ts';
 import { ItemsClient } from '../../../client/index.ts';
+import { askRedis } from '../../../stack/ask-redis.ts';
 import { holdingPlace } from '../../../stack/holding-place.ts';
 import { Ports } from '../../../stack/ports.ts';
 import { Relay } from '../../../stack/relay.ts';
 import { ROOT } from '../../../stack/root.ts';
 import { SINGLE_NODE } from '../../../stack/single-redis.ts';
 import type * as small from '../../../stack/small-stack.ts';
+import { LONGEST_MS } from '../../../stack/wait.ts';
 import { atEnd } from '../ending.ts';
 import { secretOf, startReceiver } from '../push.ts';
 import { SECRET } from '../senders.ts';
@@ -22,6 +24,7 @@ const SOURCES = {
   rotated: github('rotated.secret'),
   orders: { ...LISTS, hold: true },
   stock: LISTS,
+  returns: { ...LISTS, timeout: '10s' },
 };
 
 export type SourceName = keyof typeof SOURCES;
@@ -46,7 +49,7 @@ export async function deploy(commit?: string) {
   const subscriptions = {
     pulled: { from: 'beginning' },
     pushed: { from: 'beginning', sources: ['code', 'rotated'], push: push('pushed.secret') },
-    ordered: { from: 'beginning', sources: ['orders'], orderKey: '/order', push: push('ordered.secret') },
+    ordered: { from: 'beginning', sources: ['orders', 'returns'], orderKey: '/order', push: push('ordered.secret') },
   };
   const env = {
     REDIS_URL: `redis://127.0.0.1:${toRedis.port}`,
@@ -57,12 +60,13 @@ export async function deploy(commit?: string) {
   // Each version starts itself, because its nginx.conf, its Redis configuration and its flags for Node can lose events, too.
   const code = commit === undefined ? ROOT : unpackRelease(commit, dir);
   const { startSmallStack } = createRequire(import.meta.url)(join(code, 'stack/small-stack.ts')) as typeof small;
-  const { url, nginx } = cleanup.use(await startSmallStack({ dir, env }));
+  const { url, nginx, redis } = cleanup.use(await startSmallStack({ dir, env }));
   return {
     url,
     port: nginx.port,
     client: new ItemsClient({ baseUrl: url }),
     toRedis,
+    askRedis: (...command: [string, ...string[]]) => askRedis(redis.node, command, LONGEST_MS),
     pushes: handler.received,
     correctSecret: (): void => void write('rotated.secret', SECRET),
     isHolding: (): boolean => globSync('held/*.zst', { cwd: env.HOLD_URL }).length > 0,

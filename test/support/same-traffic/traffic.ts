@@ -1,8 +1,10 @@
 // The seeded traffic that each version gets. No sender retries, so whatever is refused is lost.
+import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isAcknowledged, send } from '../../../bench/burst.ts';
 import { event } from '../../../stack/events.ts';
 import { waitFor } from '../../../stack/wait.ts';
+import { whileFull } from './full-redis.ts';
 import { postBatch, statusOfPost } from '../http-load.ts';
 import { hmac } from '../senders.ts';
 import type { Deployment, SourceName } from './deployment.ts';
@@ -14,6 +16,7 @@ export type Content = { readonly name: string; readonly order?: string; readonly
 
 type Traffic = {
   readonly contents: readonly Content[];
+  readonly fillsRedis?: true;
   /** Returns the acknowledged ones. */
   readonly send: (to: Deployment, contents: readonly Content[]) => Promise<Content[]>;
 };
@@ -28,6 +31,12 @@ const changes = (order: string, count: number): Content[] =>
 function large(name: string, bytes: number): Content {
   const data = Array.from({ length: bytes / 40 }, (_, n) => `vendor/lib/generated/file-${10_000_000 + n}.js`);
   return { name: `${name}-${bytes}`, data };
+}
+
+/** Changes whose first is the largest, and cannot be compressed much. */
+function largestFirst(order: string, count: number, bytes: number): Content[] {
+  const data = Array.from({ length: bytes / 44 }, (_, n) => hash('sha256', `${order} ${n}`, 'base64'));
+  return [{ name: `${order}-whole`, order, data }, ...changes(order, count - 1)];
 }
 
 /** Signs a webhook, and returns the function that sends it. Signing during a burst would spread the burst out. */
@@ -125,5 +134,21 @@ export const TRAFFIC: Readonly<Record<string, Traffic>> = {
   'a burst without Redis': {
     contents: events('held', 200, 'mix'),
     send: (to, contents) => withoutRedis(to, () => burst(to, 'code', contents)),
+  },
+  'lists and a large body with a full Redis': {
+    contents: [
+      ...largestFirst('full-list', 40, 800_000),
+      ...largestFirst('full-held', 20, 800_000),
+      large('full', 4_000_000),
+    ],
+    fillsRedis: true,
+    send(to, contents) {
+      const posts = [
+        webhook(to, 'returns', contents.slice(0, 40)),
+        webhook(to, 'orders', contents.slice(40, -1)),
+        webhook(to, 'code', contents.at(-1) as Content),
+      ];
+      return whileFull(to, async () => (await Promise.all(posts.map((post) => post()))).flat());
+    },
   },
 };

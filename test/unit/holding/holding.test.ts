@@ -33,7 +33,7 @@ function world() {
     isTaken: false,
     saved: [] as string[],
   };
-  const hooks = { save: async (_webhook: LateWebhook): Promise<void> => {} };
+  const hooks = { save: async (_webhook: LateWebhook, _isWithdrawn: () => boolean): Promise<void> => {} };
   const answer = async <T>(value: () => T): Promise<T> => (redis.isUp ? value() : Promise.reject(new Error('away')));
   const takeTurn = () => {
     if (redis.isTaken) return null;
@@ -55,8 +55,8 @@ function world() {
       },
       isPassive: () => site.isPassive === true,
       canSave: () => redis.isUp && site.isPassive !== true,
-      async save(webhook) {
-        await hooks.save(webhook);
+      async save(webhook, isWithdrawn) {
+        await hooks.save(webhook, isWithdrawn);
         redis.saved.push(textOf(webhook));
       },
       maxItems: 4,
@@ -348,6 +348,22 @@ describe('handing in', () => {
     hooks.save = async () => {};
     await pass();
     expect(redis.saved).toEqual(Array.from({ length: 100 }, (_, n) => `${n}`));
+  });
+
+  test('withdraws the later webhooks when one has waited for room in vain', async () => {
+    const { put, start, redis, hooks } = world();
+    put([lateWebhook('first', 1), lateWebhook('second', 2)]);
+    const room = Promise.withResolvers<void>();
+    hooks.save = async (webhook, isWithdrawn) => {
+      if (textOf(webhook) === 'second') await room.promise;
+      if (textOf(webhook) === 'first' || isWithdrawn()) throw new ServiceFailure('overloaded', 'Redis is full');
+    };
+    start();
+    await pass(100);
+    hooks.save = async () => {};
+    room.resolve();
+    await pass();
+    expect(redis.saved).toEqual(['first', 'second']);
   });
 
   test('keeps a file whose webhooks went into a Redis that had just come back empty', async () => {

@@ -129,7 +129,10 @@ test('a sender must wait while the store makes room, but not if that does not en
   await commitIn(world, 5);
   const commit = world.store.commit.bind(world.store);
   world.store.commit = async (commands) =>
-    commands.map(() => ({ kind: 'full', later: world.clock.delay(100).then(() => ({ kind: 'making_room' })) }));
+    commands.map(() => ({
+      kind: 'making_room',
+      nextRoom: () => world.clock.delay(100).then(() => ({ freeBytes: Infinity })),
+    }));
   const outcomes = Promise.all(Array.from({ length: 40 }, (_, i) => world.save(`${i}`)));
   await world.clock.advance(1_000);
   expect([world.queue.isBehind(''), world.queue.isBehind('quiet')]).toEqual([true, false]);

@@ -1,43 +1,12 @@
 // The save path over a store in memory: unknown results, deadlines, commits that throw.
 import { describe, expect, test } from 'vitest';
-import type { Verdict } from '../../../src/items/ports.ts';
 import type { SaveStep } from '../../../src/items/save.ts';
-import { stillFull } from '../../../src/items/still-full.ts';
 import { DEADLINE_MS, holdCommits, setUp, UNREPLICATED } from '../../support/save-queue.ts';
 import { settle } from '../../support/virtual-clock.ts';
 
 const LOST = { when: 'before', result: UNREPLICATED } as const;
 const lost = (commits: number) => Array.from({ length: commits }, () => LOST);
 const LOST_REPLY = { when: 'after', result: UNREPLICATED } as const;
-
-const makingRoom = (commits: number) =>
-  Array.from({ length: commits }, () => ({ when: 'before', result: [{ kind: 'making_room' }] }) as const);
-
-describe('a full store that is making room', () => {
-  test('gets the save again', async () => {
-    const { save, store, clock } = setUp();
-    store.faults.push(...makingRoom(3));
-    const saving = save('a');
-    await clock.advance(1_000);
-    expect(await saving).toBe('saved');
-  });
-
-  test.each([
-    [5_000, 'saved', 2],
-    [Infinity, 'overloaded', 1],
-  ])('and has some after %d ms: the save is not sent meanwhile, and ends as %s', async (afterMs, outcome, commits) => {
-    const { queue, save, store, clock } = setUp();
-    const roomAtMs = clock.nowMs() + afterMs;
-    const wait = async (): Promise<Verdict> => {
-      await clock.delay(100);
-      return clock.nowMs() < roomAtMs ? stillFull(wait) : { kind: 'making_room' };
-    };
-    store.faults.push({ when: 'before', result: [stillFull(wait)] });
-    const saving = save('a');
-    await clock.advance(DEADLINE_MS + 500);
-    expect([await saving, store.commits.length, queue.pending]).toEqual([outcome, commits, 0]);
-  });
-});
 
 describe('an unknown result', () => {
   test('is retried with the same token, and its request gets `saved`', async () => {

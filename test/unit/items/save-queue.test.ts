@@ -216,7 +216,9 @@ describe('a store', () => {
   test('that needs more time for one item delays no other, and its later verdict counts', async () => {
     const { save, store } = setUp();
     const later = Promise.withResolvers<Verdict>();
-    store.faults.push({ when: 'before', result: [{ kind: 'full', later: later.promise }, { kind: 'full' }] });
+    const position = { ms: 1, seq: 0, partition: 0 };
+    const archived = { position, item: null, source: '', token: '', reused: [], unrecorded: [], later: later.promise };
+    store.faults.push({ when: 'before', result: [{ kind: 'duplicate', ...archived }, { kind: 'full' }] });
     const [slow, other] = [save('a'), save('b')];
     expect(await other).toBe('storage-full');
     later.resolve({ kind: 'key_reused' });

@@ -1,7 +1,6 @@
 // When a new item waits for the archiver to make room in a full Redis.
 import { expect, test, vi } from 'vitest';
 import type { SaveStore, Verdict } from '../../../../src/items/ports.ts';
-import { isStillFull } from '../../../../src/items/still-full.ts';
 import { openArchive } from '../../../../src/redis/read-through/open-archive.ts';
 import { RoomWait } from '../../../../src/redis/read-through/room-wait.ts';
 import { countsKey } from '../../../../src/redis/data/keys.ts';
@@ -14,8 +13,7 @@ const KEYSPACE = { prefix: '', partitions: 3, buckets: 8 };
 const NOW_MS = 1_000_000;
 
 const FULL = { kind: 'full' };
-const RETRY = { kind: 'making_room' };
-const WAIT = { kind: 'making_room', wait: expect.any(Function) };
+const RETRY = { kind: 'making_room', nextRoom: expect.any(Function) };
 
 /** A master without a limit, and a store that gives these verdicts. */
 function answering(verdicts: readonly object[], relievedAt = async (): Promise<number | null> => NOW_MS) {
@@ -30,10 +28,10 @@ function answering(verdicts: readonly object[], relievedAt = async (): Promise<n
   return { info, saves, shards, store: new RoomWait(saves, shards) };
 }
 
-async function finalOf(store: SaveStore, ...contents: string[]): Promise<(Verdict | Error)[]> {
-  const verdicts = await store.commit(contents.map((content) => command(content)));
-  return Promise.all(verdicts.map(async (verdict) => ('later' in verdict ? verdict.later : verdict)));
-}
+const finalOf = (store: SaveStore, ...contents: string[]) => store.commit(contents.map((content) => command(content)));
+
+const roomAfter = async (verdict: Verdict | undefined) =>
+  verdict?.kind === 'making_room' ? verdict.nextRoom() : 'no wait';
 
 test.each([
   ['has just freed some, in any partition', async () => NOW_MS - 9_000, RETRY],
@@ -52,17 +50,17 @@ test.each([
 ])('in an instance %s an archive', async (_, files, verdict) => {
   const { saves, shards } = answering([FULL]);
   const archive = openArchive(shards, files, { archiveFailed() {} });
-  expect(await finalOf(archive.withOriginals(saves), 'new')).toEqual([verdict]);
+  const verdicts = await finalOf(archive.withOriginals(saves), 'new');
+  expect(verdicts).toEqual([verdict]);
+  await roomAfter(verdicts[0]);
   expect(archive.roomWaits()).toBe(files === null ? 0 : 1);
 });
 
-test('only the items that fit are sent again, a large one delays no other, and all share one look at the memory', async () => {
-  const { store, info } = answering([FULL, FULL, FULL]);
+test('all who wait share one look at the memory', async () => {
+  const { store, info } = answering([FULL, FULL]);
   info.mockResolvedValue('used_memory:85000\r\nmaxmemory:100000\r\n');
-  const first = await finalOf(store, ...[20_000, 10_000, 10_000].map((length) => 'x'.repeat(length)));
-  expect([first, info.mock.calls.length]).toEqual([[WAIT, RETRY, WAIT], 1]);
-  const second = await Promise.all(first.filter(isStillFull).map(({ wait }) => wait()));
-  expect([second, info.mock.calls.length]).toEqual([[WAIT, RETRY], 2]);
+  const rooms = await Promise.all((await finalOf(store, 'a', 'b')).map(roomAfter));
+  expect([rooms, info.mock.calls.length]).toEqual([[{ freeBytes: 15_000 }, { freeBytes: 15_000 }], 1]);
 });
 
 test('a duplicate with a new idempotency key waits too, but only for an archiver that works', async () => {
@@ -71,19 +69,19 @@ test('a duplicate with a new idempotency key waits too, but only for an archiver
   expect(await finalOf(answering([known], async () => null).store, 'known')).toEqual([known]);
 });
 
-test('if the archiver stops during the wait, Redis decides again, because the original may have been erased', async () => {
+test('if the archiver stops during the wait, the wait ends', async () => {
   let relievedAt = NOW_MS;
   const { store, info } = answering([{ kind: 'duplicate', item: {}, unrecorded: ['token'] }], async () => relievedAt);
   info.mockResolvedValue('used_memory:100000\r\nmaxmemory:100000\r\n');
-  const waiting = (await finalOf(store, 'known')).find(isStillFull);
+  const [waiting] = await finalOf(store, 'known');
   relievedAt = 0;
-  expect(await waiting?.wait()).toEqual(RETRY);
+  expect(await roomAfter(waiting)).toBeNull();
 });
 
 test('Redis is asked for its memory after a pause of 100 ms', async () => {
   useFakeTime();
   const { store, info } = answering([FULL]);
-  await store.commit([command('new')]);
+  void roomAfter((await finalOf(store, 'new'))[0]);
   await vi.advanceTimersByTimeAsync(99);
   expect(info).not.toHaveBeenCalled();
   await vi.advanceTimersByTimeAsync(1);

@@ -1,0 +1,34 @@
+// A Redis that is full while the archiver works. Its limit is moved, because a load that keeps it full differs in each run.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { waitFor } from '../../../stack/wait.ts';
+import type { Deployment } from './deployment.ts';
+
+/** Enough for the small items, but not for the large ones before them. */
+const LITTLE_ROOM_BYTES = 400_000;
+const PHASE_MS = 600;
+
+/** Redis refuses the saves of `work`, then has little room, and then its usual limit. */
+export async function whileFull<T>({ askRedis }: Deployment, work: () => Promise<T>): Promise<T> {
+  const numberOf = async (field: string): Promise<number> =>
+    Number(new RegExp(`^${field}\\D*(\\d+)`, 'm').exec(String(await askRedis('INFO')))?.[1] ?? 0);
+  const usedBytes = async () => (await numberOf('used_memory:')) - (await numberOf('mem_not_counted_for_evict:'));
+  const setLimit = (bytes: number) => askRedis('CONFIG', 'SET', 'maxmemory', `${Math.round(bytes)}`);
+  async function isArchiverAtWork(): Promise<boolean> {
+    const partitions = Array.from({ length: 12 }, (_, partition) => `counts:{${partition}}`);
+    const times = await Promise.all(partitions.map((key) => askRedis('HGET', key, 'relieved')));
+    return times.some((ms) => Date.now() - Number(ms) < 2_000);
+  }
+
+  const usualBytes = await numberOf('maxmemory:');
+  await setLimit(1.2 * (await usedBytes()));
+  await waitFor(isArchiverAtWork, { what: 'the archiver did not begin to make room' });
+  await setLimit(1);
+  const refusals = await numberOf('errorstat_OOM:');
+  const working = work();
+  await waitFor(async () => (await numberOf('errorstat_OOM:')) > refusals, { what: 'Redis refused nothing' });
+  await sleep(PHASE_MS);
+  await setLimit((await usedBytes()) + LITTLE_ROOM_BYTES);
+  await sleep(PHASE_MS);
+  await setLimit(usualBytes);
+  return await working;
+}
