@@ -353,12 +353,15 @@ describe('handing in', () => {
   test('withdraws the later webhooks when one has waited for room in vain', async () => {
     const { put, start, redis, hooks } = world();
     put([lateWebhook('first', 1), lateWebhook('second', 2)]);
-    const room = Promise.withResolvers<void>();
+    const [deadline, room] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     hooks.save = async (webhook, isWithdrawn) => {
-      if (textOf(webhook) === 'second') await room.promise;
-      if (textOf(webhook) === 'first' || isWithdrawn()) throw new ServiceFailure('overloaded', 'Redis is full');
+      const isFirst = textOf(webhook) === 'first';
+      await (isFirst ? deadline : room).promise;
+      if (isFirst || isWithdrawn()) throw new ServiceFailure('overloaded', 'Redis is full');
     };
     start();
+    await pass(100);
+    deadline.resolve();
     await pass(100);
     hooks.save = async () => {};
     room.resolve();
