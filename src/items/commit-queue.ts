@@ -112,7 +112,8 @@ export class CommitQueue {
   waitForRoom(save: PendingSave, nextRoom: NextRoom): void {
     this.#withoutRoom.add(save, nextRoom);
     const lane = this.#saves.laneOf(save.sender);
-    while (lane !== undefined && lane.entries.length > 0) {
+    if (lane === undefined) return;
+    while (lane.entries.length > 0) {
       const queued = this.#saves.shift(lane);
       this.#length -= queued.length;
       this.#withoutRoom.add(queued.save, nextRoom);
@@ -179,7 +180,7 @@ export class CommitQueue {
     const verdicts = await this.#send(batch, sentMs, before).catch((error: Error) => error);
     commit.refused.resolve(refusalsIn(batch, verdicts));
     // Lets the next commit leave first, so that the store works while these requests are answered.
-    if (this.#commits.size > 1) await commit.refused.promise.then();
+    if (this.#commits.size > 1) await commit.refused.promise.then(() => null);
     this.#commits.delete(commit);
     this.#commitSoon();
     // The store reports its faults as verdicts, so an error here is a bug.

@@ -5,6 +5,7 @@ import type { Room, SaveCommand, Verdict } from '../../../src/items/ports.ts';
 import { DEADLINE_MS, outcomeOf, saveIn, setUp } from '../../support/save-queue.ts';
 
 const nameOf = ({ item }: Pick<SaveCommand, 'item'>): string => item.content.text.trimEnd();
+const bySender = (names: string[]) => Object.groupBy(names, (name) => name[0]!);
 
 /** Like Redis, the store refuses a commit that is larger than its room after compression. */
 function fullStore({ commitMs = 10, compression = 1 } = {}) {
@@ -143,7 +144,6 @@ test('however room comes and goes, all items are saved, and those of each sender
     }
     state.freeBytes = Infinity;
     await clock.advance(DEADLINE_MS);
-    const bySender = (names: string[]) => Object.groupBy(names, (name) => name[0]!);
     expect(bySender(state.saved)).toEqual(bySender(sent));
   });
   await fc.assert(property, { numRuns: 60 });
