@@ -143,6 +143,16 @@ test('while an archiver makes room, the small items of a sender stay behind one 
   expect(ids).toEqual(ids.toSorted(compareIds));
 });
 
+test('a commit leaves out the items that would overtake one that waits for room', async () => {
+  await using store = await openTestStore({ access: accessTo(own.sentinels), ...DECIDES_AT_ONCE });
+  const [behind, other] = [command('behind'), command('of another sender')];
+  const waiting: Verdict = { kind: 'making_room', nextRoom: async () => null };
+  const overtaking = Promise.resolve(new Map([[behind.identity.hex, waiting]]));
+  const saves = { shardOf: () => '', commit: () => store.saves.commit([behind, other], overtaking) };
+  expect(await confirmed({ saves }, [behind, other])).toMatchObject([waiting, { token: other.token }]);
+  expect(await store.items.lookup(behind.identity)).toBeNull();
+});
+
 test('contents still expire, and such an item can be erased', async () => {
   await using store = await openTestStore({ access: accessTo(own.sentinels) });
   const redis = await redisAtMaster(own.sentinels);
