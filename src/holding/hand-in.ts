@@ -77,21 +77,22 @@ export class HandIn {
       const tracked: Promise<void> = step.then(() => void work.delete(tracked));
       work.add(tracked);
     };
-    const state = { items: 0, bytes: 0, confirmed: 0, hasEnded: false, wake: (): void => {} };
+    const state = { items: 0, bytes: 0, confirmed: 0, begun: 0, endedAt: Infinity, wake: (): void => {} };
 
     const save = async ({ file, index, webhook }: Line): Promise<void> => {
       // A list of several parts takes the whole window, or the next webhook would get between its parts.
       const items = webhook.items.length > this.#deps.partItems ? maxItems : webhook.items.length;
       const bytes = Math.ceil(file.plainBytes / file.webhooks);
+      const number = state.begun++;
       state.items += items;
       state.bytes += bytes;
       try {
         // Otherwise the later ones would overtake a webhook that has waited for room in vain.
-        await this.#deps.save(webhook, () => state.hasEnded);
+        await this.#deps.save(webhook, () => number > state.endedAt);
         state.confirmed++;
         if (this.#of(file.name).saved.add(index).size === file.webhooks) track(this.#finish(file));
       } catch (error) {
-        state.hasEnded ||= endsPass(error);
+        if (endsPass(error)) state.endedAt = Math.min(state.endedAt, number);
         if (!(error instanceof ServiceFailure)) this.#fail(file, `cannot be saved: ${(error as Error).message}`);
       }
       state.items -= items;
@@ -104,7 +105,7 @@ export class HandIn {
     for await (const line of this.#oldestFirst(files.filter((file) => !isSaved(file)))) {
       while (state.items >= maxItems || state.bytes >= WINDOW_BYTES)
         await new Promise<void>((resolve) => (state.wake = resolve));
-      if (state.hasEnded || !mayGoOn()) break;
+      if (state.endedAt < Infinity || !mayGoOn()) break;
       track(save(line));
     }
     while (work.size > 0) await Promise.all(work);

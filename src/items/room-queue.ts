@@ -27,6 +27,9 @@ export class RoomQueue {
   readonly #bySender = new Map<string, PendingSave[]>();
   /** The last attempt of each save that was larger than the room. */
   readonly #oversize = new WeakMap<PendingSave, { readonly atMs: number; readonly freeBytes: number }>();
+  /** When each waiting sender last got room, as a number that grows. */
+  readonly #lastTurns = new Map<string, number>();
+  #turns = 0;
   #isWatching = false;
 
   constructor(deps: RoomQueueDeps) {
@@ -76,13 +79,13 @@ export class RoomQueue {
     }
   }
 
-  /** Senders take turns, and the one with the oldest save begins. If nobody makes room any more, the store decides about all. */
+  /** Senders take turns, and the one that has gone without for longest begins. If nobody makes room any more, the store decides about all. */
   #release(room: Room): void {
     let freeBytes = room?.freeBytes ?? Infinity;
     const lanes = [...this.#bySender]
       .filter(([sender]) => !this.#deps.isCommitting(sender))
-      .map(([sender, saves]) => ({ sender, saves, taken: 0 }))
-      .toSorted((a, b) => byArrival(a.saves[0] as PendingSave, b.saves[0] as PendingSave));
+      .map(([sender, saves]) => ({ sender, saves, taken: 0, lastTurn: this.#lastTurns.get(sender) ?? 0 }))
+      .toSorted((a, b) => a.lastTurn - b.lastTurn || byArrival(a.saves[0] as PendingSave, b.saves[0] as PendingSave));
     let isFirst = true;
     for (let round = lanes; round.length > 0;) {
       round = round.filter((lane) => {
@@ -92,6 +95,7 @@ export class RoomQueue {
         isFirst = false;
         freeBytes -= bytesOf(save);
         lane.taken++;
+        this.#lastTurns.set(lane.sender, ++this.#turns);
         this.#deps.released(save);
         return true;
       });
@@ -99,7 +103,7 @@ export class RoomQueue {
     for (const { sender, saves, taken } of lanes) this.#keep(sender, saves.slice(taken));
   }
 
-  /** The oldest save needs only some room: it may be much smaller when compressed, and smaller ones would always take the room first. */
+  /** The first save needs only some room: it may be much smaller when compressed, and smaller ones would always take the room first. */
   #tryOversize(save: PendingSave, freeBytes: number): boolean {
     const [last, atMs] = [this.#oversize.get(save), this.#deps.clock.nowMs()];
     const isDue = last === undefined || atMs - last.atMs >= OVERSIZE_PAUSE_MS || freeBytes >= 2 * last.freeBytes;
@@ -109,7 +113,8 @@ export class RoomQueue {
   }
 
   #keep(sender: string, saves: PendingSave[]): void {
-    if (saves.length === 0) this.#bySender.delete(sender);
-    else this.#bySender.set(sender, saves);
+    if (saves.length > 0) return void this.#bySender.set(sender, saves);
+    this.#bySender.delete(sender);
+    this.#lastTurns.delete(sender);
   }
 }

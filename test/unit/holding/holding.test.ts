@@ -369,6 +369,22 @@ describe('handing in', () => {
     expect(redis.saved).toEqual(['first', 'second']);
   });
 
+  test('withdraws no earlier webhook when a full queue refuses a later one', async () => {
+    const { put, start, redis, hooks } = world();
+    put([lateWebhook('first', 1), lateWebhook('second', 2)]);
+    const commit = Promise.withResolvers<void>();
+    hooks.save = async (webhook, isWithdrawn) => {
+      const isFirst = textOf(webhook) === 'first';
+      if (isFirst) await commit.promise;
+      if (!isFirst || isWithdrawn()) throw new ServiceFailure('overloaded', 'too many saves are waiting');
+    };
+    start();
+    await pass(100);
+    commit.resolve();
+    await pass();
+    expect(redis.saved).toEqual(['first']);
+  });
+
   test('keeps a file whose webhooks went into a Redis that had just come back empty', async () => {
     const { put, start, redis, hooks, held } = world();
     const name = put([lateWebhook('one')]);

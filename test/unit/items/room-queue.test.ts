@@ -69,6 +69,18 @@ test('a commit that left before the reply to a refused one saves only the items 
   expect(state.saved).toEqual(['other', 'first', 'second']);
 });
 
+test('a large save gets its turn beside the older backlog of another sender', async () => {
+  const { save, state, clock } = fullStore({ compression: 10 });
+  for (let n = 0; n < 500; n++) void save(`${n}`, 1_000);
+  void save('large', 60_000, 'code');
+  for (let look = 0; look < 5; look++) {
+    await clock.advance(110);
+    state.freeBytes = 10_000;
+  }
+  expect(state.saved).toContain('large');
+  expect(state.saved.length).toBeLessThan(100);
+});
+
 test('the oldest save goes as soon as there is some room, although smaller ones wait for it, too', async () => {
   const { save, state, clock } = fullStore({ compression: 10 });
   void save('large', 60_000, 'code');
