@@ -28,6 +28,8 @@ export type JournalPart = IdRange & {
   readonly partition: number;
   /** Redis counts the steps of the archivers. A Redis with a lower number is older than the archive. */
   readonly round: number;
+  /** When Redis had that round, by its own clock. A Redis with an earlier time is older, too. Not up to release 1.2.1. */
+  readonly currentMs?: number;
   /** Segments have all items up to this id. */
   readonly sealed: string;
   /** Contents have expired up to this id. */

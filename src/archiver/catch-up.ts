@@ -13,7 +13,7 @@ import { ERASED, listOurs, type Segment } from '../archive/names.ts';
 import { LOST_SETUP, readSetup, type SavedSetup } from '../archive/setup-file.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
 import { type IndexEntry, indexEntryOf, Interrupted } from '../redis/archiver-store/archiver-store.ts';
-import { nextEpoch } from '../redis/archiver-store/epochs.ts';
+import { isOlder, nextEpoch } from '../redis/archiver-store/epochs.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { lostVersionsNote, rebuiltNote } from '../redis/data/data-loss.ts';
@@ -115,10 +115,9 @@ async function planFor(context: Context, state: PartitionState, journaled: Journ
     return ChainPlan.make(context, { ...state, ...marks, forgotten }, journaled, condemned);
   };
   // An erasure lowers the count without moving the mark, so of two equal marks the newer one counts.
-  const known =
-    state.round < newest.round
-      ? furthest(newest.forgotten, state.forgotten)
-      : furthest(state.forgotten, newest.forgotten);
+  const known = isOlder(state, newest)
+    ? furthest(newest.forgotten, state.forgotten)
+    : furthest(state.forgotten, newest.forgotten);
   const plan = await planWith(known);
   const mayHaveMore = Number(versionOf(state.meta, newest.meta)) >= FORGETTING_VERSION;
   const forgotten = mayHaveMore ? furthest(known, await plan.forgottenInFiles()) : known;
@@ -192,9 +191,10 @@ class PartitionCatchUp {
     await restoreDigests(this.#context, state, this.#round, digests);
     const chain = await plan.complete();
     this.last = chain.at(-1)?.last ?? NO_ID;
+    const known = latest(state.sealed, forgotten.last);
+    if (!erased.isEmpty) await this.#eraseInNewcomers(chain.filter(({ last }) => !isAfter(last, known)));
     await this.#writeCatalog(chain);
     let added = 0;
-    const known = latest(state.sealed, forgotten.last);
     for (const segment of chain) if (isAfter(segment.last, known)) added += await this.#index(segment);
     const { newest } = this.#found.journaled;
     const counted = plan.lost.length > 0 ? await recount(this.#reader, newest, forgotten) : null;
@@ -211,7 +211,7 @@ class PartitionCatchUp {
   /** `newest` is the last id of all partitions, for the clock in partition 0. */
   async finish(archive: string, newest: string, isUnexpected: boolean): Promise<void> {
     const { state, journaled, forgotten } = this.#found;
-    const { meta, counts: known } = journaled.newest;
+    const { meta, counts: known, currentMs = 0 } = journaled.newest;
     const counts = { ...known, deleted: known.deleted + this.#lost };
     const unnoted = state.archive === null ? 0 : state.deleted - state.noted;
     const hasAllVersions = this.#hasVersions && !isUnexpected && isLastBefore(archive, journaled.newest);
@@ -219,13 +219,13 @@ class PartitionCatchUp {
       state.partition === 0 && { ...(isUnexpected && rebuiltNote()), ...(!hasAllVersions && lostVersionsNote()) };
     const allMeta = { ...meta, ...(!this.#isOlder && state.meta), ...notes, version: versionOf(state.meta, meta) };
     const clock = state.partition === 0 ? newest : NO_ID;
-    const args = { archive, last: this.last, clock, expired: this.#expired, counts, unnoted, meta: allMeta };
+    const args = { archive, last: this.last, clock, expired: this.#expired, counts, unnoted, currentMs, meta: allMeta };
     await this.#context.store.catchUp(state, this.#round, 'finish', { ...args, ...forgottenAfter(NO_ID, forgotten) });
   }
 
   /** Otherwise it only lacks its catalog. */
   get #isOlder(): boolean {
-    return this.#found.state.round < this.#found.journaled.newest.round;
+    return isOlder(this.#found.state, this.#found.journaled.newest);
   }
 
   /** A restored backup can still have the contents and the digests of forgotten items. */
@@ -236,6 +236,15 @@ class PartitionCatchUp {
     for await (const keys of this.#reader.index()) {
       for (const some of chunksOf(keys.filter(this.#isForgotten), KEYS_PER_STEP))
         await store.catchUp(state, this.#round, 'unindex', { items: some.map(this.#entryOf) });
+    }
+  }
+
+  /** A file that takes the place of one in the catalog can be an earlier version, with items that Redis counts as swept. */
+  async #eraseInNewcomers(segments: readonly Segment[]): Promise<void> {
+    const names = new Set(await Array.fromAsync(this.#reader.catalog.allAfter(NO_ID), ({ name }) => name));
+    for (const segment of segments.filter(({ name }) => !names.has(name))) {
+      const keys = await unlessLost(openSegment(this.#context.files, segment, 'parts').then((file) => file.keys()));
+      await this.#erase((keys ?? []).filter((key) => !this.#isForgotten(key)));
     }
   }
 

@@ -11,6 +11,7 @@ import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';
+import { noteErasuresIn } from './legacy-erasures.ts';
 import { dropLostItems, keysWithoutLine, onlyInFiles } from './losses.ts';
 import { copyFromRedis } from './build-segment.ts';
 
@@ -18,6 +19,12 @@ import { copyFromRedis } from './build-segment.ts';
 const SAMPLED_SEGMENTS = 2;
 /** A bucket charges for downloads, so a small archive is not read again in each sweep. */
 const MIN_SWEEPS_PER_ROUND = 24;
+
+/** A cold file is as good as none, until somebody moves it back. */
+function ignoreCold(error: unknown): null {
+  if (error instanceof ColdFile) return null;
+  throw error;
+}
 
 export class Damage {
   /** The segments that only a person can bring back, by name. While there are any, nothing is trimmed. */
@@ -127,13 +134,10 @@ export class Damage {
     const sources = await this.#sourcesOf(segment);
     const tried = this.#tried.get(segment);
     if (tried !== undefined && sources.every(({ name }) => tried.has(name))) return false;
-    // A cold file is as good as none, until somebody moves it back.
-    const lines = await salvageLines(this.#context.files, sources, segment).catch((error: unknown) => {
-      if (error instanceof ColdFile) return new Map();
-      throw error;
-    });
+    const lines = await salvageLines(this.#context.files, sources, segment).catch(ignoreCold);
     // Asking the index means reading all of it, which is too much for each of thousands of missing files.
-    const isWhole = lines.size > 0 && (await keysWithoutLine(this.#context, state, segment, lines)).length === 0;
+    const isWhole =
+      lines !== null && lines.size > 0 && (await keysWithoutLine(this.#context, state, segment, lines)).length === 0;
     if (isWhole) await this.#replace(state, segment, lines);
     else this.#tried.set(segment, new Set(sources.map(({ name }) => name)));
     return isWhole;
@@ -141,7 +145,9 @@ export class Damage {
 
   async #sourcesOf(segment: Segment): Promise<StoredFile[]> {
     const { partition, after } = segment;
-    const segments = await Array.fromAsync(listSegments(this.#context.files, partition, after));
+    const listed = await Array.fromAsync(listSegments(this.#context.files, partition, after));
+    // Its own file with the size in the catalog, which finds the table also if something was appended.
+    const segments = listed.map((file) => (file.name === segment.name ? segment : file));
     const journal = (await this.#journalAfter(segment)).partitions.get(partition)?.ranges ?? [];
     return [...segments.map((file) => ({ ...file, file })), ...journal]
       .filter((range) => overlaps(range, segment))
@@ -150,6 +156,10 @@ export class Damage {
 
   async #replace(state: PartitionState, segment: Segment, lines: Lines = new Map()): Promise<void> {
     const { store, observer } = this.#context;
+    // An archive that was restored from a copy lacks the lists of later erasures, and a snapshot would bring their items back.
+    for (const file of await this.#sourcesOf(segment)) {
+      await noteErasuresIn(this.#context, state, file).catch(ignoreCold);
+    }
     const copy = await copyFromRedis(this.#context, state, segment, { version: segment.version + 1, lines });
     const isReplaced = await store.step(state, 'replace', { old: memberOf(segment), member: memberOf(copy.segment) });
     if (!isReplaced) throw new Interrupted('another archiver has replaced the segment');

@@ -42,7 +42,7 @@ function textOf(part: JournalPart | undefined): string {
     return [name, fields.map(String).toSorted(), others];
   });
   // A new epoch needs a file, or the next catch-up would begin the same epoch again.
-  return JSON.stringify({ ...part, round: epochOf(part?.round ?? 0), after: '', subscriptions });
+  return JSON.stringify({ ...part, round: epochOf(part?.round ?? 0), currentMs: 0, after: '', subscriptions });
 }
 
 /** Since when items were saved that are in no file, if the files end at these ids. */
@@ -193,6 +193,7 @@ export class Journal {
     return {
       partition,
       round,
+      currentMs: state.currentMs,
       after,
       last,
       sealed,

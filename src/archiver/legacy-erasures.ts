@@ -4,7 +4,7 @@ import type { StoredFile } from '../files/file-store.ts';
 import { openFile } from '../archive/file-reader.ts';
 import type { ItemKey } from '../archive/line.ts';
 import { JOURNAL, listOurs } from '../archive/names.ts';
-import { isAfter, NO_ID } from '../items/log-id.ts';
+import { isIn, NO_ID } from '../items/log-id.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { chunksOf, type Context } from './context.ts';
@@ -29,7 +29,8 @@ export async function noteErasuresIn(
   file: StoredFile,
 ): Promise<void> {
   const keys = (await unlessLost(openFile(files, file, 'parts').then((opened) => opened.keys()))) ?? [];
-  const own = keys.filter(({ partition, id }) => partition === state.partition && !isAfter(id, state.tail));
+  const remembered = { after: state.forgotten.last, last: state.tail };
+  const own = keys.filter(({ partition, id }) => partition === state.partition && isIn(id, remembered));
   const existing = new Set<ItemKey>(await new PartitionReader(store.keyspace, state).existing(own));
   const ids = own.filter((key) => !existing.has(key)).map(({ id }) => id);
   for (const some of chunksOf(ids, IDS_PER_STEP)) await store.step(state, 'note', { ids: some, unnoted: 0 });

@@ -95,7 +95,8 @@ export class ArchiveReconciler {
     const { connections } = store;
     if (!connections.every((connection) => this.#surveyed.has(connection))) this.remember(await readNewestParts(files));
     for (const connection of connections) this.#surveyed.add(connection);
-    const states = await store.states({ archive, roundOf: this.#roundOf, isForJournal });
+    const currentMsOf = (partition: number): number => this.journaled.get(partition)?.currentMs ?? 0;
+    const states = await store.states({ archive, roundOf: this.#roundOf, currentMsOf, isForJournal });
     return states.filter(({ connection }) => this.#surveyed.has(connection.stream));
   }
 

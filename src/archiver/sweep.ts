@@ -17,7 +17,7 @@ import {
   overlaps,
 } from '../items/log-id.ts';
 import { readJournalParts } from '../archive/journal-file.ts';
-import { JOURNAL, listOurs, listSegments, type Segment } from '../archive/names.ts';
+import { JOURNAL, listOurs, type Segment } from '../archive/names.ts';
 import { UNFINISHED } from '../files/folder-store.ts';
 import { SETUP } from '../archive/setup-file.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
@@ -28,7 +28,7 @@ import { Overtaken } from './build-segment.ts';
 import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';
 import { deleteExpiredDigests } from './erased-digests.ts';
-import { Forgetter, isForgetting, mayBecomeStub } from './forgetter.ts';
+import { Forgetter, isForgetting } from './forgetter.ts';
 import { type Catalogued, Gatherer } from './gatherer.ts';
 import type { Journal } from './journal.ts';
 import { requireLabel } from './labelled-store.ts';
@@ -36,6 +36,7 @@ import { removeDuplicateSegments } from './legacy-catalog.ts';
 import { noteLegacyErasures } from './legacy-erasures.ts';
 import type { ArchiveReconciler } from './reconciler.ts';
 import type { Sealer } from './seal.ts';
+import { compareWithCatalog, type Comparison } from './unused-segments.ts';
 
 /** Of one partition in one pass. */
 const MAX_ERASURES = 10_000;
@@ -61,38 +62,24 @@ type Inventory = {
 };
 
 /** What a sweep has done in a partition. It counts once the former files are deleted. */
-type Cleaned = {
+type Cleaned = Comparison & {
   readonly state: PartitionState;
   readonly erased: readonly string[];
   readonly cleared: string;
   readonly unfiled: string;
-  readonly needless: readonly StoredFile[];
-  /** The segments of the catalog that are lost. Any other file with their range may be the last copy of some items. */
-  readonly unreadable: readonly Segment[];
   /** False if a file can still have an erased item or an expired content. */
   readonly isWhole: boolean;
 };
 
 const hasErasedReasons = ({ redacted, redactedSwept }: PartitionState): boolean => redacted > redactedSwept;
 
+/** Whether somebody waits for a sweep. */
 export const hasErasures = (state: PartitionState): boolean =>
-  state.erasures > 0 || state.deleted > state.noted || hasErasedReasons(state);
+  state.erasures > 0 || state.deleted > state.noted || (hasErasedReasons(state) && state.unparked !== state.redacted);
 
 /** Whether a pass that began with this state has got all its erasures. Each of the two lists has a limit. */
 const hasTakenAll = ({ unlistedErasures, deleted, noted }: PartitionState, taken: readonly string[]): boolean =>
   Math.max(unlistedErasures.length, taken.length) < MAX_ERASURES && deleted <= noted;
-
-/** The files that are not in the catalog, and that no step can put there. The listing must be older than the catalog. */
-function unusedIn(listed: readonly Segment[], catalog: readonly Segment[]): Segment[] {
-  const sealed = catalog.at(-1)?.last ?? NO_ID;
-  const byRange = new Map(catalog.map((segment) => [`${segment.after} ${segment.last}`, segment]));
-  return listed.filter((file) => {
-    if (mayBecomeStub(file, catalog)) return false;
-    const same = byRange.get(`${file.after} ${file.last}`);
-    if (same === undefined) return isAfter(sealed, file.after);
-    return same.name !== file.name && file.version !== same.version + 1;
-  });
-}
 
 export class Sweeper {
   readonly #context: Context;
@@ -273,11 +260,12 @@ export class Sweeper {
     }
 
     const lost: Segment[] = [];
+    const written = new Set<string>();
     for (const segment of due.values()) {
-      const rewrite = (): Promise<boolean> => this.#rewrite(state, segment, new Set(sealedIds), forgotten);
+      const rewrite = (): Promise<boolean> => this.#rewrite(state, segment, new Set(sealedIds), forgotten, written);
       if ((await this.#deps.damage.unlessCold(segment, rewrite)) !== true) lost.push(segment);
     }
-    const { needless, unreadable } = await this.#compareWithCatalog(state);
+    const { needless, unreadable } = await compareWithCatalog(this.#context, this.#deps.damage, state, written);
     const isSealed = sealedIds.length === erased.length && !isAfter(earliest(state.expired, state.tail), state.sealed);
     return {
       state,
@@ -293,12 +281,13 @@ export class Sweeper {
     };
   }
 
-  /** Returns false if the segment cannot be read. */
+  /** Returns false if the segment cannot be read. `written` gets the name of a new file. */
   async #rewrite(
     state: PartitionState,
     segment: Segment,
     erased: ReadonlySet<string>,
     forgotten: Forgotten,
+    written: Set<string>,
   ): Promise<boolean> {
     const { files, store, observer, probe } = this.#context;
     const reader = await unlessLost(openSegment(files, segment, 'whole'));
@@ -328,25 +317,9 @@ export class Sweeper {
     await probe?.('rewritten');
     const isReplaced = await store.step(state, 'replace', { old: memberOf(segment), member: memberOf(next) });
     if (!isReplaced) throw new Interrupted('another archiver is sweeping');
+    written.add(next.name);
     observer.rewritten(next, keys.some(({ id }) => erased.has(id)) ? 'erasure' : 'expiry');
     return true;
-  }
-
-  /** Lists all segments each time, because the upload of any process can arrive late, and have an erased item. */
-  async #compareWithCatalog(state: PartitionState): Promise<Pick<Cleaned, 'needless' | 'unreadable'>> {
-    const { damage } = this.#deps;
-    const listed = await Array.fromAsync(listSegments(this.#context.files, state.partition));
-    const current = await Array.fromAsync(this.#readerOf(state).catalog.allAfter(NO_ID));
-    const names = new Set(listed.map(({ name }) => name));
-    const absent = current.filter(({ name }) => !names.has(name));
-    let hasChanged = false;
-    // Most of them were only sealed or replaced after the listing.
-    for (const segment of absent)
-      if (!(await damage.check(state, segment)) && !damage.lost.has(segment.name)) hasChanged = true;
-    if (hasChanged) return this.#compareWithCatalog(state);
-    const unreadable = [...damage.lost.values()].filter(({ partition }) => partition === state.partition);
-    const needless = unusedIn(listed, current).filter((file) => !unreadable.some((one) => overlaps(one, file)));
-    return { needless, unreadable };
   }
 
   async #readJournal(): Promise<StoredFile[]> {

@@ -68,10 +68,10 @@ test('a segment that is given up keeps no expired content, and does not count it
     const { archiver, states, trimAll, expireUpTo, ...rest } = await sealed(3);
     await trimAll();
     await expireUpTo(0);
+    const [segment] = await Array.fromAsync(listSegments(rest.files, 0));
     const [path = ''] = pathsIn(rest.files, 'items');
     appendFileSync(path, 'x');
     const [state] = await states();
-    const [segment] = await Array.fromAsync(listSegments(rest.files, 0));
     const count = await archiver.damage.giveUp(state!, segment!);
     rmSync(path);
     return { ...rest, lost: count };

@@ -6,9 +6,10 @@ import { JOURNAL, listSegments, segmentFolder } from '../../src/archive/names.ts
 import { verifyArchive } from '../../src/archive/verify.ts';
 import { Archiver } from '../../src/archiver/archiver.ts';
 import { catchUp } from '../../src/archiver/catch-up.ts';
-import { repair } from '../../src/archiver/repair.ts';
+import { repair as runRepair } from '../../src/archiver/repair.ts';
 import { msOf, NO_ID } from '../../src/items/log-id.ts';
 import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
+import { ArchiveComparison } from '../../src/redis/read-through/archive-comparison.ts';
 import { itemOf, numberedPartition, shortName } from '../support/numbered-partition.ts';
 import { redisAtMaster } from '../support/open-store.ts';
 
@@ -61,7 +62,8 @@ async function installation() {
     newProcess,
     emptyRedis: () => redis.del(names),
     rebuild: () => newProcess().reconciler.allStates(),
-    repair: (acceptsLoss = false) => repair(newProcess(), context, { acceptsLoss, say: (line) => reports.push(line) }),
+    repair: (acceptsLoss = false) =>
+      runRepair(newProcess(), context, { acceptsLoss, say: (line) => reports.push(line) }),
     indexed: async () => (await redis.hvals(keys.index)).map(msOf).toSorted((a, b) => a - b),
     segments: () => Array.fromAsync(listSegments(files, 0), shortName),
   };
@@ -146,6 +148,44 @@ describe('any readable file with an item is a source for it', () => {
     expect([archiver.damage.lost.size, await contentsIn(SEGMENTS)]).toEqual([0, [[2]]]);
   });
 
+  test('a sweep reads the segment of the catalog before it deletes another file with its range', async () => {
+    const { archiver, files, seal, leaveLog, addFile, contentsIn } = await installation();
+    const [, , third] = await seal(1, 1, 1);
+    await leaveLog('trimmed', 3);
+    files.bytes.get(third!.name)!.fill(0);
+    await addFile(2, 3);
+    await archiver.sweeper.sweep();
+    expect(await contentsIn(SEGMENTS)).toEqual([[1], [2], [3]]);
+  });
+
+  test('an erasure that a copy lacks is listed again, so that no snapshot brings its item back', async () => {
+    const { archiver, seal, erase, copy, snapshot, rebuild, repair, indexed } = await installation();
+    await seal(2);
+    await archiver.journal.write();
+    const [restoreCopy, restoreSnapshot] = [copy(), await snapshot()];
+    await erase(1);
+    await archiver.sweeper.sweep();
+    restoreCopy();
+    await repair();
+    await restoreSnapshot();
+    await rebuild();
+    expect(await indexed()).toEqual([2]);
+  });
+
+  test('an earlier version that a catch-up takes loses its erased items again', async () => {
+    const { archiver, files, save, seal, erase, catalog, snapshot, addFile, repair, contentsIn } = await installation();
+    await seal(2);
+    await erase(1);
+    await archiver.sweeper.sweep();
+    const restoreSnapshot = await snapshot();
+    await save(1);
+    await archiver.journal.write();
+    await files.remove((await catalog())[0]!.name);
+    await addFile(0, 2);
+    await restoreSnapshot();
+    expect([await repair(), await contentsIn(SEGMENTS)]).toEqual([0, [[2], [3]]]);
+  });
+
   test('a rebuild and verify use a segment that fits no chain', async () => {
     const { archiver, files, seal, addFile, emptyRedis, rebuild, indexed, catalog } = await installation();
     const [first] = await seal(2, 2);
@@ -191,6 +231,35 @@ describe('rounds never repeat', () => {
     expect(await indexed()).toEqual([1, 2]);
   });
 
+  test.each([
+    ['a save', [1, 2, 3]],
+    ['an erasure', [2]],
+  ])(
+    'a snapshot with a higher round catches up with %s that followed the restore of an older one',
+    async (what, index) => {
+      const { archiver, files, keys, keyspace, save, erase, snapshot, rebuild, state, indexed } = await installation();
+      await save(2);
+      await archiver.journal.write();
+      const restoreOlder = await snapshot();
+      await redis.hincrby(keys.counts, 'round', 100_000);
+      const restoreNewer = await snapshot();
+      const { readAtMs } = await state();
+      await restoreOlder();
+      await expect.poll(async () => (await state()).readAtMs).toBeGreaterThan(readAtMs);
+      await (what === 'a save' ? save(1) : erase(1));
+      await archiver.journal.write();
+      await restoreNewer();
+
+      const comparison = new ArchiveComparison({ ...keyspace, archived: new Set() }, files);
+      const gated = Object.assign(Object.create(redis), { inspect: (read: () => unknown) => read() });
+      const objection = async () => (await comparison.compare(gated, [0])).objection;
+      await comparison.lookSince(0);
+      expect(await objection()).toContain('Redis is older than the archive');
+      await rebuild();
+      expect([await indexed(), await objection()]).toEqual([index, null]);
+    },
+  );
+
   test('a step that was prepared before a catch-up is refused after it', async () => {
     const { archiver, store, save, state, emptyRedis, rebuild } = await installation();
     await save(1);
@@ -224,16 +293,16 @@ describe('rounds never repeat', () => {
   });
 });
 
-describe('no catch-up takes a file that a sweep may delete', () => {
-  /** Two files have the same range, and a rebuild would choose the one that the catalog lacks. */
-  async function withRival() {
-    const place = await installation();
-    await place.seal(2);
-    await place.archiver.journal.write();
-    await place.addFile(0, 2, 2);
-    return place;
-  }
+/** Two files have the same range, and a rebuild would choose the one that the catalog lacks. */
+async function withRival() {
+  const place = await installation();
+  await place.seal(2);
+  await place.archiver.journal.write();
+  await place.addFile(0, 2, 2);
+  return place;
+}
 
+describe('no catch-up takes a file that a sweep may delete', () => {
   test('also if Redis is lost just before the deletion', async () => {
     const { context, emptyRedis, rebuild, catalog, segments } = await withRival();
     const probe = async (point: string) => {

@@ -169,7 +169,8 @@ test('catching up with an erasure leaves the item that was saved again', async (
   const bucket = bucketOf(keyspace, hex);
   await patiently(() => archiverStore.catchUp(state, state.round + 1, 'erase', { items: [[`${bucket}`, hex, '1-0']] }));
   expect(await redis.hget(indexKey(keyspace, 0, bucket), digest)).toBe(ids[0]);
-  expect(await look()).toMatchObject({ deleted: 0, erasures: 1 });
+  const [unfinished] = await patiently(() => archiverStore.states({ archive: state.archive, roundOf: () => 0 }));
+  expect(unfinished).toMatchObject({ status: 'behind', deleted: 0, erasures: 1 });
 });
 
 test('an entry that is erased while it is read is left out, and is no error', async () => {

@@ -1,5 +1,6 @@
 // Erasures and CONTENT_RETENTION reach the files.
 import { expect, test } from 'vitest';
+import { hasErasures } from '../../src/archiver/sweep.ts';
 import { DIGESTS, storeDigests } from '../../src/archive/digest-file.ts';
 import { readJournalParts } from '../../src/archive/journal-file.ts';
 import { JOURNAL, listOursBackwards } from '../../src/archive/names.ts';
@@ -81,7 +82,7 @@ test('an erased item is gone at once, and leaves segments and journal with the n
 });
 
 async function withJournaledReason() {
-  const { place, store, journal, sweep } = await opened();
+  const { place, store, journal, sweep, states } = await opened();
   const [position] = await saved(store, webhook(0));
   const subscription = await subscribe(store);
   await subscription.settle(await subscription.take(), { verdict: 'park', reason: 'belongs to jo@example.com' });
@@ -91,7 +92,7 @@ async function withJournaledReason() {
       await Array.fromAsync(listOursBackwards(place.files, JOURNAL), (file) => readJournalParts(place.files, file)),
     );
   expect(await journaledStates()).toContain('belongs to jo@');
-  return { ...subscription, deliveries: store.deliveries, position: position!, place, sweep, journaledStates };
+  return { ...subscription, deliveries: store.deliveries, position: position!, place, sweep, states, journaledStates };
 }
 type Parked = Awaited<ReturnType<typeof withJournaledReason>>;
 
@@ -115,6 +116,17 @@ test.each<[string, (parked: Parked) => Promise<unknown>]>([
   await remove(parked);
   await parked.sweep();
   expect(await parked.journaledStates()).not.toContain('belongs to jo@');
+});
+
+test('a retry of a parked item uses up none of the early sweeps, and hides no erasure that wants one', async () => {
+  const { deliveries, name, position, states, settle, take } = await withJournaledReason();
+  const isSweepDue = async () => (await states()).some(hasErasures);
+  await deliveries.retryParked(name, 'all');
+  expect(await isSweepDue()).toBe(false);
+  await settle(await take(), { verdict: 'park', reason: 'again' });
+  await deliveries.redact(position, '(erased)');
+  await deliveries.retryParked(name, 'all');
+  expect(await isSweepDue()).toBe(true);
 });
 
 test('a held copy brings no erased webhook back after a rebuild from a copy, or a restore', async () => {

@@ -80,6 +80,7 @@ type CatchUpSteps = {
     forgotten?: Forgotten;
     counts: Counts;
     unnoted: number;
+    currentMs: number;
     meta: object;
   };
 };
@@ -97,6 +98,8 @@ export type StateQuery = {
   readonly archive: string | null;
   /** The last round of a partition that the archive knows; 0 if none. */
   readonly roundOf: (partition: number) => number;
+  /** The same for `currentMs`. */
+  readonly currentMsOf?: (partition: number) => number;
   readonly isForJournal?: boolean;
 };
 
@@ -199,13 +202,18 @@ export class ArchiverStore {
 
   async #statesAt(
     shard: Shard,
-    { archive, roundOf, isForJournal = false }: StateQuery,
+    { archive, roundOf, currentMsOf = () => 0, isForJournal = false }: StateQuery,
     partitions = this.#shards.partitionsOf(shard),
   ): Promise<PartitionState[]> {
     const { redis } = shard.feeds;
     const connection = { redis, stream: redis.stream };
     const query = { archive: archive ?? '', fields: STATE_FIELDS, isForJournal };
-    const calls = partitions.map((partition) => ({ ...query, partition, round: roundOf(partition) }));
+    const calls = partitions.map((partition) => ({
+      ...query,
+      partition,
+      round: roundOf(partition),
+      currentMs: currentMsOf(partition),
+    }));
     const replies = await this.#run(shard, 'state', calls);
     checkConnection({ connection });
     return partitions.flatMap((partition, i) => {

@@ -121,6 +121,7 @@ function catchUp.finish(keys, call)
   redis.call('HSET', keys.counts, 'sealed', call.last, 'journaled', call.last, 'cleared', NO_ID)
   redis.call('HDEL', keys.counts, 'catchingUp')
   setCount(keys, 'round', call.round)
+  noteCurrent(keys, call.currentMs)
   redis.call('HINCRBY', keys.counts, 'catchUps', 1)
   steps.addToMeta(keys, call)
   if markOf(keys, 'trimmed') ~= NO_ID then steps.raiseVersion(keys) end

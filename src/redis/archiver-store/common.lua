@@ -15,6 +15,7 @@
 -- The fields in its counts:
 --   archive      the id of the archive
 --   round        grows with each step. Journal files have it, too, which reveals a Redis that is older than the archive
+--   currentMs    when an archiver last found it current. It reveals an older Redis whose round is higher, see epochs.ts
 --   catchingUp   set from the first step of a catch-up until its last
 --   catchUps     how often Redis has caught up with the archive
 --   journaled    the last id in the journal
@@ -26,6 +27,7 @@
 --   erasedAgainMs  when an erased item last left a restored backup, or the copy of a move; see erasure-facts.ts
 --   noted        how many erasures reached `erased`. Release 0.3.0 only counts its erasures in `deleted`
 --   redacted     how often a text of a subscription was removed, see deliver/parts.lua; redactedSwept: how many of these are in no file
+--   unparked     equal to `redacted` if all texts that wait for a sweep were removed without an erasure
 --   raised       when the data version was raised, in milliseconds
 --   problems     only in partition 0: JSON with what an archiver has last reported, and when; see archive-health.ts
 --   relieved     when an archiver last did a step to free memory, in milliseconds; see room-wait.ts
@@ -101,3 +103,6 @@ local function nowMs()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
 end
+
+-- It never goes back, whatever the clock does.
+local function noteCurrent(keys, atLeastMs) setCount(keys, 'currentMs', math.max(nowMs(), countOf(keys, 'currentMs'), atLeastMs)) end

@@ -30,6 +30,8 @@ const NUMBERS = [
   'raised',
   'sweptMs',
   'claimedMs',
+  'currentMs',
+  'unparked',
 ] as const;
 /** The fields of the counts; common.lua and erasure/forget-items.lua describe them. */
 export const STATE_FIELDS = ['archive', ...MARKS, ...NUMBERS, 'forgotten', 'forgottenItems'] as const;

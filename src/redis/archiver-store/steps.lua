@@ -68,14 +68,16 @@ local function hasCatalog(keys)
   return newest:find(sortable(markOf(keys, 'sealed')), 1, true) == 1
 end
 
--- `call.round` is the last one that the archive knows. `call.archive` is empty to look only.
+-- `call.round` and `call.currentMs` are the last ones that the archive knows. `call.archive` is empty to look only.
 local function statusOf(keys, call)
   local archive = redis.call('HGET', keys.counts, 'archive')
   if archive and archive ~= call.archive then return 'foreign' end
   if not archive and (call.round > 0 or call.archive == '' or redis.call('EXISTS', keys.meta) == 0) then return 'unknown' end
-  if countOf(keys, 'round') < call.round or isCatchingUp(keys) or not hasCatalog(keys) then return 'behind' end
+  local isOlder = countOf(keys, 'round') < call.round or countOf(keys, 'currentMs') < call.currentMs
+  if isOlder or isCatchingUp(keys) or not hasCatalog(keys) then return 'behind' end
   if not archive then redis.call('HSET', keys.counts, 'archive', call.archive, 'noted', countOf(keys, 'deleted')) end
   redis.call('HINCRBY', keys.counts, 'round', 1)
+  noteCurrent(keys, 0)
   return 'current'
 end
 

@@ -96,6 +96,13 @@ end
 -- sweep of the archiver delete them.
 local function eraseFromJournal(log) command('HINCRBY', log.counts, 'redacted', 1) end
 
+-- The same for a reason that nobody has asked to erase. It brings no sweep forward, because erasures have only a few of those.
+local function dropFromJournal(log)
+  local counts = command('HMGET', log.counts, 'redacted', 'redactedSwept', 'unparked')
+  local redacted = command('HINCRBY', log.counts, 'redacted', 1)
+  if counts[1] == counts[2] or counts[1] == counts[3] then command('HSET', log.counts, 'unparked', digits(redacted)) end
+end
+
 -- After an error, the position stays where it was, so that no item is passed.
 local function forgetParts()
   for _, log in ipairs(allLogs) do log.parts = {} end

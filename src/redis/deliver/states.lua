@@ -298,7 +298,7 @@ end
 -- The first half of each transition from parked.
 local function removeRecord(item)
   command('ZREM', item.part.parked, item.record)
-  eraseFromJournal(item.part.log)
+  dropFromJournal(item.part.log)
 end
 
 -- parked, finished -> waiting, and due before all other retries. Its attempts count from 1 again.

@@ -1,9 +1,10 @@
 // Decides whether the Redis behind a connection lacks items of the archive, which an instance would save again or call absent.
 import { explain } from '../../files/errors.ts';
 import type { FileStore } from '../../files/file-store.ts';
-import { readNewestParts } from '../../archive/journal-file.ts';
+import { type JournalPart, readNewestParts } from '../../archive/journal-file.ts';
 import { readLabel } from '../../archive/label.ts';
 import { inTime } from '../../files/in-time.ts';
+import { isOlder } from '../archiver-store/epochs.ts';
 import { holdWrites } from '../connection/connect.ts';
 import { reasonOf } from '../connection/faults.ts';
 import type { GatedRedis } from '../connection/gated-redis.ts';
@@ -18,10 +19,18 @@ const UNPAIRED_INTERVAL_MS = 30_000;
 const SEE_MANUAL = 'see "Rebuild Redis" in docs/backup.md';
 
 /** What a partition in Redis says about its archive, see common.lua. */
-type ArchiveStamp = { readonly archive: string | null; readonly round: number; readonly hasFiles: boolean };
+type ArchiveStamp = {
+  readonly archive: string | null;
+  readonly round: number;
+  readonly currentMs: number;
+  readonly hasFiles: boolean;
+};
 type Seen = ArchiveStamp & { readonly atMs: number };
-/** The id in the label, and the round of each partition in the newest journal file. */
-type Archive = { readonly id: string | null; readonly rounds: ReadonlyMap<number, number> };
+/** The id in the label, and the age of each partition in the newest journal file. */
+type Archive = {
+  readonly id: string | null;
+  readonly ages: ReadonlyMap<number, Pick<JournalPart, 'round' | 'currentMs'>>;
+};
 /** After a failure, `archive` is that of the look before. */
 type Look = { readonly startedMs: number; readonly archive: Archive | null; readonly failure: string | null };
 
@@ -103,7 +112,10 @@ export class ArchiveComparison {
     const found = await inTime(async (): Promise<Archive> => {
       // In this order, because an archive gets its label before its first journal file.
       const parts = await readNewestParts(files);
-      return { id: await readLabel(files), rounds: new Map(parts.map(({ partition, round }) => [partition, round])) };
+      return {
+        id: await readLabel(files),
+        ages: new Map(parts.map(({ partition, round, currentMs = 0 }) => [partition, { round, currentMs }])),
+      };
     }).then(
       (archive) => ({ archive, failure: null }),
       (error: Error) => ({ archive: this.#last.archive, failure: explain(error) }),
@@ -119,7 +131,7 @@ export class ArchiveComparison {
     const isOurs = now.archive !== null && now.archive === archive?.id;
     // This needs no look at the archive, so it also holds while the archive is away.
     if (before?.hasFiles === true && now.archive !== before.archive && !isOurs) return lost;
-    if (now.round >= (archive?.rounds.get(partition) ?? 0)) return null;
+    if (!isOlder(now, archive?.ages.get(partition) ?? { round: 0 })) return null;
     if (isOurs)
       return 'Redis is older than the archive: saves and reads wait until the archiver has brought it up to date';
     // Another archive says nothing about this Redis.
@@ -130,11 +142,16 @@ export class ArchiveComparison {
   /** Leaves out the partitions that are on another master, or on their way there. */
   async #read(redis: GatedRedis, partitions: readonly number[]): Promise<[partition: number, marks: ArchiveStamp][]> {
     const readOne = async (partition: number): Promise<[number, ArchiveStamp][]> => {
-      const [[archive = null, round, journaled, sealed], lock] = await Promise.all([
-        redis.hmget(countsKey(this.#keyspace, partition), 'archive', 'round', 'journaled', 'sealed'),
+      const [[archive = null, round, journaled, sealed, currentMs], lock] = await Promise.all([
+        redis.hmget(countsKey(this.#keyspace, partition), 'archive', 'round', 'journaled', 'sealed', 'currentMs'),
         redis.get(partitionLockKey(this.#keyspace, partition)),
       ]);
-      const marks = { archive, round: Number(round), hasFiles: Boolean(journaled ?? sealed) };
+      const marks = {
+        archive,
+        round: Number(round),
+        currentMs: Number(currentMs ?? 0),
+        hasFiles: Boolean(journaled ?? sealed),
+      };
       return lock === null ? [[partition, marks]] : [];
     };
     holdWrites(redis);
@@ -144,7 +161,7 @@ export class ArchiveComparison {
 }
 
 const isBehind = (now: ArchiveStamp, before: ArchiveStamp | undefined): boolean =>
-  before !== undefined && before.archive !== null && (now.archive !== before.archive || now.round < before.round);
+  before !== undefined && before.archive !== null && (now.archive !== before.archive || isOlder(now, before));
 
 function noneIfMoved(error: Error): [] {
   if (reasonOf(error) === 'moved') return [];
