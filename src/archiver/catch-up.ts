@@ -13,7 +13,7 @@ import { ERASED, listOurs, type Segment } from '../archive/names.ts';
 import { LOST_SETUP, readSetup, type SavedSetup } from '../archive/setup-file.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
 import { type IndexEntry, indexEntryOf, Interrupted } from '../redis/archiver-store/archiver-store.ts';
-import { isOlder, nextEpoch } from '../redis/archiver-store/epochs.ts';
+import { isOlder, nextEpoch } from '../redis/data/epochs.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { lostVersionsNote, rebuiltNote } from '../redis/data/data-loss.ts';

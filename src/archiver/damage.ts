@@ -11,7 +11,7 @@ import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';
-import { noteErasuresIn } from './legacy-erasures.ts';
+import { noteErasuresIn } from './unlisted-erasures.ts';
 import { dropLostItems, keysWithoutLine, onlyInFiles } from './losses.ts';
 import { copyFromRedis } from './build-segment.ts';
 

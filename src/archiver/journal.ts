@@ -5,7 +5,7 @@ import { FileWriter } from '../archive/file-writer.ts';
 import { forgottenAfter } from '../archive/forgotten.ts';
 import { earliest, isAfter, isEmpty, latest, msOf, NO_ID } from '../items/log-id.ts';
 import { type JournalPart, storeJournal } from '../archive/journal-file.ts';
-import { epochOf } from '../redis/archiver-store/epochs.ts';
+import { epochOf } from '../redis/data/epochs.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { VersionJournal } from './confirmed-versions.ts';

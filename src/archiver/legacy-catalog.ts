@@ -8,7 +8,7 @@ import type { PartitionState } from '../redis/archiver-store/partition-state.ts'
 import { memberOf } from '../redis/read-through/catalog.ts';
 import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';
-import { noteErasuresIn } from './legacy-erasures.ts';
+import { noteErasuresIn } from './unlisted-erasures.ts';
 
 /** Leaves one segment for each range. The sweeps of those releases have usually deleted the file of the first. */
 export async function removeDuplicateSegments(context: Context, damage: Damage, state: PartitionState): Promise<void> {

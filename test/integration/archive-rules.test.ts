@@ -9,6 +9,7 @@ import { catchUp } from '../../src/archiver/catch-up.ts';
 import { repair as runRepair } from '../../src/archiver/repair.ts';
 import { msOf, NO_ID } from '../../src/items/log-id.ts';
 import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
+import { StoredKeyspace } from '../../src/redis/data/keys.ts';
 import { ArchiveComparison } from '../../src/redis/read-through/archive-comparison.ts';
 import { itemOf, numberedPartition, shortName } from '../support/numbered-partition.ts';
 import { redisAtMaster } from '../support/open-store.ts';
@@ -250,7 +251,7 @@ describe('rounds never repeat', () => {
       await archiver.journal.write();
       await restoreNewer();
 
-      const comparison = new ArchiveComparison({ ...keyspace, archived: new Set() }, files);
+      const comparison = new ArchiveComparison(new StoredKeyspace(keyspace.prefix), files);
       const gated = Object.assign(Object.create(redis), { inspect: (read: () => unknown) => read() });
       const objection = async () => (await comparison.compare(gated, [0])).objection;
       await comparison.lookSince(0);

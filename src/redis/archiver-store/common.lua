@@ -15,7 +15,7 @@
 -- The fields in its counts:
 --   archive      the id of the archive
 --   round        grows with each step. Journal files have it, too, which reveals a Redis that is older than the archive
---   currentMs    when an archiver last found it current. It reveals an older Redis whose round is higher, see epochs.ts
+--   currentMs    when an archiver last found it current. It reveals an older Redis whose round is higher, see data/epochs.ts
 --   catchingUp   set from the first step of a catch-up until its last
 --   catchUps     how often Redis has caught up with the archive
 --   journaled    the last id in the journal
@@ -36,7 +36,7 @@ local step, calls = ARGV[1], ARGV[2]
 local NO_ID = '0-0'
 -- See data-version.ts.
 local TRIMMED_VERSION, COMPRESSED_VERSION, FORGETTING_VERSION = 6, 7, 8
--- See epochs.ts.
+-- See data/epochs.ts.
 local EPOCH_ROUNDS = 1e9
 
 local steps, catchUp = {}, {}

@@ -4,7 +4,7 @@ import type { FileStore } from '../../files/file-store.ts';
 import { type JournalPart, readNewestParts } from '../../archive/journal-file.ts';
 import { readLabel } from '../../archive/label.ts';
 import { inTime } from '../../files/in-time.ts';
-import { isOlder } from '../archiver-store/epochs.ts';
+import { isOlder } from '../data/epochs.ts';
 import { holdWrites } from '../connection/connect.ts';
 import { reasonOf } from '../connection/faults.ts';
 import type { GatedRedis } from '../connection/gated-redis.ts';

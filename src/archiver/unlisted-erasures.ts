@@ -1,0 +1,25 @@
+// Finds erasures that no list in the archive has. They show only as archived items that the index lacks.
+import { unlessLost } from '../files/errors.ts';
+import type { StoredFile } from '../files/file-store.ts';
+import { openFile } from '../archive/file-reader.ts';
+import type { ItemKey } from '../archive/line.ts';
+import { isIn } from '../items/log-id.ts';
+import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
+import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { chunksOf, type Context } from './context.ts';
+
+const IDS_PER_STEP = 1_000;
+
+/** Notes the items of a file that the index lacks, so that a sweep removes them. */
+export async function noteErasuresIn(
+  { files, store }: Context,
+  state: PartitionState,
+  file: StoredFile,
+): Promise<void> {
+  const keys = (await unlessLost(openFile(files, file, 'parts').then((opened) => opened.keys()))) ?? [];
+  const remembered = { after: state.forgotten.last, last: state.tail };
+  const own = keys.filter(({ partition, id }) => partition === state.partition && isIn(id, remembered));
+  const existing = new Set<ItemKey>(await new PartitionReader(store.keyspace, state).existing(own));
+  const ids = own.filter((key) => !existing.has(key)).map(({ id }) => id);
+  for (const some of chunksOf(ids, IDS_PER_STEP)) await store.step(state, 'note', { ids: some, unnoted: 0 });
+}
