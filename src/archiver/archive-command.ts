@@ -16,8 +16,8 @@ import { isRefusal, reasonOf } from '../redis/connection/faults.ts';
 import { lostVersionsNote } from '../redis/data/data-loss.ts';
 import { loadArchiverConfig } from './archiver-config.ts';
 import { Archiver } from './archiver.ts';
-import { connectToRedis, UNOBSERVED } from './connect-archiver.ts';
-import { type Context, counted, LIMITS } from './context.ts';
+import { connectToRedis, type RedisConnection, UNOBSERVED } from './connect-archiver.ts';
+import { type Context, counted, LIMITS, type Limits } from './context.ts';
 import { HAND_OVER_MS } from './site/hand-over.ts';
 import { repair } from './repair.ts';
 
@@ -44,6 +44,10 @@ export type CommandDeps = {
   readonly say: (line: string) => void;
   /** How long to wait for an old site that is silent. Only tests set it. */
   readonly handOverMs?: number;
+  /** The simulation sets these three. */
+  readonly openFiles?: typeof openArchiveFiles;
+  readonly connect?: (...args: Parameters<typeof connectToRedis>) => Pick<RedisConnection, 'store' | 'close'>;
+  readonly limits?: Limits;
 };
 
 /** Longer than a failover. */
@@ -87,10 +91,11 @@ export async function runArchiveCommand(args: readonly string[], given: CommandD
       'ARCHIVE_URL is unset: name a folder or a bucket. If you use "up --keep DIR", add --data DIR',
     );
   await using undo = new AsyncDisposableStack();
-  const files = undo.adopt(await openArchiveFiles(settings.ARCHIVE_URL, settings), (opened) => opened.close());
+  const { openFiles = openArchiveFiles } = deps;
+  const files = undo.adopt(await openFiles(settings.ARCHIVE_URL, settings), (opened) => opened.close());
   if (command === 'verify') return await verify(files, deps);
   if (command === 'copy') {
-    const target = undo.adopt(await openArchiveFiles(placeIn(place ?? ''), settings), (opened) => opened.close());
+    const target = undo.adopt(await openFiles(placeIn(place ?? ''), settings), (opened) => opened.close());
     const { copied } = await copyArchive(files, target, showProgress(deps));
     deps.say(`Copied ${counted(copied, 'file')}. ${target.place} has the whole archive.`);
     return 0;
@@ -188,10 +193,10 @@ async function patiently<T>(work: () => Promise<T>): Promise<T> {
 
 async function openContext(
   files: FileStore,
-  { env, readFile, say }: CommandDeps,
+  { env, readFile, say, connect = connectToRedis, limits = LIMITS }: CommandDeps,
   undo: AsyncDisposableStack,
 ): Promise<Context> {
-  const redis = connectToRedis(loadArchiverConfig(env, readFile), files, UNOBSERVED);
+  const redis = connect(loadArchiverConfig(env, readFile), files, UNOBSERVED);
   undo.defer(() => redis.close());
   const store = await retryUntil(
     performance.now() + PATIENCE_MS,
@@ -208,7 +213,7 @@ async function openContext(
     caughtUp: (items: number) => say(`Redis got ${items} items from the archive.`),
     noticed: (_level: string, text: string) => say(text),
   };
-  return { files, store, limits: LIMITS, observer };
+  return { files, store, limits, observer };
 }
 
 const megabytes = (bytes: number): string => `${(bytes / 1_000_000).toFixed(1)} MB`;

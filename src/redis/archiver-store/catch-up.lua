@@ -18,7 +18,7 @@ function catchUp.erase(keys, call)
       redis.call('HDEL', index, digest)
       redis.call('XDEL', keys.items, id)
       redis.call('HINCRBY', keys.counts, 'deleted', 1)
-      setCount(keys, 'erasedAgainMs', nowMs())
+      setCount(keys, 'erasedAgainMs', serverMs())
     end
     redis.call('SADD', keys.sweep, id)
   end

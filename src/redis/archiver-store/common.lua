@@ -99,10 +99,5 @@ local function writeSetup(keys, call)
   return 1
 end
 
-local function nowMs()
-  local time = redis.call('TIME')
-  return time[1] * 1000 + math.floor(time[2] / 1000)
-end
-
 -- It never goes back, whatever the clock does.
-local function noteCurrent(keys, atLeastMs) setCount(keys, 'currentMs', math.max(nowMs(), countOf(keys, 'currentMs'), atLeastMs)) end
+local function noteCurrent(keys, atLeastMs) setCount(keys, 'currentMs', math.max(serverMs(), countOf(keys, 'currentMs'), atLeastMs)) end

@@ -116,7 +116,8 @@ export function stateIn(
     erasures,
     counts: { deleted, duplicates, replayed, expired: Math.max(0, saved - deleted - stored - archived) },
     meta: hashIn(meta),
-    unlistedErasures,
+    // Redis returns them in a random order, and the same state should give the same file.
+    unlistedErasures: unlistedErasures.toSorted(),
     unlistedDigests: description[11] ?? [],
     subscriptions: subscriptionsIn(subscriptions),
     versions: Object.fromEntries(

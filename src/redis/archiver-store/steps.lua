@@ -58,7 +58,7 @@ local function describe(keys, call, status)
     needsSetup and { setupStampOf(keys), redis.call('HGETALL', keys.setup.entries) } or false,
     keys.setup and call.isForJournal and keptVersionsIn(keys) or {},
     call.isForJournal and redis.call('SRANDMEMBER', keys.digests, MAX_ERASED) or {},
-    nowMs(),
+    serverMs(),
   }
 end
 
@@ -84,7 +84,7 @@ end
 -- It needs no state, because it matters most when there is none. An empty Redis stays empty.
 local function report(keys, call)
   if redis.call('EXISTS', keys.meta) == 0 or #call.texts == 0 then return redis.call('HDEL', keys.counts, 'problems') end
-  return redis.call('HSET', keys.counts, 'problems', cjson.encode({ atMs = nowMs(), texts = call.texts }))
+  return redis.call('HSET', keys.counts, 'problems', cjson.encode({ atMs = serverMs(), texts = call.texts }))
 end
 
 function steps.journaled(keys, call)
@@ -111,17 +111,17 @@ function steps.addToMeta(keys, call)
   return 1
 end
 
-local function noteRelief(keys) setCount(keys, 'relieved', nowMs()) end
+local function noteRelief(keys) setCount(keys, 'relieved', serverMs()) end
 
 local function dropClaim(keys) redis.call('HDEL', keys.counts, 'claimedBy', 'claimedMs') end
 
 -- Takes or renews the claim on the segment that begins at `call.after`. A clock that was ahead must not make one last.
 function steps.claim(keys, call)
   if markOf(keys, 'sealed') ~= call.after then return 0 end
-  local isClaimed = math.abs(nowMs() - countOf(keys, 'claimedMs')) < call.forMs
+  local isClaimed = math.abs(serverMs() - countOf(keys, 'claimedMs')) < call.forMs
   if isClaimed and not call.isForced and redis.call('HGET', keys.counts, 'claimedBy') ~= call.owner then return 0 end
   redis.call('HSET', keys.counts, 'claimedBy', call.owner)
-  setCount(keys, 'claimedMs', nowMs())
+  setCount(keys, 'claimedMs', serverMs())
   if call.makesRoom then noteRelief(keys) end
   return 1
 end
@@ -150,7 +150,7 @@ end
 
 function steps.raiseVersion(keys)
   raiseVersion(keys, TRIMMED_VERSION)
-  redis.call('HSETNX', keys.counts, 'raised', string.format('%.0f', nowMs()))
+  redis.call('HSETNX', keys.counts, 'raised', string.format('%.0f', serverMs()))
   noteRelief(keys)
   return 1
 end
@@ -158,7 +158,7 @@ end
 -- Only a segment that the catalog of this very master has. Its size limits how long this takes.
 function steps.trim(keys, call)
   local raisedMs = redis.call('HGET', keys.counts, 'raised')
-  if not raisedMs or math.abs(nowMs() - raisedMs) < OLD_INSTANCES_END_MS then return 0 end
+  if not raisedMs or math.abs(serverMs() - raisedMs) < OLD_INSTANCES_END_MS then return 0 end
   if not redis.call('ZSCORE', keys.catalog, call.member) then return 0 end
   raiseVersion(keys, COMPRESSED_VERSION)
   -- Entries can remain for a moment after they have expired. They do not count as archived.

@@ -1,8 +1,10 @@
-// Gives a script the functions of ids.lua.
+// Gives a script the functions of ids.lua and server-time.lua.
 import { readFileSync } from 'node:fs';
 
-const IDS = readFileSync(new URL('ids.lua', import.meta.url), 'utf8');
+const SHARED = ['ids.lua', 'server-time.lua']
+  .map((name) => readFileSync(new URL(name, import.meta.url), 'utf8'))
+  .join('\n');
 /** Its flags must stay in the first line. */
 const HEADER = /^(?:#!.*\n)?(?:--.*\n)*/;
 
-export const withIds = (script: string): string => script.replace(HEADER, (header) => `${header}\n${IDS}`);
+export const withIds = (script: string): string => script.replace(HEADER, (header) => `${header}\n${SHARED}`);

@@ -14,8 +14,7 @@
 
 local logs, given, calls, batch, maxWaiting, clock = ARGV[1], ARGV[2], ARGV[3], ARGV[4], tonumber(ARGV[5]), ARGV[6]
 
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local now = serverMs()
 
 -- One budget for the whole script. A command costs 1, and so do an element of a list and a kilobyte of a log entry. When it is
 -- used up, no further call begins, and loops stop where the next script can continue.

@@ -47,8 +47,8 @@ end
 
 -- Before its first note, notes.lua assumes that all erased items are older than now. After a failover, an id can be newer.
 local function markIfAhead()
-  local ms, time = id:match('%d+'), redis.call('TIME')
-  local knownMs = math.max(time[1] * 1000 + math.floor(time[2] / 1000), tonumber(redis.call('HGET', counts, 'erasedMs') or 0))
+  local ms = id:match('%d+')
+  local knownMs = math.max(serverMs(), tonumber(redis.call('HGET', counts, 'erasedMs') or 0))
   if tonumber(ms) > knownMs then redis.call('HSET', counts, 'erasedMs', ms) end
 end
 

@@ -33,7 +33,7 @@ local UNKNOWN = ' '
 if redis.call('EXISTS', lock) == 1 then return redis.error_reply('TRYAGAIN the partition is being moved') end
 
 -- The earlier of two clocks: a single wrong one must not remove contents too soon.
-local first = math.min(nowMs, redis.call('TIME')[1] * 1000) - retentionMs
+local first = math.min(nowMs, math.floor(serverMs() / 1000) * 1000) - retentionMs
 local firstKept = string.format('%.0f-0', first)
 
 local function expireArchived()

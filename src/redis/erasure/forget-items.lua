@@ -39,7 +39,7 @@ local moving, archive, expired, forgettable, forgotten, unfiled, unindexed, walk
 if moving or not expired then return 0 end
 
 -- The earlier of two clocks: a single wrong one must not forget items too soon.
-local now = math.min(nowMs, redis.call('TIME')[1] * 1000)
+local now = math.min(nowMs, math.floor(serverMs() / 1000) * 1000)
 
 local function hasPaused()
   local saved, deleted, gone = unpack(redis.call('HMGET', counts, 'saved', 'deleted', 'forgottenItems'))

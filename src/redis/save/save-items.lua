@@ -105,8 +105,7 @@ end
 local function nextId()
   if not clockMs then
     setClock(redis.call('HGET', clock, 'clock') or '0-0')
-    local time = redis.call('TIME')
-    local nowMs = time[1] * 1000 + math.floor(time[2] / 1000)
+    local nowMs = serverMs()
     if nowMs > clockMs then clockMs, clockSeq = nowMs, -1 end
   end
   clockSeq = clockSeq + 1
