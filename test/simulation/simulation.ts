@@ -1,0 +1,16 @@
+// What the command needs of a simulation. Each seed belongs to one of them.
+import type { RedisServer } from './redis-server.ts';
+import type { Detail, Story } from './story.ts';
+
+/** Plain data, so that it can shrink and be saved. */
+export type AnyPlan = { readonly seed: number; readonly events: readonly unknown[] };
+
+export type Simulation<Plan extends AnyPlan = AnyPlan> = {
+  readonly name: string;
+  planOf(seed: number): Plan;
+  play(plan: Plan, server: RedisServer, detail: Detail): Promise<Story>;
+  /** Plans with a smaller deployment or simpler events, for shrinking. */
+  simpler(plan: Plan): readonly Plan[];
+  /** Names in `Story.counts`. A long run fails if it never reaches one of them. */
+  readonly rarePaths: readonly string[];
+};
