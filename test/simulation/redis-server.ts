@@ -35,7 +35,7 @@ export class RedisServer implements Disposable {
       rmSync(dir, { recursive: true, force: true });
     };
     process.once('exit', stop);
-    await waitFor('the Redis of the simulation', () => existsSync(path));
+    await waitFor(() => existsSync(path), { what: 'the Redis of the simulation' });
     const client = new Redis({ path });
     // The socket exists a moment before the server listens.
     client.on('error', () => {});

@@ -51,13 +51,20 @@ class Timer {
   readonly unref = (): this => this;
 }
 
+const timerOf =
+  (repeats: boolean) =>
+  (run: (...args: unknown[]) => void, ms = 0, ...args: unknown[]): Timer =>
+    new Timer(() => run(...args), ms, repeats);
+
+const randomBytes = (length: number): Buffer => Buffer.from(Array.from({ length }, () => 256 * random.next()));
+const randomUUID = (): string =>
+  randomBytes(16)
+    .toString('hex')
+    .replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+
 function install(): void {
   const realClear = clearTimeout;
   const clear = (timer?: NodeJS.Timeout | Timer): void => (timer instanceof Timer ? timer.clear() : realClear(timer));
-  const timerOf =
-    (repeats: boolean) =>
-    (run: (...args: unknown[]) => void, ms = 0, ...args: unknown[]): Timer =>
-      new Timer(() => run(...args), ms, repeats);
   class VirtualDate extends Date {
     constructor(time: number | string = wallMs()) {
       super(time);
@@ -82,11 +89,6 @@ function install(): void {
   });
 
   Math.random = () => random.next();
-  const randomBytes = (length: number): Buffer => Buffer.from(Array.from({ length }, () => 256 * random.next()));
-  const randomUUID = (): string =>
-    randomBytes(16)
-      .toString('hex')
-      .replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
   Object.assign(crypto, { randomBytes, randomUUID });
   syncBuiltinESMExports();
 }

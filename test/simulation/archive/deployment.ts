@@ -1,0 +1,179 @@
+// The parts of a simulated installation: Redis, the files, an instance, and the archivers and commands that run.
+import { runArchiveCommand } from '../../../src/archiver/archive-command.ts';
+import { Archiver } from '../../../src/archiver/archiver.ts';
+import { type ArchiverObserver, LIMITS, type Limits } from '../../../src/archiver/context.ts';
+import { ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
+import { archiveKeys, countsKey, indexKey, itemsKey, StoredKeyspace } from '../../../src/redis/data/keys.ts';
+import { Actor, type Call, type Surroundings, UNOBSERVED } from '../actor.ts';
+import type { RedisServer } from '../redis-server.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { type Detail, Story } from '../story.ts';
+import { beginVirtualTime } from '../virtual-time.ts';
+import { type Disk, filesOf, type SegmentName, segmentNamed } from './disk.ts';
+import { Instance } from './instance.ts';
+import { type Item, Ledger } from './ledger.ts';
+import type { Plan } from './plan.ts';
+
+export const PREFIX = 'a:';
+const BUCKETS = 2;
+const MB = 1024 * 1024;
+
+/** `role` is `A`, `B` or `C` for an archiver, or the name of a command. */
+export type Process = { readonly role: string; readonly actor: Actor; archiver?: Archiver; onKill?: () => void };
+export type CommandResult = { readonly code: number; readonly lines: readonly string[]; readonly isDisturbed: boolean };
+
+type InstanceOptions = { readonly prefix?: string; readonly disk?: () => Disk; readonly isDirect?: boolean };
+
+export class Deployment implements Surroundings {
+  readonly plan: Plan;
+  readonly seed: number;
+  readonly scheduler: Scheduler;
+  readonly server: RedisServer;
+  readonly story: Story;
+  readonly ledger: Ledger;
+  readonly limits: Limits;
+  readonly partitions: readonly number[];
+  readonly instance: Instance;
+  readonly processes = new Set<Process>();
+  /** The names of the segments that are missing on purpose. */
+  readonly vanished = new Set<string>();
+  readonly arrive: (call: Call) => Promise<void>;
+  disk: Disk = new Map();
+  /** Whether Redis is above the share at which contents leave it. */
+  isShort = false;
+  readonly #starts = new Map<string, number>();
+
+  constructor(plan: Plan, server: RedisServer, detail: Detail, arrive: (call: Call) => Promise<void>) {
+    this.plan = plan;
+    this.seed = plan.seed;
+    this.server = server;
+    this.arrive = arrive;
+    this.scheduler = beginVirtualTime(plan.seed);
+    this.story = new Story(this.scheduler, detail);
+    this.ledger = new Ledger(plan, this.story);
+    this.limits = { ...LIMITS, ...plan.limits };
+    this.partitions = [...Array.from({ length: plan.partitions }).keys()];
+    this.instance = this.newInstance('instance', { isDirect: true });
+  }
+
+  latencyMsOf(kind: string, isRedis: boolean): number {
+    if (isRedis) return this.plan.redisMs;
+    return kind.startsWith('stat') ? this.plan.filesMs / 10 : this.plan.filesMs;
+  }
+
+  memoryInfo(): string {
+    return `used_memory:${(this.isShort ? 600 : 100) * MB}\r\nmaxmemory:${1_000 * MB}\r\n`;
+  }
+
+  get keyspace(): StoredKeyspace {
+    return this.instance.actor.shards.keyspace as StoredKeyspace;
+  }
+
+  counts(partition: number, ...fields: string[]): Promise<(string | null)[]> {
+    return this.server.client.hmget(countsKey(this.keyspace, partition), ...fields);
+  }
+
+  async catalog(partition: number): Promise<SegmentName[]> {
+    const members = await this.server.client.zrange(archiveKeys(this.keyspace, partition).catalog, '0', '-1');
+    return members.map((member) => segmentNamed(`items/00${partition}/${member.split(' ')[0]}`));
+  }
+
+  async indexed(partition: number): Promise<string[]> {
+    const keys = Array.from({ length: BUCKETS }, (_, bucket) => indexKey(this.keyspace, partition, bucket));
+    return (await Promise.all(keys.map((key) => this.server.client.hvals(key)))).flat();
+  }
+
+  /** The id of the first entry of a log from this id on. `(ID` begins after it. */
+  async firstEntry(partition: number, from: string): Promise<string | undefined> {
+    return (await this.server.client.xrange(itemsKey(this.keyspace, partition), from, '+', 'COUNT', 1))[0]?.[0];
+  }
+
+  fileWith({ id }: Item): string | undefined {
+    return this.disk.entries().find(([, { ids }]) => ids.has(id))?.[0];
+  }
+
+  newInstance(
+    name: string,
+    { prefix = PREFIX, disk = () => this.disk, isDirect = false }: InstanceOptions = {},
+  ): Instance {
+    const keyspace = new StoredKeyspace(prefix);
+    keyspace.layout = { partitions: this.plan.partitions, buckets: BUCKETS };
+    const actor = new Actor(this, name, keyspace, isDirect);
+    return new Instance(actor, filesOf(actor, { disk, isFolder: this.plan.isFolder && !isDirect }));
+  }
+
+  /** A process with scheduled calls. Remove it from `processes` when it ends. */
+  start(role: string): Process & { readonly instance: Instance } {
+    const number = (this.#starts.get(role) ?? 0) + 1;
+    this.#starts.set(role, number);
+    const instance = this.newInstance(`${role}${number}`);
+    const process = { role, actor: instance.actor, instance };
+    this.processes.add(process);
+    this.say(process, 'starts');
+    return process;
+  }
+
+  say({ actor }: Process, text: string): void {
+    this.story.note(`${actor.name.padEnd(8)} ${text}`);
+  }
+
+  kill(process: Process): void {
+    this.say(process, 'is killed');
+    process.actor.isDead = true;
+    void process.archiver?.close();
+    this.processes.delete(process);
+  }
+
+  get archiverRoles(): string[] {
+    return ['A', 'B', 'C'].slice(0, this.plan.archivers);
+  }
+
+  startArchiver(role: string): void {
+    if (this.processes.values().some((process) => process.role === role)) return;
+    const process = this.start(role);
+    const { story, limits } = this;
+    const observer: ArchiverObserver = {
+      journaled() {},
+      sealed() {},
+      trimmed() {},
+      caughtUp: () => story.count('an archiver catches up'),
+      sealedInVain: () => story.count('a seal loses a race'),
+      rewritten: (_, why) => story.count(`a segment is written again for ${why}`),
+      noticed: (_, text) => this.say(process, `says: ${text}`),
+    };
+    const store = new ArchiverStore(process.actor.shards, UNOBSERVED);
+    const archiver = new Archiver({ files: process.instance.files, store, limits, observer }, { rebuilds: false });
+    const failures = new Map<string, string | undefined>();
+    (process.archiver = archiver).start((job, error) => {
+      if (error !== null && error.message !== failures.get(job)) this.say(process, `${job} fails: ${error.message}`);
+      if (error instanceof TypeError || error?.name === 'ReplyError') story.violate('unexpected-error', error.message);
+      failures.set(job, error?.message);
+    });
+  }
+
+  /** `archive ARGS`, as an operator runs it. It never resolves if its process is killed. */
+  async command(args: readonly string[], onKill?: () => void): Promise<CommandResult> {
+    const process = Object.assign(this.start(args[0] ?? ''), onKill && { onKill });
+    const lines: string[] = [];
+    const say = (line: string): void => {
+      lines.push(line);
+      this.say(process, `says: ${line}`);
+    };
+    const code = await runArchiveCommand(args, {
+      env: { ARCHIVE_URL: '/archive', REDIS_URL: 'redis://unused' },
+      readFile: () => '',
+      say,
+      openFiles: async () => process.instance.files,
+      connect: () => ({
+        store: async () => new ArchiverStore(process.actor.shards, UNOBSERVED),
+        close: async () => {},
+      }),
+      limits: this.limits,
+    }).catch((error: Error) => {
+      say(error.message);
+      return 1;
+    });
+    this.processes.delete(process);
+    return { code, lines, isDisturbed: process.actor.isDisturbed };
+  }
+}

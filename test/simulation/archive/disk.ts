@@ -1,0 +1,98 @@
+// The files of an archive in memory. It reads them by docs/reference/file-formats.md, and not with the code of the product.
+import { zstdDecompressSync } from 'node:zlib';
+import { missing } from '../../../src/files/errors.ts';
+import type { FileStore } from '../../../src/files/file-store.ts';
+import type { Actor } from '../actor.ts';
+import { wallMs } from '../virtual-time.ts';
+
+type Frame = { readonly at: number; readonly length: number };
+type Table = {
+  readonly blocks: readonly Frame[];
+  readonly about: { readonly parts?: readonly { partition: number; last: string; currentMs?: number }[] } | null;
+};
+
+export type DiskFile = {
+  readonly bytes: Buffer;
+  /** Of the items whose contents it has. */
+  readonly ids: ReadonlySet<string>;
+  /** Of a journal file. */
+  readonly parts: NonNullable<NonNullable<Table['about']>['parts']>;
+  readonly writer: string;
+  readonly arrivedMs: number;
+};
+/** By name. */
+export type Disk = Map<string, DiskFile>;
+
+const FOOTER_BYTES = 12;
+const FRAME_HEADER_BYTES = 8;
+
+function fileOf(name: string, bytes: Buffer, writer: string): DiskFile {
+  const file = { bytes, writer, arrivedMs: wallMs() };
+  if (!/^(items|journal)\//.test(name)) return { ...file, ids: new Set(), parts: [] };
+  const textOf = ({ at, length }: Frame): string => zstdDecompressSync(bytes.subarray(at, at + length)).toString();
+  const length = bytes.readUInt32LE(bytes.length - FOOTER_BYTES);
+  const table = JSON.parse(textOf({ at: bytes.length - FOOTER_BYTES - FRAME_HEADER_BYTES - length, length })) as Table;
+  const lines = table.blocks.flatMap((block) => textOf(block).split('\n').slice(0, -1));
+  const ids = new Set(lines.map((line) => (JSON.parse(line) as { id: string }).id));
+  return { ...file, ids, parts: table.about?.parts ?? [] };
+}
+
+/** The same files, as if they had been written now. */
+export const copyOf = (disk: Disk): Disk =>
+  new Map([...disk].map(([name, file]) => [name, { ...file, arrivedMs: wallMs() }]));
+
+/** Ids compare like these numbers. An item's id has its partition as a third part. */
+export function rankOf(id: string): bigint {
+  const [ms = '0', seq = '0'] = id.split('-');
+  return BigInt(ms) * 1_000_000n + BigInt(seq);
+}
+
+export type SegmentName = {
+  readonly name: string;
+  readonly after: bigint;
+  readonly last: bigint;
+  readonly version: number;
+};
+
+export function segmentNamed(name: string): SegmentName {
+  const [last = '', after = '', version = ''] = name.slice(name.lastIndexOf('/') + 1).split('_');
+  return { name, after: rankOf(after), last: rankOf(last), version: Number(version.slice(1)) };
+}
+
+type FilesOptions = {
+  /** The disk at the time of the call. */
+  readonly disk: () => Disk;
+  /** A folder reads the names first, and then looks at each file. A bucket lists them in one request. */
+  readonly isFolder: boolean;
+  /** Comes before the kind of each call. */
+  readonly prefix?: string;
+};
+
+export function filesOf(actor: Actor, { disk, isFolder, prefix = '' }: FilesOptions): FileStore {
+  const call = <T>(verb: string, name: string, effect: () => T): Promise<T> =>
+    actor.call(`${prefix}${verb}:${name.split('/')[0]?.replace('archive.json', 'label')}`, name, effect);
+  const noun = 'the archive';
+  return {
+    place: `${prefix}archive`,
+    noun,
+    write: (name, bytes) => call('write', name, () => void disk().set(name, fileOf(name, bytes, actor.name))),
+    remove: (name) => call('remove', name, () => void disk().delete(name)),
+    read: (name, at, length) =>
+      call('read', name, () => {
+        const file = disk().get(name);
+        if (file === undefined) throw missing(name, noun);
+        return file.bytes.subarray(at, at + length);
+      }),
+    async *list(folder, after = '') {
+      const listing = () =>
+        [...disk()]
+          .filter(([name]) => name.startsWith(`${folder}/`) && name > after)
+          .map(([name, { bytes }]) => ({ name, size: bytes.length }))
+          .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+      for (const file of await call('list', folder, listing))
+        if (!isFolder || (await call('stat', file.name, () => disk().has(file.name)))) yield file;
+    },
+    diskSpace: async () => null,
+    close() {},
+  };
+}

@@ -1,0 +1,118 @@
+// Performs the calls of the processes, and lets each fault of a plan meet the next call of its kind.
+import { FileError } from '../../../src/files/errors.ts';
+import type { Call } from '../actor.ts';
+import type { Deployment } from './deployment.ts';
+import type { Action, Fault } from './plan.ts';
+
+type FaultsDeps = {
+  readonly apply: (action: Action) => Promise<void>;
+  /** Whether the master has lost its replicas, so that a failover will take back what it does now. */
+  readonly isUnconfirmed: () => boolean;
+  /** Checks the invariants after a call. */
+  readonly performed: (call: Call) => Promise<void>;
+};
+
+/** The calls that a story shows unless it shows all. */
+const CHANGES = /^(copy-)?(write|remove):(?!filters)|^list:items|^step:(?!state|claim|release|journaled|report)/;
+
+export class Faults {
+  /** When the last fault that has begun will end. */
+  endMs = 0;
+  #waiting: Fault[] = [];
+  readonly #at: Deployment;
+  readonly #deps: FaultsDeps;
+
+  constructor(deployment: Deployment, deps: FaultsDeps) {
+    this.#at = deployment;
+    this.#deps = deps;
+  }
+
+  add(fault: Fault): void {
+    this.#waiting.push(fault);
+  }
+
+  clear(): void {
+    this.#waiting = [];
+  }
+
+  lastFor(ms: number): void {
+    this.endMs = Math.max(this.endMs, this.#at.scheduler.nowMs + ms);
+  }
+
+  async arrive(call: Call): Promise<void> {
+    const { actor, kind } = call;
+    const fits = ({ on, of = '' }: Fault): boolean => kind.startsWith(on) && actor.name.startsWith(of);
+    const index = call.hasMetFault ? -1 : this.#waiting.findIndex(fits);
+    const [fault] = index < 0 ? [] : this.#waiting.splice(index, 1);
+    if (fault !== undefined && (await this.#meet(call, fault))) return;
+    const outcome = await this.#perform(call);
+    if (this.#deps.isUnconfirmed() && kind.startsWith('step:')) actor.isBlocked = true;
+    else actor.answer(call, outcome);
+  }
+
+  /** Returns whether the fault has taken the call. */
+  async #meet(call: Call, { do: wanted, ms, meanwhile = [] }: Fault): Promise<boolean> {
+    const { scheduler, story } = this.#at;
+    const { actor, isRedis } = call;
+    // A single call can be slow or late only at the files. Redis closes a silent connection.
+    const kind = isRedis && wanted === 'slow' ? 'pause' : isRedis && wanted === 'late' ? 'lost reply' : wanted;
+    call.hasMetFault = true;
+    this.lastFor(ms);
+    story.count(`fault ${kind}`);
+    story.note(`== ${kind} ${ms} ms: ${actor.name} at ${call.kind} ${isRedis ? '' : call.name}`);
+    for (const action of meanwhile) scheduler.after(action.afterMs, () => this.#deps.apply(action));
+    if (kind === 'failover') await this.#deps.apply({ do: 'failover', ms });
+    if (kind === 'nothing' || kind === 'failover') return false;
+
+    if (kind === 'pause') actor.pausedUntilMs = scheduler.nowMs + ms;
+    if (kind === 'lost reply' || kind === 'crash after') await this.#perform(call);
+    if (kind === 'late') scheduler.after(ms, this.#lateAt(call));
+    if (kind === 'pause' || kind === 'slow') actor.putOff(call, scheduler.nowMs + ms);
+    else if (kind === 'crash' || kind === 'crash after') this.#crash(call, ms);
+    else if (isRedis) actor.dropConnection();
+    else {
+      actor.isDisturbed = true;
+      call.result.reject(new FileError('unavailable', `the archive cannot ${call.kind}`));
+    }
+    return true;
+  }
+
+  /** A request that has timed out reaches the files later, unless they were replaced meanwhile. */
+  #lateAt(call: Call): () => unknown {
+    const { disk } = this.#at;
+    return () => disk === this.#at.disk && this.#perform(call);
+  }
+
+  #crash({ actor }: Call, downMs: number): void {
+    const process = this.#at.processes.values().find((one) => one.actor === actor);
+    if (process === undefined) return;
+    this.#at.kill(process);
+    process.onKill?.();
+    if (process.archiver !== undefined) this.#at.scheduler.after(downMs, () => this.#at.startArchiver(process.role));
+  }
+
+  async #perform(call: Call): Promise<PromiseSettledResult<unknown>> {
+    const { story } = this.#at;
+    const { actor, kind, name } = call;
+    const [outcome] = await Promise.allSettled([(async () => call.effect())()]);
+    story.count(kind);
+    story.mark(`${actor.name} ${kind} ${name}`);
+    if (kind.startsWith('step:') && outcome.status === 'fulfilled' && String(outcome.value) === 'refused')
+      story.count('Redis refuses a step');
+    if (story.detail === 'all' || (story.detail === 'changes' && CHANGES.test(kind)))
+      story.show(`${actor.name.padEnd(8)} ${kind} ${describe(call, outcome)}`);
+    await this.#deps.performed(call);
+    return outcome;
+  }
+}
+
+const NOISE = new Set(['keys', 'meta', 'counts', 'archive', 'fields', 'saved']);
+
+function describe({ kind, name }: Call, outcome: PromiseSettledResult<unknown>): string {
+  if (outcome.status === 'rejected')
+    return `${kind.startsWith('step:') ? '' : name} -> ${(outcome.reason as Error).message}`;
+  if (kind.startsWith('list:')) return `-> ${(outcome.value as { name: string }[]).map((file) => file.name).join(' ')}`;
+  if (!kind.startsWith('step:')) return name;
+  const args = JSON.stringify(JSON.parse(name), (key, value: unknown) => (NOISE.has(key) ? undefined : value));
+  return `${args.replaceAll('"', '').replaceAll(/\b[0-9a-f]{32,},/g, '')} -> ${String(outcome.value).slice(0, 24)}`;
+}

@@ -1,0 +1,126 @@
+// What an instance does with Redis and the archive, by the real scripts and readers. A script is atomic, so it needs no scheduling.
+import type { FileStore } from '../../../src/files/file-store.ts';
+import { identityOf, NO_DETAILS } from '../../../src/items/content.ts';
+import { formatItemId, type ItemPosition, parseItemId } from '../../../src/items/log-id.ts';
+import { DATA_VERSION, metaOf } from '../../../src/redis/data/data-version.ts';
+import { metaKey, partitionOf, type StoredKeyspace } from '../../../src/redis/data/keys.ts';
+import { allPartitions } from '../../../src/redis/data/shards.ts';
+import { RedisDeliveries } from '../../../src/redis/deliver/deliveries.ts';
+import { ContentExpiry } from '../../../src/redis/erasure/content-expiry.ts';
+import { Forgetting } from '../../../src/redis/erasure/forgetting.ts';
+import { RedisItemErasure } from '../../../src/redis/erasure/item-erasure.ts';
+import { RedisItemStore } from '../../../src/redis/read/item-store.ts';
+import { openArchive } from '../../../src/redis/read-through/open-archive.ts';
+import { decisionIn, SAVE_SCRIPT, saveCall, type SaveReply } from '../../../src/redis/save/save-script.ts';
+import { ConfirmedScript } from '../../../src/redis/confirm/confirmed-script.ts';
+import type { AttemptResult, Subscription } from '../../../src/subscriptions/deliveries.ts';
+import { type Actor, UNOBSERVED } from '../actor.ts';
+
+export type Saved = { readonly kind: string; readonly id: string | null };
+
+/** So that most listings have several. */
+const PAGE_ITEMS = 7;
+const SUBSCRIPTION: Subscription = { name: 'billing', from: 'beginning' };
+export const LEASE_MS = 1_500;
+const RESULTS: Readonly<Record<'done' | 'park' | 'retry', AttemptResult>> = {
+  done: { verdict: 'done' },
+  park: { verdict: 'park', reason: 'rejected' },
+  retry: { verdict: 'retry', afterMs: LEASE_MS, reason: 'HTTP 500' },
+};
+
+/** It keeps no cache between two calls, so that each reads what is stored. */
+export class Instance {
+  readonly actor: Actor;
+  readonly files: FileStore;
+  readonly #script = new ConfirmedScript(SAVE_SCRIPT, UNOBSERVED);
+
+  constructor(actor: Actor, files: FileStore) {
+    this.actor = actor;
+    this.files = files;
+  }
+
+  /** Gives an empty Redis its layout. */
+  async prepare(): Promise<void> {
+    const { redis, shards } = this.actor;
+    const keyspace = shards.keyspace as StoredKeyspace;
+    for (const key of allPartitions(keyspace).map((partition) => metaKey(keyspace, partition)))
+      if ((await redis.hget(key, 'version')) === null) await redis.hset(key, metaOf(keyspace, DATA_VERSION));
+  }
+
+  /** With its lock held. The simulation of saves has the queue and the locks. */
+  async save(text: string): Promise<Saved> {
+    const { redis, shards } = this.actor;
+    const item = { content: { kind: 'string', text }, details: NO_DETAILS } as const;
+    const identity = identityOf(item, 'shop');
+    const command = { identity, item, claims: [{ token: 'token', isIdempotencyKey: false, source: 'shop' }] };
+    const call = saveCall([{ command, packed: null, lockKey: 'lock', lockValue: 'ours' }], shards, () => true);
+    const [, result] = await Promise.all([
+      redis.set('lock', 'ours'),
+      this.#script.run(shards.shardOf(0).commits, call),
+    ]);
+    if (result.kind !== 'confirmed') return { kind: result.reason, id: null };
+    const [reply] = result.reply as [SaveReply];
+    const decision = decisionIn(reply, command, partitionOf(shards.keyspace, identity));
+    return { kind: decision.kind, id: 'position' in decision ? formatItemId(decision.position) : null };
+  }
+
+  erase(id: string): Promise<string> {
+    const deps = {
+      shards: this.actor.shards,
+      observer: UNOBSERVED,
+      deadlineMs: 1,
+      trimmedKeys: this.#open().trimmedKeys,
+    };
+    return new RedisItemErasure(deps).erase(parseItemId(id) as ItemPosition);
+  }
+
+  async expire(retentionMs: number, forgetMs: number): Promise<void> {
+    const { shards } = this.actor;
+    const expiry = new ContentExpiry(shards, retentionMs, () => {}, this.#open().trimmedKeys);
+    while (await expiry.expireSome());
+    if (forgetMs === 0) return;
+    const forgetting = new Forgetting(shards, forgetMs);
+    while (await forgetting.forgetSome());
+  }
+
+  /** All pages of `GET /v1/items`, as ids and contents. */
+  async list(): Promise<[id: string, text: string][]> {
+    const { items } = this.#open();
+    const found: [string, string][] = [];
+    for (let page = await items.list('asc', PAGE_ITEMS); ; page = await items.list(page.next, PAGE_ITEMS)) {
+      for (const { id, content } of page.items) found.push([id, content.text]);
+      if (page.next === null) return found;
+    }
+  }
+
+  /** One pull and its report. Returns the ids. With the verdict `none`, their leases end by themselves. */
+  async consume(max: number, verdict: keyof typeof RESULTS | 'none'): Promise<string[]> {
+    const deliveries = this.#deliveries();
+    try {
+      await deliveries.create(SUBSCRIPTION);
+      const taken = await deliveries.take(SUBSCRIPTION, { max, leaseMs: LEASE_MS, waitMs: 0 });
+      const settlements = verdict === 'none' ? [] : taken.map(({ attempt }) => ({ attempt, ...RESULTS[verdict] }));
+      if (settlements.length > 0) await deliveries.settle(SUBSCRIPTION, settlements);
+      return taken.map(({ item }) => item.id);
+    } finally {
+      deliveries.close();
+    }
+  }
+
+  async retryParked(): Promise<void> {
+    const deliveries = this.#deliveries();
+    await deliveries.create(SUBSCRIPTION);
+    await deliveries.retryParked(SUBSCRIPTION.name, 'all');
+    deliveries.close();
+  }
+
+  #deliveries(): RedisDeliveries {
+    const { items, logReader: log } = this.#open();
+    return new RedisDeliveries({ shards: this.actor.shards, observer: UNOBSERVED, items, log, deadlineMs: 0 });
+  }
+
+  #open() {
+    const archive = openArchive(this.actor.shards, this.files, UNOBSERVED);
+    return { ...archive, items: new RedisItemStore(this.actor.shards, archive.logs, 0) };
+  }
+}

@@ -1,0 +1,173 @@
+// The checks of a run. docs/internals/fault-tests.md lists their names.
+import { Archiver } from '../../../src/archiver/archiver.ts';
+import { ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
+import { UNOBSERVED } from '../actor.ts';
+import { copyOf, rankOf, type SegmentName, segmentNamed } from './disk.ts';
+import { type Instance, LEASE_MS } from './instance.ts';
+import type { Item, ItemState } from './ledger.ts';
+import type { Deployment } from './deployment.ts';
+
+type StateOf = (item: Item) => ItemState | undefined;
+
+const TRIAL = 'trial:';
+/** Pulls until a subscription has nothing left. */
+const MAX_PULLS = 20;
+
+export class Invariants {
+  readonly #at: Deployment;
+
+  constructor(deployment: Deployment) {
+    this.#at = deployment;
+  }
+
+  /** Every acknowledged item is readable, once, and no erased one is. */
+  async checkList(
+    instance: Instance,
+    where: string,
+    prefix = '',
+    stateOf: StateOf = ({ state }) => state,
+  ): Promise<void> {
+    const { scheduler, ledger, story } = this.#at;
+    const found = await scheduler.atOnce(() => instance.list()).catch((error: Error) => error);
+    if (found instanceof Error) {
+      const { message } = found.cause instanceof Error ? found.cause : found;
+      return story.violate(`${prefix}unreadable`, `${where} gets 503: ${message}`);
+    }
+    const wanted = ledger.live.filter((item) => stateOf(item) === 'live');
+    ledger.compare(found, wanted, where, prefix);
+    if (new Set(found.map(([, text]) => text)).size < found.length)
+      story.violate(`${prefix}duplicate`, `${where} has a content twice`);
+    for (const { id } of ledger.items.filter((item) => stateOf(item) === 'erased'))
+      if (found.some(([one]) => one === id)) story.violate(`${prefix}erased-returns`, `${where} has the erased ${id}`);
+  }
+
+  /** The catalog is a chain of existing files, which ends at `sealed`. */
+  async checkCatalog(): Promise<void> {
+    const { partitions, disk, story, vanished } = this.#at;
+    for (const partition of partitions) {
+      const [catalog, [sealed, trimmed, catchingUp]] = await Promise.all([
+        this.#at.catalog(partition),
+        this.#at.counts(partition, 'sealed', 'trimmed', 'catchingUp'),
+      ]);
+      let last = 0n;
+      for (const { name, after, last: end } of catalog) {
+        if (after !== last) story.violate('catalog-no-chain', `${name} does not follow the segment before it`);
+        if (!disk.has(name) && !vanished.has(name))
+          story.violate('catalog-file-missing', `the catalog names ${name}, which is deleted`);
+        last = end;
+      }
+      // A late journal file can start a catch-up beside running saves. Its last step moves `sealed`.
+      if ((catchingUp === null && rankOf(sealed ?? '0-0') !== last) || rankOf(trimmed ?? '0-0') > last)
+        story.violate(
+          'catalog-marks',
+          `partition ${partition} is sealed up to ${sealed}, and trimmed up to ${trimmed}`,
+        );
+    }
+  }
+
+  /** What a receipt calls done is in no file. The one exception is an upload that has arrived since that sweep began. */
+  async checkReceipts(): Promise<void> {
+    const { partitions, disk, ledger, story } = this.#at;
+    const erased = ledger.items.filter((item) => item.state === 'erased' && this.#at.fileWith(item) !== undefined);
+    if (erased.length === 0) return;
+    const times = await Promise.all(partitions.map((partition) => this.#at.counts(partition, 'sweptMs')));
+    const sweptMs = Math.min(...times.map(([ms]) => Number(ms)));
+    for (const { id } of erased.filter(({ erasedMs }) => (erasedMs ?? Infinity) < sweptMs)) {
+      for (const [name, { ids, arrivedMs }] of disk) {
+        if (!ids.has(id)) continue;
+        if (arrivedMs < sweptMs) story.violate('receipt-wrong', `the erasure of ${id} is done, and ${name} has it`);
+        else story.count('a late upload has an erased item');
+      }
+    }
+  }
+
+  /** Rebuilds another Redis from a copy of the files as they are now. */
+  async checkRebuild(): Promise<void> {
+    const { scheduler, server, ledger, story, limits, disk, vanished } = this.#at;
+    if (vanished.size > 0 || !disk.keys().some((name) => name.startsWith('journal/'))) return;
+    const states = ledger.statesAfterLoss(new Map());
+    const copy = copyOf(disk);
+    const trial = this.#at.newInstance('trial', { prefix: TRIAL, disk: () => copy, isDirect: true });
+    await server.restore(TRIAL);
+    const context = {
+      files: trial.files,
+      store: new ArchiverStore(trial.actor.shards, UNOBSERVED),
+      limits,
+      observer: UNOBSERVED,
+    };
+    const { reconciler } = new Archiver(context, { rebuilds: true });
+    const failure = await scheduler.atOnce(() => reconciler.allStates()).catch((error: Error) => error);
+    if (failure instanceof Error) return story.violate('trial-refused', `a rebuild fails: ${failure.message}`);
+    await this.checkList(trial, 'a rebuild from the files', 'trial-', (item) => states.get(item));
+    await this.#checkDuplicates(trial, 'trial-', (item) => states.get(item));
+  }
+
+  /** After the faults have ended, and each archiver has swept twice. */
+  async checkEnd(): Promise<void> {
+    const { instance, ledger, story, plan } = this.#at;
+    await this.checkList(instance, 'a list', 'end-');
+    await this.checkCatalog();
+    for (const item of ledger.live)
+      if (this.#at.fileWith(item) === undefined) story.violate('end-in-no-file', `no file has ${item.id}`);
+    for (const partition of this.#at.partitions) {
+      await this.#checkFilesOf(partition);
+      await this.#checkCounts(partition);
+    }
+    await this.checkRebuild();
+    await this.#checkDuplicates(instance, 'end-', ({ state }) => state);
+    if (plan.hasSubscription) await this.#checkDeliveries();
+  }
+
+  async #checkFilesOf(partition: number): Promise<void> {
+    const { ledger, story, disk } = this.#at;
+    const [cleared] = await this.#at.counts(partition, 'cleared');
+    for (const item of ledger.items.filter((one) => one.partition === partition)) {
+      const name = this.#at.fileWith(item);
+      if (name === undefined) continue;
+      if (item.state === 'erased') story.violate('end-erased-in-file', `${name} has the erased ${item.id}`);
+      if (rankOf(item.id) <= rankOf(cleared ?? '0-0'))
+        story.violate('end-expired-in-file', `${name} has the expired ${item.id}`);
+    }
+    const catalog = await this.#at.catalog(partition);
+    const mayEnter = ({ after, last, version }: SegmentName): boolean =>
+      after >= (catalog.at(-1)?.last ?? 0n) || catalog.some((one) => one.last === last && one.version < version);
+    for (const name of disk.keys().filter((one) => one.startsWith(`items/00${partition}/`))) {
+      if (!catalog.some((one) => one.name === name) && !mayEnter(segmentNamed(name)))
+        story.violate('end-unused-file', `${name} is in no catalog`);
+    }
+  }
+
+  async #checkCounts(partition: number): Promise<void> {
+    const [saved, deleted, items, forgotten] = await this.#at.counts(
+      partition,
+      'saved',
+      'deleted',
+      'forgottenItems',
+      'forgotten',
+    );
+    const indexed = (await this.#at.indexed(partition)).filter((id) => rankOf(id) > rankOf(forgotten ?? '0-0'));
+    if (Number(saved) - Number(deleted) - Number(items) === indexed.length) return;
+    const text = `saved ${saved}, deleted ${deleted}, forgotten ${items}, and the index has ${indexed.length}`;
+    this.#at.story.violate('end-counts', text);
+  }
+
+  async #checkDuplicates(instance: Instance, prefix: string, stateOf: StateOf): Promise<void> {
+    const { scheduler, ledger, story } = this.#at;
+    const items = ledger.remembered.filter((item) => stateOf(item) === 'live');
+    const results = await scheduler.atOnce(() => Promise.all(items.map(({ text }) => instance.save(text))));
+    for (const [i, { kind, id }] of results.entries())
+      if (kind !== 'duplicate' || id !== items[i]?.id)
+        story.violate(`${prefix}duplicate`, `${items[i]?.id} is ${kind} ${id}`);
+  }
+
+  /** Nothing unconfirmed is skipped: each item is confirmed by now, or it comes. */
+  async #checkDeliveries(): Promise<void> {
+    const { scheduler, instance, ledger, story } = this.#at;
+    await scheduler.atOnce(() => instance.retryParked());
+    await scheduler.run(LEASE_MS + 1);
+    for (let pulls = 0, ids = ['']; pulls < MAX_PULLS && ids.length > 0; pulls++)
+      ledger.delivered((ids = await scheduler.atOnce(() => instance.consume(100, 'done'))), true);
+    for (const { id } of ledger.live.filter(({ confirmed }) => confirmed === 'never'))
+      story.violate('end-skipped', `the subscription never gets ${id}`);
+  }
+}

@@ -1,0 +1,88 @@
+// A plan is plain data: a deployment, and what happens to it.
+import type { Limits } from '../../../src/archiver/context.ts';
+
+/** In [0, 1). It chooses among the items, segments or backups that exist when the event happens. */
+type Pick = { readonly pick: number };
+
+export const COMMANDS = ['sweep', 'repair', 'rebuild', 'verify'] as const;
+export type Command = (typeof COMMANDS)[number];
+
+/** The recoveries of docs/backup.md, and the losses after which the archiver recovers by itself. */
+export type Loss =
+  | 'rebuild'
+  | 'restore Redis'
+  | 'restore archive'
+  | 'restore both'
+  | 'power cut'
+  | 'empty Redis'
+  | 'older Redis'
+  | 'power cut of Redis';
+
+export type Action =
+  | { readonly do: 'save'; readonly name: number; readonly count: number; readonly isLarge?: boolean }
+  | ({ readonly do: 'send again' | 'erase' } & Pick)
+  | { readonly do: 'erase newest' | 'read' | 'back up' | 'try a rebuild' }
+  | { readonly do: 'consume'; readonly count: number; readonly verdict: 'done' | 'park' | 'retry' | 'none' }
+  | { readonly do: 'short of memory' | 'failover'; readonly ms: number }
+  | { readonly do: 'command'; readonly command: Command }
+  | ({ readonly do: 'lose a segment' | Loss; readonly ms: number } & Pick);
+
+export const FAULTS = [
+  'pause',
+  'slow',
+  'crash',
+  'crash after',
+  'error',
+  'lost reply',
+  'late',
+  'failover',
+  'nothing',
+] as const;
+
+/** It waits for the next call whose kind begins with `on`. */
+export type Fault = {
+  readonly on: string;
+  readonly do: (typeof FAULTS)[number];
+  readonly ms: number;
+  /** Only a call of a process with this role, such as `A` or `sweep`. */
+  readonly of?: string;
+  /** What happens while it lasts. */
+  readonly meanwhile?: readonly (Action & { readonly afterMs: number })[];
+};
+
+export type PlanEvent = (Action | Fault) & { readonly atMs: number };
+
+export type Plan = {
+  readonly seed: number;
+  readonly durationMs: number;
+  readonly partitions: number;
+  readonly archivers: number;
+  readonly isFolder: boolean;
+  readonly hasSubscription: boolean;
+  /** The usual time of a call. */
+  readonly redisMs: number;
+  readonly filesMs: number;
+  /** After a cold start, the processes begin within this time. */
+  readonly startMs: number;
+  /** CONTENT_RETENTION and FORGET_AFTER; 0 if unset. */
+  readonly retentionMs: number;
+  readonly forgetMs: number;
+  readonly limits: Partial<Limits>;
+  readonly events: readonly PlanEvent[];
+};
+
+export function simplerPlans(plan: Plan): Plan[] {
+  const withoutOne = plan.events.flatMap((event, i) =>
+    'on' in event
+      ? (event.meanwhile ?? []).map((_, n, all) => plan.events.with(i, { ...event, meanwhile: all.toSpliced(n, 1) }))
+      : [],
+  );
+  const changes: Partial<Plan>[] = [
+    { retentionMs: 0, forgetMs: 0 },
+    { archivers: Math.max(1, plan.archivers - 1) },
+    { partitions: 1 },
+    { hasSubscription: false },
+    ...withoutOne.map((events) => ({ events })),
+  ];
+  return changes.map((change) => ({ ...plan, ...change }));
+}

@@ -1,0 +1,185 @@
+// Makes the plan of a seed. Each seed uses only some kinds of events, so that these meet often.
+import { Random } from '../random.ts';
+import { type Action, COMMANDS, type Fault, FAULTS, type Loss, type Plan, type PlanEvent } from './plan.ts';
+
+/**
+ * - `faults`: crashes, pauses, slow, failed and late calls, lost replies and failovers. The next three have them, too
+ * - `damage`: segments vanish until an operator copies them back
+ * - `cold`: everything stops, and starts with an empty or older Redis
+ * - `live`: Redis comes back empty or older while the archivers run
+ * - `rivals`: uploads and deletions are slow or unconfirmed, so that there are several files for one range
+ * - `manual`: several recoveries of the manual in a row. In `quiet`, hardly an item arrives between them
+ */
+const THEMES = ['faults', 'damage', 'cold', 'cold', 'live', 'live', 'rivals', 'rivals', 'manual', 'quiet'] as const;
+const DURATION_MS = 18_000;
+
+/** Calls that change something come more often. */
+const CALLS = [
+  ...['items', 'items', 'items', 'journal', 'journal', 'erased'].map((folder) => `write:${folder}`),
+  ...['seal', 'replace', 'trim', 'journaled', 'listed', 'swept', 'state'].map((step) => `step:${step}`),
+  ...'remove:items remove:items remove:journal read:items read:journal list:items list:journal'.split(' '),
+  'redis:zrangebylex',
+  'redis:xrange',
+  '',
+];
+const CALLS_OF_CATCH_UP = 'list:erased list:items write:items step:catalog step:index step:erase step:finish'.split(
+  ' ',
+);
+const CALLS_OF_FORGETTING = ['step:forget', 'step:stub', 'step:unfiled'];
+/** At once, soon, or only for a sweep. */
+const SEALING = [{ segmentBytes: 1_000 }, { segmentBytes: 1_000_000, sealAfterMs: 3_000 }, {}, {}];
+const COLD_LOSSES = ['rebuild', 'restore Redis', 'restore Redis', 'power cut', 'restore both'] as const;
+const LIVE_LOSSES = ['empty Redis', 'older Redis', 'power cut of Redis'] as const;
+const RECOVERIES = [
+  'rebuild',
+  'empty Redis',
+  'restore Redis',
+  'restore Redis',
+  'restore both',
+  'restore archive',
+] as const;
+
+class Planner {
+  readonly events: PlanEvent[] = [];
+  readonly random: Random;
+  #names = 0;
+
+  constructor(seed: number) {
+    this.random = new Random(seed, 'plan');
+  }
+
+  at(atMs: number, event: Action | Fault): void {
+    this.events.push({ atMs, ...event });
+  }
+
+  /** At random times. */
+  add(counts: readonly number[], make: () => Action | Fault, fromMs = 0): void {
+    for (let left = this.random.one(counts); left > 0; left--)
+      this.at(fromMs + Math.floor(this.random.next() * (DURATION_MS - fromMs)), make());
+  }
+
+  readonly pick = (): number => Math.floor(1_000 * this.random.next()) / 1_000;
+  readonly save = (): Action => ({ do: 'save', name: this.#names++, count: this.random.one([1, 1, 2, 4]) });
+  readonly erase = (): Action =>
+    this.random.chance(0.3) ? { do: 'erase newest' } : { do: 'erase', pick: this.pick() };
+  readonly command = (): Action => ({ do: 'command', command: this.random.one(['sweep', ...COMMANDS]) });
+  readonly loss = (kinds: readonly Loss[]): Action => ({
+    do: this.random.one(kinds),
+    pick: this.pick(),
+    ms: this.random.between(50, 1_000),
+  });
+
+  traffic(hasSubscription: boolean, isQuiet: boolean): void {
+    const { random } = this;
+    this.at(0, { do: 'save', name: this.#names++, count: 3, isLarge: random.chance(0.05) });
+    if (random.chance(isQuiet ? 0.3 : 0.9)) this.at(600, { do: 'short of memory', ms: 1_200 });
+    if (hasSubscription) {
+      const verdicts = ['done', 'done', 'done', 'park', 'retry', 'none'] as const;
+      const consume = (): Action => ({ do: 'consume', count: random.one([1, 3, 10]), verdict: random.one(verdicts) });
+      this.add(isQuiet ? [0, 1] : [3, 8], consume);
+    }
+    if (isQuiet) return;
+    this.add([4, 6, 10, 16], this.save);
+    this.add([0, 0, 3, 6], this.erase);
+    // The events of one person are erased one after the other.
+    for (let left = random.one([0, 4]), atMs = random.between(3_000, 14_000); left > 0; left--)
+      this.at((atMs += random.between(20, 2_000)), this.erase());
+    this.add([0, 3], () => ({ do: 'send again', pick: this.pick() }));
+    this.add([0, 2], () => ({ do: 'read' }));
+    this.add([1, 2, 3], () => ({ do: 'short of memory', ms: random.between(1_000, 2_000) }), 4_000);
+    this.add([0, 0, 1, 3], this.command, 3_000);
+    this.add([1], () => ({ do: 'try a rebuild' }));
+  }
+
+  /** Often, something else happens while a fault lasts. */
+  fault(calls: readonly string[], kinds: readonly Fault['do'][], others: readonly (() => Action)[]): Fault {
+    const { random } = this;
+    const kind = random.one(kinds);
+    const ms = kind === 'failover' ? random.between(20, 2_000) : random.between(300, 9_000);
+    const meanwhile = Array.from({ length: random.one([0, 0, 1, 2]) }, () => ({
+      afterMs: random.between(1, ms),
+      ...random.one(others)(),
+    }));
+    return { on: random.one(calls), do: kind, ms, meanwhile };
+  }
+
+  faultsAndLosses(losses: readonly Loss[], allCalls: readonly string[]): void {
+    const { random } = this;
+    const [kinds, calls] = [random.some([...FAULTS, 'slow']), random.some(allCalls)];
+    const others = [this.erase, this.save, this.command, (): Action => ({ do: 'try a rebuild' })];
+    if (losses.length > 0) {
+      others.push(
+        () => this.loss(losses),
+        () => ({ do: 'back up' }),
+      );
+      this.add([1, 2, 4], () => ({ do: 'back up' }));
+      for (let left = random.one([1, 1, 2]); left > 0; left--) {
+        const atMs = random.between(5_000, DURATION_MS);
+        this.at(atMs, this.loss(losses));
+        for (let n = random.one([0, 1, 2]); n > 0; n--) this.at(atMs + 1, this.fault(CALLS_OF_CATCH_UP, kinds, others));
+      }
+    }
+    this.add([2, 4, 8], () => this.fault(calls, kinds, others));
+  }
+
+  rivals(): void {
+    const others = [this.erase, this.command, () => this.loss([...LIVE_LOSSES, 'empty Redis', 'rebuild'])];
+    this.add([2, 3], this.erase, 2_000);
+    this.add([1], () => ({ do: 'back up' }));
+    this.add([2, 4], () =>
+      this.fault(['write:items'], ['lost reply', 'late', 'slow', 'crash after'], others.slice(0, 2)),
+    );
+    this.add([2, 4], () => this.fault(['remove:items', 'write:journal'], ['slow', 'late'], others.slice(1)));
+  }
+
+  recoveries(isQuiet: boolean): void {
+    const { random } = this;
+    for (const atMs of [5_000, 10_000, 15_000]) {
+      this.at(atMs - random.between(1, 2_500), { do: 'back up' });
+      if (isQuiet && random.chance(0.6))
+        this.at(atMs + random.between(1_500, 3_000), random.one([this.save, this.save, this.erase])());
+      this.at(atMs + random.between(10, isQuiet ? 200 : 2_500), this.loss(RECOVERIES));
+    }
+  }
+}
+
+export function planOf(seed: number): Plan {
+  const planner = new Planner(seed);
+  const { random } = planner;
+  const theme = random.one(THEMES);
+  const isManual = theme === 'manual' || theme === 'quiet';
+  const retentionMs = theme !== 'quiet' && random.chance(0.3) ? random.between(6_000, 12_000) : 0;
+  const forgetMs = random.chance(0.6) ? Math.round(retentionMs * random.one([1, 1.3])) : 0;
+  const hasSubscription = random.chance(0.5);
+  planner.traffic(hasSubscription, theme === 'quiet');
+  if (isManual) planner.recoveries(theme === 'quiet');
+  else if (theme === 'rivals') planner.rivals();
+  else {
+    const losses = theme === 'cold' ? random.some(COLD_LOSSES) : theme === 'live' ? random.some(LIVE_LOSSES) : [];
+    planner.faultsAndLosses(losses, forgetMs > 0 ? [...CALLS, ...CALLS_OF_FORGETTING] : CALLS);
+  }
+  if (theme === 'damage')
+    planner.add([2, 4], () => ({ do: 'lose a segment', pick: planner.pick(), ms: random.between(500, 8_000) }), 3_000);
+  return {
+    seed,
+    durationMs: DURATION_MS,
+    partitions: random.one([1, 1, 2]),
+    archivers: isManual ? 1 : random.one([1, 1, 2, 2, 3]),
+    isFolder: random.chance(0.3),
+    hasSubscription,
+    redisMs: random.one([0.3, 2, 8]),
+    filesMs: isManual ? 3 : random.one([3, 15, 40]),
+    startMs: random.one([5, 50, 500]),
+    retentionMs,
+    forgetMs,
+    // Hours become seconds, so that the jobs meet often.
+    limits: {
+      journalMs: theme === 'quiet' ? 500 : 2_000,
+      sweepMs: random.one([4_000, 7_000]),
+      erasureDelayMs: random.one([500, 2_000]),
+      claimMs: 2_000,
+      ...random.one(SEALING),
+    },
+    events: planner.events.toSorted((a, b) => a.atMs - b.atMs),
+  };
+}

@@ -1,0 +1,22 @@
+// The archive: real archivers, commands and scripts, through faults, losses and the recoveries of the manual.
+import type { Simulation } from '../simulation.ts';
+import { FAULTS, type Plan, simplerPlans } from './plan.ts';
+import { planOf } from './seeded-plan.ts';
+import { World } from './world.ts';
+
+export const ARCHIVE: Simulation<Plan> = {
+  name: 'archive',
+  planOf,
+  play: (plan, server, detail) => new World(plan, server, detail).play(),
+  simpler: simplerPlans,
+  rarePaths: [
+    ...FAULTS.map((kind) => `fault ${kind}`),
+    ...'catalog erase subscription unindex lose note stub unfiled trim'.split(' ').map((step) => `step:${step}`),
+    ...['erasure', 'expiry', 'damage'].map((why) => `a segment is written again for ${why}`),
+    'a seal loses a race',
+    'an archiver catches up',
+    'Redis refuses a step',
+    'repair gives up an item',
+    'a late upload has an erased item',
+  ],
+};

@@ -1,0 +1,390 @@
+// Plays a plan: clients, an operator who follows docs/backup.md, and the losses of Redis and of the archive.
+import { copyArchive, verifyArchive } from '../../../src/archive/verify.ts';
+import type { GatedRedis } from '../../../src/redis/connection/gated-redis.ts';
+import { metaKey } from '../../../src/redis/data/keys.ts';
+import { ArchiveComparison } from '../../../src/redis/read-through/archive-comparison.ts';
+import type { Call } from '../actor.ts';
+import { Random } from '../random.ts';
+import type { RedisServer, Snapshot } from '../redis-server.ts';
+import type { Detail, Story } from '../story.ts';
+import { wallMs } from '../virtual-time.ts';
+import { Deployment, PREFIX } from './deployment.ts';
+import { copyOf, type Disk, filesOf } from './disk.ts';
+import { Faults } from './faults.ts';
+import { Invariants } from './invariants.ts';
+import type { Item, Known } from './ledger.ts';
+import type { Action, Command, Plan, PlanEvent } from './plan.ts';
+
+/** `disk` is the verified copy of the archive, once it is complete. */
+type Backup = { readonly snapshot: Snapshot; readonly known: Known; disk: Disk | null };
+type Return = { readonly isCold: boolean; readonly withFiles?: boolean; readonly commands?: readonly Command[] };
+
+const EMPTY: Backup = { snapshot: new Map(), known: new Map(), disk: null };
+const RESTORE = { isCold: true, commands: ['rebuild', 'repair', 'verify'] } as const;
+/** Two such items fill a block of a file. */
+const LARGE_BYTES = 140_000;
+const LOOK_MS = 500;
+const MAX_TRIES = 3;
+
+const picked = <T>(list: readonly T[], pick: number): T | undefined => list[Math.floor(pick * list.length)];
+
+export class World {
+  readonly #at: Deployment;
+  readonly #faults: Faults;
+  readonly #invariants: Invariants;
+  #comparison: ArchiveComparison;
+  #backups: Backup[] = [];
+  /** Whether the instance has accepted this Redis. */
+  #isOpen = false;
+  #hasNoted = false;
+  #isUnconfirmed = false;
+  #isRestoringArchive = false;
+  #hasDamage = false;
+  #isCalm = false;
+  /** Grows with each loss, so that what was planned before it ends. */
+  #losses = 0;
+
+  constructor(plan: Plan, server: RedisServer, detail: Detail) {
+    this.#at = new Deployment(plan, server, detail, (call) => this.#faults.arrive(call));
+    this.#faults = new Faults(this.#at, {
+      apply: (action) => this.#apply(action),
+      isUnconfirmed: () => this.#isUnconfirmed,
+      performed: (call) => this.#performed(call),
+    });
+    this.#invariants = new Invariants(this.#at);
+    this.#comparison = this.#newComparison();
+  }
+
+  /** Runs the whole plan, ends all faults, waits, and checks everything. */
+  async play(): Promise<Story> {
+    const { scheduler, server, story, plan } = this.#at;
+    await server.reset();
+    await this.#look();
+    for (const role of this.#at.archiverRoles) this.#at.startArchiver(role);
+    const hasArchive = async (partition: number) => (await this.#at.counts(partition, 'archive'))[0] !== null;
+    while ((await Promise.all(this.#at.partitions.map(hasArchive))).includes(false)) await scheduler.run(200);
+    await this.#look();
+    this.#every(LOOK_MS, () => this.#look());
+    if (plan.retentionMs > 0) this.#every(1_500, () => this.#expire());
+    for (const event of plan.events) scheduler.after(event.atMs, () => this.#happen(event));
+    await scheduler.run(plan.durationMs);
+    if (await this.#calmDown()) await this.#invariants.checkEnd();
+    return story;
+  }
+
+  get #isUsable(): boolean {
+    return this.#isOpen && !this.#isUnconfirmed && !this.#isRestoringArchive;
+  }
+
+  #every(ms: number, work: () => Promise<void>): void {
+    this.#at.scheduler.after(ms, () => {
+      this.#every(ms, work);
+      return work();
+    });
+  }
+
+  #newComparison(): ArchiveComparison {
+    return new ArchiveComparison(this.#at.keyspace, this.#at.instance.files);
+  }
+
+  /** Like the guard of an instance: after a new connection, it uses Redis once the product's comparison has no objection. */
+  async #look(): Promise<void> {
+    const { scheduler, instance, partitions, story, server, keyspace } = this.#at;
+    if (this.#isUnconfirmed) return;
+    if (!this.#isOpen) {
+      const finding = await scheduler.atOnce(async () => {
+        await this.#comparison.lookSince(scheduler.nowMs);
+        return this.#comparison.compare(instance.actor.redis as GatedRedis, partitions);
+      });
+      if (finding.objection !== null) return;
+      finding.accept();
+      [this.#isOpen, this.#hasNoted] = [true, false];
+      story.note('instance accepts Redis');
+      await scheduler.atOnce(() => instance.prepare());
+      if (this.#at.vanished.size === 0) await this.#invariants.checkList(instance, 'a list');
+    }
+    const [archive] = this.#hasNoted ? [] : await this.#at.counts(0, 'archive');
+    // Contents leave Redis only after an instance has noted that it can read the archive.
+    if (archive) this.#hasNoted = (await server.client.hset(metaKey(keyspace, 0), `reads archive ${archive}`, 1)) >= 0;
+  }
+
+  async #performed({ kind, name, actor }: Call): Promise<void> {
+    const { disk, ledger } = this.#at;
+    const file = kind === 'read:journal' ? disk.get(name) : undefined;
+    if (file?.writer === actor.name && !actor.isDisturbed) ledger.filed(file);
+    if (kind === 'step:subscription') ledger.subscriptionWentBack();
+    if (!this.#isUsable) return;
+    if (kind === 'step:swept') await this.#invariants.checkReceipts();
+    if (/^remove:items|^step:(seal|replace|stub|trim|catalog|index|finish)/.test(kind))
+      await this.#invariants.checkCatalog();
+  }
+
+  async #happen(event: PlanEvent): Promise<void> {
+    if ('on' in event) this.#faults.add(event);
+    else await this.#apply(event);
+  }
+
+  async #apply(action: Action): Promise<void> {
+    if (this.#isCalm) return;
+    const { scheduler, ledger, story } = this.#at;
+    story.count(action.do);
+    const withFiles = this.#backups.filter(({ disk }) => disk !== null);
+    switch (action.do) {
+      case 'save':
+        for (let i = 0; i < action.count; i++)
+          await this.#send(`item ${action.name}.${i}`.padEnd(action.isLarge === true ? LARGE_BYTES : 0));
+        return;
+      case 'send again':
+        return this.#send(picked(ledger.items, action.pick)?.text);
+      case 'erase':
+        return this.#erase(picked(ledger.live, action.pick));
+      case 'erase newest':
+        return this.#erase(ledger.live.at(-1));
+      case 'read':
+        return this.#read();
+      case 'consume':
+        return this.#consume(action);
+      case 'short of memory':
+        this.#at.isShort = true;
+        return void scheduler.after(action.ms, () => (this.#at.isShort = false));
+      case 'command':
+        return void this.#command(action.command);
+      case 'try a rebuild':
+        return this.#isUsable ? this.#invariants.checkRebuild() : undefined;
+      case 'back up':
+        return this.#backUp();
+      case 'lose a segment':
+        return this.#loseSegment(action.pick, action.ms);
+      case 'failover':
+        return this.#failOver(action.ms);
+      case 'rebuild':
+        return this.#goBack(EMPTY, { isCold: true, commands: ['rebuild'] });
+      case 'restore Redis':
+        return this.#goBack(picked(this.#backups, action.pick), RESTORE);
+      case 'restore both':
+        return this.#goBack(picked(withFiles, action.pick), { ...RESTORE, withFiles: true });
+      case 'restore archive':
+        return this.#restoreArchive(picked(withFiles, action.pick));
+      case 'empty Redis':
+        return this.#goBack(EMPTY, { isCold: false });
+      case 'older Redis':
+        return this.#goBack(picked(this.#backups, action.pick), { isCold: false });
+      case 'power cut':
+      case 'power cut of Redis':
+        return this.#cutPower(action.ms, action.do === 'power cut');
+    }
+  }
+
+  async #send(text: string | undefined): Promise<void> {
+    const { scheduler, instance, ledger, story } = this.#at;
+    if (!this.#isUsable || text === undefined) return;
+    const result = await scheduler.atOnce(() => instance.save(text));
+    story.note(`client   ${text.trimEnd()}: ${result.kind} ${result.id}`);
+    ledger.sent(text, result);
+  }
+
+  async #erase(item: Item | undefined): Promise<void> {
+    const { scheduler, instance, ledger, story, vanished } = this.#at;
+    if (!this.#isUsable || item === undefined) return;
+    const outcome = await scheduler.atOnce(() => instance.erase(item.id)).catch((error: Error) => error.message);
+    story.note(`client   erases ${item.id}: ${outcome}`);
+    if (outcome === 'erased' || vanished.size === 0) ledger.erased(item, outcome);
+  }
+
+  async #consume({ count, verdict }: Extract<Action, { do: 'consume' }>): Promise<void> {
+    const { scheduler, instance, ledger, story, plan, vanished } = this.#at;
+    if (!this.#isUsable || !plan.hasSubscription || vanished.size > 0) return;
+    const ids = await scheduler.atOnce(() => instance.consume(count, verdict));
+    story.note(`consumer gets ${ids.join(' ')}: ${verdict}`);
+    ledger.delivered(ids, verdict === 'done');
+  }
+
+  /** The real periods are longer than any item waits for its segment. */
+  async #expire(): Promise<void> {
+    const { scheduler, instance, plan, partitions, vanished } = this.#at;
+    if (!this.#isUsable || this.#isCalm || vanished.size > 0) return;
+    for (const partition of partitions) {
+      const [sealed] = await this.#at.counts(partition, 'sealed');
+      const next = await this.#at.firstEntry(partition, `(${sealed ?? '0-0'}`);
+      if (next !== undefined && Number.parseInt(next, 10) <= wallMs() - plan.retentionMs) return;
+    }
+    await scheduler.atOnce(() => instance.expire(plan.retentionMs, plan.forgetMs));
+  }
+
+  /** A list through scheduled calls. It may fail, but it must not lack an item. */
+  #read(): void {
+    const { ledger, story, processes } = this.#at;
+    if (!this.#isUsable) return;
+    const [process, wanted] = [this.#at.start('reader'), ledger.live];
+    void process.instance
+      .list()
+      .then(
+        (found) => process.actor.isDisturbed || ledger.compare(found, wanted, 'a running list'),
+        () => story.count('a running list gets 503'),
+      )
+      .finally(() => processes.delete(process));
+  }
+
+  async #command(name: Command, onKill?: () => void): Promise<boolean> {
+    const { code, lines, isDisturbed } = await this.#at.command([name], onKill);
+    const mayFail = isDisturbed || !this.#isUsable || this.#hasDamage;
+    if (code !== 0 && !mayFail) this.#at.story.violate(`${name}-fails`, lines.slice(-2).join(' '));
+    return code === 0;
+  }
+
+  /** One after the other. An operator runs a command again if it fails or is killed. */
+  #operate([name, ...rest]: readonly Command[], tries = 0): void {
+    if (name === undefined || tries === MAX_TRIES) return;
+    const losses = this.#losses;
+    const goOn = (isRight: boolean): void => {
+      const next = (): void => (isRight ? this.#operate(rest) : this.#operate([name, ...rest], tries + 1));
+      this.#at.scheduler.after(300, () => losses === this.#losses && next());
+    };
+    void this.#command(name, () => goOn(false)).then(goOn);
+  }
+
+  async #snapshot(): Promise<Backup> {
+    return { snapshot: await this.#at.server.snapshot(PREFIX), known: this.#at.ledger.known, disk: null };
+  }
+
+  /** Like `./items backup`: first Redis, and then a verified copy of the archive. */
+  async #backUp(): Promise<void> {
+    if (!this.#isUsable || (await this.#at.counts(0, 'journaled'))[0] === null) return;
+    const backup = await this.#snapshot();
+    this.#backups.push(backup);
+    const process = this.#at.start('backup');
+    const disk: Disk = new Map();
+    const copy = filesOf(process.actor, { disk: () => disk, isFolder: false, prefix: 'copy-' });
+    const isWhole = async (): Promise<boolean> => {
+      await copyArchive(process.instance.files, copy, () => {});
+      return (await verifyArchive(copy, () => {})).problems.length === 0;
+    };
+    void (async () => {
+      for (let tries = 0; tries < MAX_TRIES && backup.disk === null; tries++)
+        if (await isWhole().catch(() => false)) backup.disk = disk;
+      this.#at.processes.delete(process);
+    })();
+  }
+
+  /** The operator copies it back later, whatever the archiver has done meanwhile. */
+  async #loseSegment(pick: number, forMs: number): Promise<void> {
+    const { scheduler, story, disk, vanished, partitions } = this.#at;
+    const catalogs = await Promise.all(partitions.map((partition) => this.#at.catalog(partition)));
+    const { name = '' } = picked(catalogs.flat().toReversed(), pick) ?? {};
+    const file = disk.get(name);
+    if (file === undefined) return;
+    story.note(`== ${name} vanishes`);
+    disk.delete(name);
+    vanished.add(name);
+    this.#hasDamage = true;
+    this.#faults.lastFor(forMs);
+    scheduler.after(forMs, () => {
+      story.note(`operator copies ${name} back`);
+      disk.set(name, { ...file, arrivedMs: wallMs() });
+      vanished.delete(name);
+    });
+  }
+
+  /** "Restore the archive": Redis stays, and the files are those of an older copy. */
+  async #restoreArchive(backup: Backup | undefined): Promise<void> {
+    const { ledger, story, processes } = this.#at;
+    if (!backup?.disk || !this.#isUsable) return;
+    story.note('== the archive goes back to its copy');
+    for (const process of processes) this.#at.kill(process);
+    this.#losses++;
+    [this.#at.disk, this.#backups, this.#isRestoringArchive] = [copyOf(backup.disk), [backup], true];
+    ledger.archiveWentBack();
+    const gone = new Set<string>();
+    for (const item of ledger.items.filter((one) => this.#at.fileWith(one) === undefined)) {
+      const id = item.id.slice(0, item.id.lastIndexOf('-'));
+      if ((await this.#at.firstEntry(item.partition, id)) !== id) gone.add(item.id);
+    }
+    void (async () => {
+      const { lines } = await this.#at.command(['repair', '--accept-loss']);
+      for (const item of ledger.items.filter(({ id }) => lines.some((line) => line.startsWith(`lost: item ${id},`)))) {
+        story.count('repair gives up an item');
+        if (!gone.has(item.id)) story.violate('given-up-in-vain', `${item.id} was in Redis or in a readable file`);
+        item.state = 'unsure';
+      }
+      this.#isRestoringArchive = false;
+      for (const role of this.#at.archiverRoles) this.#at.startArchiver(role);
+    })();
+  }
+
+  async #goBack(backup: Backup | undefined, { isCold, withFiles = false, commands = [] }: Return): Promise<void> {
+    const { scheduler, server, ledger, story, processes, plan } = this.#at;
+    if (backup === undefined || this.#isUnconfirmed || this.#isRestoringArchive) return;
+    story.note(
+      `== Redis ${backup === EMPTY ? 'comes back empty' : 'goes back'}${withFiles ? ', and the archive, too' : ''}`,
+    );
+    const losses = ++this.#losses;
+    ledger.redisWentBack(backup.known, withFiles);
+    await server.restore(PREFIX, backup.snapshot);
+    if (withFiles && backup.disk !== null) this.#at.disk = copyOf(backup.disk);
+    // By design, a snapshot with items that the archive never got is refused from now on.
+    const isAbandoned = ({ known }: Backup): boolean =>
+      ledger.items.some(({ id, state }) => state === 'unsure' && known.has(id) && !backup.known.has(id));
+    this.#backups = withFiles ? [backup] : this.#backups.filter((one) => !isAbandoned(one));
+    this.#isOpen = false;
+    for (const process of processes) {
+      if (isCold) this.#at.kill(process);
+      else process.actor.dropConnection(500);
+    }
+    if (!isCold) return;
+    this.#at.keyspace.archived.clear();
+    this.#comparison = this.#newComparison();
+    const random = new Random(plan.seed, 'start', losses);
+    const later = (run: () => void): unknown => scheduler.after(1_000 + random.next() * plan.startMs, run);
+    for (const role of this.#at.archiverRoles) later(() => this.#isRestoringArchive || this.#at.startArchiver(role));
+    later(() => losses === this.#losses && this.#operate(commands));
+  }
+
+  /** The disk of Redis comes back without its last moments. */
+  async #cutPower(afterMs: number, isCold: boolean): Promise<void> {
+    if (!this.#isUsable) return;
+    const [synced, losses] = [await this.#snapshot(), this.#losses];
+    this.#at.scheduler.after(
+      afterMs,
+      () => this.#isCalm || losses !== this.#losses || this.#goBack(synced, { isCold }),
+    );
+  }
+
+  /** For so long, the master works without its replicas. Then one of them takes over, without these writes. */
+  async #failOver(afterMs: number): Promise<void> {
+    const { scheduler, server, story, processes } = this.#at;
+    if (this.#isUnconfirmed) return;
+    const replicated = await server.snapshot(PREFIX);
+    this.#isUnconfirmed = true;
+    scheduler.after(afterMs, async () => {
+      story.note('== a replica takes over');
+      await server.restore(PREFIX, replicated);
+      this.#isUnconfirmed = false;
+      for (const { actor } of processes) actor.dropConnection(500);
+    });
+  }
+
+  /** No new fault begins. An operator does what the manual says, and each archiver sweeps twice. False if that fails. */
+  async #calmDown(): Promise<boolean> {
+    const { scheduler, story, processes, limits } = this.#at;
+    story.note('== no further faults');
+    this.#isCalm = true;
+    this.#faults.clear();
+    await scheduler.run(Math.max(0, this.#faults.endMs - scheduler.nowMs) + limits.journalMs + LOOK_MS);
+    const archivers = () => [...processes].flatMap(({ archiver }) => archiver ?? []);
+    const isQuiet = (): boolean => this.#isUsable && archivers().length === processes.size;
+    const fail = (kind: string, text: string): false => {
+      story.violate(kind, `${text}: ${archivers().flatMap(({ problems }) => problems)[0]}`);
+      return false;
+    };
+    if (!(await scheduler.run(3 * limits.sweepMs, isQuiet))) {
+      this.#operate(['rebuild']);
+      if (!(await scheduler.run(10 * limits.sweepMs, isQuiet))) return fail('end-closed', 'the instance still waits');
+    }
+    for (let round = 0; round < 2; round++) {
+      const sinceMs = wallMs();
+      const hasSwept = (): boolean => archivers().every(({ sweptAtMs }) => sweptAtMs > sinceMs);
+      if (!(await scheduler.run(12 * limits.sweepMs, hasSwept))) return fail('end-no-sweep', 'no sweep ends');
+    }
+    return true;
+  }
+}

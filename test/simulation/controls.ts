@@ -1,0 +1,62 @@
+// Each control takes one protection out of a copy of the product. Seeded plans must then find a violation by themselves.
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ROOT } from '../../stack/root.ts';
+
+type Edit = { readonly file: string; readonly from: string; readonly to: string };
+type Control = { readonly simulation: string; readonly edits: readonly Edit[] };
+
+const inArchive = (...edits: Edit[]): Control => ({ simulation: 'archive', edits });
+
+export const CONTROLS: Readonly<Record<string, Control>> = {
+  'two-segments-for-a-range': inArchive({
+    file: 'src/redis/archiver-store/catch-up.lua',
+    from: "do redis.call('ZREM', keys.catalog, member) end",
+    to: "do if redis.call('HGET', keys.counts, 'catchingUp') == '1' then redis.call('ZREM', keys.catalog, member) end end",
+  }),
+  'only-the-journal-is-a-source': inArchive({
+    file: 'src/archiver/damage.ts',
+    from: '...segments.map((file) => ({ ...file, file })), ',
+    to: '',
+  }),
+  'sweep-trusts-its-memory': inArchive({
+    file: 'src/archiver/unused-segments.ts',
+    from: 'const unused = unusedIn(listed, current);',
+    to: `const memory = (damage.tidied ??= new Map()), tidied = written.size > 0 ? NO_ID : (memory.get(state.partition) ?? NO_ID);
+      const unused = unusedIn(listed, current).filter(({ last }) => isAfter(last, tidied));
+      if (unused.length === 0) memory.set(state.partition, state.sealed);`,
+  }),
+  'rounds-repeat': inArchive(
+    {
+      file: 'src/redis/data/epochs.ts',
+      from: '(epochOf(Math.max(...rounds)) + 1) * EPOCH_ROUNDS',
+      to: 'Math.max(...rounds) + 1',
+    },
+    { file: 'src/redis/data/epochs.ts', from: ' || (redis.currentMs ?? 0) < (journal.currentMs ?? 0)', to: '' },
+    { file: 'src/redis/archiver-store/steps.lua', from: " or countOf(keys, 'currentMs') < call.currentMs", to: '' },
+  ),
+  'nothing-is-condemned': inArchive({
+    file: 'src/archiver/sweep.ts',
+    from: 'checkpoint(condemned.map(({ name }) => name))',
+    to: 'checkpoint([])',
+  }),
+};
+
+/** Throws unless the text of the edit is in its file exactly once. */
+export function edited(root: string, { file, from, to }: Edit): string {
+  const parts = readFileSync(join(root, file), 'utf8').split(from);
+  if (parts.length !== 2) throw new Error(`${file} has "${from}" ${parts.length - 1} times: correct the control`);
+  return parts.join(to);
+}
+
+/** Returns the folder of the copy. It lies in the checkout, so that it finds the packages. */
+export function copyWithout({ edits }: Control): string {
+  mkdirSync(join(ROOT, '.vitest'), { recursive: true });
+  const root = mkdtempSync(join(ROOT, '.vitest/control-'));
+  for (const path of ['src', 'stack', 'test/simulation', 'package.json'])
+    cpSync(join(ROOT, path), join(root, path), { recursive: true, filter: (one) => !one.endsWith('node_modules') });
+  if (existsSync(join(ROOT, 'src/node_modules')))
+    symlinkSync(join(ROOT, 'src/node_modules'), join(root, 'src/node_modules'));
+  for (const edit of edits) writeFileSync(join(root, edit.file), edited(root, edit));
+  return root;
+}
