@@ -29,6 +29,17 @@ jobs:
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: npm run test:all
 
+  simulation:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/node
+      - run: npm run simulate -- --seeds 20000
+      - run: npm run simulate -- --control all --from 1
+
   without-docker:
     runs-on: ubuntu-24.04
     timeout-minutes: 30

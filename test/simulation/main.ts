@@ -31,7 +31,7 @@ const HELP = `npm run simulate -- [options]
   --from N       the first of these seeds (by default random, and printed)
   --only NAME    one simulation: ${SIMULATIONS.map(({ name }) => name).join(', ')}
   --control NAME takes a protection out of a copy of the product, and runs seeds until one finds that. With --seed
-                 or --plan, it runs only that. The controls are:
+                 or --plan, it runs only that. NAME is all, or one of:
                  ${Object.keys(CONTROLS).join(', ')}
 
 It exits with code ${VIOLATED} after a violation, or if a control is not found.`;
@@ -42,7 +42,8 @@ const options = { seed: TEXT, plan: TEXT, seeds: TEXT, from: TEXT, only: TEXT, c
 const { values } = parseArgs({ options: { ...options, job: FLAG, 'until-found': FLAG } });
 const chosen = SIMULATIONS.filter(({ name }) => name === (values.only ?? name));
 const detail: Detail = values.all === true ? 'all' : 'changes';
-const isKnown = chosen.length > 0 && (values.control === undefined || Object.hasOwn(CONTROLS, values.control));
+const controls = Object.keys(CONTROLS).filter((name) => [name, 'all', undefined].includes(values.control));
+const isKnown = chosen.length > 0 && controls.length > 0;
 const areNumbers = [values.seed, values.seeds, values.from].every((text = '0') => /^\d{1,15}$/.test(text));
 
 /** An error that the product does not catch would end its process. */
@@ -59,7 +60,11 @@ if (values.help === true || !isKnown || !areNumbers) {
 
 async function main(): Promise<boolean> {
   const from = Number(values.from ?? randomInt(1_000_000_000));
-  if (values.control !== undefined) return runControl(values.control, from);
+  if (values.control !== undefined) {
+    const results: boolean[] = [];
+    for (const name of controls) results.push(await runControl(name, from));
+    return !results.includes(false);
+  }
   const count = Number(values.seeds ?? 100);
   const jobs = Math.min(availableParallelism(), Math.floor(count / MIN_SEEDS_PER_JOB));
   const isSingle = values.seed !== undefined || values.plan !== undefined;

@@ -44,7 +44,7 @@ export const copyOf = (disk: Disk): Disk =>
 /** Ids compare like these numbers. An item's id has its partition as a third part. */
 export function rankOf(id: string): bigint {
   const [ms = '0', seq = '0'] = id.split('-');
-  return BigInt(ms) * 1_000_000n + BigInt(seq);
+  return BigInt(ms) * 10n ** 15n + BigInt(seq);
 }
 
 export type SegmentName = {

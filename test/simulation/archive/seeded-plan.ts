@@ -8,9 +8,22 @@ import { type Action, COMMANDS, type Fault, FAULTS, type Loss, type Plan, type P
  * - `cold`: everything stops, and starts with an empty or older Redis
  * - `live`: Redis comes back empty or older while the archivers run
  * - `rivals`: uploads and deletions are slow or unconfirmed, so that there are several files for one range
+ * - `copies`: most contents have left Redis, and files are written again, before the archive is restored from a copy
  * - `manual`: several recoveries of the manual in a row. In `quiet`, hardly an item arrives between them
  */
-const THEMES = ['faults', 'damage', 'cold', 'cold', 'live', 'live', 'rivals', 'rivals', 'manual', 'quiet'] as const;
+const THEMES = [
+  'faults',
+  'damage',
+  'cold',
+  'cold',
+  'live',
+  'live',
+  'rivals',
+  'rivals',
+  'manual',
+  'quiet',
+  'copies',
+] as const;
 const DURATION_MS = 18_000;
 
 /** Calls that change something come more often. */
@@ -132,6 +145,16 @@ class Planner {
     this.add([2, 4], () => this.fault(['remove:items', 'write:journal'], ['slow', 'late'], others.slice(1)));
   }
 
+  copies(): void {
+    const { random } = this;
+    this.at(700, { do: 'short of memory', ms: random.between(5_000, 15_000) });
+    this.at(1_000, { do: 'command', command: 'repair' });
+    this.at(random.between(2_000, 7_000), { do: 'back up' });
+    for (let left = random.one([1, 2]); left > 0; left--) this.at(random.between(6_000, 9_000), this.erase());
+    this.at(random.between(10_000, 14_000), this.loss(['restore archive']));
+    this.add([0, 1], () => this.loss(RECOVERIES), 15_000);
+  }
+
   recoveries(isQuiet: boolean): void {
     const { random } = this;
     for (const atMs of [5_000, 10_000, 15_000]) {
@@ -147,12 +170,13 @@ export function planOf(seed: number): Plan {
   const planner = new Planner(seed);
   const { random } = planner;
   const theme = random.one(THEMES);
-  const isManual = theme === 'manual' || theme === 'quiet';
+  const isManual = theme === 'manual' || theme === 'quiet' || theme === 'copies';
   const retentionMs = theme !== 'quiet' && random.chance(0.3) ? random.between(6_000, 12_000) : 0;
   const forgetMs = random.chance(0.6) ? Math.round(retentionMs * random.one([1, 1.3])) : 0;
   const hasSubscription = random.chance(0.5);
   planner.traffic(hasSubscription, theme === 'quiet');
-  if (isManual) planner.recoveries(theme === 'quiet');
+  if (theme === 'copies') planner.copies();
+  else if (isManual) planner.recoveries(theme === 'quiet');
   else if (theme === 'rivals') planner.rivals();
   else {
     const losses = theme === 'cold' ? random.some(COLD_LOSSES) : theme === 'live' ? random.some(LIVE_LOSSES) : [];
