@@ -136,13 +136,25 @@ class Planner {
   }
 
   rivals(): void {
-    const others = [this.erase, this.command, () => this.loss([...LIVE_LOSSES, 'empty Redis', 'rebuild'])];
+    const { random } = this;
+    const upload = (): Fault =>
+      this.fault(
+        ['write:items'],
+        ['lost reply', 'lost reply', 'late', 'slow', 'crash after'],
+        [this.erase, this.command],
+      );
+    const deletion = (): Fault => {
+      const loss = {
+        afterMs: random.between(1, 1_000),
+        ...this.loss([...LIVE_LOSSES, 'empty Redis', 'empty Redis', 'rebuild']),
+      };
+      const on = random.one(['remove:items', 'remove:items', 'remove:items', 'write:journal']);
+      return { on, do: random.one(['slow', 'late']), ms: random.between(2_000, 9_000), meanwhile: [loss] };
+    };
     this.add([2, 3], this.erase, 2_000);
     this.add([1], () => ({ do: 'back up' }));
-    this.add([2, 4], () =>
-      this.fault(['write:items'], ['lost reply', 'late', 'slow', 'crash after'], others.slice(0, 2)),
-    );
-    this.add([2, 4], () => this.fault(['remove:items', 'write:journal'], ['slow', 'late'], others.slice(1)));
+    for (let left = random.one([1, 2, 4]); left > 0; left--) this.at(random.between(300, 12_000), upload());
+    for (let left = random.one([0, 1, 2]); left > 0; left--) this.at(random.between(2_000, 12_000), deletion());
   }
 
   copies(): void {

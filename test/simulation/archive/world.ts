@@ -1,5 +1,7 @@
 // Plays a plan: clients, an operator who follows docs/backup.md, and the losses of Redis and of the archive.
 import { copyArchive, verifyArchive } from '../../../src/archive/verify.ts';
+import { explain } from '../../../src/files/errors.ts';
+import { ServiceFailure } from '../../../src/items/errors.ts';
 import type { GatedRedis } from '../../../src/redis/connection/gated-redis.ts';
 import { metaKey } from '../../../src/redis/data/keys.ts';
 import { ArchiveComparison } from '../../../src/redis/read-through/archive-comparison.ts';
@@ -57,7 +59,16 @@ export class World {
 
   /** Runs the whole plan, ends all faults, waits, and checks everything. */
   async play(): Promise<Story> {
-    const { scheduler, server, story, plan } = this.#at;
+    const { story } = this.#at;
+    await this.#play().catch((error: unknown) => {
+      if (!(error instanceof ServiceFailure)) throw error;
+      story.violate('request-fails', explain(error));
+    });
+    return story;
+  }
+
+  async #play(): Promise<void> {
+    const { scheduler, server, plan } = this.#at;
     await server.reset();
     await this.#look();
     for (const role of this.#at.archiverRoles) this.#at.startArchiver(role);
@@ -69,7 +80,6 @@ export class World {
     for (const event of plan.events) scheduler.after(event.atMs, () => this.#happen(event));
     await scheduler.run(plan.durationMs);
     if (await this.#calmDown()) await this.#invariants.checkEnd();
-    return story;
   }
 
   get #isUsable(): boolean {

@@ -1,0 +1,40 @@
+// A short run of the simulations. Each needs a process of its own, because it replaces the clock. The gate runs many more seeds.
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { ROOT } from '../../stack/root.ts';
+import { CONTROLS, edited } from '../simulation/controls.ts';
+
+const DIRECTED = 'test/simulation/directed.json';
+
+/** The server of `REDIS_SERVER`, or else the one in the PATH. */
+const simulate = (...args: string[]): Promise<{ code: unknown; output: string }> =>
+  new Promise((resolve) => {
+    const options = { cwd: ROOT, maxBuffer: 64 * 1024 * 1024 };
+    execFile(process.execPath, ['test/simulation/main.ts', ...args], options, (error, stdout, stderr) =>
+      resolve({ code: error === null ? 0 : (error.code ?? error.signal), output: stdout + stderr }),
+    );
+  });
+
+test('twenty seeds of each simulation keep all invariants', async () => {
+  const { code, output } = await simulate('--from', '1', '--seeds', '20');
+  expect({ code, output }).toEqual({ code: 0, output: expect.stringContaining('archive: 0 of 20 seeds from 1 fail') });
+});
+
+test('the plans that have found defects keep all invariants', async () => {
+  const { length } = JSON.parse(readFileSync(join(ROOT, DIRECTED), 'utf8'));
+  const { code, output } = await simulate('--plan', DIRECTED);
+  expect(output.match(/(?<=fingerprint \d+: ).*/g)).toEqual(Array.from({ length }, () => 'right'));
+  expect(code).toBe(0);
+});
+
+test('two runs of a seed are equal in every call', async () => {
+  const [first, second] = await Promise.all([simulate('--seed', '25', '--all'), simulate('--seed', '25', '--all')]);
+  expect(first.output).toMatch(/step:seal[^]*fingerprint/);
+  expect(second).toEqual(first);
+});
+
+test.each(Object.entries(CONTROLS))('the control %s still fits the product', (_, { edits }) => {
+  for (const edit of edits) expect(edited(ROOT, edit)).not.toBe(readFileSync(join(ROOT, edit.file), 'utf8'));
+});
