@@ -1,0 +1,115 @@
+// The way of a save in one instance, from the real parts. Its two connections are actors, so each keeps only its own order.
+import type { Redis } from 'ioredis';
+import type { Clock, SaveCommand, SaveStore, Verdict } from '../../../src/items/ports.ts';
+import { SaveQueue } from '../../../src/items/save-queue.ts';
+import { countRule } from '../../../src/redis/confirm/acknowledgement.ts';
+import type { Keyspace } from '../../../src/redis/data/keys.ts';
+import { allPartitions, type Shard, type Shards } from '../../../src/redis/data/shards.ts';
+import { RoomWait } from '../../../src/redis/read-through/room-wait.ts';
+import { RedisSaveStore } from '../../../src/redis/save/save-store.ts';
+import { Actor, type Surroundings, UNOBSERVED } from '../actor.ts';
+import { Random } from '../random.ts';
+import { wallMs } from '../virtual-time.ts';
+import type { Master } from './master.ts';
+import type { CallKind } from './plan.ts';
+
+export const ACK_TIMEOUT_MS = 1_000;
+const LOCK_WAIT_MS = 2_000;
+/** One iteration of the event loop. */
+const TURN_MS = 0.05;
+
+export type InstanceSurroundings = Surroundings & {
+  readonly master: Master;
+  readonly keyspace: Keyspace;
+  isReplicaLate(): boolean;
+  /** The instance has asked how much memory is free, while it had no commit. */
+  looked(instance: Instance): void;
+  committed(instance: Instance, command: SaveCommand, verdict: Verdict): void;
+  lockLost(): void;
+};
+
+export class Instance {
+  readonly name: string;
+  readonly queue: SaveQueue;
+  readonly connections: readonly [commits: Actor, commands: Actor];
+  readonly #around: InstanceSurroundings;
+  #commits = 0;
+
+  constructor(around: InstanceSurroundings, name: string) {
+    const { keyspace, scheduler } = around;
+    this.name = name;
+    this.#around = around;
+    this.connections = [
+      new Actor(around, `${name} commits`, keyspace),
+      new Actor(around, `${name} commands`, keyspace),
+    ];
+    const clock: Clock = {
+      nowMs: () => scheduler.nowMs,
+      delay: (ms) => new Promise((resolve) => scheduler.after(ms, resolve)),
+      afterArrivals: (work) => void scheduler.after(TURN_MS, work),
+    };
+    const random = new Random(around.seed, name, 'retries');
+    const store = { saves: this.#openStore(), claimKey: null, tally: UNOBSERVED, checks: { savesForbiddenBy: null } };
+    this.queue = new SaveQueue(
+      { store, clock, observer: UNOBSERVED, random: () => random.next() },
+      { maxPendingSaves: 10_000, maxBusyMs: LOCK_WAIT_MS },
+    );
+  }
+
+  get isDead(): boolean {
+    return this.connections[0].isDead;
+  }
+
+  #openStore(): SaveStore {
+    const around = this.#around;
+    const { keyspace } = around;
+    const commits = { redis: this.#connect(this.connections[0]), ackRule: countRule(1, ACK_TIMEOUT_MS) };
+    const commands = this.#connect(this.connections[1]);
+    const unused = { feeds: commits, deliveries: commits, pages: commands, waits: commands };
+    const shard: Shard = { name: 'all', commits, commands, ...unused };
+    const partitionsOf = (): number[] => allPartitions(keyspace);
+    const shards: Shards = { keyspace, all: [shard], shardOf: () => shard, partitionsOf, isCluster: false };
+    const data = { isCheckedAt: () => true, problemAt: async () => null, mayCompress: () => true };
+    const observer = { acknowledged() {}, unconfirmed() {}, lockAttempted() {}, lockLost: () => around.lockLost() };
+    const store = new RoomWait(new RedisSaveStore({ shards, data, observer }), shards);
+    return {
+      shardOf: (identity) => store.shardOf(identity),
+      commit: async (batch, overtaking) => {
+        this.#commits++;
+        const verdicts = await store.commit(batch, overtaking).finally(() => this.#commits--);
+        for (const [i, verdict] of verdicts.entries()) around.committed(this, batch[i] as SaveCommand, verdict);
+        return verdicts;
+      },
+    };
+  }
+
+  /** The methods of ioredis that a save uses. Unlike `Actor.redis`, it tells locks from saves, and has a replica and a clock. */
+  #connect(actor: Actor): Redis {
+    const around = this.#around;
+    const { master } = around;
+    const call = (kind: CallKind | 'other', name: string, effect: () => unknown): Promise<unknown> =>
+      actor.call(kind, name, effect, true);
+    // Only the script that acquires has a second argument.
+    const redlock = (method: string) => (script: string, keys: number, words: (string | number)[]) =>
+      words.length === keys + 2
+        ? call('lock', `of ${keys}`, () => master.lock(method, script, words))
+        : call('unlock', `of ${keys}`, () => master.send(method, [script, keys, words]));
+    const memoryInfo = (): string => {
+      if (this.#commits === 0) around.looked(this);
+      return master.memoryInfo;
+    };
+    return {
+      evalsha: redlock('evalsha'),
+      eval: redlock('eval'),
+      callBuffer: (...args: unknown[]) => call('save', '', () => master.save(args)),
+      script: (...args: unknown[]) => call('other', 'script', () => master.send('script', args)),
+      call: (command: string) =>
+        command === 'WAIT'
+          ? call('confirm', '', () => (around.isReplicaLate() ? 0 : 1))
+          : call('other', command, () => 'PONG'),
+      hget: (...args: unknown[]) => call('other', 'hget', () => master.send('hget', args)),
+      time: () => call('other', 'time', () => [Math.floor(wallMs() / 1_000), 0]),
+      info: () => call('look', `${master.freeBytes} free`, memoryInfo),
+    } as unknown as Redis;
+  }
+}

@@ -1,0 +1,26 @@
+// The way of a save, with a Redis that is full, slow or away: each item once, in its sender's order, and none starves.
+import type { Simulation } from '../simulation.ts';
+import { OUTAGES, planOf, type SavesPlan, simpler } from './plan.ts';
+import { World } from './world.ts';
+
+export const SAVES: Simulation<SavesPlan> = {
+  name: 'saves',
+  planOf,
+  simpler,
+  async play(plan, server, detail) {
+    await server.reset();
+    return new World(plan, server, detail).play();
+  },
+  rarePaths: [
+    ...OUTAGES,
+    ...['busy', 'full', 'making_room', 'unknown'].map((kind) => `verdict ${kind}`),
+    ...['duplicate', 'replayed', 'busy', 'overloaded', 'storage-full', 'not-replicated'].map(
+      (kind) => `answer ${kind}`,
+    ),
+    ...['lost', 'unanswered', 'late', 'slow', 'killed'].map((kind) => `fault ${kind}`),
+    'call lock OOM',
+    'call save OOM',
+    'lock lost',
+    'request joined',
+  ],
+};

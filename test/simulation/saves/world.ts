@@ -1,0 +1,223 @@
+// One run: plays the events of a plan, lets calls meet their faults, and ends with a healthy service.
+import { hash } from 'node:crypto';
+import { identityOf, type NewItem, NO_DETAILS } from '../../../src/items/content.ts';
+import type { SaveCommand, Verdict } from '../../../src/items/ports.ts';
+import { requestToken } from '../../../src/items/request-token.ts';
+import { compressed } from '../../../src/redis/data/compression.ts';
+import type { Keyspace } from '../../../src/redis/data/keys.ts';
+import type { Call } from '../actor.ts';
+import type { RedisServer } from '../redis-server.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { type Detail, Story } from '../story.ts';
+import { beginVirtualTime } from '../virtual-time.ts';
+import { ACK_TIMEOUT_MS, Instance, type InstanceSurroundings } from './instance.ts';
+import { Ledger, nameIn } from './ledger.ts';
+import { Master } from './master.ts';
+import { type Fault, type PlanEvent, type Post, type SavesPlan, SENDERS } from './plan.ts';
+
+/** What a call of the save script takes besides its content. */
+const CALL_BYTES = 1_000;
+/** While the archiver pauses for less than this, items must wait for room. Ten seconds, less what a slow look takes. */
+const MUST_WAIT_MS = 5_000;
+/** Longer than any outage, and than two deadlines with their last commits. */
+const MAX_RUN_MS = 90_000;
+/** Until every late call has run, and every lock has expired. */
+const CALM_MS = 15_000;
+
+function textOf({ series, bytes, isRandom }: Post, i: number): string {
+  const name = `${series}.${i}`;
+  const noise = isRandom ? hash('shake256', name, { outputEncoding: 'base64', outputLength: bytes }) : '-';
+  return `${name} `.padEnd(bytes, noise);
+}
+
+export class World implements InstanceSurroundings {
+  readonly seed: number;
+  readonly scheduler: Scheduler;
+  readonly server: RedisServer;
+  readonly master: Master;
+  readonly keyspace: Keyspace;
+  readonly #plan: SavesPlan;
+  readonly #story: Story;
+  readonly #ledger: Ledger;
+  readonly #instances: Instance[] = [];
+  readonly #faults = new Set<Fault>();
+  readonly #outagesUntilMs = { 'redis-away': 0, 'replica-late': 0, 'archiver-away': 0 };
+  /** Events and requests that are still to come. */
+  #due = 0;
+  #starts = 0;
+  #isHealthy = false;
+
+  constructor(plan: SavesPlan, server: RedisServer, detail: Detail) {
+    this.seed = plan.seed;
+    this.scheduler = beginVirtualTime(plan.seed);
+    this.server = server;
+    this.keyspace = { prefix: 'saves:', partitions: plan.partitions, buckets: 4 };
+    this.master = new Master(server, this.scheduler, this.keyspace);
+    this.#plan = plan;
+    this.#story = new Story(this.scheduler, detail);
+    this.#ledger = new Ledger(this.#story);
+    for (let slot = 0; slot < plan.instances; slot++) this.#start(slot);
+  }
+
+  async play(): Promise<Story> {
+    const isDone = (): boolean => this.#due === 0 && this.#ledger.isAllAnswered;
+    await this.#archive();
+    for (const event of this.#plan.events) this.#after(event.atMs, () => this.#begin(event));
+    await this.scheduler.run(MAX_RUN_MS, isDone);
+
+    this.#story.note('the faults end');
+    this.#faults.clear();
+    this.#isHealthy = true;
+    await this.master.relieve(Infinity);
+    await this.scheduler.run(CALM_MS);
+    // Nothing may be left that holds up a sender.
+    for (const instance of this.#instances.keys()) {
+      for (const [i, sender] of SENDERS.entries()) {
+        const plain = { bytes: 0, isRandom: false, hasKey: false, repeats: false };
+        this.#send({ type: 'post', instance, sender, series: -1 - instance, count: 1, everyMs: 0, ...plain }, i);
+      }
+    }
+    await this.scheduler.run(MAX_RUN_MS, isDone);
+    await this.#ledger.check(this.server.client, this.keyspace);
+    return this.#story;
+  }
+
+  latencyMsOf(): number {
+    return this.#plan.latencyMs;
+  }
+
+  memoryInfo(): string {
+    return this.master.memoryInfo;
+  }
+
+  isReplicaLate(): boolean {
+    return this.scheduler.nowMs < this.#outagesUntilMs['replica-late'];
+  }
+
+  looked(instance: Instance): void {
+    this.#ledger.offered(instance, this.master.freeBytes);
+  }
+
+  lockLost(): void {
+    this.#story.count('lock lost');
+  }
+
+  committed(instance: Instance, { item }: SaveCommand, verdict: Verdict): void {
+    const name = nameIn(item.content.text);
+    this.#story.count(`verdict ${verdict.kind}`);
+    if (verdict.kind !== 'saved') this.#story.note(`${instance.name} commits ${name}: ${verdict.kind}`);
+    this.#ledger.attempted(instance, name, verdict);
+  }
+
+  async arrive(call: Call): Promise<void> {
+    const { actor } = call;
+    const awayMs = this.#outagesUntilMs['redis-away'] - this.scheduler.nowMs;
+    if (awayMs > 0) return actor.dropConnection(awayMs);
+    const slot = this.#instances.findIndex(({ connections }) => connections.includes(actor));
+    const fault = this.#takeFault(call, slot);
+    if (fault === undefined) {
+      if (call.kind === 'confirm' && !call.hasMetFault && this.isReplicaLate())
+        return this.#delay(call, ACK_TIMEOUT_MS);
+      return actor.answer(call, await this.#perform(call));
+    }
+    if (fault.fault === 'slow') return this.#delay(call, fault.forMs);
+    if (fault.fault === 'late') this.#after(fault.forMs, () => this.#perform(call));
+    if (fault.fault === 'unanswered' || fault.fault === 'killed') await this.#perform(call);
+    if (fault.fault === 'killed') this.#start(slot);
+    else actor.dropConnection();
+  }
+
+  #takeFault(call: Call, slot: number): Fault | undefined {
+    const fault = this.#faults
+      .values()
+      .find(({ on, instance }) => on === call.kind && instance % this.#plan.instances === slot);
+    if (fault === undefined) return undefined;
+    this.#faults.delete(fault);
+    this.#story.count(`fault ${fault.fault}`);
+    this.#story.note(`${call.actor.name}: ${call.kind} is ${fault.fault}`);
+    return fault;
+  }
+
+  /** The later calls of its connection wait behind it. */
+  #delay(call: Call, ms: number): void {
+    call.hasMetFault = true;
+    call.actor.pausedUntilMs = this.scheduler.nowMs + ms;
+    call.actor.putOff(call, call.actor.pausedUntilMs);
+  }
+
+  async #perform({ actor, kind, name, effect }: Call): Promise<PromiseSettledResult<unknown>> {
+    const [outcome] = await Promise.allSettled([Promise.try(effect)]);
+    const error = outcome.status === 'rejected' ? ` ${nameIn(`${(outcome.reason as Error).message} `)}` : '';
+    const line = `${actor.name}: ${kind} ${name}${error}`;
+    this.#story.count(`call ${kind}${error}`);
+    this.#story.mark(line);
+    if (this.#story.detail === 'all') this.#story.show(line);
+    return outcome;
+  }
+
+  /** Kills the instance that was in this slot. */
+  #start(slot: number): void {
+    for (const connection of this.#instances[slot]?.connections ?? []) connection.isDead = true;
+    this.#instances[slot] = new Instance(this, `i${this.#starts++}`);
+  }
+
+  #after(ms: number, run: () => unknown): void {
+    this.#due++;
+    this.scheduler.after(ms, () => {
+      this.#due--;
+      return run();
+    });
+  }
+
+  async #archive(): Promise<void> {
+    if (this.#isHealthy) return;
+    const { bytes, everyMs } = this.#plan.archiver;
+    this.scheduler.after(everyMs, () => this.#archive());
+    if (this.scheduler.nowMs >= this.#outagesUntilMs['archiver-away']) await this.master.relieve(bytes);
+  }
+
+  async #begin(event: PlanEvent): Promise<void> {
+    this.#story.note(JSON.stringify(event));
+    switch (event.type) {
+      case 'post':
+        for (let i = 0; i < event.count; i++) this.#after(i * event.everyMs, () => this.#send(event, i));
+        return;
+      case 'fault':
+        return void this.#faults.add(event);
+      case 'fill':
+        this.master.freeBytes = -event.beyondBytes;
+        return;
+      case 'flush-scripts':
+        return void (await this.server.client.script('FLUSH'));
+      default:
+        this.#outagesUntilMs[event.type] = this.scheduler.nowMs + event.forMs;
+        this.#story.count(event.type);
+    }
+  }
+
+  #send(post: Post, i: number): void {
+    const { sender, hasKey } = post;
+    const instance = this.#instances[post.instance % this.#plan.instances] as Instance;
+    const text = textOf(post, i);
+    const name = nameIn(text);
+    const item: NewItem = { content: { kind: 'string', text }, details: NO_DETAILS };
+    const token = requestToken({ source: sender, idempotencyKey: hasKey ? name : undefined });
+    const neededBytes = compressed(item.content).length + CALL_BYTES;
+    const answered = this.#ledger.asked({ instance, sender, name, text, token: token.token, hasKey, neededBytes });
+    const deadlineMs = this.scheduler.nowMs + this.#plan.deadlineMs;
+    const request = { identity: identityOf(item, sender), item, source: sender, sender, ...token, deadlineMs };
+    instance.queue.submit(request, (result) => {
+      if (instance.isDead) return;
+      const kind = answered(result);
+      if ('item' in result) return;
+      if (this.#isHealthy) this.#story.violate('refused', `${name} got ${kind} from a healthy service`);
+      if (kind === 'storage-full' && !hasKey && this.#hasArchiverWorked())
+        this.#story.violate('refused', `${name} got ${kind} while the archiver was making room`);
+      if (post.repeats) this.#after(200, () => this.#send({ ...post, instance: post.instance + 1, repeats: false }, i));
+    });
+  }
+
+  #hasArchiverWorked(): boolean {
+    return this.#plan.events.every((event) => event.type !== 'archiver-away' || event.forMs < MUST_WAIT_MS);
+  }
+}
