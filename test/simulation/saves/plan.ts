@@ -59,6 +59,10 @@ const SPAN_MS = 3_000;
 
 export function planOf(seed: number): SavesPlan {
   const random = new Random(seed, 'plan of saves');
+  return random.chance(0.15) ? crowdedPlan(seed, random) : mixedPlan(seed, random);
+}
+
+function mixedPlan(seed: number, random: Random): SavesPlan {
   const instances = random.one([1, 1, 2, 3]);
   const times = (counts: readonly number[], make: (i: number) => PlanEvent): PlanEvent[] =>
     Array.from({ length: random.one(counts) }, (_, i) => make(i));
@@ -112,6 +116,24 @@ export function planOf(seed: number): SavesPlan {
     archiver: { bytes: random.between(1_000, 30_000), everyMs: random.between(50, 400) },
     events: [...fills, ...faults, ...outages, ...posts, ...rivals].toSorted((a, b) => a.atMs - b.atMs),
   };
+}
+
+/** Redis stays at its limit for seconds: a backlog takes all room that a steady sender leaves, and large items want a turn. */
+function crowdedPlan(seed: number, random: Random): SavesPlan {
+  const archiver = { bytes: random.between(6_000, 10_000), everyMs: 100 };
+  const post = (sender: string, series: number, shape: Pick<Post, 'count' | 'bytes'> & Partial<Post>): PlanEvent => {
+    const plain = { instance: 0, everyMs: 0, isRandom: false, hasKey: false, repeats: false };
+    return { atMs: 1 + Math.floor(100 * random.next()), type: 'post', sender, series, ...plain, ...shape };
+  };
+  const steadyBytes = random.between(0.6 * archiver.bytes, 0.85 * archiver.bytes);
+  const events: PlanEvent[] = [
+    { atMs: 0, type: 'fill', beyondBytes: random.between(100, 1_000) },
+    post('a', 0, { count: Math.round(archiver.bytes / 50), bytes: 900 }),
+    post('b', 1, { count: 40, everyMs: random.one([95, 100, 100]), bytes: steadyBytes, isRandom: true }),
+    post('c', 2, { count: random.one([1, 2, 4]), bytes: 100 }),
+    post('c', 3, { count: random.one([1, 2]), bytes: random.between(8_000, 150_000) }),
+  ];
+  return { seed, instances: 1, partitions: 1, deadlineMs: 6_000, latencyMs: 0.3, archiver, events };
 }
 
 /** A list, a steady sender, or a few large items. */
