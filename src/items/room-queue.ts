@@ -27,7 +27,7 @@ export class RoomQueue {
   readonly #bySender = new Map<string, PendingSave[]>();
   /** The last attempt of each save that was larger than the room. */
   readonly #oversize = new WeakMap<PendingSave, { readonly atMs: number; readonly freeBytes: number }>();
-  /** When each waiting sender last got room, as a number that grows. */
+  /** When each waiting sender last got room or began to wait, as a number that grows. */
   readonly #lastTurns = new Map<string, number>();
   #turns = 0;
   #isWatching = false;
@@ -42,7 +42,11 @@ export class RoomQueue {
 
   /** Adds a save that the store has refused. */
   add(save: PendingSave, nextRoom: NextRoom): void {
-    if (!this.#bySender.has(save.sender)) this.#bySender.set(save.sender, []);
+    if (!this.#bySender.has(save.sender)) {
+      this.#bySender.set(save.sender, []);
+      // Behind those who wait. Otherwise a sender that is refused anew before each look would always be the first.
+      this.#lastTurns.set(save.sender, this.#turns);
+    }
     this.addIfSenderWaits(save);
     if (!this.#isWatching) void this.#watch(nextRoom);
   }
