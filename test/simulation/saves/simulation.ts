@@ -14,9 +14,7 @@ export const SAVES: Simulation<SavesPlan> = {
   rarePaths: [
     ...OUTAGES,
     ...['busy', 'full', 'making_room', 'unknown'].map((kind) => `verdict ${kind}`),
-    ...['duplicate', 'replayed', 'busy', 'overloaded', 'storage-full', 'not-replicated'].map(
-      (kind) => `answer ${kind}`,
-    ),
+    ...['duplicate', 'replayed', 'overloaded', 'storage-full', 'not-replicated'].map((kind) => `answer ${kind}`),
     ...['lost', 'unanswered', 'late', 'slow', 'killed'].map((kind) => `fault ${kind}`),
     'call lock OOM',
     'call save OOM',
