@@ -39,7 +39,6 @@ jobs:
       - uses: ./.github/actions/node
       - run: npm run simulate -- --seeds 20000
       - run: npm run simulate -- --control all --from 1
-      - run: npm run simulate -- --control all --plan test/simulation/directed.json
 
   without-docker:
     runs-on: ubuntu-24.04

@@ -19,7 +19,10 @@ const simulate = (...args: string[]): Promise<{ code: unknown; output: string }>
 
 test('twenty seeds of each simulation keep all invariants', async () => {
   const { code, output } = await simulate('--from', '1', '--seeds', '20');
-  expect({ code, output }).toEqual({ code: 0, output: expect.stringContaining('archive: 0 of 20 seeds from 1 fail') });
+  expect({ code, output }).toEqual({
+    code: 0,
+    output: expect.stringMatching(/archive: 0 of 20 seeds[^]*saves: 0 of 20 seeds/),
+  });
 });
 
 test('the plans that have found defects keep all invariants', async () => {

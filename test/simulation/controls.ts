@@ -7,6 +7,7 @@ type Edit = { readonly file: string; readonly from: string; readonly to: string 
 type Control = { readonly simulation: string; readonly edits: readonly Edit[] };
 
 const inArchive = (...edits: Edit[]): Control => ({ simulation: 'archive', edits });
+const inSaves = (...edits: Edit[]): Control => ({ simulation: 'saves', edits });
 
 export const CONTROLS: Readonly<Record<string, Control>> = {
   'two-segments-for-a-range': inArchive({
@@ -39,6 +40,21 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     file: 'src/archiver/sweep.ts',
     from: 'checkpoint(condemned.map(({ name }) => name))',
     to: 'checkpoint([])',
+  }),
+  'new-items-overtake': inSaves({
+    file: 'src/items/commit-queue.ts',
+    from: 'if (!this.#withoutRoom.addIfSenderWaits(save)) this.#enqueue(save);',
+    to: 'this.#enqueue(save);',
+  }),
+  'large-items-need-all-room': inSaves({
+    file: 'src/items/room-queue.ts',
+    from: ' && !(isFirst && this.#tryOversize(save, freeBytes))',
+    to: '',
+  }),
+  'a-steady-sender-is-always-first': inSaves({
+    file: 'src/items/room-queue.ts',
+    from: 'this.#lastTurns.set(save.sender, this.#turns);',
+    to: '',
   }),
 };
 

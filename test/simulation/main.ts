@@ -9,11 +9,12 @@ import { parseArgs } from 'node:util';
 import { ARCHIVE } from './archive/simulation.ts';
 import { CONTROLS, copyWithout } from './controls.ts';
 import { RedisServer } from './redis-server.ts';
+import { SAVES } from './saves/simulation.ts';
 import { shrink } from './shrink.ts';
 import type { AnyPlan, Simulation } from './simulation.ts';
 import type { Detail, Story } from './story.ts';
 
-const SIMULATIONS: readonly Simulation[] = [ARCHIVE];
+const SIMULATIONS: readonly Simulation[] = [ARCHIVE, SAVES];
 /** So many seeds of a simulation reach each of its rare paths. */
 const LONG_RUN = 1_000;
 /** A process takes a second to start. */

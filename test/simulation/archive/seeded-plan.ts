@@ -167,13 +167,25 @@ class Planner {
     this.add([0, 1], () => this.loss(RECOVERIES), 15_000);
   }
 
-  recoveries(isQuiet: boolean): void {
+  recoveries(): void {
     const { random } = this;
     for (const atMs of [5_000, 10_000, 15_000]) {
       this.at(atMs - random.between(1, 2_500), { do: 'back up' });
-      if (isQuiet && random.chance(0.6))
-        this.at(atMs + random.between(1_500, 3_000), random.one([this.save, this.save, this.erase])());
-      this.at(atMs + random.between(10, isQuiet ? 200 : 2_500), this.loss(RECOVERIES));
+      this.at(atMs + random.between(10, 2_500), this.loss(RECOVERIES));
+    }
+  }
+
+  /** Long silences, in which no journal file is written. */
+  quietRecoveries(): void {
+    const { random } = this;
+    this.add([0, 1], () => ({ do: 'back up' }));
+    let atMs = 11_000 - random.between(500, 6_000);
+    this.at(atMs, { do: 'back up' });
+    for (let left = random.one([2, 2, 3]); left > 0; left--) {
+      this.at((atMs += random.between(100, 1_000)), this.loss([...RECOVERIES, 'empty Redis', 'older Redis']));
+      if (random.chance(0.8))
+        this.at((atMs += random.between(1_200, 2_500)), random.one([this.save, this.save, this.erase])());
+      atMs += 500;
     }
   }
 }
@@ -188,7 +200,8 @@ export function planOf(seed: number): Plan {
   const hasSubscription = random.chance(0.5);
   planner.traffic(hasSubscription, theme === 'quiet');
   if (theme === 'copies') planner.copies();
-  else if (isManual) planner.recoveries(theme === 'quiet');
+  else if (theme === 'quiet') planner.quietRecoveries();
+  else if (theme === 'manual') planner.recoveries();
   else if (theme === 'rivals') planner.rivals();
   else {
     const losses = theme === 'cold' ? random.some(COLD_LOSSES) : theme === 'live' ? random.some(LIVE_LOSSES) : [];
