@@ -179,13 +179,18 @@ class Planner {
   quietRecoveries(): void {
     const { random } = this;
     this.add([0, 1], () => ({ do: 'back up' }));
-    let atMs = 11_000 - random.between(500, 6_000);
+    let atMs = 11_000 - random.between(500, 4_000);
     this.at(atMs, { do: 'back up' });
-    for (let left = random.one([2, 2, 3]); left > 0; left--) {
-      this.at((atMs += random.between(100, 1_000)), this.loss([...RECOVERIES, 'empty Redis', 'older Redis']));
-      if (random.chance(0.8))
-        this.at((atMs += random.between(1_200, 2_500)), random.one([this.save, this.save, this.erase])());
-      atMs += 500;
+    // An operator usually turns to a snapshot after something else has happened to Redis.
+    const restores = ['restore Redis', 'older Redis'] as const;
+    for (const kinds of [
+      [...RECOVERIES, 'empty Redis', 'rebuild'],
+      random.one([restores, restores, RECOVERIES]),
+    ] as const) {
+      this.at((atMs += random.between(100, 1_000)), this.loss(kinds));
+      if (random.chance(0.9))
+        this.at((atMs += random.between(1_700, 2_500)), random.one([this.save, this.save, this.erase])());
+      atMs += 700;
     }
   }
 }
@@ -224,7 +229,7 @@ export function planOf(seed: number): Plan {
     // Hours become seconds, so that the jobs meet often.
     limits: {
       journalMs: theme === 'quiet' ? 500 : 2_000,
-      sweepMs: random.one([4_000, 7_000]),
+      sweepMs: random.one([4_000, 7_000]) * (theme === 'quiet' ? 3 : 1),
       erasureDelayMs: random.one([500, 2_000]),
       claimMs: 2_000,
       ...random.one(SEALING),
