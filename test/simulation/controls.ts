@@ -41,6 +41,11 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     from: 'checkpoint(condemned.map(({ name }) => name))',
     to: 'checkpoint([])',
   }),
+  'no-configuration-in-a-catch-up': inArchive({
+    file: 'src/archiver/catch-up.ts',
+    from: 'if (setup !== null) await restoreSetup(',
+    to: 'if (false) await restoreSetup(',
+  }),
   'new-items-overtake': inSaves({
     file: 'src/items/commit-queue.ts',
     from: 'if (!this.#withoutRoom.addIfSenderWaits(save)) this.#enqueue(save);',

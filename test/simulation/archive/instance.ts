@@ -13,6 +13,7 @@ import { RedisItemStore } from '../../../src/redis/read/item-store.ts';
 import { openArchive } from '../../../src/redis/read-through/open-archive.ts';
 import { decisionIn, SAVE_SCRIPT, saveCall, type SaveReply } from '../../../src/redis/save/save-script.ts';
 import { ConfirmedScript } from '../../../src/redis/confirm/confirmed-script.ts';
+import { RedisSetupStore } from '../../../src/redis/stored-setup/setup-store.ts';
 import type { AttemptResult, Subscription } from '../../../src/subscriptions/deliveries.ts';
 import { type Actor, UNOBSERVED } from '../actor.ts';
 
@@ -112,6 +113,31 @@ export class Instance {
     await deliveries.create(SUBSCRIPTION);
     await deliveries.retryParked(SUBSCRIPTION.name, 'all');
     deliveries.close();
+  }
+
+  /** Stores a source, whose definition is only this number. */
+  async configure(name: string, number: number): Promise<boolean> {
+    const store = new RedisSetupStore(this.actor.shards, UNOBSERVED);
+    const record = {
+      kind: 'sources',
+      name,
+      atMs: Date.now(),
+      entry: { number },
+      secrets: { headerNames: [] },
+      sealed: '',
+    };
+    const records = { [`sources/${name}`]: JSON.stringify(record) };
+    const base = (await store.read(null))?.stamp ?? '';
+    return store.commit({ base, stamp: `stamp-${number}`, records, removed: [], changes: [] });
+  }
+
+  /** The number of each stored source. */
+  async configuration(): Promise<Map<string, number>> {
+    const stored = await new RedisSetupStore(this.actor.shards, UNOBSERVED).read(null);
+    const records = Object.values(stored?.records ?? {}).map(
+      (text) => JSON.parse(text) as { name: string; entry: { number: number } },
+    );
+    return new Map(records.map(({ name, entry }) => [name, entry.number]));
   }
 
   #deliveries(): RedisDeliveries {

@@ -99,12 +99,14 @@ export class Invariants {
     const failure = await scheduler.atOnce(() => reconciler.allStates()).catch((error: Error) => error);
     if (failure instanceof Error) return story.violate('trial-refused', `a rebuild fails: ${failure.message}`);
     await this.checkList(trial, 'a rebuild from the files', 'trial-', (item) => states.get(item));
+    ledger.configuration.compare(await scheduler.atOnce(() => trial.configuration()), true, story);
     await this.#checkDuplicates(trial, 'trial-', (item) => states.get(item));
   }
 
   /** After the faults have ended, and each archiver has swept twice. */
   async checkEnd(): Promise<void> {
-    const { instance, ledger, story, plan } = this.#at;
+    const { scheduler, instance, ledger, story, plan } = this.#at;
+    ledger.configuration.compare(await scheduler.atOnce(() => instance.configuration()), false, story);
     await this.checkList(instance, 'a list', 'end-');
     await this.checkCatalog();
     for (const item of ledger.live)

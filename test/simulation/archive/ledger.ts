@@ -1,6 +1,7 @@
 // What clients were told, and what must follow from it. It knows the product only by its responses and by the bytes of its files.
 import type { Story } from '../story.ts';
 import { wallMs } from '../virtual-time.ts';
+import { ConfigurationLedger } from './configuration-ledger.ts';
 import { type DiskFile, rankOf } from './disk.ts';
 import type { Plan } from './plan.ts';
 
@@ -28,6 +29,7 @@ const label = ({ text, id }: Item): string => `${text.trimEnd()} ${id}`;
 
 export class Ledger {
   readonly items: Item[] = [];
+  readonly configuration = new ConfigurationLedger();
   readonly #plan: Plan;
   readonly #story: Story;
 
@@ -82,8 +84,9 @@ export class Ledger {
   }
 
   /** A journal file is stored and read back. From now on, the archive answers for what happened before it. */
-  filed({ parts }: DiskFile): void {
-    for (const { partition, last, currentMs = 0 } of parts) {
+  filed(file: DiskFile): void {
+    this.configuration.filed(file);
+    for (const { partition, last, currentMs = 0 } of file.parts) {
       for (const item of this.items.filter((one) => one.partition === partition)) {
         if (item.state === 'live') item.isFiled ||= rankOf(item.id) <= rankOf(last);
         if (item.state === 'erased') item.isFiled ||= currentMs > (item.erasedMs ?? Infinity);
@@ -107,9 +110,11 @@ export class Ledger {
     for (const [item, state] of this.statesAfterLoss(known, withFiles)) item.state = state;
     if (withFiles) this.archiveWentBack();
     this.subscriptionWentBack();
+    this.configuration.redisWentBack();
   }
 
   archiveWentBack(): void {
+    this.configuration.archiveWentBack();
     for (const item of this.items) {
       Object.assign(item, { isFiled: false, isConfirmationFiled: false });
       // The list with this erasure may be gone, see "Restore the archive" in docs/backup.md.

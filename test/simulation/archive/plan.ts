@@ -24,6 +24,7 @@ export type Action =
   | { readonly do: 'erase newest' | 'read' | 'back up' | 'try a rebuild' }
   | { readonly do: 'consume'; readonly count: number; readonly verdict: 'done' | 'park' | 'retry' | 'none' }
   | { readonly do: 'short of memory' | 'failover'; readonly ms: number }
+  | { readonly do: 'configure'; readonly source: string }
   | { readonly do: 'command'; readonly command: Command }
   | ({ readonly do: 'lose a segment' | Loss; readonly ms: number } & Pick);
 

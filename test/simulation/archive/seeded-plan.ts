@@ -195,6 +195,15 @@ class Planner {
   }
 }
 
+function configurationOf(seed: number): PlanEvent[] {
+  const random = new Random(seed, 'configuration');
+  return Array.from({ length: random.one([0, 0, 3, 8]) }, () => ({
+    atMs: Math.floor(random.next() * DURATION_MS),
+    do: 'configure',
+    source: random.one(['shop', 'bank']),
+  }));
+}
+
 export function planOf(seed: number): Plan {
   const planner = new Planner(seed);
   const { random } = planner;
@@ -234,6 +243,8 @@ export function planOf(seed: number): Plan {
       claimMs: 2_000,
       ...random.one(SEALING),
     },
-    events: planner.events.toSorted((a, b) => a.atMs - b.atMs),
+    events: [...planner.events, ...(theme === 'quiet' ? [] : configurationOf(seed))].toSorted(
+      (a, b) => a.atMs - b.atMs,
+    ),
   };
 }

@@ -11,7 +11,7 @@ export const ARCHIVE: Simulation<Plan> = {
   simpler: simplerPlans,
   rarePaths: [
     ...FAULTS.map((kind) => `fault ${kind}`),
-    ...'catalog erase subscription unindex lose note stub unfiled trim'.split(' ').map((step) => `step:${step}`),
+    ...'catalog erase subscription setup unindex lose note stub unfiled trim'.split(' ').map((step) => `step:${step}`),
     ...['erasure', 'expiry', 'damage'].map((why) => `a segment is written again for ${why}`),
     'a seal loses a race',
     'an archiver catches up',

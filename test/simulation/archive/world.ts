@@ -154,6 +154,8 @@ export class World {
         return this.#read();
       case 'consume':
         return this.#consume(action);
+      case 'configure':
+        return this.#configure(action.source);
       case 'short of memory':
         this.#at.isShort = true;
         return void scheduler.after(action.ms, () => (this.#at.isShort = false));
@@ -207,6 +209,14 @@ export class World {
     const ids = await scheduler.atOnce(() => instance.consume(count, verdict));
     story.note(`consumer gets ${ids.join(' ')}: ${verdict}`);
     ledger.delivered(ids, verdict === 'done');
+  }
+
+  async #configure(source: string): Promise<void> {
+    const { scheduler, instance, ledger, story } = this.#at;
+    if (!this.#isUsable) return;
+    const number = ledger.configuration.nextNumber;
+    story.note(`operator gives the source ${source} its change ${number}`);
+    if (await scheduler.atOnce(() => instance.configure(source, number))) ledger.configuration.changed(source);
   }
 
   /** The real periods are longer than any item waits for its segment. */
