@@ -148,7 +148,7 @@ export function stateIn(
     meta: hashIn(meta),
     // Redis returns them in a random order, and the same state should give the same file.
     unlistedErasures: unlistedErasures.toSorted(),
-    unlistedDigests: description[11] ?? [],
+    unlistedDigests: (description[11] ?? []).toSorted(),
     subscriptions: glancesIn(subscriptions),
     versions: Object.fromEntries(
       versions.map(([name, first, last]) => [name, { first: Number(first), last: Number(last) }]),
