@@ -17,6 +17,7 @@ import { contentCodingOf, unpack } from '../request/content-coding.ts';
 import { preferenceApplied, readPreferences } from '../request/prefer.ts';
 import { batchQuery } from '../request/queries.ts';
 import { parseQuery } from '../request/validation.ts';
+import { isFailureOfService } from '../response/error-handler.ts';
 import { ProblemError, PROBLEMS } from '../response/problems.ts';
 import { JSON_TYPE } from '../response/responses.ts';
 import { type BatchResult, resultJson } from './batch-result.ts';
@@ -68,7 +69,7 @@ export async function batchRoute(app: FastifyInstance, deps: AppDeps): Promise<v
     errorHandler(error, request, reply) {
       const problem = batchProblem(error);
       deps.clients.rejected(request, problem);
-      if (!(error instanceof ServiceFailure)) {
+      if (!isFailureOfService(error)) {
         request.saveLog = { outcome: 'invalid' };
         deps.metrics.itemSaves.inc({ outcome: 'invalid', mode: isNdjson(request) ? 'stream' : 'batch' });
       }

@@ -5,9 +5,9 @@ import { type ExpiredItem, type Item, itemBytes, itemJson, withMember } from '..
 import { requestToken } from '../../items/request-token.ts';
 import type { SaveOutcome } from '../../items/save.ts';
 import type { AppDeps } from '../app-deps.ts';
-import { TOO_MANY } from '../overload/refusals.ts';
 import { awaitTurn, senderOfClient } from '../overload/senders.ts';
 import { hasRandomKey, preferenceApplied, readPreferences } from '../request/prefer.ts';
+import { isFailureOfService } from '../response/error-handler.ts';
 import { sendProblem } from '../response/problems.ts';
 import { etagOf, JSON_TYPE, pathOf } from '../response/responses.ts';
 import { readItem } from './item-body.ts';
@@ -21,7 +21,7 @@ export function saveRoute(app: FastifyInstance, deps: AppDeps): void {
       config: { scope: 'items:write' },
       errorHandler(error, request) {
         // Before the save, every other failure is a mistake in the request.
-        if (request.saveLog === null && (error as Error) !== TOO_MANY) {
+        if (request.saveLog === null && !isFailureOfService(error)) {
           request.saveLog = { outcome: 'invalid' };
           metrics.itemSaves.inc({ outcome: 'invalid', mode: 'single' });
         }

@@ -16,6 +16,10 @@ declare module 'fastify' {
 export const problemOfRoute = (problem: ProblemError, request: FastifyRequest): ProblemError =>
   request.routeOptions.config?.problemFor?.(problem, request) ?? problem;
 
+/** Whether a valid request could have got it, too. An instance that is not ready throws the problem itself. */
+export const isFailureOfService = (error: Error): boolean =>
+  error instanceof ServiceFailure || (error instanceof ProblemError && error.code === 'store-unavailable');
+
 export function installErrorHandler(app: FastifyInstance): void {
   app.setErrorHandler((error: FastifyError, request, reply) => {
     // Fastify closes the connection after a faulty body. A client that is still sending would get a reset instead of

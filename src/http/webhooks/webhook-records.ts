@@ -1,10 +1,10 @@
 // Records what became of a webhook in the metrics, the watch of its source and the log line.
 import type { FastifyRequest } from 'fastify';
-import { ServiceFailure } from '../../items/errors.ts';
 import type { StoredOutcome } from '../../items/save.ts';
 import { inSpace } from '../../items/space.ts';
 import type { Source } from '../../sources/source.ts';
 import type { AppDeps } from '../app-deps.ts';
+import { isFailureOfService } from '../response/error-handler.ts';
 import { wasPassedOn } from './passed-on.ts';
 
 const testEvents = new WeakSet<FastifyRequest>();
@@ -76,7 +76,7 @@ export function recordRejected(
   request: FastifyRequest,
   { metrics, sourceWatch }: AppDeps,
 ): void {
-  const outcome = error instanceof ServiceFailure ? 'failed' : 'invalid';
+  const outcome = isFailureOfService(error) ? 'failed' : 'invalid';
   if (outcome === 'invalid') sourceWatch.rejected(name);
   request.saveLog = { outcome, source: name };
   metrics.itemSaves.inc({ outcome, mode: 'source' });

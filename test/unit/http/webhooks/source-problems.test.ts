@@ -58,6 +58,7 @@ async function start() {
   const problems = () => health.problemsOf(sources.values());
   return {
     service,
+    sourceWatch,
     written,
     problems,
     keep: vi.spyOn(kept.queue, 'keep'),
@@ -79,6 +80,19 @@ test('a test event does not end the problem of a wrong secret, and a webhook of 
   expect(await keys()).toEqual(['source-rejected code']);
   expect(await post('code', '{}', signed(SECRET, '{}'))).toBe(201);
   expect(await keys()).toEqual([]);
+});
+
+test('requests that an instance cannot serve are not invalid, and raise no doubt about a secret', async () => {
+  const { post, service, sourceWatch } = await start();
+  service.readiness.passiveBecause = 'this site is a standby';
+  for (let n = 0; n < 5; n++) expect(await post('code', '{}', signed(SECRET, '{}'))).toBe(503);
+  expect(await post('/v1/items', '{"content":1}')).toBe(503);
+  expect(await post('/v1/items/batch', '{"items":[{"content":1}]}')).toBe(503);
+  service.readiness.passiveBecause = null;
+  const metrics = (await service.get('/metrics')).body;
+  expect(metrics.match(/^.*outcome="invalid".* [1-9]\d*$/gm)).toBeNull();
+  expect(metrics).toContain('source_deliveries_total{source="code",outcome="failed"} 5');
+  expect(sourceWatch.problems).toEqual([]);
 });
 
 test('webhooks of a second endpoint that are rejected between accepted ones are a problem', async () => {
