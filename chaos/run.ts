@@ -7,6 +7,7 @@ import { runForgetTrial } from './forgetting/forget-trial.ts';
 import { FORGETTING, INDEX_ONLY } from './forgetting/names.ts';
 import { Dice } from './load/dice.ts';
 import { SCENARIOS } from './scenarios/all.ts';
+import { mixed, MIXED_MINUTES } from './scenarios/mixed.ts';
 import type { Scenario } from './scenarios/scenario.ts';
 import { NO_RECOVERY, SITE_SCENARIOS, type SiteScenario } from './sites/site-scenarios.ts';
 import { runSiteTrial, type SiteResult } from './sites/site-trial.ts';
@@ -21,7 +22,7 @@ import {
   renderTotals,
   tableRows,
 } from './suite/report.ts';
-import { nameOfRun } from './suite/run-name.ts';
+import { DEFAULT_RATE, nameOfRun } from './suite/run-name.ts';
 import { type NotRun, select } from './suite/selection.ts';
 import type { TrialResult } from './suite/trial.ts';
 import { endWithParent, isInNamespace, rerunInNamespace } from './system/namespace.ts';
@@ -142,8 +143,9 @@ async function runRounds(campaign: Campaign, scenarios: readonly Scenario[], fla
   for (const scenario of scenarios) await run(scenario);
   const dice = new Dice(flags.seed);
   const hasTime = (): boolean => performance.now() < startedAtMs + (flags.minutes ?? 0) * 60_000;
-  while (scenarios.length > 0 && hasTime()) {
-    for (const scenario of dice.shuffle(scenarios)) if (hasTime()) await run(scenario);
+  const repeated = scenarios.filter(({ long }) => long === undefined);
+  while (repeated.length > 0 && hasTime()) {
+    for (const scenario of dice.shuffle(repeated)) if (hasTime()) await run(scenario);
   }
 }
 
@@ -214,7 +216,7 @@ function isGood(verdicts: readonly string[]): boolean {
 }
 
 function list(): void {
-  for (const { name, what, needs = [] } of SCENARIOS) {
+  for (const { name, what, needs = [] } of [...SCENARIOS, mixed(MIXED_MINUTES, DEFAULT_RATE)]) {
     const needed = needs.length === 0 ? '' : ` (needs ${needs.join(', ')})`;
     console.log(`${name.padEnd(26)} ${what}${needed}`);
   }

@@ -4,13 +4,13 @@ import type { FindingList } from './findings.ts';
 
 /** `saved`: the ids of all acknowledged items. `stored`: of those that every node has. */
 export function checkDeliveries(
-  { seen, orders, pushed, isPushUnordered = false }: DeliveryJournal,
+  { seen, orders, pushed, isPushUnordered = false, isAllPushed = false }: DeliveryJournal,
   saved: ReadonlySet<string>,
   stored: ReadonlySet<string>,
   found: FindingList,
 ): void {
   const wanted = [...seen].map(([name, items]) => [name, items, saved] as const);
-  for (const [name, items, ids] of [...wanted, [PUSHED, pushed, orders.flat()] as const]) {
+  for (const [name, items, ids] of [...wanted, [PUSHED, pushed, isAllPushed ? saved : orders.flat()] as const]) {
     for (const id of ids) {
       const { deliveries = [], doneAtMs = Infinity } = items.get(id) ?? {};
       const what = deliveries.length === 0 ? 'never came' : 'was never done';

@@ -5,7 +5,7 @@ import { digestOfBody, isWebhook } from '../journal/webhooks.ts';
 import type { Listing } from './copy.ts';
 
 const TIMEOUT_MS = 30_000;
-const FEED_TIMEOUT_MS = 120_000;
+const FEED_TIMEOUT_MS = { least: 120_000, perItem: 5 };
 const TRIES = 5;
 /** Of the newest webhooks. On the nodes and in the files, all are compared. */
 const ORIGINALS_READ = 200;
@@ -35,7 +35,8 @@ const inOneLine = (event: string): string => event.replaceAll('\n', ' ');
 
 /** Reads the feed from its beginning, until it has this many items or says that it has no more. */
 export async function readFeed(url: string, count: number): Promise<ShownItem[]> {
-  const response = await fetch(`${url}/v1/items/feed`, { signal: AbortSignal.timeout(FEED_TIMEOUT_MS) });
+  const signal = AbortSignal.timeout(FEED_TIMEOUT_MS.least + FEED_TIMEOUT_MS.perItem * count);
+  const response = await fetch(`${url}/v1/items/feed`, { signal });
   if (!response.ok || response.body === null) throw new Error(`The feed answered ${response.status}.`);
   const items: ShownItem[] = [];
   let rest = '';

@@ -44,6 +44,7 @@ export type ChaosOptions = {
   /** See `Subject`. */
   readonly saved: (shard?: number) => number;
   readonly say: (line: string) => void;
+  readonly signal: AbortSignal;
 };
 
 export class Chaos extends Subject {
@@ -122,6 +123,11 @@ export class Chaos extends Subject {
   /** For requests of the scenario itself. */
   get journal(): Journal {
     return this.#options.journal;
+  }
+
+  /** Aborted when a person stops the run. */
+  get signal(): AbortSignal {
+    return this.#options.signal;
   }
 
   /** Records a fault. */
@@ -211,6 +217,7 @@ export class Chaos extends Subject {
     holding?.server?.resume();
     this.receiver.manner = 'honest';
     this.receiver.responseMs = 0;
+    this.receiver.rejectsEvery = 0;
     for (const instance of this.instances) writeFileSync(this.#clockOf(instance), '0');
     for (const part of this.stack.parts) {
       if (part.running) part.resume();

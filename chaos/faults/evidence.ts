@@ -33,6 +33,7 @@ type Watched = {
   readonly instances: readonly Instance[];
   /** See `epochsOf`. */
   readonly epochs: () => Promise<readonly number[]>;
+  readonly everyMs?: number | undefined;
 };
 
 /** Samples the metrics of the instances and the epochs of the masters until it is stopped. */
@@ -97,7 +98,7 @@ export class Witness implements AsyncDisposable {
 
   async #repeat(sample: () => Promise<void>): Promise<void> {
     while (!this.#stop.signal.aborted) {
-      await sleep(EVERY_MS);
+      await sleep(this.#watched.everyMs ?? EVERY_MS);
       await sample().catch(() => {});
     }
   }

@@ -21,6 +21,8 @@ export type DeliveryJournal = {
   readonly pushed: ReadonlyMap<string, Seen>;
   /** The push has no order key, although other subscriptions have. */
   readonly isPushUnordered?: boolean;
+  /** The push has no filter, so it must get every item. */
+  readonly isAllPushed?: boolean;
   /** For each order the ids of its events, which were saved one after the other. */
   readonly orders: string[][];
 };

@@ -24,6 +24,7 @@ export class Consumers {
   readonly #journal: DeliveryJournal;
   readonly #random: () => number;
   readonly #giveUpMs: number;
+  readonly #pauseMs: number;
   /** Items that are done, and no response said so. */
   readonly #unconfirmed: { readonly name: string; readonly id: string; readonly seen: Seen }[] = [];
   readonly #workers: Promise<void>[] = [];
@@ -31,12 +32,13 @@ export class Consumers {
   #isCareful = false;
   #isStopping = false;
 
-  /** Starts at once. */
-  constructor(url: string, journal: DeliveryJournal, seed: number, giveUpMs = GIVE_UP_MS) {
+  /** Starts at once. `pauseMs` is between two pulls of a worker, until the end of the load. */
+  constructor(url: string, journal: DeliveryJournal, seed: number, { giveUpMs = GIVE_UP_MS, pauseMs = 0 } = {}) {
     this.#url = url;
     this.#journal = journal;
     this.#random = seededRandom(seed + 2);
     this.#giveUpMs = giveUpMs;
+    this.#pauseMs = pauseMs;
     this.#startWorkers((name) => name !== LATE);
   }
 
@@ -91,6 +93,7 @@ export class Consumers {
         if (!shown.some((earlier) => isSame(earlier, item))) shown.push(item);
       }
       await this.#handle(name, items, answer.deliveries);
+      if (this.#pauseMs > 0 && !this.#isCareful) await sleep(this.#pauseMs);
     }
   }
 

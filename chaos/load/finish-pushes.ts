@@ -14,5 +14,5 @@ export async function finishPushes(url: string, { pushed, orders }: DeliveryJour
     return response.ok ? missing.length + unread + leased + waiting : Infinity;
   };
   if (!(await drain(countLeft, stallMs))) return;
-  for (const seen of pushed.values()) seen.doneAtMs = Math.min(seen.doneAtMs, nowMs());
+  for (const seen of pushed.values()) if (seen.toldAtMs < Infinity) seen.doneAtMs = Math.min(seen.doneAtMs, nowMs());
 }

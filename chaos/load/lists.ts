@@ -10,6 +10,7 @@ const PAUSE_MS = 200;
 const TIMEOUT_MS = 30_000;
 
 type Item = { readonly content: object };
+type ListOptions = { readonly pauseMs?: number; readonly dataOf?: () => unknown };
 type Result = { readonly status?: number; readonly item?: { readonly id: string }; readonly replayed?: true };
 
 const FORMATS = {
@@ -28,18 +29,19 @@ const FORMATS = {
 export class Lists {
   /** The ids of the saved items, by their position in their list. */
   readonly saved: string[][] = Array.from({ length: LINES }, () => []);
+  readonly savedFormats = new Set<keyof typeof FORMATS>();
   /** One sentence for each request with an item that was not saved. */
   readonly failures: string[] = [];
   readonly #senders: readonly Promise<void>[];
   #isStopping = false;
 
-  /** Starts at once. Each content has the fields `run`, which must be new, and `line`. */
-  constructor(url: string, journal: Journal, run: string) {
+  /** Starts at once. Each content has the fields `run`, which must be new, and `line`. `dataOf` adds `data`. */
+  constructor(url: string, journal: Journal, run: string, { pauseMs = PAUSE_MS, dataOf }: ListOptions = {}) {
     this.#senders = (['batch', 'stream'] as const).map(async (format) => {
       for (let list = 0; !this.#isStopping; list++) {
-        const items = this.saved.map((_, line) => ({ content: { run, format, list, line } }));
+        const items = this.saved.map((_, line) => ({ content: { run, format, list, line, data: dataOf?.() } }));
         await this.#post(url, journal, format, items);
-        await sleep(PAUSE_MS);
+        await sleep(pauseMs);
       }
     });
   }
@@ -75,5 +77,6 @@ export class Lists {
       return outcome.kind;
     });
     if (outcomes.includes('unknown')) this.failures.push(`a ${format} failed: ${why}`);
+    else this.savedFormats.add(format);
   }
 }

@@ -75,7 +75,7 @@ export class Orders {
 export async function saveOnce(
   to: ItemClient,
   journal: Journal,
-  request: { readonly client: number; readonly content: string; readonly idempotencyKey: string },
+  request: { readonly client: number; readonly content: string; readonly idempotencyKey: string | null },
   isStopping: () => boolean,
 ): Promise<string | null> {
   for (;;) {

@@ -14,10 +14,10 @@ export class Reader {
   #isStopping = false;
 
   /** Starts at once. It reads only what was sent until now, because a master that is cut off knows no later items. */
-  constructor(url: string, journal: Journal, seed: number) {
+  constructor(url: string, journal: Journal, seed: number, pauseMs = PAUSE_MS) {
     this.#url = url;
     this.#journal = journal;
-    this.#reading = this.#readAll(new Dice(seed + 4));
+    this.#reading = this.#readAll(new Dice(seed + 4), pauseMs);
   }
 
   async stop(): Promise<void> {
@@ -25,14 +25,14 @@ export class Reader {
     await this.#reading;
   }
 
-  async #readAll(dice: Dice): Promise<void> {
+  async #readAll(dice: Dice, pauseMs: number): Promise<void> {
     const saves = [...this.#journal].flatMap(({ content, outcome }) =>
       outcome.kind === 'saved' ? [{ id: outcome.id, content }] : [],
     );
     while (!this.#isStopping && saves.length > 0) {
       const { id, content } = dice.pick(saves);
       await this.#read(id, content).catch(() => {});
-      await sleep(PAUSE_MS);
+      await sleep(pauseMs);
     }
   }
 

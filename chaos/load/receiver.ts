@@ -25,10 +25,13 @@ export class Receiver implements AsyncDisposable {
   manner: Manner = 'honest';
   /** How long an honest response takes. */
   responseMs = 0;
+  /** One of so many requests gets 500. With 0, none does. */
+  rejectsEvery = 0;
   readonly secret = randomBytes(32);
   /** What it got, by id. `toldAtMs` is the time of the first honest response. */
   readonly items = new Map<string, Seen>();
   readonly #server: Server;
+  #requests = 0;
   #misbehaved = 0;
 
   private constructor() {
@@ -72,6 +75,10 @@ export class Receiver implements AsyncDisposable {
     if (!this.#isSigned(request, id, body)) return void response.writeHead(401).end();
     const seen = seenOf(this.items, id);
     seen.deliveries.push({ askedAtMs, atMs: nowMs() });
+    if (this.rejectsEvery > 0 && ++this.#requests % this.rejectsEvery === 0) {
+      this.#misbehaved++;
+      return void response.writeHead(500).end();
+    }
     if (manner === 'honest') {
       if (this.responseMs > 0) await sleep(this.responseMs);
       seen.toldAtMs = Math.min(seen.toldAtMs, nowMs());

@@ -13,7 +13,7 @@ export const DIVERGED = 'the archive has other items than Redis, so the service 
 const ONLY_ON_MASTER = 'items that only the master had';
 const UNSYNCED_LOST = 'files that a power cut took';
 const CAUGHT_UP = 'a Redis that got items from the archive';
-const EMPTY = 'nodes without any item';
+export const EMPTY = 'nodes without any item';
 /** After all nodes of a cluster were down, its masters wait for half a minute. */
 const RETURN_TIMEOUT_MS = 180_000;
 
@@ -106,13 +106,7 @@ export const ARCHIVE_AND_REDIS: readonly Scenario[] = [
     mustSee: [fact(EMPTY)],
     async run(chaos) {
       await chaos.savedMore(300);
-      await stopService(chaos);
-      await chaos.kill(...chaos.servers, ...chaos.keepers);
-      for (const node of chaos.servers) chaos.loseDisk(node);
-      const sentinelsFirst = chaos.stack.redis instanceof RedisSet ? chaos.servers.toReversed() : chaos.servers;
-      await chaos.start(...sentinelsFirst, ...chaos.keepers);
-      await Promise.all(chaos.nodes.map((node) => node.ready()));
-      if ((await Promise.all(chaos.nodes.map(savedAt))).every((saved) => saved === 0)) chaos.fact(EMPTY);
+      await loseRedis(chaos);
       const frozen = freezeAt(chaos, 'file-renamed');
       await chaos.start(...chaos.stack.archivers);
       await chaos.kill(await frozen);
@@ -157,8 +151,19 @@ async function stopService(chaos: Chaos): Promise<void> {
   for (const parts of [chaos.instances, chaos.stack.archivers]) await Promise.all(parts.map((part) => part.stop()));
 }
 
+/** Stops the service, and starts all nodes and Sentinels again without their files. */
+export async function loseRedis(chaos: Chaos): Promise<void> {
+  await stopService(chaos);
+  await chaos.kill(...chaos.servers, ...chaos.keepers);
+  for (const node of chaos.servers) chaos.loseDisk(node);
+  const sentinelsFirst = chaos.stack.redis instanceof RedisSet ? chaos.servers.toReversed() : chaos.servers;
+  await chaos.start(...sentinelsFirst, ...chaos.keepers);
+  await Promise.all(chaos.nodes.map((node) => node.ready()));
+  if ((await Promise.all(chaos.nodes.map(savedAt))).every((saved) => saved === 0)) chaos.fact(EMPTY);
+}
+
 /** Clients go on posting, so an instance that saves before Redis has caught up doubles items. */
-async function startService(chaos: Chaos): Promise<void> {
+export async function startService(chaos: Chaos): Promise<void> {
   await chaos.start(...chaos.instances, ...chaos.stack.archivers);
   for (const shard of chaos.shards) await chaos.savedMore(50, RETURN_TIMEOUT_MS, shard);
 }

@@ -25,6 +25,11 @@ export type Scenario = {
   readonly trims?: boolean;
   /** With `trims`: four instances, four push workers, three archivers that may start threads, and a push without an order key. */
   readonly scales?: boolean;
+  /**
+   * With `trims`, but one archiver with its defaults runs, and Redis has only `redisBytes`, which `warmUp` fills. Four
+   * instances and push workers run, and all items are pushed.
+   */
+  readonly long?: { readonly redisBytes: number; readonly warmUp: (chaos: Chaos) => Promise<void> };
   /** With `scales`: some of these processes are of an earlier release. */
   readonly mixesReleases?: boolean;
   /** The instances hold webhooks there, and a sender that never repeats joins the load. */

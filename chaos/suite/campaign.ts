@@ -16,7 +16,17 @@ const RETRIES_OF_VOID = 2;
 const MAX_ATTEMPTS = { usual: 30_000, trimming: 7_000 };
 
 /** Scenarios share a system if they agree in these. */
-const SET_UP = ['plan', 'isSmall', 'trims', 'scales', 'mixesReleases', 'holds', 'shuffles', 'lacksArchive'] as const;
+const SET_UP = [
+  'plan',
+  'isSmall',
+  'trims',
+  'long',
+  'scales',
+  'mixesReleases',
+  'holds',
+  'shuffles',
+  'lacksArchive',
+] as const;
 
 /** Consumers would wait in vain for the items that a control has lost. */
 const CONTROL_RECOVERY_MS = 15_000;
@@ -66,12 +76,14 @@ export class Campaign implements AsyncDisposable {
       const { system, journal, deliveries } = (this.#current ??= await this.#start(scenario));
       const seed = this.#seed++;
       say(`--- ${scenario.name} (seed ${seed}): ${scenario.what}`);
-      const result = await runTrial(scenario, { system, journal, deliveries, seed, rate, say, ...patience });
+      const result = await runTrial(scenario, { system, journal, deliveries, seed, rate, say, signal, ...patience });
       this.results.push(result);
       say(`--- ${scenario.name}: ${[result.verdict, ...result.why].join('; ')}`);
-      if (result.verdict === 'red' || result.verdict === 'dead') await this.#keep(result);
+      // A long run is not repeated, so a person must find out why it was void.
+      const isLong = scenario.long !== undefined;
+      if (result.verdict !== 'green' && (isLong || result.verdict !== 'void')) await this.#keep(result);
       else if (journal.length > MAX_ATTEMPTS[scenario.trims === true ? 'trimming' : 'usual']) await this.stop();
-      if (isEnough(result) || tries === RETRIES_OF_VOID) return result;
+      if (isLong || isEnough(result) || tries === RETRIES_OF_VOID) return result;
     }
   }
 
@@ -81,10 +93,10 @@ export class Campaign implements AsyncDisposable {
 
   async #start(first: Scenario): Promise<Current> {
     const { control, shards, instances, say, signal } = this.#options;
-    const { plan, isSmall, trims, scales, mixesReleases, holds, shuffles, lacksArchive } = first;
+    const { plan, isSmall, trims, long, scales, mixesReleases, holds, shuffles, lacksArchive } = first;
     // An archive could bring back what a control loses.
     const usual = control === undefined && lacksArchive !== true ? 'usual' : undefined;
-    const archivers = trims === true ? 'trimming' : usual;
+    const archivers = trims === true && long === undefined ? 'trimming' : usual;
     const dir = mkdtempSync(join(tmpdir(), 'items-chaos-'));
     try {
       const system = await System.start({
@@ -94,6 +106,7 @@ export class Campaign implements AsyncDisposable {
         instances,
         scales,
         mixesReleases,
+        redisBytes: long?.redisBytes,
         plan,
         isSmall,
         archivers,
@@ -108,6 +121,7 @@ export class Campaign implements AsyncDisposable {
         deliveries: {
           ...newDeliveryJournal(subscriptionsOf(shards, trims), system.receiver.items),
           isPushUnordered: scales === true,
+          isAllPushed: long !== undefined,
         },
         dir,
         first,

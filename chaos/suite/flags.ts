@@ -5,6 +5,7 @@ import { wholeNumber } from '../../stack/up-flags.ts';
 import { CONTROLS, type Control } from '../controls/controls.ts';
 import { FORGETTING, INDEX_ONLY } from '../forgetting/names.ts';
 import { SCENARIOS } from '../scenarios/all.ts';
+import { MIXED, MIXED_MINUTES } from '../scenarios/mixed.ts';
 import { NO_RECOVERY, SITE_SCENARIOS } from '../sites/site-scenarios.ts';
 import { DEFAULT_RATE } from './run-name.ts';
 
@@ -20,7 +21,8 @@ for this commit in ${RESULTS_FILE} does not run again.
   --list           the scenarios
   --only A,B       these scenarios and no others
   --seed N         the seed of all random choices (by default random, and printed)
-  --minutes M      repeat the scenarios for M minutes, 1 to 1440 (without it, each runs once)
+  --minutes M      repeat the scenarios for M minutes, 1 to 1440 (without it, each runs once); the length
+                   of --only ${MIXED} (${MIXED_MINUTES})
   --shards N       Redis masters that share the items, 1 to 8 (1: a Sentinel set; more: a Redis Cluster)
   --instances N    instances, and as many push workers, 3 to 12 (3 instances and one push worker)
   --rate R         requests per second, 10 to 5000 (${DEFAULT_RATE})
@@ -69,21 +71,24 @@ export function parseChaosFlags(args: readonly string[]): ChaosFlags {
     },
   });
   const only = values.only?.split(',').map((name) => name.trim()) ?? null;
-  const names = [...SCENARIOS, ...SITE_SCENARIOS, FORGETTING].map(({ name }) => name);
+  const names = [...SCENARIOS, ...SITE_SCENARIOS, FORGETTING, { name: MIXED }].map(({ name }) => name);
   const unknown = only?.find((name) => !names.includes(name));
   if (unknown !== undefined) throw new Error(`There is no scenario "${unknown}"; --list shows them.`);
+  const isMixed = only?.includes(MIXED) === true;
+  if (isMixed && only.length > 1) throw new Error(`The scenario ${MIXED} runs alone.`);
+  const minutes = values.minutes ?? (isMixed ? `${MIXED_MINUTES}` : undefined);
   return {
     help: values.help,
     list: values.list,
     only,
     seed: wholeNumber('--seed', values.seed, 0, 2 ** 32 - 1),
-    minutes: values.minutes === undefined ? null : wholeNumber('--minutes', values.minutes, 1, 1440),
+    minutes: minutes === undefined ? null : wholeNumber('--minutes', minutes, 1, 1440),
     shards: wholeNumber('--shards', values.shards, 1, 8),
     instances: values.instances === undefined ? undefined : wholeNumber('--instances', values.instances, 3, 12),
     rate: wholeNumber('--rate', values.rate, 10, 5000),
     controls: values.control?.split(',').map(controlNamed) ?? null,
     withControls: values['with-controls'],
-    again: values.again || values.minutes !== undefined,
+    again: values.again || minutes !== undefined,
     part: partIn(values.part),
   };
 }

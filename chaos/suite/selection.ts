@@ -3,6 +3,7 @@ import type { Result, Results } from '../../release/results.ts';
 import { IN_CLUSTER } from '../controls/controls.ts';
 import { FORGETTING, INDEX_ONLY } from '../forgetting/names.ts';
 import { SCENARIOS } from '../scenarios/all.ts';
+import { mixed, MIXED_MINUTES } from '../scenarios/mixed.ts';
 import type { Need, Scenario } from '../scenarios/scenario.ts';
 import { NO_RECOVERY, SITE_SCENARIOS, type SiteScenario } from '../sites/site-scenarios.ts';
 import { hasEarlierRelease } from '../system/earlier-release.ts';
@@ -68,7 +69,8 @@ export function select(flags: ChaosFlags, results: Pick<Results, 'of'>): Selecti
 
   const wantedOf = <T extends { readonly name: string }>(all: readonly T[]): readonly T[] =>
     flags.controls === null ? (only?.flatMap((name) => all.filter((one) => one.name === name)) ?? all) : [];
-  const scenarios = wantedOf(SCENARIOS)
+  const onRequest = only === null ? [] : [mixed(flags.minutes ?? MIXED_MINUTES, flags.rate)];
+  const scenarios = wantedOf([...SCENARIOS, ...onRequest])
     .filter((scenario) => canRun(scenario.name, scenario))
     .filter(isInPart)
     .filter(({ name }) => isOpen(name));

@@ -1,7 +1,7 @@
 // Runs one scenario: load, fault, recovery and check.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Verdict, worseOf } from '../../release/results.ts';
-import { waitFor } from '../../stack/wait.ts';
+import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
 import { forgetErased } from '../check/check-archive.ts';
 import { check, savedIds } from '../check/checker.ts';
 import type { Findings } from '../check/findings.ts';
@@ -31,6 +31,8 @@ import type { System } from '../system/system.ts';
 
 /** For each step of the recovery: every instance and shard saves again, consumers get a further item, the set has settled. */
 const RECOVERY_MS = 60_000;
+/** In a long scenario, frequent lines would hide the faults, and frequent scrapes, reads and pulls would be much of the load. */
+const LONG = { sayEveryMs: 60_000, witnessEveryMs: 2_000, readEveryMs: 500, pullEveryMs: 1_000 };
 const WARM_UP_SAVES = 100;
 const CLIENTS = 32;
 /** Real events are most of the bytes. Unless they leave Redis, more of them would not fit the small disks of the nodes. */
@@ -65,12 +67,15 @@ export type TrialOptions = {
   /** Replaces `RECOVERY_MS`, where a slow machine must not fail the trial. */
   readonly recoveryMs?: number;
   readonly say: (line: string) => void;
+  /** Ends a long scenario early. */
+  readonly signal?: AbortSignal;
 };
 
 export async function runTrial(scenario: Scenario, options: TrialOptions): Promise<TrialResult> {
-  const { system, journal, deliveries, seed, rate, say, recoveryMs = RECOVERY_MS } = options;
+  const { system, journal, deliveries, seed, rate, say, signal = new AbortController().signal } = options;
   const { stack } = system;
-  const { trims = false } = scenario;
+  const { trims = false, long } = scenario;
+  const recoveryMs = options.recoveryMs ?? (long === undefined ? RECOVERY_MS : LONGEST_MS);
   const [startedAtMs, erasedBefore] = [Date.now(), journal.erased.size];
   const why: string[] = [];
   let verdict: Verdict = 'green';
@@ -79,7 +84,11 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
     verdict = worseOf(verdict, to);
   };
   const shards = shardsOf(stack.redis).length;
-  await using witness = await Witness.start({ instances: stack.instances, epochs: () => epochsOf(stack.redis) });
+  await using witness = await Witness.start({
+    instances: stack.instances,
+    epochs: () => epochsOf(stack.redis),
+    everyMs: long && LONG.witnessEveryMs,
+  });
   const urls = [stack.url, ...(scenario.direct === true ? stack.instances.map(({ url }) => url) : [])];
   const webhookEvery = trims ? WEBHOOK_EVERY.trimming : WEBHOOK_EVERY.usual;
   // In a long outage, eight retries of each request would be most of the load.
@@ -95,11 +104,11 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
     ...retries,
   });
   const orders = new Orders(stack.url, journal, deliveries.orders, seed, rate);
-  const consumers = new Consumers(stack.url, deliveries, seed);
+  const consumers = new Consumers(stack.url, deliveries, seed, long && { pauseMs: LONG.pullEveryMs });
   const versions = scenario.shuffles === true ? new Versions(stack.url, journal, seed, rate) : null;
   const eraser = trims ? new Eraser(stack.url, journal, seed) : null;
   let reader: Reader | null = null;
-  const stopSaying = sayEverySecond(scenario, load, say);
+  const stopSaying = sayProgress(scenario, load, say);
   const { network, dir, clockDir, receiver, archive, holding } = system;
   const sender = holding && new Sender(stack.url, journal, seed, rate);
   const dice = new Dice(seed);
@@ -122,13 +131,14 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
     clockDir,
     saved,
     say,
+    signal,
   });
   let isBeyondRepair = false;
   try {
     await chaos.savedMore(WARM_UP_SAVES, recoveryMs);
     if (trims) {
-      await trimmedMore(chaos);
-      reader = new Reader(stack.url, journal, seed);
+      await (long?.warmUp ?? trimmedMore)(chaos);
+      reader = new Reader(stack.url, journal, seed, long && LONG.readEveryMs);
     }
     await scenario.run(chaos);
   } catch (error) {
@@ -232,15 +242,17 @@ function describe({ counts }: Findings): string {
   return found.map(([kind, count]) => `${count} × ${kind}`).join(', ');
 }
 
-function sayEverySecond({ name }: Scenario, load: Load, say: (line: string) => void): () => void {
+function sayProgress({ name, long }: Scenario, load: Load, say: (line: string) => void): () => void {
+  const everyMs = long === undefined ? 1_000 : LONG.sayEveryMs;
   let before = 0;
   const timer = setInterval(() => {
     const stats = load.stats();
     const { saved, unknown, longestGapMs } = stats;
     const gap = (longestGapMs / 1_000).toFixed(1);
-    say(`  ${name}: ${saved - before} saves/s, longest gap ${gap} s, ${errorsOf(stats)} × 5xx, ${unknown} unknown`);
+    const rate = Math.round((1_000 * (saved - before)) / everyMs);
+    say(`  ${name}: ${rate} saves/s, longest gap ${gap} s, ${errorsOf(stats)} × 5xx, ${unknown} unknown`);
     before = saved;
-  }, 1_000);
+  }, everyMs);
   return () => clearInterval(timer);
 }
 

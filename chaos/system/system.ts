@@ -29,6 +29,8 @@ export type SystemOptions = {
   /** See `Scenario`. */
   readonly scales?: boolean | undefined;
   readonly mixesReleases?: boolean | undefined;
+  /** That of a long scenario, see `Scenario`. */
+  readonly redisBytes?: number | undefined;
   /** Starts an imitated provider instead of our own Redis. */
   readonly plan?: Plan | undefined;
   /** Starts the small deployment. */
@@ -59,6 +61,9 @@ const PRELOADED = ['source-address.ts', 'shifted-clock.ts', 'watched-thread.ts']
 const SCALED = { instances: 4, concurrency: 100, archivers: 3 };
 /** A stop under a backlog gets the time that it has in production. */
 const SCALED_ARCHIVER = { SEAL_THREADS: '2', SHUTDOWN_GRACE_MS: '15000' };
+const PRODUCTION_DOWN_AFTER_MS = 2_000;
+/** The backlog counts as used memory, and the usual one would fill a small Redis. */
+const SMALL_BACKLOG = ['--repl-backlog-size', '2mb'];
 
 export class System implements AsyncDisposable {
   readonly stack: ChaosStack;
@@ -96,12 +101,13 @@ export class System implements AsyncDisposable {
     mkdirSync(clockDirOf(dir), { recursive: true });
     const receiver = cleanup.use(await Receiver.start());
     const trims = archivers === 'trimming';
-    const SUBSCRIPTIONS_FILE = writeSubscriptions(dir, subscriptionsOf(shards, trims), receiver, given);
+    const isLong = given.redisBytes !== undefined;
+    const SUBSCRIPTIONS_FILE = writeSubscriptions(dir, subscriptionsOf(shards, trims || isLong), receiver, given);
     const archive = archivers === undefined ? null : new ArchiveDisk(dir);
     const { isSmall = false, scales = false } = given;
-    const instances = scales ? Math.max(SCALED.instances, given.instances ?? 0) : given.instances;
-    // The faults of a provider and of the small deployment need neither addresses nor disks.
-    const isolated = isInNamespace() && plan === undefined && !isSmall;
+    const instances = scales || isLong ? Math.max(SCALED.instances, given.instances ?? 0) : given.instances;
+    // The faults of a provider, of the small deployment and of a long run need neither addresses nor disks.
+    const isolated = isInNamespace() && plan === undefined && !isSmall && !isLong;
     if (isolated) for (const name of nodeNames(shards)) mountDisk(join(dir, 'redis', name), cleanup);
     const holding = await openHolding(given.holds, dir, cleanup);
     const options: StackOptions = {
@@ -110,9 +116,14 @@ export class System implements AsyncDisposable {
       push: true,
       pushWorkers: instances ?? 1,
       keepers: control === 'no-marks' ? 0 : 2,
-      downAfterMs: given.downAfterMs ?? downAfterMs(control, shards),
+      downAfterMs: given.downAfterMs ?? (isLong ? PRODUCTION_DOWN_AFTER_MS : downAfterMs(control, shards)),
       // For the scenario that reloads the data of a node. "local" allows commands from 127.0.0.1.
-      redisArgs: ['--enable-debug-command', 'local', ...(control === 'small-no-sync' ? ['--appendfsync', 'no'] : [])],
+      redisArgs: [
+        '--enable-debug-command',
+        'local',
+        ...(control === 'small-no-sync' ? ['--appendfsync', 'no'] : []),
+        ...(isLong ? ['--maxmemory', `${given.redisBytes}`, ...SMALL_BACKLOG] : []),
+      ],
       env: {
         ...preloads(dir, scales ? ['watched-scaling.ts'] : []),
         SHUTDOWN_GRACE_MS: '5000',
@@ -172,14 +183,14 @@ function writeSubscriptions(
   dir: string,
   names: readonly string[],
   { url, secret }: Receiver,
-  { shuffles = false, scales = false }: Pick<SystemOptions, 'shuffles' | 'scales'>,
+  { shuffles = false, scales = false, redisBytes }: Pick<SystemOptions, 'shuffles' | 'scales' | 'redisBytes'>,
 ): string {
   const inOrder = names.includes(ORDERED) ? { orderKey: '/order' } : {};
   const pulled = names.map((name) => [name, { from: 'beginning', ...(name === PLAIN ? {} : inOrder) }]);
   writeFileSync(join(dir, 'pushed.secret'), secret.toString('base64'));
   const pushed = {
     from: 'beginning',
-    where: IS_ORDER,
+    ...(redisBytes === undefined ? { where: IS_ORDER } : {}),
     ...(scales ? {} : inOrder),
     retryAfter: ['1s'],
     push: {

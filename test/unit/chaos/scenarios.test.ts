@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { Dice } from '../../../chaos/load/dice.ts';
 import type { Evidence } from '../../../chaos/faults/evidence.ts';
+import { renderMemory } from '../../../chaos/faults/memory.ts';
 import { parseChaosFlags } from '../../../chaos/suite/flags.ts';
 import { renderTable, tableRows } from '../../../chaos/suite/report.ts';
 import { select } from '../../../chaos/suite/selection.ts';
@@ -57,6 +58,26 @@ test.each(['1', '3'])('with %s masters, two halves have each scenario and contro
   const halves = ['1/2', '2/2'].map((part) => namesWith('--shards', shards, '--part', part));
   expect(halves.flat().toSorted()).toEqual(namesWith('--shards', shards).toSorted());
   for (const half of halves) expect(half.length).toBeGreaterThan(10);
+});
+
+test('the long run needs its name, and runs alone', () => {
+  expect(namesWith()).not.toContain('mixed');
+  expect(namesWith('--only', 'mixed')).toContain('mixed');
+  expect(parseChaosFlags(['--only', 'mixed']).minutes).toBe(60);
+  expect(() => parseChaosFlags(['--only', 'mixed,master-kill'])).toThrow('runs alone');
+});
+
+test('memory is level after a warm-up and with peaks, but not if it grows or was not measured', () => {
+  const curves: Record<string, (n: number) => number> = {
+    warming: (n) => Math.min(200, 100 + 3 * n),
+    peaking: (n) => (n % 5 === 0 ? 10 * n : 100),
+    leaking: (n) => 100 + n,
+  };
+  const samples = Object.entries(curves).flatMap(([name, curve]) =>
+    Array.from({ length: 100 }, (_, n) => ({ name, at: n / 100, megabytes: curve(n) })),
+  );
+  const ended = { name: 'ended', at: 0.6, megabytes: 100 };
+  expect(renderMemory([...samples, ended]).at(-1)).toBe('Memory is NOT level: leaking, ended.');
 });
 
 const of = (name: string) =>
