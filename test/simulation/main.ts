@@ -21,6 +21,14 @@ const SIMULATIONS: readonly Simulation[] = [ARCHIVE, SAVES, SITES, MOVES];
 const LONG_RUN = 1_000;
 /** A process takes a second to start. */
 const MIN_SEEDS_PER_JOB = 50;
+/** Jobs use all cores, and most of their objects die young. These flags save about 4 % of the CPU time. */
+const JOB_FLAGS = [
+  '--min-semi-space-size=32',
+  '--max-semi-space-size=32',
+  '--single-threaded-gc',
+  '--no-allocation-site-pretenuring',
+  '--heap-growing-percent=200',
+];
 const MAX_CONTROL_SEEDS = 5_000;
 /** The exit code after a violation. Node uses 1 for a crash. */
 const VIOLATED = 3;
@@ -143,7 +151,7 @@ async function runSeeds(simulation: Simulation, from: number, count: number, ser
 
 /** Returns the exit code. */
 async function runChild(entry: string, ...args: (string | number)[]): Promise<unknown> {
-  const child = spawn(process.execPath, [entry, '--job', ...args.map(String)], { stdio: 'inherit' });
+  const child = spawn(process.execPath, [...JOB_FLAGS, entry, '--job', ...args.map(String)], { stdio: 'inherit' });
   process.once('exit', () => child.kill());
   return ((await once(child, 'exit')) as unknown[])[0];
 }
