@@ -2,6 +2,7 @@
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { TERMS_VERSION } from '../search/terms.ts';
 import { type FileStore, writeVerified } from '../files/file-store.ts';
+import { free } from './free.ts';
 import { COLUMN_SECTION, columnBitsOf } from './gathered-filter.ts';
 import { itemIn, type ItemKey, type ItemToWrite, keyText, LineBuffer } from './line.ts';
 import { newSegment, type Segment } from './names.ts';
@@ -96,6 +97,7 @@ export class FileWriter {
     return frame.length;
   }
 
+  /** Nothing can be added afterwards. */
   finish(about: unknown): Buffer {
     if (this.#open.length > 0) this.#closeBlock();
     // Some readers reject a file that begins with a skippable frame.
@@ -108,7 +110,10 @@ export class FileWriter {
     const { length, size, crc } = this.#addSkipped(Buffer.from(JSON.stringify(table)));
     const footer = Buffer.alloc(FOOTER_BYTES);
     [length, size, crc].forEach((number, i) => footer.writeUInt32LE(number, 4 * i));
-    return Buffer.concat([...this.#parts, skippableHeader(FOOTER_BYTES), footer]);
+    const file = Buffer.concat([...this.#parts, skippableHeader(FOOTER_BYTES), footer]);
+    for (const part of this.#parts) free(part);
+    this.#open.free();
+    return file;
   }
 
   #endLine(key: ItemKey): void {

@@ -1,5 +1,6 @@
 // An item as a line of JSON. All lines have the same members, and none is an object, so that DuckDB finds one schema.
 import { isUtf8 } from 'node:buffer';
+import { free } from './free.ts';
 import { escapeInto, maxEscapedBytes } from './json-escapes.ts';
 import { msOf, splitItemId } from '../items/log-id.ts';
 
@@ -45,11 +46,15 @@ export class LineBuffer {
   #bytes = Buffer.allocUnsafe(0);
   length = 0;
 
-  /** The next line that is added overwrites them. */
+  /** They last only until the next line is added. */
   takeAll(): Buffer {
     const lines = this.#bytes.subarray(0, this.length);
     this.length = 0;
     return lines;
+  }
+
+  free(): void {
+    free(this.#bytes);
   }
 
   addLine(line: Buffer): void {
@@ -64,10 +69,10 @@ export class LineBuffer {
       source,
       kind,
     });
-    this.#write(`${first.slice(0, -1)},"content":`);
-    if (typeof content === 'string') this.#write(JSON.stringify(content));
+    this.#write(`${first.slice(0, -1)},"content":"`);
+    if (typeof content === 'string') this.#write(JSON.stringify(content).slice(1, -1));
     else this.#writeEscaped(utf8Of(content));
-    this.#write(`,${JSON.stringify({ details, original, digest, token }).slice(1)}\n`);
+    this.#write(`",${JSON.stringify({ details, original, digest, token }).slice(1)}\n`);
   }
 
   #write(text: string): void {
@@ -77,19 +82,18 @@ export class LineBuffer {
 
   /** Like `JSON.stringify`, which escapes only ASCII. */
   #writeEscaped(content: Buffer): void {
-    this.#write('"');
     for (let from = 0; from < content.length; from += ESCAPED_AT_ONCE) {
       const part = content.subarray(from, from + ESCAPED_AT_ONCE);
       this.#reserve(maxEscapedBytes(part));
       this.length = escapeInto(this.#bytes, this.length, part);
     }
-    this.#write('"');
   }
 
   #reserve(bytes: number): void {
     if (this.length + bytes <= this.#bytes.length) return;
     const larger = Buffer.allocUnsafe(Math.ceil(1.5 * (this.length + bytes)));
     this.#bytes.copy(larger, 0, 0, this.length);
+    free(this.#bytes);
     this.#bytes = larger;
   }
 }

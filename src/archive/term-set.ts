@@ -1,4 +1,5 @@
 // A set of terms in typed arrays. A `Set` takes several times as long.
+import { free } from './free.ts';
 
 const FIRST_SLOTS = 8_192;
 
@@ -31,12 +32,20 @@ export class TermSet {
     return terms;
   }
 
+  /** The set cannot be used afterwards. */
+  free(): void {
+    free(this.#slots);
+    free(this.#terms);
+  }
+
   #grow(): void {
     const terms = this.#terms;
+    free(this.#slots);
     this.#slots = new Int32Array(4 * terms.length);
     this.#terms = new Int32Array(2 * terms.length);
     this.#terms.set(terms);
-    for (const term of terms) place(this.#slots, term);
+    for (let i = 0; i < terms.length; i++) place(this.#slots, terms[i] as number);
+    free(terms);
   }
 }
 

@@ -213,7 +213,7 @@ export class Sealer {
   async #commit(state: PartitionState, { segment, bytes }: BuiltSegment): Promise<Segment | null> {
     const { files, store, observer, probe } = this.#context;
     const { name, after, last, items } = segment;
-    await writeVerified(files, name, Buffer.from(bytes));
+    await writeVerified(files, name, Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
     await probe?.('segment-written');
     const sealedItems = last === state.tail ? state.saved : state.sealedItems + items;
     if (!(await store.step(state, 'seal', { after, last, member: memberOf(segment), sealedItems }))) return null;
