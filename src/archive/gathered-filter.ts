@@ -31,8 +31,9 @@ type Read = Pick<FileStore, 'read'>;
 
 /** A number has the same page with and without groups. */
 const pageOf = (term: number): number => (term >>> 1) % PAGES;
+/** With two unsigned numbers, V8 divides integers, which is much faster. */
 const bitOf = (term: number, probe: number, width: number): number =>
-  (mixed(term + Math.imul(probe + 1, 0x9e3779b1)) >>> 0) % (8 * width);
+  (mixed((term + Math.imul(probe + 1, 0x9e3779b1)) | 0) >>> 0) % ((8 * width) >>> 0);
 export const widthOf = (columns: readonly ColumnHead[]): number => columns.reduce((sum, { width }) => sum + width, 0);
 /** A page from another place or file does not pass either. */
 const crcOf = (bits: Buffer, page: number, tableCrc: number): number => (checksum(bits) ^ mixed(tableCrc + page)) >>> 0;
@@ -46,14 +47,17 @@ export const columnOf = (segment: string, bits: Buffer): Column => ({ segment, w
 export function columnBitsOf(terms: Int32Array): Buffer {
   const width = Math.ceil((terms.length * BITS_PER_TERM) / 8 / PAGES) + SPARE_BYTES;
   const bits = Buffer.alloc(PAGES * width);
-  for (const term of terms) {
-    for (let probe = 0; probe < PROBES; probe++) {
-      const bit = bitOf(term, probe, width);
-      const at = pageOf(term) * width + (bit >> 3);
-      bits[at] = (bits[at] as number) | (1 << (bit & 7));
-    }
-  }
+  for (let i = 0; i < terms.length; i++) addTerm(bits, width, terms[i] as number);
   return bits;
+}
+
+function addTerm(bits: Buffer, width: number, term: number): void {
+  const start = pageOf(term) * width;
+  for (let probe = 0; probe < PROBES; probe++) {
+    const bit = bitOf(term, probe, width);
+    const at = start + (bit >> 3);
+    bits[at] = (bits[at] as number) | (1 << (bit & 7));
+  }
 }
 
 /** Ordered by partition and beginning. */

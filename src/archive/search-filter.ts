@@ -18,8 +18,8 @@ export const PAGE_BYTES = DATA_BYTES + 4;
 const BITS_PER_PAIR = 11;
 const PROBES = 7;
 
-const pageOf = (term: number, pages: number): number => (term >>> 0) % pages;
-const seedOf = (term: number, block: number): number => mixed(term + Math.imul(block + 1, 0x9e3779b1));
+const pageOf = (term: number, pages: number): number => (term >>> 0) % (pages >>> 0);
+const seedOf = (term: number, block: number): number => mixed((term + Math.imul(block + 1, 0x9e3779b1)) | 0);
 const bitOf = (seed: number, probe: number): number => (seed + probe * ((seed >>> 16) | 1)) & (BITS_PER_PAGE - 1);
 
 export function addTermsOf(
@@ -46,8 +46,16 @@ export function addTermsOf(
     const plain = atOnce(unescaped(escaped));
     if (plain !== escaped) addAll(Buffer.from(plain));
   }
-  add(termOfOrigin('source', source));
-  add(termOfOrigin('space', spaceOf(source)));
+  for (const term of termsOfOrigin(source)) add(term);
+}
+
+/** Most items have the source of the one before. */
+let lastOrigin: { readonly source: string; readonly terms: readonly number[] } | undefined;
+
+function termsOfOrigin(source: string): readonly number[] {
+  if (lastOrigin?.source !== source)
+    lastOrigin = { source, terms: [termOfOrigin('source', source), termOfOrigin('space', spaceOf(source))] };
+  return lastOrigin.terms;
 }
 
 export class FilterWriter {
@@ -66,27 +74,32 @@ export class FilterWriter {
   terms(): Int32Array {
     const all = new TermSet();
     for (const terms of this.#blocks) all.addAll(terms);
-    return all.takeAll();
+    const terms = all.takeAll();
+    all.free();
+    return terms;
   }
 
   finish(): Buffer {
     const pairs = this.#blocks.reduce((sum, { length }) => sum + length, 0);
     const pages = Math.ceil((pairs * BITS_PER_PAIR) / BITS_PER_PAGE);
     const bytes = Buffer.alloc(pages * PAGE_BYTES);
-    for (const [block, terms] of this.#blocks.entries()) {
-      for (const term of terms) {
-        const at = pageOf(term, pages) * PAGE_BYTES;
-        const seed = seedOf(term, block);
-        for (let probe = 0; probe < PROBES; probe++) {
-          const bit = bitOf(seed, probe);
-          bytes[at + (bit >> 3)] = (bytes[at + (bit >> 3)] as number) | (1 << (bit & 7));
-        }
-      }
-    }
+    for (const [block, terms] of this.#blocks.entries()) addPairs(bytes, pages, block, terms);
     for (let at = 0; at < bytes.length; at += PAGE_BYTES) {
       bytes.writeUInt32LE(checksum(bytes.subarray(at, at + DATA_BYTES)), at + DATA_BYTES);
     }
     return bytes;
+  }
+}
+
+function addPairs(bytes: Buffer, pages: number, block: number, terms: Int32Array): void {
+  for (let i = 0; i < terms.length; i++) {
+    const term = terms[i] as number;
+    const at = pageOf(term, pages) * PAGE_BYTES;
+    const seed = seedOf(term, block);
+    for (let probe = 0; probe < PROBES; probe++) {
+      const bit = bitOf(seed, probe);
+      bytes[at + (bit >> 3)] = (bytes[at + (bit >> 3)] as number) | (1 << (bit & 7));
+    }
   }
 }
 

@@ -19,29 +19,32 @@ export type SearchedText = {
   readonly isEscaped?: boolean;
 };
 
+const BEYOND_ASCII = /[\x80-\xff]/;
+
 /** Each text without its escapes, and as it was sent: what looks like an escape may be none, as in `100%4711`. */
 export function* searchedTexts({ content, details, original }: Searchable): Work<SearchedText[]> {
-  const headers = Object.entries({ ...details.headers, ...original?.headers });
-  const lines = headers.map((header) => header.join(': '));
+  const { path = '', query = '', around = [] } = original ?? {};
   const type = original?.headers['content-type'] ?? '';
-  const isForm = content.kind === 'string' && (type === '' || kindOf(type) === 'form');
-  const decodedLines = headers
-    .map(([name, value]) => `${name}: ${textOfHeader(value, type)}`)
-    .filter((line, i) => line !== lines[i]);
-  const decoded = [
-    { place: 'content', text: isForm ? yield* inOtherCharset(content.text, type, details.hasRawBytes === true) : null },
-    { place: 'request', text: yield* inOtherCharset(original?.query ?? '', type, false) },
-    { place: 'request', text: decodedLines.join('\n') },
-  ] as const;
-  return [
-    // First, because they make the better snippet.
-    ...decoded.flatMap(({ place, text }) => (text ? [{ place, text }] : [])),
-    ...(yield* bothWays('content', content.text, content.kind === 'string')),
-    ...(yield* bothWays('key', details.dedupKey ?? '', false)),
-    ...(yield* allWays('request', original?.path ?? '')),
-    ...(yield* bothWays('request', original?.query ?? '', true)),
-    ...(yield* bothWays('request', [...lines, ...(original?.around ?? [])].join('\n'), false)),
-  ];
+  const headers = Object.entries({ ...details.headers, ...original?.headers });
+  const lines = headers.map(([name, value]) => `${name}: ${value}`);
+  const head = [...lines, ...around].join('\n');
+  const texts: SearchedText[] = [];
+  // First, because they make the better snippet.
+  const addDecoded = (place: SearchedText['place'], text: string | null): unknown =>
+    text && texts.push({ place, text });
+  if (content.kind === 'string' && (type === '' || kindOf(type) === 'form'))
+    addDecoded('content', yield* inOtherCharset(content.text, type, details.hasRawBytes === true));
+  if (query !== '') addDecoded('request', yield* inOtherCharset(query, type, false));
+  if (BEYOND_ASCII.test(head)) {
+    const decoded = headers.map(([name, value]) => `${name}: ${textOfHeader(value, type)}`);
+    addDecoded('request', decoded.filter((line, i) => line !== lines[i]).join('\n'));
+  }
+  if (content.text !== '') texts.push(...(yield* bothWays('content', content.text, content.kind === 'string')));
+  if (details.dedupKey !== undefined) texts.push(...(yield* bothWays('key', details.dedupKey, false)));
+  if (path !== '') texts.push(...(yield* allWays('request', path)));
+  if (query !== '') texts.push(...(yield* bothWays('request', query, true)));
+  texts.push(...(yield* bothWays('request', head, false)));
+  return texts;
 }
 
 /** For a text in which a plus can be a space or itself, as in `jo+shop%40example.com`. */
@@ -65,8 +68,10 @@ export function partsWithEscapes(text: Buffer): string {
   const nextMarks = MARKS.map(() => -1);
   for (let end = 0; end < text.length;) {
     let mark = text.length;
-    for (const [i, known] of nextMarks.entries())
-      mark = Math.min(mark, (nextMarks[i] = known < end ? placeOf(MARKS[i] as number, text, end) : known));
+    for (let i = 0; i < MARKS.length; i++) {
+      if ((nextMarks[i] as number) < end) nextMarks[i] = placeOf(MARKS[i] as number, text, end);
+      mark = Math.min(mark, nextMarks[i] as number);
+    }
     if (mark === text.length) break;
     end = placeOf(QUOTE, text, mark);
     parts.push(text.toString('utf8', text.lastIndexOf(QUOTE, mark) + 1, end));
@@ -98,6 +103,7 @@ const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>',
 const MAX_LEVELS = 3;
 
 export function* unescaped(text: string): Work<string> {
+  if (text.length <= STEP_LENGTH && text.search(ESCAPE) === -1) return text;
   let plain = text;
   for (let level = 0; level < MAX_LEVELS; level++) {
     const next = yield* unescapedOnce(plain);
