@@ -1,21 +1,31 @@
 // Gives two versions the same traffic, one after the other, and compares what became of each event.
 import { expect } from 'vitest';
+import { writtenDown } from '../../../chaos/journal/content-form.ts';
 import { waitFor } from '../../../stack/wait.ts';
 import { postJson } from '../steady-senders.ts';
 import { deploy, type Deployment } from './deployment.ts';
 import { type Content, TRAFFIC } from './traffic.ts';
 
-const OUTCOMES = ['acknowledged', 'saved once', 'pulled', 'pushed', 'pushed in order'] as const;
+const OUTCOMES = ['acknowledged', 'saved once', 'pulled', 'pushed', 'pushed in order', 'found', 'erased'] as const;
 
 /** The names of the events with each outcome. */
 type Outcomes = Readonly<Record<(typeof OUTCOMES)[number], ReadonlySet<string>>>;
 
 const SENT = Object.values(TRAFFIC).flatMap(({ contents }) => contents);
-const NAME_OF_JSON = new Map(SENT.map((content) => [JSON.stringify(content), content.name]));
+const NAME_OF_JSON = new Map(SENT.map((content) => [writtenDown(content), content.name]));
+const SEARCHED = new Set(
+  Object.values(TRAFFIC).flatMap(({ contents, isSearched }) =>
+    isSearched ? contents.slice(0, 4).map(({ name }) => name) : [],
+  ),
+);
 
-/** Leaves out contents that are not as they were sent. */
+/** Up to 1.2.2, a source saved JSON lines as one text. */
+const eventsIn = (content: unknown): unknown[] =>
+  typeof content === 'string' ? (content.match(/.+/g) ?? []).map((line) => JSON.parse(line) as unknown) : [content];
+
+/** Leaves out contents that are not as they were sent, apart from their spelling. */
 const namesOf = (contents: readonly unknown[]): string[] =>
-  contents.flatMap((content) => NAME_OF_JSON.get(JSON.stringify(content)) ?? []);
+  contents.flatMap(eventsIn).flatMap((content) => NAME_OF_JSON.get(writtenDown(content)) ?? []);
 
 /** A line for each outcome that events had only with the former commit. The later one is this checkout by default. */
 export async function lossesSince(formerCommit: string, laterCommit?: string): Promise<string[]> {
@@ -44,24 +54,49 @@ export async function lossesSince(formerCommit: string, laterCommit?: string): P
 async function outcomesOf(commit: string | undefined): Promise<Outcomes> {
   await using deployment = await deploy(commit);
   const { client, pushes } = deployment;
-  const acknowledged: Content[] = [];
+  const [acknowledged, refused] = [new Set<string>(), new Set<string>()];
   for (const [kind, { contents, send, fillsRedis }] of Object.entries(TRAFFIC)) {
     // A full Redis may give up rejected webhooks.
     if (fillsRedis) await recoverRejected(deployment);
-    acknowledged.push(...(await send(deployment, contents)));
+    const names = new Set(namesOf(await send(deployment, contents)));
+    for (const { name } of contents) (names.has(name) ? acknowledged : refused).add(name);
     await waitFor(() => !deployment.isHolding(), { what: `the held webhooks of ${kind} were not saved` });
   }
   const pulled = await deliverAll(deployment);
-  const stored = (await Array.fromAsync(client.list())).flatMap(({ items }) => items.map(({ content }) => content));
-  const copies = Map.groupBy(namesOf(stored), (name) => name).values();
+  const stored = (await Array.fromAsync(client.list())).flatMap(({ items }) => items);
+  const copies = Map.groupBy(namesOf(stored.map(({ content }) => content)), (name) => name).values();
   const pushed = new Set(namesOf(pushes.map(({ body }) => (JSON.parse(String(body)) as { content: unknown }).content)));
   return {
-    acknowledged: new Set(namesOf(acknowledged)),
+    // An event that is in several kinds of traffic must be acknowledged in each.
+    acknowledged: acknowledged.difference(refused),
     'saved once': new Set(copies.flatMap((names) => (names.length === 1 ? names : []))),
     pulled: new Set(namesOf(pulled)),
     pushed,
     'pushed in order': inOrder([...pushed]),
+    ...(await searchAndErase(deployment, stored)),
   };
+}
+
+/** Throws unless the full Redis has moved some of the searched events into the archive. */
+async function searchAndErase(
+  { client, askRedis }: Deployment,
+  stored: readonly { readonly id: string; readonly content?: unknown }[],
+): Promise<Pick<Outcomes, 'found' | 'erased'>> {
+  const [found, erased] = [new Set<string>(), new Set<string>()];
+  let archived = 0;
+  for (const { id, content } of stored) {
+    const name = (content as Partial<Content> | undefined)?.name ?? '';
+    if (!SEARCHED.has(name)) continue;
+    const [, logId = '', partition] = /^(.*)-(\d+)$/.exec(id) ?? [];
+    if (((await askRedis('XRANGE', `items:{${partition}}`, logId, logId)) as unknown[]).length === 0) archived++;
+    const isFound = async (): Promise<boolean> =>
+      (await Array.fromAsync(client.searchEvents(name))).some(({ events }) => events.some((one) => one.id === id));
+    if (await isFound()) found.add(name);
+    if ((await client.delete(id)) && (await client.get(id)) === null && !(await isFound())) erased.add(name);
+  }
+  console.log(`${archived} of ${SEARCHED.size} searched events had left Redis`);
+  expect(archived).toBeGreaterThan(0);
+  return { found, erased };
 }
 
 /** A rejected webhook counts as kept only if it can be saved after its secret is corrected. */

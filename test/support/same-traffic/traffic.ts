@@ -1,22 +1,27 @@
-// The seeded traffic that each version gets. No sender retries, so whatever is refused is lost.
+// The seeded traffic that each version gets. Only the log shipper retries, so whatever else is refused is lost.
 import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isAcknowledged, send } from '../../../bench/burst.ts';
+import { seededRandom } from '../../../chaos/load/random.ts';
 import { event } from '../../../stack/events.ts';
 import { waitFor } from '../../../stack/wait.ts';
 import { whileFull } from './full-redis.ts';
 import { postBatch, statusOfPost } from '../http-load.ts';
+import { type JsonValue, spell } from '../json-spelling.ts';
 import { hmac } from '../senders.ts';
 import type { Deployment, SourceName } from './deployment.ts';
 
 /** As GitHub does. */
 const GIVE_UP_MS = 10_000;
+const NDJSON = 'application/x-ndjson';
 
 export type Content = { readonly name: string; readonly order?: string; readonly data: unknown };
 
 type Traffic = {
   readonly contents: readonly Content[];
   readonly fillsRedis?: true;
+  /** At the end, its first events are searched for and erased. */
+  readonly isSearched?: true;
   /** Returns the acknowledged ones. */
   readonly send: (to: Deployment, contents: readonly Content[]) => Promise<Content[]>;
 };
@@ -37,6 +42,59 @@ function large(name: string, bytes: number): Content {
 function largestFirst(order: string, count: number, bytes: number): Content[] {
   const data = Array.from({ length: bytes / 44 }, (_, n) => hash('sha256', `${order} ${n}`, 'base64'));
   return [{ name: `${order}-whole`, order, data }, ...changes(order, count - 1)];
+}
+
+/** Values whose canonical form is easy to get wrong. */
+const ODD_DATA = JSON.parse(`[
+  {"__proto__": {"": null}, "10": 1, "9": 2, "a": 3, "A": 4, "\\uffff": 5, "\\ud83d\\udce6": 6},
+  [0, -1.5, 0.1, 1e21, 1e-7, 9007199254740991, 5e-324],
+  "Größe \\"42\\" \\\\ / \\u0000 \\u2028 \\ud83d\\udce6 cafe\\u0301",
+  [[], {}, [[{"b": {"d": 1, "c": [true, false]}, "a": {}}]]]
+]`) as unknown;
+
+const SPELLED = events('spelled', 12, 'mix').map(({ name, data }) => ({ name, data: [data, ODD_DATA] }));
+
+/** The status, or 0 without a whole response. */
+async function statusOf(url: string, type: string, body: string, headers = {}): Promise<number> {
+  const request = { method: 'POST', headers: { 'content-type': type, ...headers }, body };
+  try {
+    const response = await fetch(url, { ...request, signal: AbortSignal.timeout(GIVE_UP_MS) });
+    await response.arrayBuffer();
+    return response.status;
+  } catch {
+    return 0;
+  }
+}
+
+/** Each seed gives other spaces, escapes, notations of numbers and orders of members. A duplicate is acknowledged, too. */
+function postSpelled({ url }: Deployment, contents: readonly Content[], seed: number): Promise<Content[]> {
+  const random = seededRandom(seed);
+  return inTurn(contents, async (content) => {
+    const body = spell({ content } as JsonValue, (ways) => Math.floor(random() * ways));
+    return [201, 409].includes(await statusOf(`${url}/v1/items`, 'application/json', body)) ? [content] : [];
+  });
+}
+
+const linesOf = (values: readonly unknown[]): string => values.map((value) => `${JSON.stringify(value)}\n`).join('');
+
+/** As a log shipper does: it reads only the status, and repeats the whole request a few times after a 5xx or no response. */
+async function ship(
+  { url }: Deployment,
+  as: 'batch' | 'stream' | 'source',
+  contents: readonly Content[],
+): Promise<Content[]> {
+  const items = contents.map((content) => ({ content }));
+  const post = {
+    batch: () => statusOf(`${url}/v1/items/batch`, 'application/json', JSON.stringify({ items })),
+    stream: () => statusOf(`${url}/v1/items/batch`, NDJSON, linesOf(items)),
+    source: () => statusOf(`${url}/v1/sources/stock`, NDJSON, linesOf(contents)),
+  }[as];
+  for (let tries = 0; tries < 3; tries++) {
+    const status = await post();
+    if (status > 0 && status < 500) return status < 300 ? [...contents] : [];
+    await sleep(1_000);
+  }
+  return [];
 }
 
 /** Signs a webhook, and returns the function that sends it. Signing during a burst would spread the burst out. */
@@ -104,6 +162,7 @@ export const TRAFFIC: Readonly<Record<string, Traffic>> = {
   },
   'single webhooks, each twice': {
     contents: events('webhook', 20, 'mix'),
+    isSearched: true,
     send: (to, contents) => inTurn([...contents, ...contents], (content) => webhook(to, 'code', content)()),
   },
   'batches that overlap': {
@@ -113,6 +172,27 @@ export const TRAFFIC: Readonly<Record<string, Traffic>> = {
         const results = await postBatch(url, batch);
         return batch.filter((_, n) => results?.[n]?.status === 201);
       }),
+  },
+  'streams that overlap': {
+    contents: events('stream', 150, 'payments'),
+    send: (to, contents) => inTurn([contents.slice(0, 100), contents.slice(50)], (lines) => ship(to, 'stream', lines)),
+  },
+  'JSON lines at a source, twice': {
+    contents: events('line', 50, 'small'),
+    send: (to, contents) => inTurn([contents, contents], (lines) => ship(to, 'source', lines)),
+  },
+  'posts that are repeated with their Idempotency-Key': {
+    contents: events('replay', 6, 'mix'),
+    send: ({ url }, contents) =>
+      inTurn(contents, async (one) => {
+        const post = () => statusOfPost(url, one, { 'idempotency-key': one.name });
+        return (await post()) === 201 && (await post()) === 201 ? [one] : [];
+      }),
+  },
+  'posts in two unusual spellings': {
+    contents: SPELLED,
+    isSearched: true,
+    send: (to, contents) => inTurn([1, 2], (seed) => postSpelled(to, contents, seed)),
   },
   lists: { contents: changes('list', 121), send: twoLists },
   'large bodies': {
@@ -150,5 +230,18 @@ export const TRAFFIC: Readonly<Record<string, Traffic>> = {
       ];
       return whileFull(to, async () => (await Promise.all(posts.map((post) => post()))).flat());
     },
+  },
+  'a log shipper with a full Redis': {
+    contents: events('shipped', 300, 'payments'),
+    fillsRedis: true,
+    send(to, contents) {
+      const ways = ['batch', 'stream', 'source'] as const;
+      const shipAll = () => Promise.all(ways.map((as, n) => ship(to, as, contents.slice(100 * n, 100 * (n + 1)))));
+      return whileFull(to, async () => (await shipAll()).flat());
+    },
+  },
+  'archived posts in a third spelling': {
+    contents: SPELLED,
+    send: (to, contents) => postSpelled(to, contents, 3),
   },
 };
