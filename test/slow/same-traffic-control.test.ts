@@ -9,5 +9,6 @@ test('the comparison finds what 1.1.0 lost', async ({ skip }) => {
   console.log(losses);
   // What it loses of the bursts depends on the machine.
   expect(losses).toMatch(/^a long list with a distant Redis: \d+ no longer acknowledged/m);
-  expect(losses).toMatch(/^lists without Redis: \d+ no longer pushed in order/m);
+  // Either kind shows it: a run can keep the order of one.
+  expect(losses).toMatch(/^lists (without|and a large body with a full) Redis: \d+ no longer pushed in order/m);
 });

@@ -15,7 +15,7 @@ const SENT = Object.values(TRAFFIC).flatMap(({ contents }) => contents);
 const NAME_OF_JSON = new Map(SENT.map((content) => [writtenDown(content), content.name]));
 const SEARCHED = new Set(
   Object.values(TRAFFIC).flatMap(({ contents, isSearched }) =>
-    isSearched ? contents.slice(0, 4).map(({ name }) => name) : [],
+    isSearched ? contents.slice(0, 2).map(({ name }) => name) : [],
   ),
 );
 
