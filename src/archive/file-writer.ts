@@ -102,7 +102,7 @@ export class FileWriter {
     if (this.#open.length > 0) this.#closeBlock();
     // Some readers reject a file that begins with a skippable frame.
     if (this.#blocks.length === 0) this.#append(compress(Buffer.alloc(0)));
-    if (this.#filter !== null) this.addSection(COLUMN_SECTION, columnBitsOf(this.#filter.terms()));
+    if (this.#filter !== null) this.#addColumn(this.#filter.terms());
     const keys = this.#addSkipped(Buffer.from(this.#keys.join('')));
     const others = this.#sections.map(({ name, frame, size }) => [name, this.#addSkippedFrame(frame, size)] as const);
     const sections = { keys, ...Object.fromEntries(others) };
@@ -113,6 +113,7 @@ export class FileWriter {
     const file = Buffer.concat([...this.#parts, skippableHeader(FOOTER_BYTES), footer]);
     for (const part of this.#parts) free(part);
     this.#open.free();
+    this.#filter?.free();
     return file;
   }
 
@@ -120,6 +121,13 @@ export class FileWriter {
     this.addKey(key);
     this.#lastInBlock = `${key.id}-${key.partition}`;
     if (this.#open.length >= this.#blockBytes) this.#closeBlock();
+  }
+
+  #addColumn(terms: Int32Array): void {
+    const bits = columnBitsOf(terms);
+    this.addSection(COLUMN_SECTION, bits);
+    free(bits);
+    free(terms);
   }
 
   /** Not compressed: its bits are random, and a search reads single pages. */

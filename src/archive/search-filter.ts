@@ -6,6 +6,7 @@ import type { TermLists } from '../search/query.ts';
 import { partsWithEscapes, searchedTexts, unescaped } from '../search/searched-texts.ts';
 import { findTerms, mixed, termOfOrigin } from '../search/terms.ts';
 import { atOnce } from '../search/work.ts';
+import { free } from './free.ts';
 import { type ItemToWrite, utf8Of } from './line.ts';
 import { TermSet } from './term-set.ts';
 import { checksum } from '../zstd.ts';
@@ -20,7 +21,8 @@ const PROBES = 7;
 
 const pageOf = (term: number, pages: number): number => (term >>> 0) % (pages >>> 0);
 const seedOf = (term: number, block: number): number => mixed((term + Math.imul(block + 1, 0x9e3779b1)) | 0);
-const bitOf = (seed: number, probe: number): number => (seed + probe * ((seed >>> 16) | 1)) & (BITS_PER_PAGE - 1);
+const bitOf = (seed: number, probe: number): number =>
+  (seed + Math.imul(probe, (seed >>> 16) | 1)) & (BITS_PER_PAGE - 1);
 
 export function addTermsOf(
   { source, kind, content, details, original }: ItemToWrite,
@@ -88,6 +90,12 @@ export class FilterWriter {
       bytes.writeUInt32LE(checksum(bytes.subarray(at, at + DATA_BYTES)), at + DATA_BYTES);
     }
     return bytes;
+  }
+
+  /** The writer cannot be used afterwards. */
+  free(): void {
+    for (const terms of this.#blocks) free(terms);
+    this.#open.free();
   }
 }
 

@@ -44,13 +44,17 @@ export class TermSet {
     this.#slots = new Int32Array(4 * terms.length);
     this.#terms = new Int32Array(2 * terms.length);
     this.#terms.set(terms);
-    for (let i = 0; i < terms.length; i++) place(this.#slots, terms[i] as number);
+    placeAll(this.#slots, terms);
     free(terms);
   }
 }
 
 /** A sender can choose words by their terms. With this secret, it cannot make them queue for one slot. */
 const SPREAD = (Math.random() * 2 ** 32) | 1;
+
+function placeAll(slots: Int32Array, terms: Int32Array): void {
+  for (let i = 0; i < terms.length; i++) place(slots, terms[i] as number);
+}
 
 /** Returns whether the term is new. */
 function place(slots: Int32Array, term: number): boolean {

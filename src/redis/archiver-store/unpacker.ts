@@ -1,4 +1,5 @@
 // Decompresses the contents of one read from the log, many in one call.
+import { free } from '../../archive/free.ts';
 import { decompress, release } from '../../zstd.ts';
 import { frameIn, plainBytes, withDecompressed } from '../data/compression.ts';
 import { END_MARK, GAP_BYTES, joinedFrame, onlyBlockOf } from './joined-frame.ts';
@@ -49,7 +50,9 @@ export class Unpacker {
 function plainOf({ members, size }: Group): Buffer | null {
   try {
     const blocks = members.map(({ block }) => block);
-    const plain = decompress(joinedFrame(blocks, size), size);
+    const frame = joinedFrame(blocks, size);
+    const plain = decompress(frame, size);
+    free(frame);
     const isWhole = plain.length === size && members.every(({ start, end }) => plain.indexOf(END_MARK, start) === end);
     return isWhole ? plain : null;
   } catch {
