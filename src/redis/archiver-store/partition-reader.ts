@@ -4,7 +4,7 @@ import type { Redis } from 'ioredis';
 import { compareIds, type IdRange, isAfter, isIn, latest } from '../../items/log-id.ts';
 import type { ItemKey, ItemToWrite } from '../../archive/line.ts';
 import { possibleDigests } from '../../items/content.ts';
-import { digestHintIn, plainBytes } from '../data/compression.ts';
+import { digestHintIn, plainBytes, withDecompressed } from '../data/compression.ts';
 import { archiveKeys, countsKey, indexKey, itemsKey, type Keyspace } from '../data/keys.ts';
 import { rawEntry, savedItem, sourceIn, type StoredEntry } from '../data/stream-entry.ts';
 import { archivedItemOf } from '../read-through/archived-entry.ts';
@@ -13,7 +13,6 @@ import { bucketOf, existing, indexEntries, isIndexed } from '../read-through/ind
 import { readWatermarks } from '../read-through/watermarks.ts';
 import { checkConnection } from './archiver-store.ts';
 import type { PartitionState } from './partition-state.ts';
-import { Unpacker } from './unpacker.ts';
 
 const INDEXED_IDS = readFileSync(new URL('indexed-ids.lua', import.meta.url), 'utf8');
 
@@ -129,9 +128,8 @@ export class PartitionReader {
   async #itemsOf(entries: readonly StoredEntry[]): Promise<(LogItem | null)[]> {
     if (entries.length === 0) return [];
     const { partition } = this.#state;
-    const unpacker = new Unpacker(entries.map(contentOf));
     const likely = entries.map((entry) =>
-      itemWith(entry, partition, digestHintIn(contentOf(entry)) ?? digestsOf(entry)[0], unpacker),
+      itemWith(entry, partition, digestHintIn(contentOf(entry)) ?? digestsOf(entry)[0]),
     );
     const digests = likely.map(({ digest }) => digest);
     const keys = digests.map((digest) => indexKey(this.#keyspace, partition, bucketOf(this.#keyspace, digest)));
@@ -139,15 +137,15 @@ export class PartitionReader {
     const ids = String(reply).split(' ');
     if (likely.every(({ id }, i) => id === ids[i])) return likely;
     return Promise.all(
-      likely.map(async (item, i) => (item.id === ids[i] ? item : this.#find(entries[i] as StoredEntry, unpacker))),
+      likely.map(async (item, i) => (item.id === ids[i] ? item : this.#find(entries[i] as StoredEntry))),
     );
   }
 
-  async #find(entry: StoredEntry, unpacker: Unpacker): Promise<LogItem | null> {
+  async #find(entry: StoredEntry): Promise<LogItem | null> {
     const [id, { partition }] = [entry[0].toString(), this.#state];
     for (const digest of digestsOf(entry)) {
       if (await isIndexed(this.#redis, this.#keyspace, { partition, id, digest }))
-        return itemWith(entry, partition, digest, unpacker);
+        return itemWith(entry, partition, digest);
     }
     if ((await this.#redis.xrange(this.#log, id, id)).length === 0) return null;
     throw new Error(`the index does not name the item ${id}-${partition} that the log has`);
@@ -162,9 +160,9 @@ function digestsOf(entry: StoredEntry): [string, ...string[]] {
   return possibleDigests(item, sourceIn(fields));
 }
 
-function itemWith(entry: StoredEntry, partition: number, digest: string, unpacker: Unpacker): LogItem {
+function itemWith(entry: StoredEntry, partition: number, digest: string): LogItem {
   const fields = entry[1].map((field, i) => (i === 1 ? '' : field.toString()));
   const item = archivedItemOf([entry[0].toString(), fields], partition, digest);
-  const unpack: LogItem['unpack'] = (use) => unpacker.with(contentOf(entry), (content) => use({ ...item, content }));
+  const unpack: LogItem['unpack'] = (use) => withDecompressed(contentOf(entry), (content) => use({ ...item, content }));
   return { partition, id: item.id, digest, source: item.source, unpack };
 }

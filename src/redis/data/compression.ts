@@ -43,9 +43,6 @@ export function compressed(content: Content, digestHint?: string): string | Buff
 /** The bytes of a stored content once it is decompressed. */
 export const plainBytes = (stored: Buffer): number => (stored[0] === MARK ? stored.readUInt32BE(1) : stored.length);
 
-/** The zstd frame of a stored content and what follows it, or null if it is not compressed. */
-export const frameIn = (stored: Buffer): Buffer | null => (stored[0] === MARK ? stored.subarray(HEAD_BYTES) : null);
-
 /** The text of a stored content in UTF-8. Throws if it is damaged. */
 export function decompressed(stored: Buffer): Buffer {
   if (stored[0] !== MARK) return stored;
