@@ -73,7 +73,7 @@ export class Archiver {
     this.#context = context;
     this.reconciler = new ArchiveReconciler(context, options);
     this.journal = new Journal(context, this.reconciler, estimates);
-    this.sealer = new Sealer(context, estimates, threads);
+    this.sealer = new Sealer({ ...context, describe: (one) => this.journal.describe(one) }, estimates, threads);
     this.damage = new Damage(context);
     this.trimmer = new Trimmer(context, this);
     this.sweeper = new Sweeper(context, this);

@@ -6,6 +6,7 @@ import { forgottenAfter } from '../archive/forgotten.ts';
 import { earliest, isAfter, isEmpty, latest, msOf, NO_ID } from '../items/log-id.ts';
 import { type JournalPart, storeJournal } from '../archive/journal-file.ts';
 import { epochOf } from '../redis/data/epochs.ts';
+import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { VersionJournal } from './confirmed-versions.ts';
@@ -30,6 +31,7 @@ export type Journaling = {
 
 type WriteOptions = {
   readonly isForced?: boolean;
+  readonly isBeforeSeal?: boolean;
   readonly condemned?: readonly string[];
   readonly leftOut?: ReadonlySet<number>;
   readonly mustEnd?: (() => Promise<boolean>) | undefined;
@@ -103,13 +105,25 @@ export class Journal {
     });
   }
 
+  /** Writes a file without items, unless one describes the partition already. */
+  async describe(partition: number): Promise<void> {
+    const isDescribed = (): boolean => this.#reconciler.journaled.has(partition);
+    if (isDescribed()) return;
+    await this.#turns(async () => {
+      if (isDescribed()) return;
+      const states = await this.#reconciler.states(this.#purpose);
+      await this.#write(states, { leftOut: new Set(states.map((state) => state.partition)), isBeforeSeal: true });
+    });
+    if (!isDescribed()) throw new Interrupted(`partition ${partition} is not available`);
+  }
+
   get #purpose() {
     return { isForJournal: true, entriesPerStep: this.#context.limits.entriesPerStep };
   }
 
   async #write(
     states: readonly PartitionState[],
-    { isForced = false, condemned = [], leftOut, mustEnd }: WriteOptions,
+    { isForced = false, isBeforeSeal = false, condemned = [], leftOut, mustEnd }: WriteOptions,
   ): Promise<Journaling & { isCutShort: boolean }> {
     const { files, store, observer, probe } = this.#context;
     this.lacksSinceMs = lackOf(states, archivedUpTo);
@@ -137,7 +151,7 @@ export class Journal {
       !isCutShort && states.every((state, i) => isLeftOut(state) || !isAfter(state.tail, parts[i]?.last ?? NO_ID));
     const result = { states, isComplete, isCutShort };
     // An archive without items and set-up demands nothing of the next Redis.
-    const hasItems = this.#reconciler.journaled.size > 0 || parts.some(({ last }) => last !== NO_ID);
+    const hasItems = isBeforeSeal || this.#reconciler.journaled.size > 0 || parts.some(({ last }) => last !== NO_ID);
     const isWanted = hasItems || parts[0]?.setup !== undefined || this.#context.isOfSite === true;
     const hasSections = versions.pages.length > 0 || subscriptions.hasSections;
     if (!hasSections && !(isWanted && (isForced || parts.some((part) => this.#isNew(part))))) {

@@ -31,10 +31,15 @@ type SealOptions = {
   readonly isForced?: boolean;
 };
 
+type SealContext = Context & {
+  /** Resolves when a journal file describes the partition. No rebuild could use a segment before that. */
+  readonly describe: (partition: number) => Promise<void>;
+};
+
 export class Sealer {
   /** Why the last seal has failed, or null. */
   failure: Error | null = null;
-  readonly #context: Context;
+  readonly #context: SealContext;
   readonly #estimates: Estimates;
   readonly #threads: SealThreads | undefined;
   readonly #demand: ThreadDemand;
@@ -49,7 +54,7 @@ export class Sealer {
   readonly #journaled = new Map<number, number>();
 
   constructor(
-    context: Context,
+    context: SealContext,
     estimates: Estimates,
     threads?: SealThreads,
     demand = new ThreadDemand(context.limits.journalMs),
@@ -167,12 +172,13 @@ export class Sealer {
   }
 
   async #sealNow(state: PartitionState, isForced: boolean): Promise<Segment | null> {
-    const { observer } = this.#context;
+    const { observer, describe } = this.#context;
     const claim = await this.#claims.take(state, { isForced, makesRoom: this.failure === null });
     if (claim === null) return null;
     let readItems = 0;
     let segment: Segment | null = null;
     try {
+      await describe(state.partition);
       const startedMs = performance.now();
       const built = await this.#build(state, (items) => {
         readItems = items;

@@ -45,7 +45,7 @@ test.each([
     await rival().sealer.seal(await state());
   });
   await sealer.seal(await state());
-  expect([reports, (await catalog()).length]).toEqual([['in vain 3'], 1]);
+  expect([reports, (await catalog()).length]).toEqual([['journaled 0', 'in vain 3'], 1]);
 });
 
 test('a slow seal renews its claim as it reads', async () => {

@@ -130,7 +130,8 @@ test('lost segments are looked for up to the first that is still lost, and only 
   expect(lost()).toHaveLength(3);
   const read = vi.spyOn(files, 'read');
   await damage.checkLost([await state()]);
-  expect([lost(), read.mock.calls.length]).toEqual([['2-4 v0', '4-6 v0'], 2]);
+  const segmentsRead = read.mock.calls.filter(([name]) => name.startsWith('items/'));
+  expect([lost(), segmentsRead.length]).toEqual([['2-4 v0', '4-6 v0'], 2]);
 });
 
 test('a lost segment is no longer a problem when its contents have expired', async () => {

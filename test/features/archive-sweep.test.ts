@@ -79,8 +79,10 @@ test('an erasure also removes a segment that an earlier sweep has found in order
 });
 
 test('a sweep with nothing to do changes no file', async () => {
-  const { archiver, files, seal } = await numberedPartition(redis);
+  const { archiver, files, seal, erase } = await numberedPartition(redis);
   await seal(2, 2);
+  // So that one journal file is left.
+  await erase(1);
   await archiver.sweeper.sweep();
   const before = [...files.bytes.keys()];
   await archiver.sweeper.sweep();

@@ -21,8 +21,18 @@ test('each item is in one file, unless it is sealed before, and an idle service 
     await save(count);
     await archiver.journal.write();
   }
-  expect(await contentsIn(JOURNAL)).toEqual([[2, 3], [4]]);
+  expect(await contentsIn(JOURNAL)).toEqual([[], [2, 3], [4]]);
   expect([(await state()).journaled, reports]).toEqual(['4-0', ['journaled 2', 'journaled 1']]);
+});
+
+test('the first segment waits for a journal file, without which no rebuild could use it', async () => {
+  const { archiver, files, state, save, reports } = await numberedPartition(redis, { partitions: 2 });
+  for (const _ of [1, 2]) {
+    await save(1);
+    await archiver.sealer.seal(await state());
+  }
+  expect(reports).toEqual(['journaled 0', 'sealed 0-1 v0', 'sealed 1-2 v0']);
+  expect(await readNewestParts(files)).toMatchObject([{ partition: 0 }, { partition: 1 }]);
 });
 
 type Partition = Awaited<ReturnType<typeof numberedPartition>>;
@@ -125,7 +135,7 @@ test('a segment ends when it is full, and erased items count as sealed once the 
     await archiver.sealer.seal(await state());
     sealedItems.push((await state()).sealedItems);
   }
-  expect(reports).toEqual(['sealed 0-9 v0', 'sealed 9-17 v0', 'sealed 17-20 v0']);
+  expect(reports).toEqual(['journaled 0', 'sealed 0-9 v0', 'sealed 9-17 v0', 'sealed 17-20 v0']);
   expect(sealedItems).toEqual([8, 16, 20]);
 });
 
@@ -145,7 +155,7 @@ test('a segment that another archiver has sealed first counts as in vain, and en
   await save(1);
   beforeStep('seal', async () => rival().sealer.sealAll(await state()));
   await expect(archiver.sealer.sealAll(await state())).rejects.toBeInstanceOf(Overtaken);
-  expect(reports).toEqual(['in vain 1']);
+  expect(reports).toEqual(['journaled 0', 'in vain 1']);
 });
 
 test('a large journal file ends early if the archiver must give way, and the next one has the rest', async () => {

@@ -36,6 +36,7 @@ function idleArchiver(store = {}) {
   const archiver = new Archiver(context as unknown as Context, { rebuilds: false });
   const states = [IDLE, IDLE];
   onTestFinished(() => void archiver.close());
+  vi.spyOn(archiver.journal, 'describe').mockResolvedValue();
   return {
     archiver,
     states,
