@@ -68,6 +68,26 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     from: '!hasAllVersions && lostVersionsNote()',
     to: 'false',
   }),
+  'no-read-back': inArchive({
+    file: 'src/files/file-store.ts',
+    from: 'stored?.equals(bytes) === true',
+    to: 'true',
+  }),
+  'a-file-needs-no-label': inArchive({
+    file: 'src/archiver/labelled-store.ts',
+    from: 'if (name === LABEL) return;',
+    to: 'return;',
+  }),
+  'a-trim-needs-no-check': inArchive({
+    file: 'src/archiver/trim.ts',
+    from: '!(await this.#deps.damage.check(state, segment))',
+    to: 'false',
+  }),
+  'a-step-takes-any-connection': inArchive({
+    file: 'src/redis/archiver-store/archiver-store.ts',
+    from: 'states.some(({ connection }) => shard.feeds.redis.stream !== connection.stream)',
+    to: 'false',
+  }),
   'new-items-overtake': inSaves({
     file: 'src/items/commit-queue.ts',
     from: 'if (!this.#withoutRoom.addIfSenderWaits(save)) this.#enqueue(save);',

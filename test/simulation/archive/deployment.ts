@@ -45,10 +45,12 @@ export class Deployment implements Surroundings {
   readonly partitions: readonly number[];
   readonly instance: Instance;
   readonly processes = new Set<Process>();
-  /** The names of the segments that are missing on purpose. */
-  readonly vanished = new Set<string>();
+  /** The segments that are missing or damaged on purpose, by their names. */
+  readonly vanished = new Map<string, { readonly sinceMs: number; readonly ids: ReadonlySet<string> }>();
   readonly arrive: (call: Call) => Promise<void>;
   disk: Disk = new Map();
+  /** What the archivers see while their volume is unmounted. */
+  emptyFolder: Disk | null = null;
   /** Whether Redis is above the share at which contents leave it. */
   isShort = false;
   /** The number that a process finds at its start. */
@@ -114,6 +116,16 @@ export class Deployment implements Surroundings {
     return (await this.server.client.xrange(itemsKey(this.keyspace, partition), from, '+', 'COUNT', 1))[0]?.[0];
   }
 
+  /** Whether a journal file is whole. */
+  get hasJournal(): boolean {
+    return this.disk.values().some(({ parts }) => parts.length > 0);
+  }
+
+  async isInLog({ id, partition }: Item): Promise<boolean> {
+    const entry = id.slice(0, id.lastIndexOf('-'));
+    return (await this.firstEntry(partition, entry)) === entry;
+  }
+
   fileWith({ id }: Item): string | undefined {
     return this.disk.entries().find(([, { ids }]) => ids.has(id))?.[0];
   }
@@ -136,7 +148,8 @@ export class Deployment implements Surroundings {
   start(role: string): Process & { readonly instance: Instance } {
     const number = (this.#starts.get(role) ?? 0) + 1;
     this.#starts.set(role, number);
-    const instance = this.newInstance(`${role}${number}`);
+    const disk = (): Disk => (this.archiverRoles.includes(role) ? this.emptyFolder : null) ?? this.disk;
+    const instance = this.newInstance(`${role}${number}`, { disk });
     const process = { role, actor: instance.actor, instance };
     this.processes.add(process);
     this.say(process, 'starts');

@@ -8,13 +8,17 @@ import { wallMs } from '../virtual-time.ts';
 type Frame = { readonly at: number; readonly length: number };
 type Table = {
   readonly blocks: readonly Frame[];
-  readonly about: { readonly parts?: readonly { partition: number; last: string; currentMs?: number }[] } | null;
+  readonly about: {
+    readonly parts?: readonly { partition: number; after: string; last: string; currentMs?: number }[];
+  } | null;
 };
 
 export type DiskFile = {
   readonly bytes: Buffer;
   /** Of the items whose contents it has. */
   readonly ids: ReadonlySet<string>;
+  /** Of a list of erased items. */
+  readonly erasedIds?: ReadonlySet<string>;
   /** Of a journal file. */
   readonly parts: NonNullable<NonNullable<Table['about']>['parts']>;
   readonly writer: string;
@@ -28,13 +32,21 @@ const FRAME_HEADER_BYTES = 8;
 
 function fileOf(name: string, bytes: Buffer, writer: string): DiskFile {
   const file = { bytes, writer, arrivedMs: wallMs() };
-  if (!/^(items|journal)\//.test(name)) return { ...file, ids: new Set(), parts: [] };
+  if (!/^(items|journal|erased)\//.test(name)) return { ...file, ids: new Set(), parts: [] };
   const textOf = ({ at, length }: Frame): string => zstdDecompressSync(bytes.subarray(at, at + length)).toString();
   const length = bytes.readUInt32LE(bytes.length - FOOTER_BYTES);
   const table = JSON.parse(textOf({ at: bytes.length - FOOTER_BYTES - FRAME_HEADER_BYTES - length, length })) as Table;
   const lines = table.blocks.flatMap((block) => textOf(block).split('\n').slice(0, -1));
   const ids = new Set(lines.map((line) => (JSON.parse(line) as { id: string }).id));
+  if (name.startsWith('erased/')) return { ...file, ids: new Set(), erasedIds: ids, parts: [] };
   return { ...file, ids, parts: table.about?.parts ?? [] };
+}
+
+/** Without its second half, or with a wrong byte in its first block. It counts as having nothing. */
+export function spoiled(file: DiskFile, isCut: boolean): DiskFile {
+  const bytes = Buffer.from(file.bytes.subarray(0, isCut ? file.bytes.length >> 1 : undefined));
+  if (!isCut) bytes.writeUInt8(bytes.readUInt8(FRAME_HEADER_BYTES) ^ 1, FRAME_HEADER_BYTES);
+  return { ...file, bytes, ids: new Set(), parts: [] };
 }
 
 /** The same files, as if they had been written now. */

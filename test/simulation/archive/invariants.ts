@@ -1,7 +1,7 @@
 // The checks of a run. docs/internals/fault-tests.md lists their names.
 import { Archiver } from '../../../src/archiver/archiver.ts';
 import { ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
-import type { StoredKeyspace } from '../../../src/redis/data/keys.ts';
+import { itemsKey, type StoredKeyspace } from '../../../src/redis/data/keys.ts';
 import { UNOBSERVED } from '../actor.ts';
 import { copyOf, rankOf, type SegmentName, segmentNamed } from './disk.ts';
 import { type Instance, LEASE_MS } from './instance.ts';
@@ -66,6 +66,44 @@ export class Invariants {
     }
   }
 
+  /** A new file has each item of its ranges. Also one that no step commits, because a rebuild can take it. */
+  checkFile(name: string): void {
+    const { disk, ledger, story, vanished } = this.#at;
+    const file = disk.get(name);
+    if (file === undefined || vanished.size > 0) return;
+    const ranges = name.startsWith('items/')
+      ? [{ ...segmentNamed(name), partition: Number(name.split('/')[1]) }]
+      : file.parts.map(({ partition, after, last }) => ({ partition, after: rankOf(after), last: rankOf(last) }));
+    for (const { id, partition } of ledger.live.filter((item) => !file.ids.has(item.id) && !item.wasNearlyErased)) {
+      if (ranges.some((range) => range.partition === partition && range.after < rankOf(id) && rankOf(id) <= range.last))
+        story.violate('file-incomplete', `${name} lacks ${id}`);
+    }
+  }
+
+  /** After the last step of a catch-up. Without this, a clock that is behind would give ids that the archive has. */
+  async checkTails(): Promise<void> {
+    const { partitions, server, keyspace, story } = this.#at;
+    for (const partition of partitions) {
+      const [sealed] = await this.#at.counts(partition, 'sealed');
+      const key = itemsKey(keyspace, partition);
+      const info = (await server.client.exists(key)) ? ((await server.client.xinfo('STREAM', key)) as string[]) : [];
+      const tail = info[info.indexOf('last-generated-id') + 1] ?? '0-0';
+      if (rankOf(tail) < rankOf(sealed ?? '0-0'))
+        story.violate('catalog-marks', `partition ${partition} is sealed up to ${sealed}, and its log ends at ${tail}`);
+    }
+  }
+
+  /** What Redis calls journaled is in a file. */
+  async checkJournaled(): Promise<void> {
+    const { ledger, story, vanished } = this.#at;
+    if (vanished.size > 0) return;
+    for (const item of ledger.live.filter((one) => this.#at.fileWith(one) === undefined)) {
+      const [journaled] = await this.#at.counts(item.partition, 'journaled');
+      if (rankOf(item.id) <= rankOf(journaled ?? '0-0'))
+        story.violate('in-no-file', `${item.id} counts as journaled, and no file has it`);
+    }
+  }
+
   /** What a receipt calls done is in no file. The one exception is an upload that has arrived since that sweep began. */
   async checkReceipts(): Promise<void> {
     const { partitions, disk, ledger, story } = this.#at;
@@ -85,7 +123,7 @@ export class Invariants {
   /** Rebuilds another Redis from a copy of the files as they are now. */
   async checkRebuild(): Promise<void> {
     const { scheduler, server, ledger, story, limits, disk, vanished } = this.#at;
-    if (vanished.size > 0 || !disk.keys().some((name) => name.startsWith('journal/'))) return;
+    if (vanished.size > 0 || !this.#at.hasJournal) return;
     const states = ledger.statesAfterLoss(new Map());
     const copy = copyOf(disk);
     const trial = this.#at.newInstance('trial', { prefix: TRIAL, disk: () => copy, isDirect: true });
@@ -120,6 +158,7 @@ export class Invariants {
       await this.#checkFilesOf(partition);
       await this.#checkCounts(partition);
     }
+    ledger.allFiled();
     await this.checkRebuild();
     await this.#checkDuplicates(instance, 'end-', ({ state }) => state);
     if (plan.hasSubscription) await this.#checkDeliveries();

@@ -18,6 +18,8 @@ export type Item = {
   /** Whether the archive answers for that state. */
   isFiled: boolean;
   erasedMs: number | null;
+  /** A failover has taken back an erasure that got no response. A file or list of that moment may lack the item. */
+  wasNearlyErased?: boolean;
   /** `once`: a consumer has confirmed it, but Redis may have lost that. `firmly`: it must never come again. */
   confirmed: 'never' | 'once' | 'firmly';
   confirmedMs: number;
@@ -50,6 +52,10 @@ export class Ledger {
   /** The items whose duplicates must be recognised. */
   get remembered(): Item[] {
     return this.#youngerThan(this.#plan.forgetMs);
+  }
+
+  mayBeForgotten(id: string): boolean {
+    return this.#plan.forgetMs > 0 && Number.parseInt(id, 10) <= wallMs() - this.#plan.forgetMs;
   }
 
   get known(): Known {
@@ -103,10 +109,17 @@ export class Ledger {
     }
   }
 
+  /** The archiver has had time for everything, whichever files it has written. */
+  allFiled(): void {
+    for (const item of this.items) item.isFiled ||= item.erasedMs !== Infinity;
+  }
+
   /** The state that each item has if Redis goes back to `known` now. With `withFiles`, the archive goes back, too. */
   statesAfterLoss(known: Known, withFiles = false): Map<Item, ItemState> {
     const stateOf = (item: Item): ItemState =>
-      known.get(item.id) === item.state || (item.isFiled && !withFiles) ? item.state : 'unsure';
+      known.get(item.id) === item.state || (item.isFiled && !withFiles && !item.wasNearlyErased)
+        ? item.state
+        : 'unsure';
     const states = new Map(this.items.map((item) => [item, stateOf(item)]));
     // If an erasure is lost, its item can take the place of the one that was saved again. So can one that was lost before.
     const mayBeBack = new Set(this.items.filter((item) => states.get(item) === 'unsure').map(({ text }) => text));

@@ -21,16 +21,26 @@ export type Loss =
   | 'older Redis'
   | 'power cut of Redis';
 
+/** The next write to this folder succeeds, but stores half of the file, or a wrong byte. */
+export type TornWrite = {
+  readonly do: 'tear a write';
+  readonly folder: 'items' | 'journal';
+  readonly isCut: boolean;
+  /** Whether its process ends before it can read the file back. */
+  readonly crashes: boolean;
+};
+
 export type Action =
   | { readonly do: 'save'; readonly name: number; readonly count: number; readonly isLarge?: boolean }
   | ({ readonly do: 'send again' | 'erase' } & Pick)
   | { readonly do: 'erase newest' | 'read' | 'back up' | 'try a rebuild' | 'retry parked' }
   | { readonly do: 'consume'; readonly count: number; readonly verdict: 'done' | 'park' | 'retry' | 'none' }
-  | { readonly do: 'short of memory' | 'failover'; readonly ms: number }
+  | { readonly do: 'short of memory' | 'failover' | 'failover of an erasure' | 'unmount'; readonly ms: number }
+  | TornWrite
   | { readonly do: 'configure'; readonly source: string }
   | { readonly do: 'resize'; readonly buckets: number }
   | { readonly do: 'command'; readonly command: Command }
-  | ({ readonly do: 'lose a segment' | Loss; readonly ms: number } & Pick);
+  | ({ readonly do: 'lose a segment' | 'spoil a segment' | Loss; readonly ms: number } & Pick);
 
 export const FAULTS = [
   'pause',

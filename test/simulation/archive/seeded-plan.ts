@@ -1,5 +1,6 @@
 // Makes the plan of a seed. Each seed uses only some kinds of events, so that these meet often.
 import { Random } from '../random.ts';
+import { tornWritesOf, unmountsOf } from './bad-files.ts';
 import {
   type Action,
   COMMANDS,
@@ -13,7 +14,7 @@ import {
 
 /**
  * - `faults`: crashes, pauses, slow, failed and late calls, lost replies and failovers. The next three have them, too
- * - `damage`: segments vanish until an operator copies them back
+ * - `damage`: segments vanish or get a wrong byte, until an operator copies them back
  * - `cold`: everything stops, and starts with an empty or older Redis
  * - `live`: Redis comes back empty or older while the archivers run
  * - `rivals`: uploads and deletions are slow or unconfirmed, so that there are several files for one range
@@ -145,6 +146,59 @@ class Planner {
     this.add([2, 4, 8], () => this.fault(calls, kinds, others));
   }
 
+  /** Often, memory gets short while a segment is lost. */
+  damage(): void {
+    const { random } = this;
+    for (let left = random.one([2, 4]); left > 0; left--) {
+      const [atMs, ms] = [random.between(3_000, DURATION_MS), random.between(1_000, 10_000)];
+      this.at(atMs, { do: random.one(['lose a segment', 'lose a segment', 'spoil a segment']), pick: this.pick(), ms });
+      if (random.chance(0.5)) this.at(atMs + 600, { do: 'short of memory', ms });
+    }
+  }
+
+  /** A seal reads from a master that is then replaced, and asks the new one to commit its file. */
+  failoverInSeal(): void {
+    const atMs = this.random.between(500, DURATION_MS);
+    const meanwhile = [{ afterMs: 0, do: 'failover of an erasure', ms: 100 }] as const;
+    this.at(atMs, { on: 'step:claim', do: 'nothing', ms: 100, meanwhile });
+    this.at(atMs, { on: 'write:items', do: 'slow', ms: 1_000 });
+  }
+
+  /** The journal has only the older items of a segment, which is lost right after its trim. */
+  lossAfterTrim(): void {
+    const { random } = this;
+    const atMs = random.between(2_000, 10_000);
+    for (let i = 0; i < 4; i++) this.at(atMs + 1_000 * i, this.save());
+    for (const afterMs of [0, 2_500, 5_000]) this.at(atMs + afterMs, { do: 'short of memory', ms: 2_400 });
+    const meanwhile = [{ afterMs: 1, do: 'lose a segment', pick: 0, ms: random.between(5_000, 10_000) }] as const;
+    this.at(atMs + 2_500, { on: 'step:trim', do: 'nothing', ms: 1, meanwhile });
+  }
+
+  /** The first archiver stands still at this call, and others work on. */
+  standStill(on: string, ms: number, actions: readonly Action[]): number {
+    const atMs = this.random.between(2_500, 12_000);
+    const meanwhile = actions.map((action, i) => ({ afterMs: 1 + Math.floor((i * ms) / actions.length), ...action }));
+    this.at(atMs, { on, of: 'A', do: 'pause', ms, meanwhile });
+    return atMs;
+  }
+
+  /** The entries that it is about to read are sealed and trimmed. */
+  overtakenRead(): void {
+    const repair = { do: 'command', command: 'repair' } as const;
+    const shortage = { do: 'short of memory', ms: 1_900 } as const;
+    const atMs = this.standStill('redis:xrange', 8_000, [repair, shortage, shortage, shortage]);
+    this.at(atMs, { do: 'save', name: this.#names++, count: 4 });
+  }
+
+  /** Redis goes back to a time that is later than all that it knows, and earlier than the archive. */
+  unseenHistory(): void {
+    const [sweep, loss] = [
+      { do: 'command', command: 'sweep' },
+      { do: 'older Redis', pick: 0.999, ms: 0 },
+    ] as const;
+    this.standStill('step:state', 4_000, [{ do: 'back up' }, this.save(), sweep, loss]);
+  }
+
   rivals(): void {
     const { random } = this;
     const upload = (): Fault =>
@@ -264,17 +318,25 @@ export function planOf(seed: number): Plan {
     const losses = theme === 'cold' ? random.some(COLD_LOSSES) : theme === 'live' ? random.some(LIVE_LOSSES) : [];
     planner.faultsAndLosses(losses, forgetMs > 0 ? [...CALLS, ...CALLS_OF_FORGETTING] : CALLS);
   }
-  if (theme === 'damage')
-    planner.add([2, 4], () => ({ do: 'lose a segment', pick: planner.pick(), ms: random.between(500, 8_000) }), 3_000);
+  if (theme === 'damage') planner.damage();
+  if (theme === 'damage' && random.chance(0.5)) planner.lossAfterTrim();
+  if (theme === 'faults') planner.failoverInSeal();
+  const isReadOvertaken = theme === 'faults' && random.chance(0.5);
+  if (isReadOvertaken) planner.overtakenRead();
+  if (theme === 'live' && random.chance(0.3)) planner.unseenHistory();
   const extras = new Random(seed, 'extras');
   const threads = isManual ? 0 : extras.one([0, 0, 0, 1, 2]);
   if (threads > 0) faultsOfThreads(planner, theme === 'live' ? LIVE_LOSSES : []);
   const resizes = resizesOf(seed, theme === 'live' ? LIVE_LOSSES : theme === 'cold' ? COLD_LOSSES : [], !isManual);
+  const badFiles = [
+    ...(isManual ? [] : tornWritesOf(seed, DURATION_MS)),
+    ...(theme === 'faults' ? unmountsOf(seed, DURATION_MS) : []),
+  ];
   return {
     seed,
     durationMs: DURATION_MS,
     partitions: random.one([1, 1, 2]),
-    archivers: isManual ? 1 : random.one([1, 1, 2, 2, 3]),
+    archivers: isManual ? 1 : Math.max(isReadOvertaken ? 2 : 1, random.one([1, 1, 2, 2, 3])),
     isFolder: random.chance(0.3),
     hasSubscription,
     hasVersions: extras.chance(0.5),
@@ -292,7 +354,7 @@ export function planOf(seed: number): Plan {
       claimMs: 2_000,
       ...random.one(SEALING),
     },
-    events: [...planner.events, ...resizes, ...(theme === 'quiet' ? [] : configurationOf(seed))].toSorted(
+    events: [...planner.events, ...resizes, ...badFiles, ...(theme === 'quiet' ? [] : configurationOf(seed))].toSorted(
       (a, b) => a.atMs - b.atMs,
     ),
   };

@@ -11,11 +11,12 @@ import type { RedisServer, Snapshot } from '../redis-server.ts';
 import type { Detail, Story } from '../story.ts';
 import { wallMs } from '../virtual-time.ts';
 import { Deployment, PREFIX } from './deployment.ts';
-import { copyOf, type Disk, filesOf } from './disk.ts';
+import { copyOf, type Disk, filesOf, spoiled } from './disk.ts';
 import { Faults } from './faults.ts';
 import { Invariants } from './invariants.ts';
+import { LastCopies } from './last-copies.ts';
 import type { Item, Known } from './ledger.ts';
-import type { Action, Command, Plan, PlanEvent } from './plan.ts';
+import type { Action, Command, Plan, PlanEvent, TornWrite } from './plan.ts';
 
 /** `disk` is the verified copy of the archive, once it is complete. */
 type Backup = { readonly snapshot: Snapshot; readonly known: Known; disk: Disk | null };
@@ -34,8 +35,12 @@ export class World {
   readonly #at: Deployment;
   readonly #faults: Faults;
   readonly #invariants: Invariants;
+  readonly #lastCopies: LastCopies;
   #comparison: ArchiveComparison;
   #backups: Backup[] = [];
+  /** By partition, as the last catch-up has left it. */
+  readonly #catchUps = new Map<number, { readonly count: number; readonly round: number }>();
+  #tornWrites: TornWrite[] = [];
   /** Whether the instance has accepted this Redis. */
   #isOpen = false;
   #hasNoted = false;
@@ -47,7 +52,11 @@ export class World {
   #losses = 0;
 
   constructor(plan: Plan, server: RedisServer, detail: Detail) {
-    this.#at = new Deployment(plan, server, detail, (call) => this.#faults.arrive(call));
+    this.#at = new Deployment(plan, server, detail, async (call) => {
+      await this.#lastCopies.check(call);
+      await this.#faults.arrive(call);
+    });
+    this.#lastCopies = new LastCopies(this.#at);
     this.#faults = new Faults(this.#at, {
       apply: (action) => this.#apply(action),
       isUnconfirmed: () => this.#isUnconfirmed,
@@ -127,7 +136,37 @@ export class World {
     return isStale;
   }
 
-  async #performed({ kind, name, actor }: Call): Promise<void> {
+  /** Each catch-up that Redis accepts begins a later round than the one before, unless Redis has gone back. */
+  async #checkCatchUp(): Promise<void> {
+    await this.#invariants.checkTails();
+    for (const partition of this.#at.partitions) {
+      const [count = 0, round = 0] = (await this.#at.counts(partition, 'catchUps', 'round')).map(Number);
+      const before = this.#catchUps.get(partition);
+      if (before?.count === count) continue;
+      if (before !== undefined && round <= before.round)
+        this.#at.story.violate('rounds-repeat', `partition ${partition} has caught up to round ${round} again`);
+      this.#catchUps.set(partition, { count, round });
+    }
+  }
+
+  #tear({ kind, name, actor }: Call): void {
+    const { disk, story } = this.#at;
+    const torn = this.#tornWrites.find(({ folder }) => kind === `write:${folder}`);
+    const file = torn && disk.get(name);
+    if (torn === undefined || file === undefined) return;
+    this.#tornWrites = this.#tornWrites.filter((one) => one !== torn);
+    story.note(`== ${name} is torn`);
+    story.count('a write is torn');
+    disk.set(name, spoiled(file, torn.isCut));
+    this.#hasDamage = true;
+    if (torn.crashes) this.#at.crash(actor, 300);
+  }
+
+  async #performed(call: Call): Promise<void> {
+    const { kind, name, actor } = call;
+    if (this.#isUsable && /^write:(items|journal)/.test(kind)) this.#invariants.checkFile(name);
+    if (!this.#isCalm) this.#tear(call);
+    if (kind === 'step:finish') await this.#checkCatchUp();
     const { disk, ledger } = this.#at;
     const file = kind === 'read:journal' ? disk.get(name) : undefined;
     if (file?.writer === actor.name && !actor.isDisturbed) ledger.filed(file);
@@ -136,6 +175,7 @@ export class World {
       ledger.isLossKnown = true;
     }
     if (!this.#isUsable) return;
+    if (kind === 'step:journaled') await this.#invariants.checkJournaled();
     if (kind === 'step:swept') await this.#invariants.checkReceipts();
     if (/^remove:items|^step:(seal|replace|stub|trim|catalog|index|finish)/.test(kind))
       await this.#invariants.checkCatalog();
@@ -182,9 +222,16 @@ export class World {
       case 'back up':
         return this.#backUp();
       case 'lose a segment':
-        return this.#loseSegment(action.pick, action.ms);
+      case 'spoil a segment':
+        return this.#loseSegment(action.pick, action.ms, action.do === 'spoil a segment');
+      case 'tear a write':
+        return void this.#tornWrites.push(action);
+      case 'unmount':
+        return this.#unmount(action.ms);
       case 'failover':
         return this.#failOver(action.ms);
+      case 'failover of an erasure':
+        return this.#eraseInVain(ledger.live.at(-1), action.ms);
       case 'rebuild':
         return this.#goBack(EMPTY, { isCold: true, commands: ['rebuild'] });
       case 'restore Redis':
@@ -263,7 +310,13 @@ export class World {
     void process.instance
       .list()
       .then(
-        (found) => process.actor.isDisturbed || ledger.compare(found, wanted, 'a running list'),
+        (found) =>
+          process.actor.isDisturbed ||
+          ledger.compare(
+            found,
+            wanted.filter((item) => !item.wasNearlyErased),
+            'a running list',
+          ),
         () => story.count('a running list gets 503'),
       )
       .finally(() => processes.delete(process));
@@ -316,21 +369,36 @@ export class World {
   }
 
   /** The operator copies it back later, whatever the archiver has done meanwhile. */
-  async #loseSegment(pick: number, forMs: number): Promise<void> {
+  async #loseSegment(pick: number, forMs: number, isSpoiled: boolean): Promise<void> {
     const { scheduler, story, disk, vanished, partitions } = this.#at;
     const catalogs = await Promise.all(partitions.map((partition) => this.#at.catalog(partition)));
     const { name = '' } = picked(catalogs.flat().toReversed(), pick) ?? {};
     const file = disk.get(name);
-    if (file === undefined) return;
-    story.note(`== ${name} vanishes`);
-    disk.delete(name);
-    vanished.add(name);
+    if (file === undefined || vanished.has(name)) return;
+    story.note(`== ${name} ${isSpoiled ? 'gets a wrong byte' : 'vanishes'}`);
+    if (isSpoiled) disk.set(name, spoiled(file, false));
+    else disk.delete(name);
+    vanished.set(name, { sinceMs: scheduler.nowMs, ids: file.ids });
     this.#hasDamage = true;
     this.#faults.lastFor(forMs);
     scheduler.after(forMs, () => {
       story.note(`operator copies ${name} back`);
       disk.set(name, { ...file, arrivedMs: wallMs() });
       vanished.delete(name);
+    });
+  }
+
+  /** Not before the first journal file: until then, an empty folder is rightly taken for a new archive. */
+  async #unmount(forMs: number): Promise<void> {
+    const { scheduler, story, emptyFolder } = this.#at;
+    if (emptyFolder !== null || !this.#isUsable || (await this.#at.counts(0, 'journaled'))[0] === null) return;
+    story.note('== the volume of the archivers is unmounted');
+    story.count('a volume is unmounted');
+    this.#at.emptyFolder = new Map();
+    this.#faults.lastFor(forMs);
+    scheduler.after(forMs, () => {
+      story.note('operator mounts the volume');
+      this.#at.emptyFolder = null;
     });
   }
 
@@ -344,10 +412,8 @@ export class World {
     [this.#at.disk, this.#backups, this.#isRestoringArchive] = [copyOf(backup.disk), [backup], true];
     ledger.archiveWentBack();
     const gone = new Set<string>();
-    for (const item of ledger.items.filter((one) => this.#at.fileWith(one) === undefined)) {
-      const id = item.id.slice(0, item.id.lastIndexOf('-'));
-      if ((await this.#at.firstEntry(item.partition, id)) !== id) gone.add(item.id);
-    }
+    for (const item of ledger.items.filter((one) => this.#at.fileWith(one) === undefined))
+      if (!(await this.#at.isInLog(item))) gone.add(item.id);
     void (async () => {
       const { lines } = await this.#at.command(['repair', '--accept-loss']);
       for (const item of ledger.items.filter(({ id }) => lines.some((line) => line.startsWith(`lost: item ${id},`)))) {
@@ -369,8 +435,9 @@ export class World {
     const losses = ++this.#losses;
     ledger.redisWentBack(backup.known, withFiles);
     // Before the first journal file, an empty Redis looks like a new installation.
-    ledger.isLossKnown = backup === EMPTY && [...this.#at.disk.keys()].some((name) => name.startsWith('journal/'));
+    ledger.isLossKnown = backup === EMPTY && this.#at.hasJournal;
     await server.restore(PREFIX, backup.snapshot);
+    this.#catchUps.clear();
     if (withFiles && backup.disk !== null) this.#at.disk = copyOf(backup.disk);
     this.#at.buckets = await this.#at.readBuckets();
     // By design, a snapshot with items that the archive never got is refused from now on.
@@ -407,9 +474,21 @@ export class World {
     scheduler.after(afterMs, async () => {
       story.note('== a replica takes over');
       await server.restore(PREFIX, replicated);
+      this.#catchUps.clear();
       this.#isUnconfirmed = false;
       this.#at.dropConnections();
     });
+  }
+
+  /** Only the old master has the erasure, and the client gets no response. */
+  async #eraseInVain(item: Item | undefined, forMs: number): Promise<void> {
+    const { scheduler, instance, story } = this.#at;
+    if (!this.#isUsable || item === undefined || (await this.#meetsResize())) return;
+    await this.#failOver(forMs);
+    story.note(`client   erases ${item.id}, and no replica gets that`);
+    story.count('a failover takes an erasure back');
+    item.wasNearlyErased = true;
+    await scheduler.atOnce(() => instance.erase(item.id));
   }
 
   /** No new fault begins. An operator does what the manual says, and each archiver sweeps twice. False if that fails. */
