@@ -247,6 +247,17 @@ async function addTo(writer: FileWriter, { key, line }: Entry): Promise<void> {
   await writer.yieldAfterBlock();
 }
 
+/** Of two segments that share ids, one may never have been read back, also if their ranges differ. */
+function overlappingIn(segments: readonly Segment[]): Set<Segment> {
+  const found = new Set<Segment>();
+  let reaching: Segment | undefined;
+  for (const segment of segments.toSorted((a, b) => compareIds(a.after, b.after))) {
+    if (reaching !== undefined && overlaps(reaching, segment)) found.add(reaching).add(segment);
+    if (reaching === undefined || isAfter(segment.last, reaching.last)) reaching = segment;
+  }
+  return found;
+}
+
 /** Reading years of contents would take long, so only doubtful segments are read whole. Of the others, the keys must be right. */
 async function usableSegments(
   { files }: Context,
@@ -254,10 +265,11 @@ async function usableSegments(
   { newest }: Journaled,
   listed: readonly Segment[],
 ): Promise<Segment[]> {
-  const byRange = Map.groupBy(listed, rangeText);
+  const rivals = overlappingIn(listed);
   const usable: Segment[] = [];
   for (const segment of listed) {
-    const hasRival = (byRange.get(rangeText(segment))?.length ?? 0) > 1;
+    // A stub can lie beside years of forgotten items, whose contents nobody reads.
+    const hasRival = rivals.has(segment) && (segment.items === 0 || isAfter(segment.last, state.forgotten.last));
     const mayBeUnverified = hasRival || isAfter(segment.last, newest.sealed);
     const mayBeTrimmed = overlaps(segment, { after: state.left, last: state.tail });
     const mode = mayBeUnverified || mayBeTrimmed ? 'whole' : 'parts';
