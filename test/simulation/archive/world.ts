@@ -123,7 +123,9 @@ export class World {
       [this.#isOpen, this.#hasNoted] = [true, false];
       story.note('instance accepts Redis');
       await scheduler.atOnce(() => instance.prepare());
-      if (this.#at.vanished.size === 0) await this.#invariants.checkList(instance, 'a list');
+      // Until the repair of a restored archive has ended, a 503 is right.
+      if (this.#at.vanished.size === 0 && !this.#isRestoringArchive)
+        await this.#invariants.checkList(instance, 'a list');
     }
     const [archive] = this.#hasNoted ? [] : await this.#at.counts(0, 'archive');
     // Contents leave Redis only after an instance has noted that it can read the archive.
