@@ -24,7 +24,7 @@ import type { AboutSegment } from '../archive/table.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';
-import { copyFromRedis } from './build-segment.ts';
+import { copyFromRedis, Overtaken } from './build-segment.ts';
 
 const rangeText = ({ after, last }: IdRange): string => `${after} ${last}`;
 
@@ -155,7 +155,8 @@ export class ChainPlan {
     const keys = await file.keys();
     const ids = new Set(keys.map(({ id }) => id));
     const extra: Entry[] = [];
-    for await (const { items } of new PartitionReader(store.keyspace, state).items(segment)) {
+    const reader = new PartitionReader(store.keyspace, state);
+    for await (const { items } of reader.items(segment)) {
       for (const item of items.filter(({ id }) => !ids.has(id))) {
         // A journal file after the seal would have come with the list of that erasure.
         const mayBeErased = !isAfter(item.id, this.#inRedis) || (isListed && isAfter(segment.last, journaledSeals));
@@ -163,6 +164,9 @@ export class ChainPlan {
         extra.push({ key: item, line: item.unpack(lineOf) });
       }
     }
+    // Its plan may have an item that this one could no longer see.
+    if (isAfter(await reader.trimmed(), latest(state.left, segment.after)))
+      throw new Overtaken('another catch-up has trimmed the log while it was read');
     if (extra.length === 0) return segment;
     const lines = new Map(await Array.fromAsync(file.allLines(), ({ id, bytes }) => [id, bytes] as const));
     const writer = new FileWriter();

@@ -87,6 +87,13 @@ export class PartitionReader {
     return latest(expired, trimmed);
   }
 
+  /** The same without expired entries. */
+  async trimmed(): Promise<string> {
+    const { trimmed } = await readWatermarks(this.#redis, this.#keyspace, this.#state.partition);
+    checkConnection(this.#state);
+    return trimmed;
+  }
+
   /** The first keys that the index has in a range. It reads the whole index of the partition. */
   async indexedKeys(range: IdRange, maxKeys = Number.POSITIVE_INFINITY): Promise<ItemKey[]> {
     const firstOf = (keys: ItemKey[]): ItemKey[] => keys.toSorted((a, b) => compareIds(a.id, b.id)).slice(0, maxKeys);
