@@ -32,11 +32,26 @@ function catchUp.erasedNotes(keys, call)
   return 1
 end
 
+-- An instance that has not yet seen a late journal file can erase an item after the plan has read the lists.
+local function withoutErased(keys, items)
+  for _, set in ipairs({ keys.erased, keys.sweep }) do
+    if redis.call('SCARD', set) > 0 then
+      local kept = {}
+      for _, item in ipairs(items) do
+        -- The archiver may not use SISMEMBER. A move within one set gives the same reply.
+        if redis.call('SMOVE', set, set, item[3]) == 0 then kept[#kept + 1] = item end
+      end
+      items = kept
+    end
+  end
+  return items
+end
+
 -- The items are those of the segment that ends at `call.last`. If Redis lacks one, the whole segment counts as trimmed,
 -- because a log cannot get an entry before its last one. Returns how many were added.
 function catchUp.index(keys, call)
   local added, hasReplaced = 0, false
-  for _, item in ipairs(call.items) do
+  for _, item in ipairs(withoutErased(keys, call.items)) do
     local index, digest, id = keys.index .. item[1], bytesOf(item[2]), item[3]
     if redis.call('HSETNX', index, digest, id) == 1 then
       added = added + 1
