@@ -31,7 +31,7 @@ type SealOptions = {
   readonly isForced?: boolean;
 };
 
-type SealContext = Context & {
+export type SealContext = Context & {
   /** Resolves when a journal file describes the partition. No rebuild could use a segment before that. */
   readonly describe: (partition: number) => Promise<void>;
 };

@@ -1,8 +1,8 @@
 // When a segment is due.
 import { expect, test, vi } from 'vitest';
-import { type Context, LIMITS } from '../../../src/archiver/context.ts';
+import { LIMITS } from '../../../src/archiver/context.ts';
 import { Estimates } from '../../../src/archiver/estimates.ts';
-import { Sealer } from '../../../src/archiver/seal.ts';
+import { type SealContext, Sealer } from '../../../src/archiver/seal.ts';
 import type { SealThreads } from '../../../src/archiver/seal-threads.ts';
 import { ThreadDemand } from '../../../src/archiver/thread-demand.ts';
 import type { PartitionState } from '../../../src/redis/archiver-store/partition-state.ts';
@@ -12,7 +12,7 @@ const savedAgo = (hours: number): string => `${Date.now() - hours * 3_600_000}-0
 const FEW = { saved: 5_001, sealedItems: 5_000, sealed: '5-0', left: '5-0', oldestUnsealed: savedAgo(0) };
 
 function isDue(changes: Partial<PartitionState>, estimates = new Estimates()): boolean {
-  return new Sealer({ limits: LIMITS } as Context, estimates).isDue({ ...FEW, ...changes } as PartitionState);
+  return new Sealer({ limits: LIMITS } as SealContext, estimates).isDue({ ...FEW, ...changes } as PartitionState);
 }
 
 test.each([
@@ -41,7 +41,7 @@ test('the size of items follows many that were measured, but not a single one or
 const withItems = (saved: number, sealedItems = 0) => ({ ...FEW, partition: 0, saved, sealedItems }) as PartitionState;
 
 test('a partition is due when it gets 4 MB between two journal files, but not when it gets them slowly', () => {
-  const sealer = new Sealer({ limits: LIMITS } as Context, new Estimates());
+  const sealer = new Sealer({ limits: LIMITS } as SealContext, new Estimates());
   const isDueInTurn = [500, 1_000, 1_511, 2_023].map((saved) => {
     const result = sealer.isDue(withItems(saved));
     if (!result) sealer.journaled([withItems(saved)]);
@@ -62,7 +62,7 @@ test.each([
     const estimates = new Estimates();
     estimates.measured({ items: 100, lineBytes: 819_200, buildMs: 819_200 / bytesPerMs });
     estimates.measured({ items: 1, lineBytes: 8_192, buildMs: 1_000 });
-    const context = { limits: LIMITS, store: { keyspace: { partitions: 12 } } } as Context;
+    const context = { limits: LIMITS, store: { keyspace: { partitions: 12 } } } as SealContext;
     const sealer = new Sealer(context, estimates, { isEnabled } as SealThreads);
     sealer.journaled([withItems(0)]);
     expect([items - 1, items].map((saved) => sealer.isDue(withItems(saved)))).toEqual([false, true]);
@@ -71,7 +71,7 @@ test.each([
 
 test('while a master lacks room, its partitions are due although they no longer grow', () => {
   useFakeTime();
-  const sealer = new Sealer({ limits: LIMITS } as Context, new Estimates());
+  const sealer = new Sealer({ limits: LIMITS } as SealContext, new Estimates());
   const isDueAt = (shard: string, items: number): boolean => sealer.isDue({ ...withItems(items), shard });
   sealer.hurry('a', 10 * 8_192);
   expect([isDueAt('a', 10), isDueAt('a', 9), isDueAt('b', 10)]).toEqual([true, false, false]);
@@ -95,7 +95,7 @@ async function firstThreadAt({
   demand.waitsForFiles = waitsForFiles;
   const threads = { grow, hasOwnCores, isEnabled: true } as unknown as SealThreads;
   const sealer = new Sealer(
-    { limits: LIMITS, store: { keyspace: { partitions: 12 } } } as Context,
+    { limits: LIMITS, store: { keyspace: { partitions: 12 } } } as SealContext,
     new Estimates(),
     threads,
     demand,
