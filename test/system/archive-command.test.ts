@@ -301,7 +301,7 @@ test('only a rebuild lets an older Redis catch up with a loss, not an archiver, 
 test('a check shows its progress at the beginning, every two seconds, and at the end', async () => {
   const place = await numbered();
   const { archiver, files } = place;
-  await place.seal(1, 1, 1, 1, 1);
+  await place.seal(1, 1, 1, 1);
   await archiver.journal.write();
   vi.useFakeTimers({ toFake: ['performance'] });
   onTestFinished(() => void vi.useRealTimers());

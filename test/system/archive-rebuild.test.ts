@@ -205,7 +205,8 @@ test.each(['items', 'journal'])(
     await saved(store, ...webhooks(400, 5));
     await journal();
     const before = await listAll(store);
-    const [path = ''] = pathsIn(place.files, folder);
+    // The first journal file came before the first segment, and has no items.
+    const path = pathsIn(place.files, folder)[folder === 'journal' ? 1 : 0]!;
     damage(path);
     expect((await verifyArchive(place.files, () => {})).problems[0]).toMatch(/\.zst is damaged/);
     rmSync(path);

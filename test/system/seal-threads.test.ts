@@ -57,7 +57,10 @@ test('a thread builds the same bytes as the main thread, and reports its progres
 test('two threads seal two partitions at the same time', async () => {
   const both = Promise.withResolvers<void>();
   let written = 0;
-  const { archiver, states } = await withThreads(2, () => (++written < 2 ? both.promise : both.resolve()));
+  const { archiver, states } = await withThreads(2, (point) => {
+    if (point !== 'segment-written') return undefined;
+    return ++written < 2 ? both.promise : both.resolve();
+  });
   await Promise.all([0, 1].map((i) => patiently(async () => archiver.sealer.sealAll((await states())[i]!))));
   expect((await states()).map(({ sealed, tail }) => sealed === tail)).toEqual([true, true, false]);
 });
