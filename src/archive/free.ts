@@ -1,4 +1,4 @@
-// Large buffers that wait for the garbage collector make it collect the whole heap, about once for each file.
+// Frees large buffers at once. Left to the garbage collector, they cause about one full collection for each file.
 
 /** Frees the memory behind these bytes at once, so nothing else may use any of it. Small ones can share Node's pool, and stay. */
 export function free({ buffer, byteLength }: ArrayBufferView): void {

@@ -32,7 +32,7 @@ function catchUp.erasedNotes(keys, call)
   return 1
 end
 
--- An instance that has not yet seen a late journal file can erase an item after the plan has read the lists.
+-- Instances can still be running during a catch-up, and erase an item after it has read the lists of erased ids.
 local function withoutErased(keys, items)
   for _, set in ipairs({ keys.erased, keys.sweep }) do
     if redis.call('SCARD', set) > 0 then

@@ -1,4 +1,4 @@
-// For plans in which the files lie: a write succeeds with wrong bytes, or reaches the empty folder of an unmounted volume.
+// Faults of the storage that report no error: a write stores wrong bytes, or reaches the empty folder of an unmounted volume.
 import { Random } from '../random.ts';
 import type { Action, PlanEvent } from './plan.ts';
 

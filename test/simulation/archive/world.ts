@@ -123,7 +123,7 @@ export class World {
       [this.#isOpen, this.#hasNoted] = [true, false];
       story.note('instance accepts Redis');
       await scheduler.atOnce(() => instance.prepare());
-      // Until the repair of a restored archive has ended, a 503 is right.
+      // A restored archive lacks files until its repair has ended, so a list may get 503.
       if (this.#at.vanished.size === 0 && !this.#isRestoringArchive)
         await this.#invariants.checkList(instance, 'a list');
     }
