@@ -46,7 +46,11 @@ export class Clients {
   }
 
   get isLocked(): boolean {
-    return this.#node.data.expiryOf(partitionLockKey(this.#instance.actor.shards.keyspace, 0)) !== null;
+    return this.#lockEndMs !== null;
+  }
+
+  get #lockEndMs(): number | null {
+    return this.#node.data.expiryOf(partitionLockKey(this.#instance.actor.shards.keyspace, 0));
   }
 
   /** Only the lock of a move may refuse it. */
@@ -107,8 +111,11 @@ export class Clients {
       case 'expire':
         ledger.expired(wallMs() - request.ms);
         return instance.expire(request.ms, request.forgets ? request.ms : 0);
-      case 'read':
-        return ledger.compare(await instance.list(), await instance.configuration());
+      case 'read': {
+        const [listing, sources] = [await instance.list(), await instance.configuration()];
+        // With a pinned lock, another master may have the slot. docs/guarantees.md allows an outdated read until this one knows.
+        return this.#lockEndMs === Infinity ? 'may be outdated' : ledger.compare(listing, sources);
+      }
     }
   }
 
