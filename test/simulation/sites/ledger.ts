@@ -36,6 +36,8 @@ export class Ledger {
   readonly #returned = new Set<string>();
   /** Also before the last switch. A copy can have their former selves, so they keep neither id nor order. */
   readonly #onceErased = new Set<string>();
+  /** By recovered content: the ids that the old archive had when its recovery began. */
+  readonly #archivedAtRecovery = new Map<string, ReadonlySet<string>>();
   /** Ids with their contents. */
   readonly #confirmed = new Set<string>();
   /** The journal files of the site that is copied. */
@@ -71,6 +73,7 @@ export class Ledger {
   /** The parent goes on with its own data. `other` may have recovered some of its items under ids of its own. */
   wentBack(other: string): void {
     this.finished = null;
+    this.#archivedAtRecovery.clear();
     for (const facts of this.#facts.values()) {
       for (const fact of facts) fact.isRecovered = false;
       const late = facts.find((fact) => fact.site === this.#parent && fact.kind === 'saved' && !this.#isShared(fact));
@@ -88,6 +91,7 @@ export class Ledger {
     }
     [this.#parent, this.cut, this.finished, this.#journal] = [site, null, null, new Map()];
     this.hasUnlistedRecoveries = false;
+    this.#archivedAtRecovery.clear();
   }
 
   /** `isWhole`: a command has said that this site has all that the other one has acknowledged. */
@@ -114,16 +118,24 @@ export class Ledger {
     }
   }
 
-  /** Recovered items keep their order among themselves. */
-  checkOrder(site: string, listing: Listing): void {
+  /**
+   * Recovered items keep their order among themselves, unless the older one reached the old archive only after the recovery of
+   * the newer one had begun. `archived` has the ids of that archive at the start of the recovery that has just ended.
+   */
+  checkOrder(site: string, listing: Listing, archived: ReadonlySet<string>): void {
     const recovered = listing.flatMap(([, text]) => {
       const facts = this.#facts.get(text) ?? [];
       const [first] = facts;
       const isOnlyThere = !this.#onceErased.has(text) && facts.every((fact) => fact.site !== site);
-      return first !== undefined && isOnlyThere && !this.#isShared(first) ? [{ text, rank: rankOf(first.id) }] : [];
+      if (first === undefined || !isOnlyThere || this.#isShared(first)) return [];
+      if (!this.#archivedAtRecovery.has(text)) this.#archivedAtRecovery.set(text, archived);
+      return [{ text, id: first.id, run: this.#archivedAtRecovery.get(text) as ReadonlySet<string> }];
     });
-    const early = recovered.find(({ rank }, i) => rank > (recovered[i + 1]?.rank ?? rank));
-    if (early !== undefined) this.#story.violate('order', `${early.text} is recovered before an older item`);
+    for (const [i, { text, id, run }] of recovered.entries()) {
+      const older = recovered.slice(i).filter((later) => rankOf(later.id) < rankOf(id));
+      if (older.some((one) => one.run === run || run.has(one.id)))
+        return this.#story.violate('order', `${text} is recovered before an older item`);
+    }
   }
 
   /** Also a recovered item comes under its new id. */

@@ -283,12 +283,13 @@ export class World implements SiteSurroundings {
 
   #runRecover(acceptsLoss: boolean, onEnd?: (code: number | null) => void): void {
     const { old, new: site } = this.#sites;
+    const archived = new Set(old.disk.values().flatMap(({ ids }) => ids));
     this.#whenEnded(site.recover(old, acceptsLoss), async ({ code, output }) => {
       if (/Recovered items: [1-9]/.test(output)) this.story.count('a recovery saves items');
       if (/Repeated erasures: [1-9]/.test(output)) this.story.count('a recovery repeats erasures');
       if (code !== 0) this.story.count('a recovery is incomplete');
       this.#ledger.hasUnlistedRecoveries ||= !output.includes('Recovered items');
-      await this.#check(output.includes('The old site can be emptied'), 'after a recovery');
+      await this.#check(output.includes('The old site can be emptied'), 'after a recovery', archived);
       if (output.includes('Recovered items') && !output.includes('Not recovered') && !this.#keepsData)
         this.#ledger.recovered(await this.#clients.list(site.client));
       onEnd?.(code);
@@ -312,11 +313,11 @@ export class World implements SiteSurroundings {
     else this.#ledger.cut ??= (JSON.parse(file.bytes.toString()) as { lastIds: string[] }).lastIds;
   }
 
-  async #check(isWhole: boolean, where: string): Promise<void> {
+  async #check(isWhole: boolean, where: string, archived = new Set<string>()): Promise<void> {
     const { old, new: site } = this.#sites;
     const listing = await this.#clients.list(site.client);
     this.#ledger.compare(site.name, listing, isWhole, where);
-    this.#ledger.checkOrder(site.name, listing);
+    this.#ledger.checkOrder(site.name, listing, archived);
     if (isWhole) this.#ledger.finished = old.name;
   }
 
