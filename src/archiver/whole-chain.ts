@@ -37,6 +37,13 @@ const differentHistories = ({ id, partition }: ItemKey, { name }: Segment): File
 /** An item for a segment. It has no line if its content has expired. */
 type Entry = { readonly key: ItemKey; readonly line: Buffer | undefined; readonly isExpired?: boolean };
 
+/** The segments of a partition. `doomed` are the names of those that a sweep may delete. */
+type Found = {
+  readonly listed: readonly Segment[];
+  readonly doomed: ReadonlySet<string>;
+  readonly usable: readonly Segment[];
+};
+
 type Parts = {
   readonly state: PartitionState;
   readonly chain: readonly Segment[];
@@ -65,12 +72,25 @@ export class ChainPlan {
   ): Promise<ChainPlan> {
     const listed = await Array.fromAsync(listSegments(context.files, state.partition));
     const doomed = new Set(listed.map(({ name }) => name)).intersection(condemned);
-    const usable = await usableSegments(
+    const { usable, damaged } = await judgeSegments(
       context,
       state,
       journaled,
       listed.filter(({ name }) => !doomed.has(name)),
     );
+    const plan = await ChainPlan.#of(context, state, journaled, { listed, doomed, usable });
+    // Where nothing else has its items, a damaged segment still gives their keys and its whole blocks.
+    const needed = damaged.filter((segment) => plan.lost.some((range) => overlaps(range, segment)));
+    if (needed.length === 0) return plan;
+    return ChainPlan.#of(context, state, journaled, { listed, doomed, usable: [...usable, ...needed] });
+  }
+
+  static async #of(
+    context: Context,
+    state: PartitionState,
+    journaled: Journaled,
+    { listed, doomed, usable }: Found,
+  ): Promise<ChainPlan> {
     // If such a file is lost, Redis still has the keys of its items, and readers get errors.
     const { catalog } = new PartitionReader(context.store.keyspace, state);
     const found = new Set(usable.map(rangeText));
@@ -262,24 +282,30 @@ function overlappingIn(segments: readonly Segment[]): Set<Segment> {
   return found;
 }
 
-/** Reading years of contents would take long, so only doubtful segments are read whole. Of the others, the keys must be right. */
-async function usableSegments(
+/**
+ * Reading years of contents would take long, so only doubtful segments are read whole. Of the others, the keys must be right.
+ * `damaged` are those that would have passed without a rival.
+ */
+async function judgeSegments(
   { files }: Context,
   state: PartitionState,
   { newest }: Journaled,
   listed: readonly Segment[],
-): Promise<Segment[]> {
+): Promise<Record<'usable' | 'damaged', Segment[]>> {
   const rivals = overlappingIn(listed);
-  const usable: Segment[] = [];
+  const canRead = async (segment: Segment, mode: 'whole' | 'parts'): Promise<boolean> =>
+    (await unlessLost(openSegment(files, segment, mode).then((file) => file.keys()))) !== null;
+  const [usable, damaged]: [Segment[], Segment[]] = [[], []];
   for (const segment of listed) {
     // A stub can lie beside years of forgotten items, whose contents nobody reads.
     const hasRival = rivals.has(segment) && (segment.items === 0 || isAfter(segment.last, state.forgotten.last));
-    const mayBeUnverified = hasRival || isAfter(segment.last, newest.sealed);
+    const mayBeUnverified = isAfter(segment.last, newest.sealed);
     const mayBeTrimmed = overlaps(segment, { after: state.left, last: state.tail });
-    const mode = mayBeUnverified || mayBeTrimmed ? 'whole' : 'parts';
+    const mustBeWhole = mayBeUnverified || mayBeTrimmed;
+    const mode = hasRival || mustBeWhole ? 'whole' : 'parts';
     const isKnown = mode === 'parts' && !isAfter(segment.last, state.sealed);
-    const read = async (): Promise<unknown> => (await openSegment(files, segment, mode)).keys();
-    if (isKnown || (await unlessLost(read())) !== null) usable.push(segment);
+    if (isKnown || (await canRead(segment, mode))) usable.push(segment);
+    else if (hasRival && !mustBeWhole && (await canRead(segment, 'parts'))) damaged.push(segment);
   }
-  return usable;
+  return { usable, damaged };
 }

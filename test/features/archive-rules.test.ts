@@ -1,5 +1,6 @@
 // The four rules by which several processes share the archive through losses and restores; see docs/internals/invariants.md.
 import { describe, expect, test } from 'vitest';
+import { openSegment } from '../../src/archive/file-reader.ts';
 import { FileWriter, storeSegment } from '../../src/archive/file-writer.ts';
 import type { ArchivedItem } from '../../src/archive/line.ts';
 import { JOURNAL, listSegments, segmentFolder } from '../../src/archive/names.ts';
@@ -185,6 +186,18 @@ describe('any readable file with an item is a source for it', () => {
     await addFile(0, 2);
     await restoreSnapshot();
     expect([await repair(), await contentsIn(SEGMENTS)]).toEqual([0, [[2], [3]]]);
+  });
+
+  test('a rebuild takes the keys of a damaged segment that has more items than the whole one beside it', async () => {
+    const { archiver, files, seal, addFile, emptyRedis, rebuild, indexed, catalog } = await installation();
+    const [segment] = await seal(3);
+    await archiver.sweeper.sweep();
+    await addFile(0, 2);
+    const { table } = await openSegment(files, segment!, 'parts');
+    files.bytes.get(segment!.name)![table.blocks[0]!.at + 20]! ^= 1;
+    await emptyRedis();
+    await rebuild();
+    expect([await indexed(), (await catalog()).map(shortName)]).toEqual([range(1, 3), ['0-3 v0']]);
   });
 
   test('a rebuild and verify use a segment that fits no chain', async () => {
