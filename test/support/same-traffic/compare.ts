@@ -13,9 +13,9 @@ type Outcomes = Readonly<Record<(typeof OUTCOMES)[number], ReadonlySet<string>>>
 
 const SENT = Object.values(TRAFFIC).flatMap(({ contents }) => contents);
 const NAME_OF_JSON = new Map(SENT.map((content) => [writtenDown(content), content.name]));
-const SEARCHED = new Set(
-  Object.values(TRAFFIC).flatMap(({ contents, isSearched }) =>
-    isSearched ? contents.slice(0, 2).map(({ name }) => name) : [],
+const SEARCHED = new Map(
+  Object.values(TRAFFIC).flatMap(({ contents, searches }) =>
+    searches === undefined ? [] : contents.slice(0, 2).map(({ name }) => [name, searches(name)] as const),
   ),
 );
 
@@ -86,13 +86,14 @@ async function searchAndErase(
   let archived = 0;
   for (const { id, content } of stored) {
     const name = (content as Partial<Content> | undefined)?.name ?? '';
-    if (!SEARCHED.has(name)) continue;
+    const texts = SEARCHED.get(name);
+    if (texts === undefined) continue;
     const [, logId = '', partition] = /^(.*)-(\d+)$/.exec(id) ?? [];
     if (((await askRedis('XRANGE', `items:{${partition}}`, logId, logId)) as unknown[]).length === 0) archived++;
-    const isFound = async (): Promise<boolean> =>
-      (await Array.fromAsync(client.searchEvents(name))).some(({ events }) => events.some((one) => one.id === id));
-    if (await isFound()) found.add(name);
-    if ((await client.delete(id)) && (await client.get(id)) === null && !(await isFound())) erased.add(name);
+    const finds = async (text: string): Promise<boolean> =>
+      (await Array.fromAsync(client.searchEvents(text))).some(({ events }) => events.some((one) => one.id === id));
+    if ((await Promise.all(texts.map(finds))).every(Boolean)) found.add(name);
+    if ((await client.delete(id)) && (await client.get(id)) === null && !(await finds(name))) erased.add(name);
   }
   console.log(`${archived} of ${SEARCHED.size} searched events had left Redis`);
   expect(archived).toBeGreaterThan(0);

@@ -20,8 +20,8 @@ export type Content = { readonly name: string; readonly order?: string; readonly
 type Traffic = {
   readonly contents: readonly Content[];
   readonly fillsRedis?: true;
-  /** At the end, its first events are searched for and erased. */
-  readonly isSearched?: true;
+  /** At the end, its first events are searched for with each of these texts, and erased. */
+  readonly searches?: (name: string) => string[];
   /** Returns the acknowledged ones. */
   readonly send: (to: Deployment, contents: readonly Content[]) => Promise<Content[]>;
 };
@@ -97,6 +97,21 @@ async function ship(
   return [];
 }
 
+/** Texts that are only in the path, the query and a header of a request. */
+const textsAround = (name: string): [string, string, string] => [
+  `Größe ${name}`,
+  `jo+${name}@example.com`,
+  `Müller-${name}`,
+];
+
+async function postWithTexts({ url }: Deployment, content: Content): Promise<Content[]> {
+  const [path, mail, shop] = textsAround(content.name);
+  const target = `${url}/v1/sources/stock/${encodeURIComponent(path)}?${new URLSearchParams({ mail })}`;
+  const headers = { 'x-shop': Buffer.from(shop).toString('latin1') };
+  const status = await statusOf(target, 'application/json', JSON.stringify([content]), headers);
+  return status >= 200 && status < 300 ? [content] : [];
+}
+
 /** Signs a webhook, and returns the function that sends it. Signing during a burst would spread the burst out. */
 function webhook({ port }: Deployment, source: SourceName, content: Content | Content[]): () => Promise<Content[]> {
   const [body, contents] = [JSON.stringify(content), [content].flat()];
@@ -162,8 +177,13 @@ export const TRAFFIC: Readonly<Record<string, Traffic>> = {
   },
   'single webhooks, each twice': {
     contents: events('webhook', 20, 'mix'),
-    isSearched: true,
+    searches: (name) => [name],
     send: (to, contents) => inTurn([...contents, ...contents], (content) => webhook(to, 'code', content)()),
+  },
+  'webhooks with escapes in their path, query and header': {
+    contents: events('around', 2, 'small'),
+    searches: textsAround,
+    send: (to, contents) => inTurn(contents, (content) => postWithTexts(to, content)),
   },
   'batches that overlap': {
     contents: events('batch', 150, 'payments'),
@@ -191,7 +211,7 @@ export const TRAFFIC: Readonly<Record<string, Traffic>> = {
   },
   'posts in two unusual spellings': {
     contents: SPELLED,
-    isSearched: true,
+    searches: (name) => [name],
     send: (to, contents) => inTurn([1, 2], (seed) => postSpelled(to, contents, seed)),
   },
   lists: { contents: changes('list', 121), send: twoLists },
