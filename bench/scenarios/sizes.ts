@@ -1,4 +1,5 @@
 // What an item takes in the memory and on the disk of each Redis node.
+import { DEFAULT_BUCKETS } from '../../src/status/index-size.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
 import { openBenchStore } from '../bench-store.ts';
 import { instanceOf, startForEvents } from '../candidate.ts';
@@ -20,7 +21,8 @@ export const sizes: Scenario = {
   name: 'sizes',
   title: 'Memory and disk for each item in Redis',
   async run({ workshop, say }) {
-    const stack = await startForEvents(workshop, 'sizes');
+    // For its 8 GB, Redis would get so many hashes that the measured items still pay for new ones.
+    const stack = await startForEvents(workshop, 'sizes', { env: { INDEX_BUCKETS: String(DEFAULT_BUCKETS) } });
     const [{ url }, master] = [instanceOf(stack), await stack.redis.masterNode()];
     const store = await openBenchStore(stack.redis);
     await fill(store, 0, ITEMS_BEFORE);
