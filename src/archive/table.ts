@@ -31,7 +31,7 @@ export type Table<About = unknown> = {
   readonly filter?: Filter;
 };
 
-/** `expired`: the items up to this id have a key, but no line. */
+/** `expired`: the items up to this id have a key, but no line, unless a catch-up has added it since the last sweep. */
 export type AboutSegment = {
   readonly partition: number;
   readonly after: string;

@@ -17,6 +17,7 @@ import {
   overlaps,
 } from '../items/log-id.ts';
 import { readJournalParts } from '../archive/journal-file.ts';
+import type { Line } from '../archive/line.ts';
 import { JOURNAL, listOurs, type Segment } from '../archive/names.ts';
 import { UNFINISHED } from '../files/folder-store.ts';
 import { SETUP } from '../archive/setup-file.ts';
@@ -314,7 +315,9 @@ export class Sweeper {
     const keys = await reader.keys();
     const kept = keys.filter(({ id }) => !erased.has(id) && isAfter(id, forgotten.last));
     const expired = earliest(state.expired, segment.last);
-    const hasExpired = keys.some(({ id }) => isIn(id, { after: about.expired, last: expired }));
+    // Not by the segment's mark: a catch-up can add lines before it, from Redis or from the journal.
+    const { value: oldest } = (await reader.allLines().next()) as IteratorResult<Line, undefined>;
+    const hasExpired = oldest !== undefined && !isAfter(oldest.id, expired);
     if (kept.length === keys.length && !hasExpired) return true;
 
     const writer = new FileWriter();
