@@ -106,7 +106,7 @@ const textsAround = (name: string): [string, string, string] => [
 
 async function postWithTexts({ url }: Deployment, content: Content): Promise<Content[]> {
   const [path, mail, shop] = textsAround(content.name);
-  const target = `${url}/v1/sources/stock/${encodeURIComponent(path)}?${new URLSearchParams({ mail })}`;
+  const target = `${url}/v1/sources/stock/${encodeURIComponent(path)}?mail=${encodeURIComponent(mail)}`;
   const headers = { 'x-shop': Buffer.from(shop).toString('latin1') };
   const status = await statusOf(target, 'application/json', JSON.stringify([content]), headers);
   return status >= 200 && status < 300 ? [content] : [];
