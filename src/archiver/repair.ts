@@ -12,6 +12,7 @@ import { type Context, counted } from './context.ts';
 import type { Damage } from './damage.ts';
 import { removeDuplicateSegments } from './legacy-catalog.ts';
 import { onlyInFiles } from './losses.ts';
+import { listErasuresAgain } from './unlisted-erasures.ts';
 
 type Options = { readonly acceptsLoss: boolean; readonly say: (line: string) => void };
 
@@ -24,6 +25,7 @@ export async function repair(archiver: Archiver, context: Context, { say, accept
   await restoreLabel(context);
   const losses: Loss[] = [];
   for (const state of await reconciler.allStates()) {
+    await listErasuresAgain(context, state);
     await removeDuplicateSegments(context, damage, state);
     const lacking = await lackingSegments(context, damage, state, acceptsLoss);
     losses.push(...(await countLosses(context, damage, state, lacking)));

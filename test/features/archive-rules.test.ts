@@ -174,6 +174,20 @@ describe('any readable file with an item is a source for it', () => {
     expect(await indexed()).toEqual([2]);
   });
 
+  test('so is one that was listed after the copy, and still waits for its sweep', async () => {
+    const { archiver, seal, erase, copy, snapshot, rebuild, repair, indexed } = await installation();
+    await seal(2);
+    await archiver.journal.write();
+    const [restoreCopy, restoreSnapshot] = [copy(), await snapshot()];
+    await erase(1);
+    await archiver.journal.write();
+    restoreCopy();
+    await repair();
+    await restoreSnapshot();
+    await rebuild();
+    expect(await indexed()).toEqual([2]);
+  });
+
   test('an earlier version that a catch-up takes loses its erased items again', async () => {
     const { archiver, files, save, seal, erase, catalog, snapshot, addFile, repair, contentsIn } = await installation();
     await seal(2);
