@@ -113,7 +113,7 @@ export class Clients {
         return instance.expire(request.ms, request.forgets ? request.ms : 0);
       case 'read': {
         const [listing, sources] = [await instance.list(), await instance.configuration()];
-        // With a pinned lock, another master may have the slot. docs/guarantees.md allows an outdated read until this one knows.
+        // While the lock is pinned, another master may already have the slot. docs/guarantees.md allows an outdated read then.
         return this.#lockEndMs === Infinity ? 'may be outdated' : ledger.compare(listing, sources);
       }
     }
