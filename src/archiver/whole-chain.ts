@@ -78,11 +78,15 @@ export class ChainPlan {
       journaled,
       listed.filter(({ name }) => !doomed.has(name)),
     );
-    const plan = await ChainPlan.#of(context, state, journaled, { listed, doomed, usable });
+    const planWith = (more: readonly Segment[]): Promise<ChainPlan> =>
+      ChainPlan.#of(context, state, journaled, { listed, doomed, usable: [...usable, ...more] });
     // Where nothing else has its items, a damaged segment still gives their keys and its whole blocks.
-    const needed = damaged.filter((segment) => plan.lost.some((range) => overlaps(range, segment)));
-    if (needed.length === 0) return plan;
-    return ChainPlan.#of(context, state, journaled, { listed, doomed, usable: [...usable, ...needed] });
+    const neededBy = ({ lost }: ChainPlan): Segment[] =>
+      damaged.filter((segment) => lost.some((range) => overlaps(range, segment)));
+    let plan = await planWith([]);
+    if (neededBy(plan).length > 0) plan = await planWith(neededBy(plan));
+    // It may fit the chain only after another damaged one.
+    return neededBy(plan).length > 0 ? planWith(damaged) : plan;
   }
 
   static async #of(

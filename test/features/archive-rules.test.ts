@@ -214,6 +214,20 @@ describe('any readable file with an item is a source for it', () => {
     expect([await indexed(), (await catalog()).map(shortName)]).toEqual([range(1, 3), ['0-3 v0']]);
   });
 
+  test('so it does of two damaged segments, if the whole one ends within the second', async () => {
+    const { archiver, files, seal, addFile, emptyRedis, rebuild, indexed } = await installation();
+    const segments = await seal(3, 3);
+    await archiver.sweeper.sweep();
+    await addFile(0, 4);
+    for (const segment of segments) {
+      const { table } = await openSegment(files, segment, 'parts');
+      files.bytes.get(segment.name)![table.blocks[0]!.at + 20]! ^= 1;
+    }
+    await emptyRedis();
+    await rebuild();
+    expect(await indexed()).toEqual(range(1, 6));
+  });
+
   test('a rebuild and verify use a segment that fits no chain', async () => {
     const { archiver, files, seal, addFile, emptyRedis, rebuild, indexed, catalog } = await installation();
     const [first] = await seal(2, 2);
