@@ -4,6 +4,7 @@ import { writtenDown } from '../../../chaos/journal/content-form.ts';
 import { waitFor } from '../../../stack/wait.ts';
 import { postJson } from '../steady-senders.ts';
 import { deploy, type Deployment } from './deployment.ts';
+import { moveOutOfRedis } from './full-redis.ts';
 import { type Content, TRAFFIC } from './traffic.ts';
 
 const OUTCOMES = ['acknowledged', 'saved once', 'pulled', 'pushed', 'pushed in order', 'found', 'erased'] as const;
@@ -77,26 +78,26 @@ async function outcomesOf(commit: string | undefined): Promise<Outcomes> {
   };
 }
 
-/** Throws unless the full Redis has moved some of the searched events into the archive. */
+/** The searched events are then only in the archive. */
 async function searchAndErase(
-  { client, askRedis }: Deployment,
+  deployment: Deployment,
   stored: readonly { readonly id: string; readonly content?: unknown }[],
 ): Promise<Pick<Outcomes, 'found' | 'erased'>> {
-  const [found, erased] = [new Set<string>(), new Set<string>()];
-  let archived = 0;
-  for (const { id, content } of stored) {
+  const { client } = deployment;
+  const searched = stored.flatMap(({ id, content }) => {
     const name = (content as Partial<Content> | undefined)?.name ?? '';
     const texts = SEARCHED.get(name);
-    if (texts === undefined) continue;
-    const [, logId = '', partition] = /^(.*)-(\d+)$/.exec(id) ?? [];
-    if (((await askRedis('XRANGE', `items:{${partition}}`, logId, logId)) as unknown[]).length === 0) archived++;
+    return texts === undefined ? [] : [{ id, name, texts }];
+  });
+  const ids = searched.map(({ id }) => id);
+  await moveOutOfRedis(deployment, ids);
+  const [found, erased] = [new Set<string>(), new Set<string>()];
+  for (const { id, name, texts } of searched) {
     const finds = async (text: string): Promise<boolean> =>
       (await Array.fromAsync(client.searchEvents(text))).some(({ events }) => events.some((one) => one.id === id));
     if ((await Promise.all(texts.map(finds))).every(Boolean)) found.add(name);
     if ((await client.delete(id)) && (await client.get(id)) === null && !(await finds(name))) erased.add(name);
   }
-  console.log(`${archived} of ${SEARCHED.size} searched events had left Redis`);
-  expect(archived).toBeGreaterThan(0);
   return { found, erased };
 }
 
