@@ -325,8 +325,10 @@ export class World {
   }
 
   async #command(name: Command, onKill?: () => void): Promise<boolean> {
+    // It can find files that a restored archive really lacks, although their repair ends before it does.
+    const beganInRestore = this.#isRestoringArchive;
     const { code, lines, isDisturbed } = await this.#at.command([name], onKill);
-    const mayFail = isDisturbed || !this.#isUsable || this.#hasDamage;
+    const mayFail = isDisturbed || beganInRestore || !this.#isUsable || this.#hasDamage;
     if (code !== 0 && !mayFail) this.#at.story.violate(`${name}-fails`, lines.slice(-2).join(' '));
     return code === 0;
   }
