@@ -30,6 +30,8 @@ export class Ledger {
   finished: string | null = null;
   /** A recovery was interrupted, so it may have saved items that the next one does not know. */
   hasUnlistedRecoveries = false;
+  /** A list of erasures has reached a copy after its cutover point. */
+  hasLateList = false;
   /** By content, in the order of time. */
   readonly #facts = new Map<string, Fact[]>();
   /** Erased items whose list has reached the copy after its rebuild. The next rebuild erases them. */
@@ -108,6 +110,13 @@ export class Ledger {
       if (id !== undefined && known !== undefined && known.id !== id && !this.#onceErased.has(text))
         this.#story.violate('id-changed', `${where}, ${text} is ${id} at ${site}, and was ${known.id}`);
     }
+  }
+
+  /** The items that a rebuild must agree on: a late list makes it repeat erasures that the other site has acknowledged. */
+  settledIn(listing: Listing): Listing {
+    const isErased = (id: string, text: string): boolean =>
+      this.#returned.has(text) || this.#facts.get(text)?.some((fact) => isErasure(fact) && fact.id === id) === true;
+    return listing.filter(([id, text]) => !(this.hasLateList && isErased(id, text)));
   }
 
   /** After a hand-over, all ids stay. */

@@ -96,7 +96,8 @@ export class World implements SiteSurroundings {
   changedLate(name: string): void {
     this.story.note(`== ${name} changes after the cutover point`);
     this.story.count('the copy changes after the cutover point');
-    if (!name.startsWith('erased/')) this.#judged ??= new Set([...this.story.violations.keys(), 'lost']);
+    if (name.startsWith('erased/')) this.#ledger.hasLateList = true;
+    else this.#judged ??= new Set([...this.story.violations.keys(), 'lost']);
   }
 
   crash(actor: Actor, downMs: number): void {
