@@ -2,6 +2,8 @@
 import { archiveKeys } from '../../../src/redis/data/keys.ts';
 import type { Actor, Call } from '../actor.ts';
 import type { Deployment } from './deployment.ts';
+import { rankOf } from './disk.ts';
+import type { Item } from './ledger.ts';
 
 /** Longer than the way from the check of a segment to its trim, unless the process is paused. */
 const CHECK_TO_TRIM_MS = 500;
@@ -47,7 +49,11 @@ export class LastCopies {
   async #checkRemoval({ actor, name }: Call): Promise<void> {
     const { disk, ledger, story, vanished } = this.#at;
     const beganMs = this.#sweepsBeganMs.get(actor) ?? 0;
-    for (const item of ledger.live.filter(({ id }) => disk.get(name)?.ids.has(id))) {
+    const file = disk.get(name);
+    // A journal file that was written during a trim can have lines before its range, which are no copies.
+    const isBeforeRange = ({ id, partition }: Item): boolean =>
+      file?.parts.some((part) => part.partition === partition && rankOf(id) <= rankOf(part.after)) === true;
+    for (const item of ledger.live.filter((one) => file?.ids.has(one.id) && !isBeforeRange(one))) {
       // A sweep lists all segments, but does not read them all.
       const isKnowable = [...vanished].every(
         ([lost, { sinceMs, ids }]) => !ids.has(item.id) || (sinceMs < beganMs && !disk.has(lost)),
