@@ -14,6 +14,7 @@ import { joinShard, removeShard, takeEmptySlots, until } from './cluster-members
 import { importSet } from './import-set.ts';
 import { movePartition, removeCopies } from './move-partition.ts';
 import { ask, connectToOne, keysLike, nodesSeenBy } from './node-connection.ts';
+import { stopOrphanedImports } from './orphaned-imports.ts';
 import { reopenPartition } from './pinned-lock.ts';
 import { moveWithRetries, type Resharding } from './transfer.ts';
 
@@ -64,6 +65,7 @@ export async function runShardsCommand(
   if (!isValid || more.length > 0) throw new Error(SHARDS_HELP);
   const access = accessOf({ ...config, REDIS_SENTINELS: undefined });
   const member = await memberOf(config, access);
+  await stopOrphanedImports(member, access);
   using watches = new DisposableStack();
   const watchAll = async (of: StoreAccess, partitions: number, problem: string): Promise<MasterWatch> => {
     const watch = watchMasters(of, UNOBSERVED, { ...VIEW_OF_INSTANCES, partitions });

@@ -2,8 +2,10 @@
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
 import { placeOf } from '../../src/redis/data/keys.ts';
+import { hasSlot, parseClusterNodes, slotOf } from '../../src/redis/masters/cluster-nodes.ts';
 import { askRedis, clientOptions } from '../../stack/ask-redis.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
+import { waitFor } from '../../stack/wait.ts';
 import { CheckedLoad, type OnMove, replaceMaster, shardsCommand } from '../support/checked-load.ts';
 import { scrape, sumOf } from '../support/metrics-text.ts';
 import { identityOfContent } from '../support/new-item.ts';
@@ -25,6 +27,8 @@ for (const text of aged) {
 }
 for (const master of masters) master.disconnect();
 const load = new CheckedLoad(url, aged);
+
+const viewOf = async (node: RedisNode) => parseClusterNodes(String(await askRedis(node, ['CLUSTER', 'NODES'])));
 
 /** How many nodes each of these knows. */
 const knownBy = (nodes: readonly RedisNode[]): Promise<number[]> =>
@@ -62,5 +66,22 @@ test('it is added again under load, although its master is killed as soon as it 
     await Promise.all(deaths);
   });
   expect(deaths).toHaveLength(2);
+  await load.expectEverythingOnce();
+});
+
+test('the command finds a partition whose master has failed while all others were importing it', async () => {
+  const slot = slotOf(0);
+  const voters = (await viewOf(redis.nodes[0]!)).filter(({ masterId }) => masterId === null);
+  const nodeAt = (address: string | null) => redis.nodes.find((node) => node.address === address)!;
+  const owner = voters.find((master) => hasSlot(master, slot))!;
+  const others = voters.filter((master) => master !== owner).map(({ address }) => nodeAt(address));
+  for (const node of others) await askRedis(node, ['CLUSTER', 'SETSLOT', `${slot}`, 'IMPORTING', owner.id]);
+  const replica = redis.nodes.find((node) => node !== nodeAt(owner.address) && !others.includes(node))!;
+  await nodeAt(owner.address).kill();
+  const knowsSuccessor = async (node: RedisNode): Promise<boolean> =>
+    (await viewOf(node)).some((one) => hasSlot(one, slot) && one.id !== owner.id);
+  await waitFor(() => knowsSuccessor(replica), { what: 'no failover' });
+  await shardsCommand(redis, []);
+  expect(await Promise.all(others.map(knowsSuccessor))).toEqual(others.map(() => true));
   await load.expectEverythingOnce();
 });

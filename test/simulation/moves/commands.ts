@@ -19,6 +19,7 @@ export function nodesSeenBy(self: Node, { nodes }: Cluster): string {
     const slots = [
       ...(shard.master === node ? [shard.number] : []),
       ...(isMaster && self.owner === node ? [SLOT] : []),
+      ...(node === self && self.isImporting ? [`[${SLOT}-<-${self.owner.id}]`] : []),
     ];
     const start = [id, `${address}@16379`, flags.filter(Boolean).join(), isMaster ? '-' : shard.master.id];
     return [...start, 0, 0, node.configEpoch, 'connected', ...slots].join(' ');

@@ -11,6 +11,7 @@ import { VIEW_OF_INSTANCES } from '../../../src/redis/masters/times.ts';
 import type { Election, WatchedShard } from '../../../src/redis/masters/watched-shard.ts';
 import { removeCopies } from '../../../src/reshard/move-partition.ts';
 import { type Command, COMMAND_SILENCE_MS, type NodeAccess } from '../../../src/reshard/node-connection.ts';
+import { stopOrphanedImports } from '../../../src/reshard/orphaned-imports.ts';
 import { moveUntilThere, reopenPartitions } from '../../../src/reshard/shards-command.ts';
 import type { Actor } from '../actor.ts';
 import type { Cluster, Node, Shard } from './cluster.ts';
@@ -48,6 +49,8 @@ export class Mover {
       if (found === undefined || !watch.shardOf(0)?.fresh()) throw new Error('not every partition has a master');
       return found;
     };
+    const member = this.#cluster.nodes.find(({ state }) => state === 'up') as Node;
+    await stopOrphanedImports(member.address, this.#access);
     const to = await retryUntil(performance.now() + FIND_MS, find, () => !this.actor.isDead);
     const resharding = { watch, access: this.#access, keyspace, say };
     await reopenPartitions(resharding);

@@ -36,7 +36,7 @@ export const FAULT_KINDS = ['pause', 'crash', 'crash after', 'error', 'lost repl
 /** The calls of a move that faults wait for. `redis:multi` gives the slot to the target. */
 const CALLS = ['', '', '', 'set', 'pexpire', 'dump', 'restore', 'xlen', 'get', 'multi', 'multi', 'cluster setslot'];
 /** About as many as a move makes. */
-const MOVE_CALLS = 70;
+const MOVE_CALLS = 78;
 
 class Planner {
   readonly events: PlanEvent[] = [];
