@@ -271,13 +271,15 @@ export class World implements SiteSurroundings {
     this.#whenEnded(site.takeOver(this.#keepsData), async ({ code, output }) => {
       if (output.includes('Only the rebuild of Redis may be left')) this.story.count('a takeover only rebuilds');
       if (code !== 0) return this.story.count('a takeover is interrupted');
+      // Since the end of another run, a recovery can have brought the rest under new ids.
+      const mayBeRecovered = this.#hasTakenOver && !output.includes('has stepped down');
       this.#hasTakenOver = true;
       this.#readCut();
       const isWhole = output.includes('There is nothing to recover');
       this.story.count(isWhole ? 'the old site hands over' : 'a takeover leaves a recovery');
       if (output.includes('has not handed over') && !this.#mayMissHandOver)
         this.story.violate('no-hand-over', 'both sites run, and the takeover misses items');
-      if (isWhole && !this.#keepsData) this.#ledger.checkAllShared();
+      if (isWhole && !this.#keepsData && !mayBeRecovered) this.#ledger.checkAllShared();
       await this.#check(isWhole, 'after the takeover');
     });
   }
