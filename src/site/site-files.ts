@@ -90,8 +90,9 @@ export async function listSites(place: FileStore): Promise<SiteListing> {
 export const writeClaim = (place: FileStore, { key, site }: Claim): Promise<void> =>
   writeJson(place, `${FOLDER}/claim_${key}.json`, { site, at: new Date().toISOString() });
 
+/** Its name says all. With a time in it, two commands would each take the other's file for damaged, and remove it. */
 export const writeMark = (place: FileStore, { number, archive, state }: RecoveryMark): Promise<void> =>
-  writeJson(place, `${FOLDER}/recovery_${sortable(number)}_${archive}_${state}.json`, { at: new Date().toISOString() });
+  writeJson(place, `${FOLDER}/recovery_${sortable(number)}_${archive}_${state}.json`, {});
 
 export const cutName = (archive: string): string => `${FOLDER}/cut_${archive}.json`;
 

@@ -11,7 +11,15 @@ import { SetupCopy } from '../../../src/holding/setup-copy.ts';
 import { idOf } from '../../../src/setup/sealing.ts';
 import { fieldOf } from '../../../src/setup/stored-entry.ts';
 import { dueRecoveries, recoveryOf } from '../../../src/site/recovery.ts';
-import { listSites, nextClaim, readReport, reportName, writeClaim, writeKeyIds } from '../../../src/site/site-files.ts';
+import {
+  listSites,
+  nextClaim,
+  readReport,
+  reportName,
+  writeClaim,
+  writeKeyIds,
+  writeMark,
+} from '../../../src/site/site-files.ts';
 import { handOverNote } from '../../../src/site/site-watch.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { listingTurns } from '../../support/metered-bucket.ts';
@@ -129,6 +137,19 @@ test('a takeover only rebuilds if another run gives the copy its id while this o
   other.read = (...args) => writeLabel(ofB, id).then(() => ofA.read(...args));
   expect(await takingOver({ ...b, other })).toContain('Only the rebuild of Redis may be left');
   expect([await readLabel(ofB), (await listSites(holding)).claims.length]).toEqual([id, 1]);
+});
+
+test('a recovery stays due if another takeover writes its mark before this one has read it back', async () => {
+  const holding = await newHoldingPlace();
+  const mark = { number: 1, archive: FIRST, state: 'due' } as const;
+  const read = holding.read.bind(holding);
+  vi.spyOn(holding, 'read').mockImplementationOnce(async (...range) => {
+    vi.advanceTimersByTime(1);
+    await writeMark(holding, mark);
+    return read(...range);
+  });
+  await writeMark(holding, mark);
+  expect((await listSites(holding)).marks).toEqual([mark]);
 });
 
 test('a standby reports the sweep that its copy has followed', async () => {
