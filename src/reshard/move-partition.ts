@@ -2,13 +2,13 @@
 // source deletes what the replicas of the target may not have.
 import type { Redis } from 'ioredis';
 import { retryUntil } from '../items/retry.ts';
-import { hasSlot, parseClusterNodes, slotOf } from '../redis/masters/cluster-nodes.ts';
+import { hasSlot, slotOf } from '../redis/masters/cluster-nodes.ts';
 import type { WatchedShard } from '../redis/masters/watched-shard.ts';
 import type { Keyspace } from '../redis/data/keys.ts';
 import { allPartitions } from '../redis/data/shards.ts';
 import { waitAtMost } from '../timeout.ts';
 import { AGREEMENT_MS, handOver, idOf, setSlot } from './hand-over.ts';
-import { ask, type Command, nodesSeenBy, sendAll } from './node-connection.ts';
+import { ask, type Command, nodesAt, nodesSeenBy, sendAll } from './node-connection.ts';
 import { clearPartition } from './partition-copy.ts';
 import { reopenPartition } from './pinned-lock.ts';
 import { begin, connectToMove, copyAndHandOver, type Move, openMove, type Resharding, unlock } from './transfer.ts';
@@ -27,7 +27,7 @@ export async function movePartition(resharding: Resharding, partition: number, t
   try {
     await begin(move);
     await stopOtherImports(move);
-    await learnOwner(target, partition, sourceId);
+    await learnOwner(move, sourceId);
     // Fails if the target has the slot. So nothing is deleted there.
     await sendAll(target, [setSlot(partition, 'IMPORTING', sourceId)]);
     await clearPartition(target, keyspace, partition);
@@ -54,13 +54,15 @@ async function stopOtherImports({ watch, access, partition, from, to }: Move): P
 
 /**
  * Waits until the target knows that the source has the slot. While a node imports a slot, it ignores failovers of the owner,
- * and an interrupted move leaves it in this state.
+ * and an interrupted move leaves it in this state. It must also know the epoch of the source, which a failed hand-over has
+ * just raised. Otherwise it would take the slot with no later one, and lose it again with what it has saved.
  */
-async function learnOwner(target: Redis, partition: number, ownerId: string): Promise<void> {
+async function learnOwner({ source, target, partition }: Move, ownerId: string): Promise<void> {
   await sendAll(target, [setSlot(partition, 'STABLE')]);
+  const epoch = (await nodesAt(source)).find(({ isMyself }) => isMyself)?.epoch ?? 0;
   const check = async (): Promise<void> => {
-    const nodes = parseClusterNodes(String(await target.call('CLUSTER', 'NODES')));
-    if (nodes.find((node) => hasSlot(node, slotOf(partition)))?.id === ownerId) return;
+    const owner = (await nodesAt(target)).find((node) => hasSlot(node, slotOf(partition)));
+    if (owner?.id === ownerId && owner.epoch >= epoch) return;
     throw new Error('the new master does not know yet who has the partition');
   };
   await retryUntil(performance.now() + AGREEMENT_MS, check, () => target.status === 'ready');

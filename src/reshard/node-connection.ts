@@ -53,6 +53,10 @@ export async function ask(address: string, access: StoreAccess, commands: readon
   return await sendAll(node, commands);
 }
 
+/** All nodes, as this one sees them. */
+export const nodesAt = async (node: Redis): Promise<ClusterNode[]> =>
+  parseClusterNodes(String(await node.call('CLUSTER', 'NODES')));
+
 /** All nodes, as the one at this address sees them. */
 export async function nodesSeenBy(address: string, access: StoreAccess): Promise<ClusterNode[]> {
   const [reply] = await ask(address, access, [['CLUSTER', 'NODES']]);

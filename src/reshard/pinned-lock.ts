@@ -1,9 +1,8 @@
 // From the moment in which the target of a move may take the slot, the lock of the source does not expire. A target can take the
 // slot and hang before it tells anybody. If it returns with the later epoch, the source deletes all that it has saved meanwhile.
-import type { Redis } from 'ioredis';
 import { partitionLockKey } from '../redis/data/keys.ts';
-import { type ClusterNode, hasSlot, parseClusterNodes, slotOf } from '../redis/masters/cluster-nodes.ts';
-import { ask, sendAll } from './node-connection.ts';
+import { type ClusterNode, hasSlot, slotOf } from '../redis/masters/cluster-nodes.ts';
+import { ask, nodesAt, sendAll } from './node-connection.ts';
 import { confirm, connectToMove, extendLock, type Move, type Resharding } from './transfer.ts';
 
 /** The value of a pinned lock. The id of the target follows. */
@@ -11,9 +10,6 @@ const OFFERED_TO = 'offered to ';
 
 const targetIn = (holder: unknown): string | null =>
   String(holder).startsWith(OFFERED_TO) ? String(holder).slice(OFFERED_TO.length) : null;
-
-const nodesAt = async (node: Redis): Promise<ClusterNode[]> =>
-  parseClusterNodes(String(await node.call('CLUSTER', 'NODES')));
 
 /** Pins the lock on all replicas of the source. Throws if it has expired, or the replicas do not confirm in time. */
 export async function pinLock(move: Move, targetId: string, deadlineMs: number): Promise<void> {

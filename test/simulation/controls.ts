@@ -133,6 +133,11 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     from: 'if (target !== undefined) {',
     to: 'if (false) {',
   }),
+  'a-target-needs-no-epoch': inMoves({
+    file: 'src/reshard/move-partition.ts',
+    from: ' && owner.epoch >= epoch',
+    to: '',
+  }),
   'a-copy-needs-no-replica': inMoves({
     file: 'src/reshard/transfer.ts',
     from: 'await confirm(target, to, ',

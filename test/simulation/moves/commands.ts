@@ -22,7 +22,8 @@ export function nodesSeenBy(self: Node, { nodes }: Cluster): string {
       ...(node === self && self.isImporting ? [`[${SLOT}-<-${self.owner.id}]`] : []),
     ];
     const start = [id, `${address}@16379`, flags.filter(Boolean).join(), isMaster ? '-' : shard.master.id];
-    return [...start, 0, 0, node.configEpoch, 'connected', ...slots].join(' ');
+    const epoch = node === self.owner && node !== self ? self.ownerEpoch : node.configEpoch;
+    return [...start, 0, 0, epoch, 'connected', ...slots].join(' ');
   });
   return lines.join('\n');
 }

@@ -65,6 +65,7 @@ class Planner {
     }
     for (let left = random.one([0, 1, 1, 2, 3]); left > 0; left--) during(this.#fault(from, to));
     if (random.chance(0.3)) during(this.#atHandOver(to));
+    else if (random.chance(0.2)) this.#beforeRetry(to).forEach(during);
     if (this.#expires && random.chance(0.3)) {
       // An item that is not in the copied index leaves the log before it is copied.
       const sent = { afterMs: 1, do: 'send', item: this.#items++ } as const;
@@ -114,6 +115,16 @@ class Planner {
     if (random.chance(0.4)) return { on: 'redis:multi', do: 'pause', ms, meanwhile: requests };
     const meanwhile = [{ afterMs: 0, do: 'freeze', shard: to, ms } as const, ...requests];
     return { on: 'redis:multi', do: random.one(['nothing', 'nothing', 'nothing', ...this.#kinds]), ms, meanwhile };
+  }
+
+  /** The target hangs just long enough for the hand-over to fail, and clients come right after the next one. */
+  #beforeRetry(to: number): Fault<Action>[] {
+    const freeze = { afterMs: 0, do: 'freeze', shard: to, ms: this.#random.between(1_500, 3_000) } as const;
+    const requests = [20, 80, 200, 400].map((afterMs) => ({ afterMs, ...this.#request() }));
+    return [
+      { on: 'redis:multi', do: 'pause', ms: 1, meanwhile: [freeze] },
+      { on: 'redis:multi', skip: 1, do: 'nothing', ms: 0, meanwhile: requests },
+    ];
   }
 
   #request(): Request {
