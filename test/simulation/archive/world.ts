@@ -47,6 +47,8 @@ export class World {
   #isUnconfirmed = false;
   #isRestoringArchive = false;
   #hasDamage = false;
+  /** Redis was emptied before the first journal file arrived, so the instance does not wait for the catch-up. */
+  #wasEmptiedEarly = false;
   #isCalm = false;
   /** Grows with each loss, so that what was planned before it ends. */
   #losses = 0;
@@ -328,7 +330,8 @@ export class World {
     // It can find files that a restored archive really lacks, although their repair ends before it does.
     const beganInRestore = this.#isRestoringArchive;
     const { code, lines, isDisturbed } = await this.#at.command([name], onKill);
-    const mayFail = isDisturbed || beganInRestore || !this.#isUsable || this.#hasDamage;
+    const isBeforeCatchUp = this.#wasEmptiedEarly && lines.some((line) => line.includes('Redis does not know'));
+    const mayFail = isDisturbed || beganInRestore || isBeforeCatchUp || !this.#isUsable || this.#hasDamage;
     if (code !== 0 && !mayFail) this.#at.story.violate(`${name}-fails`, lines.slice(-2).join(' '));
     return code === 0;
   }
@@ -440,6 +443,7 @@ export class World {
     ledger.redisWentBack(backup.known, withFiles);
     // Before the first journal file, an empty Redis looks like a new installation.
     ledger.isLossKnown = backup === EMPTY && this.#at.hasJournal;
+    this.#wasEmptiedEarly = backup === EMPTY && !this.#at.hasJournal;
     await server.restore(PREFIX, backup.snapshot);
     this.#catchUps.clear();
     if (withFiles && backup.disk !== null) this.#at.disk = copyOf(backup.disk);
