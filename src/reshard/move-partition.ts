@@ -54,8 +54,8 @@ async function stopOtherImports({ watch, access, partition, from, to }: Move): P
 
 /**
  * Waits until the target knows that the source has the slot. While a node imports a slot, it ignores failovers of the owner,
- * and an interrupted move leaves it in this state. It must also know the epoch of the source, which a failed hand-over has
- * just raised. Otherwise it would take the slot with no later one, and lose it again with what it has saved.
+ * and an interrupted move leaves it in this state. The target must also know the source's epoch, which a failed hand-over
+ * raises. Otherwise its own epoch would be too low, the source would win the slot back, and the target's saves would be lost.
  */
 async function learnOwner({ source, target, partition }: Move, ownerId: string): Promise<void> {
   await sendAll(target, [setSlot(partition, 'STABLE')]);

@@ -50,7 +50,7 @@ export class LastCopies {
     const { disk, ledger, story, vanished } = this.#at;
     const beganMs = this.#sweepsBeganMs.get(actor) ?? 0;
     const file = disk.get(name);
-    // A journal file that was written during a trim can have lines before its range, which are no copies.
+    // After a trim during its writing, a journal file can have lines before its range. No recovery reads them.
     const isBeforeRange = ({ id, partition }: Item): boolean =>
       file?.parts.some((part) => part.partition === partition && rankOf(id) <= rankOf(part.after)) === true;
     for (const item of ledger.live.filter((one) => file?.ids.has(one.id) && !isBeforeRange(one))) {
