@@ -121,8 +121,9 @@ test('a post with a wrong URL or method counts for its API key, unlike other req
   await send('PUT', '/v1/setup/subscription/items');
   await send('POST', '/v1/item?token=secret');
   await send('PUT', '/v1/items/batch');
+  // Those of the same millisecond have no order.
   await expect
-    .poll(() => as('tenant').client('tenant').rejections())
+    .poll(async () => (await as('tenant').client('tenant').rejections()).toSorted((a, b) => b.status - a.status))
     .toMatchObject([
       { status: 405, count: 1, detail: 'it was sent as PUT /v1/items/batch; use POST /v1/items/batch' },
       { status: 404, count: 1, detail: 'it was sent as POST /v1/item; use POST /v1/items' },

@@ -197,7 +197,11 @@ describe('in a small Redis', async () => {
       gap: expect.stringContaining('no longer kept'),
     });
 
-    await handled(1_500, 'park', 'x'.repeat(1_000));
+    // In small batches: the notes of a batch are deleted together, so a large one can leave its pool nearly empty.
+    for (let batch = 0; batch < 30; batch++) {
+      await handled(50, 'park', 'x'.repeat(1_000));
+      await client.subscription('billing').drop('1-0-0');
+    }
     const gone = await timelineWhen(failed, (one) => !JSON.stringify(one).includes('the first failure'));
     expect(gone).toMatchObject({
       deliveries: [{ state: 'parked' }],
