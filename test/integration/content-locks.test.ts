@@ -1,6 +1,6 @@
 // The Redlock lock of each content, with a real Redis. Others hold locks with the plain library.
 import { randomUUID } from 'node:crypto';
-import Redlock from 'redlock';
+import Redlock, { ResourceLockedError } from 'redlock';
 import { expect, inject, onTestFinished, test, vi } from 'vitest';
 import { contentLockKey, itemsKey, partitionLockKey, placeOf } from '../../src/redis/data/keys.ts';
 import type { Shards } from '../../src/redis/data/shards.ts';
@@ -201,6 +201,15 @@ test('if Redis is full only while the lock is asked for, the item is known not t
   const { commit } = ownStore();
   using _ = vi.spyOn(Redlock.prototype, 'acquire').mockRejectedValue(new Error('OOM command not allowed'));
   expect(await commit('no room')).toEqual(['full']);
+});
+
+test('if Redis has room again for the next lock of a commit, that item does not overtake the refused one', async () => {
+  const { commit } = ownStore();
+  using _ = vi
+    .spyOn(Redlock.prototype, 'acquire')
+    .mockRejectedValueOnce(new ResourceLockedError('one lock of the group is held'))
+    .mockRejectedValueOnce(new Error('OOM command not allowed'));
+  expect(await commit('refused', 'after')).toEqual(['full', 'full']);
 });
 
 test('if the lock cannot be asked for, the result is unknown, and no lock counts as lost', async () => {

@@ -158,10 +158,13 @@ export class RedisSaveStore implements SaveStore {
     startedMs: number,
   ): Promise<Verdict[]> {
     const { shards, data, observer, probe } = this.#deps;
-    const locked = commands.map(({ command, packed }): LockedCommand => {
+    // Redis can refuse one lock for lack of memory and have room for the next, whose item must not overtake.
+    let noRoom: LockResult | undefined;
+    const locked = commands.map(({ command, packed }): LockedCommand & { lock: LockResult | undefined } => {
       const lockKey = contentLockKey(shards.keyspace, command.identity);
-      const result = locks.get(lockKey);
-      return { command, packed, lockKey, lockValue: result?.outcome === 'acquired' ? result.lock.value : '' };
+      const lock = noRoom ?? locks.get(lockKey);
+      if (lock?.outcome === 'unavailable' && reasonOf(lock.error) === 'oom') noRoom = lock;
+      return { command, packed, lockKey, lock, lockValue: lock?.outcome === 'acquired' ? lock.lock.value : '' };
     });
     const result = await this.#script.run(at, saveCall(locked, shards, data.mayCompress));
     if (result.kind !== 'confirmed') return commands.map(() => unknownVerdict(result.reason));
@@ -170,9 +173,9 @@ export class RedisSaveStore implements SaveStore {
 
     const replies = result.reply as SaveReply[];
     const reasons = new Set<UnconfirmedReason>();
-    const verdicts = locked.map(({ command, lockKey }, i): Verdict => {
+    const verdicts = locked.map(({ command, lock }, i): Verdict => {
       const decision = decisionIn(replies[i] as SaveReply, command, this.#partitionOf(command.identity));
-      if (decision.kind === 'unlocked') return this.#verdictWithoutLock(locks.get(lockKey));
+      if (decision.kind === 'unlocked') return this.#verdictWithoutLock(lock);
       if (decision.kind !== 'moved') return decision;
       reasons.add(reasonOf(decision.error));
       return unknownVerdict(reasonOf(decision.error));
