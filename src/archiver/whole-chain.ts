@@ -288,7 +288,7 @@ function overlappingIn(segments: readonly Segment[]): Set<Segment> {
 
 /**
  * Reading years of contents would take long, so only doubtful segments are read whole. Of the others, the keys must be right.
- * `damaged` are those that would have passed without a rival.
+ * `damaged` are those that would have passed without a rival, and have no usable version.
  */
 async function judgeSegments(
   { files }: Context,
@@ -311,5 +311,6 @@ async function judgeSegments(
     if (isKnown || (await canRead(segment, mode))) usable.push(segment);
     else if (hasRival && !mustBeWhole && (await canRead(segment, 'parts'))) damaged.push(segment);
   }
-  return { usable, damaged };
+  const found = new Set(usable.map(rangeText));
+  return { usable, damaged: damaged.filter((segment) => !found.has(rangeText(segment))) };
 }

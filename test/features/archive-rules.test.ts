@@ -228,6 +228,20 @@ describe('any readable file with an item is a source for it', () => {
     expect(await indexed()).toEqual(range(1, 6));
   });
 
+  test('but never those of a damaged segment that has a whole version', async () => {
+    const { archiver, files, seal, addFile, emptyRedis, rebuild, catalog } = await installation();
+    const [, ...later] = await seal(3, 3, 3);
+    await archiver.sweeper.sweep();
+    await addFile(3, 7);
+    for (const segment of [await addFile(0, 3, 1), ...later]) {
+      const { table } = await openSegment(files, segment, 'parts');
+      files.bytes.get(segment.name)![table.blocks[0]!.at + 20]! ^= 1;
+    }
+    await emptyRedis();
+    await rebuild();
+    expect((await catalog()).map(shortName)).toEqual(['0-3 v0', '3-6 v0', '6-9 v0']);
+  });
+
   test('a rebuild and verify use a segment that fits no chain', async () => {
     const { archiver, files, seal, addFile, emptyRedis, rebuild, indexed, catalog } = await installation();
     const [first] = await seal(2, 2);
