@@ -71,7 +71,7 @@ export class Clients {
       const trial = site.directAt(TRIAL, copyOf(site.disk));
       await scheduler.atOnce(() => this.#archiverOf(trial, true).reconciler.allStates());
       const rebuilt = await this.list(trial);
-      if (String(this.#ledger.settledIn(rebuilt)) !== String(this.#ledger.settledIn(listing)))
+      if (String(rebuilt) !== String(this.#ledger.expectedIn(rebuilt, listing)))
         story.violate('trial-differs', `${site.name} has ${String(listing)}, and its files have ${String(rebuilt)}`);
     } catch (error) {
       story.violate('trial-refused', `a sweep or a rebuild fails: ${explain(error as Error)}`);

@@ -112,11 +112,12 @@ export class Ledger {
     }
   }
 
-  /** The items that a rebuild must agree on: a late list makes it repeat erasures that the other site has acknowledged. */
-  settledIn(listing: Listing): Listing {
+  /** What a rebuild must have. A late list can make it repeat erasures that the other site has acknowledged. */
+  expectedIn(rebuilt: Listing, listing: Listing): Listing {
+    const rebuiltIds = new Set(rebuilt.map(([id]) => id));
     const isErased = (id: string, text: string): boolean =>
       this.#returned.has(text) || this.#facts.get(text)?.some((fact) => isErasure(fact) && fact.id === id) === true;
-    return listing.filter(([id, text]) => !(this.hasLateList && isErased(id, text)));
+    return listing.filter(([id, text]) => rebuiltIds.has(id) || !(this.hasLateList && isErased(id, text)));
   }
 
   /** After a hand-over, all ids stay. */
