@@ -80,15 +80,14 @@ async function limitHandOver({ keyspace, partition, target }: Move): Promise<voi
 
 /**
  * Valkey 8 and later crash at SETSLOT in a transaction if they have replicas, so they get ADDSLOTS. Redis gets SETSLOT, because
- * it announces the slot up to 2 s later after ADDSLOTS.
+ * it announces the slot up to 2 s later after ADDSLOTS. SETSLOT takes a new epoch only during an import, which another
+ * command may have ended.
  */
 async function commandsToTakeSlot({ target, partition }: Move, targetId: string): Promise<Command[]> {
-  if (!parseInfo(await target.info('server')).has('valkey_version')) return [setSlot(partition, 'NODE', targetId)];
-  return [
-    ['CLUSTER', 'DELSLOTS', slotOf(partition)],
-    ['CLUSTER', 'ADDSLOTS', slotOf(partition)],
-    ['CLUSTER', 'BUMPEPOCH'],
-  ];
+  const newEpoch: Command = ['CLUSTER', 'BUMPEPOCH'];
+  const isValkey = parseInfo(await target.info('server')).has('valkey_version');
+  if (!isValkey) return [setSlot(partition, 'NODE', targetId), newEpoch];
+  return [['CLUSTER', 'DELSLOTS', slotOf(partition)], ['CLUSTER', 'ADDSLOTS', slotOf(partition)], newEpoch];
 }
 
 /** Whether a majority of the masters has named the source as the owner since this time. */

@@ -5,7 +5,7 @@ import { itemsKey, metaKey, partitionLockKey } from '../../src/redis/data/keys.t
 import { slotOf } from '../../src/redis/masters/cluster-nodes.ts';
 import { movePartition } from '../../src/reshard/move-partition.ts';
 import { reopenPartition } from '../../src/reshard/pinned-lock.ts';
-import { loadShardsConfig, runShardsCommand } from '../../src/reshard/shards-command.ts';
+import { loadShardsConfig, moveUntilThere, runShardsCommand } from '../../src/reshard/shards-command.ts';
 import { askRedis, clientOptions } from '../../stack/ask-redis.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
 import { waitFor } from '../../stack/wait.ts';
@@ -23,6 +23,9 @@ const hangs = (node: RedisNode): Promise<boolean> =>
 async function epoch(node: RedisNode): Promise<string | undefined> {
   return /cluster_current_epoch:(\d+)/.exec(String(await askRedis(node, ['CLUSTER', 'INFO'])))?.[1];
 }
+
+const ownEpoch = async (node: RedisNode): Promise<number> =>
+  Number(/cluster_my_epoch:(\d+)/.exec(String(await askRedis(node, ['CLUSTER', 'INFO'])))?.[1]);
 
 /**
  * After a failover, Redis can leave a replica with the former master for good (redis/redis#15472), and no move is confirmed
@@ -84,6 +87,21 @@ async function stallDuringMove(): Promise<RedisNode> {
     target.resume();
   }
 }
+
+test('a master keeps a partition, although another command has ended its import just before the hand-over', async () => {
+  const [target, source] = [await moves.cluster.masterNode(0), await moves.cluster.masterNode(1)];
+  await askRedis(source, ['CLUSTER', 'BUMPEPOCH']);
+  const to = await moves.shardOf(target);
+  const through = await moves.throughProxy(to, target, async (sent) => {
+    if (sent.includes('EXEC')) await askRedis(target, ['CLUSTER', 'SETSLOT', `${slotOf(3)}`, 'STABLE']);
+    return sent;
+  });
+  const shardOf = (partition: number) =>
+    moves.watch.shardOf(partition) === to ? through : moves.watch.shardOf(partition);
+  const watch = { shards: moves.watch.shards, unowned: [], shardOf } as never;
+  await moveUntilThere({ ...moves, watch }, 3, through);
+  expect(await ownEpoch(target)).toBeGreaterThan(await ownEpoch(source));
+});
 
 test('a master that hangs while it takes over a partition, and is replaced, does not get its own partitions back', async () => {
   const target = await stallDuringMove();

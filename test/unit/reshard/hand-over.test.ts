@@ -34,7 +34,7 @@ async function locked(replies: Record<string, unknown> = {}) {
 }
 
 test.each([
-  ['Redis', 'redis_version:8.2.9', [`SETSLOT ${SLOT} NODE new`]],
+  ['Redis', 'redis_version:8.2.9', [`SETSLOT ${SLOT} NODE new`, 'BUMPEPOCH']],
   ['Valkey', 'redis_version:7.2.4\r\nvalkey_version:8.1.5', [`DELSLOTS ${SLOT}`, `ADDSLOTS ${SLOT}`, 'BUMPEPOCH']],
 ])('%s takes the slot in one transaction', async (_name, INFO, commands) => {
   const { sent, start } = await locked({ INFO });
@@ -164,17 +164,18 @@ describe('if the target falls silent', () => {
       'CLUSTER INFO': 'cluster_current_epoch:11\r\ncluster_my_epoch:3',
     });
     masters.from.lastPoll.askedAtMs = performance.now() + askedAfterMs;
-    return masters;
+    // The first one is in the transaction of the target.
+    return { ...masters, bumps: () => masters.sentWith('BUMPEPOCH').slice(1) };
   }
 
   test('the source gets a later epoch than any that the target could have', async () => {
-    const { replies, sentWith, start } = await silent();
+    const { replies, sentWith, bumps, start } = await silent();
     const { handing } = start();
     await pass(5_000);
-    expect(sentWith('BUMPEPOCH')).toEqual(OF_REPLICAS);
+    expect(bumps()).toEqual(OF_REPLICAS);
     replies['CLUSTER INFO'] = 'cluster_current_epoch:12';
     expect(await outcomeOf(handing)).toContain('the target fell silent');
-    expect(sentWith('BUMPEPOCH')).toEqual([...OF_REPLICAS, `${SOURCE} CLUSTER BUMPEPOCH`]);
+    expect(bumps()).toEqual([...OF_REPLICAS, `${SOURCE} CLUSTER BUMPEPOCH`]);
     expect(sentWith(`${SOURCE} DEL`)).toEqual([]);
   });
 
@@ -190,39 +191,39 @@ describe('if the target falls silent', () => {
   });
 
   test('the source gets no new epoch while the other masters name the target', async () => {
-    const { watch, to, sentWith, start } = await silent();
+    const { watch, to, bumps, start } = await silent();
     watch.shardOf = () => to;
     start();
     await pass(5_000);
-    expect(sentWith('BUMPEPOCH')).toEqual([]);
+    expect(bumps()).toEqual([]);
   });
 
   test('neither it nor its successor gets a new epoch', async () => {
-    const { to, sentWith, start } = await silent();
+    const { to, bumps, start } = await silent();
     start();
     await pass(0);
     to.master = replicaOf(TARGET);
     await pass(5_000);
-    expect(sentWith('BUMPEPOCH')).toEqual([OF_REPLICAS[0]]);
+    expect(bumps()).toEqual([OF_REPLICAS[0]]);
   });
 
   test('and returns with the slot, the source does not take it back', async () => {
-    const { replies, sentWith, start } = await silent();
+    const { replies, bumps, start } = await silent();
     const { hasEnded } = start();
     await pass(5_000);
     Object.assign(replies, { EXISTS: MOVED, 'CLUSTER INFO': 'cluster_current_epoch:12' });
     await pass(200);
-    expect([hasEnded(), sentWith('BUMPEPOCH')]).toEqual([true, OF_REPLICAS]);
+    expect([hasEnded(), bumps()]).toEqual([true, OF_REPLICAS]);
   });
 
   test.each([
     ['were last asked while it could still take the slot', 900, []],
     ['name no owner of the slot', 1_200, [0]],
   ])('the source only stays locked while the masters %s', async (_name, askedAfterMs, unowned) => {
-    const { watch, sentWith, start } = await silent(askedAfterMs);
+    const { watch, bumps, start } = await silent(askedAfterMs);
     watch.unowned = unowned;
     const { hasEnded } = start();
     await pass(5_000);
-    expect([hasEnded(), sentWith('BUMPEPOCH')]).toEqual([false, []]);
+    expect([hasEnded(), bumps()]).toEqual([false, []]);
   });
 });
