@@ -7,10 +7,21 @@ import { deploy, type Deployment } from './deployment.ts';
 import { moveOutOfRedis } from './full-redis.ts';
 import { type Content, TRAFFIC } from './traffic.ts';
 
-const OUTCOMES = ['acknowledged', 'saved once', 'pulled', 'pushed', 'pushed in order', 'found', 'erased'] as const;
+const OUTCOMES = [
+  'acknowledged',
+  'saved once',
+  'pulled',
+  'pushed',
+  'pushed in order',
+  'found',
+  'erased',
+  'rebuilt',
+] as const;
 
 /** The names of the events with each outcome. */
 type Outcomes = Readonly<Record<(typeof OUTCOMES)[number], ReadonlySet<string>>>;
+
+type Stored = { readonly id: string; readonly content?: unknown };
 
 const SENT = Object.values(TRAFFIC).flatMap(({ contents }) => contents);
 const NAME_OF_JSON = new Map(SENT.map((content) => [writtenDown(content), content.name]));
@@ -54,7 +65,7 @@ export async function lossesSince(formerCommit: string, laterCommit?: string): P
 
 async function outcomesOf(commit: string | undefined): Promise<Outcomes> {
   await using deployment = await deploy(commit);
-  const { client, pushes } = deployment;
+  const { pushes } = deployment;
   const [acknowledged, refused] = [new Set<string>(), new Set<string>()];
   for (const [kind, { contents, send, fillsRedis }] of Object.entries(TRAFFIC)) {
     // A full Redis may give up rejected webhooks.
@@ -64,7 +75,7 @@ async function outcomesOf(commit: string | undefined): Promise<Outcomes> {
     await waitFor(() => !deployment.isHolding(), { what: `the held webhooks of ${kind} were not saved` });
   }
   const pulled = await deliverAll(deployment);
-  const stored = (await Array.fromAsync(client.list())).flatMap(({ items }) => items);
+  const stored = await listAll(deployment);
   const copies = Map.groupBy(namesOf(stored.map(({ content }) => content)), (name) => name).values();
   const pushed = new Set(namesOf(pushes.map(({ body }) => (JSON.parse(String(body)) as { content: unknown }).content)));
   return {
@@ -75,13 +86,26 @@ async function outcomesOf(commit: string | undefined): Promise<Outcomes> {
     pushed,
     'pushed in order': inOrder([...pushed]),
     ...(await searchAndErase(deployment, stored)),
+    rebuilt: await rebuild(deployment, stored),
   };
+}
+
+const listAll = async ({ client }: Deployment) => (await Array.fromAsync(client.list())).flatMap(({ items }) => items);
+
+/** The events that a rebuild leaves as they were: with their id and content, or erased. */
+async function rebuild(deployment: Deployment, stored: readonly Stored[]): Promise<Set<string>> {
+  const contents = async () =>
+    new Map((await listAll(deployment)).map(({ id, content }) => [id, writtenDown(content)]));
+  const before = await contents();
+  await deployment.rebuild();
+  const after = await contents();
+  return new Set(namesOf(stored.filter(({ id }) => after.get(id) === before.get(id)).map(({ content }) => content)));
 }
 
 /** The searched events are then only in the archive. */
 async function searchAndErase(
   deployment: Deployment,
-  stored: readonly { readonly id: string; readonly content?: unknown }[],
+  stored: readonly Stored[],
 ): Promise<Pick<Outcomes, 'found' | 'erased'>> {
   const { client } = deployment;
   const searched = stored.flatMap(({ id, content }) => {

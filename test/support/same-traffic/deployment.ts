@@ -1,5 +1,5 @@
 // The small deployment of one version, with a relay in front of its Redis, and a handler for its pushes.
-import { globSync, writeFileSync } from 'node:fs';
+import { globSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { unpackRelease } from '../../../chaos/system/earlier-release.ts';
@@ -60,7 +60,9 @@ export async function deploy(commit?: string) {
   // Each version starts itself, because its nginx.conf, its Redis configuration and its flags for Node can lose events, too.
   const code = commit === undefined ? ROOT : unpackRelease(commit, dir);
   const { startSmallStack } = createRequire(import.meta.url)(join(code, 'stack/small-stack.ts')) as typeof small;
-  const { url, nginx, redis } = cleanup.use(await startSmallStack({ dir, env }));
+  let stack = await startSmallStack({ dir, env });
+  cleanup.defer(() => stack[Symbol.asyncDispose]());
+  const { url, nginx, redis } = stack;
   return {
     url,
     port: nginx.port,
@@ -70,6 +72,12 @@ export async function deploy(commit?: string) {
     pushes: handler.received,
     correctSecret: (): void => void write('rotated.secret', SECRET),
     isHolding: (): boolean => globSync('held/*.zst', { cwd: env.HOLD_URL }).length > 0,
+    /** Stops, deletes the data of Redis, and starts again on the same ports. */
+    async rebuild(): Promise<void> {
+      await stack[Symbol.asyncDispose]();
+      rmSync(join(dir, 'redis'), { recursive: true });
+      stack = await startSmallStack({ dir, env });
+    },
     [Symbol.asyncDispose]: stop,
   };
 }
