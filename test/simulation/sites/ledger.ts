@@ -124,7 +124,7 @@ export class Ledger {
   checkAllShared(): void {
     for (const [text, facts] of this.#facts) {
       const late = facts.find((fact) => fact.site === this.#parent && fact.kind === 'saved' && !this.#isShared(fact));
-      if (late !== undefined) this.#story.violate('lost', `the hand-over leaves ${text} behind the cutover point`);
+      if (late !== undefined) this.#story.violate('early-cut', `the hand-over leaves ${text} behind the cutover point`);
     }
   }
 
