@@ -1,4 +1,5 @@
 // Gives two versions the same traffic, one after the other, and compares what became of each event.
+import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
 import { writtenDown } from '../../../chaos/journal/content-form.ts';
 import { waitFor } from '../../../stack/wait.ts';
@@ -92,14 +93,17 @@ async function outcomesOf(commit: string | undefined): Promise<Outcomes> {
 
 const listAll = async ({ client }: Deployment) => (await Array.fromAsync(client.list())).flatMap(({ items }) => items);
 
-/** The events that a rebuild leaves as they were: with their id and content, or erased. */
+/** The events that a rebuild leaves as they were. The erased ones are saved again first, so that only the journal has them. */
 async function rebuild(deployment: Deployment, stored: readonly Stored[]): Promise<Set<string>> {
-  const contents = async () =>
-    new Map((await listAll(deployment)).map(({ id, content }) => [id, writtenDown(content)]));
-  const before = await contents();
+  const contentsById = async () => new Map((await listAll(deployment)).map(({ id, content }) => [id, content]));
+  const remaining = await contentsById();
+  for (const { id, content } of stored)
+    if (!remaining.has(id)) await postJson(`${deployment.url}/v1/items`, JSON.stringify({ content }));
+  const before = await contentsById();
   await deployment.rebuild();
-  const after = await contents();
-  return new Set(namesOf(stored.filter(({ id }) => after.get(id) === before.get(id)).map(({ content }) => content)));
+  const after = await contentsById();
+  const changed = [...before, ...after].filter(([id]) => !isDeepStrictEqual(before.get(id), after.get(id)));
+  return new Set(namesOf([...before.values()])).difference(new Set(namesOf(changed.map(([, content]) => content))));
 }
 
 /** The searched events are then only in the archive. */
