@@ -16,6 +16,8 @@ export type SavedSetup = { readonly stamp: string; readonly records: Readonly<Re
 const markOf = (stamp: string): string => `_${hash('sha256', stamp).slice(0, 16)}_`;
 export const hasStamp = ({ name }: StoredFile, stamp: string): boolean => name.includes(markOf(stamp));
 
+export const roundOfSetup = ({ name }: StoredFile): number => Number.parseInt(name.slice(SETUP.length + 1), 10);
+
 /** The files sort by `round`, that of partition 0, which does not depend on a clock. */
 export async function storeSetup(files: FileStore, round: number, setup: SavedSetup): Promise<void> {
   const bytes = new FileWriter({ hasFilter: false }).finish(setup);

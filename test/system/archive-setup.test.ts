@@ -89,6 +89,35 @@ test('a sweep deletes the files with replaced secrets, and writes a damaged one 
   expect((await verifyArchive(files, ignore)).problems).toEqual([]);
 });
 
+test.for(['before', 'after'])(
+  'a sweep keeps a set-up that Redis has lost, whose journal file arrives %s it, until a newer one follows',
+  async (when) => {
+    const { place, files, change, states, journal } = await withSource();
+    const older = await openArchiver(await backUp(redis, place));
+    await older.states();
+    const olderRound = async (): Promise<number> => (await older.states())[0]!.round;
+    // The lost Redis is further than the other one gets in a sweep.
+    for (let i = 0; i < 100; i++) await states();
+    await change(recordOf('stripe', 2));
+    await journal();
+    const lostRound = (await states())[0]!.round;
+    const late = pathsIn(files, 'journal').at(-1) ?? '';
+    const bytes = readFileSync(late);
+    if (when === 'after') rmSync(late);
+    await older.sweep();
+    writeFileSync(late, bytes);
+    expect(await olderRound()).toBeLessThan(lostRound);
+    expect((await verifyArchive(files, ignore)).problems).toEqual([]);
+    expect((await rebuilt(newArchivePlace(files))).setup?.records).toEqual(recordOf('stripe', 2));
+
+    while ((await olderRound()) <= lostRound);
+    await older.sweep();
+    await older.sweep();
+    expect(pathsIn(files, 'setup')).toHaveLength(1);
+    expect((await rebuilt(newArchivePlace(files))).setup?.records).toEqual(recordOf('stripe', 1));
+  },
+);
+
 test('without the newest file, a rebuild changes nothing until the loss is accepted, and a copy keeps its own', async () => {
   const { files, change, journal } = await withSource();
   await change(recordOf('stripe', 2));
