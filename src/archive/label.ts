@@ -3,7 +3,7 @@ import { isMissing } from '../files/errors.ts';
 import { damaged } from './errors.ts';
 import { newerFormat } from './file-reader.ts';
 import { type FileStore, writeVerified } from '../files/file-store.ts';
-import { LABEL } from './names.ts';
+import { LABEL, TAKEOVER } from './names.ts';
 import { FORMAT } from './table.ts';
 
 const MAX_LABEL_BYTES = 4_096;
@@ -24,3 +24,25 @@ export async function readLabel(files: FileStore): Promise<string | null> {
 
 export const writeLabel = (files: FileStore, id: string): Promise<void> =>
   writeVerified(files, LABEL, Buffer.from(`${JSON.stringify({ id, format: FORMAT })}\n`));
+
+/** Gives a copy the id of a takeover. No copy writes the first of the two files, so no late upload can replace it. */
+export async function giveNewId(files: FileStore, from: string, id: string): Promise<void> {
+  await writeVerified(files, TAKEOVER, Buffer.from(`${JSON.stringify({ id, from, format: FORMAT })}\n`));
+  await writeLabel(files, id);
+}
+
+/** The id that the label should have. A late upload of a copy can have undone the one that a takeover gave it. */
+export async function rightId(files: FileStore, label: string | null): Promise<string | null> {
+  try {
+    const text = (await files.read(TAKEOVER, 0, MAX_LABEL_BYTES)).toString();
+    const { id, from } = (JSON.parse(text) ?? {}) as { readonly id?: unknown; readonly from?: unknown };
+    // If that upload arrives just after the new label, the check of the write removes the label.
+    return typeof id === 'string' && (label === null || label === from) ? id : label;
+  } catch (error) {
+    // Without this file, a wrong label is refused as that of another archive.
+    if (isMissing(error) || error instanceof SyntaxError) return label;
+    throw error;
+  }
+}
+
+export const readRightId = async (files: FileStore): Promise<string | null> => rightId(files, await readLabel(files));

@@ -4,6 +4,7 @@ import type { FileStore, StoredFile } from '../files/file-store.ts';
 import { fromSortable, type IdRange, sortable } from '../items/log-id.ts';
 
 export const LABEL = 'archive.json';
+export const TAKEOVER = 'takeover.json';
 export const JOURNAL = 'journal';
 export const ERASED = 'erased';
 export const segmentFolder = (partition: number): string => `items/${String(partition).padStart(3, '0')}`;

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { FileError, VanishedFile } from '../files/errors.ts';
 import type { FileStore } from '../files/file-store.ts';
-import { readLabel } from '../archive/label.ts';
+import { readRightId } from '../archive/label.ts';
 import { type FileLocation, parsePlace, PLACE_FORMS } from '../files/place.ts';
 import { copyArchive, type Progress, verifyArchive } from '../archive/verify.ts';
 import { retryDelayMs, retryUntil } from '../items/retry.ts';
@@ -255,7 +255,7 @@ type Options = CommandDeps & { readonly acceptsLoss: boolean; readonly buckets?:
 
 async function rebuild(archiver: Archiver, { files, store }: Context, { say, buckets }: Options): Promise<number> {
   const { reconciler, journal } = archiver;
-  if ((await readLabel(files)) === null) throw new Error(`${files.place} has no archive.`);
+  if ((await readRightId(files)) === null) throw new Error(`${files.place} has no archive.`);
   const states = await reconciler.allStates();
   const items = states.reduce((sum, { saved, deleted, forgotten }) => sum + saved - deleted - forgotten.items, 0);
   say(`Redis has all that the archive has: ${counted(items, 'item')}.`);

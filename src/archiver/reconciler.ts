@@ -4,7 +4,7 @@ import pLimit from 'p-limit';
 import { FileError } from '../files/errors.ts';
 import { latest, NO_ID } from '../items/log-id.ts';
 import { type JournalPart, readNewestParts } from '../archive/journal-file.ts';
-import { readLabel, writeLabel } from '../archive/label.ts';
+import { readLabel, rightId, writeLabel } from '../archive/label.ts';
 import { LABEL } from '../archive/names.ts';
 import { Interrupted, type StateQuery } from '../redis/archiver-store/archiver-store.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
@@ -106,13 +106,23 @@ export class ArchiveReconciler {
 
   async #read(purpose: Purpose): Promise<PartitionState[]> {
     const { store, files } = this.#context;
-    const archive = (this.#archive ??= (await readLabel(files)) ?? (await this.#begin()));
+    const archive = (this.#archive ??= (await this.#correctedLabel()) ?? (await this.#begin()));
     const { connections } = store;
     if (!connections.every((connection) => this.#surveyed.has(connection))) this.remember(await readNewestParts(files));
     for (const connection of connections) this.#surveyed.add(connection);
     const currentMsOf = (partition: number): number => this.journaled.get(partition)?.currentMs ?? 0;
     const states = await store.states({ archive, roundOf: this.#roundOf, currentMsOf, ...purpose });
     return states.filter(({ connection }) => this.#surveyed.has(connection.stream));
+  }
+
+  async #correctedLabel(): Promise<string | null> {
+    const { files, observer } = this.#context;
+    const label = await readLabel(files);
+    const id = await rightId(files, label);
+    if (id === null || id === label) return label;
+    await writeLabel(files, id);
+    observer.noticed('info', `${LABEL} in ${files.place} has the id of the takeover again`);
+    return id;
   }
 
   /** Begins an archive in an empty place, unless Redis has written to one. */

@@ -153,6 +153,11 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     from: '.some((ownId) => !toErase.has(ownId))',
     to: '.some(() => true)',
   }),
+  'a-late-label-stays': inSites({
+    file: 'src/archive/label.ts',
+    from: '(label === null || label === from)',
+    to: 'false',
+  }),
   'one-failed-request-ends-the-copy': inSites({
     file: 'src/archiver/site/take-over.ts',
     from: ' || (isUnavailable && (await whyUnreadable(deps)) === null)',

@@ -4,7 +4,7 @@ import { FileError, explain, isMissing } from '../../files/errors.ts';
 import type { FileStore } from '../../files/file-store.ts';
 import { chainOf, readJournal } from '../../archive/inventory.ts';
 import { readNewestParts } from '../../archive/journal-file.ts';
-import { readLabel, writeLabel } from '../../archive/label.ts';
+import { giveNewId, readLabel, readRightId } from '../../archive/label.ts';
 import { JOURNAL, listOursBackwards, listSegments, timeOfJournal } from '../../archive/names.ts';
 import { inTime } from '../../files/in-time.ts';
 import { readSetup } from '../../archive/setup-file.ts';
@@ -67,7 +67,7 @@ export async function takeOver(deps: TakeOverDeps): Promise<number> {
     throw refusal(`${holding.place} has no ${HOLDING_LABEL}, so the other site would not see a claim: check HOLD_URL.`);
   const takeovers = await readTakeovers(deps);
   const { newest } = takeovers;
-  const label = await readLabel(own);
+  const label = await readRightId(own);
   if (newest?.site === site.name && newest.archive === label) return onlyRebuild(deps, newest);
   if (deps.keepsData) return goOnWithOwnData(deps, takeovers, label);
 
@@ -92,7 +92,7 @@ export async function takeOver(deps: TakeOverDeps): Promise<number> {
   const [isHandedOver] = await Promise.all([failure === null && waitForOldSite(deps, claim), sleep(SETTLE_MS)]);
   await checkIsNewest(deps, claim);
   // An earlier run can have got this far before it saw our claim.
-  if ((await readLabel(own)) === claim.archive) return finish(deps, claim);
+  if ((await readRightId(own)) === claim.archive) return finish(deps, claim);
 
   const lastFailure = failure ?? (await copy(deps, claim));
   const isWhole = isHandedOver && lastFailure === null;
@@ -105,7 +105,7 @@ export async function takeOver(deps: TakeOverDeps): Promise<number> {
   const unlessOvertaken = (files: FileStore): FileStore => onlyWhile(files, () => checkIsNewest(deps, claim));
   await writeCut(unlessOvertaken(holding), { archive: claim.archive, from, lastIds: await lastIdsIn(own) });
   say('3. Noted where the copy ends.');
-  await writeLabel(unlessOvertaken(own), claim.archive);
+  await giveNewId(unlessOvertaken(own), from, claim.archive);
   say('4. The copy is now an archive of its own.');
   // With --accept-loss, the copy may lack files that the old site has.
   return finish(deps, claim, isWhole && !deps.acceptsLoss);

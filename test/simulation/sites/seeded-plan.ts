@@ -57,6 +57,7 @@ class RoundPlanner {
     this.#faults();
     if (!keepsData && random.chance(0.2)) this.#lateCopy();
     if (fate === 'blind' && random.chance(0.7)) this.#busyRecovery();
+    if (!keepsData && random.chance(0.05)) this.#lateLabel();
   }
 
   #at(since: PlanEvent['since'], atMs: number, event: Action | Fault<Action>): void {
@@ -146,6 +147,12 @@ class RoundPlanner {
       ms: random.between(2_500, 12_000),
       meanwhile: [{ afterMs: 1, do: 'cut off', who, from: 'other', ms: random.between(3_000, 10_000) }],
     });
+  }
+
+  /** The label of the first copy arrives around the time at which the takeover writes the new one. */
+  #lateLabel(): void {
+    const ms = this.round.beforeMs + this.#random.between(1_000, 14_000);
+    this.#at('start', 0, { on: 'write:label', of: `${this.#nameOf('new')}-archiver`, do: 'late', ms });
   }
 
   /** The old site still erases an item, and maybe saves it again, while the recovery reads its archive. */

@@ -92,12 +92,12 @@ export class World implements SiteSurroundings {
     return this.#outages.some((one) => one.from === from && name.startsWith(one.who) && nowMs < one.untilMs);
   }
 
-  /** A limit of the manual: an id can change, and then an erased item can stay. No item may be lost. */
+  /** A limit of the manual: an id can change, and then an erased item can stay. No item may be lost, and a label excuses nothing. */
   changedLate(name: string): void {
     this.story.note(`== ${name} changes after the cutover point`);
     this.story.count('the copy changes after the cutover point');
     if (name.startsWith('erased/')) this.#ledger.hasLateList = true;
-    else this.#judged ??= new Set([...this.story.violations.keys(), 'lost']);
+    else if (name !== 'archive.json') this.#judged ??= new Set([...this.story.violations.keys(), 'lost']);
   }
 
   crash(actor: Actor, downMs: number): void {
@@ -310,7 +310,8 @@ export class World implements SiteSurroundings {
 
   #readCut(): void {
     if (this.#keepsData) return;
-    const { id } = JSON.parse(String(this.#sites.new.disk.get('archive.json')?.bytes)) as { id: string };
+    const claims = [...this.holding.keys()].filter((name) => name.startsWith('sites/claim_'));
+    const id = claims.toSorted().at(-1)?.split('_')[4];
     const file = this.holding.get(`sites/cut_${id}.json`);
     if (file === undefined) this.story.violate('no-cutover-point', `the takeover has ended without one for ${id}`);
     else this.#ledger.cut ??= (JSON.parse(file.bytes.toString()) as { lastIds: string[] }).lastIds;
