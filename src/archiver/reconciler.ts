@@ -115,11 +115,21 @@ export class ArchiveReconciler {
     return states.filter(({ connection }) => this.#surveyed.has(connection.stream));
   }
 
+  /** Writes the id of a takeover again, if a late upload of the copy has undone it. */
   async #correctedLabel(): Promise<string | null> {
-    const { files, observer } = this.#context;
+    const { store, files, observer } = this.#context;
     const label = await readLabel(files);
     const id = await rightId(files, label);
     if (id === null || id === label) return label;
+    if (!this.#options.rebuilds) {
+      // An archive that is being deleted loses its label first, and an abandoned takeover leaves its file, too.
+      if (label === null) return null;
+      const inRedis = (await store.states({ archive: null, roundOf: () => 0 })).map(({ archive }) => archive);
+      if (inRedis.includes(label)) return label;
+      if (inRedis.length === 0) throw new Interrupted('no partition is available');
+      if (!inRedis.includes(id))
+        throw refusal(`A takeover has not ended in ${files.place}: see "Take over" in docs/second-site.md`);
+    }
     await writeLabel(files, id);
     observer.noticed('info', `${LABEL} in ${files.place} has the id of the takeover again`);
     return id;

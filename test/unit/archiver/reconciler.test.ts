@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { FileWriter } from '../../../src/archive/file-writer.ts';
 import { NO_ID } from '../../../src/items/log-id.ts';
 import { type JournalPart, storeJournal } from '../../../src/archive/journal-file.ts';
-import { readLabel, writeLabel } from '../../../src/archive/label.ts';
+import { giveNewId, readLabel, writeLabel } from '../../../src/archive/label.ts';
 import type { Context } from '../../../src/archiver/context.ts';
 import { ArchiveReconciler } from '../../../src/archiver/reconciler.ts';
 import { Interrupted, type StateQuery } from '../../../src/redis/archiver-store/archiver-store.ts';
@@ -30,7 +30,7 @@ function reconcilerWith(...partitions: readonly object[]) {
       })),
   };
   const context = { files, store, observer: { noticed() {} } } as unknown as Context;
-  return { files, store, reconciler: new ArchiveReconciler(context, { rebuilds: false }) };
+  return { files, store, context, reconciler: new ArchiveReconciler(context, { rebuilds: false }) };
 }
 
 async function addJournal(files: MemoryFiles, round: number): Promise<void> {
@@ -96,6 +96,37 @@ test('a new archive gets the id that a partition has, or the one that Redis choo
   raced.store.chooseArchive = async () => 'of the faster one';
   for (const { reconciler } of [begun, raced]) await reconciler.states();
   expect([await readLabel(begun.files), await readLabel(raced.files)]).toEqual(['begun', 'of the faster one']);
+});
+
+async function takenOver(archive: string | null) {
+  const made = reconcilerWith({ archive, journaled: '5-0' }, { archive, journaled: '5-0' });
+  await giveNewId(made.files, 'copied', 'new');
+  await writeLabel(made.files, 'copied');
+  return made;
+}
+
+test.each(['new', 'copied'])(
+  'a label with the id before a takeover follows a Redis that has the %s one',
+  async (id) => {
+    const { files, reconciler } = await takenOver(id);
+    await reconciler.states();
+    expect(await readLabel(files)).toBe(id);
+  },
+);
+
+test('the copy of an abandoned takeover keeps its label', async () => {
+  const { files, reconciler } = await takenOver(null);
+  await expect(reconciler.states()).rejects.toThrow('A takeover has not ended');
+  expect(await readLabel(files)).toBe('copied');
+});
+
+test('only a rebuild writes a missing label of a takeover again, because the archive may be being deleted', async () => {
+  const { files, context, reconciler } = await takenOver('new');
+  await files.remove('archive.json');
+  await expect(reconciler.states()).rejects.toThrow('has no archive.json');
+  expect(await readLabel(files)).toBeNull();
+  await new ArchiveReconciler(context, { rebuilds: true }).states();
+  expect(await readLabel(files)).toBe('new');
 });
 
 test('no job works before the label of a new archive is stored', async () => {
