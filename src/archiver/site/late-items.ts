@@ -38,14 +38,28 @@ async function* itemsAfter(
   cut: LogId,
   onLoss: OnLoss,
 ): AsyncGenerator<ArchivedItem, void> {
-  const segments = chainOf(await Array.fromAsync(listSegments(files, partition)));
-  const ranges: JournalRange[] = [...segments.map((file) => ({ ...file, file })), ...journaled.ranges];
+  const unreadable = new Set<string>();
+  let last = journaled.last;
+  /** The oldest comes last. */
+  const listRanges = async (): Promise<JournalRange[]> => {
+    const segments = chainOf(await Array.fromAsync(listSegments(files, partition)));
+    last = latest(last, segments.at(-1)?.last ?? NO_ID);
+    const all: JournalRange[] = [...segments.map((file) => ({ ...file, file })), ...journaled.ranges];
+    const untried = all.filter(({ file }) => !unreadable.has(file.name));
+    return untried.toSorted((a, b) => compareIds(a.after, b.after)).toReversed();
+  };
   const lose = (range: IdRange): void => onLoss(`no readable file has ${describeRange(partition, range)}`);
   let after = cut;
-  for (const range of ranges.toSorted((a, b) => compareIds(a.after, b.after))) {
+  let ranges = await listRanges();
+  for (let range = ranges.pop(); range !== undefined; range = ranges.pop()) {
     if (!isAfter(range.last, after)) continue;
     const reader = await unlessLost(openFile<Partial<AboutSegment>>(files, range.file, 'whole'));
-    if (reader === null) continue;
+    if (reader === null) {
+      // A sweep may have replaced the file. If only the next run found its items, they would come after newer ones.
+      unreadable.add(range.file.name);
+      ranges = await listRanges();
+      continue;
+    }
     if (isAfter(range.after, after)) lose({ after, last: range.after });
     const wanted = { after, last: range.last };
     const expired = { after, last: earliest(range.last, reader.table.about.expired ?? NO_ID) };
@@ -54,6 +68,5 @@ async function* itemsAfter(
       if (line.partition === partition && isIn(line.id, wanted)) yield itemIn(line);
     after = range.last;
   }
-  const last = latest(journaled.last, segments.at(-1)?.last ?? NO_ID);
   if (isAfter(last, after)) lose({ after, last });
 }
