@@ -68,7 +68,8 @@ export class Ledger {
   recovered(listing: Listing): void {
     for (const [, text] of listing) {
       const [fact, ...more] = this.#facts.get(text)?.filter(isChange) ?? [];
-      if (fact?.site === this.#parent && more.length === 0 && !this.#isShared(fact)) fact.isRecovered = true;
+      if (fact?.kind !== 'saved' || more.length > 0) continue;
+      if (fact.site === this.#parent && !this.#isShared(fact)) fact.isRecovered = true;
     }
   }
 
