@@ -1,6 +1,7 @@
 // Which archives a takeover and a standby accept, and what a takeover leaves to do. test/slow/site-recovery has real items.
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { readLabel, writeLabel } from '../../../src/archive/label.ts';
+import { TAKEOVER } from '../../../src/archive/names.ts';
 import { storeSetup } from '../../../src/archive/setup-file.ts';
 import { recover, type RecoverDeps } from '../../../src/archiver/site/recover.ts';
 import { SiteJob } from '../../../src/archiver/site/site-job.ts';
@@ -132,11 +133,19 @@ describe('an archive that a takeover has replaced', () => {
 test('a takeover only rebuilds if another run gives the copy its id while this one begins', async () => {
   const { b, ofA, ofB, holding } = await afterTakeover();
   const id = (await readLabel(ofB)) as string;
+  await ofB.remove(TAKEOVER);
   await writeLabel(ofB, FIRST);
   const other = Object.create(ofA) as typeof ofA;
   other.read = (...args) => writeLabel(ofB, id).then(() => ofA.read(...args));
   expect(await takingOver({ ...b, other })).toContain('Only the rebuild of Redis may be left');
   expect([await readLabel(ofB), (await listSites(holding)).claims.length]).toEqual([id, 1]);
+});
+
+test('a takeover only rebuilds after a late upload has replaced its label', async () => {
+  const { b, ofB, holding } = await afterTakeover();
+  await writeLabel(ofB, FIRST);
+  expect(await takingOver(b)).toContain('Only the rebuild of Redis may be left');
+  expect((await listSites(holding)).claims).toHaveLength(1);
 });
 
 test('a recovery stays due if another takeover writes its mark before this one has read it back', async () => {
