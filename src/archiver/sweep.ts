@@ -49,7 +49,7 @@ type SweeperDeps = {
   readonly sealer: Sealer;
   readonly damage: Damage;
 };
-type JournalRanges = readonly (IdRange & { readonly partition: number })[];
+type JournalRanges = readonly (IdRange & { readonly partition: number; readonly round: number })[];
 
 /** What a pass has found at its start. Files and erasures that come later are left to the next one. */
 type Inventory = {
@@ -85,6 +85,18 @@ const hasTakenAll = ({ unlistedErasures, deleted, noted }: PartitionState, taken
 
 const hasCaughtUpSince = ({ states }: Inventory, now: PartitionState): boolean =>
   states.some(({ partition, round }) => partition === now.partition && epochOf(round) !== epochOf(now.round));
+
+function isSuperseded(
+  range: JournalRanges[number],
+  state: PartitionState | undefined,
+  mustEmptyJournal: boolean,
+): boolean {
+  if (state === undefined) return false;
+  if (!isAfter(range.last, state.sealed)) return true;
+  // A file that has arrived after a catch-up can end with items that Redis has lost, and an idle partition never seals so far.
+  const hasMissedCatchUp = epochOf(range.round) < epochOf(state.round) && !isAfter(state.tail, state.sealed);
+  return hasMissedCatchUp && (mustEmptyJournal || isAfter(state.expired, range.after));
+}
 
 export class Sweeper {
   readonly #context: Context;
@@ -198,7 +210,7 @@ export class Sweeper {
     const needlessOf = (states: readonly PartitionState[]): StoredFile[] => [
       ...journalFiles
         .slice(0, mustEmptyJournal ? undefined : -1)
-        .filter((file) => this.#isSealed(file, states, unreadable)),
+        .filter((file) => this.#isSealed(file, states, unreadable, mustEmptyJournal)),
       ...condemned,
       ...lists,
     ];
@@ -348,7 +360,7 @@ export class Sweeper {
     const known = new Map<string, JournalRanges>();
     for (const file of listed) {
       const parts = this.#journalRanges.get(file.name) ?? (await unlessLost(readJournalParts(files, file)));
-      const ranges = parts?.map(({ partition, after, last }) => ({ partition, after, last }));
+      const ranges = parts?.map(({ partition, round, after, last }) => ({ partition, round, after, last }));
       if (ranges !== undefined)
         known.set(
           file.name,
@@ -374,10 +386,15 @@ export class Sweeper {
   }
 
   /** An unreadable file counts, because it has caused all items to be sealed. */
-  #isSealed({ name }: StoredFile, states: readonly PartitionState[], unreadable: readonly Segment[]): boolean {
+  #isSealed(
+    { name }: StoredFile,
+    states: readonly PartitionState[],
+    unreadable: readonly Segment[],
+    mustEmptyJournal: boolean,
+  ): boolean {
     return (this.#journalRanges.get(name) ?? []).every(
       (range) =>
-        !isAfter(range.last, states[range.partition]?.sealed ?? NO_ID) &&
+        isSuperseded(range, states[range.partition], mustEmptyJournal) &&
         !unreadable.some((segment) => segment.partition === range.partition && overlaps(segment, range)),
     );
   }
