@@ -267,6 +267,32 @@ describe('each sweep lists all segments', () => {
   });
 });
 
+describe('a journal file that has missed a catch-up, and ends with an item that Redis has lost', () => {
+  test.each([
+    ['stays while it has no erased item', [], true],
+    ['is deleted after an erasure', [1], false],
+  ])('%s', async (_, erased, stays) => {
+    const { archiver, files, save, beforeStep, emptyRedis, rebuild, erase, newProcess, contentsIn } =
+      await installation();
+    await save(2);
+    beforeStep('journaled', () => Promise.reject(new Error('no reply')));
+    await expect(archiver.journal.write()).rejects.toThrow('no reply');
+    await save(1);
+    const arrived = new Set(files.bytes.keys());
+    await archiver.journal.write();
+    const late = [...files.bytes].filter(([name]) => !arrived.has(name));
+    for (const [name] of late) files.bytes.delete(name);
+    await emptyRedis();
+    await rebuild();
+    const { sweeper } = newProcess();
+    await sweeper.sweep();
+    for (const [name, bytes] of late) files.bytes.set(name, bytes);
+    await erase(...erased);
+    await sweeper.sweep();
+    expect((await contentsIn(JOURNAL)).flat()).toEqual(stays ? [1, 2, 3] : []);
+  });
+});
+
 describe('rounds never repeat', () => {
   test.each([1, 2])('a snapshot of a quiet time catches up with what was saved after rebuild %i', async (rebuilds) => {
     const { archiver, keys, save, snapshot, emptyRedis, rebuild, indexed } = await installation();
