@@ -36,10 +36,10 @@ export async function rightId(files: FileStore, label: string | null): Promise<s
   try {
     const text = (await files.read(TAKEOVER, 0, MAX_LABEL_BYTES)).toString();
     const { id, from } = (JSON.parse(text) ?? {}) as { readonly id?: unknown; readonly from?: unknown };
-    // If that upload arrives just after the new label, the check of the write removes the label.
+    // The label can be missing, too: `writeVerified` removes it if the late upload arrives before the read-back.
     return typeof id === 'string' && (label === null || label === from) ? id : label;
   } catch (error) {
-    // Without this file, a wrong label is refused as that of another archive.
+    // Most archives have no such file. If it is damaged, the label counts, and the archiver refuses a wrong one.
     if (isMissing(error) || error instanceof SyntaxError) return label;
     throw error;
   }

@@ -122,7 +122,7 @@ export class ArchiveReconciler {
     const id = await rightId(files, label);
     if (id === null || id === label) return label;
     if (!this.#options.rebuilds) {
-      // An archive that is being deleted loses its label first, and an abandoned takeover leaves its file, too.
+      // takeover.json alone proves nothing: somebody may be deleting the archive, or the takeover was abandoned.
       if (label === null) return null;
       const inRedis = (await store.states({ archive: null, roundOf: () => 0 })).map(({ archive }) => archive);
       if (inRedis.includes(label)) return label;

@@ -93,7 +93,7 @@ function isSuperseded(
 ): boolean {
   if (state === undefined) return false;
   if (!isAfter(range.last, state.sealed)) return true;
-  // A file that has arrived after a catch-up can end with items that Redis has lost, and an idle partition never seals so far.
+  // A file that arrives after a catch-up can have items that Redis has lost. In an idle partition, no segment ever covers them.
   const hasMissedCatchUp = epochOf(range.round) < epochOf(state.round) && !isAfter(state.tail, state.sealed);
   return hasMissedCatchUp && (mustEmptyJournal || isAfter(state.expired, range.after));
 }

@@ -55,7 +55,7 @@ async function* itemsAfter(
     if (!isAfter(range.last, after)) continue;
     const reader = await unlessLost(openFile<Partial<AboutSegment>>(files, range.file, 'whole'));
     if (reader === null) {
-      // A sweep may have replaced the file. If only the next run found its items, they would come after newer ones.
+      // A sweep may have replaced the file. Look for the new one now, so that its items keep their order.
       unreadable.add(range.file.name);
       ranges = await listRanges();
       continue;
