@@ -259,11 +259,14 @@ class PartitionCatchUp {
     const { store } = this.#context;
     const { state } = this.#found;
     const chunks = chain.length === 0 ? [[]] : chunksOf(chain, KEYS_PER_STEP);
+    let ticket: number | undefined;
     for (const [i, segments] of chunks.entries()) {
-      await store.catchUp(state, this.#round, 'catalog', {
+      ticket = await store.catchUp(state, this.#round, 'catalog', {
         after: segments[0]?.after ?? NO_ID,
         last: chunks[i + 1]?.[0]?.after,
         members: segments.map(memberOf),
+        planEnd: this.last,
+        ticket,
       });
     }
   }

@@ -105,7 +105,8 @@ export class ChainPlan {
         !doomed.has(segment.name),
     );
     const chain = chainOf([...usable, ...known]);
-    const last = latest(journaled.last, state.sealed, state.journaled, chain.at(-1)?.last ?? NO_ID);
+    // An unfinished catch-up can have trimmed more than is sealed.
+    const last = latest(journaled.last, state.sealed, state.journaled, state.trimmed, chain.at(-1)?.last ?? NO_ID);
     const gaps = gapsIn({ after: NO_ID, last }, chain);
     const sources: JournalRange[] = [];
     // A condemned segment is a source, too: its items are copied before anything relies on them.

@@ -180,6 +180,80 @@ test('of the segments that two archivers write for one range, the catalog gets o
   expect(await indexed()).toEqual([2, 4]);
 });
 
+test.each([
+  'short catalog, long finish, short finish, long end, short end',
+  'short catalog, long index, short finish, long end, short end',
+  'short finish, long index, short end, long end',
+])(
+  'the catalog has all that is sealed or trimmed while two catch-ups with different ends run to: %s',
+  async (turns) => {
+    const { run, store, steps, state, addJournal, addSegment, catalog, indexed } = await behind();
+    await addJournal(0, 2);
+    const runs = new Map<string, Promise<unknown>>();
+    const goes = new Map<string, () => void>();
+    let turn = { who: '', step: '', stopped: Promise.withResolvers<void>() };
+    steps.mockImplementation(async (...args) => {
+      if (args[2] === turn.step) {
+        const { promise, resolve } = Promise.withResolvers<void>();
+        goes.set(turn.who, resolve);
+        turn.stopped.resolve();
+        await promise;
+      }
+      return ArchiverStore.prototype.catchUp.apply(store, args);
+    });
+    const unlessInterrupted = () => run().catch((error) => error instanceof Interrupted || Promise.reject(error));
+    for (const [who = '', step = ''] of turns.split(', ').map((one) => one.split(' '))) {
+      turn = { who, step, stopped: Promise.withResolvers<void>() };
+      if (who === 'long' && !runs.has(who)) await addSegment(3);
+      if (runs.has(who)) goes.get(who)?.();
+      else runs.set(who, unlessInterrupted());
+      await Promise.race([turn.stopped.promise, runs.get(who)]);
+      const [{ sealed, trimmed }, segments] = [await state(), await catalog()];
+      const end = segments.at(-1)?.last ?? NO_ID;
+      expect(msOf(trimmed)).toBeLessThanOrEqual(msOf(end));
+      expect([NO_ID, end]).toContain(sealed);
+    }
+    await run();
+    expect(await indexed()).toEqual([1, 2, 3]);
+  },
+);
+
+test('a segment that only an unfinished catch-up has indexed is missed by the next', async () => {
+  const { run, files, store, steps, state, addJournal, addSegment } = await behind();
+  await addJournal(0, 2);
+  const { name } = await addSegment(3);
+  steps.mockImplementation(async (...args) => {
+    if (args[2] === 'finish') throw new Error('killed');
+    return ArchiverStore.prototype.catchUp.apply(store, args);
+  });
+  await expect(run()).rejects.toThrow('killed');
+  steps.mockRestore();
+  await files.remove(name);
+  await expect(run()).rejects.toThrow('the archive lacks the items of partition 0 after 2-0 up to 3-0');
+  await run(true);
+  expect(await state()).toMatchObject({ round: NEXT_EPOCH, sealed: '3-0' });
+});
+
+test('no catch-up goes on with a catalog that another has begun to replace', async () => {
+  const { run, store, steps, state, addJournal } = await behind();
+  await addJournal(0, 2);
+  const before = await state();
+  const part = { after: NO_ID, last: '1-0', members: [], planEnd: '2-0' };
+  const write = (more = {}) =>
+    ArchiverStore.prototype.catchUp.call(store, before, NEXT_EPOCH, 'catalog', { ...part, ...more });
+  const [replaced, ticket] = [await write(), await write()];
+  await expect(write({ ticket: replaced })).rejects.toThrow('refused');
+  expect(await write({ ticket })).toBe(ticket);
+  steps.mockImplementation(async (...args) => {
+    if (args[2] === 'finish') await write();
+    return ArchiverStore.prototype.catchUp.apply(store, args);
+  });
+  await expect(run()).rejects.toBeInstanceOf(Interrupted);
+  steps.mockRestore();
+  await run();
+  expect(await state()).toMatchObject({ round: NEXT_EPOCH, sealed: '2-0' });
+});
+
 test('a catalog of more segments than one step takes gets all of them, and keeps no other', async () => {
   const { keys, files, addSegment, addJournal, run, catalog } = await behind();
   for (const n of [1, 1_000, 1_001, 1_002]) {

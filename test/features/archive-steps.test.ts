@@ -1,6 +1,6 @@
 // Redis refuses an archiver's step if the data has changed since the archiver read it.
 import { expect, test, vi } from 'vitest';
-import { NO_ID } from '../../src/items/log-id.ts';
+import { NO_ID, sortable } from '../../src/items/log-id.ts';
 import { readNewestParts } from '../../src/archive/journal-file.ts';
 import type { Context } from '../../src/archiver/context.ts';
 import { copyFromRedis, Overtaken } from '../../src/archiver/build-segment.ts';
@@ -108,7 +108,8 @@ test('a step is refused by a Redis that has become older since its state was rea
 
 test('catching up is refused after another archiver has finished it', async () => {
   const { archiverStore, look, state } = await sealed();
-  const late = archiverStore.catchUp(state, state.round, 'catalog', { after: '0-0', last: undefined, members: [] });
+  const call = { after: NO_ID, last: undefined, members: [], planEnd: NO_ID };
+  const late = archiverStore.catchUp(state, state.round, 'catalog', call);
   await expect(late).rejects.toThrow('refused');
   expect((await look()).untrimmed).toEqual(state.untrimmed);
 });
@@ -187,6 +188,7 @@ test.each([
   ['a later', '9000000000000-0', true],
 ])('if the archive has a content under %s id than Redis, only the later item stays', async (_, id, isLater) => {
   const { keyspace, archiverStore, state, ids } = await sealed();
+  await redis.zadd(archiveKeys(keyspace, 0).catalog, 0, sortable(id));
   const { hex, digest } = webhook(0).identity;
   const bucket = bucketOf(keyspace, hex);
   const call = { items: [[`${bucket}`, hex, id] as const], last: id };

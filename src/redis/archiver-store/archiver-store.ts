@@ -73,7 +73,13 @@ type Steps = {
 
 /** The arguments of catch-up.lua, subscriptions.lua and forget.lua. */
 type CatchUpSteps = {
-  catalog: { after: string; last: string | undefined; members: readonly string[] };
+  catalog: {
+    after: string;
+    last: string | undefined;
+    members: readonly string[];
+    planEnd: string;
+    ticket?: number | undefined;
+  };
   expire: { last: string };
   unindex: { items: readonly IndexEntry[] };
   erase: { items: readonly IndexEntry[] };

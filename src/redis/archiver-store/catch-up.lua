@@ -2,12 +2,18 @@
 -- archive. All can be repeated, and `finish` comes last.
 
 -- Replaces the segments that end after `call.after`, up to `call.last` if it is given. In one step, because each archiver that
--- catches up writes its own file for a range, and only one may count.
+-- catches up writes its own file for a range, and only one may count. A long catalog takes several steps: the first returns a
+-- ticket for the others, because parts of different plans can leave a hole.
 function catchUp.catalog(keys, call)
+  -- Another catch-up has found a later segment, and has already added its items.
+  if isAfter(markOf(keys, 'trimmed'), call.planEnd) then return REFUSED end
+  if call.ticket and call.ticket ~= countOf(keys, 'cataloguing') then return REFUSED end
+  local ticket = call.ticket or countOf(keys, 'catchingUp')
+  if call.last then setCount(keys, 'cataloguing', ticket) else redis.call('HDEL', keys.counts, 'cataloguing') end
   local first, last = '[' .. sortable(call.after) .. '~', call.last and '(' .. sortable(call.last) .. '~' or '+'
   for _, member in ipairs(redis.call('ZRANGEBYLEX', keys.catalog, first, last)) do redis.call('ZREM', keys.catalog, member) end
   for _, member in ipairs(call.members) do redis.call('ZADD', keys.catalog, 0, member) end
-  return 1
+  return ticket
 end
 
 -- Each item is bucket, digest and id.
@@ -50,6 +56,8 @@ end
 -- The items are those of the segment that ends at `call.last`. If Redis lacks one, the whole segment counts as trimmed,
 -- because a log cannot get an entry before its last one. Returns how many were added.
 function catchUp.index(keys, call)
+  -- Another catch-up has written a shorter catalog.
+  if not redis.call('ZRANGEBYLEX', keys.catalog, '[' .. sortable(call.last), '+', 'LIMIT', 0, 1)[1] then return REFUSED end
   local added, hasReplaced = 0, false
   for _, item in ipairs(withoutErased(keys, call.items)) do
     local index, digest, id = keys.index .. item[1], bytesOf(item[2]), item[3]
@@ -108,7 +116,8 @@ local function finishCounts(keys, counts)
 end
 
 function catchUp.finish(keys, call)
-  if not endRestoring(keys, call.stamps) then return REFUSED end
+  local isCatalogWhole = countOf(keys, 'cataloguing') == 0 and catalogEndsAt(keys, call.last)
+  if not isCatalogWhole or not endRestoring(keys, call.stamps) then return REFUSED end
   -- New ids must come after all that the archive has.
   if isAfter(call.last, tailOf(keys)) then
     redis.call('XADD', keys.items, call.last, 'c', '')

@@ -50,11 +50,13 @@ local function describe(keys, call, status)
   }
 end
 
--- Release 0.3.0 moves a partition to another master without its catalog.
-local function hasCatalog(keys)
+local function catalogEndsAt(keys, id)
   local newest = redis.call('ZRANGE', keys.catalog, -1, -1)[1] or sortable(NO_ID)
-  return newest:find(sortable(markOf(keys, 'sealed')), 1, true) == 1
+  return newest:find(sortable(id), 1, true) == 1
 end
+
+-- Release 0.3.0 moves a partition to another master without its catalog.
+local function hasCatalog(keys) return catalogEndsAt(keys, markOf(keys, 'sealed')) end
 
 -- `call.round` and `call.currentMs` are the last ones that the archive knows. `call.archive` is empty to look only.
 local function statusOf(keys, call)
