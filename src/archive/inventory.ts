@@ -18,6 +18,8 @@ export type Journaled = {
 
 export type JournalInventory = {
   readonly partitions: ReadonlyMap<number, Journaled>;
+  /** The names of all files. */
+  readonly listed: readonly string[];
   /** The names of the damaged files. */
   readonly unreadable: readonly string[];
   /** The names of the segments that a sweep may delete at any moment. */
@@ -29,7 +31,8 @@ export async function readJournal(files: FileStore): Promise<JournalInventory> {
   const partitions = new Map<number, { newest: JournalPart; last: string; ranges: JournalRange[] }>();
   const unreadable: string[] = [];
   const condemned = new Set<string>();
-  for (const file of await listOurs(files, JOURNAL)) {
+  const listed = await listOurs(files, JOURNAL);
+  for (const file of listed) {
     const about = await unlessLost(readAboutJournal(files, file));
     if (about === null) unreadable.push(file.name);
     for (const name of about?.condemned ?? []) condemned.add(name);
@@ -42,7 +45,7 @@ export async function readJournal(files: FileStore): Promise<JournalInventory> {
     }
   }
   for (const { ranges } of partitions.values()) ranges.sort((a, b) => compareIds(a.after, b.after));
-  return { partitions, unreadable, condemned };
+  return { partitions, listed: listed.map(({ name }) => name), unreadable, condemned };
 }
 
 /**

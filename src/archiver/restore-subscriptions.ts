@@ -2,8 +2,10 @@
 import { hash } from 'node:crypto';
 import type { JournalInventory } from '../archive/inventory.ts';
 import type { SavedKeys, SavedSubscriptions } from '../archive/journal-file.ts';
+import { JOURNAL, listOurs } from '../archive/names.ts';
 import { type LargeSubscriptions, readLargeSubscriptions } from '../archive/subscription-chains.ts';
 import { fieldsOf, rewound, unfinishedIn } from '../archive/subscription-entries.ts';
+import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { chunksOf, type Context } from './context.ts';
 
@@ -12,10 +14,15 @@ export type Stamps = Readonly<Record<string, string>>;
 
 export async function findLargeSubscriptions(
   { files, observer }: Context,
-  { partitions }: JournalInventory,
+  { partitions, listed }: JournalInventory,
 ): Promise<LargeSubscriptions> {
   const parts = [...partitions.values()].map(({ newest }) => newest);
   const large = await readLargeSubscriptions(files, parts);
+  if (large.values().some((found) => found === null)) {
+    const present = new Set((await listOurs(files, JOURNAL)).map(({ name }) => name));
+    // The checkpoint of that sweep has all entries.
+    if (listed.some((name) => !present.has(name))) throw new Interrupted('a sweep has deleted journal files');
+  }
   for (const [name, found] of large) {
     if (found !== null) continue;
     const consequence = 'it gets all items again from its oldest unfinished one on';

@@ -5,6 +5,8 @@ import { FileWriter, storeSegment } from '../../src/archive/file-writer.ts';
 import { msOf, NO_ID } from '../../src/items/log-id.ts';
 import { type JournalPart, storeJournal } from '../../src/archive/journal-file.ts';
 import { JOURNAL, listSegments, segmentFolder } from '../../src/archive/names.ts';
+import { readJournal } from '../../src/archive/inventory.ts';
+import { findLargeSubscriptions } from '../../src/archiver/restore-subscriptions.ts';
 import { catchUp } from '../../src/archiver/catch-up.ts';
 import { ArchiverStore, Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
 import { memberOf } from '../../src/redis/read-through/catalog.ts';
@@ -252,6 +254,15 @@ test('no catch-up goes on with a catalog that another has begun to replace', asy
   steps.mockRestore();
   await run();
   expect(await state()).toMatchObject({ round: NEXT_EPOCH, sealed: '2-0' });
+});
+
+test('a large subscription is not rewound because a sweep deletes its sections while the journal is read', async () => {
+  const { context, files, addJournal } = await behind();
+  await addJournal(0, 2, { chains: { billing: { id: 'swept', sections: 1 } } });
+  const journal = await readJournal(files);
+  expect(await findLargeSubscriptions(context, journal)).toEqual(new Map([['billing', null]]));
+  for (const name of journal.listed) await files.remove(name);
+  await expect(findLargeSubscriptions(context, journal)).rejects.toBeInstanceOf(Interrupted);
 });
 
 test('a catalog of more segments than one step takes gets all of them, and keeps no other', async () => {
