@@ -6,10 +6,18 @@ import type { Actor } from '../actor.ts';
 import { wallMs } from '../virtual-time.ts';
 
 type Frame = { readonly at: number; readonly length: number };
+type Part = {
+  readonly partition: number;
+  readonly round: number;
+  readonly after: string;
+  readonly last: string;
+  readonly currentMs?: number;
+  readonly chains?: object;
+};
 type Table = {
   readonly blocks: readonly Frame[];
   readonly about: {
-    readonly parts?: readonly { partition: number; after: string; last: string; currentMs?: number }[];
+    readonly parts?: readonly Part[];
   } | null;
 };
 
@@ -20,7 +28,7 @@ export type DiskFile = {
   /** Of a list of erased items. */
   readonly erasedIds?: ReadonlySet<string>;
   /** Of a journal file. */
-  readonly parts: NonNullable<NonNullable<Table['about']>['parts']>;
+  readonly parts: readonly Part[];
   readonly writer: string;
   readonly arrivedMs: number;
 };
@@ -52,6 +60,15 @@ export function spoiled(file: DiskFile, isCut: boolean): DiskFile {
 /** The same files, as if they had been written now. */
 export const copyOf = (disk: Disk): Disk =>
   new Map([...disk].map(([name, file]) => [name, { ...file, arrivedMs: wallMs() }]));
+
+/** The parts with the highest round of their partition that are older than another one, so they are from before a restore. */
+export function lateWinnersIn(disk: Disk): Part[] {
+  const all = [...disk.values()].flatMap(({ parts }) => parts);
+  return [...Map.groupBy(all, ({ partition }) => partition).values()].flatMap((parts) => {
+    const highest = parts.reduce((a, b) => (b.round > a.round ? b : a));
+    return parts.some(({ currentMs = 0 }) => currentMs > (highest.currentMs ?? Infinity)) ? [highest] : [];
+  });
+}
 
 /** Ids compare like these numbers. An item's id has its partition as a third part. */
 export function rankOf(id: string): bigint {

@@ -143,6 +143,11 @@ export class Ledger {
     }
   }
 
+  /** A catch-up takes this part from before a restore. A sweep may have deleted the sections of a large subscription. */
+  tookLatePart({ currentMs = 0, chains }: DiskFile['parts'][number]): void {
+    for (const item of this.items) item.isConfirmationFiled &&= chains === undefined && currentMs > item.confirmedMs;
+  }
+
   /** It has the state of the last journal file, or that of a snapshot. */
   subscriptionWentBack(): void {
     for (const item of this.items)

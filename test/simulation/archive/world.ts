@@ -11,7 +11,7 @@ import type { RedisServer, Snapshot } from '../redis-server.ts';
 import type { Detail, Story } from '../story.ts';
 import { wallMs } from '../virtual-time.ts';
 import { Deployment, PREFIX } from './deployment.ts';
-import { copyOf, type Disk, filesOf, spoiled } from './disk.ts';
+import { copyOf, type Disk, filesOf, lateWinnersIn, spoiled } from './disk.ts';
 import { Faults } from './faults.ts';
 import { Invariants } from './invariants.ts';
 import { LastCopies } from './last-copies.ts';
@@ -175,6 +175,7 @@ export class World {
     const file = kind === 'read:journal' ? disk.get(name) : undefined;
     if (file?.writer === actor.name && !actor.isDisturbed) ledger.filed(file);
     if (kind === 'step:subscription') {
+      for (const part of lateWinnersIn(disk)) ledger.tookLatePart(part);
       ledger.subscriptionWentBack();
       ledger.isLossKnown = true;
     }
