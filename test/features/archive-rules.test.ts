@@ -368,7 +368,8 @@ describe('rounds never repeat', () => {
     await save(1);
     await archiver.journal.write();
     const before = await state();
-    await store.catchUp(before, 1_000_000_000, 'catalog', { after: NO_ID, last: undefined, members: [] });
+    const emptied = { after: NO_ID, last: undefined, members: [], planEnd: NO_ID };
+    await store.catchUp(before, 1_000_000_000, 'catalog', emptied);
     await expect(archiver.sealer.sealAll(before)).rejects.toBeInstanceOf(Interrupted);
     expect(await catalog()).toEqual([]);
     expect(await archiver.reconciler.allStates()).toMatchObject([{ catchUps: 1, sealed: '1-0' }]);
