@@ -4,7 +4,7 @@ import { FileError, unlessLost } from '../files/errors.ts';
 import { openSegment } from '../archive/file-reader.ts';
 import { type Forgotten, forgottenAfter, furthest } from '../archive/forgotten.ts';
 import type { IdSet } from '../archive/id-set.ts';
-import { isAfter, latest, NO_ID } from '../items/log-id.ts';
+import { isAfter, isIn, latest, NO_ID } from '../items/log-id.ts';
 import { describeRange, type Journaled, readJournal } from '../archive/inventory.ts';
 import type { ItemKey } from '../archive/line.ts';
 import type { Segment } from '../archive/names.ts';
@@ -188,6 +188,9 @@ class PartitionCatchUp {
     const remembered = suspects?.filter(({ id }) => isAfter(id, forgotten.last)) ?? null;
     for await (const keys of keysOfSuspects(this.#context, state, remembered)) await this.#erase(keys);
     await restoreDigests(this.#context, state, this.#round, digests);
+    // Before the plan writes segments without these items: the next attempt would then see no loss.
+    const { lostButIndexed } = plan;
+    if (lostButIndexed.length > 0) await this.#unindex(({ id }) => lostButIndexed.some((range) => isIn(id, range)));
     const chain = await plan.complete(() => countUnlisted(this.#context, state, newest.counts.deleted, erased));
     this.last = chain.at(-1)?.last ?? NO_ID;
     const known = latest(state.sealed, forgotten.last);
@@ -239,9 +242,15 @@ class PartitionCatchUp {
     const { store } = this.#context;
     const { state, forgotten } = this.#found;
     await store.catchUp(state, this.#round, 'expire', { last: forgotten.last });
-    if (!isAfter(forgotten.last, state.unindexed)) return;
+    if (isAfter(forgotten.last, state.unindexed)) await this.#unindex(this.#isForgotten);
+  }
+
+  /** Reads the whole index. */
+  async #unindex(isGone: (key: ItemKey) => boolean): Promise<void> {
+    const { store } = this.#context;
+    const { state } = this.#found;
     for await (const keys of this.#reader.index()) {
-      for (const some of chunksOf(keys.filter(this.#isForgotten), KEYS_PER_STEP))
+      for (const some of chunksOf(keys.filter(isGone), KEYS_PER_STEP))
         await store.catchUp(state, this.#round, 'unindex', { items: some.map(this.#entryOf) });
     }
   }

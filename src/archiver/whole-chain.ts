@@ -135,6 +135,14 @@ export class ChainPlan {
     );
   }
 
+  /** The lost ranges that an unfinished catch-up may have indexed. A resend of their items must not count as a duplicate. */
+  get lostButIndexed(): IdRange[] {
+    const { trimmed } = this.#parts.state;
+    return this.lost
+      .map(({ after, last }) => ({ after: latest(after, this.#inRedis), last: earliest(last, trimmed) }))
+      .filter((range) => !isEmpty(range));
+  }
+
   /** What the first segments say about forgotten items. A copy of an archive can have them without their journal file. */
   async forgottenInFiles(): Promise<Forgotten> {
     const read = (segment: Segment) => unlessLost(openSegment(this.#context.files, segment, 'parts'));

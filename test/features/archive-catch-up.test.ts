@@ -220,20 +220,44 @@ test.each([
   },
 );
 
-test('a segment that only an unfinished catch-up has indexed is missed by the next', async () => {
-  const { run, files, store, steps, state, addJournal, addSegment } = await behind();
-  await addJournal(0, 2);
-  const { name } = await addSegment(3);
+/** A catch-up has indexed the items 1 to 3 and was killed. Then the segment with one of them was lost. */
+async function lostAfterIndexing(lost: number, journaled: number) {
+  const partition = await behind();
+  const { run, files, store, steps, addJournal, addSegment } = partition;
+  const segments = [await addSegment(1), await addSegment(2), await addSegment(3)];
+  const { counts } = await partition.state();
+  await addJournal(journaled, journaled, { counts: { ...counts, saved: journaled } });
   steps.mockImplementation(async (...args) => {
     if (args[2] === 'finish') throw new Error('killed');
     return ArchiverStore.prototype.catchUp.apply(store, args);
   });
   await expect(run()).rejects.toThrow('killed');
-  steps.mockRestore();
-  await files.remove(name);
-  await expect(run()).rejects.toThrow('the archive lacks the items of partition 0 after 2-0 up to 3-0');
+  steps.mockImplementation((...args) => ArchiverStore.prototype.catchUp.apply(store, args));
+  await files.remove(segments[lost - 1]!.name);
+  return partition;
+}
+
+test.each([
+  { lost: 3, journaled: 2, left: [1, 2], counts: { saved: 2, deleted: 0 } },
+  { lost: 2, journaled: 3, left: [1, 3], counts: { saved: 3, deleted: 1 } },
+])(
+  'item $lost, which only an unfinished catch-up has indexed, is reported as lost and leaves the index',
+  async ({ lost, journaled, left, counts }) => {
+    const { run, state, indexed } = await lostAfterIndexing(lost, journaled);
+    await expect(run()).rejects.toThrow(`lacks the items of partition 0 after ${lost - 1}-0 up to ${lost}-0`);
+    expect(await indexed()).toEqual([1, 2, 3]);
+    await run(true);
+    expect(await indexed()).toEqual(left);
+    expect(await state()).toMatchObject({ round: NEXT_EPOCH, sealed: '3-0', ...counts });
+  },
+);
+
+test('a lost item leaves the index before an empty segment hides its loss', async () => {
+  const { run, steps, indexed } = await lostAfterIndexing(2, 3);
+  steps.mockRejectedValueOnce(new Error('killed'));
+  await expect(run(true)).rejects.toThrow('killed');
   await run(true);
-  expect(await state()).toMatchObject({ round: NEXT_EPOCH, sealed: '3-0' });
+  expect(await indexed()).toEqual([1, 3]);
 });
 
 test('no catch-up goes on with a catalog that another has begun to replace', async () => {
@@ -277,6 +301,32 @@ test('a catalog of more segments than one step takes gets all of them, and keeps
   await addJournal(1_001, 1_001);
   await run();
   expect(await catalog()).toEqual(wanted);
+});
+
+test('two catch-ups with different long catalogs do not mix their steps', async () => {
+  const { files, store, steps, addSegment, addJournal, run, catalog } = await behind();
+  for (let n = 1; n <= 1_002; n++) await addSegment(n);
+  await addJournal(1_002, 1_002);
+  const [stopped, goesOn] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  let calls = 0;
+  // The first catch-up waits before its second step of the catalog, and the other is killed before its second.
+  steps.mockImplementation(async (...args) => {
+    const call = args[2] === 'catalog' ? ++calls : 0;
+    if (call === 2) stopped.resolve();
+    if (call === 2) await goesOn.promise;
+    if (call === 4) throw new Error('killed');
+    return ArchiverStore.prototype.catchUp.apply(store, args);
+  });
+  const first = run();
+  await stopped.promise;
+  const writer = new FileWriter();
+  for (const n of [1_000, 1_001]) writer.add(itemOf(n));
+  await storeSegment(files, writer, { partition: 0, after: '999-0', last: '1001-0', expired: NO_ID }, 1);
+  await expect(run()).rejects.toThrow('killed');
+  goesOn.resolve();
+  await expect(first).rejects.toThrow('refused');
+  await run();
+  expect((await catalog()).slice(998).map(shortName)).toEqual(['998-999 v0', '999-1001 v1', '1001-1002 v0']);
 });
 
 test.each([
