@@ -20,7 +20,7 @@ export async function findLargeSubscriptions(
   const large = await readLargeSubscriptions(files, parts);
   if (large.values().some((found) => found === null)) {
     const present = new Set((await listOurs(files, JOURNAL)).map(({ name }) => name));
-    // The checkpoint of that sweep has all entries.
+    // A sweep writes all entries into a checkpoint before it deletes files, so the next attempt finds them.
     if (listed.some((name) => !present.has(name))) throw new Interrupted('a sweep has deleted journal files');
   }
   for (const [name, found] of large) {

@@ -105,7 +105,7 @@ export class ChainPlan {
         !doomed.has(segment.name),
     );
     const chain = chainOf([...usable, ...known]);
-    // An unfinished catch-up can have trimmed more than is sealed.
+    // An unfinished catch-up has indexed items up to `trimmed`, so the plan must reach that far even if their file is lost.
     const last = latest(journaled.last, state.sealed, state.journaled, state.trimmed, chain.at(-1)?.last ?? NO_ID);
     const gaps = gapsIn({ after: NO_ID, last }, chain);
     const sources: JournalRange[] = [];

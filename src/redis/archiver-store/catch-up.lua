@@ -2,8 +2,8 @@
 -- archive. All can be repeated, and `finish` comes last.
 
 -- Replaces the segments that end after `call.after`, up to `call.last` if it is given. In one step, because each archiver that
--- catches up writes its own file for a range, and only one may count. A long catalog takes several steps: the first returns a
--- ticket for the others, because parts of different plans can leave a hole.
+-- catches up writes its own file for a range, and only one may count. A long catalog takes several steps. The first returns a
+-- ticket, which the others must pass. It is void once another catch-up begins its catalog: a mix of two plans can have a hole.
 function catchUp.catalog(keys, call)
   -- Another catch-up has found a later segment, and has already added its items.
   if isAfter(markOf(keys, 'trimmed'), call.planEnd) then return REFUSED end
@@ -116,6 +116,7 @@ local function finishCounts(keys, counts)
 end
 
 function catchUp.finish(keys, call)
+  -- Another catch-up can be replacing the catalog, or have written one with another end.
   local isCatalogWhole = countOf(keys, 'cataloguing') == 0 and catalogEndsAt(keys, call.last)
   if not isCatalogWhole or not endRestoring(keys, call.stamps) then return REFUSED end
   -- New ids must come after all that the archive has.

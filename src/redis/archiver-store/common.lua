@@ -17,7 +17,7 @@
 --   round        grows with each step. Journal files have it, too, which reveals a Redis that is older than the archive
 --   currentMs    when an archiver last found it current. It reveals an older Redis whose round is higher, see data/epochs.ts
 --   catchingUp   set from the first step of a catch-up until its last
---   cataloguing  during a catch-up: the ticket of a catalog that is half written
+--   cataloguing  the ticket of the catch-up that is writing its catalog in several steps. Each new catalog resets it
 --   catchUps     how often Redis has caught up with the archive
 --   checkpoints  how many checkpoints have begun. Their sweeps delete the journal files that came before
 --   restoring NAME  during a catch-up: the stamp of a subscription that is restored in several steps
