@@ -7,6 +7,7 @@
 #   they name this node, it has data     start as master, unless a replica was connected until this node stopped. Then
 #                                        wait until Sentinel promotes that replica, because our disk may lack the last
 #                                        items.
+#   the same, but a promotion has begun  wait until they name the new master
 #   the same, but they lost their files  wait for an operator: see "start-as-master" below
 #   they name this node, it is empty     start as master only if all known replicas respond and are empty, too (a new
 #                                        set). Otherwise wait until another node is promoted.
@@ -70,6 +71,22 @@ help_to_take_over() {
     say "$1 does not allow REPLICAOF; if no Sentinel promotes it, restart it to update its permissions"
 }
 
+# Whether a Sentinel has chosen a replica to promote. It drops the flag when the failover ends or is given up.
+is_promoting() {
+  {
+    for sentinel in $sentinels; do ask "$sentinel" sentinel replicas "$name" & done
+    wait
+  } | grep -qE '^[a-z_,]*slave,[a-z_,]*promoted'
+}
+
+# A promoted replica no longer counts as fresher, up to a second before any Sentinel names it. So ask again after `compare`, and
+# in this order. A second master would miss writes, and Sentinel could promote it, because it reads no priority of a master.
+is_being_replaced() {
+  is_promoting && return
+  views=$(views)
+  [ "$(named_master)" != "$me" ] || [ "$(later_master "$me")" != "$later" ]
+}
+
 mkdir -p "$dir"
 later_waits=0 fresher_since='' silent_since=''
 if [ "${REPLICA_PRIORITY:-0}" = 0 ]; then by_keeper=yes; fi
@@ -109,6 +126,8 @@ the node with the newest data. If it is not this one, start the Sentinels from s
 the file start-as-master in its directory, here $dir"
   elif silent=$(first_of silent) && [ -n "$silent" ] && ! has_passed "$SILENT_SECONDS" "${silent_since:=$(date +%s)}"; then
     wait_because "this node was master, and $silent may have newer data, but does not answer"
+  elif is_being_replaced; then
+    wait_because "this node was master, and the Sentinels may be replacing it"
   else
     starts_as=master
     break

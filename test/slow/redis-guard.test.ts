@@ -101,6 +101,23 @@ describe('of a Sentinel set, when', () => {
     await expectAt(set.nodes, 'newer');
   });
 
+  test('the master returns at once, and only one replica can be promoted', async () => {
+    await set.settled();
+    await Promise.all(set.keepers.map((keeper) => keeper.stop()));
+    const [successor, barred] = set.nodes.filter((node) => node !== master) as [RedisNode, RedisNode];
+    await askRedis(barred, ['CONFIG', 'SET', 'replica-priority', '0']);
+    await master.kill();
+    await master.start();
+    // As a second master, it would miss writes, and Sentinel could promote it all the same.
+    const starts = () =>
+      readFileSync(master.logPath, 'utf8')
+        .match(/starts as .*/g)
+        ?.slice(1);
+    await expect.poll(starts).toHaveLength(1);
+    expect(starts()).toEqual([`starts as replica of ${successor.address}`]);
+    await expectAt(set.nodes, 'yes');
+  });
+
   test('all Sentinels lost their state, and a node with old data starts first', async () => {
     const newest = await failover();
     await killAll([...set.nodes, ...set.sentinelNodes]);
