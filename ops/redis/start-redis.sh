@@ -79,8 +79,8 @@ is_promoting() {
   } | grep -qE '^[a-z_,]*slave,[a-z_,]*promoted'
 }
 
-# A promoted replica no longer counts as fresher, up to a second before any Sentinel names it. So ask again after `compare`, and
-# in this order. A second master would miss writes, and Sentinel could promote it, because it reads no priority of a master.
+# `compare` ignores a replica that was just promoted, and the Sentinels name it up to a second later. So ask them again: first for
+# a running promotion, then for a finished one. A second master would miss writes, and no priority keeps Sentinel from choosing it.
 is_being_replaced() {
   is_promoting && return
   views=$(views)

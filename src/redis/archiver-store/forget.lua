@@ -37,8 +37,8 @@ function catchUp.expire(keys, call)
   return removeUpTo(keys, call.last)
 end
 
--- Removes items as if they had never been saved: those forgotten after a backup, which `restoreForgotten` counts again, and lost
--- ones that only an unfinished catch-up had added. Each is bucket, digest and id.
+-- Removes items that were forgotten after a backup; `restoreForgotten` counts them again. Also removes lost items that an
+-- unfinished catch-up had added. Each item is bucket, digest and id.
 function catchUp.unindex(keys, call)
   local forgotten, uncounted = markOf(keys, 'forgotten'), 0
   for _, item in ipairs(call.items) do
