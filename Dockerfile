@@ -74,7 +74,7 @@ RUN apt-get update \
   && rm -rf /var/lib/apt/lists/* \
   && install -d -o node -g node /data \
   && ln -s /app/items /usr/local/bin/items
-LABEL org.opencontainers.image.version=1.3.0
+LABEL org.opencontainers.image.version=1.3.1
 ENV NODE_ENV=production
 WORKDIR /app
 COPY --from=dependencies /app/node_modules ./node_modules
@@ -93,7 +93,7 @@ CMD ["install"]
 
 # The default target.
 FROM node:${NODE_VERSION}-slim
-LABEL org.opencontainers.image.version=1.3.0
+LABEL org.opencontainers.image.version=1.3.1
 # By this, "./items" knows an image that has its steps.
 LABEL item-integration.command=items
 ENV NODE_ENV=production
