@@ -28,6 +28,40 @@ test('a node starts even if every Sentinel takes two seconds to answer', () => {
   expect(stdout).toContain('start-redis: 10.0.0.1:6379 starts as replica of 10.0.0.2:6379\n');
 });
 
+// A replica that was just promoted, and three Sentinels. Each names the masters of its file, one for each question.
+const PROMOTION = `host=$5; shift 7
+  case "$*" in
+    'info replication') echo role:master ;;
+    dbsize) echo 1 ;;
+    'sentinel replicas items') printf 'flags\\n%s\\n' "$FLAGS" ;;
+    *) echo >>"$DIR/$host.asked"
+      case $(head -n $(($(wc -l <"$DIR/$host.asked"))) "$DIR/$host" | tail -n 1) in
+        old) printf '%s\\n' "$host" 10.0.0.1 6379 name items config-epoch 1 name replica ip 10.0.0.2 port 6379 ;;
+        new) printf '%s\\n' "$host" 10.0.0.2 6379 name items config-epoch 2 name replica ip 10.0.0.1 port 6379 ;;
+      esac ;;
+  esac`;
+const REPLICA = 'replica of 10.0.0.2:6379';
+
+// With real Sentinels, these moments last under a second: see redis-guard.
+test.each([
+  [REPLICA, 'a promotion is running', 'slave,promoted', ['old old new', 'old old new', 'old old new']],
+  [REPLICA, 'only one Sentinel names its successor yet', 'slave', ['old new', 'old old new', 'old old new']],
+  [REPLICA, 'the Sentinels are silent before they name its successor', 'slave', ['old', 'old - new', 'old - new']],
+  ['master', 'no Sentinel replaces it', 'slave', ['old', 'old', 'old']],
+])('a former master starts as %s if %s', (role, _when, FLAGS, answers) => {
+  const files = Object.fromEntries(answers.map((names, i) => [`10.0.0.${i + 1}`, names.replaceAll(' ', '\n')]));
+  const { stdout, stderr } = start(
+    'start-redis.sh',
+    '',
+    // No time limit, so that a busy machine makes no Sentinel silent.
+    { 'redis-cli': PROMOTION, timeout: 'shift 3; exec "$@"' },
+    { ...SENTINELS, FLAGS },
+    { ...files, 'data/appendonlydir/1.aof': 'x'.repeat(1_000) },
+  );
+  expect(stderr).toBe('');
+  expect(stdout).toContain(`start-redis: 10.0.0.1:6379 starts as ${role}\n`);
+});
+
 test('a node stops when the disk rejects its data', () => {
   const { stdout, signal } = start(
     'start-redis.sh',
