@@ -28,38 +28,38 @@ test('a node starts even if every Sentinel takes two seconds to answer', () => {
   expect(stdout).toContain('start-redis: 10.0.0.1:6379 starts as replica of 10.0.0.2:6379\n');
 });
 
-// A replica that was just promoted, and three Sentinels. Each names the masters of its file, one for each question.
-const PROMOTION = `host=$5; shift 7
-  case "$*" in
-    'info replication') echo role:master ;;
-    dbsize) echo 1 ;;
-    'sentinel replicas items') printf 'flags\\n%s\\n' "$FLAGS" ;;
-    *) echo >>"$DIR/$host.asked"
-      case $(head -n $(($(wc -l <"$DIR/$host.asked"))) "$DIR/$host" | tail -n 1) in
-        old) printf '%s\\n' "$host" 10.0.0.1 6379 name items config-epoch 1 name replica ip 10.0.0.2 port 6379 ;;
-        new) printf '%s\\n' "$host" 10.0.0.2 6379 name items config-epoch 2 name replica ip 10.0.0.1 port 6379 ;;
-      esac ;;
+// A redis-cli for a replica that was just promoted, and for three Sentinels. Each query moves a Sentinel to the next state in
+// its file, until the last one. It names the "old" master, also while "promoting", or the "new" one, or is "silent".
+const CLI_IN_FAILOVER = `host=$5; shift 7 # --raw --user ROLE -h HOST -p PORT
+  case "$*" in 'info replication') echo role:master; exit ;; dbsize) echo 1; exit ;; esac
+  echo >>"$DIR/$host.queries"
+  state=$(head -n $(($(wc -l <"$DIR/$host.queries"))) "$DIR/$host" | tail -n 1)
+  case "$state:$*" in
+    'promoting:sentinel replicas items') printf '%s\\n' flags slave,promoted ;;
+    old: | promoting:) printf '%s\\n' "$host" 10.0.0.1 6379 name items config-epoch 1 name replica ip 10.0.0.2 port 6379 ;;
+    new:) printf '%s\\n' "$host" 10.0.0.2 6379 name items config-epoch 2 name replica ip 10.0.0.1 port 6379 ;;
   esac`;
-const REPLICA = 'replica of 10.0.0.2:6379';
 
-// With real Sentinels, these moments last under a second: see redis-guard.
+/** Returns the log. Each Sentinel is asked for the master, then for a running promotion, then for the master again. */
+function startFormerMaster(statesBySentinel: string[]) {
+  const files = statesBySentinel.map((states, i) => [`10.0.0.${i + 1}`, states.replaceAll(' ', '\n')]);
+  // No time limit, so that a busy machine makes no Sentinel silent.
+  const programs = { 'redis-cli': CLI_IN_FAILOVER, timeout: 'shift 3; exec "$@"' };
+  const data = { 'data/appendonlydir/1.aof': 'x'.repeat(1_000) };
+  return start('start-redis.sh', '', programs, SENTINELS, { ...data, ...Object.fromEntries(files) }).stdout;
+}
+
+// test/slow/redis-guard.test.ts has this race with real Sentinels, where timing decides which of these cases occurs.
 test.each([
-  [REPLICA, 'a promotion is running', 'slave,promoted', ['old old new', 'old old new', 'old old new']],
-  [REPLICA, 'only one Sentinel names its successor yet', 'slave', ['old new', 'old old new', 'old old new']],
-  [REPLICA, 'the Sentinels are silent before they name its successor', 'slave', ['old', 'old - new', 'old - new']],
-  ['master', 'no Sentinel replaces it', 'slave', ['old', 'old', 'old']],
-])('a former master starts as %s if %s', (role, _when, FLAGS, answers) => {
-  const files = Object.fromEntries(answers.map((names, i) => [`10.0.0.${i + 1}`, names.replaceAll(' ', '\n')]));
-  const { stdout, stderr } = start(
-    'start-redis.sh',
-    '',
-    // No time limit, so that a busy machine makes no Sentinel silent.
-    { 'redis-cli': PROMOTION, timeout: 'shift 3; exec "$@"' },
-    { ...SENTINELS, FLAGS },
-    { ...files, 'data/appendonlydir/1.aof': 'x'.repeat(1_000) },
-  );
-  expect(stderr).toBe('');
-  expect(stdout).toContain(`start-redis: 10.0.0.1:6379 starts as ${role}\n`);
+  ['a Sentinel is promoting its replica', ['old promoting new', 'old old new', 'old old new']],
+  ['only one Sentinel names its successor yet', ['old old new', 'old old old new', 'old old old new']],
+  ['most Sentinels fall silent', ['old', 'old old silent new', 'old old silent new']],
+])('a former master waits if %s, and starts as a replica', (_when, states) => {
+  expect(startFormerMaster(states)).toMatch(/may be replacing it\n.* starts as replica of 10.0.0.2:6379\n$/);
+});
+
+test('a former master starts at once if the Sentinels have given up the promotion', () => {
+  expect(startFormerMaster(['old', 'old', 'old'])).toBe('start-redis: 10.0.0.1:6379 starts as master\n');
 });
 
 test('a node stops when the disk rejects its data', () => {
