@@ -44,7 +44,7 @@ const CLI_IN_FAILOVER = `host=$5; shift 7 # --raw --user ROLE -h HOST -p PORT
 function startFormerMaster(statesBySentinel: string[]) {
   const files = statesBySentinel.map((states, i) => [`10.0.0.${i + 1}`, states.replaceAll(' ', '\n')]);
   // No time limit, so that a busy machine makes no Sentinel silent.
-  const programs = { 'redis-cli': CLI_IN_FAILOVER, timeout: 'shift 3; exec "$@"' };
+  const programs = { 'redis-cli': CLI_IN_FAILOVER, timeout: 'shift 3; exec "$@"', sleep: ':' };
   const data = { 'data/appendonlydir/1.aof': 'x'.repeat(1_000) };
   return start('start-redis.sh', '', programs, SENTINELS, { ...data, ...Object.fromEntries(files) }).stdout;
 }
@@ -60,6 +60,10 @@ test.each([
 
 test('a former master starts at once if the Sentinels have given up the promotion', () => {
   expect(startFormerMaster(['old', 'old', 'old'])).toBe('start-redis: 10.0.0.1:6379 starts as master\n');
+});
+
+test('a former master starts in the end if the majority never learns of the successor that one Sentinel names', () => {
+  expect(startFormerMaster(['old', 'old', 'new'])).toMatch(/a Sentinel names 10.0.0.2:6379.*\n.* starts as master\n$/);
 });
 
 test('a node stops when the disk rejects its data', () => {
