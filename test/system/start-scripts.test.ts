@@ -43,7 +43,7 @@ const CLI_IN_FAILOVER = `host=$5; shift 7 # --raw --user ROLE -h HOST -p PORT
 /** Returns the log. Each Sentinel is asked for the master, then for a running promotion, then for the master again. */
 function startFormerMaster(statesBySentinel: string[]) {
   const files = statesBySentinel.map((states, i) => [`10.0.0.${i + 1}`, states.replaceAll(' ', '\n')]);
-  // No time limit, so that a busy machine makes no Sentinel silent.
+  // No time limit, so that a busy machine makes no Sentinel silent. No pauses, because queries move the states on.
   const programs = { 'redis-cli': CLI_IN_FAILOVER, timeout: 'shift 3; exec "$@"', sleep: ':' };
   const data = { 'data/appendonlydir/1.aof': 'x'.repeat(1_000) };
   return start('start-redis.sh', '', programs, SENTINELS, { ...data, ...Object.fromEntries(files) }).stdout;
