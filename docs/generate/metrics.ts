@@ -65,6 +65,5 @@ export function metricsPage(): string {
     'Each process also has the usual `process_*` and `nodejs_*` metrics of [prom-client](https://github.com/siimon/prom-client#default-metrics), such as `process_resident_memory_bytes` and `nodejs_eventloop_lag_p99_seconds`. In the small deployment, one process has three jobs, so these appear three times.',
     'The delay of the event loop is sampled every 250 ms, from the first scrape on. So a stall can show up to 250 ms too short, and a shorter one can be missed. Its gauges cover the time since the last scrape, and `nodejs_eventloop_lag_max_seconds` at least the last minute.',
     'A series of `http_request_duration_seconds` appears with its first request, and `rate()` misses the requests before its first scrape. So the series that our alerts and [dashboard queries](../monitoring.md#queries-for-a-dashboard) read start at 0: successful single posts and webhooks, the 500 of each route, and the 503 and 507 of items and webhooks. Except for posts, batches and webhooks, those of errors start with only the bucket `+Inf`. So a quantile that includes them takes their first requests for very slow ones.',
-    'The counters `keeper_looks_total`, `api_key_reload_failures_total` and `content_lock_release_failures_total` exist only for the dashboards of earlier releases.',
   );
 }

@@ -41,8 +41,6 @@ export type OpsDeps = {
   readonly logger: Logger;
   readonly metrics: CommonMetrics;
   readonly readiness: Readiness;
-  /** Whether /metrics also has the label values of 0.1.0. */
-  readonly hasLegacyLabels?: boolean;
   readonly isTrustedProxy: (address: string | undefined) => boolean;
 };
 

@@ -144,7 +144,6 @@ function appDepsOf(
     history: site?.history,
     maxContentBytes: config.MAX_CONTENT_BYTES,
     maxContentLevels: config.MAX_CONTENT_LEVELS,
-    hasLegacyLabels: config.FORMER_METRICS === 'on',
     servesMetrics: config.METRICS_PORT === undefined,
     corsOrigins: config.CORS_ORIGINS ?? null,
     allowedHosts: allowedHostsOf(config),

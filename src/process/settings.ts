@@ -228,10 +228,6 @@ export const settingsSchema = z.object({
   MAX_FEED_CONSUMERS: integerOr(100, 0, 10_000).describe(
     'Maximum number of open feeds at one instance. One client can use all of them, but up to a quarter of its feeds are closed when other clients connect.',
   ),
-  FORMER_METRICS: z
-    .enum(['on'])
-    .optional()
-    .describe('`on` adds series with the label values of 0.1.0. Sums must then exclude them with `former=""`.'),
   AUDIT_LOG: nonEmpty.optional().describe('File of the audit log: a line for each save, erasure and rejected API key.'),
   RATE_LIMIT_PER_SECOND: integer(1, 1_000_000)
     .optional()

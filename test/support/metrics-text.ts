@@ -20,16 +20,10 @@ export async function scrape(url: string): Promise<Map<string, number>> {
 export const sampleOf = async (url: string, series: string): Promise<number> =>
   (await scrape(url)).get(series) ?? Number.NaN;
 
-/**
- * The sum of all series of a metric whose labels contain all these texts; NaN if there is none. Leaves out the copies for
- * earlier releases.
- */
+/** The sum of all series of a metric whose labels contain all these texts; NaN if there is none. */
 export function sumOf(series: ReadonlyMap<string, number>, name: string, ...labels: readonly string[]): number {
   const found = [...series].filter(
-    ([key]) =>
-      (key === name || key.startsWith(`${name}{`)) &&
-      !key.includes('former="true"') &&
-      labels.every((label) => key.includes(label)),
+    ([key]) => (key === name || key.startsWith(`${name}{`)) && labels.every((label) => key.includes(label)),
   );
   return found.length === 0 ? Number.NaN : found.reduce((sum, [, value]) => sum + value, 0);
 }

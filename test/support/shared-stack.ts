@@ -32,9 +32,7 @@ export async function startSharedStack(dir: string, isCluster = false) {
     dir,
     instances: 2,
     downAfterMs: 60_000,
-    // FORMER_METRICS, because a test looks for the series of all releases.
     env: {
-      FORMER_METRICS: 'on',
       CORS_ORIGINS: ORIGIN,
       SOURCES_FILE: sources,
       SUBSCRIPTIONS_FILE: subscriptions,

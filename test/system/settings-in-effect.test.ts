@@ -95,7 +95,7 @@ test('the metrics know of certificates and of REDIS_URL, and a pattern among the
   const series = await scrape(url);
   expect(series.get('certificate_expiry_timestamp_seconds{certificate="nginx.crt"}')).toBeGreaterThan(0);
   expect(series.get('redis_url_in_use')).toBe(1);
-  expect([...series.keys()].filter((name) => /former=|redis_shard_has_master/.test(name))).toEqual([]);
+  expect([...series.keys()].filter((name) => name.includes('redis_shard_has_master'))).toEqual([]);
   expect(service.stdout).toContain('CORS_ORIGINS has a pattern');
 });
 

@@ -1,7 +1,6 @@
 // Health checks and metrics.
 import type { FastifyInstance } from 'fastify';
 import type { Scope } from '../../access/key-file.ts';
-import { withLegacyLabels, withLegacyNames } from '../../observability/legacy-metrics.ts';
 import type { ReadinessReport } from '../../observability/readiness.ts';
 import { isOperator, rejectInSpace } from '../access/authentication.ts';
 import { checkHost } from '../access/known-hosts.ts';
@@ -48,18 +47,17 @@ export function metricsRoute(
     allowedHosts = [],
     keys,
     servesMetrics,
-    hasLegacyLabels,
   }: OpsDeps & Partial<Pick<AppDeps, 'allowedHosts' | 'keys' | 'servesMetrics'>>,
 ): void {
   installChecks(app, [checkHost(allowedHosts)]);
   const scope = (): Scope | null => (keys?.hasSpaces?.() === true ? 'items:read' : null);
   app.get('/metrics', { config: { isProbe: true, scope } }, async (request, reply) => {
     rejectInSpace(request);
-    const all = withLegacyNames(await registry.metrics());
+    const all = await registry.metrics();
     // On the port for clients, strangers must not learn who has an API key.
     const caller = request.caller ?? keys?.callerOf(request.headers.authorization) ?? null;
     const hidesClients = servesMetrics === true && keys?.areRequired() === true && !(caller && isOperator({ caller }));
     const text = hidesClients ? all.replaceAll(/^client_saves_total\{.*\n/gm, '') : all;
-    return sendMetrics(reply, hasLegacyLabels === true ? withLegacyLabels(text) : text);
+    return sendMetrics(reply, text);
   });
 }

@@ -101,7 +101,7 @@ function namesIn(text: string): string[] {
 }
 
 /** Labels with a value for each machine or request. */
-const VARIABLE_LABELS = /^(former|method|name|node|status_code|version)=/;
+const VARIABLE_LABELS = /^(method|name|node|status_code|version)=/;
 
 /** The series in the text of /metrics. Of those of Node itself and of the files of a page, only the names. */
 export const seriesIn = (text: string): string[] =>

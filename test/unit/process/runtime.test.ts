@@ -336,18 +336,17 @@ test('the store reads from the archive of the settings', async () => {
   expect(openStore.mock.calls[0]?.[0].archive?.place).toBe(ARCHIVE_URL);
 });
 
-test('the metrics have the last backup, the shards of a cluster, and on request the former labels', async () => {
+test('the metrics have the last backup and the shards of a cluster', async () => {
   const store = memoryStore();
   const voters = { kind: 'Masters', answering: 0, all: 1 } as const;
   const shard: SetReport = { name: 'a', master: null, isFailingOver: false, voters, nodes: [], failover: null };
   store.reports = { ...store.reports, sets: () => [shard] };
-  const { series } = await ready({ REDIS_SENTINELS: '', REDIS_CLUSTER: 'node.test:1', FORMER_METRICS: 'on' }, store);
+  const { series } = await ready({ REDIS_SENTINELS: '', REDIS_CLUSTER: 'node.test:1' }, store);
   expect(await series()).toMatchObject({
     backup_timestamp_seconds: 1_234,
     redis_url_in_use: 0,
     small_deployment: 0,
     'redis_shard_has_master{shard="a"}': 0,
-    'redis_connection_up{connection="lock",former="true"}': 0,
   });
 });
 

@@ -141,13 +141,6 @@ test('with a port for operators, clients find no metrics, and operators no items
   problemOf(await ops.save('hello'), 404, 'not-found');
 });
 
-test('/metrics has the label values of the first release only on request', async () => {
-  await using asked = await createTestApp({ hasLegacyLabels: true });
-
-  expect((await asked.get('/metrics')).body).toContain('former="true"');
-  expect((await service.get('/metrics')).body).not.toContain('former="true"');
-});
-
 test('the status is a 503 while the instance shuts down, so that its client asks another one', async () => {
   problemOf(await service.get('/v1/status'), 503, 'draining');
 });
