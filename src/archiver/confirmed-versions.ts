@@ -19,7 +19,6 @@ export class VersionJournal {
   readonly #context: Context;
   /** For each subscription, the score up to which this process has written its versions. So it begins with all of them. */
   #written: ReadonlyMap<string, number> = new Map();
-  #hasWarned = false;
 
   constructor(context: Context) {
     this.#context = context;
@@ -43,8 +42,7 @@ export class VersionJournal {
       let after = written > last ? 0 : written;
       while (after < last && !(isCutShort ||= count >= limits.versionsPerFile)) {
         const versions = await store.versionsAfter(state, subscription, after);
-        if (versions === null) this.#warnOfRights();
-        if (versions === null || versions.length === 0) break;
+        if (versions.length === 0) break;
         const page = addVersionPage(writer, { subscription, after }, versions);
         pages.push(page);
         [after, count] = [page.last, count + versions.length];
@@ -52,15 +50,6 @@ export class VersionJournal {
       reached.set(subscription, after);
     }
     return { pages, isCutShort, stored: () => void (this.#written = reached) };
-  }
-
-  #warnOfRights(): void {
-    if (this.#hasWarned) return;
-    this.#hasWarned = true;
-    this.#context.observer.noticed(
-      'warn',
-      'the versions of subscriptions with "outdated" are not archived, because the Redis user may not read them: restart all Redis nodes with the users.acl of this version',
-    );
   }
 }
 

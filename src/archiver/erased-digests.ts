@@ -43,17 +43,13 @@ export async function readAllDigests({ files, observer }: Context): Promise<Read
 
 /** `round` is that of the catch-up. */
 export async function restoreDigests(
-  { store, observer }: Context,
+  { store }: Context,
   state: PartitionState,
   round: number,
   digests: readonly ErasedDigest[],
 ): Promise<void> {
   for (const some of chunksOf(digests, NOTES_PER_STEP)) {
     const notes = some.map(({ digest, note, untilMs }) => [digest, note, String(untilMs)] as const);
-    if ((await store.catchUp(state, round, 'erasedNotes', { notes })) === 1) continue;
-    return observer.noticed(
-      'warn',
-      `held copies of erased webhooks can return in partition ${state.partition}, because the Redis user may not restore their digests: Redis needs the users.acl of this version`,
-    );
+    await store.catchUp(state, round, 'erasedNotes', { notes });
   }
 }

@@ -77,7 +77,6 @@ function wasReset(before: Glance, after: Glance | undefined): boolean {
 export class SubscriptionJournal {
   readonly #context: Context;
   #written: ReadonlyMap<string, Written> = new Map();
-  #hasWarned = false;
 
   constructor(context: Context) {
     this.#context = context;
@@ -138,10 +137,7 @@ export class SubscriptionJournal {
     first: readonly Part[],
   ): Promise<[PartitionState, SavedKeys][]> {
     for (let [parts, tries] = [first, 0]; tries < MAX_TRIES; tries++) {
-      if (parts.every(({ glance }) => glance.isWhole)) {
-        if (parts.some(({ glance }) => glance.lacksRights)) this.#warnOfRights();
-        return parts.map(({ state, glance }) => [state, glance.keys]);
-      }
+      if (parts.every(({ glance }) => glance.isWhole)) return parts.map(({ state, glance }) => [state, glance.keys]);
       const written = await this.#scan(draft, known, name, parts);
       if (written.some((one, i) => one !== known.get(keyOf(name, (parts[i] as Part).state)))) {
         // As a step, it also proves that no failover or catch-up takes back what was read.
@@ -202,15 +198,6 @@ export class SubscriptionJournal {
     const [chain, bytes] = addChanges(draft.writer, before?.chain ?? { id: randomUUID(), sections: 0 }, changes);
     draft.bytes += bytes;
     return { chain, entries: packed };
-  }
-
-  #warnOfRights(): void {
-    if (this.#hasWarned) return;
-    this.#hasWarned = true;
-    this.#context.observer.noticed(
-      'warn',
-      'subscriptions are read in one step, which stops Redis if many items wait or are parked, because the Redis user may not scan them: restart all Redis nodes with the users.acl of this version',
-    );
   }
 }
 

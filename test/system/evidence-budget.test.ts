@@ -236,12 +236,4 @@ describe('in a small Redis', async () => {
     expect(await client.subscription('billing').resend(id)).toEqual([{ id, outcome: 'resent' }]);
     expect(await client.delete(id)).toBe(true);
   });
-
-  test('the users.acl of 0.3.0 is enough', async () => {
-    await redis.call('ACL', 'SETUSER', 'default', 'allkeys', '-pexpireat');
-    await redis.call('ACL', 'LOG', 'RESET');
-    const [id = ''] = await handled(1, 'park', 'with the old file');
-    await timelineWhen(id, (one) => JSON.stringify(one).includes('with the old file'));
-    expect(await redis.call('ACL', 'LOG')).toEqual([]);
-  });
 });

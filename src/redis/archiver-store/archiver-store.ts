@@ -186,11 +186,10 @@ export class ArchiverStore {
     return (await this.#runFor(state, step, { ...args, round: state.round })) === 1;
   }
 
-  /** The next confirmed versions of a subscription by their scores. Null if the Redis user may not read them. */
-  async versionsAfter(state: PartitionState, name: string, after: number): Promise<SavedVersion[] | null> {
+  /** The next confirmed versions of a subscription by their scores. */
+  async versionsAfter(state: PartitionState, name: string, after: number): Promise<SavedVersion[]> {
     const args = { name, after: String(after), round: state.round };
-    const reply = (await this.#runFor(state, 'versionsAfter', args)) as SavedVersion[] | 0;
-    return reply === 0 ? null : reply;
+    return (await this.#runFor(state, 'versionsAfter', args)) as SavedVersion[];
   }
 
   /** These subscriptions at one moment, for each of the states. Their partitions must be on one master. */

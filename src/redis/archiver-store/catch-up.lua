@@ -31,9 +31,8 @@ function catchUp.erase(keys, call)
   return 1
 end
 
--- Each is digest, note and the time when it expires. Returns 0 with the users.acl of release 0.5.0.
+-- Each is digest, note and the time when it expires.
 function catchUp.erasedNotes(keys, call)
-  if not may('SET', keys.erasedNotes, 'any') then return 0 end
   for _, one in ipairs(call.notes) do redis.call('SET', keys.erasedNotes .. one[1], one[2], 'PXAT', one[3]) end
   return 1
 end

@@ -80,12 +80,6 @@ local function removeUpTo(keys, id)
   return redis.call('XTRIM', keys.items, 'MINID', kept[1])
 end
 
--- A server without this function cannot tell.
-local function may(...)
-  local isKnown, isAllowed = pcall(redis.acl_check_cmd, ...)
-  return not isKnown or isAllowed
-end
-
 -- The hash and the sorted set of deliver/versions.lua.
 local function versionKeysOf(keys, name)
   return keys.subscriptions .. name .. ':versions', keys.subscriptions .. name .. ':confirmed'

@@ -51,8 +51,6 @@ export type Glance = {
   readonly isWhole: boolean;
   /** The number of entries in each key. */
   readonly sizes: Readonly<Record<string, number>>;
-  /** Whether the Redis user may not read it in steps. Then it is whole, however large. */
-  readonly lacksRights: boolean;
 };
 /** By name. Null if there were too many subscriptions for one step. */
 export type Glances = ReadonlyMap<string, Glance | null>;
@@ -66,7 +64,6 @@ export const partLimitsOf = (entriesPerStep: number, partitions: number) => ({
 export type GlanceReply = [
   name: string,
   keys?: [kind: string, type: SavedKey['type'], size: number, values?: string[]][],
-  mayScan?: 0 | 1,
 ];
 
 export type PartitionState = Readonly<AllWatermarks & Numbers> & {
@@ -166,7 +163,7 @@ const hashIn = (values: readonly string[]): Record<string, string> =>
 export const glancesIn = (replies: readonly GlanceReply[]): Glances =>
   new Map(replies.map((reply) => [reply[0], glanceIn(reply)]));
 
-function glanceIn([, found, mayScan]: GlanceReply): Glance | null {
+function glanceIn([, found]: GlanceReply): Glance | null {
   if (found === undefined) return null;
   // Sorted, so that the same state always gives the same text.
   const sorted = found.toSorted(([a], [b]) => (a < b ? -1 : 1));
@@ -175,6 +172,5 @@ function glanceIn([, found, mayScan]: GlanceReply): Glance | null {
     keys: Object.fromEntries(keys),
     isWhole: keys.length === sorted.length,
     sizes: Object.fromEntries(sorted.map(([kind, , size]) => [kind, size])),
-    lacksRights: mayScan === 0,
   };
 }

@@ -83,10 +83,9 @@ function steps.journaled(keys, call)
   return 1
 end
 
--- It only reads. As a step, it returns nothing that a failover can take back. 0 with the users.acl of release 0.5.0.
+-- It only reads. As a step, it returns nothing that a failover can take back.
 function steps.versionsAfter(keys, call)
   local stored, confirmed = versionKeysOf(keys, call.name)
-  if not may('HMGET', stored, 'any') then return 0 end
   local after, found = '(' .. call.after, {}
   -- Release 0.5.0 has given several objects the same score, and a page must end between two scores.
   local last = redis.call('ZRANGE', confirmed, after, '+inf', 'BYSCORE', 'LIMIT', VERSIONS_AT_ONCE - 1, 1, 'WITHSCORES')[2]

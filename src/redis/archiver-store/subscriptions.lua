@@ -22,21 +22,19 @@ local function subscriptionKey(keys, name, kind) return keys.subscriptions .. na
 
 -- See `GlanceReply` in partition-state.ts. With more than `most` entries, only the state has its values.
 local function glanceAt(keys, name, most)
-  -- Not with the users.acl of release 1.2.2.
-  local mayScan = may('ZSCAN', subscriptionKey(keys, name, 'open'), 0)
   local found, entries = {}, 0
   for kind in pairs(keys.subscriptionEndings) do
     local key = subscriptionKey(keys, name, kind)
     local keyType = redis.call('TYPE', key).ok
     if BY_TYPE[keyType] then
-      local size = mayScan and kind ~= 'state' and redis.call(BY_TYPE[keyType].size, key) or 0
+      local size = kind ~= 'state' and redis.call(BY_TYPE[keyType].size, key) or 0
       found[#found + 1], entries = { kind, keyType, size }, entries + size
     end
   end
   for _, one in ipairs(found) do
     if entries <= most or one[1] == 'state' then one[4] = BY_TYPE[one[2]].read(subscriptionKey(keys, name, one[1])) end
   end
-  return { name, found, mayScan and 1 or 0 }
+  return { name, found }
 end
 
 -- Only their names if they are too many for one step.

@@ -1,7 +1,7 @@
 #!lua flags=allow-oom
 -- Keeps rejected webhooks until their secret is corrected. It also runs when Redis is full: then it only counts and removes.
 --
--- Each webhook is a string that expires by itself, also under a release that does not know it. Each source has a sorted set
+-- Each webhook is a string that expires by itself. Each source has a sorted set
 -- of "ID COST" by position. The hash `sources` has JSON for each source:
 --   bytes    the costs of the webhooks in its sorted set
 --   last     the last position that was given, as digits
@@ -18,7 +18,7 @@
 -- ARGV:
 --   1 json  the call, see `Calls` in kept.ts. It names the keys, see notes.lua. Further arguments are the records to add
 --
--- Returns the reply of the call, or nil if the user may not use these keys.
+-- Returns the reply of the call.
 
 local lock = KEYS[1]
 local json = ARGV[1]
@@ -27,12 +27,6 @@ local call = cjson.decode(json)
 local keys = call.keys
 local READ_AT_ONCE, READ_BYTES_AT_ONCE = 100, 262144
 
-local function may(...)
-  local isKnown, isAllowed = pcall(redis.acl_check_cmd, ...)
-  return not isKnown or isAllowed
-end
-
-if not may('HGET', keys.sources, call.kind) then return false end
 if redis.call('EXISTS', lock) == 1 then return redis.error_reply('TRYAGAIN the partition is being moved') end
 
 local time = redis.call('TIME')
@@ -42,9 +36,7 @@ local function digits(number) return string.format('%.0f', number) end
 local function indexOf(source) return keys.indexStart .. source end
 local function recordOf(member) return keys.recordStart .. member:match('^%S+') end
 
-local function expireAfter(key, ms)
-  if may('PEXPIREAT', key, '1') then redis.pcall('PEXPIREAT', key, digits(now + ms)) end
-end
+local function expireAfter(key, ms) redis.call('PEXPIREAT', key, digits(now + ms)) end
 
 local states, changed = {}, {}
 

@@ -19,7 +19,7 @@
 --   1 start  of the keys of evidence. No KEYS, because instances have the rights of subscriptions only within scripts
 --   2 json   the call, see `Calls` in notes.ts. Further arguments are the ids and notes of its pools, in turns
 --
--- Returns the reply of the call, or nil if the user may not use these keys.
+-- Returns the reply of the call.
 
 local counts, lock, items = KEYS[1], KEYS[2], KEYS[3]
 local start, json = ARGV[1], ARGV[2]
@@ -31,13 +31,6 @@ local FIELD_BYTES, ROUNDING = 100, 1.25
 local MAX_ITEM_BYTES = 16384
 local CUT = '["cut"]\n'
 
--- Asking first keeps the ACL LOG clean.
-local function may(...)
-  local isKnown, isAllowed = pcall(redis.acl_check_cmd, ...)
-  return not isKnown or isAllowed
-end
-
-if not may('HMGET', state, 'pools') then return false end
 if redis.call('EXISTS', lock) == 1 then return redis.error_reply('TRYAGAIN the partition is being moved') end
 
 local function digits(number) return string.format('%.0f', number) end
@@ -186,10 +179,8 @@ local function shortened(text, bytes)
   return CUT .. text:sub(text:find('\n', #text - bytes, true) + 1)
 end
 
--- The keys outlive this version if an operator goes back. The users.acl of 0.3.0 does not allow this.
-local function expireAt(key, ms)
-  if may('PEXPIREAT', key, '1') then redis.pcall('PEXPIREAT', key, digits(ms)) end
-end
+-- So that the keys also leave while no instance runs.
+local function expireAt(key, ms) redis.call('PEXPIREAT', key, digits(ms)) end
 
 local function add(pool, first, last)
   local room, ids, texts = call.rooms[pool], {}, {}

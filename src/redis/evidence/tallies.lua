@@ -14,7 +14,7 @@
 -- ARGV:
 --   1 json  the call, see `Calls` in tallies.ts. It names the keys, see notes.lua
 --
--- Returns the reply of the call, or nil if the user may not use these keys.
+-- Returns the reply of the call.
 
 local lock = KEYS[1]
 local json = ARGV[1]
@@ -26,12 +26,6 @@ local MAX_CAUSES = 8
 -- Of one cause in one step.
 local MAX_ERRORS = 3
 
-local function may(...)
-  local isKnown, isAllowed = pcall(redis.acl_check_cmd, ...)
-  return not isKnown or isAllowed
-end
-
-if not may('GET', call.start) then return false end
 if redis.call('EXISTS', lock) == 1 then return redis.error_reply('TRYAGAIN the partition is being moved') end
 if call.kind == 'ring' then return redis.call('HMGET', call.key, unpack(call.fields)) end
 if call.kind == 'rejections' then return redis.call('GET', call.key) or '' end
@@ -101,7 +95,7 @@ local function addTo(ring)
   if ring.last and not isNewer(tonumber(redis.call('HGET', ring.key, 'last') or 0), tonumber(ring.last)) then
     redis.call('HSET', ring.key, 'last', ring.last)
   end
-  if may('PEXPIREAT', ring.key, '1') then redis.pcall('PEXPIREAT', ring.key, call.expiresAtMs) end
+  redis.call('PEXPIREAT', ring.key, call.expiresAtMs)
 end
 
 -- The oldest one of the most frequent reason, so that a flood leaves the others.

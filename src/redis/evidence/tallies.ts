@@ -141,7 +141,7 @@ export class RedisTallies {
   }
 
   async #run<K extends keyof Calls>(kind: K, args: Calls[K]['args']): Promise<Calls[K]['reply']> {
-    const call = JSON.stringify({ kind, start: this.#start, ...args });
+    const call = JSON.stringify({ kind, ...args });
     return (await this.#script.run(0, [partitionLockKey(this.#shards.keyspace, 0)], [call])) as Calls[K]['reply'];
   }
 }
