@@ -1,10 +1,6 @@
-// What arrives through nginx when some items of a batch need a retry: at plain programs, and at our released clients.
-import { execFileSync } from 'node:child_process';
-import { globSync } from 'node:fs';
+// What arrives through nginx when some items of a batch need a retry: at plain programs, and at the client of the last release.
 import { connect } from 'node:net';
-import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import type { ItemsClient } from '../../client/index.ts';
 import { buildStreamApp } from '../../src/http/app.ts';
 import { ServiceFailure } from '../../src/items/errors.ts';
 import { LocalLauncher } from '../../stack/local-launcher.ts';
@@ -12,11 +8,10 @@ import { Nginx } from '../../stack/nginx.ts';
 import { Ports } from '../../stack/ports.ts';
 import { opened } from '../support/ending.ts';
 import { LineClient } from '../support/line-client.ts';
+import { releasedClient } from '../support/released/client.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 import { createTestApp } from '../support/test-app.ts';
 
-const RELEASED = join(import.meta.dirname, '../released');
-const VERSIONS = globSync('*/client.tgz', { cwd: RELEASED }).map((path) => path.split('/')[0] ?? '');
 const SOON = { interval: 5, timeout: 120_000 };
 const BAD = '{"content":"bad"}\n';
 
@@ -73,14 +68,9 @@ test('a stream whose 200 has left breaks off', async () => {
   expect([(await client.head()).statusCode, client.end]).toEqual([200, 'cut']);
 });
 
-test.each(VERSIONS)('the client of %s still gets the results before a failure', async (version) => {
-  const folder = temporaryFolder('client');
-  execFileSync('tar', ['-xzf', join(RELEASED, version, 'client.tgz'), '-C', folder, '--strip-components=1']);
-  const old = (await import(join(folder, 'dist/index.js'))) as { ItemsClient: typeof ItemsClient };
+test('the client of the last release gets the results before a failure', async () => {
+  const old = await releasedClient(temporaryFolder('client'));
   const client = new old.ItemsClient({ baseUrl: nginx.url, retry: false });
   expect((await client.saveStream(['a', 'bad']).next()).value).toMatchObject({ kind: 'saved' });
-  const outcome = await client.saveBatch(['a', 'bad']).catch((error: unknown) => error);
-  // The batches of the first release look like those of any other program.
-  const totals = { saved: 1, failed: 1 };
-  expect(outcome).toMatchObject(version === 'e2ab88c' ? { status: 507, body: totals } : totals);
+  expect(await client.saveBatch(['a', 'bad'])).toMatchObject({ saved: 1, failed: 1 });
 });

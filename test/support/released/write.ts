@@ -1,5 +1,5 @@
 // npm run release-archive -- VERSION: writes what this version offers to test/released/VERSION, for the tests of later
-// ones. Nothing there is ever changed.
+// ones. Of the releases before it, only the stored data stays, which is never changed.
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import type * as stacks from '../../../stack/stack.ts';
 import { Caller } from './caller.ts';
+import { keepInterfacesOf } from './interfaces.ts';
 import { settingsFor, SPACES, writeKeysFolder } from './keys-folder.ts';
 import { FILES, itemsOfWebhooks, type Ledger, type SavedSpace } from './ledger.ts';
 import { readFlags, readLists, seriesIn } from './lists.ts';
@@ -17,7 +18,8 @@ import { saveInSpace, saveSamples } from './samples.ts';
 
 const root = process.cwd();
 const [version = ''] = process.argv.slice(2);
-const target = join(import.meta.dirname, '../../released', version);
+const released = join(import.meta.dirname, '../../released');
+const target = join(released, version);
 if (!/^[\w.-]+$/.test(version) || existsSync(target)) {
   console.error('Name a version that has no archive yet: npm run release-archive -- VERSION');
   process.exit(2);
@@ -27,8 +29,7 @@ try {
   const stack = join(work, 'data');
   const { metrics, ledger } = await run(stack, join(work, 'keys'));
   const lists = { ...(await readLists(root)), flags: readFlags(root), metrics };
-  const { version: number } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string };
-  const responses = await recordResponses(root, number);
+  const responses = await recordResponses(root);
   execFileSync('npm', ['pack', '--workspace', 'client', '--pack-destination', work], { cwd: root, stdio: 'ignore' });
   const [client = ''] = globSync(join(work, '*.tgz'));
   mkdirSync(target, { recursive: true });
@@ -43,6 +44,7 @@ try {
     join(target, 'openapi.json'),
     JSON.stringify(JSON.parse(readFileSync(join(root, 'docs/openapi.json'), 'utf8'))),
   );
+  keepInterfacesOf(version, released);
 } finally {
   rmSync(work, { recursive: true, force: true });
 }

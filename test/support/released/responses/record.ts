@@ -1,6 +1,6 @@
-// Collects the responses of a checkout, which needs its packages. The tests compare today's with those of each release.
+// Collects the responses of a checkout, which needs its packages. The tests compare today's with those of the last release.
 //
-//   node test/support/released/responses/record.ts CHECKOUT VERSION >responses.json
+//   node test/support/released/responses/record.ts CHECKOUT >responses.json
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,28 +12,21 @@ import { Hopeless, waitFor } from '../../../../stack/wait.ts';
 import { COMPILE_CACHE } from '../../compile-cache.ts';
 import { commands } from './commands.ts';
 import { batches, deduplicationKeys, metrics, ORIGIN, otherRoutes, singleItems } from './items.ts';
-import { apiKeys, FEED_PLACES, SECRET, sourcesWith, SUBSCRIPTIONS, subscriptions, webhooks } from './senders.ts';
+import { apiKeys, FEED_PLACES, SECRET, SOURCES, SUBSCRIPTIONS, subscriptions, webhooks } from './senders.ts';
 import { type Results, Session } from './session.ts';
 
-type Part = {
-  /** The first release that has these routes. */
-  readonly since: string;
-  /** Writes files to `dir`, and returns the settings of the service and what to send to it. */
-  readonly prepare: (dir: string, root: string, version: string) => readonly [Record<string, string>, ...Requests[]];
-};
+/** Writes files to `dir`, and returns the settings of the service and what to send to it. */
+type Part = (dir: string, root: string) => readonly [Record<string, string>, ...Requests[]];
 type Requests = (session: Session) => Promise<void>;
 /** Tests give one that ends the process when they are killed. */
 type Spawn = (program: string, args: string[], options: object) => ChildProcess;
-
-export const isBefore = (version: string, other: string): boolean =>
-  version.localeCompare(other, 'en', { numeric: true }) < 0;
 
 function fileWith(dir: string, name: string, text: string): string {
   writeFileSync(join(dir, name), text);
   return join(dir, name);
 }
 
-function withKeys(dir: string, root: string): ReturnType<Part['prepare']> {
+function withKeys(dir: string, root: string): ReturnType<Part> {
   const API_KEYS_FILE = join(dir, 'keys.json');
   const create = (client: string, scopes: string) => {
     const args = ['src/access/main.ts', 'create', '--client', client, '--scopes', scopes, '--file', API_KEYS_FILE];
@@ -46,34 +39,26 @@ function withKeys(dir: string, root: string): ReturnType<Part['prepare']> {
 
 /** Each part has its own service and its own, empty Redis. */
 const PARTS: readonly Part[] = [
-  { since: '0.1.0', prepare: () => [{ CORS_ORIGINS: ORIGIN }, singleItems, batches, otherRoutes, metrics] },
-  { since: '0.1.0', prepare: withKeys },
-  {
-    since: '0.2.0',
-    prepare(dir, _root, version) {
-      const sources = sourcesWith(!isBefore(version, '0.3.0'));
-      fileWith(dir, 'secret', SECRET);
-      const SOURCES_FILE = fileWith(dir, 'sources.json', JSON.stringify({ sources }));
-      return [{ SOURCES_FILE }, commands, deduplicationKeys, webhooks];
-    },
+  () => [{ CORS_ORIGINS: ORIGIN }, singleItems, batches, otherRoutes, metrics],
+  withKeys,
+  (dir) => {
+    fileWith(dir, 'secret', SECRET);
+    const SOURCES_FILE = fileWith(dir, 'sources.json', JSON.stringify({ sources: SOURCES }));
+    return [{ SOURCES_FILE }, commands, deduplicationKeys, webhooks];
   },
-  {
-    since: '0.3.0',
-    prepare(dir) {
-      const text = JSON.stringify({ subscriptions: SUBSCRIPTIONS });
-      return [{ SUBSCRIPTIONS_FILE: fileWith(dir, 'subscriptions.json', text) }, subscriptions];
-    },
+  (dir) => {
+    const text = JSON.stringify({ subscriptions: SUBSCRIPTIONS });
+    return [{ SUBSCRIPTIONS_FILE: fileWith(dir, 'subscriptions.json', text) }, subscriptions];
   },
 ];
 
-export async function recordResponses(root: string, version: string, spawnChild: Spawn = spawn): Promise<Results> {
+export async function recordResponses(root: string, spawnChild: Spawn = spawn): Promise<Results> {
   const results: Results = {};
-  for (const part of PARTS)
-    if (!isBefore(version, part.since)) Object.assign(results, await recordPart(part, root, version, spawnChild));
+  for (const part of PARTS) Object.assign(results, await recordPart(part, root, spawnChild));
   return results;
 }
 
-async function recordPart({ prepare }: Part, root: string, version: string, spawnChild: Spawn): Promise<Results> {
+async function recordPart(prepare: Part, root: string, spawnChild: Spawn): Promise<Results> {
   await using cleanup = new AsyncDisposableStack();
   const dir = mkdtempSync(join(tmpdir(), 'items-responses-'));
   cleanup.defer(() => rmSync(dir, { recursive: true, force: true, maxRetries: 20 }));
@@ -88,7 +73,7 @@ async function recordPart({ prepare }: Part, root: string, version: string, spaw
     });
     return child;
   }
-  const [settings, ...steps] = prepare(dir, root, version);
+  const [settings, ...steps] = prepare(dir, root);
   start(engineProgram() ?? 'redis-server', ['--port', redisPort, '--bind', '127.0.0.1', '--dir', dir, '--save', '']);
   const env = { PORT, REDIS_URL: `redis://127.0.0.1:${redisPort}`, SAVE_DEADLINE_MS: '40000', ...settings };
   const service = start(process.execPath, [join(root, 'src/main.ts')], { ...COMPILE_CACHE, ...env });
@@ -109,6 +94,6 @@ export const responsesText = (results: Results): string =>
     .join(',\n')}\n}\n`;
 
 if (import.meta.main) {
-  const [checkout = '.', version = ''] = process.argv.slice(2);
-  process.stdout.write(responsesText(await recordResponses(resolve(checkout), version)));
+  const [checkout = '.'] = process.argv.slice(2);
+  process.stdout.write(responsesText(await recordResponses(resolve(checkout))));
 }

@@ -18,11 +18,10 @@ const RULES = {
   token: { verify: token, headers: ['x-token', 'cookie', 'x-topic'] },
   ...Object.fromEntries(['microsoft-graph', 'meta', 'stripe', 'github', 'zoom'].map((name) => [name, signed(name)])),
 };
-/** With time for a busy machine, where the release has this member. */
-export const sourcesWith = (hasTimeout: boolean): object =>
-  Object.fromEntries(
-    Object.entries(RULES).map(([name, rule]) => [name, hasTimeout ? { ...rule, timeout: '40s' } : rule]),
-  );
+/** With time for a busy machine. */
+export const SOURCES = Object.fromEntries(
+  Object.entries(RULES).map(([name, rule]) => [name, { ...rule, timeout: '40s' }]),
+);
 export const SUBSCRIPTIONS = { all: { from: 'beginning', leaseSeconds: 3_600 } };
 
 const hmac = (text: string): string => createHmac('sha256', SECRET).update(text).digest('hex');

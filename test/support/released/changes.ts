@@ -1,0 +1,29 @@
+// What has changed on purpose since the last release: words from the changelog, and the differences that they explain. An
+// entry counts only while its words stand above the heading of that release, so delete all entries after a release.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { LAST_RELEASE } from './archive.ts';
+
+/** Each difference as `released-lists`, `released-responses` or `released-clients` reports it. */
+const CHANGES: Readonly<Record<string, readonly string[]>> = {
+  '`keeper_looks_total`': ['keeper_looks_total'],
+  '`api_key_reload_failures_total`': [
+    'api_key_reload_failures_total',
+    'metric api_key_reload_failures_total: some → none',
+  ],
+  '`content_lock_release_failures_total`': [
+    'content_lock_release_failures_total',
+    'metric content_lock_release_failures_total: some → none',
+  ],
+  '`FORMER_METRICS`': ['FORMER_METRICS is unknown', 'FORMER_METRICS='],
+  '`?source=`': ['batch with an unknown source/status: 200 → 422'],
+  '`contentOmitted`': ['GET /v1/items/feed header prefer'],
+};
+
+const [since = ''] = readFileSync(join(import.meta.dirname, '../../../CHANGELOG.md'), 'utf8').split(
+  `\n## ${LAST_RELEASE}\n`,
+);
+const named = new Set(Object.entries(CHANGES).flatMap(([words, lines]) => (since.includes(words) ? lines : [])));
+
+/** The differences that the changelog does not explain. */
+export const unexplained = (differences: readonly string[]): string[] => differences.filter((one) => !named.has(one));
