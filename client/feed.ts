@@ -68,7 +68,7 @@ async function* openFeed(
 ): AsyncGenerator<string, void, undefined> {
   const query = after === undefined ? '' : `?after=${encodeURIComponent(after)}`;
   const resume = position === '' ? {} : { 'last-event-id': position };
-  // Without this preference, the largest items come without their content.
+  // During an update, an instance that is not updated yet needs this preference to send the content of the largest items.
   const headers = { accept: 'text/event-stream', prefer: 'return=representation', ...resume };
   const request = { headers, cache: 'no-store' } as const;
   const decoder = new TextDecoder();

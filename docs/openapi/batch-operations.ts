@@ -33,7 +33,7 @@ export const batchOperations: ZodOpenApiPathsObject = {
       summary: 'Save many items',
       description: [
         'Each item has its own result. The results are in the order of the request.',
-        'The status is 503 or 507 if a retry could save an item that is not saved, and 422 if no item has `content`. That problem has the `results`. A stream whose 200 has left breaks off instead, unless its results arrive while you send. A request with both `first` and an `Idempotency-Key` gets an error only if all its items got 503. So does a JSON batch with an `Accept-Language` and an `Idempotency-Key` of 32 lower-case hex digits.',
+        'The status is 503 or 507 if a retry could save an item that is not saved, and 422 if no item has `content`. That problem has the `results`. A stream whose 200 has left breaks off instead, unless its results arrive while you send. A request with both `first` and an `Idempotency-Key` gets an error only if all its items got 503.',
         'As `application/json`: up to 1,000 items.',
         'As `application/x-ndjson`: any number of items, one `NewItem` per line. The response has one `BatchResult` per line. ' +
           'An invalid line fails alone. If the connection breaks, retry the request with the same `Idempotency-Key`, or send only the rest.',
@@ -89,13 +89,12 @@ export const batchOperations: ZodOpenApiPathsObject = {
       tags: ['items'],
       summary: 'Follow new items',
       description:
-        'Server-sent events, one for each acknowledged item. `id` is the cursor to resume after the item, `data` is an `Item`. If its line would exceed 16,777,216 characters, it has `"content": null` and `"contentOmitted": true`, unless you send `Prefer: return=representation`. Items of one partition are in order. Without new items, a comment is sent every 15 seconds: `nothing new` if you have everything, else `still reading`. If items after the cursor have expired, the response is `cursor-expired`.',
+        'Server-sent events, one for each acknowledged item. `id` is the cursor to resume after the item, `data` is an `Item`. Its line can have about 50 MB. Items of one partition are in order. Without new items, a comment is sent every 15 seconds: `nothing new` if you have everything, else `still reading`. If items after the cursor have expired, the response is `cursor-expired`.',
       requestParams: {
         query: feedQuery,
         header: z.object({
           'X-Request-Id': requestId,
           'Last-Event-ID': lastEventId,
-          Prefer: prefer('return=representation: items of any size have their content'),
         }),
       },
       responses: {

@@ -22,7 +22,7 @@ import { ProblemError, PROBLEMS } from '../response/problems.ts';
 import { JSON_TYPE } from '../response/responses.ts';
 import { type BatchResult, resultJson } from './batch-result.ts';
 import { BatchSave } from './batch-save.ts';
-import { BatchStatus, isEarlierSaveBatch, numbersItsLines, refusalHeaders, refusalJson } from './batch-status.ts';
+import { BatchStatus, numbersItsLines, refusalHeaders, refusalJson } from './batch-status.ts';
 import { importingFor } from './import-request.ts';
 import { readBatch } from './item-body.ts';
 import type { NdjsonStream } from './ndjson-stream.ts';
@@ -78,7 +78,8 @@ export async function batchRoute(app: FastifyInstance, deps: AppDeps): Promise<v
     },
   };
   app.post<{ Body: Body }>('/v1/items/batch', routeOptions, (request, reply) => receive(request, reply, false));
-  // A path of its own, because an earlier release would ignore `dryRun` and `noDelivery`. Proxies stream all below /v1/items/batch.
+  // A path of its own, because the other one ignores unknown parameters, such as a misspelled `dryRun`.
+  // Proxies stream all below /v1/items/batch.
   app.post<{ Body: Body }>('/v1/items/batch/import', routeOptions, (request, reply) => receive(request, reply, true));
 
   async function receive(
@@ -91,9 +92,9 @@ export async function batchRoute(app: FastifyInstance, deps: AppDeps): Promise<v
     if (isImport && mode === 'batch') throw new ProblemError('unsupported-media-type', `the body must be ${NDJSON}`);
     const form = isImport ? IMPORT_FORM : readPreferences(request.headers);
     const { first } = parseQuery(firstQuery, request.query);
-    const events = namedSource(request, isImport, deps);
+    const events = namedSource(request, deps);
     const importing = isImport ? await importingFor(request, events, deps) : undefined;
-    const status = new BatchStatus(numbersItsLines(request) || (mode === 'batch' && isEarlierSaveBatch(request)));
+    const status = new BatchStatus(numbersItsLines(request));
     const options = { mode, form, first, events, importing, status } as const;
     const items = new BatchSave(request, deps, options);
     const applied = isImport ? '' : preferenceApplied(form);
@@ -146,17 +147,13 @@ function respond(
     .send(`{"results":[${results.map(resultJson).join()}],${totals.slice(1)}`);
 }
 
-/**
- * The webhook source that a client fills, or null. Throws if the client may not do that. Programs for 0.2.0 can have a
- * parameter `source` of their own, so another value is an error only beside `first`, which our client always sends.
- */
-function namedSource(request: FastifyRequest, isImport: boolean, { sources }: AppDeps): Source | null {
+/** The webhook source that a client fills, or null. Throws if the client may not do that. */
+function namedSource(request: FastifyRequest, { sources }: AppDeps): Source | null {
   const { caller } = request;
-  const { source: name, first } = request.query as Readonly<Record<string, unknown>>;
+  const { source: name } = request.query as Readonly<Record<string, unknown>>;
   if (name === undefined) return null;
   const found = typeof name === 'string' ? sources.get(name) : undefined;
   if (found === undefined || (caller !== null && spaceIn(request) !== (found.space ?? ''))) {
-    if (first === undefined && !isImport) return null;
     const errors = [{ parameter: 'source', detail: 'is not the name of a source in the sources file' }];
     throw new ProblemError('validation-failed', 'there is no source with this name', { errors });
   }

@@ -93,15 +93,8 @@ export function refusalJson(
 }
 
 /**
- * The streams of our released clients do. They read every result, but only after a 200, and expect exactly one for each
- * line. `first` alone shows nothing, because a generated client may send its default.
+ * Our client does. It reads every result, but only after a 2xx, and expects exactly one for each line.
+ * `first` alone shows nothing, because a generated client may send its default.
  */
 export const numbersItsLines = ({ query, headers }: FastifyRequest): boolean =>
   'first' in (query as object) && headers['idempotency-key'] !== undefined;
-
-/**
- * `saveBatch` of our clients up to 1.2.2 sends no `first`. Its only marks are the form of the key that it makes, and the
- * language that each `fetch` sends.
- */
-export const isEarlierSaveBatch = ({ headers }: FastifyRequest): boolean =>
-  /^[\da-f]{32}$/.test(String(headers['idempotency-key'])) && headers['accept-language'] !== undefined;

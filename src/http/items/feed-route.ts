@@ -2,14 +2,13 @@
 import { finished, Readable } from 'node:stream';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
-import { type Item, itemJson, onOneLine, withMember } from '../../items/item.ts';
+import { itemJson, onOneLine } from '../../items/item.ts';
 import type { FeedEvent, FeedReader, FeedStart, ListCursor } from '../../items/ports.ts';
 import { inSpace, spaceOf } from '../../items/space.ts';
 import { spaceIn } from '../access/authentication.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { clientOf } from '../limits/rate-limit.ts';
 import { acrossTakeovers, type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../request/cursors.ts';
-import { prefersWholeItems } from '../request/prefer.ts';
 import { feedQuery } from '../request/queries.ts';
 import { parseQuery } from '../request/validation.ts';
 import { ProblemError } from '../response/problems.ts';
@@ -19,8 +18,6 @@ import { FeedSlots } from './feed-slots.ts';
 
 /** Small events are sent together. One write for each took three times as long with 100 consumers. */
 const CHUNK_LENGTH = 65_536;
-/** Clients up to 1.1.0 stop at a longer line. A smaller body can get there, because a control byte takes six characters in JSON. */
-const MAX_DATA_LENGTH = 16_777_216 - 'data: '.length;
 
 export function feedRoute(app: FastifyInstance, deps: AppDeps): void {
   const { feed, partitions, cursorSecret, logger, metrics, maxFeedConsumers, times } = deps;
@@ -90,7 +87,6 @@ async function* eventText(
   /** Whether the filter left out items after the last id that was sent. */
   let hasSkipped = false;
   const hasSpace = spaceIn(request) !== '';
-  const maxDataLength = prefersWholeItems(request.headers) ? Infinity : MAX_DATA_LENGTH;
   /** Items that the filter leaves out do not delay the next heartbeat. */
   const next = () => reader.next(Math.max(0, writtenMs + heartbeatMs - performance.now()));
   try {
@@ -118,7 +114,8 @@ async function* eventText(
       metrics.itemFeedEvents.inc({}, events.length);
       let text = '';
       for (const event of events) {
-        text += `id: ${encode(event.cursor)}\nevent: item\ndata: ${dataOf(event.item, maxDataLength)}\n\n`;
+        // A line feed would end the data of the event.
+        text += `id: ${encode(event.cursor)}\nevent: item\ndata: ${onOneLine(itemJson(event.item))}\n\n`;
         if (text.length < CHUNK_LENGTH) continue;
         yield text;
         text = '';
@@ -138,13 +135,4 @@ function withoutMessage({ name, message, stack = '' }: Error): Error {
   const at = stack.indexOf(`${message}\n    at `);
   if (at !== -1) failure.stack = `${String(failure)}${stack.slice(at + message.length)}`;
   return failure;
-}
-
-/** The item must be on one line: a line feed ends the data of an event. */
-function dataOf(item: Item, maxLength: number): string {
-  const json = onOneLine(itemJson(item));
-  if (json.length <= maxLength) return json;
-  return onOneLine(
-    withMember(itemJson({ ...item, content: { kind: 'json', text: 'null' } }), 'contentOmitted', 'true'),
-  );
 }

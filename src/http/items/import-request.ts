@@ -67,7 +67,6 @@ export async function importingFor(request: FastifyRequest, events: Source | nul
   // Otherwise a client could keep from the consumers what another one is about to post.
   if ((exported || noDelivery) && request.caller?.scopes.has('items:delete') === false)
     throw forbidden('to import an export, or without delivery, an API key needs the scope items:delete');
-  if ((exported || noDelivery) && !dryRun) await rejectBesideEarlierRelease(exported ? 'exported' : 'noDelivery', deps);
   const read = (line: Buffer): SentItem => {
     if (exported) return permitted(readExported(line, deps), request, deps);
     return events === null ? readItem(line, deps) : readEvent(line, events, deps);
@@ -78,19 +77,6 @@ export async function importingFor(request: FastifyRequest, events: Source | nul
     lines: { read, maxBytes: exported ? MAX_EXPORTED_LINE_BYTES : MAX_BODY_BYTES },
     reportOn: (item) => reportOn(item, events, request, deps),
   };
-}
-
-const UP_TO_1_0_0 = /^(?:0\.|1\.0\.0(?:\+|$))/;
-
-/** During an update from 1.0.0 or earlier, the old instances would deliver items that have `noDelivery`. */
-async function rejectBesideEarlierRelease(parameter: string, { snapshot }: AppDeps): Promise<void> {
-  const { instances = [], reporterId } = (await snapshot()) ?? {};
-  // Builds between two releases have the number of the earlier one.
-  const own = instances.find(({ id }) => id === reporterId)?.version;
-  const earlier = instances.find(({ version }) => version !== own && UP_TO_1_0_0.test(version));
-  if (earlier === undefined) return;
-  const detail = `the instance ${earlier.name} has version ${earlier.version}, which would deliver items that are imported without delivery; let the update finish`;
-  throw new ProblemError('validation-failed', detail, { errors: [{ parameter, detail: 'cannot be used yet' }] });
 }
 
 /** Without the scope `setup`, an API key writes only where it can without an export. */

@@ -51,7 +51,7 @@ export class StreamResponse {
     this.#options = options;
     this.#deps = deps;
     const { form, first } = options;
-    const isMinimal = form.minimal && !form.each && !isFirstClient(request);
+    const isMinimal = form.minimal && !form.each;
     this.#hasLength = request.headers['content-length'] !== undefined;
     // Most clients that send Content-Length send the whole body before they read.
     this.#respondsAtEnd = isMinimal || this.#hasLength;
@@ -141,13 +141,6 @@ export class StreamResponse {
 /** Over HTTP/1.1, nginx, Caddy and Traefik stop forwarding a request when its response begins. Our own nginx uses HTTP/2. */
 const isThroughOtherProxy = ({ headers, raw }: FastifyRequest): boolean =>
   headers[raw.httpVersionMajor === 1 ? 'x-forwarded-for' : 'x-forwarded-by'] !== undefined;
-
-/**
- * Whether this is our client of the first release, for which `return=minimal` means a result with an id for each line. It
- * always sends `first`, and like each `fetch` a language.
- */
-const isFirstClient = ({ url, headers }: FastifyRequest): boolean =>
-  url.includes('?first=') && headers['accept-language'] !== undefined;
 
 /** Many clients read their response only after they have sent everything. But the rest of a stream can be endless. */
 function closeIfEndless({ raw }: FastifyRequest): void {

@@ -15,10 +15,6 @@ function preferencesIn(headers: IncomingHttpHeaders): (name: string) => string |
   return (name) => wanted.find((one) => one?.startsWith(`${name}=`));
 }
 
-/** Whether a reader of the feed takes items of any size. */
-export const prefersWholeItems = (headers: IncomingHttpHeaders): boolean =>
-  preferencesIn(headers)('return') === 'return=representation';
-
 /** Whether the client says that its Idempotency-Key is random, and so needs no check for reuse. */
 export const hasRandomKey = (headers: IncomingHttpHeaders): boolean =>
   headers['prefer'] !== undefined && preferencesIn(headers)('idempotency-key') === 'idempotency-key=random';

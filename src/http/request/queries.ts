@@ -98,7 +98,7 @@ export const batchQuery = z.object({
     }),
   source: source.meta({
     description:
-      'Saves the items as events of this webhook source, compared by its rule, so that only missing ones are added. An API key also needs the scope `items:delete`, because it writes in the name of the sender. A value that names no source is ignored, and the items are saved as usual. Add `first=1` to get 422 instead.',
+      'Saves the items as events of this webhook source, compared by its rule, so that only missing ones are added. An API key also needs the scope `items:delete`, because it writes in the name of the sender. A value that names no source gets 422.',
   }),
 });
 

@@ -144,14 +144,13 @@ describe('events that were fetched from the sender', () => {
     expect(await importInto('doors', { content: {} })).toMatchObject({ failed: 1 });
   });
 
-  test.each(['none', 'My%20App', 'a&source=b'])('are ordinary items with source=%s, as in 0.2.0', async (source) => {
+  test.each(['none', 'My%20App', 'a&source=b'])('get 422 with source=%s, which names no source', async (source) => {
     const answer = await service.post('{"items":[{"content":1}]}', {}, `/v1/items/batch?source=${source}`);
-    expect(answer.json()).toMatchObject({ saved: 1, results: [{ item: { source: 'anonymous' } }] });
+    expect(problemOf(answer, 422, 'validation-failed')).toMatchObject({ errors: [{ parameter: 'source' }] });
   });
 
-  test('need a source, and an API key that may also delete', async () => {
+  test('need an API key that may also delete', async () => {
     const body = '{"items":[{"content":{"id":1}}]}';
-    problemOf(await service.post(body, {}, '/v1/items/batch?first=1&source=none'), 422, 'validation-failed');
     const keys = keysFor({ writer: ['items:write'], all: ['items:write', 'items:delete'] });
     await using guarded = await createTestApp({ sources, keys });
     const post = (authorization: string) => guarded.post(body, { authorization }, '/v1/items/batch?source=orders');

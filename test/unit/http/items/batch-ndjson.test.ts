@@ -134,12 +134,6 @@ describe('return=minimal', () => {
     ]);
   });
 
-  test('returns an id for each line to the client of the first release, which knows no totals', async () => {
-    const answer = await send('{"content":"a"}\n{"content":"b"}\n', { ...minimal, 'accept-language': '*' }, '?first=1');
-    const saved = { status: 201, id: expect.any(String) as string };
-    expect(results(answer.body)).toEqual([saved, saved]);
-  });
-
   test('lists a limited number of failures, and counts the others', async () => {
     const lines = results((await send(`{"content":1}${'\n'.repeat(20_002)}`, minimal)).body);
     const totals = lines.pop();
@@ -222,8 +216,8 @@ describe('lines as others send them', () => {
   });
 });
 
-test('a browser, which also sends a language, gets totals with return=minimal', async () => {
-  const answer = await send('{"content":"a"}\n', { prefer: 'return=minimal', 'accept-language': 'en' });
+test('a fetch that numbers its lines gets totals with return=minimal', async () => {
+  const answer = await send('{"content":"a"}\n', { prefer: 'return=minimal', 'accept-language': '*' }, '?first=1');
 
   expect(results(answer.body)).toEqual([{ saved: 1, replayed: 0, duplicates: 0, failed: 0 }]);
 });
@@ -278,10 +272,10 @@ describe('a stream that saves nothing', () => {
     expect(service.lines().at(-1)).toMatchObject({ status: 503, failed: 2 });
   });
 
-  test('gets 207 for invalid lines, except from a released client, which would not read them', async () => {
-    const [plain, released] = [await send(INVALID, {}, '?first=1'), await send(INVALID, KEY, '?first=1')];
-    expect([plain.statusCode, released.statusCode]).toEqual([207, 200]);
-    expect(plain.body).toBe(released.body);
+  test('gets 207 for invalid lines, except from our client, which would not read them', async () => {
+    const [plain, ours] = [await send(INVALID, {}, '?first=1'), await send(INVALID, KEY, '?first=1')];
+    expect([plain.statusCode, ours.statusCode]).toEqual([207, 200]);
+    expect(plain.body).toBe(ours.body);
   });
 
   test('gets a failure if it has neither a line nor a length', async () => {

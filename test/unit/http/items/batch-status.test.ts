@@ -95,15 +95,16 @@ test('compressed lines that are cut off get 400, although some are saved', async
   expect(answer.json()).toMatchObject({ saved: 1 });
 });
 
-test('saveBatch returns the results of a full Redis, in this release and in earlier ones', async () => {
+test('saveBatch returns the results of a full Redis', async () => {
   failWith(FULL);
   const client = new ItemsClient({ baseUrl: url, retry: false });
   expect(await client.saveBatch(['a', 'bad'], { idempotencyKey: 'night' })).toMatchObject({ saved: 1, failed: 1 });
-  const [made, language] = [{ 'idempotency-key': 'c0ffee00'.repeat(4) }, { 'accept-language': '*' }];
-  const statuses = [];
-  for (const headers of [{ ...made, ...language }, made, { 'idempotency-key': 'night', ...language }])
-    statuses.push((await FORMS.batch(MIXED, headers)).statusCode);
-  expect(statuses).toEqual([207, 507, 507]);
+});
+
+test('a fetch with an MD5 as its Idempotency-Key gets the error like any other program', async () => {
+  failWith(FULL);
+  const headers = { 'idempotency-key': 'c0ffee00'.repeat(4), 'accept-language': '*' };
+  expect((await FORMS.batch(MIXED, headers)).statusCode).toBe(507);
 });
 
 describe('after a line that a retry could save', () => {

@@ -1,7 +1,5 @@
 // GET /v1/items/feed over a socket: start, events, end and slow consumers.
-import { execFileSync } from 'node:child_process';
 import { get } from 'node:http';
-import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ItemsClient } from '../../../../client/index.ts';
 import { ENDLESS_TIMES } from '../../../../src/http/limits/limits.ts';
@@ -15,7 +13,6 @@ import { EventStream } from '../../../support/event-stream.ts';
 import { MemoryFeed } from '../../../support/memory-feed.ts';
 import { newItem } from '../../../support/new-item.ts';
 import { problemOf } from '../../../support/problem-of.ts';
-import { temporaryFolder } from '../../../support/temporary-folder.ts';
 import { createTestApp, keysFor, PARTITIONS, type TestApp } from '../../../support/test-app.ts';
 
 let feed: MemoryFeed;
@@ -66,39 +63,19 @@ test('headers arrive at once, then a cursor, then items with theirs', async () =
   expect([await metric('item_feed_consumers'), await metric('item_feed_events_total')]).toEqual([1, 2]);
 });
 
-async function readBy(Client: typeof ItemsClient, texts: readonly string[]) {
-  const pushed = push(...texts.map((text, seq) => eventAt(seq, text)));
-  const items: object[] = [];
-  for await (const { item } of new Client({ baseUrl: new URL(url).origin }).feed())
-    if (
-      items.push({ ...item, isWhole: item.content === texts[items.length], content: item.content && 'some' }) ===
-      texts.length
-    )
-      break;
+test('the largest item arrives whole, also without a preference, and the client can read it', async () => {
+  // A control byte takes six characters in JSON.
+  const text = '\0'.repeat(2 ** 23);
+  const client = new ItemsClient({
+    baseUrl: new URL(url).origin,
+    fetch: (input, init) => fetch(input, { ...init, headers: {} }),
+  });
+  const pushed = push(eventAt(0, text));
+  const entries = client.feed();
+  const { value } = await entries.next();
+  await entries.return(undefined as never);
   await pushed;
-  return items;
-}
-
-describe('a large item', () => {
-  test('does not stop the client of 1.1.0, which gets every content that it can read', async () => {
-    const dir = temporaryFolder('feed-client');
-    execFileSync('tar', ['-xzf', join(import.meta.dirname, '../../../released/1.1.0/client.tgz'), '-C', dir]);
-    const old = (await import(join(dir, 'package/dist/index.js'))) as { ItemsClient: typeof ItemsClient };
-    const longest = 'x'.repeat(2 ** 24 - `data: ${itemJson(eventAt(0, '').item)}`.length);
-    const omitted = (seq: number) => ({ id: eventAt(seq).item.id, content: null, contentOmitted: true });
-    // The line separator grows only when the JSON is put on one line.
-    const texts = [longest, `${longest.slice(5)}\u2028`, '\0'.repeat(3_000_000), 'next'];
-    expect(await readBy(old.ItemsClient, texts)).toMatchObject([
-      { isWhole: true },
-      omitted(1),
-      omitted(2),
-      { isWhole: true },
-    ]);
-  });
-
-  test('reaches the client of today whole', async () => {
-    expect(await readBy(ItemsClient, ['\0'.repeat(2 ** 23)])).toMatchObject([{ isWhole: true }]);
-  });
+  expect(value?.item.content === text).toBe(true);
 });
 
 test('410 if items have expired since the cursor, with one that skips them', async () => {

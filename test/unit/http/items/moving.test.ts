@@ -1,8 +1,7 @@
 // Who may export and import what, and which lines an import rejects.
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Scope } from '../../../../src/access/key-file.ts';
 import type { Caller } from '../../../../src/access/keyring.ts';
-import type { Snapshot } from '../../../../src/status/report.ts';
 import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
 import { sourcesIn } from '../../../support/sources.ts';
@@ -18,11 +17,7 @@ const CALLERS: Readonly<Record<string, Caller>> = {
   filler: caller('filler', ['items:write', 'items:delete']),
 };
 const consumers = readSubscriptions('{"subscriptions":{"own":{},"theirs":{"space":"north"}}}');
-/** The first is that of the instance itself. */
-let versions = ['1.0.1'];
 const service = await sharedTestApp({
-  snapshot: async () =>
-    ({ reporterId: '0', instances: versions.map((version, id) => ({ id: `${id}`, version })) }) as unknown as Snapshot,
   sources: sourcesIn('{"sources":{"erp":{"verify":"none"},"till":{"verify":"none","space":"north"}}}'),
   subscriptions: { consumers: () => consumers, deliveries: new MemoryDeliveries(), pushMark: null },
   keys: { areRequired: () => true, isStillValid: () => true, callerOf: (name = '') => CALLERS[name] ?? null },
@@ -65,18 +60,6 @@ test.each([
   expect(service.items.saves).toEqual([]);
 });
 
-test.each([
-  [['1.0.1', '1.0.0+cea2e19'], 422],
-  [['1.0.1', '0.5.0'], 422],
-  [['1.0.1', '1.1.0'], 201],
-  [['1.0.0+abcdef0', '1.0.0+abcdef0'], 201],
-])('among instances of %j, an import without delivery gets %i', async (running, status) => {
-  onTestFinished(() => void (versions = ['1.0.1']));
-  versions = running;
-  expect(await send('admin', 'noDelivery=true', { content: 1 })).toMatchObject({ status });
-  expect(await send('admin', 'source=erp', { content: 1 })).toMatchObject({ status: 201 });
-});
-
 test('an API key that may not read learns no names of subscriptions', async () => {
   expect(await send('filler', 'source=erp&dryRun=true', { content: 1 })).toEqual({ status: 201 });
 });
@@ -103,7 +86,7 @@ test('an item without a request, whose push has its headers, can have none of th
   expect(await send('admin', 'exported=true', line)).toMatchObject({ status: 422, errors });
 });
 
-test('an event of 0.3.0, which has no request, is compared within its source', async () => {
+test('an event without a stored request is compared within its source', async () => {
   const [posted, event] = ['shop', 'erp'].map((source) => ({ ...LINE, source, request: null })) as [object, object];
   expect(await send('admin', 'exported=true', posted)).toMatchObject({ status: 201 });
   for (const status of [201, 409])
