@@ -44,7 +44,16 @@ export function connectToRedis(
   const { ACKS: acks, ACK_TIMEOUT_MS: ackTimeoutMs, REPLICA_GRACE_MS: replicaGraceMs, DURABILITY } = config;
   const open = access.target.kind === 'migrating' ? openMigration : openMasters;
   const topology = open(
-    { access, keyspace, acks, ackTimeoutMs, replicaGraceMs, isOnDisk: DURABILITY === 'disk', view: VIEW_OF_ARCHIVERS },
+    {
+      access,
+      keyspace,
+      acks,
+      ackTimeoutMs,
+      replicaGraceMs,
+      isOnDisk: DURABILITY === 'disk',
+      view: VIEW_OF_ARCHIVERS,
+      role: 'archiver',
+    },
     observer,
   );
   const metaInArchive = async () => (files && (await readNewestParts(files))[0]?.meta) ?? {};

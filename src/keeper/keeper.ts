@@ -11,7 +11,7 @@ export type Nodes = Pick<SetNodes, 'keepOnly' | 'read' | 'setPriority' | 'follow
 
 export type KeeperObserver = {
   done(node: string, action: Action | { readonly kind: 'promote' } | { readonly kind: 'help' }): void;
-  failed(node: string, action: Action, error: Error): void;
+  failed(node: string, action: Action | { readonly kind: 'help' }, error: Error): void;
 };
 
 /** Prevents the promotion of replicas that lag. Several keepers can run at once. */
@@ -73,8 +73,8 @@ export class Keeper {
     try {
       await this.#nodes.forgetLoss(replica, late.master);
       this.#observer.done(replica, { kind: 'help' });
-    } catch {
-      // It is down, or was started with the permissions of an earlier release.
+    } catch (error) {
+      this.#observer.failed(replica, { kind: 'help' }, error as Error);
     }
   }
 

@@ -65,7 +65,7 @@ export async function start(
     isSmall: config.isSmall === true,
     checks: {
       kinds: SETUP_PROBLEMS,
-      problems: () => [...(measured?.store.checks.problems ?? []), ...readiness.impairments],
+      problems: () => measured?.store.checks.problems ?? [],
     },
     shards: () => (config.REDIS_CLUSTER === undefined ? [] : (measured?.store.reports.sets() ?? [])),
   });
@@ -173,7 +173,7 @@ function appDepsOf(
 /** Listens, and watches the store until the instance is ready and from then on. */
 async function startServers(
   { config, logger, readiness, undo }: Start,
-  { store, site, checkFiles, subscriptions, setup, holding, findings, status }: StartedStore,
+  { store, site, checkFiles, setup, holding, findings, status }: StartedStore,
   deps: AppDeps,
   onFatal: (error: Error) => void,
 ) {
@@ -199,8 +199,7 @@ async function startServers(
     return lost;
   };
   const refuse = (reason: string): void => onFatal(new ConfigError(reason));
-  const impairment = async () => (subscriptions.entries().size === 0 ? null : store.subscriptionProblem());
-  undo.defer(watchStore(store, readiness, { logger, findings }, refuse, beforeReady, impairment));
+  undo.defer(watchStore(store, readiness, { logger, findings }, refuse, beforeReady));
   return { app, streams, ops };
 }
 

@@ -38,7 +38,6 @@ import { NO_VOLUME, watchRedisDisk } from './redis-disk.ts';
 import type { Start, StartedFiles } from './start-files.ts';
 import { fileProblems, saveTotals, sourceTotals } from './status-totals.ts';
 import { storeSettings } from './store-settings.ts';
-import { addStoreFindings } from './store-watch.ts';
 import { watchExpiries } from './watch-expiries.ts';
 import { watchLastWebhooks } from './watch-last-webhooks.ts';
 
@@ -166,7 +165,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   const findings = new Findings(logger);
   findings.addUnlogged(() => fileProblems(metrics, reporting.unreadable));
   findings.addUnlogged(() => findingsOf('archive', store.archiveProblems()));
-  addStoreFindings(findings, store, readiness);
+  findings.addOfStore(() => store.checks.problems);
   const disk = watchRedisDisk(config.REDIS_DISK_PATH);
   undo.defer(disk.stop);
   findings.add(() => findingsOf('redis-disk', disk.problems()));

@@ -1,5 +1,5 @@
 // Checks the store every second, so that /readyz can respond at once.
-import type { OpenStore, StoreProblem } from '../items/ports.ts';
+import type { OpenStore } from '../items/ports.ts';
 import type { Logger } from '../observability/logger.ts';
 import type { Readiness } from '../observability/readiness.ts';
 import { PollLoop } from '../poll-loop.ts';
@@ -9,8 +9,7 @@ const INTERVAL_MS = 1_000;
 
 /**
  * Updates `readiness` until the returned function is called, and has `findings` log what is new. The process becomes ready when
- * neither `checkDataVersion` nor `beforeReady` returns a reason against it. `onMismatch` gets such a reason. `impairment` returns
- * why subscriptions do not work.
+ * neither `checkDataVersion` nor `beforeReady` returns a reason against it. `onMismatch` gets such a reason.
  */
 export function watchStore(
   store: Pick<OpenStore, 'ping' | 'checkDataVersion' | 'checks'>,
@@ -18,7 +17,6 @@ export function watchStore(
   { logger, findings }: { readonly logger: Logger; readonly findings: Pick<Findings, 'logNew'> },
   onMismatch: (detail: string) => void,
   beforeReady: () => Promise<string | null> = async () => null,
-  impairment: () => Promise<StoreProblem | null> = async () => null,
 ): () => void {
   async function checkData(): Promise<void> {
     const mismatch = (await store.checkDataVersion()) ?? (readiness.hasStarted ? null : await beforeReady());
@@ -27,18 +25,10 @@ export function watchStore(
       onMismatch(mismatch);
       return;
     }
-    // Before the start, so that the process is not ready for a moment. Without a response, the last result stays.
-    await checkImpairment().catch(() => {});
     if (!readiness.hasStarted) {
       readiness.started();
       logger.info('ready');
     }
-  }
-
-  async function checkImpairment(): Promise<void> {
-    const problem = await impairment();
-    readiness.impairments = problem === null ? [] : [problem];
-    if (problem !== null) findings.logNew();
   }
 
   const polls: PollLoop = new PollLoop(async () => {
@@ -51,10 +41,4 @@ export function watchStore(
     return readiness.hasStarted || readiness.passiveBecause !== null ? INTERVAL_MS : INTERVAL_MS / 10;
   }, INTERVAL_MS);
   return () => polls.close();
-}
-
-/** The problems of Redis. One that stops subscriptions is an error, although saves go on. */
-export function addStoreFindings(findings: Findings, store: Pick<OpenStore, 'checks'>, readiness: Readiness): void {
-  findings.addOfStore(() => store.checks.problems);
-  findings.addOfStore(() => readiness.impairments.map((problem) => ({ ...problem, effect: 'prevents' })));
 }

@@ -5,7 +5,7 @@ import type { KeptStore } from '../evidence/kept-store.ts';
 import type { EvidenceStore } from '../evidence/store.ts';
 import type { FileStore } from '../files/file-store.ts';
 import type { HoldingStore } from '../holding/ports.ts';
-import type { OpenStore, StoreProblem } from '../items/ports.ts';
+import type { OpenStore } from '../items/ports.ts';
 import type { NoticeStore } from '../notices/reporter.ts';
 import type { EventLog } from '../search/event-log.ts';
 import type { SetupStore } from '../setup/stored-entry.ts';
@@ -14,7 +14,6 @@ import type { StoreReports } from '../status/aggregator.ts';
 import type { StoreLoad } from '../status/load-watch.ts';
 import type { Deliveries } from '../subscriptions/deliveries.ts';
 import type { SwapToken } from '../subscriptions/token-slots.ts';
-import { subscriptionRightsProblem } from './checks/subscription-rights.ts';
 import type { AckObserver } from './confirm/confirmed-script.ts';
 import type { ConnectionName } from './connection/connection-options.ts';
 import { readWorkedMs } from './connection/node-info.ts';
@@ -114,8 +113,6 @@ export type RedisStore = OpenStore & {
   readonly archiveProblems: () => readonly string[];
   /** A sentence while new items are dated in the future. */
   readonly clockProblems: () => readonly string[];
-  /** Why Redis would reject the commands of subscriptions, or null. */
-  readonly subscriptionProblem: () => Promise<StoreProblem | null>;
   /** Why an earlier release must not get this data. */
   readonly obstaclesFor: (release: EarlierRelease) => Promise<string[]>;
 };
@@ -150,7 +147,6 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   const archive = openArchive(shards, settings.archive ?? null, observers);
   const { logs, trimmedKeys } = archive;
   const clock = new ClockAhead(shards);
-  let hasAllRights = false;
   const feed = new RedisItemFeed(new FeedTails(shards, logs), deadlineMs);
   const tally = new RedisAnswerTally(shards);
   const items = new RedisItemStore(shards, logs, deadlineMs);
@@ -241,12 +237,6 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     archiveProblems: () => archive.health?.problems ?? [],
     clockProblems: () => clock.problems,
     lastBackup: () => data.noted?.backup ?? 0,
-    async subscriptionProblem() {
-      if (hasAllRights && changes.wasSkipped) return null;
-      const problem = await subscriptionRightsProblem(shards);
-      hasAllRights = problem === null;
-      return problem;
-    },
     obstaclesFor: (release) => findObstacles(shards, release),
     usedFiles: data,
     ping: () =>

@@ -4,9 +4,7 @@ import { expect, inject, test } from 'vitest';
 import { askRedis, clientOptions, type RedisAddress } from '../../stack/ask-redis.ts';
 import { loginAs, type Role } from '../../stack/secrets.ts';
 import { LONGEST_MS } from '../../stack/wait.ts';
-import { RedisDeliveries } from '../../src/redis/deliver/deliveries.ts';
 import { ownRedisSet } from '../support/own-redis-set.ts';
-import { onlyShard } from '../support/open-store.ts';
 
 /** One name for each kind of permission, and unknown names. */
 const KINDS = {
@@ -167,28 +165,6 @@ test('scripts have only the permissions of their user', async () => {
   await expect
     .poll(() => own.refused())
     .toEqual(expect.arrayContaining([expect.stringMatching(/^redis-\d: service, command flushall, 1 times/)]));
-});
-
-test('with the permissions of an earlier version, subscriptions fail with the reason, and erasing works', async () => {
-  const node = await own.masterNode();
-  const { host, port } = node;
-  const operator = new Redis(clientOptions(node));
-  const user = (await operator.call('ACL', 'GETUSER', 'service')) as unknown[];
-  const selectors = user[user.indexOf('selectors') + 1] as string[][];
-  const earlier = selectors.flatMap(([, commands = '', , keys = '']) =>
-    keys.includes('sub:') ? [] : [`(${keys} ${commands})`],
-  );
-  await operator.call('ACL', 'SETUSER', 'service', 'clearselectors', ...earlier);
-  const redis = new Redis(clientOptions({ host, port, ...loginAs(inject('secrets'), 'service') }));
-  const shards = onlyShard(redis, { prefix: 'test-', partitions: 4, buckets: 8 });
-  const observer = { acknowledged() {}, unconfirmed() {} };
-  const deliveries = new RedisDeliveries({ shards, observer, items: { find: async () => null }, deadlineMs: 0 });
-  try {
-    await expect(deliveries.create({ name: 'any', from: 'now' })).rejects.toThrow('users.acl');
-    expect(await deliveries.forget({ ms: 1, seq: 1, partition: 0 })).toBeUndefined();
-  } finally {
-    for (const client of [operator, redis]) client.disconnect();
-  }
 });
 
 test('data of scripts survives a restart, although the default user that loads the file is off', async () => {

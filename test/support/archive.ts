@@ -92,7 +92,7 @@ export async function openArchiver(
   const keyspace = new StoredKeyspace(prefix);
   const quiet = recordingObservers([]);
   const topology = openMasters(
-    { access: accessTo(inject('sentinels'), 'archiver'), keyspace, ...DECIDES_AT_ONCE },
+    { access: accessTo(inject('sentinels'), 'archiver'), keyspace, role: 'archiver', ...DECIDES_AT_ONCE },
     quiet,
   );
   atEnd(() => topology.close(1_000));

@@ -3,7 +3,6 @@ import { describe, expect, test } from 'vitest';
 import { type AttemptNote, type ItemNote, MAX_AGE_MS } from '../../src/evidence/store.ts';
 import { type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
 import { countsKey, evidenceKeyStart, itemsKey } from '../../src/redis/data/keys.ts';
-import { event } from '../../stack/events.ts';
 import { newArchivePlace, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
 import { evidenceKeysIn, evidenceService, evidenceTextIn } from '../support/evidence-service.ts';
 import { expire, openTestStore, redisAtMaster, saveAged, saved, type TestStore } from '../support/open-store.ts';
@@ -141,7 +140,7 @@ describe('in a Sentinel set', async () => {
 });
 
 describe('in a small Redis', async () => {
-  const { url, client, redis, service, send, timelineWhen } = await evidenceService({
+  const { url, client, redis, service, timelineWhen } = await evidenceService({
     subscriptions: { billing: { from: 'beginning' } },
   });
   const post = async <T>(action: string, body: object): Promise<T> => {
@@ -221,19 +220,5 @@ describe('in a small Redis', async () => {
     await redis.del('ballast');
     await redis.config('SET', 'maxmemory', 0);
     await service.until(isNoteKept, 'notes were not written again');
-  });
-
-  test('if Redis refuses evidence, items are saved and delivered, and the timeline says so', async () => {
-    const others = ['[^s]*', 'sub:{*}:', 'sub:{*}:[^e]*', 'status'].map((pattern) => `~${pattern}`);
-    await redis.call('ACL', 'SETUSER', 'default', 'resetkeys', ...others);
-    const id = await send(event(1));
-    await report(1, 'done', 'refused');
-    expect(await client.timeline(id)).toMatchObject({
-      deliveries: [{ outcome: 'done' }],
-      gap: expect.stringContaining('cannot be read'),
-    });
-    expect((await client.subscription('billing').errors()).groups).not.toEqual([]);
-    expect(await client.subscription('billing').resend(id)).toEqual([{ id, outcome: 'resent' }]);
-    expect(await client.delete(id)).toBe(true);
   });
 });

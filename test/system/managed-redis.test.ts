@@ -165,14 +165,14 @@ describe('saves go on, and the service says what can be lost,', () => {
   });
 });
 
-describe('a refused command is quoted', () => {
+describe('a refused command is named', () => {
   test.each([
-    ['WAIT', { ACKS: '1' }, /unknown command 'WAIT'/],
-    ['EVALSHA', {}, /unknown command 'evalsha'/],
-    ['XADD', {}, /Unknown Redis command.*XADD/],
-  ])('at the start, and the instance is not ready: %s', async (command, settings, quote) => {
+    ['WAIT', { ACKS: '1' }, /unknown command 'WAIT'/, 'refused'],
+    ['EVALSHA', {}, /Missing: EVALSHA for the keys/, 'login'],
+    ['XADD', {}, /Missing: XADD for the keys/, 'login'],
+  ])('at the start, and the instance is not ready: %s', async (command, settings, quote, kind) => {
     await using service = instanceAt(await provider(1, '--rename-command', command, ''), settings);
-    expect(await logged(service, quote)).toMatchObject({ level: 'error', kind: 'refused' });
+    expect(await logged(service, quote)).toMatchObject({ level: 'error', kind });
     expect((await fetch(`${await service.url()}/readyz`)).status).toBe(503);
   });
 

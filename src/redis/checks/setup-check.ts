@@ -8,7 +8,8 @@ import type { Keyspace } from '../data/keys.ts';
 import type { UrlView } from '../masters/url-watch.ts';
 import { nodeProblems } from './node-problems.ts';
 import { clusterProblems, setProblems } from './master-problems.ts';
-import { certain, refusal, rejectedWrite, type SetupProblem } from './setup-problem.ts';
+import { askMissingPermissions, type Permission, permissionProblem, type RedisRole } from './permissions.ts';
+import { certain, refusal, rejectedWrite, type SetupProblem, uncertain } from './setup-problem.ts';
 import { trySave } from './try-save.ts';
 import { urlProblems } from './url-problems.ts';
 
@@ -40,9 +41,14 @@ type SetupSettings = {
   readonly replicaGraceMs: number;
   readonly acks: 'all' | number;
   readonly isOnDisk?: boolean;
+  readonly role?: RedisRole;
 };
 
 type ProblemHistory = { readonly problems: readonly SetupProblem[]; readonly sinceMs: number; readonly lastMs: number };
+
+/** A node that has become silent keeps its last answer. */
+const lastAnswer = <T>(before: T | Error | undefined, now: T | Error): T | Error =>
+  now instanceof Error && before !== undefined && !(before instanceof Error) ? before : now;
 
 export class SetupCheck {
   readonly #settings: SetupSettings;
@@ -50,6 +56,8 @@ export class SetupCheck {
   readonly #history = new Map<SetupProblem['kind'], ProblemHistory>();
   /** The last reply of each node, or the reason if it never replied. */
   #infos: ReadonlyMap<string, NodeInfo | Error> = new Map();
+  /** The permissions that each node has last denied, or the reason if it has never told. */
+  #missing: ReadonlyMap<string, readonly Permission[] | Error> = new Map();
   /** The last query of the nodes. `members` are the masters and nodes at that time: a change makes the next query due. */
   #lastQuery = { atMs: Number.NEGATIVE_INFINITY, members: '' };
   #rejectedWrite: SetupProblem | null = null;
@@ -106,10 +114,11 @@ export class SetupCheck {
     this.#rejectedWrite = error && rejectedWrite(error);
   }
 
-  /** Call it when Redis refuses a script or its confirmation. It may be a rare one, so saves go on. */
+  /** Call it when Redis refuses a script or its confirmation. It may be a rare one, so saves go on, unless the next check finds a missing permission. */
   noteRefusal(error: Error): void {
     const text = `Redis refuses a command of the service, and requests that need it get 503: "${quoteOf(error)}"`;
     this.#refused = { problem: certain('refused', 'warns', text), atMs: performance.now() };
+    this.#lastQuery = { ...this.#lastQuery, members: '' };
   }
 
   /** See `DataLoss`. Saves go on, because senders do not retry for ever. */
@@ -153,17 +162,22 @@ export class SetupCheck {
     const masters = [this.#watched.urlView()?.nodeId, ...polls.map(({ confirmed }) => confirmed?.master)];
     const members = [...masters, ...nodes.toSorted()].join();
     if (atMs - this.#lastQuery.atMs < intervalMs && members === this.#lastQuery.members) return;
-    const { access } = this.#settings;
+    const { access, keyspace, role = 'service' } = this.#settings;
+    const missing = new Map<string, readonly Permission[] | Error>();
     const replies = nodes.map(async (node) => {
-      const info = await askInfo(access.target.kind === 'standalone' ? access : nodeIn(access, node));
-      const before = this.#infos.get(node) ?? info;
-      return [node, info instanceof Error && !(before instanceof Error) ? before : info] as const;
+      const at = access.target.kind === 'standalone' ? access : nodeIn(access, node);
+      const [info, denied] = await Promise.all([askInfo(at), askMissingPermissions(at, role, keyspace.prefix)]);
+      missing.set(node, lastAnswer(this.#missing.get(node), denied));
+      return [node, lastAnswer(this.#infos.get(node), info)] as const;
     });
     const infos = new Map(await Promise.all(replies));
-    // With our rights, the archiver would fail the trial. Its commands do not know that they run in the small deployment.
-    const { target, username } = access;
-    if (target.kind === 'standalone' && target.isSmall !== true && username !== 'archiver') await this.#trySave();
+    const { target } = access;
+    const denied = missing.get('REDIS_URL');
+    // The trial would name a missing permission a second time.
+    if (denied instanceof Error || denied?.length !== 0) this.#trial = {};
+    else if (target.kind === 'standalone' && target.isSmall !== true && role === 'service') await this.#trySave();
     this.#infos = infos;
+    this.#missing = missing;
     this.#lastQuery = { atMs, members };
   }
 
@@ -184,8 +198,28 @@ export class SetupCheck {
   #problemsIn(polls: readonly Poll[]): SetupProblem[] {
     const isRefusing = this.#refused !== null && performance.now() - this.#refused.atMs < REFUSAL_FOR_MS;
     const noted = [this.#dataLoss, this.#trial.problem, isRefusing ? this.#refused?.problem : null];
-    const all = [...noted, ...this.#problemsOfServers(polls), this.#rejectedWrite];
+    const all = [
+      ...noted,
+      ...this.#problemsOfPermissions(polls),
+      ...this.#problemsOfServers(polls),
+      this.#rejectedWrite,
+    ];
     return all.filter((problem) => problem !== null && problem !== undefined);
+  }
+
+  #problemsOfPermissions(polls: readonly Poll[]): (SetupProblem | null)[] {
+    const masters = new Set(['REDIS_URL', ...polls.map(({ confirmed }) => confirmed?.master)]);
+    const known = new Map<string, readonly Permission[]>();
+    const unknown: SetupProblem[] = [];
+    for (const [node, denied] of this.#missing) {
+      if (!(denied instanceof Error)) known.set(node, denied);
+      // A node that does not answer INFO either is reported with that error.
+      else if (masters.has(node) && !this.#hasPassed && !(this.#infos.get(node) instanceof Error)) {
+        const text = `the permissions of the Redis user at ${node} cannot be checked yet: ${quoteOf(denied)}`;
+        unknown.push(uncertain('unreachable', 'prevents', text));
+      }
+    }
+    return [permissionProblem(known, (node) => masters.has(node), this.#settings.keyspace.prefix), ...unknown];
   }
 
   #problemsOfServers(polls: readonly Poll[]): SetupProblem[] {

@@ -49,7 +49,7 @@ export function queryProblem(who: string, { message }: Error, settings: string, 
   const [code = ''] = message.split(' ', 1);
   if (code === 'NOAUTH') return certain('login', 'prevents', `${who} requires a password: set ${settings}`);
   if (code === 'NOPERM') {
-    const cause = 'lacks permissions of this version. Restart all Sentinels and Redis nodes with its *.acl files';
+    const cause = 'lacks permissions. Restart all Sentinels and Redis nodes with the *.acl files of ops/redis';
     return certain('login', 'prevents', `the user at ${who} ${cause} (${message})`);
   }
   if (code === 'WRONGPASS' || /invalid password/.test(message)) {
@@ -74,8 +74,7 @@ export const refusal = (need: string, quote: string, cure: string): SetupProblem
 export function rejectedWrite({ message }: Error): SetupProblem {
   const [code = ''] = message.split(' ', 1);
   const cures: Readonly<Record<string, string>> = {
-    NOPERM:
-      'restart all Redis nodes with the users.acl of this version, or allow the user all keys with REDIS_KEY_PREFIX',
+    NOPERM: 'restart all Redis nodes with ops/redis/users.acl, or allow the user all keys with REDIS_KEY_PREFIX',
     NOREPLICAS: 'set min-replicas-to-write to no more than there are replicas',
     MISCONF: 'check its disk',
     OOM: 'raise maxmemory',

@@ -1,12 +1,12 @@
 // The one command that an instance sends each second to learn whether its Redis still has the same data. Only if not, it
-// checks the layout, its permissions and the archive, which takes several commands for each partition.
+// checks the layout and the archive, which takes several commands for each partition.
 import { readFileSync } from 'node:fs';
 import { waitAtMost } from '../../timeout.ts';
 import { countsKey, keyLine, metaKey, partitionLockKey } from './keys.ts';
 import type { Shard, Shards } from './shards.ts';
 
 const FINGERPRINT = readFileSync(new URL('fingerprint.lua', import.meta.url), 'utf8');
-/** Those checks also depend on what the fingerprint lacks, such as permissions and the files of the archive. */
+/** Those checks also depend on what the fingerprint lacks, such as the files of the archive. */
 const MAX_SKIPS = 4;
 /** Loops of one second run on a common beat, see `msUntilDue`. */
 const SAME_BEAT_MS = 100;
@@ -16,11 +16,6 @@ export class ChangeCheck {
   #skips = 0;
   #timesDue = 0;
   readonly #followers = new Set<(timesDue: number) => void>();
-
-  /** Whether the last call found nothing due. */
-  get wasSkipped(): boolean {
-    return this.#skips > 0;
-  }
 
   /** Call it before the checks read, so that no later write is missed. A new connection is a change. Never rejects. */
   async isDue(shards: Shards): Promise<boolean> {

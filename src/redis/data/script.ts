@@ -44,17 +44,14 @@ export class PartitionScript {
   }
 
   async #run(partition: number, bySha1: Send, bySource: Send): Promise<unknown> {
-    let reply: unknown;
     try {
       const shard = this.#shards.shardOf(partition);
-      reply = await bySha1(shard).catch((error: Error) => {
+      return await bySha1(shard).catch((error: Error) => {
         if (reasonOf(error) !== 'noscript') throw error;
         return bySource(shard);
       });
     } catch (error) {
       throw new ServiceFailure('store-unavailable', `${this.#subject} is not available: ${reasonOf(error as Error)}`);
     }
-    if (reply === null) throw new ServiceFailure('store-unavailable', 'the Redis user may not use the keys sub:*');
-    return reply;
   }
 }

@@ -139,7 +139,7 @@ export class StoredData {
   /** Whether an optional file was in use, so that a lost one is noticed: without its API keys, the service would be open. */
   async wasUsed(file: string): Promise<boolean> {
     const { shards, keyspace } = this.#options;
-    // HGETALL, because the ACL of earlier releases allows no other read of this key.
+    // HGETALL, because users.acl allows no other read of this key.
     return `used ${file}` in (await shards.shardOf(0).commands.hgetall(metaKey(keyspace, 0)));
   }
 

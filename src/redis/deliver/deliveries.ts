@@ -27,7 +27,7 @@ import {
   type TakeOptions,
   type Trouble,
 } from '../../subscriptions/deliveries.ts';
-import { reasonOf, type UnconfirmedReason } from '../connection/faults.ts';
+import type { UnconfirmedReason } from '../connection/faults.ts';
 import type { AckObserver } from '../confirm/confirmed-script.ts';
 import { subscriptionsKey } from '../data/keys.ts';
 import { type LogReader, redisLogReader } from '../data/log-reader.ts';
@@ -377,11 +377,11 @@ export class RedisDeliveries implements Deliveries {
   /** Null if Redis does not respond. */
   #namesIn(partition: number): Promise<string[] | null> {
     const { shards } = this.#deps;
-    // On a connection that exists already. Users of an earlier version may not read it, and have no subscriptions.
+    // On a connection that exists already.
     return shards
       .shardOf(partition)
       .commands.smembers(subscriptionsKey(shards.keyspace, partition))
-      .catch((error: Error) => (reasonOf(error) === 'other' ? [] : null));
+      .catch(() => null);
   }
 
   async #spaceOf(name: string, partition: number): Promise<string | undefined> {

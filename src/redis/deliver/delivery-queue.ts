@@ -179,11 +179,5 @@ export class DeliveryQueue {
 
 function errorOf(text: string): Error {
   if (reasonOf(new Error(text)) === 'moved') return new PartitionMoved(text);
-  if (/NOPERM|ACL failure|user executing the script can't/.test(text)) {
-    return new ServiceFailure(
-      'store-unavailable',
-      'Redis rejects subscriptions, because its users.acl is of an earlier version: restart its nodes one after the other',
-    );
-  }
   return new Error(`the delivery script failed: ${text}`);
 }

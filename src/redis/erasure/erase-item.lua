@@ -14,7 +14,7 @@
 -- ARGV:
 --   1 id      the entry to erase
 --   2 digest  20 bytes, binary: of its content as the caller read it, or what find-expired.lua found; empty without either
---   3 erased  set     ids that the archiver removes from its files. No KEY, because the users.acl of 0.3.0 does not allow it
+--   3 erased  set     ids that the archiver removes from its files. No KEY, because users.acl does not let a script name it
 --   4 evidence        the beginning of the keys of notes, see evidence/notes.lua
 --   5 note    string  with TTL: keeps a copy of this webhook that is saved late from bringing it back, see save-items.lua.
 --                     Empty if the item is no webhook
@@ -40,7 +40,7 @@ local function tellArchiver(wasInLog)
   if not archive then return end
   if not isAfter(id, forgotten) then redis.call('HINCRBY', counts, 'forgottenItems', -1) end
   if not wasInLog and isAfter(id, expired) then redis.call('HINCRBY', counts, 'archived', -1) end
-  if type(redis.pcall('SADD', erased, id)) ~= 'number' then return end
+  redis.call('SADD', erased, id)
   redis.call('HINCRBY', counts, 'noted', 1)
   if note ~= '' then redis.call('SADD', digests, note:match('%.(%x+)$') .. ' ' .. noteText) end
 end
@@ -52,10 +52,10 @@ local function markIfAhead()
   if tonumber(ms) > knownMs then redis.call('HSET', counts, 'erasedMs', ms) end
 end
 
--- Notes can quote the content. A user that may not read them has written none.
+-- Notes can quote the content.
 local function eraseNotes()
   local state = evidence .. 'state'
-  local pools, erasedMs = unpack(redis.pcall('HMGET', state, 'pools', 'erasedMs'))
+  local pools, erasedMs = unpack(redis.call('HMGET', state, 'pools', 'erasedMs'))
   if not pools then return markIfAhead() end
   for pool, generations in pairs(cjson.decode(pools)) do
     for _, generation in ipairs(generations) do redis.call('HDEL', evidence .. pool .. '.' .. generation.slot, id) end
@@ -68,7 +68,7 @@ end
 local function countMissed(call)
   local isWanted, place = {}, sortable(id)
   for _, name in ipairs(call.wantedBy) do isWanted[name] = true end
-  for _, name in ipairs(redis.pcall('SMEMBERS', call.subscriptions)) do
+  for _, name in ipairs(redis.call('SMEMBERS', call.subscriptions)) do
     local start = call.subscriptions .. name .. ':'
     local pos, isMissed = redis.call('HGET', start .. 'state', 'pos'), false
     if pos and not isAfter(id, pos) then

@@ -19,7 +19,7 @@
 --   4 lastId       the last of them
 --   5 count        their number
 --   6 sources      stream: from the id of an entry until the next one, items without a key had this source. No KEY, because
---                  the users.acl of 0.2.0 does not allow it
+--                  users.acl does not let a script name it
 --
 -- Returns 1 if there may be more expired contents, else 0.
 
@@ -69,8 +69,7 @@ local function readOldest(lastDue)
 end
 
 local function noteSources(oldest)
-  local newest = redis.pcall('XREVRANGE', sources, '+', '-', 'COUNT', 1)
-  if newest.err then return end
+  local newest = redis.call('XREVRANGE', sources, '+', '-', 'COUNT', 1)
   local current = newest[1] and newest[1][2][2] or UNKNOWN
   local function note(id, source)
     if source ~= current then redis.call('XADD', sources, id, 's', source) end

@@ -88,7 +88,7 @@ end
 
 -- The last entry up to this id stays, because it also names the source of later items. Returns whether it is the only one left.
 local function trimSources(last)
-  local entries = redis.pcall('XRANGE', sources, '-', last, 'COUNT', SOURCES_AT_ONCE)
+  local entries = redis.call('XRANGE', sources, '-', last, 'COUNT', SOURCES_AT_ONCE)
   for i = 1, #entries - 1 do redis.call('XDEL', sources, entries[i][1]) end
   return #entries < SOURCES_AT_ONCE
 end

@@ -11,7 +11,7 @@
 -- ARGV:
 --   1 json  the call, see `Calls` in notices.ts. It names the keys
 --
--- Returns the reply of the call, or nil if the user may not use these keys.
+-- Returns the reply of the call.
 
 local lock = KEYS[1]
 local json = ARGV[1]
@@ -20,8 +20,6 @@ local call = cjson.decode(json)
 -- With twelve partitions, these are the heartbeats of 83 days.
 local MAX_OWN = 2000
 
-local isKnown, isAllowed = pcall(redis.acl_check_cmd, 'GET', call.start)
-if isKnown and not isAllowed then return false end
 if redis.call('EXISTS', lock) == 1 then return redis.error_reply('TRYAGAIN the partition is being moved') end
 
 if call.kind == 'exclude' then

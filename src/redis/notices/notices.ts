@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { ServiceFailure } from '../../items/errors.ts';
 import { idOf, type ItemPosition } from '../../items/log-id.ts';
 import type { NoticeStore } from '../../notices/reporter.ts';
-import { countsKey, keysOfSubscription, ownItemsKey, partitionLockKey, subscriptionsKey } from '../data/keys.ts';
+import { countsKey, keysOfSubscription, ownItemsKey, partitionLockKey } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
 import { PartitionScript } from '../data/script.ts';
 import { ContentLocks } from '../save/content-locks.ts';
@@ -71,7 +71,7 @@ export class RedisNoticeStore implements NoticeStore {
 
   async #run<K extends keyof Calls>(partition: number, kind: K, args: Calls[K]['args']): Promise<Calls[K]['reply']> {
     const { keyspace } = this.#shards;
-    const call = JSON.stringify({ kind, start: subscriptionsKey(keyspace, partition), ...args });
+    const call = JSON.stringify({ kind, ...args });
     return (await this.#script.run(partition, [partitionLockKey(keyspace, partition)], [call])) as Calls[K]['reply'];
   }
 }

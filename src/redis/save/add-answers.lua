@@ -14,16 +14,16 @@
 --   4 length      the approximate number of notes to keep
 --   5 found       for each item a line: its id, n and d
 --
--- Returns 1, or 0 if the users.acl of an earlier version allows no notes.
+-- Returns 1.
 
 local counts, lock = KEYS[1], KEYS[2]
 local duplicates, replayed, repeats, length, found = ARGV[1], ARGV[2], ARGV[3], ARGV[4], ARGV[5]
 
 if redis.call('EXISTS', lock) == 1 then return redis.error_reply('TRYAGAIN the partition is being moved') end
+for id, n, d in found:gmatch('(%S+) (%d+) (%d+)') do
+  redis.call('XADD', repeats, 'MAXLEN', '~', length, '*', 'i', id, 'n', n, 'd', d)
+end
+-- Last, because the caller sends the counts again after an error.
 redis.call('HINCRBY', counts, 'duplicates', duplicates)
 redis.call('HINCRBY', counts, 'replayed', replayed)
-for id, n, d in found:gmatch('(%S+) (%d+) (%d+)') do
-  local noted = redis.pcall('XADD', repeats, 'MAXLEN', '~', length, '*', 'i', id, 'n', n, 'd', d)
-  if type(noted) == 'table' then return 0 end
-end
 return 1

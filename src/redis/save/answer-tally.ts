@@ -12,8 +12,6 @@ const WRITE_INTERVAL_MS = 300;
 const MAX_NOTED = 100;
 /** Notes of a partition, about 40 bytes each. */
 const MAX_KEPT = 10_000;
-/** Notes pause for this time if the ACL forbids them, because Redis logs each rejected command. */
-const PAUSE_AFTER_REFUSAL_MS = 60_000;
 
 type Answers = Record<CountedAnswer, number> & { readonly repeats: Map<string, { all: number; differing: number }> };
 
@@ -24,7 +22,6 @@ export class RedisAnswerTally implements AnswerTally {
   #unwritten = new Map<number, Answers>();
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
-  #notesFromMs = 0;
 
   constructor(shards: Shards) {
     this.#shards = shards;
@@ -68,14 +65,12 @@ export class RedisAnswerTally implements AnswerTally {
 
   async #writeAt(partition: number, { duplicates, replayed, repeats }: Answers): Promise<void> {
     const { keyspace } = this.#shards;
-    const notes = performance.now() < this.#notesFromMs ? [] : [...repeats];
-    const found = notes.map(([id, { all, differing }]) => `${streamIdOf(id)} ${all} ${differing}`).join('\n');
+    const found = [...repeats].map(([id, { all, differing }]) => `${streamIdOf(id)} ${all} ${differing}`).join('\n');
     try {
       const { commands } = this.#shards.shardOf(partition);
       const keys = [countsKey(keyspace, partition), partitionLockKey(keyspace, partition)];
       const args = [duplicates, replayed, repeatsKey(keyspace, partition), MAX_KEPT, found];
-      const isNoted = await commands.eval(SCRIPT, keys.length, ...keys, ...args);
-      if (isNoted === 0) this.#notesFromMs = performance.now() + PAUSE_AFTER_REFUSAL_MS;
+      await commands.eval(SCRIPT, keys.length, ...keys, ...args);
     } catch {
       // The next write retries the counts, but not the notes.
       const answers = this.#answersIn(partition);

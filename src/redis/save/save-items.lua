@@ -164,7 +164,7 @@ local function sourceOf(id, items, counts, sources)
   local entry = redis.call('XRANGE', items, id, id)[1]
   if entry then return (select(2, entry[2][4]:match(META))) end
   if isAfter(id, redis.call('HGET', counts, 'sourced')) then return nil end
-  local noted = redis.pcall('XREVRANGE', sources, id, '-', 'COUNT', 1)[1]
+  local noted = redis.call('XREVRANGE', sources, id, '-', 'COUNT', 1)[1]
   if noted and noted[2][2] ~= UNKNOWN_SOURCE then return noted[2][2] end
 end
 

@@ -12,14 +12,11 @@
 --   4 json                the `Commit` of stored-entry.ts, with each change as a text
 --   5 maxChanges          the length of the history
 --
--- Returns 1 if it is stored, 0 if the stamp is not `base`, and nil if the user may not use these keys. With 1 it always
--- writes, because otherwise WAIT confirms nothing.
+-- Returns 1 if it is stored, and 0 if the stamp is not `base`. With 1 it always writes, because otherwise WAIT confirms nothing.
 
 local lock = KEYS[1]
 local stampKey, entries, history, json, maxChanges = ARGV[1], ARGV[2], ARGV[3], ARGV[4], ARGV[5]
 
-local isKnown, isAllowed = pcall(redis.acl_check_cmd, 'HSET', stampKey, 'stamp', '')
-if isKnown and not isAllowed then return false end
 if redis.call('EXISTS', lock) == 1 then return redis.error_reply('TRYAGAIN the partition is being moved') end
 local commit = cjson.decode(json)
 if (redis.call('HGET', stampKey, 'stamp') or '') ~= commit.base then return 0 end

@@ -9,14 +9,12 @@
 --   2 entries   hash    see keys.ts
 --   3 known             the stamp that the caller has
 --
--- Returns an empty list if the stamp is still the known one. Otherwise the stamp, and then each field with its record. A
--- user who may not use these keys gets an empty stamp.
+-- Returns an empty list if the stamp is still the known one. Otherwise the stamp, and then each field with its record.
 
 local lock = KEYS[1]
 local stampKey, entries, known = ARGV[1], ARGV[2], ARGV[3]
 
-local isKnown, isAllowed = pcall(redis.acl_check_cmd, 'HGET', stampKey, 'stamp')
-local stamp = (isAllowed or not isKnown) and redis.call('HGET', stampKey, 'stamp') or ''
+local stamp = redis.call('HGET', stampKey, 'stamp') or ''
 if stamp == known then return {} end
 if stamp == '' then return { stamp } end
 

@@ -43,8 +43,6 @@ export class RedisSetupStore implements SetupStore {
     const json = JSON.stringify({ ...commit, changes: commit.changes.map((change) => JSON.stringify(change)) });
     const args = [stamp, entries, history, json, `${MAX_CHANGES}`];
     const result = await this.#at(({ commits }) => this.#change.run(commits, { keys, args }));
-    if (result.kind === 'confirmed' && result.reply === null)
-      throw new ServiceFailure('store-unavailable', 'the Redis user may not use the keys sub:*');
     if (result.kind === 'confirmed') return result.reply === 1;
     const code = result.mayHaveRun ? 'not-replicated' : 'store-unavailable';
     throw new ServiceFailure(code, `the change of the configuration is not confirmed: ${result.reason}`);

@@ -10,13 +10,11 @@
 --   3 wanted      what replaces it; empty to delete it
 --   4 forSeconds  how long that is kept
 --
--- Returns what the slot has afterwards, or nil if the user may not use it.
+-- Returns what the slot has afterwards.
 
 local lock = KEYS[1]
 local slot, known, wanted, forSeconds = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 
-local isKnown, isAllowed = pcall(redis.acl_check_cmd, 'SET', slot, '')
-if isKnown and not isAllowed then return false end
 if redis.call('EXISTS', lock) == 1 then return redis.error_reply('TRYAGAIN the partition is being moved') end
 local present = redis.call('GET', slot)
 if present and present ~= known then return present end

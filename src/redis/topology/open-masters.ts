@@ -19,6 +19,7 @@ import { watchMasters } from '../masters/master-watch.ts';
 import { REPLICA_GRACE_MS, VIEW_OF_INSTANCES } from '../masters/times.ts';
 import { UrlWatch } from '../masters/url-watch.ts';
 import type { ViewOptions, WatchedShard } from '../masters/watched-shard.ts';
+import type { RedisRole } from '../checks/permissions.ts';
 import { SetupCheck } from '../checks/setup-check.ts';
 
 /** The longest time that a healthy Redis needs for a command without WAIT. */
@@ -34,6 +35,8 @@ export type TopologySettings = {
   readonly replicaGraceMs?: number;
   /** Whether a save must be on disk, too, see `acknowledgement.ts`. */
   readonly isOnDisk?: boolean;
+  /** Whose permissions the Redis user needs. By default those of instances. */
+  readonly role?: RedisRole;
   /** By default that of instances. */
   readonly view?: ViewOptions;
   /** With it, each connection to a master has a gate. */

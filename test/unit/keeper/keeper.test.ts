@@ -160,6 +160,21 @@ test.each([
   expect([keeper.canFailOver, seen]).toEqual([isHelped, isHelped ? ['b forgets its loss', 'done b help'] : []]);
 });
 
+test('a replica that rejects the help in a late failover is reported', async () => {
+  const { keeper, nodes, seen, clock } = keeperOver(async (node) =>
+    node === 'a' ? null : { ...IN_SYNC, priority: 100 },
+  );
+  nodes.forgetLoss = () => Promise.reject(new Error('NOPERM'));
+  clock.nowMs = 100_000;
+  await keeper.update(poll(5_000));
+  const down = new Map([['a', { isDown: true, priority: null, infoAgeMs: 0 }]]);
+  for (const atMs of [6_000, 21_000]) {
+    const answer = { master: 'a', nodes: down, isFailingOver: false, isInTilt: false, masterSilentMs: atMs - 5_000 };
+    await keeper.update({ ...poll(atMs, { master: null }), answers: [answer, answer] });
+  }
+  expect(seen).toEqual(['failed b: NOPERM']);
+});
+
 test('a short poll reads no node, and still counts as a sign of the master for a late failover', async () => {
   let reads = 0;
   const { keeper, seen, clock } = keeperOver(

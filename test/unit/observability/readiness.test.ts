@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { createLogger } from '../../../src/observability/logger.ts';
 import { Readiness } from '../../../src/observability/readiness.ts';
 import { Findings } from '../../../src/process/findings.ts';
-import { addStoreFindings, watchStore } from '../../../src/process/store-watch.ts';
+import { watchStore } from '../../../src/process/store-watch.ts';
 import { certain, type SetupProblem } from '../../../src/redis/checks/setup-problem.ts';
 
 const TOLERANCE_MS = 15_000;
@@ -63,7 +63,7 @@ describe('the regular check of the store', () => {
       vi.spyOn(logger, level).mockImplementation((_, text) => void logged.push(`${level}: ${text}`));
     }
     const [watched, findings] = [{ ...fit, ...store }, new Findings(logger)];
-    addStoreFindings(findings, watched, readiness);
+    findings.addOfStore(() => watched.checks.problems);
     stop = watchStore(watched, readiness, { logger, findings }, (detail) => mismatches.push(detail), ...checks);
     return readiness;
   };
@@ -144,24 +144,6 @@ describe('the regular check of the store', () => {
     reason = 'the key file is lost';
     await vi.advanceTimersByTimeAsync(3_000);
     expect(mismatches).toEqual([]);
-  });
-
-  test('reports once that subscriptions cannot work, and keeps that until Redis says otherwise', async () => {
-    const impairment = vi.fn<() => Promise<SetupProblem | null>>().mockResolvedValue(problem('warns', 'login'));
-    const readiness = watch({}, undefined, impairment);
-    await vi.advanceTimersByTimeAsync(3_000);
-    impairment.mockRejectedValue(new Error('Command timed out'));
-    await vi.advanceTimersByTimeAsync(3_000);
-    expect(readiness.report()).toMatchObject({ status: 'misconfigured', reasons: ['login warns'] });
-    expect([logged, readiness.canServe]).toEqual([['error: login warns'], true]);
-    impairment.mockResolvedValue(null);
-    await becomes(readiness, 'ready');
-  });
-
-  test('makes it ready although the check of subscriptions fails', async () => {
-    const readiness = watch({}, undefined, () => Promise.reject(new Error('NOPERM')));
-    await vi.advanceTimersByTimeAsync(1_000);
-    expect(readiness.report().status).toBe('ready');
   });
 
   test('logs a problem again if it comes back', async () => {

@@ -65,7 +65,6 @@ function memoryStore() {
     lastBackup: () => 1_234,
     archiveProblems: () => ['No archiver is working.'],
     clockProblems: () => [],
-    subscriptionProblem: async () => null,
     ping: vi.fn<() => Promise<boolean>>(async () => true),
     checkDataVersion: async () => null,
     close: vi.fn<() => Promise<void>>(async () => {}),

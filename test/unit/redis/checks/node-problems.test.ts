@@ -77,7 +77,7 @@ describe('a node', () => {
 
 test.each([
   ['NOAUTH Authentication required.', false, 'login', /requires a password: set REDIS_PASSWORD/],
-  ['NOPERM this user has no permissions', false, 'login', /lacks permissions of this version/],
+  ['NOPERM this user has no permissions', false, 'login', /lacks permissions.*acl files/],
   ['getaddrinfo ENOTFOUND redis', false, 'unreachable', /name is not known here/],
   ['read ECONNRESET', false, 'unreachable', /set REDIS_TLS_CA/],
   [

@@ -23,19 +23,26 @@ const EVICTING = { maxmemory_policy: 'allkeys-lru' };
 const AWAY = new Error('connect ECONNREFUSED');
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 
-/** `errors` are by command. */
-type Server = { fields: Record<string, string>; errors: Record<string, Error>; view: UrlView | null; polls: Poll[] };
+/** `errors` are by command. `lacking` are the nodes that deny the first permission. */
+type Server = {
+  fields: Record<string, string>;
+  errors: Record<string, Error>;
+  view: UrlView | null;
+  polls: Poll[];
+  lacking: string[];
+};
 type Settings = { target?: StoreTarget; isOnDisk?: boolean; acks?: number; tlsCa?: string };
 
 async function start(given: Partial<Server> = {}, settings: Settings = {}) {
   useFakeTime();
   // Times count from their event, not from the start of the process.
   vi.advanceTimersByTime(600_000);
-  const server: Server = { fields: {}, errors: {}, view: VIEW, polls: [], ...given };
+  const server: Server = { fields: {}, errors: {}, view: VIEW, polls: [], lacking: [], ...given };
   const asked: string[] = [];
-  answerForRedis((command) => {
+  answerForRedis((command, node) => {
     const [name = ''] = command.split(' ');
     asked.push(name);
+    if (command.includes('acl_check_cmd')) return server.errors[name] ?? (server.lacking.includes(node) ? [0] : []);
     return server.errors[name] ?? (name === 'INFO' ? infoText(info(server.fields).fields) : 'OK');
   });
   const { target = { kind: 'standalone', url: 'redis://redis.invalid' }, isOnDisk = false } = settings;
@@ -115,7 +122,7 @@ test('a new master is checked and tried at once, and the same one is tried only 
   expect(asked.filter((name) => name === 'EVALSHA')).toHaveLength(1);
   Object.assign(server, { fields: EVICTING, errors: { EVAL: replyError('NOPERM') }, view: { ...VIEW, nodeId: 'two' } });
   await pass(1_000);
-  expect(brief(check.obstacles!)).toEqual(['refused prevents', 'eviction forbids']);
+  expect(brief(check.obstacles!)).toEqual(['login forbids', 'eviction forbids']);
 });
 
 test.each([
@@ -153,15 +160,32 @@ test('the check does not pass before the replicas behind REDIS_URL are known', a
 test.each([
   ['WAITAOF', replyError('ERR unknown command'), true, ['refused prevents']],
   ['WAITAOF', replyError('ERR unknown command'), false, []],
-  ['EVAL', replyError('NOAUTH Authentication required.'), false, []],
-  ['EVAL', replyError('WRONGPASS invalid username-password pair'), false, []],
-  ['EVAL', replyError('ERR DB index is out of range'), false, []],
+  ['SCRIPT', replyError('NOAUTH Authentication required.'), false, []],
+  ['SCRIPT', replyError('WRONGPASS invalid username-password pair'), false, []],
+  ['SCRIPT', replyError('ERR DB index is out of range'), false, []],
   ['EVALSHA', replyError('NOPERM No permissions to access a key'), false, ['refused prevents']],
   ['SCRIPT', replyError('ERR unknown command'), false, ['refused prevents']],
-  ['EVAL', AWAY, false, []],
+  ['EVAL', replyError('ERR scripts must name a key'), false, ['refused prevents']],
+  ['EVALSHA', AWAY, false, []],
 ])('a trial whose %s fails with %s, on disk %s, finds %j', async (command, error, isOnDisk, expected) => {
   const { check } = await start({ errors: { [command]: error } }, { isOnDisk });
   expect(brief(check.obstacles!)).toEqual(expected);
+});
+
+test('the check does not pass before the master has told its permissions', async () => {
+  const { server, check } = await start({ errors: { EVAL: replyError('LOADING Redis is loading the dataset') } });
+  expect(brief(check.obstacles!)).toEqual(['unreachable prevents']);
+  server.errors = {};
+  await pass(1_500);
+  expect(check.obstacles).toEqual([]);
+});
+
+test('permissions are checked again as soon as Redis refuses a script', async () => {
+  const { server, check } = await start();
+  server.errors = { EVAL: replyError('NOPERM') };
+  check.noteRefusal(replyError('NOPERM'));
+  await pass(1_000);
+  expect(check.savesForbiddenBy?.text).toMatch(/Missing: EVAL$/);
 });
 
 test('the nodes of a cluster must be new enough for DURABILITY=disk, too', async () => {
@@ -176,7 +200,7 @@ test('the Redis behind a URL must be new enough for DURABILITY=disk', async () =
 });
 
 test('a trial that was refused is repeated, and its problem ends when it passes', async () => {
-  const { server, check } = await start({ errors: { EVAL: replyError('NOPERM') } });
+  const { server, check } = await start({ errors: { EVALSHA: replyError('NOPERM') } });
   server.errors = {};
   await pass(1_500);
   expect([check.obstacles, check.problems]).toEqual([[], []]);
@@ -216,6 +240,22 @@ describe('a Sentinel set', () => {
     Object.assign(server, { fields: EVICTING, polls: [poll] });
     await pass(1_000);
     expect(check.savesForbiddenBy?.kind).toBe(kind);
+  });
+
+  test('names a permission that several nodes lack once', async () => {
+    const { check } = await start({ polls: [pollOf(A, B, C)], lacking: [B, C] }, { target });
+    expect(brief(check.obstacles!)).toEqual(['login prevents']);
+    expect(check.savesForbiddenBy?.text).toMatch(new RegExp(`at ${B}, ${C}\\. .*Missing: TIME$`));
+  });
+
+  test('saves beside a new replica that lacks a permission, but not when that becomes master', async () => {
+    const { server, check } = await start({ polls: [pollOf(A, B)], lacking: [C] }, { target });
+    server.polls = [pollOf(A, B, C)];
+    await pass(1_000);
+    expect([brief(check.obstacles!), check.savesForbiddenBy]).toEqual([['login prevents'], null]);
+    server.polls = [pollOf(C, A, B)];
+    await pass(250);
+    expect(check.savesForbiddenBy?.kind).toBe('login');
   });
 
   test('does not pass before its first poll', async () => {

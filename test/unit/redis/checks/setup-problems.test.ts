@@ -75,7 +75,7 @@ describe('a set', () => {
       /Sentinel s2 cannot store who is master.*check its disk/,
     ],
     [
-      'whose Sentinel has the permissions of an earlier release',
+      'whose Sentinel lacks a permission',
       { storeError: new Error('NOPERM User has no permissions') },
       'persistence warns',
       /Sentinel s2 does not allow SENTINEL FLUSHCONFIG/,

@@ -125,13 +125,12 @@ test('a batch that is sent again stays before the calls that did not fit into it
 });
 
 test('an error ends only its own call, and says what is wrong', async () => {
-  const errors = ['TRYAGAIN the partition is being moved', 'NOPERM no permissions', 'ERR other'];
-  const { call } = queueWith(confirm([...errors.map((text) => ['!error', text]), 'd']));
-  expect(await Promise.all(['a', 'b', 'c', 'd'].map((name) => call(name).catch((error: unknown) => error)))).toEqual([
+  const errors = ['TRYAGAIN the partition is being moved', 'ERR other'];
+  const { call } = queueWith(confirm([...errors.map((text) => ['!error', text]), 'c']));
+  expect(await Promise.all(['a', 'b', 'c'].map((name) => call(name).catch((error: unknown) => error)))).toEqual([
     expect.any(PartitionMoved),
-    expect.objectContaining({ code: 'store-unavailable', message: expect.stringContaining('users.acl') as string }),
     new Error('the delivery script failed: ERR other'),
-    'd',
+    'c',
   ]);
 });
 

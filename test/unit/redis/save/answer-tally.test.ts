@@ -7,13 +7,12 @@ import { identityOfContent } from '../../../support/new-item.ts';
 
 beforeEach(useFakeTime);
 
-/** `replies` are those of the first writes. */
-function tallyWith(...replies: number[]) {
+function tallyWith() {
   const writes: { duplicates: unknown; notes: string[] }[] = [];
   const commands = {
     async eval(...args: unknown[]) {
       writes.push({ duplicates: args[4], notes: String(args.at(-1)).split('\n').filter(Boolean) });
-      return replies.shift() ?? 1;
+      return 1;
     },
   };
   const keyspace = { prefix: '', partitions: 1, buckets: 1 };
@@ -29,16 +28,6 @@ test('under a flood of duplicates, all are counted, and a hundred items are note
   for (let n = 0; n < 300; n++) repeat(n % 150);
   await vi.advanceTimersByTimeAsync(1_000);
   expect(writes).toEqual([{ duplicates: 300, notes: Array.from({ length: 100 }, (_, n) => `${n}-0 2 0`) }]);
-});
-
-test('if Redis forbids notes, they pause for a minute, and the counts go on', async () => {
-  const { writes, repeat } = tallyWith(0);
-  for (const pauseMs of [58_000, 3_000, 1_000, 1_000]) {
-    repeat(7);
-    await vi.advanceTimersByTimeAsync(pauseMs);
-  }
-  const noted = { duplicates: 1, notes: ['7-0 1 0'] };
-  expect(writes).toEqual([noted, { duplicates: 1, notes: [] }, noted, noted]);
 });
 
 test('after a failed write, the next one has its duplicates and replays, and the new ones', async () => {
