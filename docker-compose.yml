@@ -341,7 +341,7 @@ services:
       # A push costs a worker about as much as an instance. Until somebody scales, one worker saves memory.
       replicas: ${PUSH_WORKERS:-${INSTANCES:-1}}
       resources:
-        # An instance of 1.1.0 sends ten events of 8 MiB at once, and each needs several copies.
+        # An event can have 8 MiB, and each one in flight needs several copies.
         limits: { memory: 768m, pids: 50, cpus: '1.5' }
 
   # --- Redis ---
@@ -407,7 +407,7 @@ services:
       - sh
       - -ec
       - |
-        sh /project/ops/compose/check-settings.sh /project
+        sh /project/ops/compose/check-settings.sh /project /keys
         sh /project/ops/redis/make-secrets.sh /secrets --readable
         sh /project/ops/compose/install-setup-key.sh /keys/setup.key /secrets
         sh /project/ops/tls/install-certificates.sh /tls /secrets
@@ -552,27 +552,6 @@ services:
       test: [CMD, bash, -c, ': </dev/tcp/127.0.0.1/9095']
     deploy:
       replicas: ${MONITORING:-1}
-      resources:
-        limits: { memory: 128m, pids: 50, cpus: '0.5' }
-
-  # Earlier releases had a Grafana here. With COMPOSE_PROFILES=grafana, its port now leads to the status page.
-  grafana:
-    <<: [*service, *image]
-    profiles: [grafana]
-    user: '1000:1000'
-    command:
-      - node
-      - -e
-      - |
-        const headers = { location: 'http://127.0.0.1:${STATUS_PORT:-8082}/status' };
-        require('node:http').createServer((_, response) => response.writeHead(302, headers).end()).listen(3000);
-    ports: ['127.0.0.1:${GRAFANA_PORT:-3030}:3000']
-    networks: [dashboards]
-    healthcheck:
-      <<: *healthcheck
-      interval: 10s
-      test: [CMD, bash, -c, ': </dev/tcp/127.0.0.1/3000']
-    deploy:
       resources:
         limits: { memory: 128m, pids: 50, cpus: '0.5' }
 

@@ -136,9 +136,9 @@ async function buildService() {
   // Empty without git.
   const { stdout: commit } = spawnSync('git', ['--git-dir=.git', 'rev-parse', 'HEAD'], { cwd: ROOT, encoding: 'utf8' });
   writeFileSync(join(DIST, 'COMMIT'), commit ?? '');
-  const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  const { version, previousRelease } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   const imports = { '#package': './package.json', '#older-node': './older-node.js', '#swagger-ui/*': './swagger-ui/*' };
-  writeFileSync(join(DIST, 'package.json'), JSON.stringify({ version, type: 'module', imports }));
+  writeFileSync(join(DIST, 'package.json'), JSON.stringify({ version, previousRelease, type: 'module', imports }));
 }
 
 if (!isCommandOnly) installTools();

@@ -19,8 +19,11 @@ if (objections.length > 0) {
   console.error(['This commit has not passed "npm run gate":', ...objections].join('\n- '));
   process.exit(2);
 }
+const versionNow = (): string => (JSON.parse(readFileSync('package.json', 'utf8')) as { version: string }).version;
+const former = versionNow();
 run('npm', 'version', ...process.argv.slice(2), '--no-git-tag-version', '--allow-same-version');
-const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string };
+const version = versionNow();
+if (version !== former) edit('package.json', /(?<="previousRelease": ").*(?=")/, former);
 run('npm', 'version', version, '--no-git-tag-version', '--allow-same-version', '--workspaces');
 edit('CHANGELOG.md', /^## Next$/m, `## ${version}`);
 edit('Dockerfile', /(?<=image\.version=).*/g, version);

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { keysFolder } from '../src/access/key-path.ts';
+import { keysFolder, refuseUnreadKeys } from '../src/access/key-path.ts';
 import { parsePlace } from '../src/files/place.ts';
 import { msUntilDue, PollLoop } from '../src/poll-loop.ts';
 import { HAS_CHECKSUM } from '../src/zstd.ts';
@@ -80,6 +80,7 @@ async function run(flags: UpFlags): Promise<void> {
       throw new Error('SITE needs --keep, and the HOLD_URL that both sites share: see docs/second-site.md.');
     const folder = keysFolder({ cwd: process.cwd(), env: process.env });
     const keyFile = resolve(given['API_KEYS_FILE'] ?? join(folder, 'api-keys.json'));
+    refuseUnreadKeys(keyFile, process.cwd());
     const container = flags.isContainer ? containerOf(dir, port, keyFile, given) : undefined;
     const settings = { ...given, ...container?.settings };
     const files = (flags.isContainer ? containerFiles : upFiles)(dir, folder, keyFile, settings);

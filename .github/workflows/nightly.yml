@@ -22,7 +22,7 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
-          # For the updates from earlier releases.
+          # For the update from the last release.
           fetch-depth: 0
       - uses: ./.github/actions/node
       # Ubuntu forbids the user namespaces in which the chaos suite cuts networks.

@@ -51,12 +51,6 @@ const textOf = (tokens) =>
 const lineOf = (tokens) => textOf(tokens).replaceAll(/\s+/g, ' ').replace(/ · $/, '').trim();
 const isComment = ({ type, text }) => type === 'html' && text.startsWith('<!--');
 
-/** `<!-- formerly #a #b -->` keeps links to sections that have moved. The text after it says where they are. */
-const formerAnchorsIn = (comment) =>
-  comment.startsWith('<!-- formerly ')
-    ? Array.from(comment.matchAll(/#([\w-]+)/g), ([, anchor]) => `<span id="${anchor}"></span>`).join('')
-    : '';
-
 /** As on GitHub, so that the same links work in both. */
 function anchorFor(text, taken) {
   const plain = text
@@ -94,7 +88,7 @@ function codeBlock({ text, lang }) {
 /** `labels` has the name of each served file in the index. */
 const rendererFor = (page, labels, readImage) => ({
   code: codeBlock,
-  html: (token) => (isComment(token) ? formerAnchorsIn(token.text) : escaped(token.text)),
+  html: (token) => (isComment(token) ? '' : escaped(token.text)),
   heading({ tokens, depth, anchor = '' }) {
     const link = depth === 1 ? '' : `<a class="anchor" href="#${anchor}" aria-label="Link to this section"></a>`;
     return `<h${depth} id="${anchor}">${this.parser.parseInline(tokens)}${link}</h${depth}>\n`;

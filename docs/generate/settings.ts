@@ -5,9 +5,6 @@ import { SECRET_SETTINGS, settingsSchema } from '../../src/process/settings.ts';
 import { pushSchema } from '../../src/push/push-config.ts';
 import { code, linked, page, readProjectFile, table } from './markdown.ts';
 
-/** Of earlier releases. */
-export const UNLISTED = ['GRAFANA_PORT'];
-
 /** The setting of the schema that begins each group. */
 const GROUPS: Readonly<Record<string, string>> = {
   HOST: 'Ports and logs',

@@ -15,10 +15,8 @@ set_traps
 open_deployment
 target=$(absolute "$2") keep=''
 if [ "$1" = make ]; then
-  back_up "$(describe_instance | release_in)"
+  back_up "$(instance_version)"
   say "update: backup: $backup"
 else
-  # The folder of BACKUP_DIR can be shared, and the former backups of Redis alone do not say whose they are.
-  if [ "$target" = "$home/backups" ]; then folder=own; else folder=shared; fi
-  backup_step delete-update-backups "$target" "$KEPT_BACKUPS" "$folder"
+  backup_step delete-update-backups "$target" "$KEPT_BACKUPS"
 fi

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Rejects unknown settings and profiles in .env, because Compose ignores misspelled ones. The service "secrets" runs it.
 #
-#   sh check-settings.sh DIR      the directory of docker-compose.yml
+#   sh check-settings.sh DIR [KEYS]      the directory of docker-compose.yml, and the folder of API keys
 #
 # SHARDS is the number of masters in the compose files, or "managed" or "small". SMALL and PROFILES are from .env.
 # SMALL_MARK is the file that marks the data of the small deployment, see ops/redis/start-small.sh.
@@ -84,6 +84,8 @@ if [ -n "${SITE:-}" ]; then
     esac
   done
 fi
+[ ! -e api-keys.json ] || [ -e "${2:-keys}/api-keys.json" ] ||
+  refuse 'api-keys.json beside docker-compose.yml is not read, so no API key would be required: move it into keys/ (KEYS_DIR), or delete it'
 [ -f .env ] || exit 0
 files=$(find . -maxdepth 1 -name '*compose*.y*ml')
 if [ -n "${HOSTS:-}" ]; then kind=hosts; else kind=shards; fi

@@ -48,6 +48,18 @@ redis_changes() {
   done
 }
 
+leftovers() {
+  [ -z "$(find backups -maxdepth 1 -name 'items-*Z.tar' 2>/dev/null)" ] ||
+    echo 'Changes: updates no longer delete backups/items-*.tar. Delete these files yourself when you no longer need them.'
+  grafana=$(docker compose ps --all --format '{{.Name}}' | grep -e '-grafana-1$') || return 0
+  printf '%s\n' "$config" | grep -qx '  grafana:' ||
+    echo "Changes: the service grafana is gone. Remove its profile and GRAFANA_PORT from .env, and run: docker rm --force $grafana"
+}
+
+if [ "${1:-}" != --redis ]; then
+  has_compose_files
+  sh "$(dirname "$0")/check-running.sh"
+fi
 # shellcheck disable=SC2034 # read by "setting"
 settings=$(docker compose config --environment)
 config=$(planned_config)
@@ -57,12 +69,13 @@ code=0
 if [ "${1:-}" = --redis ]; then
   [ -z "$changes" ] || printf '%s\n' "$changes"
 else
-  from=$(describe_instance | release_in)
+  from=$(instance_version)
   say "checking what changes since $from for this installation"
   tls=$(setting TLS_DIR)
   find -L "${tls:-tls}" -name '*.key' -perm -004 2>/dev/null | while IFS= read -r key; do
     say "warning: every user of this machine can read $key. Run: chmod 600 '$key'"
   done
+  changes=$({ printf '%s\n' "$changes" && leftovers; } | grep . || true)
   docker compose --progress quiet run --rm --no-deps -T api node src/operator/main.ts check-update "$from" "$changes" </dev/null || code=$?
   [ "$code" -eq 0 ] || [ "$code" -eq "$NEEDS_CONSENT" ] || exit "$code"
 fi

@@ -17,46 +17,16 @@ release_of() {
 # check_out COMMIT: moves $branch there, if there is one, so that "git pull" works afterwards.
 check_out() { git checkout --quiet --detach && git checkout --quiet ${branch:+-B "$branch"} "$1"; }
 
-# Asks a running instance, because it knows what it has written. Before 0.4.0 none can say it, and this directory is built.
-check_data() {
-  say "checking whether $release can use the data"
-  checker=
-  for id in $(docker compose ps --quiet api); do
-    if docker exec "$id" test -f "$CHECK" 2>/dev/null; then checker=$id && break; fi
-  done
-  if [ -n "$checker" ]; then
-    ask_checker
-  else
-    quietly 'the check could not be built; nothing was changed' env IMAGE= docker compose build api
-    IMAGE='' docker compose run --rm --no-deps -T api node "$CHECK" "$release" </dev/null
-  fi || fail 'nothing was changed'
-}
-
-# With the layout in .env, because a running instance has the values of its start.
-ask_checker() {
-  docker exec --env "PARTITIONS=$(setting PARTITIONS)" --env "INDEX_BUCKETS=$(setting INDEX_BUCKETS)" \
-    "$checker" node "$CHECK" "$release"
-}
-
-# The settings that protect the service now, one in each line.
-protections() {
-  if docker compose exec -T api sh -c 'test -e "${API_KEYS_FILE:-}"' </dev/null; then echo API_KEYS_FILE; fi
-  if docker compose config | grep -q ' REDIS_TLS_CA_FILE:'; then echo REDIS_TLS_CA_FILE; fi
-}
+# Asks a running instance, because it knows what it has written.
+check_data() { docker compose exec -T api node "$CHECK" "$release" </dev/null; }
 
 check_older_version() {
   keep_redis
   check_settings
   confirm --redis
-  # 0.1.0 needs further compose files for them.
-  for name in $protected_by; do
-    docker compose config | grep -q " $name:" ||
-      fail "$release would run without $name: add its compose files for keys and TLS to COMPOSE_FILE in .env; nothing was changed"
-  done
   get_image
-  # As --check does, which the first releases lack.
   quietly "$release rejects a setting or a file in keys/: remove what it does not know; nothing was changed" \
-    docker compose run --rm --no-deps -T api node --input-type=module -e "await import('./src/main.ts'); process.exit()"
+    docker compose run --rm --no-deps -T api node src/main.ts --check
 }
 
 # Services that the older version does not have. Left running, they would go on changing the data.
@@ -68,10 +38,9 @@ remove_newer_services() {
   [ -z "$removed" ] || say "removed, because $release does not have it: $(printf %s "$removed" | tr '\n' ' ')"
 }
 
-# Since the first check, removed services may have changed the data, and instances may have held webhooks.
+# Since the first check, the newer version has gone on writing.
 check_data_again() {
-  [ -z "$checker" ] || ask_checker ||
-    fail "the newer version continues${removed:+; \"docker compose up --wait\" starts what was removed}"
+  check_data || fail "the newer version continues${removed:+; \"docker compose up --wait\" starts what was removed}"
 }
 
 replace_by_older() {
@@ -83,20 +52,13 @@ replace_by_older() {
   replace_others
 }
 
-# IMAGE in .env names the older version already. Versions up to 0.5.0 cannot make a backup, so this directory is built for them.
-back_up_newer() {
-  if describe_instance | grep -qx operator; then
-    back_up "IMAGE=$(running_image api)"
-  else
-    quietly 'the image could not be built; nothing was changed' env IMAGE= docker compose build api
-    back_up IMAGE=
-  fi
-}
+# IMAGE in .env names the older version already.
+back_up_newer() { back_up "IMAGE=$(running_image api)"; }
 
 check_running_version() {
   check_redis
-  check_data
-  protected_by=$(protections)
+  say "checking whether $release can use the data"
+  check_data || fail 'nothing was changed'
   containers=$(docker compose ps --all --format '{{.Service}} {{.ID}}')
 }
 
@@ -114,11 +76,7 @@ go_back() {
   direction=$(direction_to_commit "$commit") || fail 'nothing was changed'
   [ "$direction" = back ] || fail "$1 is not earlier than the version that runs, so update without --back; nothing was changed"
   release=$(release_of "$commit") || fail "$1 is older than the first release; nothing was changed"
-  case ${is_managed:+managed}:$release in
-    managed:0.[123].0) fail "the compose files of $release cannot use REDIS_URL; nothing was changed" ;;
-  esac
-  [ -z "$is_small" ] || git cat-file -e "$commit:ops/redis/start-small.sh" 2>/dev/null ||
-    fail "$1 has no small deployment; nothing was changed"
+  is_within_rollback "$release" || fail 'nothing was changed'
   check_running_version
   back_up_newer
 

@@ -4,14 +4,13 @@
 #
 #   sh keep-redis.sh [TAR]           for the data of this installation, or for TAR, a backup of Redis
 #   sh keep-redis.sh --print [TAR]   changes nothing, and prints the image that opens this data
-#
-# Releases up to 1.0.0 have no REDIS_IMAGE. After a rollback to them, a further compose file keeps the image that runs.
 set -eu
 
-# Version 1.0.0 shipped 8.6.3, which lacks security fixes.
+# For data of Redis 8.6. Its earlier patches lack security fixes.
 NEWEST_8_6=redis:8.6.8
 MARK=' # An older Redis cannot read the data, see docs/update.md'
 IMAGE_SETTING="REDIS_IMAGE=\(.*\)${MARK}[[:space:]]*"
+# A rollback to 1.0.0 or earlier has left this file, which pins the image of Redis. REDIS_IMAGE takes its place.
 FILE=docker-compose.kept-redis.yml
 FILE_SETTING="COMPOSE_FILE=[$]{COMPOSE_FILE:-.*}:${FILE}[[:space:]]*"
 HEADER_BYTES=40
@@ -87,26 +86,11 @@ keep_with_setting() {
   echo "keep-redis: Redis uses $needed, because $offered cannot read its data: added REDIS_IMAGE to .env"
 }
 
-# Also where the earlier release has a newer Redis, because that step could not be undone.
-keep_with_file() {
-  remove_setting "$IMAGE_SETTING"
-  [ -n "$needed" ] && [ "$before" != "$needed" ] || return 0
-  overrides=$(printf '%s\n' "$definitions" | images | sed -n "s/^\(.*\) redis:[0-9]*\.[0-9].*/  \1: { image: \"$needed\" }/p")
-  [ -n "$overrides" ] || return 0
-  printf '# Written by a rollback, which leaves Redis as it is. A later update removes it.\nservices:\n%s\n' "$overrides" >"$FILE"
-  files=docker-compose.yml
-  [ ! -f docker-compose.override.yml ] || files=$files:docker-compose.override.yml
-  # Compose fills in the value of an earlier line.
-  add_setting "COMPOSE_FILE=\${COMPOSE_FILE:-$files}:$FILE"
-  [ "$(configured)" = "$needed" ] || fail 'COMPOSE_FILE in your shell hides the one in .env; move it there'
-  echo "keep-redis: Redis keeps the image $needed: added $FILE to .env"
-}
-
 is_print=
 if [ "${1:-}" = --print ]; then is_print=yes && shift; fi
 [ $# -eq 0 ] || [ -r "$1" ] || fail "$1 cannot be read"
 if [ -z "$is_print" ] && grep -qsx "$FILE_SETTING" .env; then
-  # After an error, the file could not be written again.
+  # After an error, nothing would take its place.
   [ ! -e "$FILE" ] || config >/dev/null || exit 0
   remove_setting "$FILE_SETTING"
   grep -qsF "$FILE" .env || rm -f "$FILE"
@@ -122,4 +106,4 @@ if [ -n "$is_print" ]; then
   if is_older "$before" "$needed"; then patched "$needed"; else echo "$before"; fi
   exit
 fi
-if grep -q REDIS_IMAGE docker-compose.yml; then keep_with_setting; else keep_with_file; fi
+keep_with_setting

@@ -26,6 +26,7 @@ state() {
     "$1" 2>/dev/null || echo stopped
 }
 
+[ $# -eq 0 ] || fail 'it takes no argument; "./items scale N" sets the number of instances'
 environment=$(docker compose config --environment) ||
   fail 'the settings cannot be read: this needs Docker Compose 2.27.2 or later, and a valid .env; nothing was changed'
 old=$(running)
@@ -39,9 +40,6 @@ else
   existing=$(docker compose ps --all --format '{{.Name}}' api | grep -c '[-_]api[-_][0-9]*$') || existing=$count
   [ "${wanted:-0}" -ge "$existing" ] || wanted=$existing
 fi
-# Earlier releases took the number as an argument.
-wanted=${1:-$wanted}
-case $wanted in *[!0-9]* | 0) fail "\"$wanted\" is no number of instances" ;; esac
 
 # "docker compose up" removes the old instances before it notices a mistake in .env.
 check=$(docker compose run --rm --no-deps -T secrets 2>&1) ||

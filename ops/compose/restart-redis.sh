@@ -76,7 +76,7 @@ case $only in '' | --changed) ;; *) fail "unknown argument $only" ;; esac
 environment=$(docker compose config --environment) ||
   fail 'the settings cannot be read: this needs Docker Compose 2.27.2 or later, and a valid .env; nothing was changed'
 is_small=$(printf '%s\n' "$environment" | sed -n 's/^SMALL=//p')
-# Empty in the first releases, whose servers are always restarted.
+# If it stays empty, all servers are restarted.
 version=
 if [ "$only" = --changed ]; then version=$(operator /ops/redis/version.sh | grep -xE '[0-9]+' || true); fi
 if [ -n "$is_small" ]; then

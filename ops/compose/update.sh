@@ -2,7 +2,7 @@
 # Brings all containers to the version of this directory, in an order in which clients notice nothing:
 #
 #   git pull && sh ops/compose/update.sh      in the directory of docker-compose.yml; with three machines, on one after the other
-#   sh ops/compose/update.sh --back VERSION   checks out this older version (a number or a commit), and returns to it
+#   sh ops/compose/update.sh --back [COMMIT]  checks out the previous release, or this later commit, and rolls back to it
 #   sh ops/compose/update.sh --apply          applies changed settings and files to the version that runs, without a backup
 #
 # First checks the settings and backs up the items. If something is wrong, it stops, and the old version continues: correct
@@ -22,7 +22,7 @@ say() { printf 'update: %s\n' "$*"; }
 # What a failure must undo after --back has checked out the older version.
 newer= branch= has_older_image=
 fail() {
-  # The older version has other scripts, or none, and this one must be run again.
+  # The older version has other scripts, and this one must be run again.
   if [ -n "$newer" ]; then
     check_out "$newer"
     sh "$scripts/keep-redis.sh" || true
@@ -85,7 +85,6 @@ get_image() {
   if [ -n "$(setting IMAGE)" ]; then
     say 'pulling the image'
     quietly 'IMAGE in .env could not be pulled; nothing was changed' docker compose pull --policy missing
-    # The releases before 0.4.0 all call themselves 0.1.0, so only those can be confused.
     pulled=$(docker compose run --rm --no-deps -T api cat package.json </dev/null | version_in)
     [ "$pulled" = "$(version_in <package.json)" ] ||
       fail "IMAGE in .env has version ${pulled:-unknown}: name the image of the version that you want; nothing was changed"
@@ -124,9 +123,7 @@ replace_others() {
   say 'replacing what else has changed'
   # Only a changed nginx service gets a new container, which refuses connections for some seconds. Do not wait for feeds.
   quietly 'nginx did not start' docker compose up --detach --wait --no-deps --timeout 3 nginx
-  if [ -f ops/nginx/reload.sh ]; then
-    docker compose exec -T nginx sh /ops/nginx/reload.sh <nginx.conf || fail 'nginx continues with its former configuration'
-  fi
+  docker compose exec -T nginx sh /ops/nginx/reload.sh <nginx.conf || fail 'nginx continues with its former configuration'
   count=$(docker compose ps --quiet api | grep -c .)
   # It has ended. If its settings have changed, some versions of Compose would stop all that depends on it to replace it.
   docker compose rm --force secrets >/dev/null 2>&1 || true
@@ -134,11 +131,11 @@ replace_others() {
   # These read their files only when they start, or after a signal.
   docker compose kill --signal HUP prometheus alertmanager >/dev/null 2>&1 || true
   docker compose restart alert-log >/dev/null 2>&1 || true
+  # .env may have returned to the number with which Prometheus started, so that its container stayed.
+  docker compose exec -T prometheus sh /etc/prometheus/start.sh --instances </dev/null >/dev/null 2>&1 || true
 }
 
-# .env may have returned to the number with which Prometheus started, so that its container stayed. Not in a rollback:
-# the script of an older version would start a second Prometheus.
-forget_scale() { docker compose exec -T prometheus sh /etc/prometheus/start.sh --instances </dev/null >/dev/null 2>&1 || true; }
+check_running() { sh "$scripts/check-running.sh" || fail 'nothing was changed'; }
 
 # check_start MESSAGE
 check_start() {
@@ -150,6 +147,7 @@ check_start() {
 }
 
 apply() {
+  check_running
   # Scripts that apply a new image of Redis must go on working.
   [ -t 0 ] || export ON_LOSS=go-on
   confirm --redis
@@ -159,26 +157,23 @@ apply() {
   # Instances also read the files of secrets only when they start.
   replace_instances
   replace_others
-  forget_scale
 }
 
 update() {
-  sh "$scripts/keep-outside.sh" || fail 'the network "outside" could not be checked; nothing was changed'
+  check_running
   keep_redis
   check_settings
   start_stopped
   check_redis
   get_image
   [ -n "${SKIPS_BACKUP:-}" ] || say "it will make a backup in $backups, and at the end delete all but the newest three backups of updates"
-  # The ./items of 1.0.0 says "yes", and has not looked at Redis.
-  case ${IS_CHECKED:-} in '') confirm ;; all) ;; *) confirm --redis ;; esac
+  [ -n "${IS_CHECKED:-}" ] || confirm
   check_start 'the new version rejects a setting; nothing was changed'
   back_up
   # Newer instances can need permissions that older Redis nodes do not give. The newer nodes also serve older instances.
   replace_redis 'the instances were not changed'
   replace_instances
   replace_others
-  forget_scale
   # Not earlier, or repeated attempts would delete the backup from before the first one.
   [ -n "${SKIPS_BACKUP:-}" ] || sh "$scripts/back-up.sh" delete-older "$backups" || say "warning: older backups in $backups were not deleted" >&2
   say done
@@ -191,10 +186,10 @@ for word; do
   case $word in --yes) export ON_LOSS=go-on ;; --no-backup) SKIPS_BACKUP=yes ;; *) set -- "$@" "$word" ;; esac
 done
 case $#:${1:-} in
-  0: | 1:--apply | 2:--back | 2:--back-unpacked) ;;
-  1:--back) fail 'name the version to return to; CHANGELOG.md lists them' ;;
+  0: | 1:--apply | [12]:--back | 2:--back-unpacked) ;;
   *) fail "unknown arguments: $*" ;;
 esac
+has_compose_files || fail 'nothing was changed'
 # shellcheck disable=SC2034 # read by "setting"
 settings=$(docker compose config --environment) ||
   fail 'the settings cannot be read: this needs Docker Compose 2.27.2 or later, and a valid .env; nothing was changed'
@@ -209,5 +204,5 @@ elif [ "$1" = --apply ]; then
 else
   # shellcheck source=/dev/null
   . "$scripts/go-back.sh"
-  if [ "$1" = --back ]; then go_back "$2"; else go_back_unpacked "$2"; fi
+  if [ "$1" = --back ]; then go_back "${2:-$(previous_in <package.json)}"; else go_back_unpacked "$2"; fi
 fi

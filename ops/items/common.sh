@@ -19,16 +19,38 @@ free_kb() { awk 'NR == 2 { print $4 }'; }
 version_in() { sed -n 's/.*"version": *"\([^"]*\)".*/\1/p' | head -n 1; }
 # is_before A B: whether version A is the earlier one.
 is_before() { [ "$1" != "$2" ] && [ "$(printf '%s\n' "$1" "$2" | sort -t . -k 1,1n -k 2,2n -k 3,3n | head -n 1)" = "$1" ]; }
-# Reads the package.json of an instance, followed by the names in its src/. The code of 0.5.0 calls itself 0.4.0.
-release_in() {
-  set -- "$(cat)"
-  set -- "$(printf '%s\n' "$1" | version_in)" "$(printf '%s\n' "$1" | grep -x small || true)"
-  if [ "$1 $2" = '0.4.0 small' ]; then echo 0.5.0; else printf '%s\n' "${1%%[!0-9.]*}"; fi
-}
-describe_instance() { docker compose exec -T api sh -c 'cat package.json; ls src' </dev/null; }
+# Reads a package.json: the only earlier release that can run beside it, and to which it rolls back.
+previous_in() { sed -n 's/.*"previousRelease": *"\([^"]*\)".*/\1/p'; }
+instance_version() { docker compose exec -T api cat package.json </dev/null | version_in | sed 's/[^0-9.].*//'; }
 
-# commit_of VERSION: the hash of a release, or of what else git knows by this name. The first releases have no tag, so the
-# changelog names their commits.
+# is_within_rollback VERSION: says why not, for the version in this directory.
+is_within_rollback() {
+  set -- "$1" "$(previous_in <package.json)"
+  is_before "$1" "$2" || return 0
+  echo "A rollback goes only to the previous release, $2. For $1, restore a backup that it has made (docs/update.md#when-a-rollback-is-refused)." >&2
+  return 1
+}
+
+# has_compose_files: says what to do instead if COMPOSE_FILE names one of ours that no longer exists. Compose would only
+# name the file. NEW_FILES as for check-update.sh.
+has_compose_files() {
+  lacks_file=
+  for part_name in $({ printenv COMPOSE_FILE || grep -sE '^[^#]*COMPOSE_FILE[[:space:]]*=' .env; } |
+    sed 's/ #.*//' | grep -oE 'docker-compose\.(grafana|keys|replica|replica-tls|tls)\.yml'); do
+    [ ! -e "${NEW_FILES:-.}/$part_name" ] || continue
+    case $part_name in
+      *.tls.yml) instead=' First run "sh ops/tls/make-certificates.sh tls", which keeps your certificates: without its tls/compose.env, TLS would be off.' ;;
+      *.replica.yml) instead=' Add "replica" to COMPOSE_PROFILES instead.' ;;
+      *) instead= ;;
+    esac
+    echo "$part_name no longer exists. Remove it from COMPOSE_FILE.$instead" >&2
+    lacks_file=yes
+  done
+  [ -z "$lacks_file" ]
+}
+
+# commit_of VERSION: the hash of a release, or of what else git knows by this name. A clone can lack the tags, so the
+# changelog names the commits.
 commit_of() {
   named=$(awk -v heading="## ${1#v}" '/^## / { here = ($0 == heading) } here && /^Commit / { print substr($2, 1, 7) }' CHANGELOG.md)
   case $1 in [0-9]*.*.*) named=${named:-v$1} ;; esac
@@ -38,7 +60,7 @@ commit_of() {
 # direction_to VERSION COMMAND…: "back" or "forward", from the version that runs. Several commits have the same number; for
 # those, COMMAND says whether it is back.
 direction_to() {
-  running_version=$(describe_instance | version_in) other_version=$1
+  running_version=$(instance_version) other_version=$1
   shift
   [ -n "$running_version" ] || { echo 'The instance does not say which version it runs. Try again when it is healthy.' >&2 && return 1; }
   if is_before "$other_version" "$running_version" || { [ "$other_version" = "$running_version" ] && "$@"; }; then echo back; else echo forward; fi

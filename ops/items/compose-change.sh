@@ -52,7 +52,7 @@ keep_redis() {
 # Its lines about new passwords are noise. The others are for the operator.
 check_env() {
   # Compose notices that only when it replaces the container.
-  for port_name in PORT TLS_PORT STATUS_PORT PROMETHEUS_PORT ALERTMANAGER_PORT GRAFANA_PORT; do
+  for port_name in PORT TLS_PORT STATUS_PORT PROMETHEUS_PORT ALERTMANAGER_PORT; do
     case $(setting "$port_name") in
       '' | [0-9] | [0-9][0-9] | [0-9][0-9][0-9] | [0-9][0-9][0-9][0-9] | [0-9]*-[0-9]*) ;;
       [0-9][0-9][0-9][0-9][0-9]) [ "$(setting "$port_name")" -le 65535 ] ;;

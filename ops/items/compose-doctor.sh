@@ -13,7 +13,7 @@ examine() {
   run_check 'The containers' examine_containers
   # On a copy, because the check notes the kind of deployment.
   said=$(compose run --rm --no-deps -T secrets sh -c \
-    'cp "$SHARDS_FILE" /dev/shm/shards; SHARDS_FILE=/dev/shm/shards sh /project/ops/compose/check-settings.sh /project' 2>&1 </dev/null) ||
+    'cp "$SHARDS_FILE" /dev/shm/shards; SHARDS_FILE=/dev/shm/shards sh /project/ops/compose/check-settings.sh /project /keys' 2>&1 </dev/null) ||
     say "$(say "$said" | tail -n 1 | sed 's/^check-settings: //'). Correct .env."
   said=$(compose run --rm --no-deps -T nginx sh /ops/nginx/start.sh -t 2>&1 </dev/null) ||
     case $said in

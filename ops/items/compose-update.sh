@@ -14,12 +14,12 @@ verb_update() {
       *) [ -z "$wanted" ] || misuse 'Name only one version.'; wanted=$word ;;
     esac
   done
-  [ -z "$wants_back" ] || [ -n "$wanted" ] || misuse 'Name the version to roll back to. CHANGELOG.md lists them.'
+  [ -z "$wants_back" ] || wanted=${wanted:-$(previous_in <package.json)}
   [ -z "$is_check" ] || ON_LOSS=go-on
   [ -n "$is_check" ] || is_running || start_stopped_instances
   need_running
   warn_of_load
-  current=$(describe_instance | release_in)
+  current=$(instance_version)
   if [ -f ops/unpacked ]; then update_from_image; else update_checkout; fi
 }
 
@@ -71,9 +71,6 @@ update_checkout() {
   say "The service runs version $(version_in <package.json)."
 }
 
-# Two images with one version number have no order, except that the release 1.0.0 lacks this file.
-is_earlier_image() { [ -n "$wants_back" ] || [ ! -e "$scratch/new/ops/items/common.sh" ]; }
-
 update_from_image() {
   [ -n "$wanted" ] || misuse "Name the version to update to. This is $current."
   former_image=$(setting IMAGE)
@@ -90,7 +87,7 @@ update_from_image() {
   scratch=$(mktemp -d)
   at_exit 'rm -rf "$scratch"'
   docker run --rm --network none "$image" unpack >"$scratch/new.tar" 2>/dev/null </dev/null ||
-    fail "$image does not carry the files of a deployment. Versions up to 0.5.0 need a git checkout. Nothing was changed."
+    fail "$image does not carry the files of a deployment. Nothing was changed."
   mkdir "$scratch/new" && tar -C "$scratch/new" -xof "$scratch/new.tar"
   version=$(version_in <"$scratch/new/package.json")
   edited=$(sed 1d ops/unpacked | while read -r sum size path; do
@@ -99,9 +96,11 @@ update_from_image() {
   [ -z "$edited" ] || fail "The update would overwrite your changes in:$edited. Move them to \"Files of your own\" (docs/items.md), and run: docker run --rm $former_image unpack | tar -x"
 
   set --
-  direction=$(direction_to "$version" is_earlier_image)
+  # Two images with one version number have no order.
+  direction=$(direction_to "$version" test -n "$wants_back")
   check_direction
   if [ "$direction" = back ]; then
+    is_within_rollback "$version" || fail 'Nothing was changed.'
     # The steps of a rollback are those of the later version.
     cp -R ops/compose ops/items "$scratch"
     scripts=$scratch/compose
@@ -111,7 +110,7 @@ update_from_image() {
     [ -z "$is_check" ] || return 0
     scripts=ops/compose
   fi
-  { unpacked_paths && say ops/unpacked && ls docker-compose.kept-redis.yml 2>/dev/null || true; } | tar -cf "$scratch/former.tar" -T -
+  { unpacked_paths && say ops/unpacked; } | tar -cf "$scratch/former.tar" -T -
   edit_env
   at_exit undo_unpacking
   unpack "$scratch/new.tar"

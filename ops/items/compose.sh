@@ -39,6 +39,7 @@ open_deployment() {
   case $security in *rootless*) user=0:0 ;; *) user=$(id -u):$(id -g) ;; esac
   given_image=
   need_readable "$home/.env"
+  has_compose_files || fail 'Nothing was changed.'
   read_settings
 }
 

@@ -197,7 +197,7 @@ recall() {
   due='' clean_ms='' served=''
   if [ -e "$dir/rewritten" ]; then read -r due clean_ms served <"$dir/rewritten"; fi
   if ! is_number "$due" || ! is_number "$clean_ms"; then plan && clean_ms=0 && remember; fi
-  # An earlier release, or REDIS_REWRITE=off, has turned the preamble on again.
+  # REDIS_REWRITE=off has turned the preamble on again.
   if [ -e "$dir/no-preamble" ] && [ "$clean_ms" != 0 ] && listed_files 2>/dev/null | grep -q '\.rdb$'; then due=0 clean_ms=0; fi
 }
 

@@ -33,7 +33,7 @@ fi
 
 umask 077
 mkdir -p "$dir"
-# Releases up to 0.5.0 left them readable. The service "secrets" can read any file, and passes them on to the containers.
+# The service "secrets" can read any file, and passes them on to the containers.
 for key in "$dir/ca.key" "$dir/nginx.key" "$dir/redis.key" "$dir/password-seed"; do
   [ ! -e "$key" ] || [ -z "$(find -L "$key" -perm -004)" ] || { chmod go-rwx "$key"; say "only its owner can now read $key"; }
 done

@@ -26,10 +26,14 @@ export function keysFolder({ cwd, env }: Shell): string {
 export function usualKeyPath(shell: Shell): string {
   const { API_KEYS_FILE = '' } = shell.env;
   if (API_KEYS_FILE !== '') return resolve(shell.cwd, API_KEYS_FILE);
-  const folder = keysFolder(shell);
-  const former = resolve(shell.cwd, NAME);
-  // The default of 0.1.0. Compose does not start without its folder, so it cannot be running here.
-  return existsSync(former) && !existsSync(folder) ? former : join(folder, NAME);
+  return join(keysFolder(shell), NAME);
+}
+
+/** Throws `FileError` if the service would start without API keys, although the directory has a key file. */
+export function refuseUnreadKeys(path: string, cwd: string): void {
+  const unread = resolve(cwd, NAME);
+  if (existsSync(unread) && !existsSync(path))
+    throw new FileError(`${unread} is not read, so no API key would be required: move it to ${path}, or delete it`);
 }
 
 /** Other key files here, which the service may read instead of `path`. */

@@ -23,7 +23,6 @@ import { FolderStore } from '../files/folder-store.ts';
 import { listHeld } from '../holding/holding-place.ts';
 import { readSettings } from '../process/config.ts';
 import { settingsSchema } from '../process/settings.ts';
-import { isBefore } from '../redis/data/going-back.ts';
 import { counted } from '../status/problems.ts';
 import {
   ARCHIVE,
@@ -83,24 +82,20 @@ export const finishBackup: Step = async ([work = '', beganAt = '', deployment, k
   const files: Record<string, string> = {};
   for (const name of names) files[name] = await sha256Of(join(work, name));
   const held = await listHeld(new FolderStore(join(work, HOLDING)));
-  const version = running ?? ownVersion();
-  // Those releases have no archive, and opening their Redis would convert its data.
-  const added = isBefore(version, '0.4.0')
-    ? null
-    : await addArchive(
-        { work, beganAt, earlier: backupsIn(dir) },
-        settings.ARCHIVE_REGION,
-        1_024 * Number(spareKb),
-        deps,
-      );
-  const identity = added === null ? { archive: null } : { ...added, ...(await identityOf(added.archive, deps)) };
+  const added = await addArchive(
+    { work, beganAt, earlier: backupsIn(dir) },
+    settings.ARCHIVE_REGION,
+    1_024 * Number(spareKb),
+    deps,
+  );
   const manifest: Manifest = {
     format: FORMAT,
-    version,
+    version: running ?? ownVersion(),
     beganAt,
     deployment: deployment as Manifest['deployment'],
     keyPrefix: settings.REDIS_KEY_PREFIX,
-    ...identity,
+    ...added,
+    ...(await identityOf(added.archive, deps)),
     ...(running !== undefined && { isOfUpdate: true }),
     heldWebhooks: held.reduce((sum, { webhooks }) => sum + webhooks, 0),
     files,

@@ -1,5 +1,5 @@
 // Deletes old backups, and only those that are known to be of this installation.
-import { readdirSync, renameSync, rmSync } from 'node:fs';
+import { renameSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { readLabel } from '../archive/label.ts';
 import { loadConfig } from '../process/config.ts';
@@ -7,9 +7,6 @@ import { counted } from '../status/problems.ts';
 import { type Backup, backupsIn, dataOf, type Identity, readBackup } from './backup-folder.ts';
 import { openArchive } from './open-archive.ts';
 import type { Step, StepDeps } from './step.ts';
-
-/** What updates wrote up to version 1.0.0: one file for each master. */
-const REDIS_ALONE = /^items-(all|\d+)-\d{8}T\d{6}Z\.tar$/;
 
 /** Without an archive, it asks Redis. If that fails, the identity equals no other. */
 export async function identityOf<A extends Identity['archive']>(archive: A, { env, readFile, say }: StepDeps) {
@@ -54,8 +51,8 @@ export const deleteOlderThanProved: Step = async ([path = '', keep], { say }) =>
   return 0;
 };
 
-/** `DIR KEEP own|shared`: the operator's backups stay. In the installation's own folder, those of Redis alone count, too. */
-export const deleteUpdateBackups: Step = async ([dir = '', keep, folder], deps) => {
+/** `DIR KEEP`: the operator's backups stay. */
+export const deleteUpdateBackups: Step = async ([dir = '', keep], deps) => {
   using archive = await openArchive(deps);
   const id = archive && (await readLabel(archive.files));
   const identity = await identityOf(id === null ? null : { id }, deps);
@@ -63,10 +60,5 @@ export const deleteUpdateBackups: Step = async ([dir = '', keep, folder], deps) 
     one.manifest.isOfUpdate === true && isOf(identity, one) ? [one.path] : [],
   );
   deleteAllBut(Number(keep), own, deps.say);
-  const former = folder === 'own' ? readdirSync(dir).filter((name) => REDIS_ALONE.test(name)) : [];
-  for (const names of Map.groupBy(former.toSorted(), (name) => name.split('-')[1]).values()) {
-    const paths = names.map((name) => join(dir, name));
-    deleteAllBut(Math.max(0, Number(keep) - own.length), paths, deps.say);
-  }
   return 0;
 };

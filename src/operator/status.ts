@@ -57,7 +57,7 @@ const isRemark = ({ kind }: { readonly kind: string }): boolean => kind in REMAR
 
 /** No problem is known, but only because the checks in Redis have failed. A managed Redis has no `backup`, and may refuse them. */
 const isUnchecked = ({ openProblems, storage, backup, instances }: Snapshot): boolean =>
-  openProblems?.every(isRemark) === true &&
+  (openProblems ?? []).every(isRemark) &&
   !storage &&
   Boolean(backup) &&
   instances.some(({ state }) => state === 'ready');
@@ -65,7 +65,7 @@ const isUnchecked = ({ openProblems, storage, backup, instances }: Snapshot): bo
 export const problemsOf = (snapshot: Snapshot): string[] =>
   isUnchecked(snapshot)
     ? ['The items and the memory of Redis could not be checked. Read "./items logs api", and try again.']
-    : (snapshot.openProblems?.filter((one) => !isRemark(one)) ?? snapshot.problems).map(({ text }) => text);
+    : (snapshot.openProblems ?? []).filter((one) => !isRemark(one)).map(({ text }) => text);
 
 const drillAgeMs = ({ at, backup }: Snapshot): number => (backup?.drillAt ? at - Date.parse(backup.drillAt) : Infinity);
 

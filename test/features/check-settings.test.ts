@@ -1,8 +1,8 @@
 // The check of .env that every "docker compose up" begins with.
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -30,11 +30,11 @@ function check(env: string, given: NodeJS.ProcessEnv = {}): string {
 test.each([
   'INSTANCES=3',
   'COMPOSE_PROFILES=',
-  'COMPOSE_PROFILES=grafana,replica',
-  'COMPOSE_PROFILES="grafana, replica" # both',
+  'COMPOSE_PROFILES=push,replica',
+  'COMPOSE_PROFILES="push, replica" # both',
   'COMPOSE_PROFILES=mine',
   'COMPOSE_PROFILES=*',
-  '\ufeffCOMPOSE_PROFILES=grafana\r\nINSTANCES=3\r',
+  '\ufeffCOMPOSE_PROFILES=push\r\nINSTANCES=3\r',
 ])('%s is accepted', (env) => {
   expect(check(env)).toBe('');
 });
@@ -42,11 +42,21 @@ test.each([
 test.each([
   ['INSTANCE=3', 'INSTANCE '],
   ['COMPOSE_PROFILES=replicas', '"replicas"'],
-  ['COMPOSE_PROFILES=grafana,replcia', '"replcia"'],
+  ['COMPOSE_PROFILES=push,replcia', '"replcia"'],
   ['\ufeffINSTANCE=3\r', 'INSTANCE '],
   ['HOST_1=10.0.0.1', 'HOST_1 '],
 ])('%s is rejected with its mistake', (env, named) => {
   expect(check(env)).toContain(named);
+});
+
+test('a key file that no instance reads is rejected while there is no other', () => {
+  const [unread, keys] = [join(dir, 'api-keys.json'), join(dir, 'keys')];
+  onTestFinished(() => [unread, keys].forEach((path) => rmSync(path, { recursive: true, force: true })));
+  writeFileSync(unread, '{}');
+  expect(check('')).toContain('move it into keys/');
+  mkdirSync(keys);
+  copyFileSync(unread, join(keys, 'api-keys.json'));
+  expect(check('')).toBe('');
 });
 
 test('a site needs buckets that the other one can reach', () => {
@@ -90,7 +100,7 @@ const MACHINES = {
   PROFILES: '10.0.0.2',
   TLS: '/run/secrets',
 };
-const ENV = 'HOST_1=10.0.0.1\nHOST_ADDRESS=10.0.0.2\nCOMPOSE_PROFILES=$HOST_ADDRESS,grafana';
+const ENV = 'HOST_1=10.0.0.1\nHOST_ADDRESS=10.0.0.2\nCOMPOSE_PROFILES=$HOST_ADDRESS,push';
 
 test('the settings of three machines are accepted', () => {
   expect(check(ENV, MACHINES)).toBe('');
@@ -104,7 +114,7 @@ test.each([
   ['without TLS', { TLS: '' }, 'Redis needs TLS between machines'],
   ['with two machines', { HOSTS: '10.0.0.1 10.0.0.2 10.0.0.2' }, 'must be three addresses'],
   ['with another address', { HOST_ADDRESS: '10.0.0.4' }, 'HOST_ADDRESS in .env is 10.0.0.4'],
-  ['without a Redis node of its own', { PROFILES: 'grafana' }, 'COMPOSE_PROFILES=$HOST_ADDRESS is missing'],
+  ['without a Redis node of its own', { PROFILES: 'push' }, 'COMPOSE_PROFILES=$HOST_ADDRESS is missing'],
   ['with an archive on one of them', { ARCHIVE_URL: '/archive' }, 'a folder that they share'],
   ['with a shared folder that nothing uses', { ARCHIVE_VOLUME: '/mnt/shared' }, 'ARCHIVE_URL=/archive'],
   ['with held webhooks on one of them', { HOLD_URL: '/holding' }, 'a folder that they share in HOLD_VOLUME'],

@@ -1,7 +1,6 @@
 // Items that a waiting subscription does not want: Redis learns of them late, and nobody may notice that.
 import { expect, test, vi } from 'vitest';
 import { formatItemId } from '../../src/items/log-id.ts';
-import { findObstacles } from '../../src/redis/data/going-back.ts';
 import { redisLogReader } from '../../src/redis/data/log-reader.ts';
 import { WorkWatch } from '../../src/redis/deliver/work-watch.ts';
 import { idsOf, numbered, ofType, positionAt, subscribe } from '../support/delivery-examples.ts';
@@ -41,17 +40,15 @@ test('they count as unread while they cannot be read, and a long backlog is not 
   expect(await other.state('paid')).toMatchObject({ unread: 220, filtered: 0 });
 });
 
-test('an item without delivery goes only where a person sends it, and keeps 1.0.0 away while it is unread', async () => {
-  const { keyspace, redis, save, ...store } = await openRedisStore();
+test('an item without delivery goes only where a person sends it', async () => {
+  const { keyspace, save, ...store } = await openRedisStore();
   const { take, settle, resend, outcomes } = await subscribe(store);
   const old = command('old');
   const history = { ...old, item: { ...old.item, details: { noDelivery: true as const } } };
   const [id] = (await saved(await openTestStore({ keyspace }), history)).map(formatItemId);
-  const obstacles = () => findObstacles(onlyShard(redis, keyspace), { version: '1.0.0', layout: keyspace });
-  expect(await obstacles()).toEqual([expect.stringContaining('without delivery')]);
   const ids = await save([{ type: 'new' }]);
   expect(idsOf(await take())).toEqual(ids);
-  expect([await outcomes([id]), await obstacles()]).toEqual([['filtered'], []]);
+  expect(await outcomes([id])).toEqual(['filtered']);
   expect(await resend(id)).toBe('resent');
   await settle(await take(), { verdict: 'done' });
   expect(await outcomes([id])).toEqual(['done']);

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { identityOf, identityOfEvent, PLACE_HEX_DIGITS } from '../../src/items/content.ts';
-import { formatItemId, type ItemPosition } from '../../src/items/log-id.ts';
+import { type ItemPosition } from '../../src/items/log-id.ts';
 import type { SaveCommand } from '../../src/items/ports.ts';
 import { countsKey, expiredSourcesKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { finalVerdicts, underSharedDigest, webhook } from '../support/archive.ts';
@@ -67,21 +67,15 @@ test('an event that an earlier version saved is known, and 0.2.0 knows ours in i
   ]);
 });
 
-test('only a post beside an event of 1.1.0 keeps that release away, until it is erased', async () => {
+test('a retry of a post beside an event under the shared digest finds its own save', async () => {
   await using own = await openTestStore(DECIDES_AT_ONCE);
-  const obstacles = () => own.obstaclesFor({ version: '1.1.0', layout: own.keyspace });
   const [old, recent] = [webhook(1, { hasKey: false }), webhook(2, { hasKey: false })];
   await saveIn(own, [underSharedDigest(old), recent]);
   expect(await finalVerdicts(own, [command(recent.item.content)])).toMatchObject([{ kind: 'saved' }]);
-  expect(await obstacles()).toEqual([]);
 
   const post = command(old.item.content, { isIdempotencyKey: true });
   const [{ position }] = (await finalVerdicts(own, [post])) as [never] as [{ position: ItemPosition }];
-  // A retry finds its own save.
   expect(await finalVerdicts(own, [post])).toMatchObject([{ position, token: post.token, reused: [] }]);
-  expect(await obstacles()).toEqual([expect.stringContaining(`: ${formatItemId(position)}. `)]);
-  await own.erasure.erase(position);
-  expect(await obstacles()).toEqual([]);
 });
 
 test('posts beside events of 1.1.0 share one further commit, and each gets its own verdict', async () => {

@@ -35,7 +35,7 @@ test('a command for the shards that fails ends with 1, and says why', async () =
   expect(await run('reshard/main.ts', ['move'], { REDIS_CLUSTER })).toEqual([1, '', containing('add NODE,NODE')]);
 });
 
-test.each([[[]], [['v0.3.0']], [['0.3.0-rc']]])('going back to %j is neither allowed nor refused', async (args) => {
+test.each([[['v2.0.0']], [['2.0.0-rc']]])('a rollback to %j is neither allowed nor refused', async (args) => {
   expect(await run('process/check-going-back.ts', args)).toEqual([2, '', containing('Name the release')]);
 });
 

@@ -50,7 +50,7 @@ test('instances can hold webhooks on a volume that they share, and a new start k
   await expect.poll(() => up('holding_in_use == 1 and holding_problems == 0')).toHaveLength(2);
 });
 
-test('a start repairs the label that earlier releases made private to root', async () => {
+test('a start repairs a label that is private to root', async () => {
   const [api] = await stack.containers('api');
   const secrets = (...command: string[]) => stack.compose('run', '--rm', '--no-deps', '-T', 'secrets', ...command);
   await secrets('sh', '-ec', 'cd /holding; umask 077; cat holding.json >private; mv -f private holding.json');
@@ -63,21 +63,6 @@ test('a start repairs the label that earlier releases made private to root', asy
 test('each role can read all files that root has made for it', async () => {
   const unreadable = ['find', '/secrets', '!', '-perm', '-004', '!', '-name', 'shards'];
   expect(await stack.compose('run', '--rm', '--no-deps', '-T', 'secrets', ...unreadable)).toBe('');
-});
-
-test('the files that COMPOSE_FILE of earlier releases can name still turn on what they did', async () => {
-  const files = ['', '.tls', '.replica', '.replica-tls', '.keys', '.grafana'].map(
-    (name) => `docker-compose${name}.yml`,
-  );
-  const options = files.flatMap((file) => ['--file', file]);
-  const text = await stack.docker('compose', ...options, 'config', '--format', 'json');
-  const { services } = JSON.parse(text) as { services: Record<string, { environment: Record<string, string> }> };
-  expect(Object.keys(services)).toEqual(expect.arrayContaining(['redis-4', 'grafana']));
-  for (const name of ['nginx', 'api', 'keeper', 'redis-1', 'redis-4', 'sentinel-1', 'secrets', 'prometheus']) {
-    expect(services[name]?.environment, name).toMatchObject({ TLS: '/run/secrets' });
-  }
-  // Then the key file must exist.
-  expect(services['api']?.environment).toMatchObject({ AUTH: '', PUBLISH: '0.0.0.0' });
 });
 
 test('the status page has its own port, open to the host only', async () => {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { verifyArchive } from '../../src/archive/verify.ts';
 import { type ItemPosition, msOf } from '../../src/items/log-id.ts';
 import { entryOf } from '../../src/redis/read-through/archived-entry.ts';
-import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { countsKey, indexKey, itemsKey, metaKey, placeOf } from '../../src/redis/data/keys.ts';
 import { backUp, finalVerdicts, newArchivePlace, openArchiver, openStoreAt, webhook } from '../support/archive.ts';
 import { subscribe } from '../support/delivery-examples.ts';
 import { forget, forgettingPartition, PERIOD_MS } from '../support/forgetting.ts';
@@ -119,9 +119,7 @@ test('a duplicate of a forgotten item is new, and a rebuild or a restore keeps i
       { kind: 'duplicate', position: again },
       { kind: 'duplicate', item: null },
     ]);
-    expect(await rebuilt.obstaclesFor({ version: '0.5.0', layout: keyspace })).toEqual([
-      expect.stringContaining('format 8, because FORGET_AFTER'),
-    ]);
+    expect(await redis.hget(metaKey(next.keyspace, 0), 'version')).toBe('8');
   }
 });
 

@@ -156,25 +156,6 @@ test('an unmounted place takes nothing, and is named', async () => {
   expect(await sendEvent(url, 0)).toEqual(HELD);
 });
 
-test('going back to 0.4.0 is refused while webhooks are held', async () => {
-  const { start, settings, folder, handedIn } = installation();
-  const url = await start().ready();
-  const check = async () => {
-    const program = new ServiceProcess(settings, undefined, [join(ROOT, 'src/process/check-going-back.ts'), '0.4.0']);
-    return `${(await program.ended()).code} ${program.stderr}`;
-  };
-  await setMaxMemory('1');
-  expect(await sendEvent(url, 0)).toEqual(HELD);
-  expect(await check()).toMatch(/^1 Do not roll back to 0\.4\.0:\n- It would never save the webhooks that are held/);
-  renameSync(folder, `${folder}.away`);
-  expect(await check()).toMatch(/^1 .*\n- Held webhooks could not be looked for: .* has no holding\.json/);
-  rmSync(folder, { recursive: true, force: true });
-  renameSync(`${folder}.away`, folder);
-  await setMaxMemory('0');
-  await handedIn();
-  expect(await check()).toBe('0 ');
-});
-
 test('files of format 1 are handed in', async () => {
   const { start, folder, handedIn } = installation();
   const sample = join(ROOT, 'test/released/held-format-1');

@@ -59,23 +59,12 @@ const DEPLOYMENTS = [
   ['three machines', `${MACHINES}COMPOSE_FILE=docker-compose.yml:ops/compose/hosts-$SHARDS.yml\n`],
 ];
 
-test.each(DEPLOYMENTS)('8.6 gets its newest patch, and keeps it through a rollback: %s', (_, settings) => {
-  const { run, config, hasFile, ship, ...now } = deployment(settings);
+test.each(DEPLOYMENTS)('8.6 gets its newest patch: %s', (_, settings) => {
+  const { run, config } = deployment(settings);
   const expected = services(config()).replaceAll(`image: ${OURS}`, `image: ${NEWEST_8_6}`);
-
-  // The second node has not been updated to 1.0.0 yet.
+  // The newest node decides.
   expect(run('redis-1 redis:8.6.3\nredis-2 redis:8.2.9').stdout).toContain(`Redis uses ${NEWEST_8_6}`);
   expect(services(config())).toBe(expected);
-  const updated = now.settings();
-
-  ship('redis:8.6.3');
-  expect(run(`redis-1 ${NEWEST_8_6}`).status).toBe(0);
-  expect(services(config())).toBe(expected);
-  // 1.0.0 rejects settings that it does not know.
-  expect(now.settings()).not.toContain('REDIS_IMAGE');
-
-  ship(`\${REDIS_IMAGE:-${OURS}}`);
-  expect([run(`redis-1 ${NEWEST_8_6}`).status, now.settings(), hasFile()]).toEqual([0, updated, false]);
 });
 
 test('a newer Redis stays, also without containers, until the files have caught up', () => {
@@ -95,10 +84,11 @@ test('our line is found after an editor has saved .env with CRLF', () => {
   expect([run('').status, settings()]).toEqual([0, '']);
 });
 
-test('a rollback to 1.0.0 does not move 8.2 to 8.6', () => {
-  const { run, images, ship } = deployment('');
-  ship('redis:8.6.3');
-  expect([run(`redis-1 ${OURS}`).status, images()]).toEqual([0, [OURS]]);
+test('REDIS_IMAGE takes the place of a compose file that pins the image', () => {
+  const pin = 'COMPOSE_FILE=${COMPOSE_FILE:-docker-compose.yml}:docker-compose.kept-redis.yml\n';
+  const { run, images, hasFile, cwd } = deployment(pin);
+  writeFileSync(join(cwd, 'docker-compose.kept-redis.yml'), 'services:\n  redis-1: { image: "redis:8.6.3" }\n');
+  expect([run('redis-1 redis:8.6.3').status, images(), hasFile()]).toEqual([0, [NEWEST_8_6], false]);
 });
 
 test.each(['redis:8.6.12', 'registry.example.com/redis:8.6.8'])('%s stays if it is written into our line', (image) => {
@@ -139,11 +129,4 @@ test.each([
   const { run, settings } = deployment(given);
   const { status, stderr } = run('redis-1 redis:8.6.3', shell);
   expect([status, stderr, settings()]).toEqual([1, expect.stringContaining(`Choose ${NEWEST_8_6}`), given]);
-});
-
-test('a rollback fails if the shell hides its setting', () => {
-  const { run, ship } = deployment('');
-  ship('redis:8.2.9');
-  const { status, stderr } = run(`redis-1 ${NEWER}`, { COMPOSE_FILE: 'docker-compose.yml' });
-  expect([status, stderr]).toEqual([1, expect.stringContaining('COMPOSE_FILE in your shell')]);
 });

@@ -42,7 +42,6 @@ import { ServiceProcess } from '../support/service-process.ts';
 import { newKeyFile } from '../support/setup-app.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
-const CHECK = join(import.meta.dirname, '../../src/process/check-going-back.ts');
 const redis = await redisAtMaster();
 const sorted = (positions: readonly ItemPosition[]): string[] => positions.map(formatItemId).toSorted();
 const idsIn = async (store: TestStore, space = ''): Promise<string[]> =>
@@ -365,7 +364,7 @@ describe('with an archive', () => {
   });
 });
 
-test('an instance follows its sources file, and rolling back is refused until no source has the field', async () => {
+test('an instance follows its sources file and the stored sources', async () => {
   const [server, folder] = [await RedisServer.started(), temporaryFolder('retention')];
   const [SOURCES_FILE, AUDIT_LOG] = [join(folder, 'sources.json'), join(folder, 'audit.log')];
   const settings = { REDIS_URL: server.url, HOST: '127.0.0.1', SOURCES_FILE, AUDIT_LOG, SETUP_KEY_FILE: newKeyFile() };
@@ -382,10 +381,6 @@ test('an instance follows its sources file, and rolling back is refused until no
   const told = (text: string) =>
     service.until(async () => (await client.sources())[0]?.problems?.some((one) => one.text.includes(text)), text);
   const schedule = () => own.hget('counts:{0}', 'retentionSchedule');
-  const rollBack = async (): Promise<string> => {
-    const check = new ServiceProcess(settings, undefined, [CHECK, '0.5.0']);
-    return `${(await check.ended()).code} ${check.stderr}`;
-  };
   expect(await schedule()).toBeNull();
 
   write({ verify: 'none', forgetAfter: '30d' });
@@ -413,9 +408,4 @@ test('an instance follows its sources file, and rolling back is refused until no
   await put(false);
   await service.until(() => readFileSync(AUDIT_LOG, 'utf8').includes(old), 'it was not erased');
   expect(await own.xlen('items:{0}')).toBe(2);
-
-  expect(await rollBack()).toMatch(/^1 Do not roll back[^]*events of sources\/payments [^]*sources file: health\./);
-  write({ verify: 'none' });
-  await client.setup.put('sources', 'payments', { verify: 'none' });
-  expect(await rollBack()).toBe('0 ');
 });

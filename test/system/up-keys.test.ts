@@ -1,5 +1,5 @@
 // `npm run up` uses the API keys of `npm run key` and the files that appear while it runs, and holds webhooks.
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -31,6 +31,14 @@ test('a key is required, works until it is revoked, and the status page has its 
   expect(await statusOf(statusPageIn(output))).toBe(200);
   keyCommand(cwd, 'revoke', key.slice(6, 18));
   await waitFor(async () => (await statusOf(items, headers)) === 401, { what: 'the revoked key still works' });
+});
+
+test('it does not start open beside a key file that it does not read', () => {
+  const cwd = temporaryFolder('up');
+  keyCommand(cwd, 'create', '--client', 'acme', '--file', 'api-keys.json');
+  const options = { cwd, encoding: 'utf8', timeout: 60_000 } as const;
+  const { status, stderr } = spawnSync(process.execPath, [join(ROOT, 'stack/up.ts')], options);
+  expect([status, stderr]).toEqual([1, expect.stringContaining('api-keys.json is not read')]);
 });
 
 test('sources, subscriptions and a first key are applied when they appear, and not while they have a mistake', async () => {

@@ -1,6 +1,6 @@
 // The order in which update.sh replaces everything, and where it stops. Scripts replace `docker` and the restarts.
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { runWith } from '../support/fake-programs.ts';
@@ -21,13 +21,13 @@ case "$*" in
   'inspect '*' node') echo redis:8.2.9; exit ;;
   'inspect '*) echo running-image; exit ;;
   *' api cat COMMIT') echo "$RUNNING_COMMIT"; exit ;;
-  'compose config') printf '  redis-1:\\n    image: %s\\n' "\${NEXT_REDIS:-redis:8.2.9}"; grep -qx 0.1.0 version || echo '  API_KEYS_FILE: /keys/api-keys.json'; exit ;;
+  'compose config') printf '  redis-1:\\n    image: %s\\n' "\${NEXT_REDIS:-redis:8.2.9}"; exit ;;
+  'exec b cat package.json') echo '"version": "'"\${SECOND:-$RUNNING}"'"'; exit ;;
+  'exec a cat package.json' | 'compose exec -T api cat package.json') echo '"version": "'"$RUNNING"'"'; exit ;;
+  'compose ps --all --format {{.Name}}') echo "$NAMES"; exit ;;
   'compose ps --all --format '*) sed 's/.*/& id-&/' "$DIR/services"; exit ;;
-  *'API_KEYS_FILE'*) [ -n "$HAS_KEYS" ]; exit ;;
-  'exec '?' test -f '*) [ -z "$LACKS_CHECK" ]; exit ;;
   *' node src/process/check-going-back.ts '*) for release; do step="data for $release"; done ;;
-  *' build api') step='build of the check' ;;
-  *" await import("*) step='older settings' ;;
+  *' build api') step='build of api' ;;
   'stop '* | 'rm '*) step=$* ;;
   'compose ps --quiet api') printf 'a\\nb\\n'; exit ;;
   *' api cat package.json') printf '  "version": "%s",\\n' "\${IMAGE##*:}"; exit ;;
@@ -40,7 +40,6 @@ case "$*" in
   'compose build') step='build' ;;
   'compose pull --policy missing') step='pull' ;;
   *' src/main.ts --check') step='settings'; echo '{"level":"info","msg":"noise"}'; echo '{"level":"warn","msg":"take care"}' ;;
-  *' cat package.json; ls src') printf '  "version": "%s",\\n%s\\n' "\${RUNNING:-0.4.0}" "\${FOLDER:-operator}"; exit ;;
   *' check-update '*) for last; do :; done; echo "$last"; [ -z "$LOSES" ] || exit 4; step='changes' ;;
   *' /ops/nginx/start.sh -t') step='nginx.conf' ;;
   'compose ps --all --status paused '*) echo "$PAUSED"; exit ;;
@@ -86,41 +85,44 @@ const gitIn =
     }).trim();
 
 /** A clone with a commit for each release, and one after the last. Its changelog names the first three. */
-function cloneWithReleases() {
-  const origin = temporaryFolder('origin');
-  const dir = temporaryFolder('update');
+function firstClone(): string {
+  const [origin, dir] = [temporaryFolder('origin'), temporaryFolder('update')];
   const git = gitIn(origin);
-  git('init', '--quiet', '--initial-branch=main');
+  git('init', '--quiet', '--initial-branch=main', '--template=');
   let changelog = '';
-  for (const version of ['0.1.0', '0.2.0', '0.3.0', '0.4.0', 'next']) {
+  for (const version of ['7.1.0', '7.2.0', '7.3.0', '7.4.0', 'next']) {
     writeFileSync(join(origin, 'version'), version);
-    writeFileSync(join(origin, 'package.json'), JSON.stringify({ version, private: true }, null, 2));
+    writeFileSync(join(origin, 'package.json'), JSON.stringify({ version, previousRelease: '7.2.0' }, null, 2));
     writeFileSync(join(origin, 'CHANGELOG.md'), changelog);
     git('add', '--all');
     git('commit', '--quiet', '--message', version);
-    if (version === '0.4.0') git('tag', 'v0.4.0');
-    const commit = version === '0.4.0' ? '' : `Commit ${git('rev-parse', '--short=7', 'HEAD')}.`;
+    if (version === '7.4.0') git('tag', 'v7.4.0');
+    const commit = version === '7.4.0' ? '' : `Commit ${git('rev-parse', '--short=7', 'HEAD')}.`;
     changelog = `## ${version}\n\n${commit}\n\n${changelog}`;
   }
-  git('clone', '--quiet', '.', dir);
+  git('clone', '--quiet', '--template=', '--shared', '.', dir);
+  for (const name of ['update.sh', 'go-back.sh', 'check-update.sh', 'check-running.sh'])
+    cpSync(join(SCRIPTS, name), join(dir, 'ops/compose', name));
+  for (const path of ['items', 'ops/items']) cpSync(join(SCRIPTS, '../..', path), join(dir, path), { recursive: true });
+  return dir;
+}
+const FIRST_CLONE = firstClone();
+
+/** A copy, which is much quicker than git. */
+function cloneWithReleases() {
+  const dir = temporaryFolder('update');
+  cpSync(FIRST_CLONE, dir, { recursive: true });
   return { dir, git: gitIn(dir) };
 }
 
 function update({ services = ['api', 'redis-1', 'redis-2'], freeKb = 1e9, args = [], ...options }: Case = {}) {
-  const { failsAt = '', env = {}, olderServices = services, clone = cloneWithReleases() } = options;
+  const env = { RUNNING: '7.4.0', ...options.env };
+  const { failsAt = '', olderServices = services, clone = cloneWithReleases() } = options;
   const { dir } = clone;
-  const scripts = join(dir, 'ops/compose');
-  mkdirSync(scripts, { recursive: true });
-  mkdirSync(join(dir, 'ops/nginx'), { recursive: true });
-  for (const name of ['update.sh', 'go-back.sh', 'check-update.sh'])
-    copyFileSync(join(SCRIPTS, name), join(scripts, name));
-  for (const path of ['items', 'ops/items']) cpSync(join(SCRIPTS, '../..', path), join(dir, path), { recursive: true });
   const files = {
     'docker-compose.yml': '',
     'nginx.conf': '',
-    'ops/nginx/reload.sh': '',
-    'ops/compose/keep-outside.sh': '',
-    'ops/compose/keep-redis.sh': '',
+    'ops/compose/keep-redis.sh': ': >kept',
     'ops/compose/back-up.sh': `set -- $1 $IMAGE; ${restartOf('backup')}`,
     'ops/compose/restart-redis.sh': restartOf('Redis'),
     'ops/compose/restart-instances.sh': restartOf('instances'),
@@ -142,12 +144,11 @@ function update({ services = ['api', 'redis-1', 'redis-2'], freeKb = 1e9, args =
 const versionIn = (dir: string): string => readFileSync(join(dir, 'version'), 'utf8');
 
 const CHECKS = ['compose files', '.env', 'sync', 'build', 'changes', 'settings', 'nginx.conf'];
-const REST = ['nginx', 'reload', 'others'];
-const WANTED = 'wanted instances';
+const REST = ['nginx', 'reload', 'others', 'wanted instances'];
 
 test('checks, backs up, then replaces Redis before the instances', () => {
   const { status, steps } = update();
-  const replaced = ['Redis --changed', 'instances ', 'keepers', ...REST, WANTED];
+  const replaced = ['Redis --changed', 'instances ', 'keepers', ...REST];
   expect(steps).toEqual([...CHECKS, 'backup make', ...replaced, 'backup delete-older']);
   expect(status).toBe(0);
 });
@@ -172,8 +173,7 @@ test('shows the warnings of the new version, and what it has compared with', () 
   const { output } = update();
   expect(output).toContain('update: warning: {"level":"warn","msg":"take care"}');
   expect(output).not.toContain('noise');
-  expect(output).toContain('since 0.4.0');
-  expect(update({ env: { FOLDER: 'small' } }).output).toContain('since 0.5.0');
+  expect(output).toContain('since 7.4.0');
 });
 
 test('without a terminal, a loss for a handler stops only the update that should ask', () => {
@@ -187,10 +187,7 @@ test('without a terminal, a loss for a handler stops only the update that should
 
 test('--apply replaces in the same order, without a build and a backup', () => {
   const { status, steps } = update({ args: ['--apply'] });
-  expect([status, steps]).toEqual([
-    0,
-    ['settings', 'nginx.conf', 'Redis --changed', 'instances ', 'keepers', ...REST, WANTED],
-  ]);
+  expect([status, steps]).toEqual([0, ['settings', 'nginx.conf', 'Redis --changed', 'instances ', 'keepers', ...REST]]);
   expect(update({ args: ['--apply'], failsAt: 'settings' }).steps).toEqual(['settings']);
 });
 
@@ -204,7 +201,7 @@ test('--help changes nothing', () => {
   expect(update({ args: ['--help'] })).toMatchObject({
     status: 0,
     steps: [''],
-    output: expect.stringContaining('--back VERSION') as string,
+    output: expect.stringContaining('--back [COMMIT]') as string,
   });
 });
 
@@ -214,8 +211,8 @@ test('pulls IMAGE instead of building one', () => {
 });
 
 test.each([
-  [[], '0.4.0'],
-  [['--back', '0.3.0'], 'next'],
+  [[], '7.4.0'],
+  [['--back', '7.3.0'], 'next'],
 ])('%j stops if IMAGE still names %s', (args, former) => {
   const { status, output, steps, version } = update({ args, env: { IMAGE: `item-integration:${former}` } });
   expect(output).toContain(`IMAGE in .env has version ${former}`);
@@ -234,8 +231,7 @@ describe('a Redis that a rollback cannot undo', () => {
   test.each<[string, Case]>([
     ['the script', {}],
     ['./items', { isItems: true }],
-    ['the ./items of 1.0.0', { env: { ...env, IS_CHECKED: 'yes', ON_LOSS: 'ask' } }],
-    ['a rollback', { args: ['--back', '0.3.0'] }],
+    ['a rollback', { args: ['--back', '7.3.0'] }],
   ])('is named by %s, which goes on only with --yes', (_name, given) => {
     const { status, output, steps } = update({ env, ...given });
     expect(output).toContain(NAMED);
@@ -251,7 +247,7 @@ describe('a Redis that a rollback cannot undo', () => {
 
   test('is named by --check', () => {
     const { status, output, steps } = update({ env, isItems: true, args: ['--check'] });
-    expect([status, output.includes(NAMED), steps]).toEqual([0, true, ['build of the check', 'changes']]);
+    expect([status, output.includes(NAMED), steps]).toEqual([0, true, ['build of api', 'changes']]);
   });
 
   test.each([
@@ -268,48 +264,100 @@ describe('a Redis that a rollback cannot undo', () => {
 });
 
 describe('the direction', () => {
-  /** 0.3.0 runs. The directory is at 0.3.0, or at 0.4.0 after a pull. */
-  function from030(head: string, given: Case) {
+  /** 7.3.0 runs. The directory is at 7.3.0, or at 7.4.0 after a pull. */
+  function from73(head: string, given: Case) {
     const clone = cloneWithReleases();
     clone.git('reset', '--quiet', '--hard', head);
-    return update({ clone, isItems: true, env: { RUNNING: '0.3.0' }, ...given });
+    return update({ clone, isItems: true, env: { RUNNING: '7.3.0' }, ...given });
   }
 
   test.each([
-    ['main~2', '0.4.0'],
-    ['main~2', 'v0.4.0'],
-    ['main~1', 'v0.4.0'],
+    ['main~2', '7.4.0'],
+    ['main~2', 'v7.4.0'],
+    ['main~1', 'v7.4.0'],
   ])('at %s, %s is an update', (head, name) => {
-    const { status, steps, version } = from030(head, { args: [name] });
-    expect([status, steps.slice(0, CHECKS.length), version]).toEqual([0, CHECKS, '0.4.0']);
+    const { status, steps, version } = from73(head, { args: [name] });
+    expect([status, steps.slice(0, CHECKS.length), version]).toEqual([0, CHECKS, '7.4.0']);
   });
 
-  test.each([[['0.2.0']], [['v0.2.0']], [['--back', '0.2.0']]])('%j is a rollback', (args) => {
-    const { status, steps, version } = from030('main~2', { args });
-    expect([status, steps[1], version]).toEqual([0, 'data for 0.2.0', '0.2.0']);
+  test.each([[['7.2.0']], [['v7.2.0']], [['--back', '7.2.0']], [['--back']]])('%j is a rollback', (args) => {
+    const { status, steps, version } = from73('main~2', { args });
+    expect([status, steps[1], version]).toEqual([0, 'data for 7.2.0', '7.2.0']);
   });
 
   test.each<[Case, string]>([
-    [{ args: ['--back'] }, 'Name the version to roll back to'],
-    [{ args: ['--back', 'v0.4.0'] }, 'is not earlier'],
-    [{ args: ['--back', 'v0.4.0'], isItems: false }, 'is not earlier'],
-    [{ args: ['0.9.0'] }, 'There is no version 0.9.0'],
-    [{ args: ['0.4.0', '--check'] }, '0.4.0 was not checked'],
+    [{ args: ['--back', 'v7.4.0'] }, 'is not earlier'],
+    [{ args: ['--back', 'v7.4.0'], isItems: false }, 'is not earlier'],
+    [{ args: ['7.9.0'] }, 'There is no version 7.9.0'],
+    [{ args: ['7.4.0', '--check'] }, '7.4.0 was not checked'],
   ])('%j is refused', (given, reason) => {
-    const { status, output, steps, version } = from030('main~2', given);
+    const { status, output, steps, version } = from73('main~2', given);
     expect(output).toContain(reason);
-    expect([status === 0, steps, version]).toEqual([false, [''], '0.3.0']);
+    expect([status === 0, steps, version]).toEqual([false, [''], '7.3.0']);
   });
 
   test('with one version number, the commit that runs decides', () => {
     const clone = cloneWithReleases();
-    clone.git('reset', '--quiet', '--hard', 'v0.4.0');
+    clone.git('reset', '--quiet', '--hard', 'v7.4.0');
     for (const message of ['one', 'two']) clone.git('commit', '--quiet', '--allow-empty', '--message', message);
     const stepsFrom = (commit: string) =>
       update({ clone, isItems: true, args: ['HEAD~'], env: { RUNNING_COMMIT: clone.git('rev-parse', commit) } }).steps;
-    expect(stepsFrom('v0.4.0')).toContain('changes');
-    expect(stepsFrom('HEAD')).toContain('data for 0.3.0');
+    expect(stepsFrom('v7.4.0')).toContain('changes');
+    expect(stepsFrom('HEAD')).toContain('data for 7.3.0');
   });
+});
+
+describe('a version before the previous release', () => {
+  test.each<[Case, Record<string, string>]>([
+    [{ args: ['--yes'] }, { RUNNING: '7.1.0' }],
+    [{ args: ['--yes'] }, { RUNNING: '7.1.0', IS_CHECKED: 'all' }],
+    [{ args: ['--yes'] }, { RUNNING: '7.2.0', SECOND: '7.1.0' }],
+    [{ args: ['--apply'] }, { RUNNING: '7.1.0' }],
+    [{ args: ['--yes'], isItems: true }, { RUNNING: '7.1.0' }],
+    [
+      { args: ['--check'], isItems: true },
+      { RUNNING: '7.1.0', IMAGE: 'items:next' },
+    ],
+  ])('is refused before any change by %j with %j', (given, env) => {
+    const clone = cloneWithReleases();
+    const { status, steps, output } = update({ clone, env, ...given });
+    expect(output).toMatch(/older than 7\.2\.0[^]*update to 7\.2\.0 first[^]*compose --profile '\*' stop/);
+    expect([status, steps, existsSync(join(clone.dir, 'kept'))]).toEqual([1, [''], false]);
+  });
+
+  test('gets the commit of the previous release, and the way back to the branch', () => {
+    const clone = cloneWithReleases();
+    expect(update({ clone, env: { RUNNING: '7.1.0' } }).output).toContain(
+      `  git checkout ${clone.git('rev-parse', 'main~3')} && sh ops/compose/update.sh\n  git checkout main && ./items update\n`,
+    );
+  });
+
+  test('is not the previous release itself', () => {
+    expect(update({ env: { RUNNING: '7.2.0' } }).status).toBe(0);
+  });
+});
+
+test.each<[string, Case, string]>([
+  ['tls', {}, 'without its tls/compose.env, TLS would be off'],
+  ['replica', { isItems: true }, 'Add "replica" to COMPOSE_PROFILES'],
+])('a removed compose file for %s in COMPOSE_FILE stops the update, with the fix', (name, given, fix) => {
+  const clone = cloneWithReleases();
+  writeFileSync(join(clone.dir, '.env'), `COMPOSE_FILE=docker-compose.yml:docker-compose.${name}.yml\n`);
+  const { status, steps, output } = update({ clone, ...given });
+  expect([status, steps, output]).toEqual([1, [''], expect.stringContaining(fix)]);
+  // The operator's own file of that name.
+  writeFileSync(join(clone.dir, `docker-compose.${name}.yml`), '');
+  expect(update({ clone, ...given }).status).toBe(0);
+});
+
+test('names what this version no longer looks after', () => {
+  const clone = cloneWithReleases();
+  expect(update({ clone }).output).not.toContain('Changes:');
+  mkdirSync(join(clone.dir, 'backups'));
+  writeFileSync(join(clone.dir, 'backups/items-all-20260101T000000Z.tar'), '');
+  expect(update({ clone, env: { NAMES: 'items-api-1\nitems-grafana-1' } }).output).toMatch(
+    /^Changes: .* backups\/items-\*\.tar.*\nChanges: .*docker rm --force items-grafana-1$/m,
+  );
 });
 
 test('needs free disk space', () => {
@@ -325,30 +373,28 @@ test('with a managed Redis, touches no node and no keeper', () => {
     'backup make',
     'instances ',
     ...REST,
-    WANTED,
     'backup delete-older',
   ]);
   expect(status).toBe(0);
 });
 
 describe('--back', () => {
-  const args = ['--back', '0.2.0'];
+  const args = ['--back', '7.2.0'];
   const BACKUP = 'backup make running-image';
-  const OLDER_CHECKS = ['sync', 'data for 0.2.0', BACKUP, 'compose files', '.env', 'build', 'older settings'];
+  const OLDER_CHECKS = ['sync', 'data for 7.2.0', BACKUP, 'compose files', '.env', 'build', 'settings'];
 
   test('checks the data, then the older version, and replaces the instances before Redis', () => {
     const { status, steps, version } = update({ args });
-    // The data is checked twice, because webhooks can be held during the build.
+    // The data is checked twice, because it can change during the build.
     const replaced = ['instances ', 'keepers', 'Redis --changed', ...REST];
-    expect(steps).toEqual([...OLDER_CHECKS, 'data for 0.2.0', ...replaced]);
-    expect([status, version]).toEqual([0, '0.2.0']);
+    expect(steps).toEqual([...OLDER_CHECKS, 'data for 7.2.0', ...replaced]);
+    expect([status, version]).toEqual([0, '7.2.0']);
   });
 
   test.each([
-    ['0.1.0', '0.1.0'],
-    ['v0.3.0', '0.3.0'],
-    ['0.4.0', '0.4.0'],
-    ['main~3', '0.2.0'],
+    ['v7.3.0', '7.3.0'],
+    ['7.4.0', '7.4.0'],
+    ['main~3', '7.2.0'],
   ])('%s returns to %s', (name, release) => {
     const { steps, version } = update({ args: ['--back', name] });
     expect([steps[1], version]).toEqual([`data for ${release}`, release]);
@@ -357,15 +403,19 @@ describe('--back', () => {
   test('takes a hash, and checks a commit after a release as that release', () => {
     const clone = cloneWithReleases();
     const { steps } = update({ clone, args: ['--back', clone.git('rev-parse', '--short', 'HEAD')] });
-    expect(steps[1]).toBe('data for 0.4.0');
+    expect(steps[1]).toBe('data for 7.4.0');
   });
 
-  test.each([
-    [['--back', '0.9.0'], {}, 'there is no version 0.9.0'],
-    [['--back'], {}, 'name the version'],
-    [args, MANAGED, 'cannot use REDIS_URL'],
-  ])('%j with %j is refused at once', (given, env, reason) => {
-    expect(update({ args: given, env })).toMatchObject({
+  test('takes the previous release if none is named', () => {
+    expect(update({ args: ['--back'] })).toMatchObject({ status: 0, version: '7.2.0' });
+  });
+
+  test.each<[Case, string]>([
+    [{ args: ['--back', '7.9.0'] }, 'there is no version 7.9.0'],
+    [{ args: ['--back', '7.1.0'] }, 'only to the previous release, 7.2.0. For 7.1.0, restore a backup'],
+    [{ args: ['7.1.0', '--yes'], isItems: true }, 'only to the previous release'],
+  ])('%j is refused at once', (given, reason) => {
+    expect(update(given)).toMatchObject({
       status: 1,
       output: expect.stringContaining(reason) as string,
       steps: [''],
@@ -382,21 +432,9 @@ describe('--back', () => {
     expect([status, version]).toEqual([1, 'next']);
   });
 
-  test('refuses a version that would run without the API keys', () => {
-    const { status, output, version } = update({ args: ['--back', '0.1.0'], env: { HAS_KEYS: 'yes' } });
-    expect(output).toContain('0.1.0 would run without API_KEYS_FILE');
-    expect([status, version]).toEqual([1, 'next']);
-    expect(update({ args, env: { HAS_KEYS: 'yes' } }).status).toBe(0);
-  });
-
-  test('builds the check if no running instance has it', () => {
-    const { steps } = update({ args, env: { LACKS_CHECK: 'yes' } });
-    expect(steps.slice(1, 3)).toEqual(['build of the check', 'data for 0.2.0']);
-  });
-
   test('removes services that the older version lacks, and checks the data again', () => {
     const { steps } = update({ args, services: ['api', 'archiver', 'redis-1'], olderServices: ['api', 'redis-1'] });
-    const removal = ['stop id-archiver', 'rm id-archiver', 'data for 0.2.0', 'instances '];
+    const removal = ['stop id-archiver', 'rm id-archiver', 'data for 7.2.0', 'instances '];
     expect(steps.slice(OLDER_CHECKS.length, OLDER_CHECKS.length + 4)).toEqual(removal);
   });
 

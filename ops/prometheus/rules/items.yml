@@ -91,9 +91,9 @@ groups:
       - alert: BatchSavesFail
         expr: |
           sum(rate(item_saves_total{job="items", outcome="failed", mode=~"batch|stream"}[5m]))
-          / (sum(rate(item_saves_total{job="items", mode=~"batch|stream", former=""}[5m])) > 0) > 0.05
+          / (sum(rate(item_saves_total{job="items", mode=~"batch|stream"}[5m])) > 0) > 0.05
           and sum(rate(item_saves_total{job="items", outcome="failed", mode=~"batch|stream"}[1m]))
-          / (sum(rate(item_saves_total{job="items", mode=~"batch|stream", former=""}[1m])) > 0) > 0.05
+          / (sum(rate(item_saves_total{job="items", mode=~"batch|stream"}[1m])) > 0) > 0.05
         for: 5m
         labels: { severity: page }
         annotations:

@@ -20,9 +20,6 @@ const TOP = bar('Manual', SEARCH).replace('<div', '<a class="button skip" href="
 
 const NOT_BUILT = `<div class="card padded"><p>The manual is not built. Run <code>npm install</code>, or read the files in <code>docs/</code>.</p></div>`;
 
-/** Pages of earlier releases, and the page that has their sections now. */
-const MERGED_PAGES = { 'reference/configuration': 'setup' };
-
 /** By their paths below /manual. Null if it is not built. */
 function responsesOf(read: typeof builtFile): ReadonlyMap<string, FixedResponse> | null {
   const [json, script, css] = ['json', 'js', 'css'].map((ending) => read(`manual.${ending}`)?.toString());
@@ -42,10 +39,6 @@ function responsesOf(read: typeof builtFile): ReadonlyMap<string, FixedResponse>
     });
     // Messages and the runbook_url of alerts name a page by its file.
     responses.set(name, page).set(file, page);
-  }
-  for (const [former, name] of Object.entries(MERGED_PAGES)) {
-    const page = responses.get(name);
-    if (page !== undefined) responses.set(former, page).set(`docs/${former}.md`, page);
   }
   return responses;
 }

@@ -1,15 +1,6 @@
 // `npm run key`: its output and the file.
 import { spawnSync } from 'node:child_process';
-import {
-  copyFileSync,
-  mkdirSync,
-  readFileSync,
-  readdirSync,
-  renameSync,
-  statSync,
-  writeFileSync,
-  chmodSync,
-} from 'node:fs';
+import { copyFileSync, readFileSync, readdirSync, renameSync, statSync, writeFileSync, chmodSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
@@ -181,14 +172,6 @@ describe('without --file', () => {
     expect(text).toContain(`is revoked in ${join(dir, 'keys/api-keys.json')}`);
     expect(notes).toEqual([expect.stringContaining(`${join(dir, 'api-keys.json')} was not used`)]);
     expect([clientsIn('keys/api-keys.json'), clientsIn('api-keys.json')]).toEqual([[], ['acme']]);
-  });
-
-  test('uses the file of 0.1.0 until there is a folder of keys', () => {
-    here('create --client acme --file api-keys.json');
-    here('create --client second');
-    mkdirSync(join(dir, 'keys'));
-    here('create --client third');
-    expect([clientsIn('api-keys.json'), clientsIn('keys/api-keys.json')]).toEqual([['acme', 'second'], ['third']]);
   });
 });
 

@@ -10,6 +10,7 @@ import { lineOf, newHeldFile } from '../../../src/holding/held-file.ts';
 import { NO_ID } from '../../../src/items/log-id.ts';
 import { checkBackup, chooseBackup, filesBelow, nameOf } from '../../../src/operator/backup-folder.ts';
 import { runStep } from '../../../src/operator/steps.ts';
+import { previousRelease } from '../../../src/process/previous-release.ts';
 import { lateWebhook } from '../../support/late-webhook.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
@@ -105,18 +106,15 @@ test.each([
 
 test('an update deletes only its own older backups, and the version before it can restore them', async () => {
   const { backups, backUp, deps } = await installation('ours');
-  const former = ['items-all-20260101T000000Z.tar', 'items-all-20260202T000000Z.tar'];
-  for (const name of former) writeFileSync(join(backups, name), 'Redis');
-  const others = [await backUp(1), await (await installation('other', backups)).backUp(2, '', '0', '0.5.0')];
-  const [first, second] = [await backUp(3, '', '0', '0.5.0'), await backUp(4, '', '0', '0.5.0')];
-  async function expectLeft(keep: string, folder: string, paths: string[]): Promise<void> {
-    await runStep(['delete-update-backups', backups, keep, folder], deps);
+  const others = [await backUp(1), await (await installation('other', backups)).backUp(2, '', '0', previousRelease())];
+  const [first, second] = [await backUp(3, '', '0', previousRelease()), await backUp(4, '', '0', previousRelease())];
+  async function expectLeft(keep: string, paths: string[]): Promise<void> {
+    await runStep(['delete-update-backups', backups, keep], deps);
     expect(readdirSync(backups).toSorted()).toEqual([...others, ...paths].map((path) => basename(path)));
   }
-  await expectLeft('3', 'shared', [first, second, ...former]);
-  await expectLeft('3', 'own', [first, second, ...former.slice(1)]);
-  await expectLeft('1', 'own', [second]);
-  await check(second, '0.5.0');
+  await expectLeft('3', [first, second]);
+  await expectLeft('1', [second]);
+  await check(second, previousRelease());
 });
 
 test('the archive is not copied if it would fill the disk', async () => {
@@ -151,7 +149,7 @@ test('the encryption key may be kept elsewhere, but an earlier version may not r
   const path = await (await installation('ours')).backUp(1);
   rmSync(join(path, 'setup.key'));
   await check(path);
-  await expect(check(path, '0.4.0')).rejects.toThrow('Restore it with that version or a later one');
+  await expect(check(path, '0.0.1')).rejects.toThrow('Restore it with that version or a later one');
 });
 
 test('a backup finds silent damage at once if a failed drill has backdated the manifest before it', async () => {

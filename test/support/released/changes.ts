@@ -16,6 +16,7 @@ const CHANGES: Readonly<Record<string, readonly string[]>> = {
     'metric content_lock_release_failures_total: some → none',
   ],
   '`FORMER_METRICS`': ['FORMER_METRICS is unknown', 'FORMER_METRICS='],
+  'The service `grafana` is gone': ['GRAFANA_PORT=3030', 'profiles grafana', 'services grafana'],
   '`?source=`': ['batch with an unknown source/status: 200 → 422'],
   '`contentOmitted`': ['GET /v1/items/feed header prefer'],
 };

@@ -64,12 +64,6 @@ describe('the pages', () => {
     expect(await deadAmong(links)).toEqual([]);
   });
 
-  test('include each page that a release has served, and each section that it has named', async () => {
-    const released = readFileSync(join(import.meta.dirname, 'released-links.txt'), 'utf8').match(/^docs\/.+/gm) ?? [];
-    expect(released).toContain('docs/reference/configuration.md');
-    expect(await deadAmong(released.flatMap((link) => [manualPath(link), `/manual/${link}`]))).toEqual([]);
-  });
-
   test('have their diagrams drawn (console/manual/diagram.mjs says what it can draw)', () => {
     expect(manual.pages.filter(({ html }) => html.includes('data-language="mermaid"')).map(({ file }) => file)).toEqual(
       [],

@@ -6,7 +6,7 @@ import { fieldsPage } from '../../../docs/generate/fields.ts';
 import { readProjectFile } from '../../../docs/generate/markdown.ts';
 import { metricsPage } from '../../../docs/generate/metrics.ts';
 import { sendersPage } from '../../../docs/generate/senders.ts';
-import { settingsPage, UNLISTED } from '../../../docs/generate/settings.ts';
+import { settingsPage } from '../../../docs/generate/settings.ts';
 
 const PAGES = {
   settings: settingsPage(),
@@ -45,7 +45,7 @@ test('the settings include every variable that a Compose file or the small deplo
     ...(readProjectFile('src/small/small-config.ts').match(/(?<=env\[')\w+/g) ?? []),
   ];
   expect(names).toEqual(expect.arrayContaining(['INSTANCES', 'HOST_1', 'PUSH_PORT']));
-  expect(names.filter((name) => !UNLISTED.includes(name) && !PAGES.settings.includes(`| \`${name}\``))).toEqual([]);
+  expect(names.filter((name) => !PAGES.settings.includes(`| \`${name}\``))).toEqual([]);
 });
 
 test('the commands include every program of the package, and no help text is empty', () => {

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { settingsSchema } from '../../../src/process/settings.ts';
-import { UNLISTED } from '../../../docs/generate/settings.ts';
 
 const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../..', path), 'utf8');
 const COMPOSE = read('docker-compose.yml') + read('docker-compose.override.yml');
@@ -24,8 +23,7 @@ const taken = new Map(
   ]
     // A default that is another variable has no value of its own.
     .map(([, name = '', value = '']) => [name, value.startsWith('${') ? '' : value] as const)
-    .concat(passedOn)
-    .filter(([name]) => !UNLISTED.includes(name)),
+    .concat(passedOn),
 );
 const listed = new Map(
   [...read('.env.example').matchAll(/^#(\w+)=(.*)$/gm)].map(([, name = '', value = '']) => [name, value]),

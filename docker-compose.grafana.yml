@@ -1,3 +1,0 @@
-# For COMPOSE_FILE and -f of earlier releases: the same as COMPOSE_PROFILES=grafana.
-services:
-  grafana: { profiles: !reset [] }

@@ -1,2 +1,0 @@
-# For COMPOSE_FILE and -f of earlier releases: docker-compose.tls.yml has it all.
-services: {}

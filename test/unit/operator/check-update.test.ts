@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest';
+import { checkUpdate } from '../../../src/operator/check-update.ts';
+import { previousRelease } from '../../../src/process/previous-release.ts';
+
+const PREVIOUS = previousRelease();
+
+async function check(args: string[], settings = {}): Promise<string> {
+  const lines: string[] = [];
+  const env = { REDIS_URL: 'redis://127.0.0.1:1', ...settings };
+  const code = await checkUpdate(args, { env, readFile: () => '', say: (line) => lines.push(line) });
+  return `${code} ${lines.join('\n')}`;
+}
+
+test.each([
+  [['10.0.0'], /^0 No change since.*\nNot checked: the version of Redis/],
+  [['10.0.0', ''], /^0 No change since.*\nNot checked: what your scripts/],
+  [['10.0.0', 'Changes: Redis'], /^0 Changes: Redis\n1 change affects/],
+  [[PREVIOUS, ''], /^0 No change since.*\nCheck yourself: [^]*"openProblems"/],
+])('the check with %j says what it knows, and what it has not checked', async (args, expected) => {
+  expect(await check(args)).toMatch(expected);
+});
+
+test.each([
+  ['on', /^4 Loses something: FORMER_METRICS is gone/],
+  ['off', /^0 Changes: FORMER_METRICS is gone/],
+  ['', /^0 No change since/],
+])('FORMER_METRICS=%s needs consent only if it has added series', async (FORMER_METRICS, expected) => {
+  expect(await check([PREVIOUS], { FORMER_METRICS })).toMatch(expected);
+});
+
+test('a version before the previous release is refused with both ways', async () => {
+  await expect(check(['0.0.1'])).rejects.toThrow(`update to ${PREVIOUS} first, or stop all processes`);
+});
