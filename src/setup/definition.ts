@@ -5,7 +5,7 @@ import { FileError, type ReadFile } from '../config/json-file.ts';
 import { readSources, type Source } from '../sources/source-file.ts';
 import { pushUrlIn } from '../subscriptions/push-target.ts';
 import { type Consumer, readSubscriptions } from '../subscriptions/subscription-file.ts';
-import { type Definition, type Kind, type Secrets, withNeedsUpdate } from './stored-entry.ts';
+import { type Definition, type Kind, type Secrets, withoutReleaseMark } from './stored-entry.ts';
 
 /** Valid in every scheme and encoding. It lets a source without a secret be read, and is removed afterwards. */
 const STAND_IN = '1'.repeat(64);
@@ -69,7 +69,7 @@ export function consumerOf(name: string, entry: Definition, { secrets, authoriza
     ...(names.length > 0 && { headerFiles: Object.fromEntries(names.map((header, i) => [header, `header-${i}`])) }),
   };
   const text = JSON.stringify({
-    subscriptions: { [name]: { ...withNeedsUpdate(entry, false), ...(push && { push }) } },
+    subscriptions: { [name]: { ...withoutReleaseMark(entry), ...(push && { push }) } },
   });
   return readSubscriptions(text).get(name) as Consumer;
 }

@@ -6,7 +6,6 @@ import { clientName } from '../access/key-file.ts';
 import { FileError } from '../config/json-file.ts';
 import { ServiceFailure } from '../items/errors.ts';
 import { retryUntil } from '../items/retry.ts';
-import { hasNewerPlaceholders } from '../subscriptions/legacy-placeholders.ts';
 import { judge, type Surroundings } from './entry-rules.ts';
 import { type ForgetAfterDeps, formerEventsWarnings, judgeForgetAfter } from './forget-after.ts';
 import { type NewSecrets, type NextSecrets, secretsForEntry, secretsWith } from './next-secrets.ts';
@@ -26,7 +25,6 @@ import {
   stateOfSecrets,
   storedDefinition,
   type StoredEntry,
-  withNeedsUpdate,
 } from './stored-entry.ts';
 import { strandedWarnings } from './stranded-events.ts';
 import { type EntryView, etagOf, storedView } from './view.ts';
@@ -198,9 +196,8 @@ export class SetupEditor {
     { mayErase }: ChangeRequest,
   ): Promise<Plan<ChangeResult>> {
     const { known, deliveries, sources } = this.#deps;
-    const entry = withNeedsUpdate(draft.entry, hasNewerPlaceholders(draft.entry['push'], secrets.url));
-    const sealed = seal(this.#key, { ...draft, entry }, secrets);
-    const record = { ...draft, entry, sealed, secrets: stateOfSecrets(secrets), isGenerated };
+    const sealed = seal(this.#key, draft, secrets);
+    const record = { ...draft, sealed, secrets: stateOfSecrets(secrets), isGenerated };
     const [present, last] = [known.find(draft.kind, draft.name), known.lastRecord(draft.kind, draft.name)];
     if (present && isDeepStrictEqual([definitionOf(present.record), present.secrets], [definitionOf(draft), secrets]))
       return { records: [], result: resultOf(present, 'unchanged', []) };

@@ -13,7 +13,7 @@ export type Secrets = {
   readonly url: string | null;
   readonly authorization: string | null;
   readonly headers: Readonly<Record<string, string>>;
-  /** For `oauth2`. Left out if there is none, as by earlier releases. */
+  /** For `oauth2`. Left out if there is none. */
   readonly clientSecret?: string;
 };
 export const NO_SECRETS: Secrets = { secrets: [], url: null, authorization: null, headers: {} };
@@ -52,7 +52,7 @@ export type StoredEntry = {
   readonly name: string;
   /** See `definitionOf`. */
   readonly entry: Definition;
-  /** Beside the entry, because instances and push workers of 0.5.0 would reject the whole source during an update. */
+  /** A field of a source, which the stored format has beside the entry. */
   readonly forgetAfter?: unknown;
   /** See `seal`. Empty for a deleted entry, which stays so that a new use of its name can be compared with it. */
   readonly sealed: string;
@@ -70,17 +70,12 @@ export type StoredEntry = {
 
 export type StoredDefinition = Pick<StoredEntry, 'entry' | 'forgetAfter'>;
 
-/** A field of an entry that release 1.0.0 would misread. It does not know the field, so it rejects the entry, and says so. */
-export const NEEDS_UPDATE = 'needsReleaseAfter';
-
-export function withNeedsUpdate(entry: Definition, isNeeded: boolean): Definition {
-  const { [NEEDS_UPDATE]: _former, ...others } = entry;
-  return isNeeded ? { ...others, [NEEDS_UPDATE]: '1.0.0' } : others;
-}
+/** Releases 1.1.0 to 1.3.1 have stored this field in subscriptions with certain placeholders. The schema rejects it. */
+export const withoutReleaseMark = ({ needsReleaseAfter: _mark, ...entry }: Definition): Definition => entry;
 
 /** The entry as its author has written it. */
 export const definitionOf = ({ entry, forgetAfter }: StoredDefinition): Definition => ({
-  ...withNeedsUpdate(entry, false),
+  ...withoutReleaseMark(entry),
   ...(forgetAfter !== undefined && { forgetAfter }),
 });
 
