@@ -1,7 +1,6 @@
 // The state of an import, in a file that survives a kill at any moment.
 import { createHash } from 'node:crypto';
 import { type FileHandle, open, readFile, rename } from 'node:fs/promises';
-import { describeForm } from './import-form.ts';
 
 /** `replayed`: saved by an earlier run that was interrupted before it got the result. */
 export type ImportCounts = { saved: number; replayed: number; duplicates: number; failed: number; blank: number };
@@ -23,7 +22,7 @@ export type ImportState = {
   nextNumber: number;
   /** The length of the file of failed lines at this state. */
   failedBytes: number;
-  /** The length of the file with the ids of saved items, see `savedIdsPath`. Earlier versions wrote none. */
+  /** The length of the file with the ids of saved items, see `savedIdsPath`. Absent until one is written. */
   savedIdsBytes?: number;
   /** Items that were saved in another space than that of the API key, which cannot read or erase them. */
   savedElsewhere?: number;
@@ -55,7 +54,7 @@ export async function readState(path: string): Promise<ImportState | null> {
   }
   let state: Partial<ImportState> | null = null;
   try {
-    state = fromVersion1(JSON.parse(text) as FormerState);
+    state = JSON.parse(text) as Partial<ImportState> | null;
   } catch {
     // Below.
   }
@@ -64,15 +63,6 @@ export async function readState(path: string): Promise<ImportState | null> {
     throw new Error(`${path} is not the state of an import, or is from another version. --restart replaces it`);
   }
   return state as ImportState;
-}
-
-type FormerState = Partial<Omit<ImportState, 'version'>> & { readonly version: 1 | 2; readonly mode?: string };
-
-/** The first version knew two forms only, and named them differently. */
-function fromVersion1(state: FormerState): Partial<ImportState> {
-  if (state.version !== 1) return state as Partial<ImportState>;
-  const form = describeForm(state.mode === 'raw-lines' ? { format: 'text' } : { format: 'items', layout: 'lines' });
-  return { ...state, version: 2, form };
 }
 
 /** Replaces the state atomically. */
@@ -103,7 +93,5 @@ export function isSameFile(a: FileMark | null, b: FileMark | null): boolean {
 export function obstacle(state: ImportState, now: Pick<ImportState, 'url' | 'form' | 'file'>): string | null {
   if (!isSameFile(state.file, now.file)) return 'the file has changed since';
   if (state.url !== now.url) return `it used the service at ${state.url}`;
-  // Releases up to 0.3.0 described a sheet as CSV.
-  const form = state.form.replace(/( of an Excel workbook.*?, )CSV separated by commas, /, '$1');
-  return form === now.form ? null : `it read the file as ${state.form}`;
+  return state.form === now.form ? null : `it read the file as ${state.form}`;
 }

@@ -24,8 +24,6 @@ export type Book = {
   readonly dateSystem: DateSystem;
   /** The writer asks the spreadsheet to calculate all formulas, so their stored results may be placeholders. */
   readonly needsCalculation: boolean;
-  /** Releases up to 0.3.0 did not notice the date system of this workbook. */
-  readonly wasShifted: boolean;
 };
 
 /** Throws a `UsageError` for another kind of ZIP archive. */
@@ -62,7 +60,6 @@ export function openBook(file: Uint8Array): Book {
     formats: cellFormats(parts, pathOf('styles')),
     dateSystem: isOn(date1904) ? '1904' : isOfLibreOffice ? '1899' : '1900',
     needsCalculation,
-    wasShifted: isOn(date1904) && date1904 !== '1',
   };
 }
 

@@ -15,8 +15,6 @@ export type Value = {
   readonly fault?: string | undefined;
   /** A whole number with more digits than spreadsheets count. */
   readonly isLong?: boolean | undefined;
-  /** Releases up to 0.3.0 read another text. */
-  readonly wasMisread?: boolean | undefined;
 };
 
 /** Most cells are only their text. */
@@ -49,7 +47,7 @@ export function numberCell(stored: string, format: NumberFormat, book: Book): Ce
   const shown = format.show(value);
   if (shown === text && exact === undefined) return text;
   const currency = format.isScaled ? '' : currencyOfAmount(shown, format);
-  if (currency === null) return { text: shown, exact: `${shown} (${text})`, wasMisread: shown !== text };
+  if (currency === null) return { text: shown, exact: `${shown} (${text})` };
   return { text, shown, exact, currency: currency || undefined };
 }
 
@@ -70,31 +68,30 @@ function currencyOfAmount(shown: string, format: NumberFormat): string | null {
 /** Programs write ids with all their digits. A number in scientific notation may have lost the last ones. */
 function longCell(stored: string, format: NumberFormat): Cell {
   const value = Number(stored);
-  const former = plainNumber(value);
   const [, written] = /^(-?\d+)(?:\.0*)?$/.exec(stored) ?? [];
   const digits = written ?? (Number.isSafeInteger(value) ? String(value) : undefined);
   if (digits !== undefined) {
     const shown = format.kind === 'general' ? digits : format.showDigits(digits);
-    return { text: shown, isLong: true, wasMisread: shown !== former };
+    return { text: shown, isLong: true };
   }
   // A round number such as 6.02E+23 has lost nothing.
-  if (Number(value.toPrecision(DIGITS - 3)) === value) return former;
+  if (Number(value.toPrecision(DIGITS - 3)) === value) return plainNumber(value);
   return {
     text: stored,
     fault: `has the number ${stored}, whose last digits are lost. Store an id as text, or give a quantity the format "Scientific"`,
   };
 }
 
-/** Such as `11:30` or `36:15:00`. Earlier releases made a day of 1899 of it. */
+/** Such as `11:30` or `36:15:00`. */
 function timeCell(days: number, format: NumberFormat): Cell {
   const sign = days < 0 ? '-' : '';
   const ms = Math.round(Math.abs(days) * DAY_MS);
   const clock = new Date(ms % DAY_MS).toISOString().slice('1970-01-01T00'.length, -1).replace('.000', '');
   const shown = format.show(Math.abs(days)).replace(/^-/, '');
-  return { text: `${sign}${shown}`, exact: `${sign}${Math.floor(ms / 3_600_000)}${clock}`, wasMisread: true };
+  return { text: `${sign}${shown}`, exact: `${sign}${Math.floor(ms / 3_600_000)}${clock}` };
 }
 
-function dateCell(stored: number, format: NumberFormat, { dateSystem, wasShifted }: Book): Cell {
+function dateCell(stored: number, format: NumberFormat, { dateSystem }: Book): Cell {
   const days = dateSystem === '1904' ? stored + DAY.epoch1904 : stored;
   if (days < DAY.first || days > DAY.last + 1) {
     return {
@@ -106,13 +103,11 @@ function dateCell(stored: number, format: NumberFormat, { dateSystem, wasShifted
   // A time is a fraction of a day, which is mostly a little too small or too large.
   const exact = isoDate(Math.round(ms), dateSystem);
   const text = format.hasMilliseconds ? exact : isoDate(Math.round(ms / 1_000) * 1_000, dateSystem);
-  const former = new Date(Math.floor(ms)).toISOString().replace(/(T00:00:00)?\.\d+Z$/, '');
   return {
     text,
     // numfmt counts the days before March 1900 as Excel does.
     shown: format.show(dateSystem === '1899' && days >= 2 && days < DAY.march1900 ? days - 1 : days),
     exact: exact === text ? undefined : exact,
-    wasMisread: text !== former || wasShifted || format.wasNumber,
   };
 }
 
@@ -130,16 +125,14 @@ export function isoCell(stored: string, format: NumberFormat, book: Book): Cell 
   const [, date, time] = /^(\d{4}-\d\d-\d\d)?T?(\d\d:\d\d(?::\d\d(?:\.\d+)?)?)?Z?$/.exec(stored) ?? [];
   const ms =
     date === undefined && time === undefined ? Number.NaN : Date.parse(`${date ?? '1899-12-30'}T${time ?? '00:00'}Z`);
-  if (Number.isNaN(ms)) return { text: stored, wasMisread: true };
+  if (Number.isNaN(ms)) return stored;
   const days = ms / DAY_MS + DAY.unixEpoch;
   if (date === undefined || (format.kind === 'time' && days < MAX_DAYS_OF_TIME)) {
-    return format.kind === 'time' ? timeCell(days, format) : { text: stored, wasMisread: true };
+    return format.kind === 'time' ? timeCell(days, format) : stored;
   }
   const hasDate = format.kind === 'date' || format.kind === 'time';
   return hasDate ? dateCell(days, format, { ...book, dateSystem: '1899' }) : isoDate(ms, '1899');
 }
 
-export function textCell(text: string, format: NumberFormat): Cell {
-  if (format.changesTexts && text !== '') return { text: format.show(text), wasMisread: true };
-  return text.trim() === text ? text : { text, wasMisread: true };
-}
+export const textCell = (text: string, format: NumberFormat): string =>
+  format.changesTexts && text !== '' ? format.show(text) : text;

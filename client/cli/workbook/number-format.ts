@@ -47,8 +47,6 @@ export class NumberFormat {
   readonly isCode: boolean;
   /** It can add something to a text, as `"No. "@` does. */
   readonly changesTexts: boolean;
-  /** Releases up to 0.3.0 took a date like `yyyymmdd` for a number. */
-  readonly wasNumber: boolean;
 
   constructor(given: string) {
     const pattern = usable(given);
@@ -60,7 +58,6 @@ export class NumberFormat {
     this.hasMilliseconds = /s\]?\.0/i.test(pattern);
     this.isScaled = scale < 1;
     this.changesTexts = pattern.includes('@') && format(pattern, 'x').trim() !== 'x';
-    this.wasNumber = /y[md]|m[yd]|d[myt]|hm|ms/i.test(letters);
     this.isCode = /^[\\"]?\+[^;]*$|0[\\"]? "?0/.test(pattern);
     // numfmt takes the minutes of `mm:ss` for a month. The system's formats have a tag instead of their letters.
     const isClock = /[hs]/i.test(letters) && !/[ydeb]/i.test(letters) && !/F800|sysdate/i.test(pattern);

@@ -7,7 +7,6 @@ export const notesAbout = (sheet: Sheet, { headerRow, header }: CsvForm): (strin
   plainValuesNote(sheet.rows, headerRow),
   roundedIdsNote(sheet.rows, headerRow),
   hiddenNote(sheet, headerRow, header),
-  misreadNote(sheet.rows, headerRow),
 ];
 
 const MAX_EXAMPLES = 3;
@@ -49,19 +48,4 @@ function hiddenNote(
     ...names.map((name) => `the column "${name}"`),
   ];
   return hidden.length === 0 ? null : `What is hidden or filtered out is imported, too: ${hidden.join(', ')}.`;
-}
-
-function misreadNote(rows: Rows, start: number): string | null {
-  const misread = new Set<number>();
-  let example: CellAddress | undefined;
-  for (const [{ wasMisread }, place] of valuesIn(rows, start)) {
-    if (wasMisread !== true) continue;
-    misread.add(place.row);
-    example ??= place;
-  }
-  if (example === undefined) return null;
-  return (
-    `Releases before 0.4.0 misread ${misread.size} of these rows, such as the cell ${nameOf(example)}. ` +
-    'If one of them has imported these rows, they look new now and are saved again.'
-  );
 }

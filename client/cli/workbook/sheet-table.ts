@@ -65,11 +65,10 @@ function fillMerged(rows: Rows, merged: readonly Range[], start: number): string
     const { first, last } = range;
     const cell = rows[first.row]?.[first.column];
     if (cell === undefined || first.row < start) continue;
-    const filled = { ...valueOf(cell), wasMisread: true };
     for (let row = first.row + 1; row <= Math.min(last.row, rows.length - 1); row++) {
       // Reports merge all cells of a row with the next row, only to make it higher.
       if (used[row] !== true) continue;
-      (rows[row] ?? [])[first.column] = filled;
+      (rows[row] ?? [])[first.column] = cell;
       example ??= range;
     }
   }
@@ -86,7 +85,7 @@ function keepCurrencies(rows: Rows, start: number): string[] {
   const mixed = new Map([...currencies].filter(([, { size }]) => size > 1));
   if (mixed.size === 0) return [];
   replaceCells(rows, start, (value, { column }) =>
-    mixed.has(column) && value.currency !== undefined ? { ...shownCell(value), wasMisread: true } : value,
+    mixed.has(column) && value.currency !== undefined ? shownCell(value) : value,
   );
   return Array.from(
     mixed,
@@ -106,8 +105,7 @@ function keepDifferences(rows: Rows, start: number): string | null {
     const [first = []] = alike;
     for (let column = 0; column < first.length; column++) {
       if (alike.every((cells) => exactOf(cells[column]) === exactOf(first[column]))) continue;
-      for (const cells of alike)
-        cells[column] = { ...valueOf(cells[column]), text: exactOf(cells[column]), wasMisread: true };
+      for (const cells of alike) cells[column] = { ...valueOf(cells[column]), text: exactOf(cells[column]) };
       const [one = 0, other = 0] = group;
       note ??= `Rows that only look equal, such as ${one + 1} and ${other + 1}, get all that their cells store, such as ${textOf(first[column])}.`;
     }

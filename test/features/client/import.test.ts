@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { AppendedFile } from '../../../client/cli/appended-file.ts';
 import { FailedLines } from '../../../client/cli/failed-lines.ts';
-import { describeForm, type Form } from '../../../client/cli/import-form.ts';
+import { type Form } from '../../../client/cli/import-form.ts';
 import { importLines } from '../../../client/cli/import-lines.ts';
 import { countsText, ImportProgress, progressLine } from '../../../client/cli/import-progress.ts';
 import { NothingSaved, runImport } from '../../../client/cli/import-run.ts';
@@ -224,13 +224,10 @@ test('the ids for an undo include those that a killed run had saved', async () =
   expect((await readFile(savedIds.path, 'utf8')).trim().split('\n')).toHaveLength(2);
 });
 
-test.each([
-  ['raw-lines', { format: 'text' }],
-  ['items', ITEMS],
-] as const)('an import that the first release has begun with %s continues', async (mode, form) => {
-  const path = join(dir, 'first.json');
-  await writeFile(path, JSON.stringify({ ...start(), version: 1, form: undefined, mode }));
-  expect(obstacle((await readState(path))!, { ...start(), form: describeForm(form) })).toBeNull();
+test('a state in another format is refused, with the way out', async () => {
+  const path = join(dir, 'other-format.json');
+  await writeFile(path, JSON.stringify({ ...start(), version: 1, form: undefined, mode: 'items' }));
+  await expect(readState(path)).rejects.toThrow('is from another version. --restart replaces it');
 });
 
 test('a state never counts a failed line or an id that is not in its file yet', async () => {

@@ -11,10 +11,9 @@ async function column(cells: readonly TestCell[], book?: TestBook, options?: Opt
   return { values: rows.map((row) => (typeof row === 'string' ? row : row['value'])), notes };
 }
 
-const MISREAD = /Releases before 0\.4\.0 misread 1 of these rows, such as the cell B2/;
 const ACCOUNTING = '_("$"* #,##0.00_);_("$"* \\(#,##0.00\\);_("$"* "-"??_);_(@_)';
 
-// These are the texts of release 0.3.0, so the items that it has saved are recognised.
+// These texts must never change, or rows that are imported again would look new.
 test.each<[TestCell, string, shown: string]>([
   [{ value: '19.989999999999998' }, '19.99', '19.99'],
   [{ value: 1234.5, format: '#,##0.00\\ [$€-407]' }, '1234.5', '1,234.50 €'],
@@ -54,7 +53,6 @@ test.each<[TestCell, string, shown: string]>([
 ])('%j is %j, or %j as shown', async (cell, plain, shown) => {
   const { values, notes } = await column([cell]);
   expect(values).toEqual([plain]);
-  expect(notes).not.toMatch(MISREAD);
   expect(notes.includes(`${plain} for "${shown}"`)).toBe(plain !== shown);
   expect((await column([cell], {}, { asShown: true })).values).toEqual([shown]);
 });
@@ -95,10 +93,9 @@ test.each<[TestCell, string, TestBook?]>([
   [{ value: -0.0625, format: '[h]:mm' }, '-1:30'],
   [{ value: '11:30:00', type: 'd', format: 21 }, '11:30:00'],
   [' a ', ' a '],
-])('%j is %j, which earlier releases misread', async (cell, text, book) => {
-  const { values, notes } = await column([cell], book);
+])('%j is %j', async (cell, text, book) => {
+  const { values } = await column([cell], book);
   expect(values).toEqual([text]);
-  expect(notes).toMatch(MISREAD);
 });
 
 test('an emoji can be written as its number', async () => {

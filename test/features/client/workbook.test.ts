@@ -209,7 +209,7 @@ describe('merged cells', () => {
       { order: 'A-18', line: 'lamp' },
       { order: 'A-18', line: 'post' },
     ]);
-    expect(seen.notes).toMatch(/merged cell, such as A2:A3[^]*misread 2 of these rows/);
+    expect(seen.notes).toMatch(/merged cell, such as A2:A3/);
   });
 
   test('that only make the cells of a report larger add nothing', async () => {
@@ -223,11 +223,11 @@ describe('merged cells', () => {
   });
 });
 
-test('an import that release 0.3.0 has begun continues', async () => {
+test('an import that has read the sheet in another way does not continue', async () => {
   const now = { url: 'http://a', file: null, form: (await read(workbook([ORDERS]))).form };
   const form =
     'the sheet "Orders" of an Excel workbook, CSV separated by commas, each row is an item with order, total';
-  expect(obstacle(newState({ ...now, form, idempotencyKey: 'k' }), now)).toBeNull();
+  expect(obstacle(newState({ ...now, form, idempotencyKey: 'k' }), now)).toBe(`it read the file as ${form}`);
 });
 
 test('a sheet is read to its end, and one with a single long column is not taken for notes', async () => {
