@@ -147,7 +147,7 @@ function archiveIn({ sweptMs, atMs, nowMs }: View): ErasureLocation[] {
   const detail =
     nowMs <= dueMs
       ? 'The archiver removes the events from its files in its next sweep.'
-      : 'Overdue: the archiver is not running, is from release 0.5.0, or cannot read a file. Its log says why.';
+      : 'Overdue: the archiver is not running, or cannot read a file. Its log says why.';
   return [located('archive', 'pending', detail, { dueMs })];
 }
 
@@ -160,7 +160,7 @@ function nodesIn({ nodes, atMs, nowMs }: View): ErasureLocation[] {
   const detail =
     nowMs <= dueMs
       ? 'The bytes are on disk until the next daily rewrite of the files.'
-      : 'Overdue: a node is down, is from release 0.5.0, has REDIS_REWRITE=off, or lacks disk space. Its log says why. After a restore, or when a partition moves, wait for the next rewrite.';
+      : 'Overdue: a node is down, has REDIS_REWRITE=off, or lacks disk space. Its log says why. After a restore, or when a partition moves, wait for the next rewrite.';
   return nodes.map((node) =>
     isRewritten(node, atMs)
       ? located('redis-node', 'done', 'The files were rewritten after the erasure.', node)

@@ -20,7 +20,7 @@ export function readerOf(store: Pick<EvidenceStore, 'read'>, series: Series): (r
   return async (range) => (await (readings[range] ??= store.read(series, range, Date.now()))).points;
 }
 
-/** Instances of 1.0.0 write only the counts. */
+/** Steps that release 1.0.0 has stored have only the counts. */
 export const tallyOf = ({ counts: [delivered = 0, failed = 0], attempts }: Points[number]): AttemptTally =>
   attempts ?? { durations: {}, causes: {}, streak: failed === 0 ? delivered : 0 };
 

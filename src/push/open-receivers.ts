@@ -86,7 +86,7 @@ export function openReceivers(
   };
   const end = new AbortController();
   if (keyFile !== undefined) void followStored({ channels, logger: reporting.logger }, useRecords, end.signal);
-  // Instances of version 0.4.0 never answer.
+  // The subscriptions of the file must not wait for an instance that cannot read the stored ones.
   const timer = setTimeout(() => records ?? useRecords([]), FIRST_ANSWER_MS).unref();
   return {
     stop(): void {

@@ -82,7 +82,7 @@ export class ReceiverReports {
     for (const [name, report] of reports) {
       const current = this.#reports.get(name);
       if (status === 204) this.#repeated(name, report);
-      // The instance does not know one of the names, or is of an earlier release and lacks the route.
+      // The instance does not know one of the names.
       else if (status !== null && status < 500 && current !== undefined) void this.#sendAgain(name, current);
     }
   }
@@ -101,11 +101,8 @@ export class ReceiverReports {
   async #send(name: string, { problem, isNews }: Report): Promise<boolean> {
     const resendStatuses = this.#statuses.get(name);
     const path = `subscriptions/${name}/receiver`;
-    let status = await this.#put(path, { problem, resendStatuses, isNews });
-    // Instances of version 0.5.0 reject `isNews`, and those of 0.4.0 also `resendStatuses`.
-    if (status === 422 && isNews !== undefined) status = await this.#put(path, { problem, resendStatuses });
+    const status = await this.#put(path, { problem, resendStatuses, isNews });
     if (status === 204 && this.#statuses.get(name) === resendStatuses) this.#statuses.delete(name);
-    if (status === 422 && resendStatuses !== undefined) status = await this.#put(path, { problem });
     return status === 204;
   }
 

@@ -127,7 +127,7 @@ export class ServiceChannels {
     return this.#instances.send(name, post, () => {});
   }
 
-  /** Null if no instance answers. One of version 0.4.0 does not know the route, and reports nothing. */
+  /** Null if no instance answers. */
   async outage(): Promise<Outage | null> {
     const url = new URL(`${this.#baseUrl}/v1/notices/outage`);
     try {
@@ -149,7 +149,6 @@ export class ServiceChannels {
     const url = new URL(`${this.#baseUrl}/v1/setup/sealed?known=${known}`);
     const options = { method: 'GET' };
     const { status, body } = await this.#send(url, '', { signal, timeoutMs: SEALED_TIMEOUT_MS }, options);
-    // Instances of version 0.4.0 respond with 404.
     if (status !== 200) throw new Error(`status ${status}`);
     return JSON.parse(String(body)) as Sealed;
   }

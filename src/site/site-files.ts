@@ -38,11 +38,9 @@ export type SiteReport = {
   readonly site: string;
   /**
    * Null unless it is a standby. `at`: when its last complete copy began, or it was set up. `sweptAt`: the copy has no item that
-   * was erased before; absent if that is unknown, and in release 0.5.0.
+   * was erased before; absent if that is unknown.
    */
   readonly copy: { readonly at: string; readonly failure: string | null; readonly sweptAt?: string } | null;
-  /** Absent in release 0.5.0. After a rollback to it, the file with the ids of the keys is no longer kept current. */
-  readonly reportsKeys?: true;
 };
 
 export type SiteListing = {
@@ -100,7 +98,10 @@ export const writeCut = (place: FileStore, cut: Cut): Promise<void> => writeJson
 
 export const reportName = (site: string): string => `${FOLDER}/site_${site}.json`;
 
-/** Not read back, because the next one replaces it, also one of a second archiver. */
+/**
+ * Not read back, because the next one replaces it, also one of a second archiver. Without `reportsKeys`, a site that is not
+ * updated yet would not check the encryption keys of this one.
+ */
 export const writeReport = (place: FileStore, report: SiteReport): Promise<void> =>
   overwrite(place, reportName(report.site), jsonOf({ ...report, reportsKeys: true }));
 

@@ -93,9 +93,7 @@ export class SiteSurvey {
     );
     const reports = (this.#reports = (await Promise.all(reading)).flat());
     this.#hasLostLabel = reports.length === 0 && this.#wasLabelled() && (await readHoldingLabel(place)) === null;
-    const standbys = reports.filter(
-      ({ site, copy, reportsKeys }) => site !== this.#site.name && copy !== null && reportsKeys === true,
-    );
+    const standbys = reports.filter(({ site, copy }) => site !== this.#site.name && copy !== null);
     this.#standbys = await Promise.all(
       standbys.map(async ({ site }) => ({ site, keyIds: await readKeyIds(place, site) })),
     );

@@ -13,7 +13,7 @@ const SLOW_REDIS = { pending: 20, seconds: 0.2, instanceShare: 0.5 };
 /** A backlog that is smaller, younger or gone sooner needs nobody. */
 const BACKLOG = { items: 100, behindSeconds: 5, goneInMs: 60_000 };
 
-/** A busy push worker adds it to its reports. Earlier releases would reject a new field in their bodies. */
+/** A busy push worker adds it to its reports. */
 export const BUSY_HEADER = 'item-integration-busy';
 /** It reports every ten seconds, each time to any instance. */
 const WORKER_BUSY_FOR_MS = 25_000;

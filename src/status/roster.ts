@@ -186,8 +186,7 @@ export class Roster {
 
   #countInstances(machine: string): Count {
     const own = this.#instancesOn(machine);
-    // Instances up to 1.2.2 do not say on which machine they run.
-    const running = [...own, ...(machine === '' ? [] : this.#instancesOn(''))].filter((one) => this.#runs(one)).length;
+    const running = own.filter((one) => this.#runs(one)).length;
     const gone = own.filter((one) => !this.#runs(one) && one.wasReady).toSorted((a, b) => b.lastMs - a.lastMs);
     const silent = gone.filter(({ mayHaveLeft }) => !mayHaveLeft);
     const wanted = Math.max(this.#machines.get(machine)?.call.wanted.instance ?? 0, running + silent.length);

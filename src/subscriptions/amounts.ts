@@ -116,7 +116,7 @@ function currencyOf({ item, path, currency }: Amount): string | undefined {
     .find((codes) => codes !== '');
 }
 
-/** Up to 1.1.x, only `currency` could park an item. Another field with a number, such as 978, must not stop those pushes. */
+/** Only `currency` can park an item without a code in it. Another field with a number, such as 978, must not stop a push. */
 function codesAt(path: readonly string[], item: Item): string {
   const codes = textsAt(path, item);
   return path.at(-1) === 'currency' || /[A-Z]{3}/.test(codes) ? codes : '';

@@ -22,7 +22,7 @@ const encodingNamedBy = (header: string): Encoding | null => encodingOf(header.r
 const isDocument = (body: string, type: string): boolean =>
   piecesOf(body.trim()).length === 1 && /^[^;]*(?:xml|urlencoded|ndjson)/i.test(type) && !/html/i.test(type);
 
-/** A header wins over `type`. One that does not fit the body is no error, because earlier releases start with it. */
+/** A header wins over `type`. One that does not fit the body is no error, because a configuration that works must still start. */
 export function contentTypeOf(template: RequestTemplate): ContentType {
   const { as, body } = template;
   const own = { type: typeOf(template), encoding: encodingOf(typeOf(template)) ?? 'text' };

@@ -1,7 +1,7 @@
 // A push worker pulls a large item without its content, and fetches that once it has the memory for it.
 import type { Item } from '../items/item.ts';
 
-/** A pull with this header accepts such items. Instances up to 1.1.0 ignore it, and send whole items. */
+/** A pull with this header accepts such items. */
 export const DEFERS_HEADER = 'item-integration-defers';
 
 /** The JSON of the whole item, and the body of the request that it came with. */

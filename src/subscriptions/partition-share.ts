@@ -1,6 +1,6 @@
 // Several instances can serve one backlog if each reads other partitions. Otherwise all would read the same items, and race for them.
 
-/** A pull names its share with this header, as in `2/4`. Instances up to 1.1.1 ignore it. */
+/** A pull names its share with this header, as in `2/4`. */
 export const SHARE_HEADER = 'item-integration-share';
 
 /** One of `count` shares of the partitions, from 0. */

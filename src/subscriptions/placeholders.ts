@@ -4,7 +4,7 @@ import { type FieldSelector, parseSelector } from '../items/field-selector.ts';
 import { type Format, formatIn, KNOWN_FORMATS } from './value-formats.ts';
 
 const WORDS = ['id', 'source', 'createdAt', 'link', 'nowMs'] as const;
-/** Other words with a bar, such as `{id|name}`, stay text, as in earlier releases. */
+/** Other words with a bar, such as `{id|name}`, stay text. */
 const PLACEHOLDER = /\{([a-z][\w-]*(?::[^{}]+)?|(?:createdAt|nowMs)\|[^{}]+)\}/i;
 /** Any other bar belongs to the name of a field. */
 const FORMAT = /\|(cents|time)(?::([^|]*))?$/;

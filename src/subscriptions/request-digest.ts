@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { type PushTarget, pushTarget } from './push-target.ts';
 
-/** On the reports of a push worker. Not in their body, because instances of earlier releases reject unknown fields. */
+/** On the reports of a push worker. */
 export const DIGEST_HEADER = 'item-integration-request-digest';
 
 /** They say when and over which connection a request is sent. Every other field of a push can change the request. */

@@ -39,7 +39,7 @@ test('a key that the program has chosen is still rejected for another item', asy
   });
 });
 
-test('a retry finds its item if only one of the attempts has the preference, as with an earlier release', async () => {
+test('a retry finds its item if only one of the attempts has the preference', async () => {
   const random = { prefer: 'idempotency-key=random' };
   for (const [key, attempts] of Object.entries({ a: [random, {}], b: [{}, random] })) {
     const statuses: number[] = [];

@@ -189,7 +189,6 @@ function progressOf(space: string, share: number): number {
 const secondsFor = (space: string, seconds: number): number =>
   space === '' ? Math.ceil(seconds) : 2 ** Math.ceil(Math.log2(Math.max(1, seconds)));
 
-/** Release 0.4.0 knows the first two, and continues a search with them. */
 const FLAGS = { hasFoundAsTyped: 1, isWidened: 2, hasFound: 4 };
 
 /** The rest of a place takes the room of one more position, so that it is encrypted for spaces too. */
@@ -203,12 +202,11 @@ function placeIn(cursors: Cursors, text: string): SearchCursor {
   const before = positionsIn(cursors, 'cursor', text, 'desc');
   const { ms: covered, seq: flags } = before.pop() as StreamPosition;
   const has = (flag: number): boolean => (flags & flag) !== 0;
-  const [hasFoundAsTyped, isWidened] = [has(FLAGS.hasFoundAsTyped), has(FLAGS.isWidened)];
   return {
     before,
     covered,
-    hasFound: has(FLAGS.hasFound) || (hasFoundAsTyped && !isWidened),
-    hasFoundAsTyped,
-    isWidened,
+    hasFound: has(FLAGS.hasFound),
+    hasFoundAsTyped: has(FLAGS.hasFoundAsTyped),
+    isWidened: has(FLAGS.isWidened),
   };
 }

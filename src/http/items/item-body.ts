@@ -45,7 +45,7 @@ export const newItem = z
   .meta({ id: 'NewItem' });
 
 export type SentItem = NewItem & {
-  /** Why it is rejected if it is new. Earlier versions saved such items, whose duplicates still get a 409. */
+  /** Why it is rejected if it is new. Such items can be stored from before a limit, and their duplicates get a 409. */
   readonly problem?: ProblemError;
   /** Only of an exported item: its source, with the space. */
   readonly source?: string;

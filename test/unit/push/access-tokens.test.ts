@@ -105,7 +105,7 @@ test.each([401, 403])('processes share the one live token, and replace it once a
 
 test('a push that may not fetch a token yet takes the newer one of another push', async () => {
   const { world, pushWith } = open();
-  const sharing = sharingThrough(() => Promise.reject(new Error('an instance of 1.1.0')));
+  const sharing = sharingThrough(() => Promise.reject(new Error('no instance answers')));
   const [one, other] = [pushWith(sharing), pushWith(sharing)];
   world.takes = (token) => token === 3;
   expect([await one(0), await other(0), world.asked]).toEqual([401, 401, 2]);

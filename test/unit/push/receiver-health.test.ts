@@ -112,12 +112,9 @@ test('the service hears of each change at once, and again regularly, until the r
   expect(bodies()).toEqual([]);
 });
 
-test('what a request has shown is news twice, and an instance of version 0.5.0 gets the report without that', async () => {
+test('what a request has shown is news twice', async () => {
   useFakeTime();
-  const statuses = [204, 422];
-  const sent = vi
-    .spyOn(globalThis, 'fetch')
-    .mockImplementation(async () => new Response(null, { status: statuses.shift() ?? 204 }));
+  const sent = vi.spyOn(globalThis, 'fetch').mockImplementation(async () => new Response(null, { status: 204 }));
   const reports = new ReceiverReports('http://items.test/', 'key');
   onTestFinished(() => {
     reports.close();
@@ -126,12 +123,12 @@ test('what a request has shown is news twice, and an instance of version 0.5.0 g
   for (const isNews of [false, true, true]) reports.set('shop', '', isNews);
   await vi.advanceTimersByTimeAsync(25_000);
   const bodies = sent.mock.calls.map(([, init]) => JSON.parse(init?.body as string) as { isNews?: boolean });
-  expect(bodies.map(({ isNews }) => isNews)).toEqual([false, true, undefined, true, false]);
+  expect(bodies.map(({ isNews }) => isNews)).toEqual([false, true, true, false]);
 });
 
-test('a wish to resend is repeated until an instance takes it, and one of version 0.4.0 still gets the report', async () => {
+test('a wish to resend is repeated until an instance takes it', async () => {
   useFakeTime();
-  const statuses = [204, 503, 422, 204];
+  const statuses = [204, 503, 503];
   const sent = vi
     .spyOn(globalThis, 'fetch')
     .mockImplementation(async () => new Response(null, { status: statuses.shift() ?? 204 }));
@@ -144,7 +141,7 @@ test('a wish to resend is repeated until an instance takes it, and one of versio
   await reports.resend('shop', [404]);
   await vi.advanceTimersByTimeAsync(35_000);
   const [plain, wish] = ['{"problem":""}', '{"problem":"","resendStatuses":[404]}'];
-  expect(sent.mock.calls.map(([, init]) => init?.body)).toEqual([plain, wish, wish, plain, wish, plain]);
+  expect(sent.mock.calls.map(([, init]) => init?.body)).toEqual([plain, wish, wish, wish, plain]);
 });
 
 test.each([

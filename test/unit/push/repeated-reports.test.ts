@@ -49,7 +49,7 @@ test('a subscription that has left the file is no longer reported, and the other
   expect(await reported()).toEqual(['kept', 'added']);
 });
 
-test('one request has all reports, unless the instance is of an earlier release', async () => {
+test('one request has all reports, unless the instance does not know one of the names', async () => {
   const { sent, reported } = await start('a', 'b');
   const paths = () => sent.mock.calls.map(([url]) => new URL(url as string).pathname);
   await reported();

@@ -71,11 +71,10 @@ test('one instance without the key is enough, and counts no longer when it has e
   expect(problems()).toEqual([]);
 });
 
-test.each(['has gone back to release 0.5.0', 'was given up'])('a standby that %s raises no alarm', async (how) => {
-  const { holding, b, copy, rekey, problems } = await twoSites();
+test('a standby that was given up raises no alarm', async () => {
+  const { holding, b, rekey, problems } = await twoSites();
   b.close();
-  if (how === 'was given up') await holding.remove(reportName('b'));
-  else await holding.write(reportName('b'), Buffer.from(JSON.stringify({ format: 1, site: 'b', copy })));
+  await holding.remove(reportName('b'));
   await pass(31_000);
   rekey();
   expect(problems()).toEqual([]);

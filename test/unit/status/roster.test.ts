@@ -12,7 +12,7 @@ function deployment(wanted: RollCall['wanted'], ...names: string[]) {
   const running = new Map(names.map((name) => [name.split('@')[0] ?? '', name]));
   const calls = new Map([[names[0]?.split('@')[1] ?? '', { wanted, found: [] as RollCall['found'] }]]);
   const report = (id: string, state: string): void =>
-    roster.hear(JSON.stringify({ id, name: running.get(id), version: '1.2.2', state, waiting: 0, past: [] }));
+    roster.hear(JSON.stringify({ id, name: running.get(id), state, waiting: 0, past: [] }));
   const problems = (): string[] => roster.problems().map(({ kind, name }) => `${kind} ${name}`);
   let second = 0;
   return {
@@ -156,10 +156,6 @@ test('each machine needs its own processes, and one without instances is forgott
   expect(roster.problems()).toMatchObject([{ summary: 'No instance runs on 2. Missing: e@2, d@2.' }]);
   pass(3_600);
   expect(problems()).toEqual([]);
-});
-
-test('during an update, instances that name no machine count on each', () => {
-  expect(deployment({ instance: 2 }, 'a@1', 'old').pass(120)).toEqual([]);
 });
 
 test('the instance with the lowest id makes the roll call of its machine, until it falls silent', () => {

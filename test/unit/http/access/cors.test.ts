@@ -85,7 +85,7 @@ describe('CORS_ORIGINS', () => {
     ['*', '*'],
     [`${ORIGIN}, ${LOCAL}`, [ORIGIN, LOCAL]],
     ['http://[::1]:8080', ['http://[::1]:8080']],
-    // It matches no origin, but earlier releases start with it.
+    // It matches no origin, but must not prevent the start.
     [`${ORIGIN},https://*.example`, [ORIGIN, 'https://*.example']],
   ])('%s', (text, expected) => {
     expect(load({ ...SENTINELS, CORS_ORIGINS: text }).CORS_ORIGINS).toEqual(expected);

@@ -62,7 +62,7 @@ describe('a content with 97 levels', () => {
     expect(stream.body).toContain('"status":201');
   });
 
-  test('is a duplicate if an earlier version saved it', async () => {
+  test('is a duplicate if it was saved before the limit', async () => {
     const item = { content: { kind: 'json', text: deep }, details: {} } as const;
     const identity = identityOf(item, 'anonymous');
     await service.items.save({ identity, item, source: 'anonymous', token: 't', tokenKind: 'random', deadlineMs: 0 });
