@@ -12,9 +12,6 @@ export type ReadinessReport = {
 /** A problem of the Redis setup. With the effect `forbids`, Redis could lose items, so the process is never ready. */
 type Obstacle = { readonly effect: string; readonly text: string };
 
-/** A problem that stops subscriptions, but no saves. */
-type Impairment = { readonly kind: string; readonly text: string };
-
 /**
  * Ready between `started` and `drain`, if Redis responded within the tolerance. The tolerance is longer than a
  * failover: removing all instances from the load balancer would only hide it.
@@ -27,8 +24,6 @@ export class Readiness {
   #storeSeenMs = Number.NEGATIVE_INFINITY;
   #storeReachable = false;
   #obstacles: readonly Obstacle[] = [];
-  /** While there is one, the process is not ready, but serves the requests that it gets. */
-  impairments: readonly Impairment[] = [];
   /** Why the site is not the active one, for clients; else null. The process is ready then, because it needs no Redis. */
   passiveBecause: string | null = null;
   site: (() => NonNullable<ReadinessReport['site']>) | null = null;
@@ -84,7 +79,7 @@ export class Readiness {
     return {
       status: this.#status(),
       storeReachable: this.#storeReachable,
-      reasons: [...this.#obstacles, ...this.impairments].map(({ text }) => text),
+      reasons: this.#obstacles.map(({ text }) => text),
       ...(this.site !== null && { site: this.site() }),
     };
   }
@@ -95,7 +90,7 @@ export class Readiness {
     if (this.passiveBecause !== null) return 'ready';
     if (!this.#hasStarted) return 'starting';
     if (this.#hasLostStore) return 'store-unreachable';
-    return this.impairments.length > 0 ? 'misconfigured' : 'ready';
+    return 'ready';
   }
 
   get #isForbidden(): boolean {

@@ -22,7 +22,7 @@ export async function subscriptionsFor(
 ): Promise<VisibleSubscriptions | null> {
   if (subscriptions === null) return null;
   const { consumers, deliveries } = subscriptions;
-  // Without any in the file, the Redis user may lack the rights for subscriptions.
+  // Whoever has no subscription pays no call to Redis for them.
   if (consumers().size === 0) return null;
   const names = [...(await visibleNames(request, subscriptions))];
   return { names, inFile: consumers(), deliveries, lastAttempts: lastAttemptsIn(evidence.store) };

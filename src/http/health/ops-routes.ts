@@ -16,7 +16,6 @@ const WHY_NOT: Readonly<Record<Exclude<ReadinessReport['status'], 'ready'>, stri
   misconfigured: 'this instance saves nothing, because Redis could lose it',
   'store-unreachable': 'Redis is unavailable for longer than a failover takes',
 };
-const NO_SUBSCRIPTIONS = 'this instance saves items, but cannot serve its subscriptions';
 
 /**
  * Registers /livez and /readyz. Neither queries Redis: otherwise its outage would restart all instances. The reasons for a
@@ -31,8 +30,7 @@ export function healthRoutes(
   app.get('/readyz', { config }, async (_request, reply) => {
     const { status, storeReachable, reasons, site } = readiness.report();
     if (status === 'ready') return reply.headers(UNCACHED).send({ status, storeReachable, site });
-    const why = status === 'misconfigured' && readiness.canServe ? NO_SUBSCRIPTIONS : WHY_NOT[status];
-    throw new ProblemError('not-ready', [why, ...(showsReasons() ? reasons : [])].join('; '), {
+    throw new ProblemError('not-ready', [WHY_NOT[status], ...(showsReasons() ? reasons : [])].join('; '), {
       headers: UNCACHED,
       members: { state: status, storeReachable },
     });
