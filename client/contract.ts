@@ -6,15 +6,6 @@
  */
 export type Content = string | number | boolean | object | null;
 
-/** @internal For programs that were written for an earlier release. */
-export type JsonValue =
-  | string
-  | number
-  | boolean
-  | null
-  | readonly JsonValue[]
-  | { readonly [name: string]: JsonValue };
-
 export type Item = {
   /** Opaque. */
   readonly id: string;
@@ -56,7 +47,7 @@ export type Original = {
   readonly body: Uint8Array;
   /** The credentials that were not stored, like `header:authorization` and `query:token`. */
   readonly withheld: readonly string[];
-  /** The request was not kept, so this one is made from the content: for items of clients and of earlier releases. */
+  /** The request was not kept, so this one is made from the content: for items of clients, imported ones, and old webhooks. */
   readonly isReconstructed: boolean;
   /** It came with a valid signature, password or token of its source. */
   readonly isVerified: boolean;
@@ -165,36 +156,35 @@ export type SubscriptionState = {
   readonly missed: number | null;
   readonly done: number;
   readonly lastFailure: { readonly id: string; readonly at: string; readonly error: string } | null;
-  // Services before 0.4.0 send none of the following.
   /** Items that its filter has left out. */
-  readonly filtered?: number | null;
+  readonly filtered: number | null;
   /** Items in which its `orderKey` found nothing. */
-  readonly withoutOrderKey?: number;
+  readonly withoutOrderKey: number;
   /** Which of `unread` and `done` can include items that it does not want. */
-  readonly estimates?: readonly string[];
+  readonly estimates: readonly string[];
   /** The limit that holds items back now, such as `concurrency`, `rate`, `delay` or `pause`. */
-  readonly limit?: string | null;
+  readonly limit: string | null;
   /** When its pause ends: that of a person with `pausedAt`, and else that of a worker, as after a 429. */
-  readonly pausedUntil?: string | null;
-  /** Since when a person has paused it. Services before 0.5.0 omit this member and the next. */
-  readonly pausedAt?: string | null;
+  readonly pausedUntil: string | null;
+  /** Since when a person has paused it. */
+  readonly pausedAt: string | null;
   /** The client of that person's API key; null without keys. */
-  readonly pausedBy?: string | null;
+  readonly pausedBy: string | null;
   /** Filters, keys and sources that seem never to match. */
-  readonly warnings?: readonly string[];
-  readonly problems?: readonly OpenProblem[];
+  readonly warnings: readonly string[];
+  readonly problems: readonly OpenProblem[];
   /** `push` or `pull`. Null if it is not in the subscriptions file. */
-  readonly kind?: string | null;
+  readonly kind: string | null;
   /** The only sources that it takes; null for all. */
-  readonly sources?: readonly string[] | null;
-  /** Null if it is not in the subscriptions file. Services before 0.5.0 omit it. */
-  readonly setup?: SubscriptionSetup | null;
-  /** Null unless it has `outdated`. Services before 0.5.0 omit it. */
-  readonly outdated?: OutdatedCounts | null;
-  /** For how long the oldest unfinished item has been due. A delay does not count. Services up to 0.5.0 omit it. */
-  readonly behindSeconds?: number | null;
-  /** Null if the counts could not be read. Services up to 1.0.0 omit these three. */
-  readonly lastHour?: AttemptFigures | null;
+  readonly sources: readonly string[] | null;
+  /** Null if it is not in the subscriptions file. */
+  readonly setup: SubscriptionSetup | null;
+  /** Null unless it has `outdated`. */
+  readonly outdated: OutdatedCounts | null;
+  /** For how long the oldest unfinished item has been due. A delay does not count. */
+  readonly behindSeconds: number | null;
+  /** Null if the counts could not be read. */
+  readonly lastHour: AttemptFigures | null;
   /** Only `state()` has these two. */
   readonly lastDay?: AttemptFigures | null;
   readonly lastWeek?: AttemptFigures | null;
@@ -215,7 +205,7 @@ export type AttemptFigures = ResponseTimes & {
 /** `lastId` is the item of the last attempt. */
 export type FailureSpan = {
   readonly count: number;
-  /** Attempts that do not count, because the endpoint was down or asked for a pause. Services up to 1.1 count them. */
+  /** Attempts that do not count, because the endpoint was down or asked for a pause. */
   readonly postponed?: number;
   readonly firstAt: string;
   readonly lastAt: string;
@@ -228,7 +218,7 @@ export type FailedAttempts = FailureSpan & {
   readonly status: number | null;
   /** The largest part of them that came without a gap. */
   readonly peak: FailureSpan;
-  /** The item and the time of the last attempt with the most frequent error. Services up to 1.1 omit it. */
+  /** The item and the time of the last attempt with the most frequent error. */
   readonly example?: { readonly id: string; readonly at: string };
 };
 
@@ -327,9 +317,9 @@ export type ItemDelivery = {
   readonly state: string;
   /**
    * How it finished: `done`, `filtered`, `dropped`, `skipped`, `expired` or `outdated`. Only `done` means that a consumer
-   * confirmed it. Null if it is not finished, or if that is no longer known. Services before 0.4.0 do not send it.
+   * confirmed it. Null if it is not finished, or if that is no longer known.
    */
-  readonly outcome?: string | null;
+  readonly outcome: string | null;
   /** If it was skipped or marked as outdated: the id of the item with the higher version. */
   readonly outdatedBy?: string;
   /** When the lease or the delay ends, or the next attempt begins. */

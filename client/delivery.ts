@@ -61,7 +61,7 @@ export class Delivery<I = Item> {
     this.subscription = subscription;
     this.item = given.item;
     this.attempt = given.attempt;
-    this.redelivered = given.redelivered ?? given.attempt > 1;
+    this.redelivered = given.redelivered ?? false;
     this.freshness = given.freshness ?? null;
     this.outdatedBy = given.outdatedBy ?? null;
     this.receipt = given.receipt;
@@ -106,7 +106,6 @@ export class Delivery<I = Item> {
 
 /** Null if it is no number, such as the result of a missing Retry-After. A time in the past is 0. */
 function wholeSeconds(given: unknown): number | null {
-  // Instances of earlier releases take no fractions.
   const seconds = given === null ? Number.NaN : Number(given);
   return Number.isNaN(seconds) ? null : Math.min(MAX_PAUSE_SECONDS, Math.max(0, Math.ceil(seconds)));
 }

@@ -1,9 +1,8 @@
 // Erases a person, for the command and the console: erases the reviewed events, and makes the receipt.
 import type { ErasureLocation, ErasureStatus } from './erasure.ts';
-import { ProblemError } from './errors.ts';
 import type { FoundEvent } from './events.ts';
 import type { ItemsClient } from './items-client.ts';
-import { exactAmong, findHits, type Hits, type SearchOptions } from './person-search.ts';
+import { exactAmong, findHits, type Hits, type SearchOptions, type SearchProgress } from './person-search.ts';
 
 const CONCURRENT_REQUESTS = 8;
 export const RECEIPT_FORMAT = 1;
@@ -54,7 +53,9 @@ export async function existingOf(client: ItemsClient, ids: readonly string[], si
   return ids.filter((id) => existing.has(id));
 }
 
-export type Review = Pick<Hits, 'inHistory' | 'progress'> & {
+export type Review = Pick<Hits, 'inHistory'> & {
+  /** Null searches all events again. */
+  readonly progress: SearchProgress | null;
   readonly texts: readonly string[];
   readonly chosen: readonly string[];
   readonly excluded: readonly string[];
@@ -73,19 +74,14 @@ export async function eraseReviewed(
   });
   const known = new Set(excluded);
   const mentioning = inHistory.filter((id) => known.has(id));
-  await forEachId(mentioning, (id) =>
-    client.eraseHistory(id, { signal }).catch((error: unknown) => {
-      // A service up to 1.1 cannot do it. The next search then finds the text again.
-      if (!(error instanceof ProblemError && [404, 405].includes(error.status))) throw error;
-    }),
-  );
+  await forEachId(mentioning, (id) => client.eraseHistory(id, { signal }));
   // Before the search: if no webhook is held now, the search sees all that came before.
   const status = await client.erasureStatus({ signal });
   const again = await findHits(client, texts, { ...options, from: progress });
   const doubtful = again.events
     .filter((event) => known.has(event.id) && !isOnlyInHistory(event) && !again.exact.includes(event.id))
     .map(({ id }) => id);
-  const exact = texts.length > 1 && again.progress !== null ? await exactAmong(client, texts, doubtful, signal) : [];
+  const exact = texts.length > 1 ? await exactAmong(client, texts, doubtful, signal) : [];
   const isHeld = hiddenIn(status).some(({ kind }) => kind === 'held-webhooks');
   const events = {
     format: RECEIPT_FORMAT,

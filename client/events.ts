@@ -25,7 +25,7 @@ export type EventDelivery = {
   readonly isFailing: boolean;
   /** Only in lists and searches, and only if the subscription is no longer in the file. */
   readonly isRemoved?: boolean;
-  /** Only in lists and searches, while it is failing or parked. Services before 1.1.0 omit it. */
+  /** Only in lists and searches, while it is failing or parked. */
   readonly failure?: EventFailure;
 };
 
@@ -43,10 +43,10 @@ export type EventSummary = {
   readonly sizeBytes: number;
   /** One line from the content. */
   readonly preview: string;
-  /** It is no text. `original` has its bytes. Services before 0.5.0 omit this member and the next. */
-  readonly isBinary?: boolean;
+  /** It is no text. `original` has its bytes. */
+  readonly isBinary: boolean;
   /** It was sent again with another content, which was not saved. Its timeline says what differed. */
-  readonly hasDifferingRepeat?: boolean;
+  readonly hasDifferingRepeat: boolean;
   /** For each subscription that your API key can use. */
   readonly deliveries: readonly EventDelivery[];
 };
@@ -114,8 +114,8 @@ export type EventPage = Page & {
   readonly events: readonly EventSummary[];
   /** For `after`. Null if the request had a `cursor`. */
   readonly newerCursor: string | null;
-  /** The names of the filters that were applied. Services before 1.1.0 omit it. */
-  readonly filteredBy?: readonly string[];
+  /** The names of the filters that were applied. */
+  readonly filteredBy: readonly string[];
 };
 
 /**
@@ -149,10 +149,10 @@ export type SearchPage = Page & {
   readonly newerCursor?: string;
   /** How this page was searched. After `whole`, a search with `anywhere` can find more. */
   readonly match: SearchMatch;
-  /** Of the next page. If it differs, `whole` has ended. Services before 0.5.0 omit this member and the next. */
-  readonly nextMatch?: SearchMatch | null;
+  /** Of the next page. If it differs, `whole` has ended. */
+  readonly nextMatch: SearchMatch | null;
   /** An estimate for the further pages, if they must read every event. */
-  readonly remainingSeconds?: number | null;
+  readonly remainingSeconds: number | null;
   /** An estimate from 0 to 1. It begins again when `match` changes. */
   readonly progress: number;
   /** What this page has read of the archive. Null for API keys in a space. */
@@ -217,10 +217,10 @@ export async function listEvents(connection: Connection, { signal, ...call }: Ev
   for (const [name, value] of Object.entries(call)) if (value !== undefined) query.set(name, String(value));
   const asked = { method: 'GET', path: `/v1/events?${query.toString()}`, expected: [200] } as const;
   const page = (await exchange(connection, asked, signal)).body as EventPage;
-  // An older instance ignores these filters, and somebody could then drop the wrong events.
-  const ignored = (['status', 'type'] as const).find((name) => query.has(name) && !page.filteredBy?.includes(name));
-  if (ignored !== undefined)
-    throw new Error(`the service cannot filter by ${ignored} until all its instances are updated`);
+  // After a filter that was ignored, somebody could drop the wrong events.
+  const { filteredBy = [] } = page as Partial<EventPage>;
+  const ignored = (['status', 'type'] as const).find((name) => query.has(name) && !filteredBy.includes(name));
+  if (ignored !== undefined) throw new Error(`the service cannot filter by ${ignored}; update the service`);
   return page;
 }
 

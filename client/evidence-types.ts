@@ -6,8 +6,8 @@ import type { EventDelivery } from './events.ts';
 export type Access = {
   /** False if the service has no API keys: everybody may do everything. */
   readonly needsKey: boolean;
-  /** The setting PUBLIC_URL: where senders reach the service. Releases up to 0.5.0 lack it. */
-  readonly publicUrl?: string | null;
+  /** The setting PUBLIC_URL: where senders reach the service. */
+  readonly publicUrl: string | null;
   /** The client of the key, without its space. Null without keys. */
   readonly client: string | null;
   readonly keyId: string | null;
@@ -17,8 +17,8 @@ export type Access = {
   readonly subscriptions: readonly string[] | null;
   /** `read`: items, timelines, sources and errors. `manage`: send again, park, drop and replay. `watch`: `status`. */
   readonly may: Readonly<Record<'save' | 'read' | 'erase' | 'deliver' | 'manage' | 'watch', boolean>> & {
-    /** Whether `client.setup` is allowed, with this key and from here. 0.4.0 lacks it. */
-    readonly setup?: boolean;
+    /** Whether `client.setup` is allowed, with this key and from here. */
+    readonly setup: boolean;
   };
 };
 
@@ -27,24 +27,15 @@ export type TestNotice = { readonly id: string; readonly subscriptions: readonly
 
 /** The state of the whole service. Its other members are for the console, and may change. */
 export type ServiceStatus = {
-  /** Of the instance that answered. Releases up to 0.5.0 lack both. */
-  readonly version?: string;
+  /** Of the instance that answered. */
+  readonly version: string;
   /** Null if the service was built without git. */
-  readonly commit?: string | null;
-  /** Version 0.4.0 lacks it. */
-  readonly openProblems?: readonly OpenProblem[];
-  /** Some of those, with the kinds of version 0.4.0. */
-  readonly problems: readonly {
-    /** `setup`, `source`, `subscription` or `parked`. */
-    readonly kind: string;
-    readonly text: string;
-    /** Of the source or subscription. */
-    readonly name: string | null;
-  }[];
-  /** The webhooks that wait on disk for Redis, and when the oldest came. Null without a holding place; 0.4.0 lacks it. */
-  readonly holding?: { readonly webhooks: number; readonly since: string | null } | null;
-  /** When the last backup began, and when a drill last proved one. Null with a managed Redis; 0.5.0 lacks it. */
-  readonly backup?: { readonly at: string | null; readonly drillAt: string | null } | null;
+  readonly commit: string | null;
+  readonly openProblems: readonly OpenProblem[];
+  /** The webhooks that wait on disk for Redis, and when the oldest came. Null without a holding place. */
+  readonly holding: { readonly webhooks: number; readonly since: string | null } | null;
+  /** When the last backup began, and when a drill last proved one. Null with a managed Redis. */
+  readonly backup: { readonly at: string | null; readonly drillAt: string | null } | null;
   readonly [member: string]: unknown;
 };
 
@@ -169,28 +160,27 @@ export type Traffic<Count extends string, More = unknown> = {
   /** Oldest first, without gaps. `at` is the start of a step; the last one is not over yet. */
   readonly points: readonly ({ readonly at: string } & Readonly<Record<Count, number>> & More)[];
 };
-/** Attempts. Releases up to 1.0.0 omit their response times. */
-export type SubscriptionTraffic = Traffic<'delivered' | 'failed', Partial<ResponseTimes>>;
-/** The webhooks of a source, or the items of a client. */
-export type SourceTraffic = Traffic<'saved' | 'duplicate' | 'rejected', FailedPosts>;
+/** Attempts. */
+export type SubscriptionTraffic = Traffic<'delivered' | 'failed', ResponseTimes>;
+/** The webhooks of a source, or the items of a client. Only a client has `failed`. */
+export type SourceTraffic = Traffic<'saved' | 'duplicate' | 'rejected', Partial<FailedPosts>>;
 type FailedPosts = {
-  /** Only of a client: its rejected items whose response asks for a retry. The others are invalid. Releases up to 1.2.2 omit it. */
-  readonly failed?: number;
+  /** The rejected items of a client whose response asks for a retry. The others are invalid. */
+  readonly failed: number;
 };
 
 /** The sums of all sources, clients and subscriptions that your API key can use, and the totals of each. */
 export type ServiceTraffic = Traffic<
   'saved' | 'duplicate' | 'rejected' | 'delivered' | 'failed',
   {
-    /** The times are those of the single posts and JSON batches of your space. Releases up to 1.2.2 omit it. */
-    readonly posts?: FailedPosts & ResponseTimes;
+    /** The times are those of the single posts and JSON batches of your space. */
+    readonly posts: FailedPosts & ResponseTimes;
   }
 > & {
   readonly sources: readonly ({ readonly name: string } & Readonly<
     Record<'saved' | 'duplicate' | 'rejected', number>
   >)[];
-  /** Releases up to 1.1.0 omit it. */
-  readonly clients?: readonly (ServiceTraffic['sources'][number] & FailedPosts)[];
+  readonly clients: readonly (ServiceTraffic['sources'][number] & FailedPosts)[];
   readonly subscriptions: readonly ({ readonly name: string } & AttemptFigures)[];
 };
 
@@ -207,8 +197,8 @@ export type SourceState = {
   /** The last accepted webhook, to within a few seconds. Null if none is known. */
   readonly lastEventAt: string | null;
   readonly expectEverySeconds: number | null;
-  /** How long its events are kept: by its own `forgetAfter`, and by the service. Null is forever. Releases up to 0.5.0 omit it. */
-  readonly retention?: {
+  /** How long its events are kept: by its own `forgetAfter`, and by the service. Null is forever. */
+  readonly retention: {
     readonly forgetAfterSeconds: number | null;
     readonly contentSeconds: number | null;
     /** When `forgetAfter` next erases events. */
@@ -221,17 +211,18 @@ export type SourceState = {
    * Repeats with another content, which was not saved. Null if the source compares the sender's id of the event: then a repeat is
    * certainly the same event.
    */
-  readonly differingLastDay?: number | null;
+  readonly differingLastDay: number | null;
   /** In about the last 60 seconds, and in the busiest minute of the last hour. */
   readonly savedPerMinute: Readonly<Record<'now' | 'peak', number>>;
   readonly lastRejection: Rejection | null;
   readonly kept: KeptWebhooks;
-  readonly problems?: readonly OpenProblem[];
+  readonly problems: readonly OpenProblem[];
 };
 
 /** An API client that posts items. The name `_unknown` stands for the posts whose API key names no client. */
-export type ClientState = Required<
-  Pick<SourceState, 'name' | 'lastEventAt' | 'expectEverySeconds' | 'savedPerMinute' | 'lastRejection' | 'problems'>
+export type ClientState = Pick<
+  SourceState,
+  'name' | 'lastEventAt' | 'expectEverySeconds' | 'savedPerMinute' | 'lastRejection' | 'problems'
 > & { readonly lastHour: SourceState['lastHour'] & FailedPosts };
 
 /** `isComplete` is false if the space has more than 200 clients. */

@@ -54,7 +54,7 @@ export type ItemsClientOptions = {
   /** Such as `https://items.example.com`, with a path if the service is behind one, and `user:password@` for a proxy. */
   readonly baseUrl: string;
   readonly apiKey?: string;
-  /** `x-api-key` leaves `Authorization` to a proxy, and needs a service after 0.5.0. A password in `baseUrl` implies it. */
+  /** `x-api-key` leaves `Authorization` to a proxy. A password in `baseUrl` implies it. */
   readonly apiKeyHeader?: 'authorization' | 'x-api-key';
   /** Changes some of the defaults; `false` sends every request once. */
   readonly retry?: Partial<RetryOptions> | false;
@@ -94,10 +94,6 @@ export type StreamCall<C extends Content = Content> = BatchCall<C> & {
   /** Limits of what is read from the source and has no result yet: lines (4,000) and bytes (4 MiB). */
   readonly maxLines?: number;
   readonly maxBytes?: number;
-  /** @internal These three have no effect since the client sends bounded requests. */
-  readonly fullDuplex?: boolean;
-  readonly headersTimeoutMs?: number;
-  readonly unheardMs?: number;
   /** Called before each retry. */
   readonly onInterruption?: (error: Error, pauseMs: number) => void;
 };
@@ -309,16 +305,6 @@ export class ItemsClient {
   /** @internal For `items export`. */
   exportPages(call: ExportCall): AsyncGenerator<ExportPage, void, undefined> {
     return exportPages(this.#connection, call);
-  }
-
-  /** @internal The former name of `save`. */
-  post(content: Content, call?: SaveCall): Promise<SaveOutcome> {
-    return this.save(content, call);
-  }
-
-  /** @internal The former name of `saveBody`. */
-  postBody(body: string, call?: SaveCall): Promise<SaveOutcome> {
-    return this.saveBody(body, call);
   }
 
   /** Yields each saved item once, in order, without end. Reconnects by itself. */

@@ -9,9 +9,7 @@ const MAX_PAUSE_MS = 30_000;
 const LAST_REPORT_MS = 5_000;
 /** The service takes no more in one request. */
 const MAX_RECEIPTS = 1_000;
-const MIN_LEASE_MS = 1_000;
 const MAX_EXTEND_INTERVAL_MS = 10_000;
-const OLDER_RELEASE_MS = 1_000;
 /** Timers fire at once beyond this. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
@@ -37,8 +35,8 @@ export type LeaseOptions = {
 /** Members of a pull request. */
 export type Wanted = { readonly max: number; readonly maxRetries?: number; readonly waitSeconds?: number };
 
-type Pulled<I> = { readonly deliveries: readonly Given<I>[]; readonly leaseSeconds?: number };
-/** `leaseEndMs` is the end of its first lease (monotonic), or 0 if that is not known. */
+type Pulled<I> = { readonly deliveries: readonly Given<I>[]; readonly leaseSeconds: number };
+/** `leaseEndMs` is the end of its first lease (monotonic). */
 type Reported = {
   readonly receipt: string;
   readonly report: Report;
@@ -58,8 +56,6 @@ export class Leases<I> {
   #unsent: Reported[] = [];
   #extending: { readonly timer: ReturnType<typeof setInterval>; readonly everyMs: number } | null = null;
   #hasPulled = false;
-  /** Instances of earlier releases take no measurements, and name no lease. */
-  #takesMeasured = false;
 
   constructor(channel: Channel, options: LeaseOptions) {
     const { leaseSeconds, timeLimitSeconds } = options;
@@ -80,27 +76,22 @@ export class Leases<I> {
     const fitsIn = this.#unsent.length <= MAX_RECEIPTS && this.#unsent.every(({ report }) => report.kind === 'done');
     if (!fitsIn) await this.report();
     const carried = fitsIn ? this.#unsent.splice(0) : [];
-    const plain = { max, waitSeconds, ...this.#lease, done: carried.map(({ receipt }) => receipt) };
-    const isPlain = maxRetries === undefined && carried.every(({ measured }) => measured === null);
-    const newer = isPlain
-      ? plain
-      : { ...plain, ...(maxRetries !== undefined && { maxRetries }), done: carried.map(shortest) };
-    const pull = (): Promise<Pulled<I>> =>
-      this.#pull(newer).catch((error: unknown) => {
-        if (newer === plain || !isFromOlderInstance(error)) throw error;
-        return this.#pull(plain);
-      });
-    const { deliveries, leaseSeconds } = await this.#persist(pull);
+    const request = {
+      max,
+      waitSeconds,
+      ...this.#lease,
+      ...(maxRetries !== undefined && { maxRetries }),
+      done: carried.map(shortest),
+    };
+    const { deliveries, leaseSeconds } = await this.#persist(() => this.#pull(request));
     this.#hasPulled = true;
-    this.#takesMeasured = leaseSeconds !== undefined;
     for (const one of carried) this.#unconfirmed.delete(one);
     // V8 links each outgrown table to the next one. In the same Map or Set, finished items would stay until a full collection.
     this.#open = new Map(this.#open);
     this.#unconfirmed = new Set(this.#unconfirmed);
-    const [first] = deliveries;
-    if (first !== undefined) this.#extendEvery(leaseMsOf(first, leaseSeconds ?? this.#lease.leaseSeconds) / 3);
+    if (deliveries.length > 0) this.#extendEvery((leaseSeconds * 1_000) / 3);
     const taken = deliveries.map((given) => new Delivery(this.#channel.name, given));
-    const leaseEndMs = leaseSeconds === undefined ? 0 : performance.now() + leaseSeconds * 1_000;
+    const leaseEndMs = performance.now() + leaseSeconds * 1_000;
     for (const delivery of taken) this.#open.set(delivery.receipt, { delivery, leaseEndMs });
     return taken;
   }
@@ -129,7 +120,7 @@ export class Leases<I> {
       receipt: delivery.receipt,
       report,
       leaseEndMs,
-      measured: this.#takesMeasured ? measuredOf(delivery, report) : null,
+      measured: measuredOf(delivery, report),
     };
     this.#unconfirmed.add(reported);
     this.#unsent.push(reported);
@@ -155,19 +146,14 @@ export class Leases<I> {
   async #pull(request: object): Promise<Pulled<I>> {
     const pulled = (await this.#channel.send('pull', request, { signal: this.#options.signal })) as Pulled<I> | null;
     if (pulled?.deliveries === undefined) throw new UnreachableError('invalid response: it has no deliveries');
+    // Without it, leases could end while their items are handled.
+    if (pulled.deliveries.length > 0 && typeof pulled.leaseSeconds !== 'number')
+      throw new Error('the service does not name the length of a lease; update the service');
     return pulled;
   }
 
   async #settle(reported: readonly Reported[], timeoutMs?: number): Promise<void> {
-    const { newer, older } = settlementOf(reported);
-    const send = (body: object) => this.#channel.send('settle', body, timeoutMs === undefined ? {} : { timeoutMs });
-    await send(newer).catch(async (error: unknown) => {
-      if (newer === older || !isFromOlderInstance(error)) throw error;
-      // There, a released item comes again at once.
-      if (reported.some(({ report }) => report.kind === 'release' && report.details !== undefined))
-        await pause(OLDER_RELEASE_MS, undefined);
-      return await send(older);
-    });
+    await this.#channel.send('settle', settlementOf(reported), timeoutMs === undefined ? {} : { timeoutMs });
     for (const one of reported) this.#unconfirmed.delete(one);
   }
 
@@ -220,18 +206,9 @@ export class Leases<I> {
   }
 }
 
-/** Instances of earlier releases reject members that they do not know. They run beside others during an update. */
-const isFromOlderInstance = (error: unknown): boolean => error instanceof ProblemError && error.status === 422;
-
 function inRequests<T>(all: readonly T[]): T[][] {
   const count = Math.ceil(all.length / MAX_RECEIPTS);
   return Array.from({ length: count }, (_, n) => all.slice(n * MAX_RECEIPTS, (n + 1) * MAX_RECEIPTS));
-}
-
-/** Instances of earlier releases do not name the lease. Then it is estimated, although our clock can be wrong. */
-function leaseMsOf({ leasedUntil }: Given<unknown>, leaseSeconds: number | undefined): number {
-  if (leaseSeconds !== undefined) return leaseSeconds * 1_000;
-  return Math.max(MIN_LEASE_MS, Date.parse(leasedUntil) - Date.now());
 }
 
 /** Null if the item was given back without an attempt. */
@@ -251,28 +228,16 @@ function shortest({ receipt, report: { details, postponedBy }, measured }: Repor
   };
 }
 
-/** The body of a settle request, and the same without what instances of earlier releases do not know. */
-function settlementOf(reported: readonly Reported[]): { readonly newer: object; readonly older: object } {
+/** The body of a settle request. */
+function settlementOf(reported: readonly Reported[]): object {
   const of = (wanted: Report['kind']) => reported.filter(({ report }) => report.kind === wanted);
-  const plain = ({ receipt }: Reported) => receipt;
-  const detailed = ({ receipt, report }: Reported) => ({ receipt, ...report.details });
-  const full = (one: Reported) => ({ ...detailed(one), ...one.measured });
-  const [done, release, retry, park] = [of('done'), of('release'), of('retry'), of('park')];
-  const older = {
-    done: done.map(plain),
-    release: release.map(plain),
-    retry: retry.map(detailed),
-    park: park.map(detailed),
+  const full = ({ receipt, report, measured }: Reported) => ({ receipt, ...report.details, ...measured });
+  const pauseSeconds = Math.max(0, ...of('release').map(({ report }) => report.pauseSeconds ?? 0));
+  return {
+    done: of('done').map(shortest),
+    release: of('release').map(shortest),
+    retry: of('retry').map(full),
+    park: of('park').map(full),
+    ...(pauseSeconds > 0 && { pauseSeconds }),
   };
-  const isPlain =
-    release.every(({ report }) => report.details === undefined) && reported.every(({ measured }) => measured === null);
-  if (isPlain) return { newer: older, older };
-  const pauseSeconds = Math.max(0, ...release.map(({ report }) => report.pauseSeconds ?? 0));
-  const newer = {
-    done: done.map(shortest),
-    release: release.map(shortest),
-    retry: retry.map(full),
-    park: park.map(full),
-  };
-  return { newer: { ...newer, ...(pauseSeconds > 0 && { pauseSeconds }) }, older };
 }

@@ -4,7 +4,7 @@ import { UnreachableError } from './errors.ts';
 import type { Connection } from './exchange.ts';
 import { MAX_MESSAGE_BYTES } from './limits.ts';
 import { joined, LineSplitter } from './line-splitter.ts';
-import { type ImportOptions, lacksRoute, queryOf, tooOld } from './moving.ts';
+import { type ImportOptions, queryOf } from './moving.ts';
 import { type OutLine, ReadAhead } from './read-ahead.ts';
 import { DEFAULT_RETRY, isRetryable, passesByItself, pause, pauseMs } from './retry.ts';
 import { streamed } from './streamed.ts';
@@ -123,9 +123,6 @@ async function send(
     };
   } catch (error) {
     signal?.throwIfAborted();
-    if (importing === undefined || !lacksRoute(error)) return { results, error: error as Error };
-    // An earlier release can fill a source, but reports nothing.
-    if (queryOf(importing) !== '') return { results, error: tooOld(error) };
-    return await send(connection, lines, first, { ...options, importing: undefined });
+    return { results, error: error as Error };
   }
 }

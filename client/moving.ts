@@ -1,6 +1,5 @@
 // The requests with which the command line exports and imports items.
 import type { Page } from './contract.ts';
-import { ProblemError } from './errors.ts';
 import { type Connection, read } from './exchange.ts';
 
 export type ExportCall = {
@@ -22,11 +21,10 @@ export type Undelivered = {
   readonly unread: number | null;
 };
 
-/** Services up to 1.0.0 do not say what a page lacks. */
 export type ExportPage = Page & {
   readonly lacksSpaces?: boolean;
   readonly lacksRequests?: boolean;
-  /** On the last page, from services after 1.1. Null if it is not known. */
+  /** On the last page. Null if it is not known. */
   readonly undelivered?: readonly Undelivered[] | null;
 };
 
@@ -53,25 +51,13 @@ export const queryOf = (parameters: Readonly<Record<string, string | number | tr
     .flatMap(([name, value]) => (value === undefined ? [] : `${name}=${encodeURIComponent(value)}`))
     .join('&');
 
-/** Services up to 1.0.0 have neither route. */
-export const lacksRoute = (error: unknown): boolean => error instanceof ProblemError && error.status === 404;
-
-export const tooOld = (cause: unknown): Error =>
-  new Error('This needs a service after 1.0.0. Update it, or let its update finish.', { cause });
-
 export async function* exportPages(
   connection: Connection,
   { cursor: first, signal, ...selection }: ExportCall,
 ): AsyncGenerator<ExportPage, void, undefined> {
   for (let cursor: string | null | undefined = first; cursor !== null;) {
     const query = queryOf({ limit: 1_000, ...selection, cursor });
-    const page: ExportPage = await read<ExportPage>(connection, `/v1/items/export?${query}`, signal).catch(
-      (error: unknown) => {
-        if (!lacksRoute(error)) throw error;
-        if (queryOf(selection) !== '') throw tooOld(error);
-        return read<Page>(connection, `/v1/items?${query}`, signal);
-      },
-    );
+    const page: ExportPage = await read<ExportPage>(connection, `/v1/items/export?${query}`, signal);
     yield page;
     cursor = page.nextCursor;
   }

@@ -7,7 +7,6 @@ import type { ItemsClient } from './items-client.ts';
 export const MAX_HITS = 5_000;
 /** Also the most ids that one search takes. */
 const PAGE_EVENTS = 200;
-const NO_HISTORY = 'The delivery history was not searched, because the service is too old for that. Update it.';
 
 type Part = Pick<SearchCall, 'after' | 'since' | 'until' | 'cursor'>;
 
@@ -36,8 +35,7 @@ export type Hits = {
   readonly isCut: boolean;
   /** What could not be searched, one sentence each. */
   readonly unsearched: readonly string[];
-  /** Null from a service up to 1.2.2, which cannot continue a search. */
-  readonly progress: SearchProgress | null;
+  readonly progress: SearchProgress;
 };
 
 export type SearchOptions = {
@@ -64,15 +62,15 @@ const pagesOf = (ids: readonly string[]): string[][] =>
 
 /** Finds the events with any of the texts, also in their delivery history, and also inside longer words. */
 export async function findHits(client: ItemsClient, texts: readonly string[], options: SearchOptions): Promise<Hits> {
-  for (const from of options.from ? [options.from, NOT_BEGUN] : [NOT_BEGUN]) {
+  if (options.from) {
     try {
-      return await new PersonSearch(client, texts, options).continueFrom(from);
+      return await new PersonSearch(client, texts, options).continueFrom(options.from);
     } catch (error) {
       if (!isRejected(error)) throw error;
-      if (from !== NOT_BEGUN) options.onRestart?.();
+      options.onRestart?.();
     }
   }
-  return await new PersonSearch(client, texts, options).oneByOne();
+  return await new PersonSearch(client, texts, options).continueFrom(NOT_BEGUN);
 }
 
 /** Those of these events that have a whole text. The snippet of one text can hide that an event also has another. */
@@ -142,15 +140,9 @@ class PersonSearch {
     }
     // The progress has no snippets, and some of its events may be erased by now.
     for (const ids of pagesOf(from.ids.filter((id) => !this.#found.has(id)))) await this.#searchAll(text, { ids, or });
-    return await this.#withHistory(progress, () => this.#searchAll(text, { in: 'history', or }));
-  }
-
-  /** For a service up to 1.2.2. */
-  async oneByOne(): Promise<Hits> {
-    for (const text of this.#texts) await this.#searchAll(text, {}, this.#options.onPage);
-    return await this.#withHistory(null, async () => {
-      for (const text of this.#texts) await this.#searchAll(text, { in: 'history' });
-    });
+    // The history of any event can change at any time, so each search reads all of it.
+    await this.#searchAll(text, { in: 'history', or });
+    return this.#hitsAt(progress);
   }
 
   get #isCut(): boolean {
@@ -176,17 +168,12 @@ class PersonSearch {
     }
   }
 
-  async #searchAll(text: string, call: SearchCall, onPage?: SearchOptions['onPage']): Promise<void> {
-    for await (const page of this.#search(text, call)) onPage?.(page);
+  async #searchAll(text: string, call: SearchCall): Promise<void> {
+    const pages = this.#search(text, call);
+    while ((await pages.next()).done !== true);
   }
 
-  /** The history of any event can change at any time, so each search reads all of it. */
-  async #withHistory(progress: SearchProgress | null, search: () => Promise<void>): Promise<Hits> {
-    const lacks: string[] = [];
-    await search().catch((error: unknown) => {
-      if (!isRejected(error)) throw error;
-      lacks.push(NO_HISTORY);
-    });
+  #hitsAt(progress: SearchProgress): Hits {
     const unread = this.#unreadable.map(
       ({ since, until, detail }) =>
         `Some events from ${since ?? 'the beginning'} to ${until} were not searched, because ${detail}.`,
@@ -196,7 +183,7 @@ class PersonSearch {
       inHistory: [...this.#inHistory],
       exact: [...this.#exact],
       isCut: this.#isCut,
-      unsearched: [...unread, ...lacks],
+      unsearched: unread,
       progress,
     };
   }

@@ -17,7 +17,7 @@ type ResendOptions = Call & {
 };
 
 type ResendOrder = {
-  /** Finished items also take turns with the unfinished items of their order key. Services up to 1.1 reject it. */
+  /** Finished items also take turns with the unfinished items of their order key. */
   readonly keepOrder?: boolean;
 };
 
@@ -50,7 +50,7 @@ type ReplayOptions = Call & {
   /** A long span takes several requests. After an error, continue from the last time that this has got. */
   readonly onProgress?: (replayedUntil: string) => void;
 };
-/** With one of them, the pause ends by itself. Services up to 0.5.0 ignore both: then the state has no `pausedUntil`. */
+/** With one of them, the pause ends by itself. */
 type PauseOptions = Call & {
   /** Such as `30m` or `2h`, at most `30d`. */
   readonly for?: string | undefined;

@@ -64,7 +64,7 @@ The exit code is 1 if a part was not searched, or if new events were found after
     const only = await onlyIn(context);
     if (only !== null && values['yes'] !== true) throw new UsageError('This erases them for good. Confirm with --yes.');
 
-    // First, so that a missing scope or an older service shows before a long search.
+    // First, so that a missing scope shows before a long search.
     const before = await client.erasureStatus({ signal });
     const progress = new ErasureProgress(context, before.space);
     try {

@@ -136,8 +136,7 @@ class Gaps {
     return [
       this.#lacksSpaces && 'Other spaces have items too, which are left out. --all includes them.',
       this.#lacksRequests && 'The requests of the webhooks are left out. --requests or --all includes them.',
-      withoutRequest > 0 &&
-        `Items without a request, because an API client or a release before 0.4.0 saved them: ${withoutRequest}.`,
+      withoutRequest > 0 && `Items without a request, such as those of API clients: ${withoutRequest}.`,
       withheld > 0 &&
         `Requests that lack credentials, which are never stored: ${withheld} (${[...this.#credentials].join(', ')}).`,
       partial > 0 &&

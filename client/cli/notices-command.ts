@@ -20,10 +20,10 @@ With --test, the exit code is 1 unless all have delivered it. Links in notices t
     const { client, output, signal, values, positionals, url } = context;
     if (positionals.length > 0) throw new UsageError('It takes no arguments. To send a test notice, give --test.');
     if (values['test'] === true) return await test(context);
-    const { openProblems, problems } = await client.status({ signal });
-    const lines = openProblems?.map(({ text, path }) => `${text}\n  ${url.replace(/\/+$/, '')}${path}`);
-    if (output.isJson) await output.json(openProblems ?? problems);
-    else await output.line((lines ?? problems.map(({ text }) => text)).join('\n') || 'No problems.');
+    const { openProblems } = await client.status({ signal });
+    const lines = openProblems.map(({ text, path }) => `${text}\n  ${url.replace(/\/+$/, '')}${path}`);
+    if (output.isJson) await output.json(openProblems);
+    else await output.line(lines.join('\n') || 'No problems.');
     return EXIT.ok;
   },
 };

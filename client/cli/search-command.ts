@@ -56,9 +56,6 @@ export const search: Command = {
         }
         found += page.events.length;
         isComplete &&= page.unreadable.length === 0;
-        // An older service does not announce it.
-        const isWidened = last?.match === 'whole' && last.nextMatch === undefined && page.match === 'anywhere';
-        if (isWidened) output.say('Not found as a whole number or code. Looking inside longer ones.');
         const widens = page.match === 'whole' && page.nextMatch === 'anywhere';
         if (widens) output.say(`${resultOfWhole(found, isComplete)} Looking inside longer ones.`);
         const seconds = page.remainingSeconds ?? 0;

@@ -262,7 +262,7 @@ export const pause: Command = {
     await show(context, state);
     if ((duration ?? until) === undefined || !state.pausedAt || state.pausedUntil) return EXIT.ok;
     output.say(
-      `This service is too old to end a pause by itself. ${name} is paused until you run "items resume ${name}".`,
+      `The service has ignored the end of the pause, and needs an update. ${name} is paused until you run "items resume ${name}".`,
     );
     return EXIT.failed;
   },
@@ -296,7 +296,7 @@ function tableOf(states: readonly SubscriptionState[]): string {
       state.name,
       state.state,
       behindOf(state),
-      ...COLUMNS.map((column) => `${state.estimates?.includes(column) === true ? '~' : ''}${state[column] ?? '-'}`),
+      ...COLUMNS.map((column) => `${state.estimates.includes(column) ? '~' : ''}${state[column] ?? '-'}`),
       state.lastFailure === null
         ? '-'
         : `${ageOf(state.lastFailure.at)} ago, ${state.lastFailure.id}: ${state.lastFailure.error}`,
@@ -315,7 +315,7 @@ function tableOf(states: readonly SubscriptionState[]): string {
   return [...table, ...remarks].join('\n');
 }
 
-function remarksOn({ problem, limit, pausedUntil, pausedAt, pausedBy, warnings = [] }: SubscriptionState): string[] {
+function remarksOn({ problem, limit, pausedUntil, pausedAt, pausedBy, warnings }: SubscriptionState): string[] {
   if (problem !== null) return [problem, ...warnings];
   const end = typeof pausedUntil === 'string' ? ` It continues by itself at ${pausedUntil}.` : '';
   if (typeof pausedAt === 'string') return [`${pausedBy ?? 'Somebody'} paused it at ${pausedAt}.${end}`, ...warnings];

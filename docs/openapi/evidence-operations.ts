@@ -117,7 +117,7 @@ const CLIENT = {
   name: 'shop',
   lastEventAt: AT,
   expectEverySeconds: null,
-  lastHour: WEBHOOKS,
+  lastHour: { ...WEBHOOKS, failed: 0 },
   savedPerMinute: SOURCE.savedPerMinute,
   lastRejection: INVALID_POST,
   problems: [],
@@ -217,7 +217,7 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
       responses: {
         200: ok('The counts.', totals, {
           stepSeconds: 60,
-          points: [{ at: AT, ...WEBHOOKS, delivered: 39, failed: 1 }],
+          points: [{ at: AT, ...WEBHOOKS, delivered: 39, failed: 1, posts: { failed: 0, medianMs: 4, p95Ms: 9 } }],
           sources: [{ name: 'stripe', ...WEBHOOKS }],
           clients: [],
           subscriptions: [{ name: 'billing', ...ATTEMPT_FIGURES }],
@@ -342,7 +342,7 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
       summary: 'The posted items of a client over time',
       requestParams: { ...inClient, query: trafficQuery },
       responses: {
-        200: ok('The counts.', clientTraffic, { stepSeconds: 60, points: [{ at: AT, ...WEBHOOKS }] }),
+        200: ok('The counts.', clientTraffic, { stepSeconds: 60, points: [{ at: AT, ...WEBHOOKS, failed: 0 }] }),
         ...problemResponses('validation-failed', ...READ_CODES),
       },
     },
@@ -403,15 +403,15 @@ export const evidenceOperations: ZodOpenApiPathsObject = {
       tags: ['operation'],
       summary: 'The figures of the status page',
       description:
-        'An API key needs `subscriptions:manage` for all subscriptions, and no space. The first request takes up to two seconds, or nine if Redis is slow. Fields other than `version`, `commit`, `openProblems`, `problems`, `holding` and `backup` are for the console, and may change.',
+        'An API key needs `subscriptions:manage` for all subscriptions, and no space. The first request takes up to two seconds, or nine if Redis is slow. Fields other than `version`, `commit`, `openProblems`, `holding` and `backup` are for the console, and may change.',
       requestParams: { header },
       responses: {
         200: ok('The latest figures.', status, {
           version: '1.2.3',
           commit: '0a1b2c3',
-          problems: [{ kind: 'parked', name: 'billing', text: 'Subscription billing: 33 items are parked.' }],
           openProblems: [OPEN_PROBLEM],
           holding: { webhooks: 0, since: null },
+          backup: { at: null, drillAt: null },
         }),
         ...problemResponses('store-unavailable', 'draining'),
       },

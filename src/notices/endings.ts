@@ -263,7 +263,7 @@ function endingOfService(gone: Gone, seen: Seen): Ending {
   return resolved(`The service has checked again, and no longer finds this: ${summary}`);
 }
 
-function endingOfProcess({ kind, name, sinceMs }: Gone, { processes = [], instances }: Seen): Ending {
+function endingOfProcess({ kind, name, sinceMs }: Gone, { processes, instances }: Seen): Ending {
   const role = kind === 'instance-silent' ? 'instance' : name?.split('@')[0];
   const now = processes.find((one) => one.role === role);
   if (now === undefined) return closed('These processes are no longer part of the deployment.');

@@ -57,15 +57,12 @@ const isRemark = ({ kind }: { readonly kind: string }): boolean => kind in REMAR
 
 /** No problem is known, but only because the checks in Redis have failed. A managed Redis has no `backup`, and may refuse them. */
 const isUnchecked = ({ openProblems, storage, backup, instances }: Snapshot): boolean =>
-  (openProblems ?? []).every(isRemark) &&
-  !storage &&
-  Boolean(backup) &&
-  instances.some(({ state }) => state === 'ready');
+  openProblems.every(isRemark) && !storage && Boolean(backup) && instances.some(({ state }) => state === 'ready');
 
 export const problemsOf = (snapshot: Snapshot): string[] =>
   isUnchecked(snapshot)
     ? ['The items and the memory of Redis could not be checked. Read "./items logs api", and try again.']
-    : (snapshot.openProblems ?? []).filter((one) => !isRemark(one)).map(({ text }) => text);
+    : snapshot.openProblems.filter((one) => !isRemark(one)).map(({ text }) => text);
 
 const drillAgeMs = ({ at, backup }: Snapshot): number => (backup?.drillAt ? at - Date.parse(backup.drillAt) : Infinity);
 
@@ -86,7 +83,7 @@ export const wasDrilled: Step = async ([url = '', days]) => {
 };
 
 export function statusLines(snapshot: Snapshot): string[] {
-  const { instances, processes = [], sets, storage, holding, subscriptions, backup, at, openProblems = [] } = snapshot;
+  const { instances, processes, sets, storage, holding, subscriptions, backup, at, openProblems } = snapshot;
   const ready = instances.filter(({ state, silentMs }) => state === 'ready' && silentMs <= SILENT_AFTER_MS);
   const ofInstances = processes.find(({ role }) => role === 'instance');
   const wanted = Math.max(ready.length, ofInstances?.wanted ?? instances.length);

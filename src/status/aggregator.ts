@@ -242,7 +242,7 @@ export class StatusAggregator {
     return this.#nextRead ?? (this.#runningRead === null ? begin() : (this.#nextRead = this.#runningRead.then(begin)));
   }
 
-  /** An instance of version 0.4.0 sends only texts. */
+  /** Its findings come in a message of their own, which a new viewer can have missed. */
   #findingsOf({ id, problems }: Pick<InstanceReport, 'id' | 'problems'>): readonly Finding[] {
     if (problems.length === 0) return [];
     return this.#findings.get(id) ?? problems.map((text) => ({ kind: 'setup', name: null, text }));
@@ -304,7 +304,14 @@ export class StatusAggregator {
       reporterId: reporter.id,
       version,
       commit,
-      ...problemsIn({ ...figures, findings, limits, ofSources, ofRedis, ofProcesses: this.#deps.roster.problems() }),
+      openProblems: problemsIn({
+        ...figures,
+        findings,
+        limits,
+        ofSources,
+        ofRedis,
+        ofProcesses: this.#deps.roster.problems(),
+      }),
       failover: latest(instances.map(({ failover }) => failover)),
       past,
       ...forecastOf(this.#storage, savedPerSecond),

@@ -1,15 +1,7 @@
 // The one list of what needs a person. The status page, the console and the notices all take their sentences from here.
 import { causeText, percentText, responseTimeText } from './attempt-texts.ts';
 import { bucketsNeeded, compactItems, indexedItemsIn } from './index-size.ts';
-import type {
-  Finding,
-  Problem,
-  ProblemKind,
-  ReleasedProblem,
-  Snapshot,
-  StorageReport,
-  SubscriptionCounts,
-} from './report.ts';
+import type { Finding, Problem, ProblemKind, Snapshot, StorageReport, SubscriptionCounts } from './report.ts';
 
 /** Instances send a message every second. After three missed ones, an instance no longer counts. */
 export const SILENT_AFTER_MS = 3_500;
@@ -61,8 +53,8 @@ const SOURCES_UNCHECKED = problem(
 const has = (some: readonly Problem[], name: string | null, ...kinds: ProblemKind[]): boolean =>
   some.some((one) => one.name === name && kinds.includes(one.kind));
 
-/** Both lists of a snapshot. The service and sources come first, because they can lose events. */
-export function problemsIn(figures: Figures): Pick<Snapshot, 'problems' | 'openProblems'> {
+/** The service and sources come first, because they can lose events. */
+export function problemsIn(figures: Figures): Problem[] {
   const { findings, subscriptions } = figures;
   const ofService = problemsOfService(figures);
   const ofSources = figures.ofSources ?? (has(ofService, null, 'redis-away') ? [] : [SOURCES_UNCHECKED]);
@@ -79,35 +71,8 @@ export function problemsIn(figures: Figures): Pick<Snapshot, 'problems' | 'openP
   const isKnown = ({ kind, name }: Problem): boolean =>
     kind === 'source-rejections' &&
     has(ofSources, name, 'source-rejected', 'source-partly-rejected', 'source-rejections');
-  return {
-    openProblems: [...found.filter((one) => !isKnown(one)), ...others],
-    problems: [
-      ...found.map((one) => released(one.name !== null && one.kind.startsWith('source-') ? 'source' : 'setup', one)),
-      ...others.flatMap((one) => {
-        const kind = RELEASED_KINDS[one.kind];
-        const isRepeat = one.kind === 'source-rejected' && has(found, one.name, 'source-rejections');
-        return kind === undefined || isRepeat ? [] : [released(kind, one)];
-      }),
-    ],
-  };
+  return [...found.filter((one) => !isKnown(one)), ...others];
 }
-
-/** The member `problems` has the kinds of version 0.4.0, and lacks what nobody should be woken for. */
-const RELEASED_KINDS: Partial<Record<ProblemKind, ReleasedProblem['kind']>> = {
-  'source-rejected': 'source',
-  'source-partly-rejected': 'source',
-  'source-overloaded': 'source',
-  'source-too-large': 'source',
-  'source-quiet': 'source',
-  'subscription-stopped': 'subscription',
-  'items-parked': 'parked',
-};
-
-const released = (kind: ReleasedProblem['kind'], { name, summary }: Problem): ReleasedProblem => ({
-  kind,
-  name: kind === 'setup' ? null : name,
-  text: summary,
-});
 
 /** Their sentences include the cure. */
 function problemOfFinding({ kind, name, text }: Finding, { storage }: Figures): Problem {

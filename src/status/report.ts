@@ -14,9 +14,9 @@ export const PAST_SECONDS = 120;
 
 const count = z.number().nonnegative();
 const name = z.string().max(256);
-const perOutcome = z.strictObject({ saved: count, duplicate: count, replayed: count, invalid: count, failed: count });
+const perOutcome = z.object({ saved: count, duplicate: count, replayed: count, invalid: count, failed: count });
 
-const failover = z.strictObject({
+const failover = z.object({
   from: name,
   to: name,
   /** When the new master was first seen, in milliseconds since 1970. */
@@ -25,7 +25,7 @@ const failover = z.strictObject({
   withoutMasterMs: count,
 });
 
-const sourceCounts = z.strictObject({
+const sourceCounts = z.object({
   name: z.string().max(64),
   saved: count,
   duplicate: count,
@@ -37,11 +37,12 @@ const sourceCounts = z.strictObject({
   expectEveryMs: count.optional(),
 });
 
-const instanceReport = z.strictObject({
+/** A later release may add fields, which are left out here. During an update, the instances before ours still reject any. */
+const instanceReport = z.object({
   /** A new id after each start. */
   id: name,
   name,
-  /** With `+` and the commit, if that is known. Not a member of its own, because earlier releases would reject it. */
+  /** With `+` and the commit, if that is known. */
   version: name,
   /** In milliseconds since 1970. */
   startedAt: count,
@@ -110,7 +111,7 @@ export const PROBLEM_KINDS = [
 ] as const;
 export type ProblemKind = (typeof PROBLEM_KINDS)[number];
 
-/** What the `problems` of a report are about. A message of its own, because version 0.4.0 rejects a report with more members. */
+/** What the `problems` of a report are about. It is sent just before that report. */
 const findingsReport = z.object({
   of: name,
   findings: z
@@ -124,7 +125,7 @@ const findingsReport = z.object({
     .max(MAX_FINDINGS),
 });
 
-/** See load-watch.ts. It is sent only while a part is busy, and earlier releases ignore it. */
+/** See load-watch.ts. It is sent only while a part is busy. */
 const busyReport = z.object({
   of: name,
   busy: z.array(z.enum(['instances', 'archiver', 'redis', 'push-workers'])),
@@ -135,7 +136,7 @@ export type BusyPart = z.infer<typeof busyReport>['busy'][number];
 export const MAX_CALLED = 200;
 export const wantedCount = z.int().min(0).max(10_000);
 
-/** See roster.ts. One instance of each machine sends it, and earlier releases ignore it. */
+/** See roster.ts. One instance of each machine sends it. */
 const rollCall = z.object({
   of: name,
   /** Empty unless the deployment has several machines. */
@@ -185,7 +186,7 @@ export type SetReport = {
 export type StorageReport = {
   /** Items that still have their content. */
   readonly items: number;
-  /** Those of them whose content is only in the archive. Instances of 0.3.0 do not report it. */
+  /** Those of them whose content is only in the archive. */
   readonly archived?: number;
   /** Whether an archiver has begun, even if no content has left Redis yet. */
   readonly hasArchive?: boolean;
@@ -202,7 +203,7 @@ export type StorageReport = {
   readonly forgetAfterMs?: number;
   /** Those of the expired items that are forgotten, if there are any. They need no memory. */
   readonly forgotten?: number;
-  /** Of the index. Releases up to 1.2.2 report neither this nor the next. */
+  /** Of the index. */
   readonly layout?: { readonly partitions: number; readonly buckets: number };
   /** Redis keys with an expiry. Nearly all are the records of an `Idempotency-Key`. */
   readonly expiringKeys?: number;
@@ -268,13 +269,6 @@ export type Problem = {
   readonly path: string;
 };
 
-/** A problem as version 0.4.0 reports it. */
-export type ReleasedProblem = {
-  readonly kind: 'setup' | 'source' | 'subscription' | 'parked';
-  readonly name: string | null;
-  readonly text: string;
-};
-
 /** A complete snapshot, as one instance sees it. */
 export type Snapshot = {
   /** In milliseconds since 1970. */
@@ -283,21 +277,19 @@ export type Snapshot = {
   /** Of the instance that reports. */
   readonly version: string;
   readonly commit: string | null;
-  readonly problems: readonly ReleasedProblem[];
-  /** Instances of 0.4.0 do not report it. */
-  readonly openProblems?: readonly Problem[];
+  readonly openProblems: readonly Problem[];
   /** The problems of sources are still missing. Whoever takes only one snapshot waits for a later one. */
   readonly isReadingSources?: true;
   readonly instances: readonly (Omit<InstanceReport, 'past'> & { readonly silentMs: number })[];
-  /** How many processes of each role run, and should run. Instances up to 1.2.2 do not report it. */
-  readonly processes?: readonly RoleReport[];
+  /** How many processes of each role run, and should run. */
+  readonly processes: readonly RoleReport[];
   /** Sums over all responding instances, ordered by name. */
   readonly sources: readonly SourceCounts[];
   readonly subscriptions: readonly SubscriptionCounts[];
-  /** Null without a holding place. Instances of 0.4.0 do not report it. */
-  readonly holding?: HoldingReport | null;
-  /** Null with a managed Redis, and until Redis has answered. Instances up to 0.5.0 do not report it. */
-  readonly backup?: BackupReport | null;
+  /** Null without a holding place. */
+  readonly holding: HoldingReport | null;
+  /** Null with a managed Redis, and until Redis has answered. */
+  readonly backup: BackupReport | null;
   /** One for each shard; none without Sentinels. */
   readonly sets: readonly SetReport[];
   /** The last failover that any instance observed. */
@@ -323,13 +315,13 @@ export type StatusChannel = {
 /** Enough for the largest number of sources. */
 const MAX_TEXT_LENGTH = 50_000;
 
-/** Parses a message; null if it is invalid or from another version. */
+/** Parses a message; null if it is invalid or of another kind. */
 export const readReport = (text: string): InstanceReport | null => parsed(instanceReport, text);
 export const readFindings = (text: string): z.infer<typeof findingsReport> | null => parsed(findingsReport, text);
 export const readBusy = (text: string): z.infer<typeof busyReport> | null => parsed(busyReport, text);
 export const readRollCall = (text: string): RollCall | null => parsed(rollCall, text);
 
-/** Who has sent a report. Each instance reads all of them, so this skips the figures, which every release sends last. */
+/** Who has sent a report. Each instance reads all of them, so this skips the figures, which come last. */
 export function readPresence(text: string): z.infer<typeof presence> | null {
   const end = text.indexOf(',"waiting":');
   return parsed(presence, end === -1 ? text : `${text.slice(0, end)}}`);

@@ -116,7 +116,7 @@ test('a key learns what it is and may do', async () => {
   await expect(new ItemsClient({ baseUrl: url }).access()).rejects.toMatchObject({
     status: expect.toBeOneOf([401, 429]),
   });
-  expect(await as('operator').status()).toMatchObject({ problems: expect.any(Array) });
+  expect(await as('operator').status()).toMatchObject({ openProblems: expect.any(Array) });
   for (const name of ['support', 'narrow', 'stranger'] as const)
     await expect(as(name).status()).rejects.toMatchObject({ code: 'forbidden' });
 });

@@ -92,15 +92,16 @@ export class ScriptedService implements AsyncDisposable {
     const { pathname, searchParams } = new URL(url, 'http://service');
     const id = /^\/v1\/items\/([\d-]+)$/.exec(pathname)?.[1];
     if (pathname === '/v1/items/feed') this.feed(request, response);
-    else if (pathname === '/v1/items/batch')
+    else if (/^\/v1\/items\/batch(\/import)?$/.test(pathname))
       await this.#lines(request, response, Number(searchParams.get('first') ?? 1), fault);
     else if (pathname === '/v1/items/lookup') await this.#lookup(request, response);
     else if (pathname.endsWith('/pull')) {
       const deliveries = [...this.stored.values()].map(({ item }) => ({ receipt: item.id, attempt: 1, item }));
-      this.#send(response, 200, { deliveries });
+      this.#send(response, 200, { deliveries, leaseSeconds: 60 });
     } else if (pathname === '/v1/stats') this.#send(response, 200, { saved: this.stored.size, duplicates: 0 });
     else if (method === 'POST' && pathname === '/v1/items') await this.#post(request, response);
-    else if (method === 'GET' && pathname === '/v1/items') this.#list(response, searchParams);
+    else if (method === 'GET' && ['/v1/items', '/v1/items/export'].includes(pathname))
+      this.#list(response, searchParams);
     else if (id !== undefined) this.#byId(method, id, response);
     else this.#send(response, 404, { code: 'not-found' });
   }

@@ -187,15 +187,10 @@ test('a further text begins a search of its own', async () => {
   expect(listedIn(await erase('eve@example.com', 'cus_eve'))).toEqual(ids.toSorted());
 });
 
-test.each([
-  ['of today', (body: object) => body],
-  // Its schema knows none of the new fields.
-  ['of release 1.2.2', (body: object) => ('or' in body || 'ids' in body ? { ...body, unknown: 1 } : body)],
-])('with a service %s, a kept event counts as remaining if only its second text is exact', async (name, change) => {
-  const [mail, customer] = [`fay${name.length}@example.com`, `cus_fay${name.length}`];
+test('a kept event counts as remaining if only its second text is exact', async () => {
+  const [mail, customer] = ['fay@example.com', 'cus_fay'];
   const id = await save({ mail: `mo${mail}`, customer });
   await save({ mail: `mo${mail}` });
-  using _ = changeSearches(change);
   // As a command that was killed leaves it.
   writeFileSync('receipt.json', '');
   expect((await erase(mail, customer, '--only', 'none', '--yes', '--receipt', 'receipt.json')).code).toBe(0);

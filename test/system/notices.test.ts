@@ -86,7 +86,7 @@ test('no list, search, count or subscription of a user has a notice or a heartbe
 });
 
 const kindsAt = async (reader: ItemsClient) =>
-  (await reader.sources()).flatMap(({ problems = [] }) => problems.map(({ kind, name }) => `${kind} ${name}`));
+  (await reader.sources()).flatMap(({ problems }) => problems.map(({ kind, name }) => `${kind} ${name}`));
 
 test('another instance knows of one rejected webhook and of a silent source, and only keys of operators see notices', async () => {
   expect([await post('shop', SECRET), await post('shop', 'another secret')]).toEqual([201, 401]);

@@ -136,8 +136,8 @@ test('33 items with the same error are one group, and only they are sent again',
     { parked: 0, failing: 3, error: 'the database is down' },
   ]);
   expect(groups[0]?.items.map(({ id }) => id).toSorted()).toEqual(ids.slice(0, 33).toSorted());
-  const problem = { kind: 'parked', name: 'orders', text: 'Subscription orders: 30 events are parked.' };
-  await expect.poll(async () => (await client.status()).problems).toContainEqual(problem);
+  const problem = { kind: 'items-parked', name: 'orders', summary: 'Subscription orders: 30 events are parked.' };
+  await expect.poll(async () => (await client.status()).openProblems).toContainEqual(expect.objectContaining(problem));
 
   expect(await orders.resendGroup(groups[0]?.id ?? '')).toBe(33);
   const again: string[] = [];

@@ -38,7 +38,7 @@ test('it keeps everything when it is killed, starts only as what it is, and grow
   const { url } = small;
   const output = await small.said('Ctrl-C');
   expect(output.match(/^  [\w-]+(?= +\d+)/gm)).toEqual(['  redis-1', '  service', '  nginx']);
-  await expect.poll(async () => (await fetch(`${url}/v1/status`)).json()).toMatchObject({ problems: [] });
+  await expect.poll(async () => (await fetch(`${url}/v1/status`)).json()).toMatchObject({ openProblems: [] });
   const traces = await leaveTraces(url);
   await postJson(`${url}/v1/sources/once`, '"pushed by the small deployment"');
   await expect.poll(() => receiver.received).toHaveLength(1);

@@ -30,7 +30,7 @@ export function ContentCard({ event, searched }: { readonly event: StoredEvent; 
   const text = useMemo(() => (event.json.startsWith('"') ? (JSON.parse(event.json) as string) : null), [event]);
   const { isBinary, sizeBytes } = event.summary;
   // As a text, each byte that is not ASCII counts twice.
-  const isSizeOfBody = isBinary === true || (text !== null && hasFiles(event, text));
+  const isSizeOfBody = isBinary || (text !== null && hasFiles(event, text));
   const actions = (
     <>
       {tab === 'content' && text === null && (

@@ -144,7 +144,7 @@ function Delivery({
           </div>
           <p class="muted">
             {isPending(status) && holdUp !== null && 'It waits for the subscription.'}
-            {isPending(status) && holdUp === null && whyPending({ state, dueAt }, gathersBursts(owner?.setup))}
+            {isPending(status) && holdUp === null && whyPending({ state, dueAt }, gathersBursts(owner?.setup ?? null))}
             {!isPending(status) && lookOf(status).meaning}
             {status === 'failing' && dueAt !== null && !isPaused && (
               <NextAttempt dueAt={dueAt} isLeased={state === 'leased'} />

@@ -67,7 +67,7 @@ export function Day({ subscriptions, sources, clients, children }: Props) {
 
 type Point = ServiceTraffic['points'][number];
 
-const failedIn = ({ posts }: Point): number => posts?.failed ?? 0;
+const failedIn = ({ posts }: Point): number => posts.failed;
 
 function TrafficPlot({ traffic, range }: { readonly traffic: ServiceTraffic; readonly range: TrafficRange }) {
   const { points, stepSeconds } = traffic;
@@ -118,7 +118,7 @@ function failuresIn(traffic: ServiceTraffic, states: Pick<Props, 'sources' | 'cl
     ));
   const totals = [
     ...traffic.sources.map(({ name, rejected }) => ({ name, count: rejected, label: 'Rejected' as const })),
-    ...(traffic.clients ?? []).flatMap(({ name, rejected, failed = 0 }) => [
+    ...traffic.clients.flatMap(({ name, rejected, failed }) => [
       { name, count: failed, label: 'Failed' as const },
       { name, count: rejected - failed, label: 'Invalid' as const },
     ]),

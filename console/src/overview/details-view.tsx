@@ -30,7 +30,7 @@ export function DetailsView({ topic, place }: { readonly topic: Topic; readonly 
   );
 }
 
-function InstanceDetails({ instances, processes = [], at }: Snapshot) {
+function InstanceDetails({ instances, processes, at }: Snapshot) {
   const rows = instances.map((instance) => {
     const figures = { ...instance.rates, waiting: instance.waiting };
     return [

@@ -51,7 +51,7 @@ export const RedisDownNotice = ({ snapshot }: Props) => (
 export const RedisDown = () => <RedisDownNotice snapshot={useStatus(SLOW_MS).value} />;
 
 export const outageIn = (snapshot: Props['snapshot']) =>
-  snapshot?.openProblems?.find(({ kind }) => kind === 'redis-away');
+  snapshot?.openProblems.find(({ kind }) => kind === 'redis-away');
 
 /** One banner for an outage of Redis and the webhooks that it holds up. A request can fail before the status has the problem. */
 export function OutageNotice({ snapshot, lacksRedis = false }: Props & { readonly lacksRedis?: boolean }) {

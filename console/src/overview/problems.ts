@@ -5,8 +5,7 @@ import type { Snapshot } from '../../../src/status/report.ts';
 /** Instances that are silent for longer are not in the sums. */
 export const SILENT_MS = 3_500;
 
-/** During an update, an older instance omits them. */
-export type WithProblems = { readonly problems?: readonly OpenProblem[] | undefined };
+export type WithProblems = { readonly problems: readonly OpenProblem[] };
 
 const isOfSubscription = ({ kind }: OpenProblem): boolean => /^(subscription|items)-/.test(kind);
 /** Only the instances know that a source loses events. */
@@ -43,7 +42,7 @@ export const toneOf = ({ kind }: OpenProblem): 'bad' | 'warn' => (WARNINGS.has(k
 
 /** An outage of Redis and held webhooks have a banner of their own. */
 const listedIn = (snapshot: Snapshot | null): readonly OpenProblem[] =>
-  snapshot?.openProblems?.filter(({ kind }) => kind !== 'webhooks-held' && kind !== 'redis-away') ?? [];
+  snapshot?.openProblems.filter(({ kind }) => kind !== 'webhooks-held' && kind !== 'redis-away') ?? [];
 
 export const problemsOfService = (snapshot: Snapshot | null): OpenProblem[] =>
   listedIn(snapshot).filter((one) => !isOfSubscription(one) && !isOfSource(one));
@@ -61,7 +60,7 @@ function rankOf(problem: OpenProblem): number {
 }
 
 export function problemsIn(states: readonly WithProblems[]): OpenProblem[] {
-  const all = states.flatMap(({ problems = [] }) => problems);
+  const all = states.flatMap(({ problems }) => problems);
   const stopped = new Set(all.filter(({ kind }) => kind === 'subscription-stopped').map(({ name }) => name));
   return all
     .filter(({ kind, name }) => !EFFECTS.has(kind) || !stopped.has(name))

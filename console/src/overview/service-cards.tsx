@@ -71,7 +71,7 @@ export function StorageFigures({ storage, fullInSeconds, steadyIndexBytes }: Sna
   );
 }
 
-export function BackupFigure({ backup, at, openProblems = [] }: Snapshot) {
+export function BackupFigure({ backup, at, openProblems }: Snapshot) {
   if (!backup) return null;
   const ago = (time: string): string => `${duration(Math.max(0, at - Date.parse(time)))} ago`;
   const drill = backup.drillAt === null ? 'no restore drill yet' : `restore drill ${ago(backup.drillAt)}`;
@@ -222,7 +222,7 @@ export const InstanceState = (instance: Instance) => (
 );
 
 /** How many processes of each role run. */
-export function ProcessFacts({ processes = [] }: Pick<Snapshot, 'processes'>) {
+export function ProcessFacts({ processes }: Pick<Snapshot, 'processes'>) {
   const facts = processes.map((one) => {
     const text = `${one.running} of ${one.wanted} running`;
     const count = one.running < one.wanted ? <Badge tone="bad">{text}</Badge> : text;
@@ -237,7 +237,7 @@ export function ProcessFacts({ processes = [] }: Pick<Snapshot, 'processes'>) {
   return facts.length === 0 ? null : <Facts facts={facts} />;
 }
 
-export function InstancesCard({ instances, processes = [], reporterId, at }: Snapshot) {
+export function InstancesCard({ instances, processes, reporterId, at }: Snapshot) {
   const details = pathTo('overview', 'instances');
   const rows = instances.map((instance) => {
     const { id, rates, waiting, silentMs } = instance;

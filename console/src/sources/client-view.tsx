@@ -17,8 +17,7 @@ const CURVES = [
   ['failed', 'Failed', 'plot-bad'],
 ] as const;
 
-/** During an update, an older instance omits `failed`. */
-const withInvalid = <Counts extends ClientState['lastHour']>(counts: Counts) => {
+const withInvalid = <Counts extends { readonly rejected: number; readonly failed?: number }>(counts: Counts) => {
   const { rejected, failed = 0 } = counts;
   return { ...counts, invalid: rejected - failed, failed };
 };

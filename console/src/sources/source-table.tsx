@@ -32,13 +32,10 @@ function figuresOf(source: SenderState, page: string) {
     <a key="last" class={lastEventAt === null ? 'zero' : 'count'} href={eventsPath({ source: name })}>
       {isQuiet(source) ? <Badge tone="warn">{last}</Badge> : last}
     </a>,
-    // During an update, an older instance omits it.
-    savedPerMinute && (
-      <a key="rate" class={savedPerMinute.now === 0 ? 'zero' : 'count'} href={page}>
-        {rate(savedPerMinute.now)}
-        {savedPerMinute.peak > savedPerMinute.now && <p class="muted small">peak {rate(savedPerMinute.peak)}</p>}
-      </a>
-    ),
+    <a key="rate" class={savedPerMinute.now === 0 ? 'zero' : 'count'} href={page}>
+      {rate(savedPerMinute.now)}
+      {savedPerMinute.peak > savedPerMinute.now && <p class="muted small">peak {rate(savedPerMinute.peak)}</p>}
+    </a>,
     count(lastHour.saved, lastHourPath(source)),
     count(lastHour.duplicate, page),
   ];
@@ -52,7 +49,7 @@ export function ClientTable({ clients }: { readonly clients: readonly ClientStat
         {clientTitle(client.name)}
       </a>
     );
-    const { rejected, failed = 0 } = client.lastHour;
+    const { rejected, failed } = client.lastHour;
     const errors = [rejected - failed, failed].map((value) => count(value, page, true));
     return [client.name, link, ...figuresOf(client, page), ...errors] as const;
   });

@@ -3,7 +3,9 @@ import type { ClientState, Rejection, SourceState } from '../../../client/index.
 import { capitalised, counted, exactDuration, number } from '../format.ts';
 
 /** What a webhook source and an API client have in common. */
-export type SenderState = Omit<ClientState, 'problems'> & Partial<SourceState>;
+export type SenderState = Omit<ClientState, 'problems' | 'lastHour'> &
+  Pick<SourceState, 'lastHour'> &
+  Partial<SourceState>;
 
 /** Those that are not spelt like their scheme with a capital. */
 const SENDERS: Readonly<Record<string, string>> = {
@@ -46,7 +48,7 @@ export function checkText({ sender, asksFor, checks }: SourceState): string {
   return sender ? `${senderName(sender)}, checked by ${proofs}` : `Checks a ${proofs}`;
 }
 
-/** The shorter of its own period and that of the service. Null during an update, because an older instance omits it. */
+/** The shorter of its own period and that of the service. Null for an API client. */
 export function retentionOf({ retention }: SenderState): { readonly period: string; readonly isOwn: boolean } | null {
   if (retention === undefined) return null;
   const [own, ofService] = [retention.forgetAfterSeconds ?? Infinity, retention.contentSeconds ?? Infinity];
@@ -62,9 +64,9 @@ export const isQuiet = ({ lastEventAt, expectEverySeconds }: SenderState): boole
   expectEverySeconds !== null &&
   Date.now() - Date.parse(lastEventAt) > expectEverySeconds * 1_000;
 
-/** Rejected in the last hour, and not known to be saved. During an update, an older instance omits the late ones. */
-export const unsavedOf = ({ lastHour, savedLateLastHour }: SenderState): number =>
-  Math.max(0, lastHour.rejected - (savedLateLastHour || 0));
+/** Rejected in the last hour, and not known to be saved. */
+export const unsavedOf = ({ lastHour, savedLateLastHour = 0 }: SenderState): number =>
+  Math.max(0, lastHour.rejected - savedLateLastHour);
 
 export const validText = (valid: number, count: number): string =>
   `${number(valid)} of ${counted(count, 'rejected webhook')} ${valid === 1 ? 'is' : 'are'} valid now`;

@@ -245,7 +245,7 @@ function Retention(source: SenderState) {
   return <Figure label="Events kept" value={kept.period} note={kept.isOwn ? next : ofService} />;
 }
 
-const LossNotices = ({ problems = [] }: SourceState) =>
+const LossNotices = ({ problems }: SourceState) =>
   problems.filter(isLossOfSource).map((problem) => (
     <Notice key={problem.text} tone={toneOf(problem)}>
       {problem.text}

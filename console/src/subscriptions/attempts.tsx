@@ -32,8 +32,8 @@ export function Attempts({ state, query, children }: Props) {
   const hasTimes = typeof lastWeek?.medianMs === 'number';
   const slowdown = slowdownOf(state);
   const times = [
-    { label: 'Median', colour: 'plot-main', values: points.map(({ medianMs = null }) => medianMs) },
-    { label: 'p95', colour: 'plot-warn', values: points.map(({ p95Ms = null }) => p95Ms) },
+    { label: 'Median', colour: 'plot-main', values: points.map(({ medianMs }) => medianMs) },
+    { label: 'p95', colour: 'plot-warn', values: points.map(({ p95Ms }) => p95Ms) },
   ];
   const timeout = setup?.push ? { label: 'Timeout', value: 1_000 * setup.push.timeoutSeconds } : undefined;
   return (

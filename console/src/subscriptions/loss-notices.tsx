@@ -6,7 +6,7 @@ import { Action, good, type Message } from '../ui/actions.tsx';
 import { Help } from '../ui/help.tsx';
 import { Notice } from '../ui/parts.tsx';
 
-export function LossNotices({ name, problems = [] }: SubscriptionState) {
+export function LossNotices({ name, problems }: SubscriptionState) {
   const { client, access } = useSession();
   async function dismiss(): Promise<Message> {
     await client.subscription(name).dismissMissed();

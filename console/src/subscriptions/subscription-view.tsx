@@ -128,10 +128,10 @@ const withHelp = (problem: OpenProblem) => (
 
 /** `cause` is an error in its configuration. The push workers report the same one as its problem. */
 function Notices({ cause, ...state }: SubscriptionState & { readonly cause: string | undefined }) {
-  const { problem, warnings = [], pausedAt, pausedBy, pausedUntil, outdated } = state;
-  const slow = state.problems?.find(({ kind }) => kind === 'subscription-slow');
-  const troubles = state.problems?.filter(isTroubleOfHandler) ?? [];
-  const backlog = state.problems?.find(({ kind }) => kind === 'items-failing' || kind === 'subscription-behind');
+  const { problem, warnings, pausedAt, pausedBy, pausedUntil, outdated } = state;
+  const slow = state.problems.find(({ kind }) => kind === 'subscription-slow');
+  const troubles = state.problems.filter(isTroubleOfHandler);
+  const backlog = state.problems.find(({ kind }) => kind === 'items-failing' || kind === 'subscription-behind');
   return (
     <>
       {pausedAt && (

@@ -75,10 +75,7 @@ const pageMembers = {
 export const eventPage = z.strictObject({
   events: z.array(event),
   newerCursor: described(z.string().nullable(), 'For `after`. Null if the request had a `cursor`.'),
-  filteredBy: described(
-    z.array(z.string()),
-    'The names of the filters that were applied. An instance before 1.1.0 omits it, and ignores `status` and `type`.',
-  ),
+  filteredBy: described(z.array(z.string()), 'The names of the filters that were applied.'),
   ...pageMembers,
 });
 

@@ -10,9 +10,7 @@ const may = z.boolean();
 export const access = z
   .strictObject({
     needsKey: z.boolean().meta({ description: 'False if the service has no API keys.' }),
-    publicUrl: text('The setting PUBLIC_URL: where senders reach the service. Releases up to 0.5.0 lack it.')
-      .nullable()
-      .optional(),
+    publicUrl: text('The setting PUBLIC_URL: where senders reach the service.').nullable(),
     client: z.string().nullable(),
     keyId: z.string().nullable(),
     space: z.string().nullable(),
@@ -24,25 +22,15 @@ export const access = z
 
 export const status = z
   .looseObject({
-    version: text('Of the instance that answered. Releases up to 0.5.0 lack it.').optional(),
-    commit: text('The first seven digits of its commit. Null if it was built without git.').nullable().optional(),
-    problems: z
-      .array(
-        z.strictObject({
-          kind: z.enum(['setup', 'source', 'subscription', 'parked']),
-          name: text('Of the source or subscription.').nullable(),
-          text: z.string(),
-        }),
-      )
-      .meta({ description: 'Some of `openProblems`, with the kinds of version 0.4.0.' }),
-    openProblems: openProblems.optional(),
+    version: text('Of the instance that answered.'),
+    commit: text('The first seven digits of its commit. Null if it was built without git.').nullable(),
+    openProblems,
     holding: z
       .strictObject({
         webhooks: z.int().nonnegative(),
         since: time.nullable().meta({ description: 'When the oldest one came.' }),
       })
       .nullable()
-      .optional()
       .meta({ description: 'The webhooks that wait on disk for Redis. Null without `HOLD_URL`.' }),
     backup: z
       .object({
@@ -56,8 +44,7 @@ export const status = z
           .meta({ description: 'When a drill last proved a backup. Null if none has.' }),
       })
       .nullable()
-      .optional()
-      .meta({ description: 'Null with a managed Redis, and until Redis has answered. Releases up to 0.5.0 lack it.' }),
+      .meta({ description: 'Null with a managed Redis, and until Redis has answered.' }),
   })
   .meta({ id: 'Status' });
 

@@ -88,8 +88,7 @@ export const source = z
         contentSeconds: count('How long the service keeps the contents of all items. Null: forever.').nullable(),
         nextErasureAt: time.nullable().meta({ description: 'When `forgetAfter` next erases events.' }),
       })
-      .optional()
-      .meta({ description: 'How long its events are kept. Releases up to 0.5.0 omit it.' }),
+      .meta({ description: 'How long its events are kept.' }),
     lastHour: z.strictObject(webhooks),
     savedLateLastHour: count(
       'Rejected webhooks that were confirmed after their 503. They also count as saved or duplicate.',
@@ -112,8 +111,8 @@ const posts = {
   duplicate: count('Duplicates and replays.'),
   rejected: count('Items that got an error. A request that is rejected as a whole counts as one.'),
   failed: count(
-    'Those of the rejected items whose response asks for a retry, such as 503 or 429. The others are invalid. Releases up to 1.2.2 omit it.',
-  ).optional(),
+    'Those of the rejected items whose response asks for a retry, such as 503 or 429. The others are invalid.',
+  ),
 };
 export const clientList = z.strictObject({
   clients: z.array(
@@ -140,15 +139,14 @@ const postsOfStep = z
     medianMs: responseTimes.medianMs.meta({ description: 'The median response time. Null without a post.' }),
     p95Ms: responseTimes.p95Ms.meta({ description: '95 % of the posts took no longer. Null without a post.' }),
   })
-  .optional()
   .meta({
     description:
-      'The posts of API clients. The times are those of the single posts and JSON batches of the whole space, measured in the instances and rounded by up to 8 %. Of the responses with 4xx, only 409 is timed. Releases up to 1.2.2 omit it.',
+      'The posts of API clients. The times are those of the single posts and JSON batches of the whole space, measured in the instances and rounded by up to 8 %. Of the responses with 4xx, only 409 is timed.',
   });
 
 export const totals = trafficOf({ ...webhooks, ...attempts, posts: postsOfStep }).extend({
   sources: z.array(z.strictObject({ name: z.string(), ...webhooks })),
-  clients: z.array(z.strictObject({ name: z.string(), ...posts })).optional(),
+  clients: z.array(z.strictObject({ name: z.string(), ...posts })),
   subscriptions: z.array(z.strictObject({ name, ...attemptFigures.shape })),
 });
 

@@ -45,7 +45,7 @@ export const request = z
       .meta({ description: 'The credentials that were not stored, like `header:authorization` and `query:token`.' }),
     isReconstructed: z.boolean().meta({
       description:
-        'The request was not kept, so it is made from the content: for items of clients, imported ones, and those of earlier releases.',
+        'The request was not kept, so it is made from the content: for items of clients, imported ones, and old webhooks.',
     }),
     isVerified: z.boolean().meta({ description: 'It came with a valid signature, password or token of its source.' }),
   })

@@ -97,7 +97,9 @@ export const exportedItem = z
         description:
           'The exact text of a JSON content, with its line breaks. Missing if `content` or the body of the request is that text.',
       }),
-      request: request.nullable().meta({ description: 'Null for items of API clients, and of releases before 0.4.0.' }),
+      request: request
+        .nullable()
+        .meta({ description: 'Null for items of API clients, and for old webhooks whose request was not kept.' }),
     },
     'must be an item of a complete export',
   )

@@ -211,11 +211,7 @@ test('--source saves into that source, where an event with other details is a du
   const path = fileOf('{"id":1,"attempt":1}\n{"id":1,"attempt":2}\n');
   const { code, stderr } = await run('import', path, '--source', 'shop', '--dedup-key', '/id');
   expect([code, stderr]).toEqual([0, saying('saved 1  duplicates 1  failed 0\nThe source had missed 1.')]);
-  // This service is like an earlier release, which has only the second route.
-  expect(service.requests.slice(0, 2).map(({ line }) => line)).toEqual([
-    'POST /v1/items/batch/import?first=1&source=shop',
-    'POST /v1/items/batch?first=1&source=shop',
-  ]);
+  expect(service.requests[0]?.line).toBe('POST /v1/items/batch/import?first=1&source=shop');
 });
 
 test('only an import that has added events to a source says that it had missed some', async () => {

@@ -244,15 +244,13 @@ describe('history', () => {
     expect((await itemsOf(to)).map(({ details }) => details.noDelivery)).toEqual([true, true, true]);
   });
 
-  test('an earlier release, which would deliver it, gets none of it', async () => {
-    const earlier = await ScriptedService.start();
-    const tooOld = { code: 1, stderr: saying('needs a service after 1.0.0') };
-    expect(await itemsInProcess(earlier.url, 'import', payments(), '--no-delivery')).toMatchObject(tooOld);
-    expect(await itemsInProcess(earlier.url, 'export', '--all')).toMatchObject(tooOld);
-    expect((await itemsInProcess(earlier.url, 'import', payments(), ...DRY)).stderr).toMatch(
+  test('a dry run says so if the service does not tell who would get it', async () => {
+    await using service = await ScriptedService.start();
+    service.faults.push({ status: 404 });
+    expect((await itemsInProcess(service.url, 'import', payments(), ...DRY)).stderr).toMatch(
       /did not say.*\nNothing was sent/,
     );
-    expect(earlier.stored.size).toBe(0);
+    expect(service.stored.size).toBe(0);
   });
 });
 

@@ -227,27 +227,6 @@ test.each([
   expect([interruptions, (await shop.state()).done]).toEqual([1, 2]);
 });
 
-const isNewer = (body: Body): boolean => JSON.stringify(body).includes('afterSeconds');
-
-test('an instance of an earlier release gets a plain release', async () => {
-  intercept = (body) => (isNewer(body) ? Response.json({ code: 'invalid-request' }, { status: 422 }) : undefined);
-  await handleOne((delivery) => delivery.release({ afterSeconds: 60 }));
-  expect(await shop.state()).toMatchObject({ leased: 0, lastFailure: null });
-  expect(sent.filter(isNewer)).toHaveLength(1);
-});
-
-const hasDuration = (body: Body): boolean => JSON.stringify(body).includes('durationMs');
-
-test.each([
-  ['done', () => {}, { done: 1 }],
-  ['parked', (delivery: Delivery) => delivery.park('no money'), { parked: 1 }],
-])('an instance of an earlier release gets no duration, and the item is %s', async (_state, handler, expected) => {
-  intercept = (body) => (hasDuration(body) ? Response.json({ code: 'invalid-request' }, { status: 422 }) : undefined);
-  await handleOne(handler);
-  expect(await shop.state()).toMatchObject(expected);
-  expect(sent.filter(hasDuration)).not.toEqual([]);
-});
-
 test('options that would do nothing are errors', async () => {
   for (const options of [{ concurrency: 0 }, { batch: Number.NaN }, { timeLimitSeconds: 0 }])
     await expect(shop.work(() => {}, options)).rejects.toThrow(RangeError);

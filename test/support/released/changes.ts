@@ -17,6 +17,14 @@ const CHANGES: Readonly<Record<string, readonly string[]>> = {
   ],
   '`FORMER_METRICS`': ['FORMER_METRICS is unknown', 'FORMER_METRICS='],
   'The service `grafana` is gone': ['GRAFANA_PORT=3030', 'profiles grafana', 'services grafana'],
+  '`postBody`': ['post', 'postBody'],
+  '`openProblems`': [
+    '',
+    '[].kind',
+    '[].name',
+    '[].text',
+    ...['setup', 'source', 'subscription', 'parked'].map((kind) => `[].kind="${kind}"`),
+  ].map((field) => `GET /v1/status 200.problems${field}`),
   '`?source=`': ['batch with an unknown source/status: 200 → 422'],
   '`contentOmitted`': ['GET /v1/items/feed header prefer'],
 };

@@ -236,7 +236,7 @@ describe('search', () => {
     expect((await run('search 4711', page({ match: 'whole', expiredUntil: AT }))).stderr).toMatch(
       new RegExp(`add --anywhere\\.\nContents up to ${AT} have expired`),
     );
-    const widened = [page({ match: 'whole', nextCursor: 'c1' }), page({ match: 'anywhere' })];
+    const widened = [page({ match: 'whole', nextMatch: 'anywhere', nextCursor: 'c1' }), page({ match: 'anywhere' })];
     expect((await run('search 4711', ...widened)).stderr).toMatch(/Looking inside longer ones\.\nNo event found\.\n$/);
   });
 
@@ -264,6 +264,8 @@ const stateOf = (name: string, more = {}) => ({
   problem: null,
   oldestUnfinishedAt: null,
   lastFailure: null,
+  estimates: [],
+  warnings: [],
   ...more,
 });
 

@@ -99,23 +99,6 @@ test('a report is repeated until the service has it', async () => {
   expect(sent.slice(1)).toMatchObject([report, report]);
 });
 
-test('an instance of an earlier release gets a pull with plain receipts', async () => {
-  const { leases, sent, take } = leasesWith([pulled('a'), problem(422)]);
-  const delivery = await take();
-  delivery.measured = { durationMs: 12 };
-  leases.finish(delivery);
-  await take();
-  expect(sent.slice(1)).toMatchObject([{ done: [{ receipt: 'a', durationMs: 12 }] }, { action: 'pull', done: ['a'] }]);
-});
-
-test('with an instance of an earlier release, the lease is known by its end, and a retry by its number', async () => {
-  const leasedUntil = new Date(Date.now() + 6_000).toISOString();
-  const { sent, take } = leasesWith([{ deliveries: [{ receipt: 'a', attempt: 2, leasedUntil, item: {} }] }]);
-  expect((await take()).redelivered).toBe(true);
-  await vi.advanceTimersByTimeAsync(4_000);
-  expect(sent).toMatchObject([{ action: 'pull' }, { extend: [{}] }, { extend: [{}] }]);
-});
-
 test('a pull waits at the service, so that an idle worker does not ask all the time', async () => {
   const { sent, take } = leasesWith([]);
   await take();
@@ -162,12 +145,6 @@ test.each<[string, object, Report, object]>([
     { kind: 'release', postponedBy: 'status 429' },
     { release: [{ receipt: 'a', durationMs: 250, error: 'status 429' }] },
   ],
-  [
-    'an instance that names no lease gets no time',
-    { deliveries: [{ receipt: 'a', attempt: 1, leasedUntil: '2999-01-01T00:00:00Z', item: {} }] },
-    { kind: 'done' },
-    { done: ['a'] },
-  ],
 ])('in a report, %s', async (_name, answer, report, expected) => {
   const { leases, sent, take } = leasesWith([answer]);
   const delivery = await take();
@@ -195,22 +172,9 @@ test('a lease that is nearly due is extended at once when a shorter one arrives'
   expect(sent.at(-1)).toEqual({ action: 'settle', extend: [{ receipt: 'a' }] });
 });
 
-test('a clock that is ahead of an earlier release does not cause a flood of extensions', async () => {
-  const leasedUntil = new Date(Date.now() - 60_000).toISOString();
-  const { sent, take } = leasesWith([{ deliveries: [{ receipt: 'a', attempt: 1, leasedUntil, item: {} }] }]);
-  expect((await take()).redelivered).toBe(false);
-  await vi.advanceTimersByTimeAsync(1_000);
-  expect(sent.slice(1)).toHaveLength(3);
-});
-
-test('an earlier release knows no pause, so the worker waits a second before it gives the item back', async () => {
-  const { leases, sent, take } = leasesWith([pulled('a'), problem(422)]);
-  leases.finish(await take(), { kind: 'release', details: { afterSeconds: 60 } });
-  const reported = leases.report();
-  await vi.advanceTimersByTimeAsync(999);
-  expect(sent.slice(1)).toMatchObject([{ release: [{ receipt: 'a', afterSeconds: 60 }] }]);
-  await Promise.all([reported, vi.advanceTimersByTimeAsync(1)]);
-  expect(sent.slice(2)).toMatchObject([{ release: ['a'] }]);
+test('a service that does not name the length of a lease ends the work with an error', async () => {
+  const { take } = leasesWith([{ deliveries: [{ receipt: 'a', attempt: 1, item: {} }] }]);
+  await expect(take()).rejects.toThrow('update the service');
 });
 
 test.each(['take', 'report'] as const)('after an outage, %s sends the same details again', async (action) => {

@@ -18,6 +18,9 @@ const SHOP: SourceState = {
   savedPerMinute: { now: 0, peak: 0 },
   lastRejection: null,
   kept: kept(0, 0),
+  retention: { forgetAfterSeconds: null, contentSeconds: null, nextErasureAt: null },
+  differingLastDay: 0,
+  problems: [],
 };
 
 test.each<[Partial<SourceState>, string]>([

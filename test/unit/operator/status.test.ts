@@ -11,6 +11,7 @@ const drilled = (days: number | null) => ({ backup: { at: ago(0), drillAt: days 
 const HEALTHY = {
   ...drilled(1),
   at: NOW_MS,
+  processes: [],
   instances: [{ state: 'ready', silentMs: 0 }],
   sets: [{ nodes: [] }],
   storage: { items: 1, usedBytes: 1, hasArchive: true },

@@ -118,10 +118,13 @@ const problemsOfSources = async () => [sourceRejected('shop', 'signature-wrong')
 test('the problems are those of all instances, sources and subscriptions', async () => {
   const crm = { name: 'crm', behindSeconds: 0, problem: null, unread: 0, leased: 0, waiting: 0, parked: 1, missed: 0 };
   open('b', () => ({ findings: findingsOf(['Redis evicts keys.']) }));
-  const { problems, subscriptions } = await view(
+  const { openProblems, subscriptions } = await view(
     open('a', undefined, { subscriptions: () => [crm], problemsOfSources }),
   )(2);
-  expect([problems.map(({ kind }) => kind), subscriptions]).toEqual([['setup', 'source', 'parked'], [crm]]);
+  expect([openProblems.map(({ kind }) => kind), subscriptions]).toEqual([
+    ['setup', 'source-rejected', 'items-parked'],
+    [crm],
+  ]);
 });
 
 test.each([
@@ -253,6 +256,17 @@ test('keeps at most 500 instances, and makes room when they have been silent for
   expect(namesIn(await after(1))).toEqual(['a', 'new']);
 });
 
+test('accepts a report with further fields at any level, and does not show them', async () => {
+  const after = view(open('a'));
+  const further = { further: 1 };
+  const failover = { from: 'a:1', to: 'b:1', at: 1, withoutMasterMs: 1, ...further };
+  const nested = { rates: { ...NO_SAVES, ...further }, sources: [{ ...SHOP, ...further }], failover };
+  channel.publish(reportOf('newer', { ...nested, ...further }));
+  const snapshot = await after(1);
+  expect(namesIn(snapshot)).toEqual(['a', 'newer']);
+  expect(JSON.stringify(snapshot)).not.toContain('further');
+});
+
 test('shortens its problems, so that the others accept its report', async () => {
   open('a', () => ({ findings: findingsOf(Array.from({ length: 20 }, () => 'x'.repeat(1_000))) }));
   await vi.advanceTimersByTimeAsync(0);
@@ -275,20 +289,20 @@ test('the others accept the report of a busy instance with the most sources and 
   expect(readReport(published.at(-1) ?? '')).toMatchObject({ sources, problems });
 });
 
-test('it shows held webhooks, but keeps them out of its message, which 0.4.0 would reject', async () => {
+test('it shows held webhooks, but keeps them out of its message', async () => {
   expect((await view(open('a'))(1)).holding).toBeNull();
   const after = view(open('b', undefined, { holding: () => ({ webhooks: 3, sinceMs: 1_000 }) }));
   expect((await after(1)).holding).toEqual({ webhooks: 3, since: '1970-01-01T00:00:01.000Z' });
-  expect(published.filter((text) => readReport(text) === null)).toEqual([]);
+  expect(published.join()).not.toContain('holding');
 });
 
-test('the problems of another instance keep their kind and name, and those of version 0.4.0 count as setup', async () => {
+test('the problems of another instance keep their kind and name, and count as setup if their findings were missed', async () => {
   const finding = { kind: 'source-loses-events', name: 'shop', text: 'It loses events.' } as const;
   open('b', () => ({ findings: [finding] }));
   const aggregator = open('a');
   await vi.advanceTimersByTimeAsync(0);
   const current = aggregator.current();
-  channel.publish(reportOf('old', { problems: ['Redis evicts keys.'] }));
+  channel.publish(reportOf('c', { problems: ['Redis evicts keys.'] }));
   await vi.advanceTimersByTimeAsync(2_000);
   expect((await current)?.openProblems).toMatchObject([
     finding,
@@ -347,11 +361,10 @@ test.each([
 test.each([
   ['1.2.3+0a1b2c3', '0a1b2c3'],
   ['1.2.3', null],
-])('it names the version and commit of %s, in a message that earlier releases accept', async (version, commit) => {
+])('it names the version and commit of %s', async (version, commit) => {
   const next = open('a', () => ({ version }))
     .watch()
     ?.next();
   await vi.advanceTimersByTimeAsync(1_000);
   expect(await next).toMatchObject({ version: '1.2.3', commit, instances: [{ version }] });
-  expect(published.join()).not.toContain('commit');
 });

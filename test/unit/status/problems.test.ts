@@ -6,40 +6,47 @@ import { problemsOfSource, type SourceFacts, sourceRejected } from '../../../src
 
 const NOW_MS = 1_800_000_000_000;
 const HOUR_MS = 3_600_000;
-const NOTHING = { at: NOW_MS, instances: [], subscriptions: [], sets: [], storage: null, findings: [], ofSources: [] };
-const listsOf = (figures: object) => problemsIn({ ...NOTHING, ...figures });
-const keysOf = (problems: readonly Problem[] = []) => problems.map(({ kind, name }) => `${kind} ${name}`);
+const NOTHING = {
+  at: NOW_MS,
+  holding: null,
+  backup: null,
+  instances: [],
+  subscriptions: [],
+  sets: [],
+  storage: null,
+  findings: [],
+  ofSources: [],
+};
+const listOf = (figures: object) => problemsIn({ ...NOTHING, ...figures });
+const keysOf = (problems: readonly Problem[]) => problems.map(({ kind, name }) => `${kind} ${name}`);
 const IDLE = { name: 'crm', problem: null, behindSeconds: 0, waiting: 0, parked: 0, missed: 0 };
 
-test('a problem that several instances report is listed once, and also with its kind of version 0.4.0', () => {
+test('a problem that several instances report is listed once', () => {
   const findings = [
     { kind: 'setup', name: 'eviction', text: 'Redis evicts keys.' },
     { kind: 'source-loses-events', name: 'shop', text: 'Source shop: it loses events.' },
   ];
-  const { openProblems, problems } = listsOf({ findings: [...findings, ...findings] });
+  const openProblems = listOf({ findings: [...findings, ...findings] });
   expect(openProblems).toMatchObject([findings[0], { ...findings[1], path: '/console/sources/shop' }]);
-  expect(problems).toEqual([
-    { kind: 'setup', name: null, text: 'Redis evicts keys.' },
-    { kind: 'source', name: 'shop', text: 'Source shop: it loses events.' },
-  ]);
 });
 
-test('a source that an instance and Redis know to reject is in each list once', () => {
+test('a source that an instance and Redis know to reject is listed once', () => {
   const findings = [{ kind: 'source-rejections', name: 'shop', text: 'Source shop: five in a row.' }];
-  const { openProblems, problems } = listsOf({ findings, ofSources: [sourceRejected('shop', 'signature-wrong')] });
-  expect([keysOf(openProblems), problems.length]).toEqual([['source-rejected shop'], 1]);
+  const openProblems = listOf({ findings, ofSources: [sourceRejected('shop', 'signature-wrong')] });
+  expect(keysOf(openProblems)).toEqual(['source-rejected shop']);
 });
 
-test('a subscription has the texts of version 0.4.0 for its problem and its parked items', () => {
+test('a subscription has a problem each for being stopped, and for parked and missed items', () => {
   const subscriptions = [
     { ...IDLE, name: 'good' },
     { ...IDLE, problem: 'The receiver is down.', parked: 1 },
     { ...IDLE, name: 'erp', parked: 1_200, missed: 1 },
   ];
-  expect(listsOf({ subscriptions }).problems).toEqual([
-    { kind: 'subscription', name: 'crm', text: 'Subscription crm: The receiver is down.' },
-    { kind: 'parked', name: 'crm', text: 'Subscription crm: 1 event is parked.' },
-    { kind: 'parked', name: 'erp', text: 'Subscription erp: 1,200 events are parked.' },
+  expect(listOf({ subscriptions }).map(({ kind, summary }) => [kind, summary])).toEqual([
+    ['subscription-stopped', 'Subscription crm: The receiver is down.'],
+    ['items-parked', 'Subscription crm: 1 event is parked.'],
+    ['items-parked', 'Subscription erp: 1,200 events are parked.'],
+    ['items-missed', 'Subscription erp: it has missed up to 1 event.'],
   ]);
 });
 
@@ -61,7 +68,7 @@ test.each([
   [{ storage: { usedBytes: 81, limitBytes: null } }, []],
   [{ ofRedis: [redisAway()], holding: { webhooks: 2 } }, ['redis-away null', 'webhooks-held null']],
 ])('the service with %j has the problems %j', (figures, keys) => {
-  expect(keysOf(listsOf(figures).openProblems)).toEqual(keys);
+  expect(keysOf(listOf(figures))).toEqual(keys);
 });
 
 test.each([
@@ -70,9 +77,7 @@ test.each([
 ])('with %j, each warning about memory says "%s"', (more, text) => {
   const storage = { usedBytes: 95, limitBytes: 100, ...more };
   for (const findings of [[], [{ kind: 'memory', name: null, text: 'Redis is nearly full' }]])
-    expect(listsOf({ storage, findings }).openProblems?.map((one) => one.text)).toEqual([
-      expect.stringContaining(text),
-    ]);
+    expect(listOf({ storage, findings }).map((one) => one.text)).toEqual([expect.stringContaining(text)]);
 });
 
 test.each([
@@ -88,9 +93,7 @@ test.each([
 ])('the advice for the index %s', (_name, more, texts) => {
   const layout = { partitions: 12, buckets: 4_096 };
   const storage = { items: 11e6, expired: 0, usedBytes: 1, limitBytes: 2 ** 31, hasArchive: true, layout, ...more };
-  expect(listsOf({ storage }).openProblems?.map((one) => one.text)).toEqual(
-    texts.map((text) => expect.stringContaining(text)),
-  );
+  expect(listOf({ storage }).map((one) => one.text)).toEqual(texts.map((text) => expect.stringContaining(text)));
 });
 
 describe('a source', () => {
@@ -191,12 +194,12 @@ describe('a source', () => {
   ])('that is overdue after %i s says so', (seconds, time) => {
     const ofSources = of({ lastEventMs: NOW_MS - seconds * 1_000, expected: { sinceMs: 0, everyMs: 60_000 } });
     const text = `Source shop: no webhook has come for ${time}.`;
-    expect(listsOf({ ofSources }).problems).toEqual([{ kind: 'source', name: 'shop', text }]);
+    expect(listOf({ ofSources })).toMatchObject([{ kind: 'source-quiet', name: 'shop', summary: text }]);
   });
 });
 
 const problemsAfter = (hours: number | null) =>
-  listsOf({ backup: { at: hours && new Date(NOW_MS - hours * HOUR_MS).toISOString(), drillAt: null } }).openProblems;
+  listOf({ backup: { at: hours && new Date(NOW_MS - hours * HOUR_MS).toISOString(), drillAt: null } });
 
 test('backups are a problem after two days without one, but not if there never was one', () => {
   expect([problemsAfter(null), problemsAfter(47)]).toEqual([[], []]);

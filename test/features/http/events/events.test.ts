@@ -134,7 +134,7 @@ test('a rare status is found among many parked events, also if only their reason
   expect(await listed('status=422&limit=200')).toEqual(ids.filter((_, n) => n % 99 !== 0).toReversed());
 });
 
-test('the client refuses a page of an older instance, which has ignored a filter', async () => {
+test('the client refuses a page for which the service has ignored a filter', async () => {
   const client = new ItemsClient({ baseUrl: 'http://localhost', fetch: async () => Response.json({ events: [] }) });
   await expect(client.events({ status: '5xx' })).rejects.toThrow('cannot filter by status');
   expect(await client.events({ state: 'parked' })).toEqual({ events: [] });
