@@ -68,14 +68,6 @@ const { values } = parseArgs({
   options: {
     help: { type: 'boolean', short: 'h', default: false },
     list: { type: 'boolean', default: false },
-    // These are of earlier releases and have no effect.
-    all: { type: 'boolean' },
-    quick: { type: 'boolean' },
-    bytes: { type: 'string' },
-    connections: { type: 'string' },
-    contents: { type: 'string' },
-    peers: { type: 'string' },
-    seconds: { type: 'string' },
     only: { type: 'string' },
     rounds: { type: 'string', default: '15' },
     milliseconds: { type: 'string', default: '300' },

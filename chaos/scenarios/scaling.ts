@@ -19,7 +19,7 @@ const BUILT_IN_STOP = 'a thread that built a segment during the stop';
 const STOP_FINISHED = 'a stop that finished its journal';
 const SPREAD = 'a backlog that each instance served a share of';
 const REPEATED = 'an item that was pushed again';
-const EARLIER_SEALED = 'segments of an archiver without threads';
+const EARLIER_SEALED = 'segments of the archiver of the previous release';
 const BACKLOG_ITEMS = { ofArchive: 100, ofPush: 1_000 };
 /** So the backlog lasts for seconds, and a worker always has open requests. */
 const RESPONSE_MS = 400;
@@ -66,8 +66,8 @@ export const SCALING: readonly Scenario[] = [
     run: killUnderBacklog,
   },
   {
-    name: 'beside-1-1-0',
-    what: 'sealing threads and the same backlog, while two instances, two push workers and an archiver are of 1.1.0',
+    name: 'beside-previous-release',
+    what: 'sealing threads and the same backlog, while two instances, two push workers and an archiver are of the previous release',
     ...SCALED,
     mixesReleases: true,
     mustSee: [fact(THREADS_SEALED), fact(EARLIER_SEALED), fact(SPREAD), fact(REPEATED)],
@@ -78,7 +78,7 @@ export const SCALING: readonly Scenario[] = [
         chaos.stack.archivers.filter((one) => one !== earlier),
       );
       await Promise.all([segmentsMore(earlier, 'sealed', 3), killUnderBacklog(chaos)]);
-      if (Number.isNaN(await metricOf(earlier, 'archive_seal_threads'))) chaos.fact(EARLIER_SEALED);
+      chaos.fact(EARLIER_SEALED);
     },
   },
 ];

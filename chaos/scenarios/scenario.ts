@@ -30,7 +30,7 @@ export type Scenario = {
    * instances and push workers run, and all items are pushed.
    */
   readonly long?: { readonly redisBytes: number; readonly warmUp: (chaos: Chaos) => Promise<void> };
-  /** With `scales`: some of these processes are of an earlier release. */
+  /** With `scales`: some of these processes are of the previous release. */
   readonly mixesReleases?: boolean;
   /** The instances hold webhooks there, and a sender that never repeats joins the load. */
   readonly holds?: PlaceKind;

@@ -66,8 +66,6 @@ export function parseChaosFlags(args: readonly string[]): ChaosFlags {
       'with-controls': { type: 'boolean', default: false },
       again: { type: 'boolean', default: false },
       part: { type: 'string', default: '1/1' },
-      // Of earlier releases, which printed the table and also wrote it to a page.
-      write: { type: 'boolean' },
     },
   });
   const only = values.only?.split(',').map((name) => name.trim()) ?? null;

@@ -1,19 +1,24 @@
-// Runs some processes with the code of an earlier release, as during an update. They use the packages of this checkout.
+// Runs some processes with the code of the previous release, as during an update. They use the packages of this checkout.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, symlinkSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { previousRelease } from '../../src/process/previous-release.ts';
 import type { Launcher } from '../../stack/launcher.ts';
 import { LocalLauncher } from '../../stack/local-launcher.ts';
 import { ROOT } from '../../stack/root.ts';
 
-/** Of 1.1.0, which knows neither claims of partitions nor shares of a backlog. */
-const COMMIT = '485f9391';
 const EARLIER_PARTS: ReadonlySet<string> = new Set(['instance-2', 'instance-4', 'push-2', 'push-4', 'archiver-3']);
 
 export const isEarlier = ({ name }: { readonly name: string }): boolean => EARLIER_PARTS.has(name);
 
-export const hasEarlierRelease = (): boolean =>
-  spawnSync('git', ['cat-file', '-e', `${COMMIT}^{commit}`], { cwd: ROOT }).status === 0;
+/** The commit of a release, or null if this checkout has no history that far back. */
+export function commitOf(version: string): string | null {
+  const changelog = readFileSync(join(ROOT, 'CHANGELOG.md'), 'utf8');
+  const name = changelog.split(`\n## ${version}\n\nCommit `)[1]?.slice(0, 7) ?? `v${version}`;
+  return spawnSync('git', ['cat-file', '-e', `${name}^{commit}`], { cwd: ROOT }).status === 0 ? name : null;
+}
+
+export const hasEarlierRelease = (): boolean => commitOf(previousRelease()) !== null;
 
 /** Puts the code of a commit into a new folder in `dir`, and returns that folder. */
 export function unpackRelease(commit: string, dir: string): string {
@@ -26,7 +31,7 @@ export function unpackRelease(commit: string, dir: string): string {
 }
 
 export function mixedLauncher(dir: string): Launcher {
-  const checkout = unpackRelease(COMMIT, dir);
+  const checkout = unpackRelease(commitOf(previousRelease()) as string, dir);
   const launcher = new LocalLauncher(join(dir, 'logs'));
   return { start: (command) => launcher.start(isEarlier(command) ? { ...command, dir: checkout } : command) };
 }

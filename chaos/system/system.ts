@@ -57,7 +57,7 @@ const NETWORKS: Readonly<Record<string, string>> = {
   archiver: '127.0.6',
 };
 const PRELOADED = ['source-address.ts', 'shifted-clock.ts', 'watched-thread.ts'];
-/** A push needs 25 of its `concurrency` for each instance, and 1.1.0 allows no more than 100. */
+/** A push needs 25 of its `concurrency` for each instance. */
 const SCALED = { instances: 4, concurrency: 100, archivers: 3 };
 /** A stop under a backlog gets the time that it has in production. */
 const SCALED_ARCHIVER = { SEAL_THREADS: '2', SHUTDOWN_GRACE_MS: '15000' };

@@ -3,7 +3,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, 
 import { join } from 'node:path';
 import { ROOT } from '../../stack/root.ts';
 
-type Edit = { readonly file: string; readonly from: string; readonly to: string };
+export type Edit = { readonly file: string; readonly from: string; readonly to: string };
 type Control = { readonly simulation: string; readonly edits: readonly Edit[] };
 
 const inArchive = (...edits: Edit[]): Control => ({ simulation: 'archive', edits });

@@ -1,14 +1,16 @@
-// Shows that the comparison of two releases can fail: 1.1.0 lost events that 1.0.0 saved.
+// Shows that the comparison with the last release can fail: a copy of this commit gets two faults.
 import { expect, test } from 'vitest';
-import { commitOf } from '../support/operator.ts';
 import { lossesSince } from '../support/same-traffic/compare.ts';
 
-test('the comparison finds what 1.1.0 lost', async ({ skip }) => {
-  const commit = (version: string): string => commitOf(version) ?? skip(`the git history does not have ${version}`);
-  const losses = (await lossesSince(commit('1.0.0'), commit('1.1.0'))).join('\n');
+const FAULTS = [
+  { file: 'src/sources/source.ts', from: 'holds: entry.hold ??', to: 'holds: entry.hold ?? false ??' },
+  { file: 'src/subscriptions/item-filter.ts', from: "text === undefined ? '' : digestOf(text)", to: "''" },
+];
+
+test('the comparison finds a source that does not hold, and pushes that ignore their order key', async () => {
+  const losses = (await lossesSince('HEAD', FAULTS)).join('\n');
   console.log(losses);
-  // What it loses of the bursts depends on the machine.
-  expect(losses).toMatch(/^a long list with a distant Redis: \d+ no longer acknowledged/m);
-  // Either kind shows it: a run can keep the order of one.
-  expect(losses).toMatch(/^lists (without|and a large body with a full) Redis: \d+ no longer pushed in order/m);
+  expect(losses).toMatch(/^a burst without Redis: \d+ no longer acknowledged/m);
+  // Any kind of traffic shows it: a run can keep the order of one.
+  expect(losses).toMatch(/^lists.*: \d+ no longer pushed in order/m);
 });

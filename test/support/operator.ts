@@ -8,6 +8,8 @@ import { despiteStuckNetworks } from './compose.ts';
 import { atEnd, opened, whenWeHaveEnded } from './ending.ts';
 import { temporaryFolder } from './temporary-folder.ts';
 
+export { commitOf } from '../../chaos/system/earlier-release.ts';
+
 const ROOT = join(import.meta.dirname, '../..');
 const PORTS = ['PORT', 'TLS_PORT', 'STATUS_PORT', 'PROMETHEUS_PORT', 'ALERTMANAGER_PORT'];
 
@@ -20,13 +22,6 @@ const git = (cwd: string, ...args: string[]): string =>
 /** The numbers of the releases, newest first. */
 export const VERSIONS: readonly string[] =
   readFileSync(join(ROOT, 'CHANGELOG.md'), 'utf8').match(/(?<=^## )\d+\.\d+\.\d+$/gm) ?? [];
-
-/** The commit of a release, or null if this checkout has no history that far back. */
-export function commitOf(version: string): string | null {
-  const changelog = readFileSync(join(ROOT, 'CHANGELOG.md'), 'utf8');
-  const name = changelog.split(`\n## ${version}\n\nCommit `)[1]?.slice(0, 7) ?? `v${version}`;
-  return spawnSync('git', ['cat-file', '-e', `${name}^{commit}`], { cwd: ROOT }).status === 0 ? name : null;
-}
 
 /** A block of commands below this heading of a page in docs/, counted from 0. */
 export function commandsOf(page: string, heading: string, block = 0): string {

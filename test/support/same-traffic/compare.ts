@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
 import { writtenDown } from '../../../chaos/journal/content-form.ts';
 import { waitFor } from '../../../stack/wait.ts';
+import type { Edit } from '../../simulation/controls.ts';
 import { postJson } from '../steady-senders.ts';
 import { deploy, type Deployment } from './deployment.ts';
 import { moveOutOfRedis } from './full-redis.ts';
@@ -32,17 +33,13 @@ const SEARCHED = new Map(
   ),
 );
 
-/** Up to 1.2.2, a source saved JSON lines as one text. */
-const eventsIn = (content: unknown): unknown[] =>
-  typeof content === 'string' ? (content.match(/.+/g) ?? []).map((line) => JSON.parse(line) as unknown) : [content];
-
 /** Leaves out contents that are not as they were sent, apart from their spelling. */
 const namesOf = (contents: readonly unknown[]): string[] =>
-  contents.flatMap(eventsIn).flatMap((content) => NAME_OF_JSON.get(writtenDown(content)) ?? []);
+  contents.flatMap((content) => NAME_OF_JSON.get(writtenDown(content)) ?? []);
 
-/** A line for each outcome that events had only with the former commit. The later one is this checkout by default. */
-export async function lossesSince(formerCommit: string, laterCommit?: string): Promise<string[]> {
-  const [former, later] = [await outcomesOf(formerCommit), await outcomesOf(laterCommit)];
+/** A line for each outcome that events had only with the former commit, and not with this checkout, or that commit with `faults`. */
+export async function lossesSince(commit: string, faults?: readonly Edit[]): Promise<string[]> {
+  const [former, later] = [await outcomesOf(commit), await outcomesOf(faults && commit, faults)];
   const rows = Object.entries(TRAFFIC).map(([kind, { contents }]) => {
     const sent = new Set(namesOf(contents));
     const counts = OUTCOMES.map((outcome) => {
@@ -64,8 +61,8 @@ export async function lossesSince(formerCommit: string, laterCommit?: string): P
   );
 }
 
-async function outcomesOf(commit: string | undefined): Promise<Outcomes> {
-  await using deployment = await deploy(commit);
+async function outcomesOf(commit: string | undefined, faults?: readonly Edit[]): Promise<Outcomes> {
+  await using deployment = await deploy(commit, faults);
   const { pushes } = deployment;
   const [acknowledged, refused] = [new Set<string>(), new Set<string>()];
   for (const [kind, { contents, send, fillsRedis }] of Object.entries(TRAFFIC)) {

@@ -12,6 +12,7 @@ import { ROOT } from '../../../stack/root.ts';
 import { SINGLE_NODE } from '../../../stack/single-redis.ts';
 import type * as small from '../../../stack/small-stack.ts';
 import { LONGEST_MS } from '../../../stack/wait.ts';
+import { type Edit, edited } from '../../simulation/controls.ts';
 import { atEnd } from '../ending.ts';
 import { secretOf, startReceiver } from '../push.ts';
 import { SECRET } from '../senders.ts';
@@ -30,8 +31,8 @@ const SOURCES = {
 export type SourceName = keyof typeof SOURCES;
 export type Deployment = Awaited<ReturnType<typeof deploy>>;
 
-/** Without a commit, it runs this checkout. */
-export async function deploy(commit?: string) {
+/** Without a commit, it runs this checkout. `faults` change the copy of a commit. */
+export async function deploy(commit?: string, faults: readonly Edit[] = []) {
   const dir = temporaryFolder('same-traffic');
   const write = (name: string, text: string): string => {
     writeFileSync(join(dir, name), text);
@@ -59,6 +60,7 @@ export async function deploy(commit?: string) {
   };
   // Each version starts itself, because its nginx.conf, its Redis configuration and its flags for Node can lose events, too.
   const code = commit === undefined ? ROOT : unpackRelease(commit, dir);
+  if (code !== ROOT) for (const fault of faults) writeFileSync(join(code, fault.file), edited(code, fault));
   const { startSmallStack } = createRequire(import.meta.url)(join(code, 'stack/small-stack.ts')) as typeof small;
   let stack = await startSmallStack({ dir, env });
   cleanup.defer(() => stack[Symbol.asyncDispose]());
