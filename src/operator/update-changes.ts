@@ -46,7 +46,8 @@ export const CHANGES: readonly Change[] = [
   },
   {
     since: '2.0.0',
-    toCheck: 'If you run Redis yourself with our ops/redis/users.acl, load the current file first.',
+    toCheck:
+      'If you run Redis yourself, or restrict its user, first allow what ops/redis/users.acl has. Instances and archivers no longer start without a permission of their role.',
   },
   { since: '2.0.0', toCheck: 'GET /v1/status has no "problems" any more. Read "openProblems".' },
   {
