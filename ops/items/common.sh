@@ -1,8 +1,16 @@
 # What ./items shares with the update scripts in ops/compose: settings, versions, and the direction of an update.
 # shellcheck shell=sh disable=SC2034,SC2154
 
-# value_in LINES NAME: the value of the line NAME=value.
-value_in() { printf '%s\n' "$1" | tr -d '\r' | sed -n "s/^$2=//p" | tail -n 1; }
+LF='
+' CR=$(printf '\r')
+# value_in LINES NAME: the value of the last line NAME=value. It starts no program, because a command calls it dozens of times.
+value_in() {
+  set -- "$LF$1" "$LF$2="
+  case $1 in *"$2"*) ;; *) return 0 ;; esac
+  set -- "${1##*"$2"}"
+  set -- "${1%%"$LF"*}"
+  printf '%s\n' "${1%"$CR"}"
+}
 # setting NAME: $settings has the output of "docker compose config --environment".
 setting() { value_in "$settings" "$1"; }
 # image_in SERVICE: reads the output of "docker compose config".
