@@ -149,8 +149,6 @@ restore_text() {
   say "It does not have the service itself. Use version $1 or a later one, and stop the old server first."
   say
   case $deployment in managed) section=managed-redis ;; cluster) section=redis-cluster ;; machines) section=three-machines ;; *) section= ;; esac
-  # These releases had no archive.
-  case $section:$1 in :0.[123].*) section=restore-redis-by-hand ;; esac
   if [ -z "$section" ]; then
     say 'To restore it, run this in an empty folder, with the path that the backup has now. Do not run "install" first.'
     say && restore_commands && say

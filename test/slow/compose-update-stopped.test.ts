@@ -25,7 +25,7 @@ const STAND_IN = {
 };
 
 test('the refusal changes nothing, and its commands bring every item along', { timeout: 1_800_000 }, async () => {
-  const { run, attempt, write, url, dir } = await operatorsClone({ LOG_LEVEL: 'warn', MONITORING: '0' });
+  const { run, attempt, write, url, dir, env } = await operatorsClone({ LOG_LEVEL: 'warn', MONITORING: '0' });
   write('stand-in.own.json', STAND_IN);
   writeFileSync(join(dir, 'old.own.json'), '{ "version": "0.0.1" }', { mode: 0o644 });
   await run(`export REDIS_IMAGE=redis:8.6.3
@@ -39,6 +39,11 @@ test('the refusal changes nothing, and its commands bring every item along', { t
   const before = await state();
   const { isSuccess, output } = await attempt('./items update --yes');
   expect([isSuccess, await state()]).toEqual([false, before]);
+  const image = `${env['COMPOSE_PROJECT_NAME']}-api`;
+  expect(await attempt(`docker run --rm ${image} update-check | docker compose exec -T api sh`)).toEqual({
+    isSuccess: false,
+    output: expect.stringMatching(/is older than [^]*kubectl -n items delete deployment/) as string,
+  });
   const printed = /and start this version:\n((?: {2}.*\n)+)/.exec(output)?.[1]?.replaceAll(/^ {2}/gm, '') ?? output;
   expect(printed).toBe(commandsOf('update.md', 'Stop, and start the new version'));
   await run(printed);

@@ -138,7 +138,7 @@ test('a backup during a rewrite is whole', async () => {
   await expectOthersKept(await ownRedisSet({ ...eagerNodes(dir), replicas: 0, sentinels: 1, keepers: 0 }));
 });
 
-test('a node cleans its files beside a master of release 0.5.0, and reports when that is updated', async () => {
+test('a node cleans its files while the master refuses its report, and reports afterwards', async () => {
   const { master, second, eraseMarker } = await startSet({ refuses: true });
   await eraseMarker();
   const setRights = (...rules: string[]) => ask(master, 'ACL', 'SETUSER', 'replication', ...rules);

@@ -23,7 +23,7 @@ function withCertbot(docker: string) {
   return { dir, hook };
 }
 
-test('only their owner can read private keys, also those that an earlier release left readable', () => {
+test('only their owner can read private keys, also those that were readable before', () => {
   const { dir, hook } = withCertbot('');
   const keys = ['ca.key', 'nginx.key', 'redis.key', 'password-seed'].map((name) => join(dir, 'tls', name));
   expect(hook()).toMatchObject({ status: 0 });
