@@ -61,7 +61,8 @@ export class Delivery<I = Item> {
     this.subscription = subscription;
     this.item = given.item;
     this.attempt = given.attempt;
-    this.redelivered = given.redelivered ?? false;
+    // The service marks only what it takes as a due retry, but an item can also have attempts when its turn comes.
+    this.redelivered = given.redelivered ?? given.attempt > 1;
     this.freshness = given.freshness ?? null;
     this.outdatedBy = given.outdatedBy ?? null;
     this.receipt = given.receipt;
