@@ -133,8 +133,8 @@ test('a kept event with the very text keeps the receipt incomplete, unlike one w
   expect(receiptIn(path)).toMatchObject({ erased: [], remaining: [byMail], isComplete: false });
 });
 
-test('a service that cannot search the delivery history keeps the receipt incomplete', async () => {
-  const { byMail, path, args } = await person('gil');
+test('nothing is erased if the service rejects the search of the delivery history', async () => {
+  const { byMail, args } = await person('gil');
   const { fetch } = globalThis;
   // Its schema does not know the field.
   using _ = vi
@@ -142,11 +142,8 @@ test('a service that cannot search the delivery history keeps the receipt incomp
     .mockImplementation((input, init) =>
       fetch(input, typeof init?.body === 'string' ? { ...init, body: init.body.replace('"in":', '"unknown":') } : init),
     );
-  expect((await items(...args, '--only', byMail, '--yes')).code).toBe(1);
-  expect(receiptIn(path)).toMatchObject({
-    isComplete: false,
-    unsearched: [expect.stringContaining('delivery history')],
-  });
+  expect((await items(...args, '--only', byMail, '--yes')).code).toBe(5);
+  expect(await exist(byMail)).toEqual([true]);
 });
 
 test('in a terminal, only the chosen events are erased, and only after a yes', async () => {
