@@ -14,7 +14,7 @@ export type Listing = {
   readonly deleted: number;
 };
 
-/** Lists up to release 1.2.2 have no `listings`, and those releases ignore them. */
+/** Lists up to release 1.2.2 have no `listings`. */
 type AboutErased = { readonly listings?: readonly Listing[] };
 
 export async function storeErased(

@@ -44,7 +44,7 @@ export type JournalPart = IdRange & {
   readonly counts: Counts;
   /** The layout of the data, and what else the service has noted about itself. */
   readonly meta: Readonly<Record<string, string>>;
-  /** A large one has only a rewound state here, which skips nothing by itself. Releases up to 1.2.2 restore that. */
+  /** A large one has only a rewound state here, which skips nothing by itself. */
   readonly subscriptions: SavedSubscriptions;
   /** Where the keys of the large ones are. Null if a further file will have them. */
   readonly chains?: Readonly<Record<string, Chain | null>>;

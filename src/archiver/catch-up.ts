@@ -16,7 +16,7 @@ import { isOlder, nextEpoch } from '../redis/data/epochs.ts';
 import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { lostVersionsNote, rebuiltNote } from '../redis/data/data-loss.ts';
-import { FORGETTING_VERSION } from '../redis/data/data-version.ts';
+import { FORGETTING_VERSION, OLD_DIGESTS } from '../redis/data/data-version.ts';
 import { isLastBefore, restoreVersions } from './confirmed-versions.ts';
 import { chunksOf, type Context } from './context.ts';
 import { readAllDigests, restoreDigests } from './erased-digests.ts';
@@ -222,7 +222,9 @@ class PartitionCatchUp {
     const hasAllVersions = this.#hasVersions && !isUnexpected && isLastBefore(archive, journaled.newest);
     const notes = this.#isOlder &&
       state.partition === 0 && { ...(isUnexpected && rebuiltNote()), ...(!hasAllVersions && lostVersionsNote()) };
-    const allMeta = { ...meta, ...(!this.#isOlder && state.meta), ...notes, version: versionOf(state.meta, meta) };
+    // An instance that found Redis empty has called its digests new, but those of the journal's items count.
+    const described = { ...OLD_DIGESTS, ...meta, ...(!this.#isOlder && state.meta) };
+    const allMeta = { ...described, ...notes, version: versionOf(state.meta, meta) };
     const clock = state.partition === 0 ? newest : NO_ID;
     const args = { archive, last: this.last, clock, expired: this.#expired, counts, unnoted, currentMs, meta: allMeta };
     await this.#context.store.catchUp(state, this.#round, 'finish', {

@@ -95,13 +95,12 @@ export class Forgetter {
     return needless;
   }
 
-  /** Earlier releases would take a forgotten item for the original of a later duplicate, and erase that. */
+  /** Format 8 tells a catch-up to look for forgotten items, which it would otherwise take for the originals of later duplicates. */
   async #allow(states: readonly PartitionState[]): Promise<true> {
     const { store, observer } = this.#context;
     const earlier = states.filter(({ meta }) => versionIn(meta) < FORGETTING_VERSION);
     for (const state of earlier) await store.step(state, 'allowForgetting', {});
-    if (earlier.length > 0)
-      observer.noticed('info', 'FORGET_AFTER begins to remove items from the archive: 0.5.0 cannot use the data');
+    if (earlier.length > 0) observer.noticed('info', 'FORGET_AFTER begins to remove items from the archive');
     return true;
   }
 

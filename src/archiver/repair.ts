@@ -10,8 +10,8 @@ import type { PartitionState } from '../redis/archiver-store/partition-state.ts'
 import type { Archiver } from './archiver.ts';
 import { type Context, counted } from './context.ts';
 import type { Damage } from './damage.ts';
-import { removeDuplicateSegments } from './legacy-catalog.ts';
 import { onlyInFiles } from './losses.ts';
+import { migratePartition } from './migrate.ts';
 import { listErasuresAgain } from './unlisted-erasures.ts';
 
 type Options = { readonly acceptsLoss: boolean; readonly say: (line: string) => void };
@@ -26,7 +26,8 @@ export async function repair(archiver: Archiver, context: Context, { say, accept
   const losses: Loss[] = [];
   for (const state of await reconciler.allStates()) {
     await listErasuresAgain(context, state);
-    await removeDuplicateSegments(context, damage, state);
+    // Whatever was migrated before, because a person may have changed Redis since.
+    await migratePartition(context, damage, { ...state, archiveMigrated: null });
     const lacking = await lackingSegments(context, damage, state, acceptsLoss);
     losses.push(...(await countLosses(context, damage, state, lacking)));
   }

@@ -44,7 +44,7 @@ export class SetupFiles {
     if (!state?.setup || state.setup.stamp === this.#stamp) return;
     const { stamp } = state.setup;
     if (stamp === '') {
-      // Release 0.4.0 rebuilds Redis and moves partitions without the set-up.
+      // Data that release 0.4.0 has rebuilt or moved lacks the set-up.
       const archived = await readSetup(files);
       if (archived !== null) return restoreSetup(this.#context, state, archived);
     } else if ((await readSetup(files, stamp)) === null) await storeSetup(files, state.round, state.setup);

@@ -34,8 +34,7 @@ import { Forgetter, isForgetting } from './forgetter.ts';
 import { type Catalogued, Gatherer } from './gatherer.ts';
 import type { Journal } from './journal.ts';
 import { requireLabel } from './labelled-store.ts';
-import { removeDuplicateSegments } from './legacy-catalog.ts';
-import { noteLegacyErasures } from './legacy-erasures.ts';
+import { migratePartition } from './migrate.ts';
 import type { ArchiveReconciler } from './reconciler.ts';
 import type { Sealer } from './seal.ts';
 import { compareWithCatalog, type Comparison } from './unused-segments.ts';
@@ -105,8 +104,6 @@ export class Sweeper {
   readonly #forgetter: Forgetter;
   /** By the name of the journal file. */
   #journalRanges = new Map<string, JournalRanges>();
-  /** By partition: the state whose catalog was last searched for duplicates. */
-  readonly #withoutDuplicates = new Map<number, { readonly stream: object; readonly catchUps: number }>();
 
   constructor(context: Context, deps: SweeperDeps) {
     this.#context = context;
@@ -149,10 +146,7 @@ export class Sweeper {
     const { reconciler, journal } = this.#deps;
     const unfinished = await Array.fromAsync(this.#context.files.list(UNFINISHED));
     const first = await reconciler.allStates();
-    for (const state of first) {
-      await this.#removeDuplicates(state);
-      await noteLegacyErasures(this.#context, state);
-    }
+    for (const state of first) await migratePartition(this.#context, this.#deps.damage, state);
     await this.#markForgotten(first);
     const setupFiles = await listOurs(this.#context.files, SETUP);
     // This writes erasures and `forgotten` into the archive, which must come before their items leave its files.
@@ -163,15 +157,6 @@ export class Sweeper {
     const journalFiles = await this.#readJournal();
     const mustEmptyJournal = hasErased || states.some((state) => this.#hasForgottenInJournal(state));
     return { unfinished, setupFiles, states, erased, mustEmptyJournal, journalFiles };
-  }
-
-  /** They come only with a catch-up, or with another Redis, which has another connection. */
-  async #removeDuplicates(state: PartitionState): Promise<void> {
-    const { partition, catchUps, connection } = state;
-    const known = this.#withoutDuplicates.get(partition);
-    if (known?.stream === connection.stream && known.catchUps === catchUps) return;
-    if (await removeDuplicateSegments(this.#context, this.#deps.damage, state))
-      this.#withoutDuplicates.set(partition, { stream: connection.stream, catchUps });
   }
 
   /** Only sealed items can be counted. */

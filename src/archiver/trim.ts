@@ -9,7 +9,7 @@ import type { Damage } from './damage.ts';
 import type { ArchiveReconciler } from './reconciler.ts';
 import type { Sealer } from './seal.ts';
 
-/** The first trim needs some seconds of preparation, see steps.lua. Under a burst, it begins this long before. */
+/** Under a burst, memory counts as tight this long before it is short. */
 const LOOK_AHEAD_MS = 6_000;
 /** More than a burst brings in three seconds. */
 const ROOM_BYTES = 56 * 1024 * 1024;
@@ -100,7 +100,7 @@ export class Trimmer {
     return usedBytes + ((usedBytes - earlier.usedBytes) / elapsedMs) * LOOK_AHEAD_MS;
   }
 
-  /** Raises the data version. Returns why nothing may be trimmed, or null. */
+  /** Allows trims once instances have read the archive. Returns why nothing may be trimmed, or null. */
   async #prepare(states: readonly PartitionState[]): Promise<string | null> {
     const { store, observer } = this.#context;
     const unraised = states.filter(({ raised }) => raised === 0);
@@ -110,11 +110,8 @@ export class Trimmer {
     if (!states.some(({ raised, meta, archive }) => raised > 0 || isReadByInstances(meta, archive))) {
       return 'no instance has read the archive yet: give the instances the same ARCHIVE_URL';
     }
-    for (const state of unraised) await store.step(state, 'raiseVersion', {});
-    observer.noticed(
-      'info',
-      'contents begin to leave Redis: backups must now include the archive, and 0.3.0 cannot use the data',
-    );
+    for (const state of unraised) await store.step(state, 'allowTrims', {});
+    observer.noticed('info', 'contents begin to leave Redis: backups must now include the archive');
     return null;
   }
 
@@ -130,7 +127,6 @@ export class Trimmer {
     // It may have been sealed weeks ago.
     if (!(await this.#deps.damage.check(state, segment))) return true;
     await probe?.('before-trim');
-    // While the first trim waits, the next segments get ready.
     if (!(await store.step(state, 'trim', { member: memberOf(segment), last: segment.last })))
       return this.#sealEarly(memory, states);
     observer.trimmed(segment);

@@ -39,11 +39,11 @@ export async function noteErasuresIn(
   const own = keys.filter(({ partition, id }) => partition === state.partition && isIn(id, remembered));
   const existing = new Set<ItemKey>(await new PartitionReader(store.keyspace, state).existing(own));
   const ids = own.filter((key) => !existing.has(key)).map(({ id }) => id);
-  for (const some of chunksOf(ids, IDS_PER_STEP)) await store.step(state, 'note', { ids: some, unnoted: 0 });
+  for (const some of chunksOf(ids, IDS_PER_STEP)) await store.step(state, 'note', { ids: some });
 }
 
 /** Has the erasures that wait for a sweep listed once more, because a restored copy of the archive can lack their lists. */
 export async function listErasuresAgain({ store }: Context, state: PartitionState): Promise<void> {
   const ids = await new PartitionReader(store.keyspace, state).erasuresToSweep(MAX_LISTED_AGAIN);
-  for (const some of chunksOf(ids, IDS_PER_STEP)) await store.step(state, 'note', { ids: some, unnoted: 0 });
+  for (const some of chunksOf(ids, IDS_PER_STEP)) await store.step(state, 'note', { ids: some });
 }

@@ -1,6 +1,6 @@
 // Finds what was probably copied along with a URL, or in its place. The messages never quote it, because it can be a secret.
 
-/** What a push replaces in its URL. Other words in braces are sent as they are, as by earlier releases. */
+/** What a push replaces in its URL. Other words in braces are sent as they are. */
 export const PLACEHOLDER_IN_URL =
   /\{(?:id|source|link|body|(?:createdAt|nowMs)(?:\|[^{}]+)?|(?:body|header|query):[^{}]+)\}/g;
 

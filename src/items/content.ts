@@ -96,18 +96,12 @@ export const NO_DETAILS: ItemDetails = {};
  */
 export class Identity {
   readonly hex: string;
-  /**
-   * For an event without a deduplication key: the digest of its content alone. Releases up to 1.1.x save it under this one
-   * if it is free. All digests of a content have the same place.
-   */
-  readonly shared: string | undefined;
-  /** For a posted item without a deduplication key: the digest under which it is saved if such an event has `hex`. */
-  readonly spare: string | undefined;
+  /** For an event without a deduplication key: the digest of its content alone. All digests of a content have the same place. */
+  readonly ofContent: string | undefined;
 
-  constructor(hex: string, { shared, spare }: { readonly shared?: string; readonly spare?: string } = {}) {
+  constructor(hex: string, ofContent?: string) {
     this.hex = hex;
-    this.shared = shared;
-    this.spare = spare;
+    this.ofContent = ofContent;
   }
 
   get digest(): Buffer {
@@ -127,10 +121,14 @@ export function identityOf({ content, details: { dedupKey } }: NewItem, source: 
   const space = spaceOf(source);
   // Names of sources contain no line break.
   if (dedupKey !== undefined) return identityFrom(`key\n${source}\n${dedupKey}`, space);
-  const { hex } = contentIdentity(content, space);
-  // As if all clients of the space were one source without a name.
-  return new Identity(hex, { spare: digestWithin(inSpace(space, ''), hex) });
+  return contentIdentity(content, space);
 }
+
+/**
+ * The digest of a posted item in data where an event had `hex` first, see old-digests/README.md. It is made as if all clients of
+ * the space were one source without a name.
+ */
+export const spareDigestOf = (hex: string, client: string): string => digestWithin(inSpace(spaceOf(client), ''), hex);
 
 /**
  * The same for events of webhook sources: without a deduplication key, they are compared within their source. Otherwise
@@ -142,15 +140,14 @@ export const identityOfEvent = (item: NewItem, source: string): Identity =>
     : identityOf(item, source);
 
 /** The identity of an event of this source whose content has this identity. */
-export const eventWith = ({ hex }: Identity, source: string): Identity =>
-  new Identity(digestWithin(source, hex), { shared: hex });
+export const eventWith = ({ hex }: Identity, source: string): Identity => new Identity(digestWithin(source, hex), hex);
 
 /** The digests that a stored item can have in the index, the most likely one first. The log does not say which it has. */
 export function possibleDigests(item: NewItem, source: string): [string, ...string[]] {
-  const { hex, spare } = identityOf(item, source);
-  if (spare === undefined) return [hex];
+  const { hex } = identityOf(item, source);
+  if (item.details.dedupKey !== undefined) return [hex];
   const own = digestWithin(source, hex);
-  return item.original === undefined ? [hex, own, spare] : [own, hex];
+  return item.original === undefined ? [hex, own, spareDigestOf(hex, source)] : [own, hex];
 }
 
 function digestWithin(source: string, hex: string): string {

@@ -3,9 +3,9 @@ import type { NewItem } from './content.ts';
 
 export type LateItem = {
   readonly item: NewItem;
-  /** The same event as earlier releases saved it. */
+  /** The same event as old data can have it. */
   readonly earlier: readonly NewItem[];
-  /** Only with the first event of JSON lines: the whole webhook, as earlier releases saved it. */
+  /** Only with the first event of JSON lines: the whole webhook, as old data can have it. */
   readonly whole?: readonly NewItem[] | undefined;
   /** That of the first attempt to save it, so that an attempt which succeeded after all is recognised. */
   readonly token: string;

@@ -23,6 +23,13 @@ export type SaveCommand = {
   readonly identity: Identity;
   readonly item: NewItem;
   readonly claims: readonly Claim[];
+  readonly other?: OtherDigest;
+};
+
+/** Only in data with old digests: the other one that the content can have, see old-digests/README.md. */
+type OtherDigest = {
+  readonly kind: 'shared' | 'spare';
+  readonly hex: string;
   /** The log id of an event that has the digest of this posted item, and does not make it a duplicate. */
   readonly besideEvent?: string;
 };
@@ -109,6 +116,8 @@ export interface SaveStore {
 }
 
 export interface ItemStore {
+  /** Whether items can have digests that they would not get today. True until the store knows its data. */
+  hasOldDigests(): boolean;
   /** The item with this id, or null. With `space`, also null for those of others. Throws `ServiceFailure` if the store does not respond. */
   find(position: ItemPosition, space?: string): Promise<Item | ExpiredItem | null>;
   /** The item with this identity, or null. Throws `ServiceFailure` if the store does not respond. */

@@ -34,7 +34,7 @@ export type RequestToken = { readonly token: string; readonly tokenKind: TokenKi
 export function requestToken(ids: RequestIds): RequestToken {
   const { idempotencyKey, attemptId } = ids;
   if (idempotencyKey !== undefined) {
-    // The same token for both kinds, because a retry can reach an instance of an earlier release.
+    // The same token for both kinds, because stored items do not say which kind they have.
     const keyed = derive('key', ids.source, idempotencyKey);
     return ids.isKeyRandom === true ? { token: keyed.token, tokenKind: 'random-key' } : keyed;
   }

@@ -21,7 +21,7 @@ export type SaveRequest = {
   readonly sender?: string | undefined;
   readonly token: string;
   readonly tokenKind: TokenKind;
-  /** The token that the first release gave to the same item of the same request. */
+  /** The token that the same item of the same batch has in data of release 0.1.0. */
   readonly formerToken?: string | undefined;
   readonly deadlineMs: number;
   /** Ends the request like its deadline, once somebody else has promised to save the item. */

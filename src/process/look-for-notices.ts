@@ -26,7 +26,7 @@ export async function lookForNotices(config: Config, needs: LookNeeds): ReturnTy
   if (snapshot === null) return null;
   const seen: Seen = {
     ...snapshot,
-    problems: snapshot.openProblems ?? [],
+    problems: snapshot.openProblems,
     site: readiness.site?.() ?? null,
     hasArchive: config.ARCHIVE_URL !== undefined,
     watchesDisk: config.REDIS_DISK_PATH !== undefined,

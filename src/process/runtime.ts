@@ -173,7 +173,7 @@ function appDepsOf(
 /** Listens, and watches the store until the instance is ready and from then on. */
 async function startServers(
   { config, logger, readiness, undo }: Start,
-  { store, site, checkFiles, setup, holding, findings, status }: StartedStore,
+  { store, site, checkFiles, setup, migrations, holding, findings, status }: StartedStore,
   deps: AppDeps,
   onFatal: (error: Error) => void,
 ) {
@@ -195,8 +195,11 @@ async function startServers(
     await setup.known.refresh();
     const lost = await checkFiles();
     await holding?.prepare();
-    if (lost === null) await listenForStreams();
-    return lost;
+    if (lost !== null) return lost;
+    // After the configuration, because a step needs the subscriptions.
+    await migrations.run();
+    await listenForStreams();
+    return null;
   };
   const refuse = (reason: string): void => onFatal(new ConfigError(reason));
   undo.defer(watchStore(store, readiness, { logger, findings }, refuse, beforeReady));

@@ -36,7 +36,7 @@ const metricsTarget = z
   .transform(({ job, at }) => ({ job, ...at }));
 
 const DAY_MS = 86_400_000;
-/** A shorter FORGET_AFTER needs a confirmation, and releases up to 1.2.2 reject it. */
+/** A shorter FORGET_AFTER needs a confirmation. */
 export const SAFE_FORGET_AFTER_MS = 30 * DAY_MS;
 
 /** As `30d` or `36h`; the value is in milliseconds. */

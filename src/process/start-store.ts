@@ -26,6 +26,7 @@ import { lookForNotices } from './look-for-notices.ts';
 import { findLostFile } from './open-file.ts';
 import { openHolding } from './open-holding.ts';
 import { openKept } from './open-kept.ts';
+import { openMigrations } from './open-migrations.ts';
 import { openNotices } from './open-notices.ts';
 import { openRecorder } from './open-recorder.ts';
 import { openRetention } from './open-retention.ts';
@@ -120,6 +121,8 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   );
   undo.defer(setup.stop);
   site?.useSetup(setup.known);
+  const migrations = openMigrations(store, subscriptions.entries, start);
+  undo.defer(migrations.stop);
 
   const { recorder, close: closeRecorder } = openRecorder(store.evidence, metrics, sources.entries, (name) =>
     sourceWatch.acceptedMs(name),
@@ -172,7 +175,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   if (config.lacksVolume === true) findings.add(() => findingsOf('setup', [NO_VOLUME]));
   findings.add(() => findingsOf('clock-ahead', store.clockProblems()));
   findings.add(() => findingsOf('holding', holding?.state().problems));
-  findings.add(() => findingsOf('setup', setup.problems()));
+  findings.add(() => findingsOf('setup', [...migrations.problems(), ...setup.problems()]));
   findings.add(() => site?.problems() ?? []);
   const expiries = watchExpiries(config, { keys: keys.records, consumers: subscriptions.entries, known: setup.known });
   undo.defer(expiries.stop);
@@ -256,6 +259,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     subscriptions,
     senders,
     setup,
+    migrations,
     retention,
     kept,
     queue,

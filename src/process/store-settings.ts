@@ -1,4 +1,5 @@
 // The settings of Redis, for an instance and for the commands that save like one.
+import { findLayoutOfFormat2 } from '../migrations/1-format.ts';
 import type { StoreSettings } from '../redis/store.ts';
 import { DEFAULT_BUCKETS } from '../status/index-size.ts';
 import { accessOf, type Config } from './config.ts';
@@ -12,6 +13,7 @@ export function storeSettings(config: Config): StoreSettings {
       buckets: config.INDEX_BUCKETS ?? DEFAULT_BUCKETS,
     },
     ...(config.INDEX_BUCKETS === undefined && { fitsBuckets: true }),
+    findOldLayout: findLayoutOfFormat2,
     acks: config.ACKS,
     ackTimeoutMs: config.ACK_TIMEOUT_MS,
     replicaGraceMs: config.REPLICA_GRACE_MS,

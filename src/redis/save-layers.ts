@@ -2,21 +2,20 @@
 import type { SaveStore } from '../items/ports.ts';
 import type { ClockAhead } from './data/clock-ahead.ts';
 import type { DataLoss } from './data/data-loss.ts';
+import { type OldDigestDeps, OldDigestSaves } from './old-digests/old-digest-saves.ts';
 import type { ArchivedItems } from './read-through/archived-items.ts';
 import { ArchivedOriginals } from './read-through/archived-originals.ts';
 import { RoomWait, type RoomWatch } from './read-through/room-wait.ts';
-import { LegacyEvents } from './save/legacy-events.ts';
 import { RedisSaveStore, type SaveStoreDeps } from './save/save-store.ts';
 
-type SaveLayersDeps = SaveStoreDeps & {
-  /** `room` is null without an archive. */
-  readonly archive: { readonly archivedItems: ArchivedItems; readonly room: RoomWatch | null };
-  readonly clock: ClockAhead;
-  /** Null in a Redis Cluster. */
-  readonly loss: DataLoss | null;
-  readonly isWebhookSource?: ((source: string) => boolean) | undefined;
-  readonly hasWebhookSources?: (() => boolean) | undefined;
-};
+type SaveLayersDeps = SaveStoreDeps &
+  Omit<OldDigestDeps, 'archive'> & {
+    /** `room` is null without an archive. */
+    readonly archive: { readonly archivedItems: ArchivedItems; readonly room: RoomWatch | null };
+    readonly clock: ClockAhead;
+    /** Null in a Redis Cluster. */
+    readonly loss: DataLoss | null;
+  };
 
 export function openSaveLayers(deps: SaveLayersDeps): SaveStore {
   const { shards, archive, clock, loss } = deps;
@@ -25,11 +24,11 @@ export function openSaveLayers(deps: SaveLayersDeps): SaveStore {
   // While Redis is full and the archiver frees memory, a new item waits instead of being rejected.
   if (archive.room !== null) saves = new RoomWait(saves, shards, archive.room);
   // A duplicate gets its original from the archive, if that has left Redis.
-  saves = new ArchivedOriginals(saves, shards, archive.archivedItems, deps.hasWebhookSources);
+  saves = new ArchivedOriginals(saves, shards, archive.archivedItems);
   // Notes what was acknowledged, so that a wrong clock and vanished items are noticed.
   saves = watched(saves, clock, loss);
-  // Saves a posted item although a webhook of release 1.1.x or earlier has its digest.
-  return new LegacyEvents(saves, deps.isWebhookSource);
+  // Only in data from before 2.0: also looks for the other digest that a content can have there.
+  return new OldDigestSaves(saves, { ...deps, archive: archive.archivedItems });
 }
 
 const watched = (saves: SaveStore, clock: ClockAhead, loss: DataLoss | null): SaveStore => ({

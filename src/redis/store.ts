@@ -23,7 +23,8 @@ import { ClockAhead } from './data/clock-ahead.ts';
 import { DataLoss } from './data/data-loss.ts';
 import { type EarlierRelease, findObstacles } from './data/going-back.ts';
 import { type Keyspace, StoredKeyspace } from './data/keys.ts';
-import { StoredData } from './data/stored-data.ts';
+import type { Shards } from './data/shards.ts';
+import { type FindOldLayout, StoredData } from './data/stored-data.ts';
 import { RedisDeliveries } from './deliver/deliveries.ts';
 import { ContentExpiry } from './erasure/content-expiry.ts';
 import { readErasureFacts } from './erasure/erasure-facts.ts';
@@ -67,6 +68,7 @@ export type StoreSettings = Omit<TopologySettings, 'keyspace' | 'guardShard'> & 
   readonly keyspace: Keyspace;
   /** See `StoredData`. */
   readonly fitsBuckets?: boolean | undefined;
+  readonly findOldLayout?: FindOldLayout;
   /** How long to retry reads and erasures. */
   readonly deadlineMs: number;
   /** How long contents are kept. Undefined: for ever. */
@@ -77,7 +79,7 @@ export type StoreSettings = Omit<TopologySettings, 'keyspace' | 'guardShard'> & 
   readonly archive?: FileStore | undefined;
   /** While it returns false, the store fails as if Redis were away. It needs `archive`. */
   readonly isSiteActive?: (() => boolean) | undefined;
-  /** See `LegacyEvents`. */
+  /** See `OldDigestSaves`. */
   readonly isWebhookSource?: (source: string) => boolean;
   readonly hasWebhookSources?: () => boolean;
 };
@@ -93,6 +95,8 @@ export type StoreObservers = TopologyObserver &
   };
 
 export type RedisStore = OpenStore & {
+  /** For the migrations, which work on the keys themselves. `followChanges` is `ChangeCheck.follow`. */
+  readonly data: { readonly shards: Shards; readonly followChanges: () => () => Promise<boolean> };
   readonly reports: StoreReports;
   readonly load: StoreLoad;
   readonly deliveries: Deliveries;
@@ -141,6 +145,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     keyspace,
     whenEmpty: settings.keyspace,
     fitsBuckets: settings.fitsBuckets,
+    findOldLayout: settings.findOldLayout,
     kind,
     notice: (level, text) => observers.dataNoticed(level, text),
   });
@@ -149,7 +154,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   const clock = new ClockAhead(shards);
   const feed = new RedisItemFeed(new FeedTails(shards, logs), deadlineMs);
   const tally = new RedisAnswerTally(shards);
-  const items = new RedisItemStore(shards, logs, deadlineMs);
+  const items = new RedisItemStore(shards, logs, deadlineMs, data.hasOldDigests);
   const erasure = new RedisItemErasure({ shards, observer: observers, deadlineMs, trimmedKeys });
   const deliveries = new RedisDeliveries({ shards, observer: observers, items, deadlineMs, log: archive.logReader });
   const prepare = deliveries.prepare.bind(deliveries);
@@ -163,6 +168,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     archive,
     clock,
     loss,
+    hasOldDigests: data.hasOldDigests,
     isWebhookSource,
     hasWebhookSources,
   });
@@ -175,6 +181,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   const forgetting = forgetAfterMs === undefined ? null : new Forgetting(shards, forgetAfterMs);
   return {
     checks: archive.watch.addedTo(checks, guard),
+    data: { shards, followChanges: () => changes.follow() },
     saves,
     partitions: () => keyspace.partitions,
     claimKey: keyClaims && ((request) => keyClaims.claim(request)),
@@ -246,7 +253,8 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       ),
     async checkDataVersion() {
       // A rejected write is no obstacle to the next one.
-      if (!checks.obstacles?.every((obstacle) => obstacle.kind === 'write')) throw new Error('the setup has obstacles');
+      const obstacles = checks.obstacles?.filter((one) => one.kind !== 'write').map(({ text }) => text);
+      if (obstacles?.length !== 0) throw new Error(['the setup has obstacles', ...(obstacles ?? [])].join(': '));
       if (keyspace.layout !== null) {
         if (!(await changes.isDue(shards))) return null;
         return (await Promise.all([data.check(), clock.check()]))[0];

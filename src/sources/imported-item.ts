@@ -3,11 +3,10 @@ import { Body, typeOfText } from '../items/body/body.ts';
 import { IMPORTED, type NewItem, type Original } from '../items/content.ts';
 import { TYPE_HEADER } from '../items/type-header.ts';
 import { keyAt } from './dedup-key.ts';
-import { legacyImportOf } from './legacy-identity.ts';
 import { requestHeadOf } from './original.ts';
 import type { Source } from './source.ts';
 import { eventsOf, listedIn } from './webhook-events.ts';
-import { itemsOf, shownHeaders, type WebhookItem } from './webhook-items.ts';
+import { itemsOf, type OldForms, shownHeaders, type WebhookItem } from './webhook-items.ts';
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -18,7 +17,12 @@ export const typeHeaderOf = ({ headers }: Source): string | undefined => headers
  * The item as if its sender had posted it with `sentHeaders`, whose names are in lower case. `lacksKey` only if it has no
  * key of its own either.
  */
-export function importedItem(source: Source, { content, details }: NewItem, sentHeaders: Headers = {}): WebhookItem {
+export function importedItem(
+  source: Source,
+  { content, details }: NewItem,
+  sentHeaders: Headers = {},
+  oldForms?: OldForms,
+): WebhookItem {
   const head = { id: '', headers: sentHeaders, query: '' };
   const bytes = content.bytes ?? Buffer.from(content.text);
   const body = Body.ofText(bytes, content.kind === 'json' ? '' : 'text/plain');
@@ -35,12 +39,15 @@ export function importedItem(source: Source, { content, details }: NewItem, sent
   const listed = source.keepsEnvelope ? listedIn(source, body) : [];
   const [present] = eventsOf(source, head, body, listed.length === 1 ? listed : []);
   if (present === undefined) throw new Error('a body has at least one event');
-  const { event, earlier } = legacyImportOf(present, source, head, body);
+  // Some senders have a second rule, by which an event without the usual key is still no mistake.
+  const [bySecondRule] = present.lacksKey && source.earlier !== null ? eventsOf(source.earlier, head, body, []) : [];
+  const event = bySecondRule ?? present;
+  const earlier = oldForms?.ofImport(source, head, body, event) ?? [];
   return { item: itemWith(event.details), lacksKey: event.lacksKey, earlier };
 }
 
 /** The events of a whole request, as another gateway has stored it. Null if the item is a single event. */
-export function importedList(source: Source, item: NewItem, sentHeaders: Headers = {}) {
+export function importedList(source: Source, item: NewItem, sentHeaders: Headers = {}, oldForms?: OldForms) {
   const {
     content,
     details: { dedupKey },
@@ -64,9 +71,9 @@ export function importedList(source: Source, item: NewItem, sentHeaders: Headers
     return { item: { ...event.item, details: { ...event.item.details, dedupKey: key } }, lacksKey: false, earlier: [] };
   };
   const events = (): WebhookItem[] =>
-    itemsOf(source, webhook, { way: IMPORTED }, elements).map(({ whole, ...event }, index) => ({
+    itemsOf(source, webhook, { way: IMPORTED }, elements, oldForms).map(({ whole, ...event }, index) => ({
       ...withKey(event, index),
-      // An earlier release has got these lines as a webhook, or from an import.
+      // Old data has these lines from a webhook, or from an import.
       ...(whole && { whole: [...whole, importedItem(source, item, sentHeaders).item] }),
     }));
   return { length: elements.length, events };

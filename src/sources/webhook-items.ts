@@ -1,8 +1,8 @@
 // Creates the items of a webhook.
+import type { Body } from '../items/body/body.ts';
 import type { NewItem, Original, Proof } from '../items/content.ts';
 import type { Head } from './dedup-key.ts';
 import type { Element } from './elements.ts';
-import { legacyFormsOf, legacyWholeOf } from './legacy-identity.ts';
 import { headOfCut, headOfPartial, requestHeadOf, withBody } from './original.ts';
 import type { Source } from './source.ts';
 import { eachEventOf, listedIn, type WebhookEvent } from './webhook-events.ts';
@@ -12,10 +12,21 @@ export type WebhookItem = {
   readonly item: NewItem;
   /** The key of the source is missing. */
   readonly lacksKey: boolean;
-  /** The same event as earlier releases saved it, where its identity was another one. Nearly always none. */
+  /** The same event as old data can have it, with another identity. Nearly always none. */
   readonly earlier: readonly NewItem[];
-  /** Only with the first event of JSON lines: the whole webhook, as earlier releases saved it. */
+  /** Only with the first event of JSON lines: the whole webhook, as old data can have it. */
   readonly whole?: readonly NewItem[] | undefined;
+};
+
+/** Finds the forms that an event can have in data with old digests, see old-digests/forms.ts. */
+export type OldForms = {
+  ofWebhook(
+    source: Source,
+    head: Head,
+    body: Body,
+    elements: readonly Element[],
+  ): (event: WebhookEvent, index: number) => Pick<WebhookItem, 'earlier' | 'whole'>;
+  ofImport(source: Source, head: Head, body: Body, event: WebhookEvent): NewItem[];
 };
 
 /** Of the envelopes and headers that the elements of one webhook repeat. Later elements are stored without them. */
@@ -29,21 +40,20 @@ export function* eachItemOf(
   webhook: Webhook,
   proof?: Proof,
   elements: readonly Element[] = listedIn(source, webhook.body),
+  oldForms?: OldForms,
 ): Generator<WebhookItem> {
   const request = requestHeadOf(webhook, source, proof);
   // A key must not take the secret from the address.
   const head: Head = { id: webhook.id, headers: webhook.headers, path: request.path, query: request.query };
   const count = Math.max(1, elements.length);
   const originalOf = originalsOf(count, request, webhook);
-  const areLines = elements[0]?.line !== undefined;
-  const earlierOf = areLines ? () => [] : legacyFormsOf(count, source, head, webhook.body);
+  const oldFormsOf = oldForms?.ofWebhook(source, head, webhook.body, elements);
   const headers = shownHeaders(source, webhook);
   let index = 0;
   for (const event of eachEventOf(source, head, webhook.body, elements)) {
     const { content, details, lacksKey } = event;
     const item = { content, details: { ...details, ...headers }, original: originalOf(event) };
-    const whole = areLines && index === 0 && legacyWholeOf(source, head, webhook.body);
-    yield { item, lacksKey, earlier: earlierOf(event, index++), ...(whole && { whole }) };
+    yield { item, lacksKey, earlier: [], ...oldFormsOf?.(event, index++) };
   }
 }
 

@@ -154,7 +154,7 @@ export type SubscriptionState = {
   readonly missedWanted?: number;
   /** Items that workers have confirmed since the beginning. */
   readonly done: number;
-  /** Version 0.3.0 has counted in `done`, and included the items that `where` left out. */
+  /** The stored count `done` is from release 0.3.0, and includes the items that `where` left out. */
   readonly hasLegacyDone: boolean;
   /** Items that the subscription did not want. */
   readonly filtered: number;

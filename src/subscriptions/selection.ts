@@ -4,12 +4,11 @@ import type { ExpiredItem, Item } from '../items/item.ts';
 import { spaceOf } from '../items/space.ts';
 import type { Outcome, ResendOptions, ResendOutcome, Subscription } from './deliveries.ts';
 import { meets, orderKeyOf, where as whereSchema } from './item-filter.ts';
-import { legacyOrderKeyOf } from './legacy-order-key.ts';
 
 type Filter = Pick<Subscription, 'space' | 'sources' | 'where'>;
 
-/** The digest of the order key of a wanted item, or empty. `legacyKey` is that of version 0.3.0, if it is another one. */
-export type Wanted = { readonly key: string; readonly legacyKey?: string };
+/** The digest of the order key of a wanted item, or empty. */
+export type Wanted = { readonly key: string };
 
 export const passesFilter = ({ space = '', sources, where = [] }: Filter, item: Item): boolean =>
   spaceOf(item.source) === space && sources?.includes(item.source) !== false && meets(where, item);
@@ -24,10 +23,7 @@ export const isSelective = ({ sources, where = [] }: Filter): boolean => sources
 export function decide(subscription: Subscription, item: Item): Wanted | null {
   if (!wants(subscription, item)) return null;
   const { orderKey } = subscription;
-  if (orderKey === undefined) return { key: '' };
-  const key = orderKeyOf(orderKey, item);
-  const legacyKey = legacyOrderKeyOf(orderKey, item);
-  return key === '' || legacyKey === '' || legacyKey === key ? { key } : { key, legacyKey };
+  return { key: orderKey === undefined ? '' : orderKeyOf(orderKey, item) };
 }
 
 /** The filter as it is stored, once for each change. That costs less than a note about each item. */

@@ -23,7 +23,9 @@ async function rebuiltFrom(folder: string) {
   cpSync(join(folder, 'archive'), files.place, { recursive: true });
   expect((await verifyArchive(files, () => {})).problems).toEqual([]);
   const place = newArchivePlace(files);
-  await (await openArchiver(place, { rebuilds: true })).states();
+  const { sweep, states } = await openArchiver(place, { rebuilds: true });
+  await sweep();
+  for (const { archiveMigrated } of await states()) expect(archiveMigrated).toBe('3 1');
   return openStoreAt(place);
 }
 

@@ -16,7 +16,6 @@ import {
   partitionLockKey,
   setupKeys,
 } from '../../src/redis/data/keys.ts';
-import { waitFor } from '../../stack/wait.ts';
 import { newArchivePlace, openArchiver, openStoreAt, patiently, webhook, webhooks } from '../support/archive.ts';
 import { numberedPartition } from '../support/numbered-partition.ts';
 import { redisAtMaster, saved, useFormat5 } from '../support/open-store.ts';
@@ -41,16 +40,12 @@ async function sealed() {
   return { files, keyspace, archiver, archiverStore, journal, look, state, segment, counts, inLog, ids };
 }
 
-test('the first trim waits until instances of 0.3.0 have seen the new data version', async () => {
-  const { keyspace, archiverStore, look, state, segment, inLog } = await sealed();
-  const version = () => redis.hget(metaKey(keyspace, 0), 'version');
+test('nothing is trimmed before trims are allowed, which also raises an old format', async () => {
+  const { keyspace, archiverStore, state, segment, inLog } = await sealed();
   expect(await archiverStore.step(state, 'trim', segment)).toBe(false);
-  await archiverStore.step(state, 'raiseVersion', {});
-  expect(await version()).toBe('6');
-  await waitFor(() => archiverStore.step(state, 'trim', segment), { what: 'nothing was trimmed' });
-  const [seconds, microseconds] = (await redis.time()).map(Number);
-  expect(seconds! * 1_000 + microseconds! / 1_000 - (await look()).raised).toBeGreaterThanOrEqual(2_500);
-  expect([await inLog(), await version()]).toEqual([0, '7']);
+  await archiverStore.step(state, 'allowTrims', {});
+  expect(await redis.hget(metaKey(keyspace, 0), 'version')).toBe('7');
+  expect([await archiverStore.step(state, 'trim', segment), await inLog()]).toEqual([true, 0]);
 });
 
 test('only a segment of the catalog is trimmed, and expired entries do not count as archived', async () => {
@@ -94,7 +89,7 @@ test('a late archiver moves no mark back, and counts no erasure again', async ()
   for (const id of [ids[3]!, ids[1]!]) {
     await archiverStore.step(state, 'journaled', { last: id });
     await archiverStore.step(state, 'swept', { ids: [], cleared: id });
-    await archiverStore.step(state, 'note', { ids: [], unnoted: 2 });
+    await archiverStore.step(state, 'migrated', { progress: '3 0', unnoted: 2 });
   }
   expect(await look()).toMatchObject({ journaled: ids[3], cleared: ids[3], noted: 2 });
 });
@@ -136,12 +131,12 @@ test('a state counts only on the connection that has confirmed it', async () => 
   await expect(reader.existing([])).rejects.toThrow('has changed');
 });
 
-test('saves that wait for room learn of each step that makes some, and the first trim waits only once', async () => {
+test('saves that wait for room learn of each step that makes some', async () => {
   const { archiverStore, look, state, segment, counts } = await sealed();
   expect(state.sealedItems).toBe(5);
   expect(await redis.hdel(counts, 'relieved')).toBe(1);
   await redis.hset(counts, 'raised', 1);
-  await patiently(() => archiverStore.step(state, 'raiseVersion', {}));
+  await patiently(() => archiverStore.step(state, 'allowTrims', {}));
   expect([await redis.hdel(counts, 'relieved'), (await look()).raised]).toEqual([1, 1]);
   await patiently(() => archiverStore.step(state, 'trim', segment));
   expect(await redis.hdel(counts, 'relieved')).toBe(1);

@@ -1,10 +1,10 @@
-// Contents are compressed only where no earlier release can read the data, and programs cannot tell.
+// Contents are compressed, and programs cannot tell.
 import { expect, test } from 'vitest';
 import type { ItemPosition } from '../../src/items/log-id.ts';
 import { itemsKey } from '../../src/redis/data/keys.ts';
 import { redisLogs } from '../../src/redis/read/read-log.ts';
 import { event } from '../../stack/events.ts';
-import { newArchivePlace, openArchiver, openStoreAt, webhook, webhooks } from '../support/archive.ts';
+import { webhook } from '../support/archive.ts';
 import {
   command,
   DECIDES_AT_ONCE,
@@ -13,14 +13,13 @@ import {
   redisAtMaster,
   saved,
   type TestStore,
-  useFormat5,
 } from '../support/open-store.ts';
 
 const redis = await redisAtMaster();
 /** Forty items with this text, each with its own key. */
 const keyed = (text: string) => Array.from({ length: 40 }, (_, n) => command(text, { dedupKey: `${n}` }));
 
-/** The content as a release without compression would read it. */
+/** The content as Redis has it. */
 async function storedText({ keyspace }: TestStore, { partition, ms, seq }: ItemPosition): Promise<string | undefined> {
   const [entry] = await redis.xrange(itemsKey(keyspace, partition), `${ms}-${seq}`, `${ms}-${seq}`);
   return entry?.[1][1];
@@ -36,19 +35,6 @@ test('new data has compressed contents, which are read, compared and erased as t
   const changed = { ...first, item: { ...first.item, content: webhook(2).item.content } };
   expect(await decided(store, [changed])).toMatchObject([{ kind: 'duplicate', item: first.item }]);
   expect(await store.erasure.erase(position!)).toBe('erased');
-});
-
-test('data of 0.3.0 stays readable for it until the first trim', async () => {
-  const place = newArchivePlace();
-  const store = await useFormat5(redis, await openStoreAt(place));
-  const [before] = await saved(store, ...webhooks(0, 30));
-  expect(await storedText(store, before!)).toBe(event(0).body);
-
-  await (await openArchiver(place)).trimAll();
-  await store.checkDataVersion();
-  const [after] = await saved(store, webhook(30));
-  expect(await storedText(store, after!)).not.toBe(event(30).body);
-  expect(await store.items.find(after!)).toMatchObject({ content: { text: event(30).body } });
 });
 
 test('a page is limited by the size of the contents as they were sent', async () => {

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import Redlock, { ResourceLockedError } from 'redlock';
 import { expect, inject, onTestFinished, test, vi } from 'vitest';
-import { contentLockKey, itemsKey, partitionLockKey, placeOf } from '../../src/redis/data/keys.ts';
+import { contentLockKey, partitionLockKey, placeOf } from '../../src/redis/data/keys.ts';
 import type { Shards } from '../../src/redis/data/shards.ts';
 import { ContentLocks } from '../../src/redis/save/content-locks.ts';
 import { type Probe, RedisSaveStore } from '../../src/redis/save/save-store.ts';
@@ -248,22 +248,6 @@ test('locks are taken while the commit before waits for its replicas', async () 
   await redis.client('UNBLOCK', id);
   await blocked;
   await next;
-});
-
-test('a content is stored plain if an older backup was restored while its lock was taken', async () => {
-  let isNewFormat = true;
-  const { commit, keyspace } = ownStore({
-    data: { ...sameData, mayCompress: () => isNewFormat },
-    probe: (point) => void (point === 'after-lock' && (isNewFormat = false)),
-  });
-  const text = 'long '.repeat(1_000);
-  expect(await commit(text)).toEqual(['saved']);
-  const [entry] = await redis.xrange(
-    itemsKey(keyspace, placeOf(keyspace, identityOfContent(text)).partition),
-    '-',
-    '+',
-  );
-  expect(entry?.[1][1]).toBe(text);
 });
 
 test('after a slow commit, locks last long enough for the next one, and after a quick one as usual', async () => {

@@ -15,11 +15,14 @@ import {
   expire,
   openTestStore,
   redisAtMaster,
-  useFormat5,
+  useOldDigests,
 } from '../support/open-store.ts';
+import { RedisSaveStore } from '../../src/redis/save/save-store.ts';
 
-const store = await openTestStore();
 const redis = await redisAtMaster();
+const openOld = async (...settings: Parameters<typeof openTestStore>) =>
+  useOldDigests(redis, await openTestStore(...settings));
+const store = await openOld();
 
 /** As a client saves it, and as earlier versions save an event. */
 const posted = (text: string, source: string): SaveCommand => command(text, { source });
@@ -54,36 +57,41 @@ test('nobody can keep an event from its source by posting it first, and its repe
   ]);
 });
 
-test('an event that an earlier version saved is known, and 0.2.0 knows ours in its data', async () => {
-  const [before, now] = [randomUUID(), randomUUID()];
-  const [old] = await save(posted(before, 'shop'));
-  expect(await save(event(before, 'shop'))).toMatchObject([{ kind: 'duplicate', position: old!.position }]);
-  await using own = await openTestStore();
-  await useFormat5(redis, own);
-  await using upgraded = await openTestStore({ keyspace: own.keyspace });
-  const [ours] = await saveIn(upgraded, [event(now, 'shop')]);
-  expect(await saveIn(upgraded, [posted(now, 'shop')])).toMatchObject([
-    { kind: 'duplicate', position: ours!.position },
-  ]);
+test('an event that an earlier version saved is known', async () => {
+  const text = randomUUID();
+  const [old] = await save(posted(text, 'shop'));
+  expect(await save(event(text, 'shop'))).toMatchObject([{ kind: 'duplicate', position: old!.position }]);
 });
 
-test('a retry of a post beside an event under the shared digest finds its own save', async () => {
-  await using own = await openTestStore(DECIDES_AT_ONCE);
-  const [old, recent] = [webhook(1, { hasKey: false }), webhook(2, { hasKey: false })];
-  await saveIn(own, [underSharedDigest(old), recent]);
-  expect(await finalVerdicts(own, [command(recent.item.content)])).toMatchObject([{ kind: 'saved' }]);
-
+test('a post beside an event under an old digest is saved once, and can be erased', async () => {
+  await using own = await openOld(DECIDES_AT_ONCE);
+  const old = webhook(1, { hasKey: false });
+  await saveIn(own, [underSharedDigest(old)]);
   const post = command(old.item.content, { isIdempotencyKey: true });
-  const [{ position }] = (await finalVerdicts(own, [post])) as [never] as [{ position: ItemPosition }];
+  const [verdict] = await finalVerdicts(own, [post]);
+  const { position } = verdict as { position: ItemPosition };
+  expect(verdict).toMatchObject({ kind: 'saved' });
+  // A retry finds its own save.
   expect(await finalVerdicts(own, [post])).toMatchObject([{ position, token: post.token, reused: [] }]);
+  expect(await own.erasure.erase(position)).toBe('erased');
+  expect(await finalVerdicts(own, [old])).toMatchObject([{ kind: 'duplicate' }]);
 });
 
-test('posts beside events of 1.1.0 share one further commit, and each gets its own verdict', async () => {
+test('in data that began with this version, a save looks for no other digest', async () => {
   await using own = await openTestStore(DECIDES_AT_ONCE);
+  using commit = vi.spyOn(RedisSaveStore.prototype, 'commit');
+  const commands = [posted('order', 'acme'), event('order', 'shop'), event('order', 'bank')];
+  expect(await saveIn(own, commands)).toMatchObject(commands.map(() => ({ kind: 'saved' })));
+  expect(await saveIn(own, commands)).toMatchObject(commands.map(() => ({ kind: 'duplicate' })));
+  expect(commit.mock.calls.flatMap(([sent]) => sent.map(({ other }) => other))).toEqual(Array(6).fill(undefined));
+});
+
+test('posts beside events under old digests share one further commit, and each gets its own verdict', async () => {
+  await using own = await openOld(DECIDES_AT_ONCE);
   const events = [1, 2, 3].map((n) => underSharedDigest(webhook(n, { hasKey: false })));
   await saveIn(own, events);
   const posts = [command('new'), ...events.map(({ item }) => command(item.content))];
-  const commit = vi.spyOn(own.saves, 'commit');
+  using commit = vi.spyOn(RedisSaveStore.prototype, 'commit');
   expect(await finalVerdicts(own, posts)).toMatchObject(posts.map(({ token }) => ({ kind: 'saved', token })));
   expect(commit.mock.lastCall?.[0]).toHaveLength(3);
 });
@@ -98,8 +106,7 @@ test('an event can be erased under either digest, and saved again', async () => 
   ]);
 });
 
-const openOnePartition = () =>
-  openTestStore({ keyspace: { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 4 } });
+const openOnePartition = () => openOld({ keyspace: { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 4 } });
 /** A retention below zero expires all. */
 const expireAll = ({ keyspace }: typeof store) => expire(redis, keyspace, -600_000);
 
@@ -110,7 +117,7 @@ async function removeAll({ keyspace }: typeof store, mark: 'expired' | 'trimmed'
   await redis.xtrim(itemsKey(keyspace, 0), 'MAXLEN', 0);
 }
 
-test('after its content has expired, an event of 1.1.0 is a duplicate only for its source, or if that is not known', async () => {
+test('after its content has expired, an event under an old digest is a duplicate only for its source, or if that is not known', async () => {
   const sources = ['shop', 'bank', 'mail'];
   const round = fc.record({
     senders: fc.array(fc.constantFrom(...sources), { minLength: 1, maxLength: 6 }),
@@ -173,7 +180,7 @@ test('one source of items without a key is noted once, whatever items with a key
 test('both digests of an event have the same place', () => {
   const item = newItem('event');
   const [own, shared] = [identityOfEvent(item, 'shop'), identityOf(item, 'shop')];
-  expect(own.shared).toBe(shared.hex);
+  expect(own.ofContent).toBe(shared.hex);
   expect(placeOf(store.keyspace, own)).toEqual(placeOf(store.keyspace, shared));
   expect(own.hex.slice(PLACE_HEX_DIGITS)).not.toBe(shared.hex.slice(PLACE_HEX_DIGITS));
 });

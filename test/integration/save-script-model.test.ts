@@ -18,6 +18,7 @@ import {
   lockItem,
   openTestStore,
   redisAtMaster,
+  useOldDigests,
 } from '../support/open-store.ts';
 import { ownRedisSet } from '../support/own-redis-set.ts';
 import type { Verdict } from '../../src/items/ports.ts';
@@ -26,6 +27,7 @@ const own = await ownRedisSet({ downAfterMs: 20_000 });
 const isWebhookSource = (source: string): boolean => source === 'shop' || source === 'bank';
 const store = await openTestStore({ ...DECIDES_AT_ONCE, isWebhookSource, access: accessTo(own.sentinels) });
 const redis = await redisAtMaster(own.sentinels);
+await useOldDigests(redis, store);
 
 const name = fc.constantFrom('a', 'b', 'c');
 const claim = fc.record({

@@ -20,7 +20,7 @@ import { command, confirmed, onlyShard, openUncheckedStore, type TestStore } fro
 import { RedisServer } from '../support/redis-server.ts';
 
 const FORMER = { version: '2', partitions: '16', buckets: '2048' };
-const MIGRATED = { version: '5', partitions: '16', buckets: '2048', records: 'k' };
+const MIGRATED = { version: '7', partitions: '16', buckets: '2048', records: 'k' };
 const OTHER = { partitions: 3, buckets: 7 };
 
 const redis = await RedisServer.started();
@@ -132,7 +132,7 @@ test('after FLUSHALL, instances report the loss and continue with their layout',
   expect(await store.checkDataVersion()).toBe(null);
   expect(store.seen).toContainEqual(expect.stringMatching(/^data error: data has vanished/));
   expect(await metas(4)).toEqual([
-    ...Array.from({ length: 3 }, () => ({ version: '7', partitions: '3', buckets: '7' })),
+    ...Array.from({ length: 3 }, () => ({ version: '7', partitions: '3', buckets: '7', digests: 'new' })),
     {},
   ]);
 });
@@ -242,21 +242,23 @@ test('an instance that knows the set and the cluster starts during an import', a
   expect(await storedData('migrating').data.check()).toBeNull();
 });
 
-test('after an older backup was restored, no partition gets compressed contents from the first save on', async () => {
+test('after data with old digests was restored, the saves that were prepared without them are repeated', async () => {
   const { data, client } = storedData('sentinel');
+  expect(data.hasOldDigests()).toBe(true);
   await data.check();
-  const mayCompress = () => [0, 1, 2].map(data.mayCompress);
-  expect([await data.problemAt(client, 0), mayCompress()]).toEqual([null, [true, true, true]]);
-  for (const [partition, version] of [5, 5, 6].entries()) await write(`meta:{${partition}}`, { version });
-  expect([await data.problemAt(client, 0), mayCompress()]).toEqual([null, [false, false, false]]);
-  expect([await data.check(), mayCompress()]).toEqual([null, [false, false, false]]);
+  expect([await data.problemAt(client, 0), data.hasOldDigests()]).toEqual([null, false]);
+  await ask('HDEL', 'meta:{0}', 'digests');
+  expect([await data.problemAt(client, 0), data.hasOldDigests()]).toEqual(['setup', true]);
+  expect([await data.problemAt(client, 0), await data.check(), data.hasOldDigests()]).toEqual([null, null, true]);
 });
 
-test('data that has forgotten items still gets compressed contents', async () => {
+test('data that vanishes is described again as it was, because its archive can bring it back', async () => {
+  const old = { version: '8', partitions: '3', buckets: '7' };
+  await write('meta:{0}', old);
   const { data } = storedData('sentinel');
   await data.check();
-  await write('meta:{1}', { version: 8 });
-  expect([await data.check(), data.mayCompress(1)]).toEqual([null, true]);
+  await ask('FLUSHALL');
+  expect([await data.check(), data.hasOldDigests(), await metas(3)]).toEqual([null, true, [old, old, old]]);
 });
 
 test('a connection counts as checked only after it has shown the layout', async () => {
@@ -274,23 +276,6 @@ test('a running instance notices data of a newer version', async () => {
   await data.check();
   await write('meta:{2}', { version: 9 });
   expect(await data.check()).toContain('has format 9');
-});
-
-/** For a user that may not read the hash of the first release. */
-function denying(): StoredData {
-  const { data, client } = storedData('sentinel');
-  const read = client.hgetall.bind(client);
-  vi.spyOn(client, 'hgetall').mockImplementation((key) =>
-    key === 'meta' ? Promise.reject(new Error('NOPERM')) : read(key),
-  );
-  return data;
-}
-
-test('if the hash of the first release cannot be read, only data with a layout of its own is used', async () => {
-  await expect(denying().check()).rejects.toThrow('NOPERM');
-  expect(await ask('KEYS', '*')).toEqual([]);
-  await write('meta:{0}', MIGRATED);
-  expect(await denying().check()).toBeNull();
 });
 
 test('each optional file that was in use is remembered for other instances', async () => {

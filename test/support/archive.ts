@@ -18,7 +18,7 @@ import type { ListCursor, ListOptions, ListOrder, SaveCommand, Verdict } from '.
 import { retryUntil } from '../../src/items/retry.ts';
 import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
 import { openArchiverStore } from '../../src/redis/archiver-store/open-archiver-store.ts';
-import { countsKey, type Keyspace, StoredKeyspace } from '../../src/redis/data/keys.ts';
+import { type Keyspace, StoredKeyspace } from '../../src/redis/data/keys.ts';
 import type { StoreSettings } from '../../src/redis/store.ts';
 import { openMasters } from '../../src/redis/topology/open-masters.ts';
 import { event } from '../../stack/events.ts';
@@ -123,11 +123,7 @@ export async function openArchiver(
     });
   const isTrimmed = async (): Promise<boolean> => {
     while (await archiver.trimmer.relieve());
-    const all = await states();
-    // Spares the wait for instances of 0.3.0, which archive-steps.test.ts guards.
-    for (const { connection, partition, raised } of all)
-      if (raised > 1) await connection.redis.hset(countsKey(keyspace, partition), 'raised', 1);
-    return all.every(({ untrimmed }) => untrimmed === null);
+    return (await states()).every(({ untrimmed }) => untrimmed === null);
   };
   return {
     archiver,
@@ -169,7 +165,7 @@ export function webhook(
 /** As release 1.1.0 saves an event without a key whose content is new. */
 export const underSharedDigest = (command: SaveCommand): SaveCommand => ({
   ...command,
-  identity: new Identity(command.identity.shared!),
+  identity: new Identity(command.identity.ofContent!),
 });
 
 export const webhooks = (first: number, count: number): SaveCommand[] =>

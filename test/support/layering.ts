@@ -24,6 +24,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   access: { ours: ['config'], packages: ['jsonc-parser', 'zod'] },
   sources: { ours: ['access', 'config', 'items'], packages: ['standardwebhooks', 'zod'] },
   subscriptions: { ours: ['access', 'config', 'items'], packages: ['ipaddr.js', 'zod'] },
+  'old-digests': { ours: ['items', 'sources'], packages: [] },
   setup: { ours: ['access', 'config', 'items', 'sources', 'subscriptions'], packages: ['zod'] },
   evidence: { ours: ['items', 'subscriptions'], packages: [] },
   erasure: { ours: ['evidence', 'items', 'status', 'subscriptions'], packages: [] },
@@ -48,6 +49,7 @@ const RULES: Readonly<Record<string, Rule>> = {
     ],
     packages: ['ioredis', 'lru-cache', 'p-limit', 'redlock'],
   },
+  migrations: { ours: ['archive', 'files', 'items', 'redis', 'subscriptions'], packages: ['ioredis', 'p-limit'] },
   http: {
     ours: [
       'access',
@@ -58,6 +60,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       'items',
       'notices',
       'observability',
+      'old-digests',
       'outgoing',
       'search',
       'setup',
@@ -78,6 +81,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       'holding',
       'http',
       'items',
+      'migrations',
       'notices',
       'observability',
       'redis',
@@ -88,7 +92,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       'status',
       'subscriptions',
     ],
-    packages: ['close-with-grace', 'zod'],
+    packages: ['close-with-grace', 'p-limit', 'zod'],
   },
   // Most of its files decide only, and import nothing but types from these folders.
   keeper: { ours: ['http', 'observability', 'process', 'redis'], packages: ['ioredis'] },
@@ -118,6 +122,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       'holding',
       'http',
       'items',
+      'migrations',
       'observability',
       'process',
       'redis',
@@ -167,7 +172,7 @@ const ROOMS = [
   ['data'],
   ['save', 'read', 'deliver', 'evidence', 'checks'],
   ['read-through', 'holding', 'site', 'notices', 'stored-setup', 'erasure', 'tokens'],
-  ['archiver-store', 'retention'],
+  ['archiver-store', 'old-digests', 'retention'],
   ['topology'],
 ];
 const floorOf = (path: string): number => ROOMS.findIndex((rooms) => rooms.includes(path.split('/')[1] ?? ''));

@@ -7,7 +7,9 @@ import { type Content, type Identity, identityOf, type ItemDetails, NO_DETAILS }
 import { type ItemPosition, positionOf } from '../../src/items/log-id.ts';
 import type { Claim } from '../../src/items/ports.ts';
 import type { OpenStore, SaveCommand, Verdict } from '../../src/items/ports.ts';
+import { findLayoutOfFormat2 } from '../../src/migrations/1-format.ts';
 import type { StoreAccess } from '../../src/redis/connection/connection-options.ts';
+import { OLD_DIGESTS } from '../../src/redis/data/data-version.ts';
 import {
   contentLockKey,
   countsKey,
@@ -70,6 +72,7 @@ export function openUncheckedStore(settings: Partial<StoreSettings> = {}): TestS
       acks: 'all',
       ackTimeoutMs: 10_000,
       deadlineMs: 20_000,
+      findOldLayout: findLayoutOfFormat2,
       ...settings,
       keyspace,
     },
@@ -211,16 +214,20 @@ export const singleShard = (shard: Shard, keyspace: Keyspace): Shards => ({
   isCluster: false,
 });
 
-/** Gives new data the format that release 0.3.0 would have given it. */
-export async function useFormat5(redis: Redis, store: TestStore): Promise<TestStore> {
-  for (const partition of allPartitions(store.keyspace))
-    await redis.hset(metaKey(store.keyspace, partition), 'version', 5);
+/** Gives new data these fields in its meta hashes. */
+async function withMeta(redis: Redis, store: TestStore, fields: object): Promise<TestStore> {
+  for (const partition of allPartitions(store.keyspace)) await redis.hset(metaKey(store.keyspace, partition), fields);
   await store.checkDataVersion();
   return store;
 }
 
+/** As if the data had begun before 2.0. */
+export const useOldDigests = (redis: Redis, store: TestStore) => withMeta(redis, store, OLD_DIGESTS);
+/** As if the data were from release 0.3.0, and not migrated yet. */
+export const useFormat5 = (redis: Redis, store: TestStore) => withMeta(redis, store, { ...OLD_DIGESTS, version: 5 });
+
 /** For a save store whose data is never replaced. */
-export const sameData = { isCheckedAt: () => true, problemAt: async () => null, mayCompress: () => true };
+export const sameData = { isCheckedAt: () => true, problemAt: async () => null };
 
 /** Writes an item as the save script does, at a time in the past. In a partition, the oldest must be written first. */
 export async function saveAged(

@@ -14,14 +14,22 @@ export async function openRedisStore(partitions = 4) {
   const store = await openTestStore({ keyspace: { prefix: `test-${randomUUID()}:`, partitions, buckets: 8 } });
   const { keyspace, items, deliveries } = store;
   const redis = await redisAtMaster();
+  async function saveTexts(texts: readonly string[], source = 'anonymous'): Promise<string[]> {
+    const commands = texts.map((text) => command({ kind: 'json', text }, { source }));
+    return commands.length === 0 ? [] : (await saved(store, ...commands)).map(formatItemId);
+  }
   return {
     keyspace,
     redis,
     deliveries,
-    save: async (contents: readonly object[], source = 'anonymous'): Promise<string[]> => {
-      const commands = contents.map((one) => command({ kind: 'json', text: JSON.stringify(one) }, { source }));
-      return commands.length === 0 ? [] : (await saved(store, ...commands)).map(formatItemId);
-    },
+    items,
+    shards: store.data.shards,
+    saveTexts,
+    save: (contents: readonly object[], source?: string) =>
+      saveTexts(
+        contents.map((one) => JSON.stringify(one)),
+        source,
+      ),
     erase: (id: string) => store.erasure.erase(positionAt(id)),
     expireAll: () => expire(redis, keyspace, -60_000),
     instance: async (options: Options = {}, connection: Redis = redis): Promise<RedisDeliveries> => {

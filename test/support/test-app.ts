@@ -54,6 +54,7 @@ export type Headers = Record<string, string>;
 export class MemoryItems {
   /** Whether the contents of all items have expired. */
   isExpired = false;
+  hasOldDigests = false;
   saves: SaveRequest[] = [];
   onSave!: (request: SaveRequest) => Promise<SaveOutcome>;
   onRead!: () => Promise<void>;
@@ -65,6 +66,7 @@ export class MemoryItems {
 
   reset(): void {
     this.isExpired = false;
+    this.hasOldDigests = false;
     this.saves = [];
     this.onSave = async (request) => this.#decide(request);
     this.onRead = async () => {};
@@ -100,6 +102,7 @@ export class MemoryItems {
   };
 
   readonly store: ItemStore = {
+    hasOldDigests: () => this.hasOldDigests,
     counts: async () => {
       await this.onRead();
       return { saved: 5, duplicates: 4, replayed: 3, deleted: 2, stored: this.#byIdentity.size, expired: 1 };

@@ -28,7 +28,7 @@ import {
 } from '../support/archive.ts';
 import { subscribe } from '../support/delivery-examples.ts';
 import { numberedPartition } from '../support/numbered-partition.ts';
-import { command, expire, redisAtMaster, saveAged, saved } from '../support/open-store.ts';
+import { command, expire, redisAtMaster, saveAged, saved, useOldDigests } from '../support/open-store.ts';
 
 const DAY_MS = 86_400_000;
 /** One for each partition, and room for the sweeps that a busy machine interrupts. */
@@ -296,6 +296,7 @@ test('when a content expires in Redis, the older ones in the archive have expire
 
 test('after a content has expired, an event of another source with the same body is still saved', async () => {
   const { store, sealAll } = await opened();
+  await useOldDigests(redis, store);
   await saved(store, underSharedDigest(from('shop')));
   await sealAll();
   const hasExpired = async (): Promise<boolean> => {

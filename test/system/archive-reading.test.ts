@@ -23,7 +23,15 @@ import {
   webhooks,
 } from '../support/archive.ts';
 import { idsOf, subscribe } from '../support/delivery-examples.ts';
-import { command, confirmed, redisAtMaster, saved, type TestStore, useFormat5 } from '../support/open-store.ts';
+import {
+  command,
+  confirmed,
+  redisAtMaster,
+  saved,
+  type TestStore,
+  useFormat5,
+  useOldDigests,
+} from '../support/open-store.ts';
 
 const redis = await redisAtMaster();
 /** The same body without a key. */
@@ -114,6 +122,7 @@ test('a duplicate gets its original and its token from the archive', async () =>
 
 test('an event without a key is saved although another source has sent the same body, and only once', async () => {
   const { store, positions, trimAll } = await opened([underSharedDigest(from('shop'))]);
+  await useOldDigests(redis, store);
   await trimAll();
   expect(await finalVerdicts(store, [from('shop')])).toMatchObject([{ kind: 'duplicate', position: positions[0] }]);
   expect(await finalVerdicts(store, [from('code')])).toMatchObject([{ kind: 'saved', source: 'code' }]);
@@ -123,13 +132,13 @@ test('an event without a key is saved although another source has sent the same 
 });
 
 test.each(['archived', 'archived and expired'])(
-  'an event of 1.1.0 that is %s makes no post a duplicate, also after a rebuild',
+  'an event under an old digest that is %s makes no post a duplicate, also after a rebuild',
   async (state) => {
     const events = [1, 2].map((n) => webhook(n, { hasKey: false, source: 'shop' }));
     const post = (n: number, source: string) => command(events[n]!.item.content, { source });
     const settings = { isWebhookSource: (source: string) => source === 'shop' };
     const { place, positions, trimAll, journal } = await opened(events.map(underSharedDigest));
-    const store = await openStoreAt(place, settings);
+    const store = await useOldDigests(redis, await openStoreAt(place, settings));
     await trimAll();
     for (const position of state === 'archived' ? [] : positions)
       await redis.hset(countsKey(place.keyspace, position.partition), 'expired', idOf(position), 'archived', 0);

@@ -190,7 +190,7 @@ test('a Redis that lacks no item keeps its entries and its data version when it 
   expect(await versionOf(backup.keyspace)).toBe('5');
 });
 
-test('a catalog that release 0.3.0 has left behind in a move comes back from the files', async () => {
+test('a lost catalog comes back from the files', async () => {
   const { store, states } = await filled();
   const before = await listAll(store);
   await redis.del(archiveKeys(store.keyspace, 1).catalog);
@@ -336,7 +336,7 @@ async function begun() {
   return { place, store, positions, ...(await openArchiver(place)) };
 }
 
-test('a rebuilt Redis has the counts of duplicates, keeps 0.3.0 out, and sweeps what was erased before', async () => {
+test('a rebuilt Redis has the counts of duplicates, raises an old format, and sweeps what was erased before', async () => {
   const { place, store, positions, journal } = await begun();
   await journal();
   await store.erasure.erase(positions[0]!);
@@ -346,7 +346,7 @@ test('a rebuilt Redis has the counts of duplicates, keeps 0.3.0 out, and sweeps 
   const empty = newArchivePlace(place.files);
   const { states, sweep } = await openArchiver(empty, { rebuilds: true });
   const [, state] = await states();
-  expect(state).toMatchObject({ duplicates: 7, replayed: 4, sealedItems: state?.saved, meta: { version: '6' } });
+  expect(state).toMatchObject({ duplicates: 7, replayed: 4, sealedItems: state?.saved, meta: { version: '7' } });
   await sweep();
   expect(await textOfFiles(place.files)).not.toContain(event(0).key);
 });

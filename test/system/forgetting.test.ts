@@ -7,7 +7,7 @@ import { countsKey, indexKey, itemsKey, metaKey, placeOf } from '../../src/redis
 import { backUp, finalVerdicts, newArchivePlace, openArchiver, openStoreAt, webhook } from '../support/archive.ts';
 import { subscribe } from '../support/delivery-examples.ts';
 import { forget, forgettingPartition, PERIOD_MS } from '../support/forgetting.ts';
-import { command, onlyShard, redisAtMaster, saveAged, saved } from '../support/open-store.ts';
+import { command, onlyShard, redisAtMaster, saveAged, saved, useOldDigests } from '../support/open-store.ts';
 
 const DAY_MS = 86_400_000;
 const redis = await redisAtMaster();
@@ -126,12 +126,12 @@ test('a duplicate of a forgotten item is new, and a rebuild or a restore keeps i
 test('an item that has left the files, but not yet the index, makes no event of another source a duplicate', async () => {
   const place = newArchivePlace();
   const { keyspace } = place;
-  const store = await openStoreAt(place);
+  const store = await useOldDigests(redis, await openStoreAt(place));
   const { trimAll, sweep } = await openArchiver(place);
   const { identity, item } = webhook(1, { hasKey: false, source: 'shop' });
   const { partition, bucket } = placeOf(keyspace, identity);
   const id = `${Date.now() - 40 * DAY_MS}-0`;
-  const stored = { partition, id, digest: identity.shared!, source: 'shop', kind: 'json', token: 't' } as const;
+  const stored = { partition, id, digest: identity.ofContent!, source: 'shop', kind: 'json', token: 't' } as const;
   const [, fields] = entryOf({ ...stored, details: null, original: null, content: item.content.text });
   await redis.xadd(itemsKey(keyspace, partition), id, ...fields);
   await redis.hset(indexKey(keyspace, partition, bucket), Buffer.from(stored.digest, 'hex'), id);

@@ -126,8 +126,8 @@ test.each([
   await jobs.archiverStore.resize(states, 'beginResize', request);
   await redis.hset(countsKey(place.keyspace, 0), 'resizeMs', 0);
   expect(await jobs.archiverStore.resize(states.slice(0, 1), 'moveEntries', request)).toEqual([0]);
-  // What an earlier release decides.
-  expect(decideLayout([await redis.hgetall(metaKey(place.keyspace, 0))], {})).toContain('start the newer version');
+  // What an instance decides that starts now.
+  expect(decideLayout([await redis.hgetall(metaKey(place.keyspace, 0))])).toContain('start the newer version');
   await rebuild(place, ...options);
   await expectWhole(place, positions, buckets);
 });

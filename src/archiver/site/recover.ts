@@ -6,7 +6,7 @@ import { IdSet } from '../../archive/id-set.ts';
 import { readLabel } from '../../archive/label.ts';
 import type { ArchivedItem } from '../../archive/line.ts';
 import { ERASED, listOurs } from '../../archive/names.ts';
-import { Identity, identityOf, identityOfEvent, type NewItem } from '../../items/content.ts';
+import { Identity, identityOf, identityOfEvent, type NewItem, spareDigestOf } from '../../items/content.ts';
 import { msOf, parseItemId, splitItemId } from '../../items/log-id.ts';
 import type { ItemErasure } from '../../items/ports.ts';
 import { saveConfirmed, type StoredOutcome, type Submit } from '../../items/save.ts';
@@ -236,7 +236,7 @@ async function save({ submit }: Store, { source, token, digest }: ArchivedItem, 
   const isEvent = item.original !== undefined || asEvent.hex === digest;
   const usual = isEvent ? asEvent : identityOf(item, source);
   // This process does not know the sources, so it might take the event beside such an item for its original.
-  const identity = usual.spare === digest ? new Identity(digest) : usual;
+  const identity = spareDigestOf(usual.hex, source) === digest ? new Identity(digest) : usual;
   const deadlineMs = performance.now() + SAVE_DEADLINE_MS;
   return saveConfirmed(submit, { identity, item, source, token, tokenKind: 'attempt', deadlineMs }).catch(
     (cause: unknown) => {

@@ -1,4 +1,5 @@
 // Saves the items of one batch or stream independently.
+import { oldFormsIn } from '../../old-digests/forms.ts';
 import type { FastifyRequest } from 'fastify';
 import { MAX_WEBHOOK_ITEMS } from '../../items/body/json-lines.ts';
 import { contentDiffers, type Identity, identityOf, identityOfEvent, type NewItem } from '../../items/content.ts';
@@ -16,7 +17,7 @@ import { senderOfClient } from '../overload/senders.ts';
 import type { Preferences } from '../request/prefer.ts';
 import { toProblem } from '../response/error-handler.ts';
 import { ProblemError } from '../response/problems.ts';
-import { eventsToSave, formToSave, storedEvent, storedPost } from '../webhooks/legacy-items.ts';
+import { eventsToSave, formToSave, storedEvent, storedPost } from '../../old-digests/lookups.ts';
 import { PART_EVENTS } from '../webhooks/save-each.ts';
 import {
   type BatchCounts,
@@ -141,7 +142,7 @@ export class BatchSave {
           .catch((error: Error) => this.#reject(error, waiter));
         return;
       }
-      if (events !== null) return this.#submitEvent(importedItem(events, item, item.sentHeaders), number, waiter);
+      if (events !== null) return this.#submitEvent(this.#imported(events, item), number, waiter);
       if (item.problem === undefined) return this.#submit(item, number, waiter);
       rejectIfNew(item, item.source ?? this.#source, this.#deps)
         .then(() => this.#submit(item, number, waiter))
@@ -153,14 +154,14 @@ export class BatchSave {
 
   /** Resolves when all events of the line are submitted. */
   async #split(item: SentItem, source: Source, number: number, waiter: LineWaiter): Promise<void> {
-    const list = importedList(source, item, item.sentHeaders);
+    const list = importedList(source, item, item.sentHeaders, oldFormsIn(this.#deps.store));
     if (list !== null && list.length > MAX_WEBHOOK_ITEMS)
       throw new ProblemError(
         'validation-failed',
         `the list has more than ${MAX_WEBHOOK_ITEMS} events; import its elements as items`,
       );
     const outcomes: Promise<Outcome>[] = [];
-    const events = list?.events() ?? [importedItem(source, item, item.sentHeaders)];
+    const events = list?.events() ?? [this.#imported(source, item)];
     for (const [index, event] of (await eventsToSave(events, this.#source, this.#deps)).entries()) {
       if (this.#unsaved.length >= Math.min(PART_EVENTS, this.#deps.admission.batchWindow)) await this.#unsaved.shift();
       if (index > 0) this.#deps.rateLimit?.charge(this.#request);
@@ -172,12 +173,16 @@ export class BatchSave {
     void Promise.all(outcomes).then((all) => waiter(list === null ? all[0]! : all));
   }
 
+  #imported(source: Source, item: SentItem): WebhookItem {
+    return importedItem(source, item, item.sentHeaders, oldFormsIn(this.#deps.store));
+  }
+
   #submitEvent(event: WebhookItem, number: number, waiter: Waiter): void {
     if (event.lacksKey) {
       const detail = 'the item lacks what the dedupKey of the source needs; give it a dedupKey of its own';
       return this.#reject(new ProblemError('validation-failed', detail), waiter);
     }
-    // The form of an earlier release has no request, which would mark it as an event.
+    // An old form has no request, which would mark it as an event.
     const submit = (item: NewItem): void => this.#submit({ ...item, isEvent: true }, number, waiter);
     if (event.earlier.length === 0) return submit(event.item);
     formToSave(event, this.#source, this.#deps)

@@ -17,7 +17,7 @@ import { listQuery, lookupQuery } from '../request/queries.ts';
 import { parseQuery } from '../request/validation.ts';
 import { ProblemError } from '../response/problems.ts';
 import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown, strongEtag } from '../response/responses.ts';
-import { storedPost } from '../webhooks/legacy-items.ts';
+import { storedPost } from '../../old-digests/lookups.ts';
 import { exportRoute } from './export-route.ts';
 import { readItem } from './item-body.ts';
 

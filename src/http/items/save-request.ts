@@ -11,7 +11,7 @@ import type { AppDeps } from '../app-deps.ts';
 import { attemptIdOf, idempotencyKeyOf } from '../request/request-headers.ts';
 import { ProblemError } from '../response/problems.ts';
 import { saveTraceOf } from '../server/request-trace.ts';
-import { storedPost } from '../webhooks/legacy-items.ts';
+import { storedPost } from '../../old-digests/lookups.ts';
 import type { SentItem } from './item-body.ts';
 
 /** The client and the ids that identify a retry. Throws a `bad-request` problem for an invalid header. */

@@ -3,7 +3,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Note } from '../../evidence/store.ts';
 import { notesFor } from '../../evidence/timeline.ts';
 import { JsonValue } from '../../items/body/json-value.ts';
-import { eventWith, Identity, identityOf, NO_DETAILS, type NewItem } from '../../items/content.ts';
+import { eventWith, Identity, identityOf, NO_DETAILS, type NewItem, spareDigestOf } from '../../items/content.ts';
 import type { ExpiredItem, Item } from '../../items/item.ts';
 import { formatItemId, type ItemPosition, parseItemId } from '../../items/log-id.ts';
 import { spaceOf } from '../../items/space.ts';
@@ -127,7 +127,8 @@ export async function findItems(
   const keyed = { content: { kind: 'string', text: '' }, details: { dedupKey: text } } as const;
   const identities = names.flatMap((name) => [
     ...(isKey ? [identityOf(keyed, name)] : []),
-    ...contents.flatMap((content) => [content, new Identity(content.spare ?? content.hex), eventWith(content, name)]),
+    ...contents.flatMap((content) => [content, eventWith(content, name)]),
+    ...(store.hasOldDigests() ? contents.map(({ hex }) => new Identity(spareDigestOf(hex, name))) : []),
   ]);
   const found = await Promise.all(
     [...new Map(identities.map((identity) => [identity.hex, identity])).values()].map((one) => store.lookup(one)),

@@ -1,4 +1,5 @@
 // Verifies kept webhooks with the present secrets, and saves the valid ones. No other way leads from them to an item.
+import { oldFormsIn } from '../../old-digests/forms.ts';
 import type { Kept } from '../../evidence/kept-store.ts';
 import { setMark } from '../../evidence/marks.ts';
 import type { LateWebhook } from '../../items/late-webhook.ts';
@@ -9,7 +10,7 @@ import { type KeptWebhook, unpackWebhook } from '../../sources/kept-webhook.ts';
 import { verify } from '../../sources/signing/verify.ts';
 import { isSignature } from '../../sources/signing/auth-scheme.ts';
 import type { Source } from '../../sources/source.ts';
-import { itemsOf, type WebhookItem } from '../../sources/webhook-items.ts';
+import { itemsOf, type OldForms, type WebhookItem } from '../../sources/webhook-items.ts';
 import type { Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
@@ -22,7 +23,7 @@ const WORK_MS = 1_500;
 const HOUR_MS = 3_600_000;
 
 /** `items` is empty for a sender's check of the address. */
-type Valid = KeptWebhook & { readonly items: () => readonly WebhookItem[] };
+type Valid = KeptWebhook & { readonly items: (oldForms?: OldForms) => readonly WebhookItem[] };
 
 export type KeptDeps = Pick<AppDeps, 'maxContentBytes' | 'publicUrl'>;
 
@@ -50,7 +51,7 @@ export function verifyKept(
   const event = withEventInQuery(webhook, source);
   try {
     const elements = checkedElements(source, event, maxContentBytes);
-    return { ...kept, items: () => itemsOf(source, event, proof, elements) };
+    return { ...kept, items: (oldForms) => itemsOf(source, event, proof, elements, oldForms) };
   } catch (error) {
     if (error instanceof ProblemError) return 'tooLarge';
     throw error;
@@ -89,7 +90,7 @@ async function acceptOne(
   deps: AppDeps,
 ): Promise<Outcome> {
   const source = inSpace(space, name);
-  const late = items().map(({ item, earlier, whole }, index) => {
+  const late = items(oldFormsIn(deps.store)).map(({ item, earlier, whole }, index) => {
     const { token } = requestToken({ source, attemptId: `${webhook.id} ${index}` });
     return { item, earlier, whole, token };
   });

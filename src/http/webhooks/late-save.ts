@@ -6,7 +6,7 @@ import { inSpace, nameIn } from '../../items/space.ts';
 import { TEST_TYPE } from '../../sources/test-event.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { noteDifferences } from '../items/save-request.ts';
-import { eventsToSave, formToSave } from './legacy-items.ts';
+import { eventsToSave, formToSave } from '../../old-digests/lookups.ts';
 import { saveEach } from './save-each.ts';
 import { countStored } from './webhook-records.ts';
 

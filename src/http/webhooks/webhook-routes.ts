@@ -1,4 +1,5 @@
 // /v1/sources/{source}: webhooks of senders that cannot be changed.
+import { oldFormsIn } from '../../old-digests/forms.ts';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify';
 import { ServiceFailure } from '../../items/errors.ts';
 import { answerToCheck, answerToEvent } from '../../sources/echo.ts';
@@ -134,7 +135,8 @@ async function receive(
   await awaitTurn(deps.turns, sender, webhook.unpacked.length, reply);
 
   const event = withEventInQuery(webhook, source);
-  const items = eachItemOf(source, event, proof, checkedElements(source, event, deps.maxContentBytes));
+  const elements = checkedElements(source, event, deps.maxContentBytes);
+  const items = eachItemOf(source, event, proof, elements, oldFormsIn(deps.store));
   const stored = await saveWebhook(items, source, request, deps, arrivedMs);
   const expected = answerToEvent(source, { webhook, secret, nowMs: Date.now() });
   return stored === 'held' ? sendHeld(reply, expected) : sendSaved(reply, stored, source, expected);

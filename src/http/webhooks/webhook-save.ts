@@ -13,7 +13,7 @@ import type { AppDeps } from '../app-deps.ts';
 import { proxyAttemptOf, saveItem } from '../items/save-request.ts';
 import { senderOfSource } from '../overload/senders.ts';
 import type { Sender } from '../overload/turns.ts';
-import { eventsToSave, formToSave } from './legacy-items.ts';
+import { eventsToSave, formToSave } from '../../old-digests/lookups.ts';
 import { wasPassedOn } from './passed-on.ts';
 import { PART_EVENTS, saveEach } from './save-each.ts';
 import { countStored, recordFailed, recordHeld, recordSavedLate, recordStored } from './webhook-records.ts';

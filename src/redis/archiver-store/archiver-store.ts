@@ -57,13 +57,14 @@ type Steps = {
   release: { owner: string };
   seal: { after: string; last: string; member: string; sealedItems: number };
   replace: { old: string; member: string };
-  raiseVersion: object;
+  allowTrims: object;
   trim: { member: string; last: string };
   listed: { ids: readonly string[] };
   listedDigests: { members: readonly string[] };
   swept: { ids: readonly string[]; cleared: string; sweptMs?: number; redacted?: number };
   lose: { items: readonly IndexEntry[] };
-  note: { ids: readonly string[]; unnoted: number };
+  note: { ids: readonly string[] };
+  migrated: { progress: string; unnoted: number };
   addToMeta: { meta: object };
   allowForgetting: object;
   forget: { after: string; last: string; items: number; deleted: number };

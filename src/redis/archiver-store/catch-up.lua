@@ -78,7 +78,7 @@ function catchUp.index(keys, call)
   end
   if added == 0 and not hasReplaced then return 0 end
   redis.call('HINCRBY', keys.counts, 'saved', added)
-  if redis.call('EXISTS', keys.meta) == 1 then raiseVersion(keys, TRIMMED_VERSION) end
+  if redis.call('EXISTS', keys.meta) == 1 then raiseVersion(keys, DATA_VERSION) end
   advance(keys, 'trimmed', call.last)
   removeUpTo(keys, call.last)
   return added
@@ -137,6 +137,6 @@ function catchUp.finish(keys, call)
   redis.call('HINCRBY', keys.counts, 'catchUps', 1)
   steps.addToMeta(keys, call)
   describeResize(keys)
-  if markOf(keys, 'trimmed') ~= NO_ID then steps.raiseVersion(keys) end
+  if markOf(keys, 'trimmed') ~= NO_ID then steps.allowTrims(keys) end
   return 1
 end

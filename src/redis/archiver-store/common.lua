@@ -28,17 +28,17 @@
 --   cleared      no segment has an expired content up to this id
 --   sweptMs      no file has an item that was erased before this time, or a content that had expired by then
 --   erasedAgainMs  when an erased item last left a restored backup, or the copy of a move; see erasure-facts.ts
---   noted        how many erasures reached `erased`. Release 0.3.0 only counts its erasures in `deleted`
+--   noted        how many erasures reached `erased`. A migration looks for the others that `deleted` counts
 --   redacted     how often a text of a subscription was removed, see deliver/parts.lua; redactedSwept: how many of these are in no file
 --   unparked     equal to `redacted` if all texts that wait for a sweep were removed without an erasure
---   raised       when the data version was raised, in milliseconds
+--   raised       since when contents may leave Redis, in milliseconds
 --   problems     only in partition 0: JSON with what an archiver has last reported, and when; see archive-health.ts
 --   relieved     when an archiver last did a step to free memory, in milliseconds; see room-wait.ts
 
 local step, calls = ARGV[1], ARGV[2]
 local NO_ID = '0-0'
 -- See data-version.ts.
-local TRIMMED_VERSION, COMPRESSED_VERSION, FORGETTING_VERSION = 6, 7, 8
+local DATA_VERSION, FORGETTING_VERSION = 7, 8
 -- See data/epochs.ts.
 local EPOCH_ROUNDS = 1e9
 

@@ -21,7 +21,7 @@ export async function openArchiverStore(
   whenEmpty: () => Promise<Meta>,
 ): Promise<ArchiverStore | null> {
   const stored = await shards.shardOf(0).commands.hgetall(metaKey(keyspace, 0));
-  const layout = decideLayout([beforeResize(stored)], {}) ?? decideLayout([await whenEmpty()], {});
+  const layout = decideLayout([beforeResize(stored)]) ?? decideLayout([await whenEmpty()]);
   if (typeof layout === 'string') throw new Error(layout);
   if (layout === null) return null;
   keyspace.layout = layout;

@@ -38,7 +38,14 @@ const NUMBERS = [
   'resizeTo',
 ] as const;
 /** The fields of the counts; common.lua, resize.lua and erasure/forget-items.lua describe them. */
-export const STATE_FIELDS = ['archive', ...MARKS, ...NUMBERS, 'forgotten', 'forgottenItems'] as const;
+export const STATE_FIELDS = [
+  'archive',
+  'archiveMigrated',
+  ...MARKS,
+  ...NUMBERS,
+  'forgotten',
+  'forgottenItems',
+] as const;
 
 /** Those of readers, and those that only the archiver needs. */
 type AllWatermarks = Record<(typeof MARKS)[number], string>;
@@ -70,6 +77,8 @@ export type PartitionState = Readonly<AllWatermarks & Numbers> & {
   readonly partition: number;
   readonly status: Status;
   readonly archive: string | null;
+  /** See migrations/progress.ts. */
+  readonly archiveMigrated: string | null;
   readonly shard: string;
   /** What the state describes is confirmed only on this connection. After a reconnect, it may lead to another master. */
   readonly connection: { readonly redis: Redis; readonly stream: object };
@@ -133,6 +142,7 @@ export function stateIn(
     ...numbers,
     status,
     archive: valueOf('archive'),
+    archiveMigrated: valueOf('archiveMigrated'),
     readAtMs: description[12] ?? 0,
     tail,
     left: latest(marks.expired, marks.trimmed),

@@ -7,7 +7,7 @@
 --   resizeAt   the next bucket whose entries move. resizeEnd: no entry was in this bucket or a later one
 --   resizeMs   when the entries may begin to move
 
--- See data-version.ts. An instance of release 1.2.2 or earlier ends at such a version, within a second.
+-- See data-version.ts.
 local RESIZING_VERSIONS, EARLIER_INSTANCES_END_MS = 1000, 2500
 local MAX_BUCKETS = 65536
 -- A step blocks Redis. An entry costs 1.

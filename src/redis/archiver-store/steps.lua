@@ -6,8 +6,6 @@
 --   'unknown'  Redis has never had this archive
 --   'foreign'  Redis belongs to another archive
 
--- An instance of release 0.3.0 would skip trimmed items. It checks the data version every second, and ends at a newer one.
-local OLD_INSTANCES_END_MS = 2500
 local MAX_ERASED = 10000
 local VERSIONS_AT_ONCE = 1000
 
@@ -55,7 +53,7 @@ local function catalogEndsAt(keys, id)
   return newest:find(sortable(id), 1, true) == 1
 end
 
--- Release 0.3.0 moves a partition to another master without its catalog.
+-- Without its catalog, a sweep would take all segments of the partition for unused.
 local function hasCatalog(keys) return catalogEndsAt(keys, markOf(keys, 'sealed')) end
 
 -- `call.round` and `call.currentMs` are the last ones that the archive knows. `call.archive` is empty to look only.
@@ -87,7 +85,7 @@ end
 function steps.versionsAfter(keys, call)
   local stored, confirmed = versionKeysOf(keys, call.name)
   local after, found = '(' .. call.after, {}
-  -- Release 0.5.0 has given several objects the same score, and a page must end between two scores.
+  -- Stored objects can have the same score, so a page must end between two scores.
   local last = redis.call('ZRANGE', confirmed, after, '+inf', 'BYSCORE', 'LIMIT', VERSIONS_AT_ONCE - 1, 1, 'WITHSCORES')[2]
   local scored = redis.call('ZRANGE', confirmed, after, last or '+inf', 'BYSCORE', 'WITHSCORES')
   for i = 1, #scored, 2 do
@@ -138,8 +136,8 @@ function steps.replace(keys, call)
   return 1
 end
 
-function steps.raiseVersion(keys)
-  raiseVersion(keys, TRIMMED_VERSION)
+function steps.allowTrims(keys)
+  raiseVersion(keys, DATA_VERSION)
   redis.call('HSETNX', keys.counts, 'raised', string.format('%.0f', serverMs()))
   noteRelief(keys)
   return 1
@@ -147,10 +145,7 @@ end
 
 -- Only a segment that the catalog of this very master has. Its size limits how long this takes.
 function steps.trim(keys, call)
-  local raisedMs = redis.call('HGET', keys.counts, 'raised')
-  if not raisedMs or math.abs(serverMs() - raisedMs) < OLD_INSTANCES_END_MS then return 0 end
-  if not redis.call('ZSCORE', keys.catalog, call.member) then return 0 end
-  raiseVersion(keys, COMPRESSED_VERSION)
+  if countOf(keys, 'raised') == 0 or not redis.call('ZSCORE', keys.catalog, call.member) then return 0 end
   -- Entries can remain for a moment after they have expired. They do not count as archived.
   removeUpTo(keys, markOf(keys, 'expired'))
   redis.call('HINCRBY', keys.counts, 'archived', removeUpTo(keys, call.last))
@@ -198,9 +193,14 @@ function steps.lose(keys, call)
   return 1
 end
 
--- Notes erasures of release 0.3.0. `unnoted` is how many there were, so that two archivers count them once.
 function steps.note(keys, call)
   for _, id in ipairs(call.ids) do redis.call('SADD', keys.erased, id) end
-  if countOf(keys, 'deleted') - countOf(keys, 'noted') == call.unnoted then redis.call('HINCRBY', keys.counts, 'noted', call.unnoted) end
+  return 1
+end
+
+-- See migrations/3-archive.ts. `unnoted` is how many erasures it has looked for, so that two archivers count them once.
+function steps.migrated(keys, call)
+  if countOf(keys, 'deleted') - countOf(keys, 'noted') == call.unnoted then setCount(keys, 'noted', countOf(keys, 'deleted')) end
+  redis.call('HSET', keys.counts, 'archiveMigrated', call.progress)
   return 1
 end

@@ -47,7 +47,6 @@ export type StoreAccess = {
 
 export type ConnectionName =
   | 'commit'
-  // Not `lock`, which the metrics of release 0.1.0 use for `commit`.
   | 'redlock'
   | 'command'
   | 'read'

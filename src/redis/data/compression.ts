@@ -12,7 +12,7 @@ const HEAD_BYTES = 5;
 const MIN_BYTES = 1_024;
 
 const DIGEST_BYTES = 20;
-/** The digest can follow in a frame that zstd skips, so earlier releases read such a content, too. */
+/** The digest can follow in a frame that zstd skips. */
 const HINT_HEAD = skippableHeader(DIGEST_BYTES);
 const HINT_BYTES = HINT_HEAD.length + DIGEST_BYTES;
 
@@ -23,7 +23,7 @@ export function digestHintIn(stored: Buffer): string | undefined {
   return hasHint ? stored.toString('hex', at + HINT_HEAD.length) : undefined;
 }
 
-/** The content as it is stored in data that allows compression. */
+/** The content as it is stored. */
 export function compressed(content: Content, digestHint?: string): string | Buffer {
   if (content.bytes === undefined && content.text.length < MIN_BYTES) return content.text;
   const plain = content.bytes ?? Buffer.from(content.text);

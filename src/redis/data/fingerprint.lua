@@ -9,7 +9,7 @@ local partitions = ARGV[1]
 local seconds = tonumber(redis.call('TIME')[1])
 local found = {}
 for meta, counts, lock in partitions:gmatch('(%S+) (%S+) (%S+)') do
-  local marks = redis.call('HMGET', counts, 'clock', 'archive', 'round', 'journaled', 'sealed')
+  local marks = redis.call('HMGET', counts, 'clock', 'archive', 'round', 'journaled', 'sealed', 'migrated')
   -- The last id counts only while it is ahead of the clock.
   if marks[1] and tonumber(marks[1]:match('^%d+')) < (seconds + 1) * 1000 then marks[1] = '' end
   found[#found + 1] = { marks, redis.call('HGETALL', meta), redis.call('GET', lock) }

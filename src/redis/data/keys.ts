@@ -82,6 +82,7 @@ const indexKeyPrefix = (keyspace: Keyspace, partition: number): string => `${key
  * - `expire-contents.lua`: `expired` and `sourced`
  * - `forget-items.lua`: `forgotten`, and the other marks of FORGET_AFTER
  * - `erase-item.lua`: `moving` and `erasedMs`
+ * - `migrations/progress.ts`: `migrated` and `archiveMigrated`
  * - `notices.lua`: `own`
  * - `resize.lua`: `buckets`, and the progress of a resize
  * - `retention-store.ts`: `retentionProgress`, and in partition 0 `retentionSchedule`
@@ -157,8 +158,6 @@ export const statusChannel = (keyspace: Pick<Keyspace, 'prefix'>): string => `${
 /** Hash: version of the data format, and the layout. */
 export const metaKey = ({ prefix }: Pick<Keyspace, 'prefix'>, partition: number): string =>
   `${prefix}meta:{${partition}}`;
-/** The only such hash in format 2. Instances of its release still use it. */
-export const metaKeyOf2 = ({ prefix }: Pick<Keyspace, 'prefix'>): string => `${prefix}meta`;
 
 /**
  * Set: the names of all subscriptions. Also the beginning of their keys, see `deliver/parts.lua`. Does not exist without

@@ -13,22 +13,23 @@ import {
   describe,
   isMetaOf,
   isResizing,
+  mayHaveOldDigests,
   type Meta,
   metaOf,
-  SHARED_VERSION,
+  NEW_DIGESTS,
   versionIn,
   wasResized,
 } from './data-version.ts';
-import {
-  IMPORTING,
-  type Layout,
-  metaKey,
-  metaKeyOf2,
-  partitionLockKey,
-  setLockKey,
-  type StoredKeyspace,
-} from './keys.ts';
+import { IMPORTING, type Layout, metaKey, partitionLockKey, setLockKey, type StoredKeyspace } from './keys.ts';
 import { addToMeta } from './meta-hash.ts';
+
+/** `layout` is that in `metas`, the hashes of the partitions. Returns the layout that counts, or why the data cannot be used. */
+export type FindOldLayout = (
+  redis: Redis,
+  prefix: string,
+  metas: readonly Meta[],
+  layout: Layout | null,
+) => Promise<Layout | string | null>;
 
 type StoredDataOptions = {
   readonly shards: Shards;
@@ -37,6 +38,8 @@ type StoredDataOptions = {
   readonly whenEmpty: Layout;
   /** Whether an empty Redis gets more buckets than that if its memory can hold a larger index. */
   readonly fitsBuckets?: boolean | undefined;
+  /** For data from before the Redis Cluster, which describes itself in another place. */
+  readonly findOldLayout?: FindOldLayout | undefined;
   /** Where the data is or will be. */
   readonly kind: StoreTarget['kind'];
   /** Null in a Redis Cluster. */
@@ -51,8 +54,9 @@ export class StoredData {
   readonly #options: StoredDataOptions;
   /** The connections that `problemAt` has checked. After a reconnect, the same address could have other data. */
   readonly #checked = new WeakSet<object>();
-  /** The format of each partition, as it was last read or written. */
-  readonly #versions = new Map<number, number>();
+  /** These two are remembered if the data vanishes. */
+  #version = DATA_VERSION;
+  #hasOldDigests = true;
   /** What `ops/redis/note.sh` has written, in seconds since 1970; 0 for never. Null until Redis has answered. */
   noted: { readonly backup: number; readonly drill: number } | null = null;
 
@@ -74,16 +78,16 @@ export class StoredData {
   async #checkLayout(): Promise<string | null> {
     const { keyspace } = this.#options;
     const found = await this.#readAll();
-    this.#followResize(found.map(({ meta }) => meta));
+    const metas = found.map(({ meta }) => meta);
+    this.#followResize(metas);
     const { layout } = keyspace;
     const newest = (field: string): number => Math.max(0, ...found.map(({ meta }) => Number(meta[field]) || 0));
     // The first partition has the notes. Without it, an old backup would look like none.
     if (found.some(({ partition }) => partition === 0))
       this.noted = { backup: newest('backup'), drill: newest('drill') };
-    for (const { partition, meta } of found) this.#noteVersion(partition, meta);
+    this.#noteFormat(metas);
     if (layout !== null && found.every(({ meta }) => isMetaOf(layout, meta))) return null;
-    const metas = found.map(({ meta }) => meta);
-    const decided = decideLayout(metas, await this.#readFormer(metas));
+    const decided = await this.#layoutOf(metas);
     if (typeof decided === 'string') return decided;
     const problem = layout === null ? await this.#importProblem(found) : null;
     if (problem !== null) return problem;
@@ -91,9 +95,8 @@ export class StoredData {
       return `the data in Redis was replaced, and now has ${describe(decided)} instead of ${describe(layout)}: start again`;
     }
     const current = decided ?? layout ?? (await this.#createLayout(found));
-    const version = Math.max(SHARED_VERSION, ...this.#versions.values());
     const missing = found.filter(({ partition, meta }) => partition < current.partitions && !isMetaOf(current, meta));
-    const written = await Promise.all(missing.map(({ partition }) => this.#write(partition, current, version)));
+    const written = await Promise.all(missing.map(({ partition }) => this.#write(partition, current)));
     if (!written.every((meta) => isMetaOf(current, meta))) throw new Error('TRYAGAIN another layout was written');
     if (layout === null) this.#noticeDifference(current);
     keyspace.layout = current;
@@ -119,9 +122,11 @@ export class StoredData {
     try {
       const meta = await redis.hgetall(metaKey(keyspace, partition));
       if (!isMetaOf(keyspace, meta)) return 'setup';
-      // An older backup may have been restored. The next check reads the other partitions again.
-      if (versionIn(meta) < (this.#versions.get(partition) ?? 0)) this.#versions.clear();
-      this.#noteVersion(partition, meta);
+      if (mayHaveOldDigests(meta) && !this.#hasOldDigests) {
+        // Other data was restored, and the waiting saves were prepared without its old digests.
+        this.#hasOldDigests = true;
+        return 'setup';
+      }
     } catch (error) {
       return reasonOf(error as Error);
     }
@@ -133,8 +138,8 @@ export class StoredData {
   /** Whether `problemAt` has found no problem since this client was connected. */
   isCheckedAt = ({ stream }: Redis): boolean => this.#checked.has(stream);
 
-  /** Whether no earlier release can read this partition any more. */
-  mayCompress = (partition: number): boolean => (this.#versions.get(partition) ?? 0) >= DATA_VERSION;
+  /** See `ItemStore.hasOldDigests`. */
+  hasOldDigests = (): boolean => this.#hasOldDigests;
 
   /** Whether an optional file was in use, so that a lost one is noticed: without its API keys, the service would be open. */
   async wasUsed(file: string): Promise<boolean> {
@@ -180,18 +185,12 @@ export class StoredData {
     return found;
   }
 
-  /** The hash of format 2, which had no Redis Cluster. */
-  async #readFormer(metas: readonly Meta[]): Promise<Meta> {
-    const { shards, keyspace, kind } = this.#options;
+  async #layoutOf(metas: readonly Meta[]): Promise<Layout | string | null> {
+    const { shards, keyspace, kind, findOldLayout } = this.#options;
+    const layout = decideLayout(metas);
     const [set] = shards.all;
-    if (kind === 'cluster' || set === undefined) return {};
-    try {
-      return await set.commands.hgetall(metaKeyOf2(keyspace));
-    } catch (error) {
-      // Redis nodes that still have the users of 09824f2 do not allow it.
-      if (metas.some(({ partitions }) => partitions !== undefined)) return {};
-      throw error;
-    }
+    if (typeof layout === 'string' || kind === 'cluster' || set === undefined || !findOldLayout) return layout;
+    return findOldLayout(set.commands, keyspace.prefix, metas, layout);
   }
 
   /** Every partition must respond first, because a silent one could have data with another layout. */
@@ -203,8 +202,9 @@ export class StoredData {
     }
     await this.#noticeOthers();
     // All instances use what the first one writes here.
-    const { partitions, buckets } = await this.#write(0, await this.#fitted(), DATA_VERSION);
-    return { partitions: Number(partitions), buckets: Number(buckets) };
+    const meta = await this.#write(0, await this.#fitted(), true);
+    this.#noteFormat([meta]);
+    return { partitions: Number(meta['partitions']), buckets: Number(meta['buckets']) };
   }
 
   async #fitted(): Promise<Layout> {
@@ -215,17 +215,17 @@ export class StoredData {
     return { ...whenEmpty, buckets: bucketsForMemory(limitBytes, whenEmpty.partitions, whenEmpty.buckets) };
   }
 
-  async #write(partition: number, layout: Layout, version: number): Promise<Meta> {
+  #write(partition: number, layout: Layout, hasNewDigests = !this.#hasOldDigests): Promise<Meta> {
     const { shards, keyspace } = this.#options;
-    const { commands } = shards.shardOf(partition);
-    const meta = await addToMeta(commands, metaKey(keyspace, partition), metaOf(layout, version));
-    this.#noteVersion(partition, meta);
-    return meta;
+    const fields = { ...metaOf(layout, this.#version), ...(hasNewDigests && NEW_DIGESTS) };
+    return addToMeta(shards.shardOf(partition).commands, metaKey(keyspace, partition), fields);
   }
 
-  /** If the data has vanished, its format is remembered. */
-  #noteVersion(partition: number, meta: Meta): void {
-    if (versionIn(meta) > 0) this.#versions.set(partition, versionIn(meta));
+  #noteFormat(metas: readonly Meta[]): void {
+    const present = metas.filter((meta) => versionIn(meta) > 0);
+    if (present.length === 0) return;
+    this.#version = Math.max(DATA_VERSION, ...present.map(versionIn));
+    this.#hasOldDigests = present.some(mayHaveOldDigests);
   }
 
   #noticeDifference(layout: Layout): void {

@@ -10,7 +10,7 @@ import { allPartitions, readEach, type Shards } from './shards.ts';
 
 /**
  * Names and values, in this order: `c` is the content, and `m` is kind, source and request token. `d` are the details, if
- * there are any or if `o` follows. `o` is the original request of a webhook. Earlier releases read only the first three.
+ * there are any or if `o` follows. `o` is the original request of a webhook.
  */
 export type EntryFields = readonly string[];
 /** An entry as Redis has it, so its content may be compressed. */

@@ -43,7 +43,7 @@ import { parkedPage, unpark } from './parked-items.ts';
 import { Pulls } from './pulls.ts';
 import { ReadTurn } from './read-turn.ts';
 import { retryRead } from './retry-read.ts';
-import { SingleItems, sweep } from './single-items.ts';
+import { SingleItems } from './single-items.ts';
 import { readIsPaused, readState } from './subscription-state.ts';
 import { UnreadItems } from './unread-items.ts';
 
@@ -93,8 +93,7 @@ export class RedisDeliveries implements Deliveries {
     this.#new = new NewSubscriptions(deps.shards, deps.observer, deps.maxWaiting);
     this.#unread = new UnreadItems(this.#masters);
     this.#items = new SingleItems(this.#deps);
-    const makeFindable = (name: string, partition: number) => this.#items.makeFindable(name, partition);
-    this.#states = new ItemStates({ masters: this.#masters, makeFindable });
+    this.#states = new ItemStates(this.#masters);
   }
 
   get supportsOrderKeys(): boolean {
@@ -275,7 +274,7 @@ export class RedisDeliveries implements Deliveries {
 
   async seek(name: string, to: DeliveryStart): Promise<void> {
     await this.#masters.everywhere('seek', { name, token: randomUUID(), ...(await startAt(this.#deps, to)) });
-    await sweep(this.#masters, name, false);
+    while ((await this.#masters.ofAll('sweep', { name })).includes(0));
   }
 
   async forgetVersions(name: string): Promise<void> {

@@ -2,9 +2,9 @@
 import type { Freshness, SetAsideOutcome } from '../../subscriptions/deliveries.ts';
 import type { Attempt } from './attempt.ts';
 
-/** `filtered` and `gone` are for items that no worker gets, see settle.lua. */
+/** `gone` is for items that no worker gets, see settle.lua. */
 export type ScriptSettlement = Attempt & {
-  readonly verdict: 'done' | 'retry' | 'park' | 'extend' | 'release' | 'filtered' | 'gone';
+  readonly verdict: 'done' | 'retry' | 'park' | 'extend' | 'release' | 'gone';
   readonly ms?: number | undefined;
   readonly reason?: string | undefined;
   readonly isUntried?: boolean | undefined;
@@ -13,7 +13,7 @@ export type ScriptSettlement = Attempt & {
 /** Moves the position of a partition from one id to another: over unwanted items, or to one wanted item with its order key. */
 export type OfferStep = { readonly partition: number; readonly from: string; readonly id: string } & (
   | { readonly unwanted: number }
-  | { readonly key: string; readonly legacyKey?: string }
+  | { readonly key: string }
 );
 
 /** What an offer covers of one log. */
@@ -122,7 +122,7 @@ export type DeliveryCalls = {
     reply: [result: 'kept' | 'ended' | 'overtaken', line?: string];
   };
   forgetVersions: { args: { name: string }; reply: 1 };
-  sweep: { args: { name: string; isFirst: boolean }; reply: 0 | 1 };
+  sweep: { args: { name: string }; reply: 0 | 1 };
   pause: { args: { name: string; ms: number }; reply: 1 };
   receiver: { args: { name: string; problem: string; isNews: boolean | undefined }; reply: 1 };
   unpark: {
@@ -151,8 +151,6 @@ export type DeliveryCalls = {
 
   names: { args: { partition: number }; reply: string[] };
   space: { args: OfPart; reply: [space?: string] };
-  /** 0 if the subscription needs a sweep before its items can be found. */
-  indexed: { args: OfPart; reply: 0 | 1 };
   /** The JSON of a `PartState`, or of null, for those that are here and within the budget. */
   state: { args: { name: string; partitions: readonly number[] }; reply: [partition: number, json: string][] };
   parked: {
@@ -193,8 +191,6 @@ export type Taken = Attempt & {
   readonly failingSinceMs: number | null;
   readonly isRetry: boolean;
   readonly mayBeParked: boolean;
-  /** Version 0.3.0 has opened it, so `where` was not applied yet. */
-  readonly isUndecided: boolean;
 };
 
 const wordsIn = (text: string): string[][] => (text === '' ? [] : text.split('\n').map((line) => line.split(' ')));
@@ -211,7 +207,6 @@ export const takenIn = (text: string): Taken[] =>
     failingSinceMs: Number(since) || null,
     isRetry: flags.includes('r'),
     mayBeParked: flags.includes('p'),
-    isUndecided: flags.includes('u'),
   }));
 
 /** A partition after a take. `id` is the position of the subscription. */

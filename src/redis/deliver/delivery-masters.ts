@@ -9,7 +9,7 @@ import { metaKey } from '../data/keys.ts';
 import type { LogReader } from '../data/log-reader.ts';
 import { allPartitions, type Shard, type Shards } from '../data/shards.ts';
 import type { CallKind, DeliveryCalls, News } from './delivery-calls.ts';
-import { DeliveryQueue, PartitionMoved } from './delivery-queue.ts';
+import { DeliveryQueue, TryAgain } from './delivery-queue.ts';
 import { DeliveryScript } from './delivery-script.ts';
 import { LogCache } from './log-cache.ts';
 import { WorkWatch } from './work-watch.ts';
@@ -86,10 +86,10 @@ export class DeliveryMasters {
         const { reply } = await this.of(partition).queue.run(kind, args, deadlineMs, mayWait ? 'later' : 'soon');
         if (isHere(reply)) return reply;
       } catch (error) {
-        if (!(error instanceof PartitionMoved) && reasonOf(error as Error) !== 'cluster_down') throw error;
+        if (!(error instanceof TryAgain) && reasonOf(error as Error) !== 'cluster_down') throw error;
       }
       if (performance.now() >= deadlineMs)
-        throw new ServiceFailure('store-unavailable', 'the partition is being moved');
+        throw new ServiceFailure('store-unavailable', 'the partition or subscription is not available yet');
       await sleep(retryDelayMs());
     }
   }

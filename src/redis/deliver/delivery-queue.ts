@@ -33,8 +33,12 @@ type Pending = {
   readonly reject: (error: Error) => void;
 };
 
-/** The partition is on another master, or on its way there. Nothing was changed. */
-export class PartitionMoved extends Error {}
+/** The partition is on another master or on its way there, or the subscription is not ready. The call can be repeated. */
+export class TryAgain extends ServiceFailure {
+  constructor(detail: string) {
+    super('store-unavailable', detail);
+  }
+}
 
 /** The calls for one master. One batch at a time; all that arrive meanwhile are the next one. */
 export class DeliveryQueue {
@@ -56,7 +60,7 @@ export class DeliveryQueue {
     this.#onNews = onNews;
   }
 
-  /** Repeats the call until it is confirmed. Throws `ServiceFailure` after the deadline (monotonic), or `PartitionMoved`. */
+  /** Repeats the call until it is confirmed. Throws `ServiceFailure` after the deadline (monotonic), or `TryAgain`. */
   run<K extends CallKind>(
     kind: K,
     args: ArgsOf<K>,
@@ -178,6 +182,6 @@ export class DeliveryQueue {
 }
 
 function errorOf(text: string): Error {
-  if (reasonOf(new Error(text)) === 'moved') return new PartitionMoved(text);
+  if (reasonOf(new Error(text)) === 'moved') return new TryAgain(text);
   return new Error(`the delivery script failed: ${text}`);
 }

@@ -25,7 +25,6 @@ const FILES = [
   'clock',
   'parts',
   'outcomes',
-  'legacy',
   'states',
   'versions',
   'sweep',
@@ -38,19 +37,14 @@ const FILES = [
   'manage',
   'expiry',
   'report',
-  'run',
 ];
+const textOf = (name: string): string => readFileSync(new URL(`${name}.lua`, import.meta.url), 'utf8');
 /** A full Redis still delivers. Calls use the keys of several partitions, see save-items.lua. */
-const sourceOf = (files: readonly string[]): string =>
-  withIds(
-    [
-      '#!lua flags=allow-oom,allow-cross-slot-keys',
-      ...files.map((name) => readFileSync(new URL(`${name}.lua`, import.meta.url), 'utf8')),
-    ].join('\n'),
-  );
+const sourceOf = (files: readonly string[], calls = ''): string =>
+  withIds(['#!lua flags=allow-oom,allow-cross-slot-keys', ...files.map(textOf), calls, textOf('run')].join('\n'));
 export const SOURCE = sourceOf(FILES);
 /** Each run defines all functions of its script again. So the usual calls have one without the files after theirs. */
-const SHORT_SOURCE = sourceOf([...FILES.slice(0, FILES.indexOf('settle') + 1), 'run']);
+const SHORT_SOURCE = sourceOf(FILES.slice(0, FILES.indexOf('settle') + 1));
 const USUAL_CALL = /^\{"kind":"(?:take|settle)"/;
 
 type DeliveryReplies =
@@ -81,9 +75,10 @@ export class DeliveryScript {
   readonly #instance = randomUUID();
   #batches = 0;
 
-  constructor(shards: Shards, observer: AckObserver, maxWaiting: number) {
+  /** `furtherCalls` is Lua that adds functions to `run`, as a migration does. */
+  constructor(shards: Shards, observer: AckObserver, maxWaiting: number, furtherCalls?: string) {
     this.#shards = shards;
-    this.#script = new ConfirmedScript(SOURCE, observer);
+    this.#script = new ConfirmedScript(furtherCalls === undefined ? SOURCE : sourceOf(FILES, furtherCalls), observer);
     this.#shortScript = new ConfirmedScript(SHORT_SOURCE, observer);
     this.#maxWaiting = maxWaiting;
   }

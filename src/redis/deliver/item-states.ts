@@ -20,22 +20,16 @@ import { outcomeUnder } from '../../subscriptions/selection.ts';
 import type { ScriptState } from './delivery-calls.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';
 
-type Deps = {
-  readonly masters: DeliveryMasters;
-  /** See `SingleItems`. */
-  readonly makeFindable: (name: string, partition: number) => Promise<void>;
-};
-
 /** Each costs the script about six commands. */
 const ITEMS_AT_ONCE = 100;
 
 export const outcomeNamed = (name: string): Outcome | null => OUTCOMES.find((outcome) => outcome === name) ?? null;
 
 export class ItemStates {
-  readonly #deps: Deps;
+  readonly #masters: DeliveryMasters;
 
-  constructor(deps: Deps) {
-    this.#deps = deps;
+  constructor(masters: DeliveryMasters) {
+    this.#masters = masters;
   }
 
   /** See `Deliveries.statesOf`. */
@@ -76,10 +70,9 @@ export class ItemStates {
   async troublesOf(name: string, positions: readonly ItemPosition[]): Promise<(CountedTrouble | null)[]> {
     const found = new Map<ItemPosition, CountedTrouble>();
     const readIn = async ([partition, all]: [number, ItemPosition[]]): Promise<void> => {
-      await this.#deps.makeFindable(name, partition);
       for (let from = 0; from < all.length; from += ITEMS_AT_ONCE) {
         const some = all.slice(from, from + ITEMS_AT_ONCE);
-        const replies = await this.#deps.masters.at(partition, 'troubles', { name, partition, ids: some.map(idOf) });
+        const replies = await this.#masters.at(partition, 'troubles', { name, partition, ids: some.map(idOf) });
         some.forEach((position, i) => {
           const [state, attempts = 0, atMs, reason = ''] = replies[i] ?? [];
           const failure = atMs === undefined ? null : { atMs, reason };
@@ -93,7 +86,7 @@ export class ItemStates {
 
   /** See `Deliveries.reasonsIn`. */
   async reasonsIn(partition: number): Promise<StoredReason[]> {
-    const { masters } = this.#deps;
+    const masters = this.#masters;
     const reasons: StoredReason[] = [];
     for (const name of await masters.at(partition, 'names', { partition })) {
       for (const [id, , reason] of await masters.at(partition, 'failures', { name, partition }))
@@ -110,7 +103,7 @@ export class ItemStates {
       const last = found.at(-1)?.position ?? before;
       const most = Math.min(ITEMS_AT_ONCE, limit - found.length);
       const args = { name, partition, before: last === null ? undefined : idOf(last), limit: most };
-      const records = await this.#deps.masters.at(partition, 'newestParked', args);
+      const records = await this.#masters.at(partition, 'newestParked', args);
       for (const [id, atMs, reason] of records)
         found.push({ position: positionOf(id, partition), state: 'parked', failure: { atMs, reason } });
       if (records.length < most) break;
@@ -129,7 +122,7 @@ export class ItemStates {
       failing.push(...some.filter((_position, i) => states[i]?.[3] === 1));
     }
     if (failing.length === 0) return [];
-    const noted = await this.#deps.masters.at(partition, 'failures', { name, partition });
+    const noted = await this.#masters.at(partition, 'failures', { name, partition });
     const failures = new Map(noted.map(([id, atMs, reason]) => [id, { atMs, reason }]));
     return failing
       .slice(0, limit)
@@ -140,7 +133,7 @@ export class ItemStates {
     const ids = new Set<string>();
     let cursor = '0';
     do {
-      const [next, some] = await this.#deps.masters.at(partition, 'open', { name, partition, cursor });
+      const [next, some] = await this.#masters.at(partition, 'open', { name, partition, cursor });
       for (const id of some) ids.add(id);
       cursor = next;
     } while (cursor !== '0');
@@ -149,11 +142,10 @@ export class ItemStates {
 
   /** Empty if the store does not know the subscription. */
   async #read(name: string, partition: number, positions: readonly ItemPosition[]): Promise<ScriptState[]> {
-    await this.#deps.makeFindable(name, partition);
     const states: ScriptState[] = [];
     for (let from = 0; from < positions.length; from += ITEMS_AT_ONCE) {
       const ids = positions.slice(from, from + ITEMS_AT_ONCE).map(idOf);
-      states.push(...(await this.#deps.masters.at(partition, 'states', { name, partition, ids })));
+      states.push(...(await this.#masters.at(partition, 'states', { name, partition, ids })));
     }
     return states;
   }

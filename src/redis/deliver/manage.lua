@@ -46,7 +46,7 @@ do
 
   function run.create(call)
     return eachPart(call.name, function(part) return part.pos end, function(part)
-      -- Version 0.3.0 leaves keys behind that it does not know.
+      -- Stored data can have keys of a removed subscription with this name.
       deleteKeys(part)
       placeAt(part, call)
       setField(part, 'replay', 0)
@@ -73,7 +73,7 @@ do
     local function hasSought(part) return not part.pos or command('HGET', part.state, 'token') == call.token end
     tell(call.name, DUE)
     return eachPart(call.name, hasSought, function(part)
-      local before = adopt(part).pos
+      local before = part.pos
       setField(part, 'replay', part.replay + 1)
       placeAt(part, call)
       setField(part, 'token', call.token)
@@ -81,7 +81,6 @@ do
       setField(part, 'sought', part.pos)
       setField(part, 'seeking', direction)
       if isAfter(part.pos, before) then setMark(part, before, 'skipped') else setMark(part, part.pos, 'unknown') end
-      if isLegacy(part, part.pos) then setField(part, 'former', part.pos) end
       beginSweep(part)
     end)
   end
@@ -104,7 +103,7 @@ do
     return 1
   end
 
-  -- The pause of a person, or nil. One with an end is in force by `paused` alone, so earlier releases keep it and end it, too.
+  -- The pause of a person, or nil. One with an end is in force by `paused` alone.
   function haltOf(part)
     local halted, timed, paused = unpack(command('HMGET', part.state, 'halted', 'timedHalt', 'paused'))
     local atMs, by = (halted or ''):match('^(%d+) (.*)$')
@@ -114,7 +113,7 @@ do
     return { atMs = tonumber(sinceMs), by = byWhom, untilMs = tonumber(untilMs) }
   end
 
-  -- Begins the pause of a person, or replaces its end. Version 0.4.0 knows only `paused`, so that is always set.
+  -- Begins the pause of a person, or replaces its end.
   -- `token` names this call, because a repetition must not move the end.
   function run.halt(call)
     local untilMs = call.untilMs or call.forMs and now + call.forMs
@@ -160,7 +159,7 @@ do
   -- Retries or drops parked items: those with these ids, or the next ones after `after`. Returns their ids, and the last one if
   -- there can be more.
   function run.unpark(call)
-    local part = adopt(partOf(logAt(call.partition), call.name))
+    local part = partOf(logAt(call.partition), call.name)
     local items, last = {}, nil
     if call.ids then
       for _, id in ipairs(call.ids) do items[#items + 1] = parkedAt(part, id) end
@@ -213,7 +212,7 @@ do
 
   -- `token` names a request, whose repetition must not deliver an item that is done by then.
   function run.resend(call)
-    local part = adopt(partOf(logAt(call.partition), call.name))
+    local part = sweptPartOf(call.partition, call.name)
     if not part.pos then return STATE.unread end
     local record = call.token and part.log.subs .. 'resent.' .. call.token
     local ids = record and command('GET', record) or ' '
@@ -226,7 +225,7 @@ do
   -- Delivers finished and parked items again, in this order. The others come anyway.
   function run.replay(call)
     for _, one in ipairs(call.items) do
-      local part = adopt(partOf(logAt(one.partition), call.name))
+      local part = sweptPartOf(one.partition, call.name)
       local state, item
       if part.pos and not isAfter(one.id, part.pos) then state, item = find(part, one.id) end
       if isWithdrawn(part, one.id) then
@@ -244,7 +243,7 @@ do
 
   -- Parks an item that waits for its next attempt. Returns its state after that.
   function run.park(call)
-    local part = adopt(partOf(logAt(call.partition), call.name))
+    local part = sweptPartOf(call.partition, call.name)
     if not part.pos then return STATE.unread end
     local state, item = find(part, call.id)
     if state ~= STATE.waiting then return state end
@@ -258,7 +257,7 @@ do
 
   -- Finishes an item that no worker has. Returns 'dropped', also to a repetition of this call, or else its state.
   function run.drop(call)
-    local part = adopt(partOf(logAt(call.partition), call.name))
+    local part = sweptPartOf(call.partition, call.name)
     if not part.pos then return STATE.unread end
     if call.isWanted and find(part, call.id) == STATE.unread then withdraw(part, call.id) end
     local state, item = find(part, call.id)
@@ -270,7 +269,7 @@ do
 
   -- Makes some of the items due that wait for a retry, and ends the pause of a worker. Returns how many, and how many are left.
   function run.resendWaiting(call)
-    local part = adopt(partOf(logAt(call.partition), call.name))
+    local part = partOf(logAt(call.partition), call.name)
     if part.pos and not haltOf(part) then setField(part, 'paused', false) end
     tell(call.name, DUE)
     local items = notDueIn(part, math.min(call.most, CHANGED_AT_ONCE))
@@ -280,7 +279,7 @@ do
 
   -- Removes what a subscription knows of an erased item, because reasons can quote the content. Frees its order key, too.
   function run.forget(call)
-    local part = adopt(partOf(logAt(call.partition), call.name))
+    local part = sweptPartOf(call.partition, call.name)
     if not part.pos then return 1 end
     local state, item = find(part, call.id)
     if state == STATE.leased then
@@ -306,7 +305,7 @@ do
       command('ZREM', part.parked, parked.record)
       command('ZADD', part.parked, 0, parked.record:match('^%S+ %d+ %S* ') .. call.text)
     end
-    -- Also if it is no longer parked: an instance up to 1.2.1 may have retried it.
+    -- Also if it is no longer parked: a journal file from that time can still exist.
     eraseFromJournal(part.log)
     if #attemptsOf(part, call.id) == 0 then return 1 end
     -- A new stream, because XDEL only flags an entry, and a snapshot would keep its bytes.

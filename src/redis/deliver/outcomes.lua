@@ -5,9 +5,9 @@
 --   endings  sorted set  "PLACE OUTCOME" of single items that ended otherwise than their mark says
 -- Both keep only the newest. The field `forgotten` is the last item whose ending was removed: up to it, marks prove nothing.
 --
--- An item that is dropped while it is unread has the ending `withdrawn` until a pull passes it. Version 1.1 delivers it all
--- the same, and it must not look dropped then. A seek or an expiry passes any number of items and leaves their endings, but its
--- mark proves that they were not delivered. The field `withdrawn` is the last such item, so that later ones cost no lookup.
+-- An item that is dropped while it is unread has the ending `withdrawn` until a pull passes it. A seek or an expiry passes any
+-- number of items and leaves their endings, and only its mark proves that they were not delivered. The field `withdrawn` is the
+-- last such item, so that later ones cost no lookup.
 --
 -- Exports all its top-level names.
 

@@ -35,7 +35,9 @@
 --   endpoint                only in partition 0: the problem that the last requests of any push worker have shown
 --   notices                 only in partition 0: see notices/notices.lua
 --   filter, forgotten, withdrawn   see outcomes.lua
---   own, former, formerDone, unindexed   see `adopt` in legacy.lua
+--   own                     `replay` and `pos` once more. A part in which they differ needs a migration
+--   former                  the filter was not applied to the items up to this id, so a take needs a migration
+--   formerDone              1 if `done` includes filtered items
 --
 -- Exports all its top-level names.
 
@@ -52,13 +54,27 @@ local FIELDS = {
 local WITH_KEYS = { __index = function(part, name) return part.start .. name end }
 
 -- `pos` is false if the subscription does not exist here.
-local function partOf(log, name)
-  if log.parts[name] then return log.parts[name] end
+local function readPart(log, name)
   local part = setmetatable({ log = log, name = name, start = log.subs .. name .. ':' }, WITH_KEYS)
   for i, value in ipairs(command('HMGET', part.state, unpack(FIELDS))) do part[FIELDS[i]] = value end
   part.passed, part.replay, part.space = tonumber(part.passed or 0), tonumber(part.replay or 0), part.space or ''
   part.datedMs = tonumber(part.datedMs or 0)
   followClock(part)
+  return part
+end
+
+local function isOwn(part) return part.own == part.replay .. ' ' .. part.pos end
+
+-- A restore can bring an old part back at any moment. The instances notice this, see migrations/progress.ts.
+local function askForMigration(part) command('HSET', part.log.counts, 'migrated', '') end
+
+local function partOf(log, name)
+  if log.parts[name] then return log.parts[name] end
+  local part = readPart(log, name)
+  if part.pos and not isOwn(part) then
+    askForMigration(part)
+    error({ err = 'TRYAGAIN the subscription is being migrated' })
+  end
   log.parts[name] = part
   return part
 end
@@ -132,11 +148,10 @@ end
 --   serial     counts all of them, `uncounted` those that were given back
 --   since      when the first one failed, or 0
 --   silent     how many leases in a row ended without a response
---   isWanted   a worker or an operator has dealt with the item, so no filter applies to it any more
 --   isSeen     a worker has tried it, even if that attempt did not count
 --   isErased   it was erased while a worker had it
 --   isResent   an operator has asked for it after it was finished, so it is not skipped as outdated
--- Version 0.3.0 reads and writes only the first three numbers.
+-- A stored text can end after the third number.
 local function triesIn(stored)
   local serial, since, uncounted, silent, flags = (stored or '1 0 0'):match('^(%d+) (%d+) (%d+) ?(%d*) ?(%a*)')
   return {
@@ -145,7 +160,6 @@ local function triesIn(stored)
     since = math.min(since, now),
     uncounted = tonumber(uncounted),
     silent = tonumber(silent) or 0,
-    isWanted = flags:find('w') ~= nil or silent == '' and since ~= '0',
     isSeen = flags:find('s') ~= nil or since ~= '0',
     isErased = flags:find('e') ~= nil,
     isResent = flags:find('r') ~= nil,
@@ -155,8 +169,7 @@ end
 local function triesOf(part, id) return triesIn(command('HGET', part.tried, id)) end
 
 local function storeTries(part, id, tries)
-  local flags = (tries.isWanted and 'w' or '') .. (tries.isSeen and 's' or '') .. (tries.isErased and 'e' or '')
-  if tries.isResent then flags = flags .. 'r' end
+  local flags = (tries.isSeen and 's' or '') .. (tries.isErased and 'e' or '') .. (tries.isResent and 'r' or '')
   local text = string.format('%d %.0f %d %d %s', tries.serial, tries.since, tries.uncounted, tries.silent, flags)
   command('HSET', part.tried, id, text)
 end

@@ -47,7 +47,7 @@ async function complete(
   offered: ReadonlyMap<string, Entry>,
 ): Promise<Prepared> {
   const { subscription, masters, cache, turn, settle, perSecond } = round;
-  const sources = { subscription, offered, cache, turn, deadlineMs: masters.deadlineMs() };
+  const sources = { offered, cache, turn, deadlineMs: masters.deadlineMs() };
   const { deliveries: leased, returned, failure } = await withContents(taken, sources);
   // If this fails, they are due again after their lease.
   if (returned.length > 0) await settle(subscription, returned).catch(() => {});

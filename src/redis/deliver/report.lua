@@ -1,4 +1,4 @@
--- Reads the state of subscriptions and of their items. Writes nothing. delivery-calls.ts describes the replies.
+-- Reads the state of subscriptions and of their items. Writes nothing but the rest of a `seek`. delivery-calls.ts describes the replies.
 
 -- Exports only its calls in `run`.
 do
@@ -7,11 +7,6 @@ do
   function run.space(call)
     local part = partOf(logAt(call.partition), call.name)
     return part.pos and { part.space } or {}
-  end
-
-  function run.indexed(call)
-    local part = partOf(logAt(call.partition), call.name)
-    return part.pos and needsSweep(part) and 0 or 1
   end
 
   local SAMPLED = 50
@@ -71,7 +66,6 @@ do
     end
     state.halt = haltOf(part)
     if state.halt then state.paused = 0 end
-    if not isOwn(part) then state.formerDone = state.done end
     local expired, missed = expiredIn(part)
     local open = command('ZCARD', part.open)
     state.missed = state.missed + missed
@@ -181,7 +175,7 @@ do
   end
 
   function run.states(call)
-    local part, states = partOf(logAt(call.partition), call.name), {}
+    local part, states = sweptPartOf(call.partition, call.name), {}
     if not part.pos then return states end
     for i, id in ipairs(call.ids) do states[i] = stateOfItem(part, id) end
     return states
@@ -197,7 +191,7 @@ do
   end
 
   function run.troubles(call)
-    local part, troubles, noted = partOf(logAt(call.partition), call.name), {}, nil
+    local part, troubles, noted = sweptPartOf(call.partition, call.name), {}, nil
     if not part.pos then return troubles end
     for i, id in ipairs(call.ids) do
       local state, item = find(part, id)
@@ -218,7 +212,7 @@ do
   end
 
   function run.history(call)
-    local part = partOf(logAt(call.partition), call.name)
+    local part = sweptPartOf(call.partition, call.name)
     if not part.pos then return {} end
     local state, dueMs, outcome, _, by = unpack(stateOfItem(part, call.id))
     local attempts = {}

@@ -54,9 +54,6 @@ do
     extend(item, now + one.ms)
   end
 
-  -- From the instance: version 0.3.0 has opened the item, and the filter does not want it.
-  function verdicts.filtered(item) finish(item, 'filtered') end
-
   -- From the instance: it found no entry. It may have asked a node that was behind, so the master looks again.
   function verdicts.gone(item, tries)
     local log = item.part.log
@@ -97,7 +94,7 @@ do
     local outcomes = {}
     for i, one in ipairs(call.settlements) do
       local log = logOf[one.partition]
-      local part = log and isHere(log) and adopt(partOf(log, call.name))
+      local part = log and isHere(log) and partOf(log, call.name)
       if not part then
         outcomes[i] = REPLY.NOT_HERE
       else

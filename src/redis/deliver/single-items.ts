@@ -22,16 +22,8 @@ type Found = Item | ExpiredItem | null;
 /** Calls that are queued before a delivery. */
 const RESENT_AT_ONCE = 100;
 
-/** Finishes the sweep of a subscription, see sweep.lua. With `isNew`, it begins one first. */
-export async function sweep(masters: DeliveryMasters, name: string, isNew: boolean): Promise<void> {
-  let isFirst = isNew;
-  while ((await masters.ofAll('sweep', { name, isFirst })).includes(0)) isFirst = false;
-}
-
 export class SingleItems {
   readonly #deps: Deps;
-  /** By subscription, because each would begin the sweep again. */
-  readonly #sweeps = new Map<string, Promise<void>>();
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -90,7 +82,6 @@ export class SingleItems {
       if (reply === 'repeated') onRepeated?.(position);
       return reply === 'resent' || reply === 'repeated' ? [position] : [];
     };
-    for (const partition of new Set(positions.map((one) => one.partition))) await this.makeFindable(name, partition);
     const resent: ItemPosition[] = [];
     for (let from = 0; from < positions.length; from += RESENT_AT_ONCE)
       resent.push(...(await Promise.all(positions.slice(from, from + RESENT_AT_ONCE).map(resendOne))).flat());
@@ -100,7 +91,6 @@ export class SingleItems {
   async replay(subscription: Subscription, replayed: readonly Replayed[]): Promise<void> {
     const { name, orderKey } = subscription;
     const all = replayed.map(({ position, key }) => ({ partition: position.partition, id: idOf(position), key }));
-    for (const partition of new Set(all.map((one) => one.partition))) await this.makeFindable(name, partition);
     // Order queues span the partitions, which are then all on one master.
     for (const [partition, some] of Map.groupBy(all, (one) => (orderKey === undefined ? one.partition : 0))) {
       for (let from = 0; from < some.length; from += RESENT_AT_ONCE) {
@@ -110,24 +100,20 @@ export class SingleItems {
     }
   }
 
-  async park(name: string, holdsKey: boolean, position: ItemPosition): Promise<SetAsideOutcome> {
+  park(name: string, holdsKey: boolean, position: ItemPosition): Promise<SetAsideOutcome> {
     const { partition } = position;
-    await this.makeFindable(name, partition);
     return this.#deps.masters.at(partition, 'park', { name, partition, id: idOf(position), holdsKey });
   }
 
-  async drop(name: string, position: ItemPosition, isWanted: boolean): Promise<SetAsideOutcome> {
+  drop(name: string, position: ItemPosition, isWanted: boolean): Promise<SetAsideOutcome> {
     const { partition } = position;
-    await this.makeFindable(name, partition);
     return this.#deps.masters.at(partition, 'drop', { name, partition, id: idOf(position), isWanted });
   }
 
   async forget(position: ItemPosition, wasErased: boolean): Promise<void> {
     const { partition } = position;
-    const forgetIn = async (name: string): Promise<void> => {
-      await this.makeFindable(name, partition);
-      await this.#deps.masters.at(partition, 'forget', { name, partition, id: idOf(position), wasErased });
-    };
+    const forgetIn = (name: string) =>
+      this.#deps.masters.at(partition, 'forget', { name, partition, id: idOf(position), wasErased });
     await Promise.all((await this.#namesAt(position)).map(forgetIn));
   }
 
@@ -141,18 +127,8 @@ export class SingleItems {
     return this.#deps.masters.at(partition, 'names', { partition });
   }
 
-  /** Version 0.3.0 keeps no order keys by id. A sweep adds them. */
-  async makeFindable(name: string, partition: number): Promise<void> {
-    const { masters } = this.#deps;
-    if ((await masters.at(partition, 'indexed', { name, partition })) === 1) return;
-    const sweeping = this.#sweeps.get(name) ?? sweep(masters, name, true).finally(() => this.#sweeps.delete(name));
-    this.#sweeps.set(name, sweeping);
-    await sweeping;
-  }
-
   async #historyIn(name: string, position: ItemPosition, find: () => Promise<Found>): Promise<ItemDelivery | null> {
     const { partition } = position;
-    await this.makeFindable(name, partition);
     const history = await this.#deps.masters.at(partition, 'history', { name, partition, id: idOf(position) });
     if (history.length === 0) return null;
     const [state, dueMs, ending, attempts, outdatedBy] = history;

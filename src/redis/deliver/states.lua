@@ -57,10 +57,10 @@ local function parkedAt(part, id)
   return record and parkedIn(part, record)
 end
 
--- An item that was parked without its key comes back without it.
+-- The key can have changed since the item was handed out: one that was parked without its key comes back without it.
 local function openAt(part, id, key)
   local item = withScore(itemOf(part, id, key))
-  if not item.score and key ~= '' then item = withScore(itemOf(part, id, '')) end
+  if not item.score and key ~= '' then item = withScore(itemOf(part, id, command('HGET', part.keys, id) or '')) end
   return item.score and item
 end
 
@@ -101,7 +101,7 @@ local function countLeased(part) return command('ZCOUNT', part.open, '(' .. now,
 local function countDue(part) return command('ZCOUNT', part.open, -now, now) end
 local function countNotDue(part) return command('ZCOUNT', part.open, '-inf', '(' .. digits(-now)) end
 
--- Leased items that a worker has tried before. No counter is stored, because earlier releases would not keep it.
+-- Leased items that a worker has tried before.
 local function countLeasedRetries(part)
   local ids, retries = list('ZRANGEBYSCORE', part.open, '(' .. now, '+inf', 'LIMIT', 0, 1000), 0
   if #ids == 0 then return 0 end
@@ -182,7 +182,7 @@ local function admit(part, id, key)
   return (not first or first == member) and item or nil
 end
 
--- queued -> ready. Does nothing if the item is open or parked: ids of version 0.2.0 are not in the order of the saves.
+-- queued -> ready. Does nothing if the item is open or parked: stored ids need not be in the order of the saves.
 local function dequeue(item)
   if parkedAt(item.part, item.id) then return end
   if command('ZADD', item.part.open, 'NX', READY, memberOf(item)) == 1 then tell(item.part.name, DUE) end
@@ -250,7 +250,7 @@ end
 -- leased -> waiting: the attempt has failed.
 local function fail(item, tries, untilMs, reason)
   noteAttempt(item.part, item.id, tries, reason)
-  tries.silent, tries.isWanted = 0, true
+  tries.silent = 0
   if tries.since == 0 then tries.since = now end
   postpone(item, tries, untilMs)
 end
@@ -293,7 +293,6 @@ local function park(item, tries, reason, holdsKey)
   command('ZREM', part.open, memberOf(item))
   command('ZADD', part.parked, 0, string.format('%s %.0f %s ', placeOf(item.id), now, key) .. reason)
   if key == '' then leaveQueue(item) end
-  setDoubt(part, item.id)
 end
 
 -- The first half of each transition from parked.
@@ -310,7 +309,7 @@ local function reopen(item)
   noteEdit(part)
   if item.record then removeRecord(item) end
   if item.key ~= '' then command('HSET', part.keys, item.id, item.key) end
-  postpone(item, { serial = serial, since = 0, uncounted = serial, silent = 0, isWanted = true, isResent = isResent }, AT_ONCE)
+  postpone(item, { serial = serial, since = 0, uncounted = serial, silent = 0, isResent = isResent }, AT_ONCE)
 end
 
 -- finished -> waiting or queued.
@@ -330,7 +329,8 @@ end
 local function discard(item)
   if item.score then command('ZREM', item.part.open, memberOf(item)) end
   if item.record then removeRecord(item) end
-  if command('HDEL', item.part.tried, item.id) == 1 then clearDoubt(item.part, item.id) end
+  -- A parked item can be stored with this ending, which would hide how it really ends.
+  if command('HDEL', item.part.tried, item.id) == 1 then command('ZREM', item.part.endings, placeOf(item.id) .. ' unknown') end
   leaveQueue(item)
 end
 
@@ -345,5 +345,5 @@ local function finish(item, outcome)
     -- A worker can have reported a failure after the content had expired.
     setField(item.part, 'cleared', false)
   end
-  if outcome and (outcome ~= 'done' or isLegacy(item.part, item.id)) then setEnding(item.part, item.id, outcome) end
+  if outcome and outcome ~= 'done' then setEnding(item.part, item.id, outcome) end
 end

@@ -2,10 +2,9 @@
 --
 -- After `seek`, it discards the items after the position. After a step forward, it also skips those that were read ahead for
 -- their order key and never handed out. No item is handed out until then, and any `take` continues the work.
--- After version 0.3.0 has opened items, it adds them to `keys`. That waits until somebody looks for an item.
 
 -- Exports:
-local beginSweep, sweepParts, needsSweep
+local beginSweep, sweepParts, sweptPartOf
 local SWEPT_AT_ONCE = 100
 
 do
@@ -20,8 +19,6 @@ do
       discard(item)
     elseif part.seeking == 'forward' and not item.record and not isAfter(item.id, part.sought) and isUntouched(item) then
       finish(item, 'skipped')
-    elseif item.key ~= '' then
-      command('HSET', part.keys, item.id, item.key)
     end
   end
 
@@ -53,10 +50,7 @@ do
     return part.seeking and not removeEndingsAfter(part, part.pos, SWEPT_AT_ONCE) and cursor or nil
   end
 
-  function beginSweep(part)
-    setField(part, 'sweep', 'queues -')
-    setField(part, 'unindexed', false)
-  end
+  function beginSweep(part) setField(part, 'sweep', 'queues -') end
 
   -- Returns whether this part is swept. It makes one step even without budget, so that each call advances.
   local function sweepPart(part)
@@ -83,18 +77,13 @@ do
     return true
   end
 
-  -- Whether `find` can miss items of this part.
-  function needsSweep(part)
-    local sweep, unindexed = unpack(command('HMGET', part.state, 'sweep', 'unindexed'))
-    return sweep or unindexed or not isOwn(part)
+  -- For calls about single items, whose state is not final before the sweep has ended.
+  function sweptPartOf(number, name)
+    local part = partOf(logAt(number), name)
+    if part.seeking and not sweepParts(partsOf(name)) then error({ err = 'TRYAGAIN the subscription is seeking' }) end
+    return part
   end
 
-  -- Returns 1 when nothing is left. Only the first call of a series begins a sweep, or version 0.3.0 could keep it from ending.
-  function run.sweep(call)
-    local parts = ownPartsOf(call.name)
-    if call.isFirst then
-      for _, part in ipairs(parts) do beginSweep(part) end
-    end
-    return sweepParts(parts) and 1 or 0
-  end
+  -- Returns 1 when nothing is left.
+  function run.sweep(call) return sweepParts(partsOf(call.name)) and 1 or 0 end
 end

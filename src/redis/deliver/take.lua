@@ -3,7 +3,7 @@
 -- Returns one of:
 --   {'taken', ...}  see `TakeReply` in delivery-calls.ts
 --   {'missing'}     the subscription must be created first
---   {'elsewhere'}   it belongs to another space, or no partition is here
+--   {'elsewhere'}   it belongs to another space, waits for a migration, or no partition is here
 --   {'busy'}        the call has continued other work, and must be repeated
 
 -- Exports:
@@ -80,12 +80,6 @@ do
     return take.queued >= maxWaiting * #take.parts
   end
 
-  -- Version 0.3.0 rounded long numbers. While such a queue exists, later items of that number must join it.
-  local function keyOf(take, step)
-    local hasLegacyQueue = step.legacyKey and memberWith(queuesOf(take.call.name), step.legacyKey)
-    return hasLegacyQueue and step.legacyKey or step.key
-  end
-
   -- Follows one step of the offer. Returns an item to lease or nil, and whether the offer ends here.
   local function follow(take, step)
     local part = partOf(logOf[step.partition], take.call.name)
@@ -107,7 +101,7 @@ do
     else
       take.queued = take.queued + 1
     end
-    return admit(part, step.id, keyOf(take, step))
+    return admit(part, step.id, step.key)
   end
 
   -- Reads only as far as items are needed: later ones are judged by the filter of their time.
@@ -201,8 +195,7 @@ do
     for i, item in ipairs(items) do
       local part, tries = item.part, item.tries or FIRST
       lease(item, item.tries, now + pull.leaseMs, #items == 1)
-      local isUndecided = isLegacy(part, item.id) and not tries.isWanted
-      local flags = (item.isRetry and 'r' or '') .. (item.mayBeParked and 'p' or '') .. (isUndecided and 'u' or '')
+      local flags = (item.isRetry and 'r' or '') .. (item.mayBeParked and 'p' or '')
       local attempt = table.concat({ part.log.number, item.id, tries.serial, part.replay, item.key }, ' ')
       handedOut[#handedOut + 1] = part.name .. ' ' .. attempt
       lines[i] = string.format('%s %d %.0f %s', attempt, attemptNumber(tries), tries.since, flags)
@@ -284,17 +277,23 @@ do
     local parts, number = { partOf(logOf[0], call.name) }, call.offer.logs[1].partition
     if number ~= 0 then parts[2] = partOf(logOf[number], call.name) end
     for _, part in ipairs(parts) do
-      if not part.pos or not isOwn(part) or part.seeking or part.filter ~= call.filter then return nil end
+      if not part.pos or part.seeking or part.filter ~= call.filter then return nil end
     end
     return parts
   end
 
   function run.take(call)
     local narrow = narrowParts(call)
-    local parts, here = narrow or ownPartsOf(call.name), 0
+    local parts, here = narrow or partsOf(call.name), 0
     for _, log in ipairs(allLogs) do here = here + (isHere(log) and 1 or 0) end
     if not narrow and #parts < here then return { 'missing' } end
     if #parts == 0 or parts[1].space ~= call.space then return { 'elsewhere' } end
+    for _, part in ipairs(parts) do
+      if part.former then
+        askForMigration(part)
+        return { 'elsewhere' }
+      end
+    end
     if isSeeking(parts) and not sweepParts(parts) then return { 'busy' } end
     if not call.isOrdered and not dissolveQueues(call.name) then return { 'busy' } end
     for _, part in ipairs(parts) do passExpired(part) end

@@ -1,8 +1,7 @@
 // Adds the contents to the ids that the script has handed out.
 import type { ServiceFailure } from '../../items/errors.ts';
 import { comparePositions, positionOf } from '../../items/log-id.ts';
-import type { Delivery, Subscription } from '../../subscriptions/deliveries.ts';
-import { wants } from '../../subscriptions/selection.ts';
+import type { Delivery } from '../../subscriptions/deliveries.ts';
 import { formatAttempt } from './attempt.ts';
 import type { ScriptSettlement, Taken } from './delivery-calls.ts';
 import type { Entry, LogCache } from './log-cache.ts';
@@ -18,7 +17,6 @@ const UNREADABLE_PAUSE_MS = 5_000;
 /** What one pull has got. */
 export type Leased = { readonly items: readonly Taken[]; readonly leasedUntilMs: number };
 type Sources = {
-  readonly subscription: Subscription;
   readonly offered: ReadonlyMap<string, Entry>;
   readonly cache: LogCache;
   readonly turn: ReadTurn;
@@ -53,8 +51,6 @@ export async function withContents(pulls: readonly Leased[], sources: Sources): 
       } else if (entry instanceof Error) {
         returned.push({ ...taken, verdict: 'release', ms: UNREADABLE_PAUSE_MS });
         failure = entry;
-      } else if (taken.isUndecided && !wants({ ...sources.subscription, sources: undefined }, entry.item)) {
-        returned.push({ ...taken, verdict: 'filtered' });
       } else {
         const { attemptNumber, failingSinceMs, isRetry, mayBeParked } = taken;
         const attempt = formatAttempt(taken);

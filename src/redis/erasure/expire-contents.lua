@@ -76,7 +76,7 @@ local function noteSources(oldest)
     current = source
   end
   local sourced, expired, trimmed = unpack(redis.call('HMGET', counts, 'sourced', 'expired', 'trimmed'))
-  -- An earlier release or the archiver may have removed entries since the last step.
+  -- The archiver may have removed entries since the last step.
   local hasGap = isAfter(expired, sourced) or isAfter(trimmed, sourced)
   if sourced and hasGap and idAfter(sourced) ~= oldest[1].id then note(idAfter(sourced), UNKNOWN) end
   for _, entry in ipairs(oldest) do

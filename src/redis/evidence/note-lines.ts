@@ -22,7 +22,7 @@ const MEMBERS = {
   repeat: ['kind', 'atMs', 'changes', 'hasMoreChanges'],
 } as const satisfies { attempt: (keyof AttemptNote)[]; action: (keyof ActionNote)[]; repeat: (keyof RepeatNote)[] };
 
-/** Only fields at the end can be undefined. They are left out, as in the lines of earlier releases. */
+/** Only fields at the end can be undefined. They are left out. */
 export function lineOf(note: Note): string {
   const values: unknown[] = MEMBERS[note.kind].map((name) => note[name as keyof Note]);
   return `${JSON.stringify(values.slice(0, values.findLastIndex((value) => value !== undefined) + 1))}\n`;

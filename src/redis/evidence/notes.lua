@@ -46,7 +46,7 @@ local pools, isChanged = cjson.decode(stored or '{}'), false
 deleted, expired, trimmed = deleted or '0', expired or '0-0', trimmed or '0-0'
 erasedMs, lostMs = math.max(tonumber(erasedMs or 0), tonumber(newestErasedMs or 0)), tonumber(lostMs or 0)
 
--- Version 0.3.0 erases items without their notes, and it is not known which.
+-- A catch-up or a repair of the archive removes items without their notes, and it is not known which.
 local hasUnknownErasure = deleted ~= (deletedThen or '0')
 
 -- Reading -----------------------------------------------------------------------------------------------------------------

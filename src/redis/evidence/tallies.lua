@@ -3,7 +3,7 @@
 --
 -- A range of a series is a hash that is used as a ring: number of a step modulo their count -> "STEP COUNT COUNT…". The field
 -- `last` is the time of the last event. For a subscription and for posts, that number with a `+` has JSON: [STEP, TALLY], see
--- evidence/attempt-tally.ts. It is a field of its own, because version 1.0.0 keeps only the numbers of the other one.
+-- evidence/attempt-tally.ts. It is a field of its own, which old data lacks.
 --
 -- The rejections of a source are a string with a line for each, "TIME REASON JSON", oldest first. Each process has a string
 -- with the serial number of its last write, so that it can repeat one safely.

@@ -92,8 +92,8 @@ export async function listItems(
 
 /**
  * The newest item that a descending page may have in partitions without a position. The logs are read one after the other, so a
- * first page would otherwise have a new item of one log, and lack an earlier one of another. Releases up to 1.2.2 left the
- * position out while a partition had only older items than those on the pages.
+ * first page would otherwise have a new item of one log, and lack an earlier one of another. A stored cursor can lack the
+ * position of a partition that had only older items than those on the pages.
  */
 async function upperBound(shards: Shards, reader: Logs, positions: ListCursor['positions']): Promise<ItemPosition> {
   const passed = positions.flatMap((at, partition) => (at === null ? [] : { ...at, partition }));

@@ -23,13 +23,15 @@ const MAX_LISTINGS = 4;
 const MAX_WAITING_LISTINGS = 200;
 
 export class RedisItemStore implements ItemStore {
+  readonly hasOldDigests: () => boolean;
   readonly #shards: Shards;
   readonly #logs: Logs;
   readonly #retryForMs: number;
   readonly #listings = pLimit(MAX_LISTINGS);
 
   /** `retryForMs`: how long to retry, such as during a failover. */
-  constructor(shards: Shards, logs: Logs, retryForMs: number) {
+  constructor(shards: Shards, logs: Logs, retryForMs: number, hasOldDigests = () => true) {
+    this.hasOldDigests = hasOldDigests;
     this.#logs = logs;
     this.#shards = shards;
     this.#retryForMs = retryForMs;

@@ -1,5 +1,5 @@
 -- Saves a batch of items atomically. It alone decides whether an item is new, in decideNext at the end.
--- A claim is one request for an item. save-script.ts writes the arguments, and adds numbersOf and isAfter from ids.lua.
+-- A claim is one request for an item. save-script.ts writes the arguments, and adds ids.lua and other-digest.lua.
 --
 -- It always writes, if only a count: without a write, WAIT confirms nothing (Redis 7.2 and later).
 --
@@ -12,7 +12,7 @@
 --
 -- ARGV:
 --   1 keyTtlSeconds  how long an idempotency key is remembered
---   2 partitions     for each partition in the batch a line with five keys, two flags and a number, see below
+--   2 partitions     for each partition in the batch a line with five keys, a flag and a number, see below
 --   3 clock          hash with the field `clock`, the last id in any log; empty in a cluster, where logs have different masters
 --   4 batch          the short values of all items, packed, because one argument for each took longer than the rest of the script
 -- then two for each item. They are not packed, because Lua reads every byte of a string again when it unpacks it:
@@ -22,28 +22,24 @@
 --   isFull   1 if Redis is full: then no item is saved and no key recorded. Otherwise absent
 -- The line of a partition:
 --   1 items     stream  the log of the partition
---   2 counts    hash    saved; commits without a new item, so that they write, too; expired, see expire-contents.lua;
---                       spare, the items that were saved under their spare digest
+--   2 counts    hash    saved; commits without a new item, so that they write, too; expired, see expire-contents.lua
 --   3 index     start of the keys of its index; the number of the bucket follows. Hash: digest -> stream id
 --   4 moveLock  string  exists while the partition is being moved, see keys.ts
 --   5 sources   stream  of expired items, see expire-contents.lua
 --   6 isArchived  1 if its counts must have the id of an archive, see kept-counts.ts
---   7 isOldFormat 1 if release 0.2.0 may still use its data
---   8 buckets   the number with which the caller has found the buckets, see archiver-store/resize.lua
+--   7 buckets   the number with which the caller has found the buckets, see archiver-store/resize.lua
 -- The batch contains for each item, as in ITEM:
 --   1 partition  its line in partitions, from 0
 --   2 bucket     of the index
 --   3 digest     20 bytes, binary
---   4 shared     empty, or the digest of the content alone for an event that is compared within its source
---   5 spare      empty, or the second digest of a posted item, see content.ts
---   6 beside     empty, or the id of an event: if that has the digest, the item is saved under the spare one
---   7 lock       the key of its Redlock lock
---   8 lockValue  the value with which the caller acquired the lock; empty if it did not
---   9 kind       s for a string, j for another JSON value
---   10 details   JSON of the other stored members; empty if there are none
---   11 late      empty, or for a webhook that is saved late: its time of arrival, and the start of the keys of notes, see
+--   4 other      empty, unless the data can have old digests, see other-digest.lua
+--   5 lock       the key of its Redlock lock
+--   6 lockValue  the value with which the caller acquired the lock; empty if it did not
+--   7 kind       s for a string, j for another JSON value
+--   8 details    JSON of the other stored members; empty if there are none
+--   9 late       empty, or for a webhook that is saved late: its time of arrival, and the start of the keys of notes, see
 --                erase-item.lua
---   12 claims    number of claims
+--   10 claims    number of claims
 -- then for each claim, in the order of arrival, as in CLAIM:
 --   1 token     the request token
 --   2 source    the source of the request
@@ -65,16 +61,14 @@
 --   {'moved', error}                      the partition of the item is on another master, on its way there, emptied or resized
 -- reused: tokens whose idempotency key was used for another item.
 
-local PARTITION = '(%S+) (%S+) (%S+) (%S+) (%S+) (%d) (%d) (%d+)'
+local PARTITION = '(%S+) (%S+) (%S+) (%S+) (%S+) (%d) (%d+)'
 -- Numbers are big-endian, and each text follows its length.
-local ITEM = '>B Bc0 c20 Bc0 Bc0 Bc0 Bc0 Bc0 Bc0 I4c0 Bc0 B'
+local ITEM = '>B Bc0 c20 Bc0 Bc0 Bc0 Bc0 I4c0 Bc0 B'
 local CLAIM = '>Bc0 Bc0 Bc0'
 -- The second field of a log entry: kind, source and request token. Sources contain no space.
 local META = '^(%w) (%S*) (.*)$'
 -- Replaces an entry that has left the log: its own kind, no source and no token.
 local EXPIRED = { 'c', '', 'm', 'x  ' }
--- See expire-contents.lua.
-local UNKNOWN_SOURCE = ' '
 -- Bytes of stored contents in one reply, because Redis closes a connection at 256 MB. The next call decides the rest.
 local MAX_RETURNED = 33554432
 
@@ -86,7 +80,7 @@ local at, returned = 1, 0
 -- For each move lock the error if its partition is not here, or else false.
 local moved = {}
 local keysOf = {}
-for items, counts, index, moveLock, sources, isArchived, isOldFormat, buckets in partitions:gmatch(PARTITION) do
+for items, counts, index, moveLock, sources, isArchived, buckets in partitions:gmatch(PARTITION) do
   if moved[moveLock] == nil then
     local held = redis.pcall('MGET', moveLock)
     moved[moveLock] = held.err or held[1] and 'TRYAGAIN the partition is being moved'
@@ -97,7 +91,7 @@ for items, counts, index, moveLock, sources, isArchived, isOldFormat, buckets in
     obstacle = isArchived == '1' and not kept[1] and 'LOADING the keys of the partition were deleted'
       or kept[2] and kept[2] ~= buckets and 'LOADING the index is being resized'
   end
-  keysOf[#keysOf + 1] = { items, counts, index, sources, obstacle, isOldFormat == '1' }
+  keysOf[#keysOf + 1] = { items, counts, index, sources, obstacle }
 end
 
 -- The last id from the clock; nil before the first new item.
@@ -122,7 +116,7 @@ local function append(items, ...)
   if clock == '' then return redis.call('XADD', items, '*', ...) end
   local id = redis.pcall('XADD', items, nextId(), ...)
   if type(id) == 'string' then return id end
-  -- The log is ahead of the clock, because an earlier version saved there. An error would leave half a batch.
+  -- The log is ahead of the clock, as in data that began without one. An error would leave half a batch.
   id = redis.call('XADD', items, '*', ...)
   setClock(id)
   return id
@@ -159,28 +153,6 @@ local function hasLeft(id, counts)
   end
 end
 
--- The source of an item without a deduplication key; nil if Redis does not have it.
-local function sourceOf(id, items, counts, sources)
-  local entry = redis.call('XRANGE', items, id, id)[1]
-  if entry then return (select(2, entry[2][4]:match(META))) end
-  if isAfter(id, redis.call('HGET', counts, 'sourced')) then return nil end
-  local noted = redis.call('XREVRANGE', sources, id, '-', 'COUNT', 1)[1]
-  if noted and noted[2][2] ~= UNKNOWN_SOURCE then return noted[2][2] end
-end
-
--- The digest and id of an event that is not saved under its own digest. An earlier release may have saved it under the
--- shared one. If Redis lacks the source of that item, the caller looks in the archive.
-local function findShared(items, counts, index, sources, own, shared, isOldFormat)
-  local id = redis.call('HGET', index, shared)
-  -- The shared digest is left to clients, except that release 0.2.0 knows no other.
-  if not id then return isOldFormat and shared or own, false end
-  local source = sourceOf(id, items, counts, sources)
-  if not source then return shared, id end
-  local _, claimant = struct.unpack(CLAIM, batch, at)
-  if source == claimant then return shared, id end
-  return own, false
-end
-
 -- The id of the item with this digest, if it was erased after the late webhook had arrived. The token proves that without clocks.
 local function erasedSince(late, digest)
   local receivedMs, start = late:match('(%d+) (%S+)')
@@ -197,25 +169,26 @@ local saved = {}
 local written
 
 local function decideNext(content, request)
-  local partition, bucket, digest, shared, spare, beside, lock, lockValue, kind, details, late, claims
-  partition, bucket, digest, shared, spare, beside, lock, lockValue, kind, details, late, claims, at =
-    struct.unpack(ITEM, batch, at)
-  local items, counts, index, sources, obstacle, isOldFormat = unpack(keysOf[partition + 1])
+  local partition, bucket, digest, other, lock, lockValue, kind, details, late, claims
+  partition, bucket, digest, other, lock, lockValue, kind, details, late, claims, at = struct.unpack(ITEM, batch, at)
+  local items, counts, index, sources, obstacle = unpack(keysOf[partition + 1])
   if obstacle then return undecided(claims, 'moved', obstacle) end
   index, written = index .. bucket, counts
   -- The fields of an entry are found by their position.
   if request ~= '' and details == '' then details = '{}' end
 
+  other = other ~= '' and readOther(other)
   if late ~= '' then
-    local erased = erasedSince(late, digest) or shared ~= '' and erasedSince(late, shared)
+    local erased = erasedSince(late, digest) or other and other.isShared and erasedSince(late, other.digest)
     if erased then return undecided(claims, 'erased', erased) end
   end
 
   local id = redis.call('HGET', index, digest)
-  if shared ~= '' and not id then digest, id = findShared(items, counts, index, sources, digest, shared, isOldFormat) end
-  local isBeside = id == beside
-  -- The spare digest is always read, because the event may have been erased since.
-  if spare ~= '' then id = redis.call('HGET', index, spare) or not isBeside and id end
+  local indexed = digest
+  if other then
+    local _, claimant = struct.unpack(CLAIM, batch, at)
+    id, indexed = findUnderOther(other, digest, id, claimant, index, items, counts, sources)
+  end
   local creator, source, original
   if id then
     local entry = redis.call('XRANGE', items, id, id)[1]
@@ -224,7 +197,7 @@ local function decideNext(content, request)
     local fields = entry[2]
     local savedKind
     savedKind, source, creator = fields[4]:match(META)
-    if fields == EXPIRED and spare ~= '' then source = sourceOf(id, items, counts, sources) or '' end
+    if fields == EXPIRED and other then source = expiredSourceOf(id, counts, sources) or '' end
     if savedKind ~= kind or fields[2] ~= content or (fields[6] or '') ~= details or (fields[8] or '') ~= request then
       original = fields
       local bytes = sizeOf(fields[2]) + #(fields[8] or '')
@@ -260,8 +233,7 @@ local function decideNext(content, request)
   else
     id = append(items, 'c', content, 'm', meta, 'd', details, 'o', request)
   end
-  redis.call('HSET', index, isBeside and spare or digest, id)
-  if isBeside then redis.call('HINCRBY', counts, 'spare', 1) end
+  redis.call('HSET', index, indexed, id)
   saved[counts] = (saved[counts] or 0) + 1
   if #reused == 0 then return id end
   return { 'saved', id, source, creator, reused }

@@ -21,13 +21,16 @@ import { detailsText, type EntryFields, hasExpired, kindCode, savedItem, textFie
 import { ByteWriter } from './byte-writer.ts';
 import { erasedKeyStart } from './erased-note.ts';
 
-export const SAVE_SCRIPT = withIds(readFileSync(new URL('save-items.lua', import.meta.url), 'utf8'));
+const FILES = ['other-digest.lua', 'save-items.lua'];
+export const SAVE_SCRIPT = withIds(
+  FILES.map((name) => readFileSync(new URL(name, import.meta.url), 'utf8')).join('\n'),
+);
 export const IDEMPOTENCY_KEY_TTL_SECONDS = 24 * 60 * 60;
 /** Of one item in the argument `batch`, with one claim. */
 const EXPECTED_BYTES = 256;
 
-/** A command with its content as `compressed` returns it; null if its partition did not allow that. */
-export type PackedCommand = { readonly command: SaveCommand; readonly packed: string | Buffer | null };
+/** A command with its content as `compressed` returns it. */
+export type PackedCommand = { readonly command: SaveCommand; readonly packed: string | Buffer };
 /** A command with the key of its lock, and the value with which this commit holds it: empty if it does not. */
 export type LockedCommand = PackedCommand & { readonly lockKey: string; readonly lockValue: string };
 
@@ -43,7 +46,6 @@ type Found = [id: Buffer, source: Buffer, token: Buffer, reused: Buffer[], unrec
 export function saveCall(
   commands: readonly LockedCommand[],
   { keyspace, isCluster }: Pick<Shards, 'keyspace' | 'isCluster'>,
-  mayCompress: (partition: number) => boolean,
 ): ScriptCall {
   const partitions: number[] = [];
   const batch = new ByteWriter(commands.length * EXPECTED_BYTES);
@@ -55,11 +57,7 @@ export function saveCall(
     batch.byte(partitions.indexOf(partition));
     batch.shortText(String(bucket));
     batch.hex(identity.hex);
-    batch.byte((identity.shared?.length ?? 0) / 2);
-    batch.hex(identity.shared ?? '');
-    batch.byte((identity.spare?.length ?? 0) / 2);
-    batch.hex(identity.spare ?? '');
-    batch.shortText(command.besideEvent ?? '');
+    writeOther(batch, command.other);
     batch.shortText(lockKey);
     batch.shortText(lockValue);
     batch.shortText(kindCode(item.content));
@@ -73,10 +71,7 @@ export function saveCall(
       // In a cluster, another script has checked the idempotency keys.
       batch.shortText(isIdempotencyKey && !isCluster ? recordKeyInSet(keyspace, token) : '');
     }
-    const { content, original } = item;
-    // Asked again, because an older backup may have been restored since the content was compressed.
-    const isPacked = packed !== null && mayCompress(partition);
-    texts.push(isPacked ? packed : (content.bytes ?? content.text), originalText(original));
+    texts.push(packed, originalText(item.original));
   }
   const keysOf = (partition: number): string =>
     keyLine([
@@ -84,12 +79,20 @@ export function saveCall(
       isCluster ? partitionLockKey(keyspace, partition) : setLockKey(keyspace),
       expiredSourcesKey(keyspace, partition),
       keyspace.archived?.has(partition) === true ? '1' : '0',
-      mayCompress(partition) ? '0' : '1',
       String(keyspace.buckets),
     ]);
   const clock = isCluster ? '' : countsKey(keyspace, 0);
   const ttl = String(IDEMPOTENCY_KEY_TTL_SECONDS);
   return { keys: [], args: [ttl, partitions.map(keysOf).join('\n'), clock, batch.bytes, ...texts], wantsBytes: true };
+}
+
+/** See `readOther` in other-digest.lua. */
+function writeOther(batch: ByteWriter, other: SaveCommand['other']): void {
+  if (other === undefined) return batch.byte(0);
+  const kind = Buffer.from(other.kind === 'shared' ? 's' : 'p');
+  const bytes = Buffer.concat([kind, Buffer.from(other.hex, 'hex'), Buffer.from(other.besideEvent ?? '')]);
+  batch.byte(bytes.length);
+  batch.hex(bytes.toString('hex'));
 }
 
 export function decisionIn(reply: SaveReply, { claims, item }: SaveCommand, partition: number): Decision {

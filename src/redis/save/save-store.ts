@@ -48,7 +48,7 @@ const MAX_LOCK_TTL_MS = 12_000;
 
 export type SaveStoreDeps = StoreHooks & {
   readonly shards: Shards;
-  readonly data: Pick<StoredData, 'isCheckedAt' | 'problemAt' | 'mayCompress'>;
+  readonly data: Pick<StoredData, 'isCheckedAt' | 'problemAt'>;
   readonly observer: AckObserver & LockObserver;
   /** Does what must come before a save in these partitions. Returns those in which it could not, with the reason. */
   readonly prepare?: (shard: Shard, partitions: readonly number[]) => Promise<ReadonlyMap<number, UnconfirmedReason>>;
@@ -143,11 +143,10 @@ export class RedisSaveStore implements SaveStore {
   }
 
   #pack(command: SaveCommand): PackedCommand {
-    const mayCompress = this.#deps.data.mayCompress(this.#partitionOf(command.identity));
     const { content, details } = command.item;
     // The digest of a deduplication key costs the archiver little.
     const hint = details.dedupKey === undefined ? command.identity.hex : undefined;
-    return { command, packed: mayCompress ? compressed(content, hint) : null };
+    return { command, packed: compressed(content, hint) };
   }
 
   /** Also sends the items whose lock we did not get: if they are duplicates, they need none. */
@@ -157,7 +156,7 @@ export class RedisSaveStore implements SaveStore {
     locks: Locks,
     startedMs: number,
   ): Promise<Verdict[]> {
-    const { shards, data, observer, probe } = this.#deps;
+    const { shards, observer, probe } = this.#deps;
     // Redis can refuse one lock for lack of memory and have room for the next, whose item must not overtake.
     let noRoom: LockResult | undefined;
     const locked = commands.map(({ command, packed }): LockedCommand & { lock: LockResult | undefined } => {
@@ -166,7 +165,7 @@ export class RedisSaveStore implements SaveStore {
       if (lock?.outcome === 'unavailable' && reasonOf(lock.error) === 'oom') noRoom = lock;
       return { command, packed, lockKey, lock, lockValue: lock?.outcome === 'acquired' ? lock.lock.value : '' };
     });
-    const result = await this.#script.run(at, saveCall(locked, shards, data.mayCompress));
+    const result = await this.#script.run(at, saveCall(locked, shards));
     if (result.kind !== 'confirmed') return commands.map(() => unknownVerdict(result.reason));
     this.#commitMs.set(at.redis, performance.now() - startedMs);
     await probe?.('after-acknowledgement');

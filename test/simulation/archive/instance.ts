@@ -67,7 +67,7 @@ export class Instance {
     const item = { content: { kind: 'string', text }, details: { headers } } as const;
     const identity = identityOf(item, 'shop');
     const command = { identity, item, claims: [{ token: 'token', isIdempotencyKey: false, source: 'shop' }] };
-    const call = saveCall([{ command, packed: null, lockKey: 'lock', lockValue: 'ours' }], shards, () => true);
+    const call = saveCall([{ command, packed: text, lockKey: 'lock', lockValue: 'ours' }], shards);
     const [, result] = await Promise.all([
       redis.set('lock', 'ours'),
       this.#script.run(shards.shardOf(0).commits, call),

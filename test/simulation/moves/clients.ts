@@ -129,7 +129,7 @@ export class Clients {
   async #save(text: string): Promise<string> {
     const { redis, shards } = this.#instance.actor;
     const command = { ...eventOf(text), claims: [{ token: 'token', isIdempotencyKey: false, source: SOURCE }] };
-    const call = saveCall([{ command, packed: null, lockKey: 'lock', lockValue: 'ours' }], shards, () => true);
+    const call = saveCall([{ command, packed: command.item.content.text, lockKey: 'lock', lockValue: 'ours' }], shards);
     const [, result] = await Promise.all([redis.set('lock', 'ours'), SCRIPT.run(shards.shardOf(0).commits, call)]);
     if (result.kind !== 'confirmed') throw new Error(result.reason);
     const [reply] = result.reply as [SaveReply];

@@ -75,7 +75,7 @@ export class Instance {
 
   #openStore(): SaveStore {
     const [around, shards] = [this.#around, this.shards];
-    const data = { isCheckedAt: () => true, problemAt: async () => null, mayCompress: () => true };
+    const data = { isCheckedAt: () => true, problemAt: async () => null };
     const observer = { acknowledged() {}, unconfirmed() {}, lockAttempted() {}, lockLost: () => around.lockLost() };
     const store = new RoomWait(new RedisSaveStore({ shards, data, observer }), shards);
     return {

@@ -21,11 +21,13 @@ export function openSaves({ shards, redis }: Actor, files: FileStore): Submit {
     async commit(commands, overtaking) {
       await overtaking;
       redis.set('lock', 'ours').catch(() => {});
-      const locked = commands.map((command) => ({ command, packed: null, lockKey: 'lock', lockValue: 'ours' }));
-      const result = await script.run(
-        shards.shardOf(0).commits,
-        saveCall(locked, shards, () => true),
-      );
+      const locked = commands.map((command) => ({
+        command,
+        packed: command.item.content.text,
+        lockKey: 'lock',
+        lockValue: 'ours',
+      }));
+      const result = await script.run(shards.shardOf(0).commits, saveCall(locked, shards));
       return commands.map((command, i) => {
         if (result.kind !== 'confirmed') return UNKNOWN;
         const reply = (result.reply as SaveReply[])[i] as SaveReply;

@@ -1,6 +1,7 @@
 // Opens the data of a release with default settings and its own API keys, and compares it with what was saved. A change of the
 // data format needs a migration, or these tests fail.
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Redis } from 'ioredis';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { EventStream } from '../event-stream.ts';
 import { readLedger, settingsOf, startReleasedRedis } from './archive.ts';
 import { Caller, type Headers } from './caller.ts';
@@ -42,6 +43,21 @@ export function testDataOf(release: string): void {
     }
     return items;
   }
+
+  test('is migrated before the service is ready', async () => {
+    const client = new Redis(redis.url, { protocol: 2 });
+    onTestFinished(() => client.disconnect());
+    const partitions = Number(await client.hget('meta:{0}', 'partitions'));
+    expect(partitions).toBeGreaterThan(0);
+    for (let partition = 0; partition < partitions; partition++) {
+      expect(await client.hmget(`meta:{${partition}}`, 'version', 'digests')).toEqual(['7', 'old']);
+      expect(await client.hget(`counts:{${partition}}`, 'migrated')).toMatch(/^4 /);
+    }
+    for (const key of await client.keys('sub:*:state')) {
+      const { pos, replay, own, former } = await client.hgetall(key);
+      expect([own, former], key).toEqual([`${replay} ${pos}`, undefined]);
+    }
+  });
 
   test('has each item with its content, source and time', async () => {
     const listed = new Map((await listAfter('')).map((item) => [item.id, item]));

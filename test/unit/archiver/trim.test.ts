@@ -112,7 +112,7 @@ test('a burst raises the data version six seconds before memory is short, and sl
     steps.push(await runAt(megabytes * MB));
     vi.advanceTimersByTime(1_001);
   }
-  expect(steps).toEqual([[], [], [], [], ['raiseVersion 1']]);
+  expect(steps).toEqual([[], [], [], [], ['allowTrims 1']]);
 });
 
 /** The steps of five runs a second, while a master uses so much memory. */
@@ -129,7 +129,7 @@ const stepsAt = async (...megabytes: number[]): Promise<string[]> => {
 test('a short leap of the memory does not raise the data version, and a burst does although it is watched closely', async () => {
   useFakeTime();
   expect(await stepsAt(10, 12, 12, 12)).toEqual([]);
-  expect(await stepsAt(10, 12, 14, 16)).toEqual(['raiseVersion 1']);
+  expect(await stepsAt(10, 12, 14, 16)).toEqual(['allowTrims 1']);
 });
 
 /** Two masters with 100 MB each, of which they use 60. Each has one partition with one segment. */

@@ -5,6 +5,7 @@ import { heldFileIn, lineOf, newHeldFile, webhooksIn } from '../../../src/holdin
 import { identityOfEvent } from '../../../src/items/content.ts';
 import type { LateWebhook } from '../../../src/items/late-webhook.ts';
 import { requestOf } from '../../../src/items/original.ts';
+import { OLD_FORMS } from '../../../src/old-digests/forms.ts';
 import { itemsOf } from '../../../src/sources/webhook-items.ts';
 import { anyCharacter } from '../../support/any-character.ts';
 import { lateWebhook } from '../../support/late-webhook.ts';
@@ -41,7 +42,8 @@ test('every body comes back byte for byte, with the same identity', () => {
   fc.assert(
     fc.property(fc.array(sent, { minLength: 1, maxLength: 5 }), (all) => {
       const webhooks = all.map(({ source, body: bytes, type: sentType, receivedMs }) => {
-        const items = itemsOf(source, webhook({ body: Buffer.from(bytes), headers: { 'content-type': sentType } }));
+        const request = webhook({ body: Buffer.from(bytes), headers: { 'content-type': sentType } });
+        const items = itemsOf(source, request, undefined, undefined, OLD_FORMS);
         return { ...lateWebhook('', receivedMs), items: items.map((one, i) => ({ ...one, token: `token-${i}` })) };
       });
       const { file, bytes } = newHeldFile(webhooks.map(lineOf), 'owner');

@@ -6,6 +6,7 @@ import {
   identityOfEvent,
   MAX_CONTENT_LEVELS,
   type NewItem,
+  spareDigestOf,
 } from '../../../src/items/content.ts';
 import { decodeCursor, encodeCursor } from '../../../src/items/list-cursor.ts';
 import { itemTokens, requestToken } from '../../../src/items/request-token.ts';
@@ -45,8 +46,10 @@ test('each kind of item has the digest that earlier releases stored', () => {
     event: identityOfEvent(json, source).hex,
   });
   expect([digestsIn('shop'), digestsIn('acme/shop')]).toEqual(DIGESTS);
-  expect(identityOfEvent(json, 'shop').shared).toBe(identityOf(json, 'shop').hex);
-  expect(identityOf(json, 'acme/shop').spare).toBe('5cc0558f8abfb2cff6ff689c863cf3c399230ed8');
+  expect(identityOfEvent(json, 'shop').ofContent).toBe(identityOf(json, 'shop').hex);
+  expect(spareDigestOf(identityOf(json, 'acme/shop').hex, 'acme/shop')).toBe(
+    '5cc0558f8abfb2cff6ff689c863cf3c399230ed8',
+  );
   expect(identityOfEvent(keyed, 'shop')).toEqual(identityOf(keyed, 'shop'));
 });
 

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import type { FastifyInstance } from 'fastify';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createKey, EMPTY_KEY_FILE } from '../../../src/access/key-file.ts';
+import * as migrations from '../../../src/migrations/migrate.ts';
 import * as apps from '../../../src/http/app.ts';
 import type { AppDeps } from '../../../src/http/app-deps.ts';
 import { itemAt } from '../../../src/items/item.ts';
@@ -52,6 +53,7 @@ function memoryStore() {
     checks: { obstacles: [], problems: [] as StoreProblem[], savesForbiddenBy: null },
     saves: new FakeStore({ redis, clock: systemClock, name: 'ours' }),
     items: new MemoryItems().store,
+    data: { shards: { all: [] }, followChanges: () => async () => false },
     claimKey: null,
     tally: { add() {} },
     feed: { close() {} },
@@ -375,7 +377,11 @@ test('the status has the saves, sources, subscriptions and problems of the insta
       { name: 'shop', invalid: 5 },
     ],
     subscriptions: [{ name: 'billing' }],
-    problems: [{ text: 'No archiver is working.' }, { text: 'a replica is missing' }, { kind: 'source', name: 'shop' }],
+    openProblems: [
+      { text: 'No archiver is working.' },
+      { text: 'a replica is missing' },
+      { kind: 'source-rejections', name: 'shop' },
+    ],
   });
 });
 
@@ -411,4 +417,23 @@ describe('with API keys', () => {
     const { lines } = await ready({ API_KEYS_FILE: fileWith(file), SOURCES_FILE });
     expect(lines.filter(({ level }) => level === 'error')).toHaveLength(errors);
   });
+});
+
+test('an instance is not ready before its data is migrated, says what Redis refuses, and migrates replaced data again', async () => {
+  const refusal = Object.assign(new Error("NOPERM no permissions to run the 'hset' command"), { name: 'ReplyError' });
+  const migrate = vi.spyOn(migrations, 'migrate').mockRejectedValue(refusal);
+  let hasChanged = false;
+  const data = { shards: { all: [] }, followChanges: () => async () => hasChanged };
+  const service = await running({}, { ...memoryStore(), data });
+  await expect.poll(() => JSON.stringify(service.lines)).toMatch(/cannot be migrated.*hset.*users\.acl/);
+  expect((await service.ops.inject('/readyz')).statusCode).toBe(503);
+
+  migrate.mockResolvedValue();
+  await service.ready();
+  migrate.mockClear();
+  await pass(3_000);
+  expect(migrate).not.toHaveBeenCalled();
+  hasChanged = true;
+  await pass(1_000);
+  expect(migrate).toHaveBeenCalled();
 });

@@ -39,6 +39,7 @@ test('each setting of the store reaches it', () => {
     isOnDisk: true,
     deadlineMs: 20_000,
     contentRetentionMs: 86_400_000,
+    findOldLayout: expect.any(Function),
     forgetAfterMs: 2_592_000_000,
   });
 });

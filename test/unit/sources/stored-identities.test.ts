@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { identityOfEvent, type NewItem } from '../../../src/items/content.ts';
+import { OLD_FORMS } from '../../../src/old-digests/forms.ts';
 import { itemsOf } from '../../../src/sources/webhook-items.ts';
 import { sourceWith, webhook } from '../../support/sources.ts';
 
@@ -12,11 +13,10 @@ type Stored = [entry: object, type: string, body: string, digests: string[]];
 const STORED = JSON.parse(readFileSync(new URL('stored-identities.json', import.meta.url), 'utf8')) as Stored[];
 const digestOf = (item: NewItem): string => identityOfEvent(item, 'one').hex.slice(0, 16);
 
-const itemsIn = ([entry, type, body]: Stored) =>
-  itemsOf(
-    sourceWith(entry),
-    webhook({ body: Buffer.from(body, 'latin1'), headers: type === '' ? {} : { 'content-type': type } }),
-  );
+function itemsIn([entry, type, body]: Stored) {
+  const sent = webhook({ body: Buffer.from(body, 'latin1'), headers: type === '' ? {} : { 'content-type': type } });
+  return itemsOf(sourceWith(entry), sent, undefined, undefined, OLD_FORMS);
+}
 
 test('each has its identity, or is looked up by it', () => {
   const lost = STORED.filter((stored) =>

@@ -1,12 +1,18 @@
 // The items of a webhook or an import: their keys, and what they keep of the request.
 import { describe, expect, test } from 'vitest';
 import { requestOf } from '../../../src/items/original.ts';
+import { OLD_FORMS } from '../../../src/old-digests/forms.ts';
 import { importedItem } from '../../../src/sources/imported-item.ts';
-import { itemsOf } from '../../../src/sources/webhook-items.ts';
+import type { Source } from '../../../src/sources/source.ts';
+import { eachItemOf } from '../../../src/sources/webhook-items.ts';
 import { event } from '../../../stack/events.ts';
 import { sourceWith, webhook } from '../../support/sources.ts';
 
 type Sent = Parameters<typeof webhook>[0];
+
+const itemsOf = (source: Source, sent: ReturnType<typeof webhook>, proof?: Parameters<typeof eachItemOf>[2]) => [
+  ...eachItemOf(source, sent, proof, undefined, OLD_FORMS),
+];
 
 const { body } = event(1, 'small');
 const preset = (scheme: string, more = {}) => ({ verify: { scheme, secretFile: 'secret' }, ...more });
@@ -254,7 +260,12 @@ describe('an imported event', () => {
   });
 
   test.each(['json', 'string'] as const)('of the kind %s is looked up as that by its earlier form', (kind) => {
-    const { earlier } = importedItem(sourceWith(preset('zoom')), { content: { kind, text: body }, details: {} });
+    const { earlier } = importedItem(
+      sourceWith(preset('zoom')),
+      { content: { kind, text: body }, details: {} },
+      {},
+      OLD_FORMS,
+    );
     expect(earlier.map(({ content }) => content.kind)).toEqual([kind]);
   });
 

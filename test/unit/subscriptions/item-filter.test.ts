@@ -8,7 +8,6 @@ import type { ItemStore } from '../../../src/items/ports.ts';
 import { spaceOf } from '../../../src/items/space.ts';
 import { warningsOf } from '../../../src/subscriptions/filter-warnings.ts';
 import { meets, orderKeyOf } from '../../../src/subscriptions/item-filter.ts';
-import { legacyOrderKeyOf } from '../../../src/subscriptions/legacy-order-key.ts';
 import { decide, filterText, outcomeUnder, refusalToResend } from '../../../src/subscriptions/selection.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
 import { SubscriptionWarnings } from '../../../src/subscriptions/subscription-warnings.ts';
@@ -174,30 +173,6 @@ describe('an order key', () => {
 
   test('is the first of several values', () => {
     expect(keyOf('[17,18]')).toBe(keyOf('17'));
-  });
-
-  test('of release 0.3.0 is missing for a header, and for what is neither a text nor a number', () => {
-    const item = json('{}', { details: { headers: { 'x-order': '17' } } });
-    expect(legacyOrderKeyOf('header:x-order', item)).toBe('');
-    expect(['true', '{}', '[17]'].map((id) => keyOf(id, legacyOrderKeyOf))).toEqual(['', '', '']);
-  });
-
-  // The results of string.format('%.17g', …) in the Lua of Redis.
-  test.each([
-    ['17', '17'],
-    ['0', '0'],
-    ['1000', '1000'],
-    ['-0.1', '-0.10000000000000001'],
-    ['0.0001', '0.0001'],
-    ['1e16', '10000000000000000'],
-    ['1e17', '1e+17'],
-    ['0.00001', '1.0000000000000001e-05'],
-    ['9007199254740993', '9007199254740992'],
-    ['1234567890123456789', '1.2345678901234568e+18'],
-    ['1e20', '1e+20'],
-    ['"a"', 'a'],
-  ])('of release 0.3.0 for %s is that of %s', (id, written) => {
-    expect(keyOf(id, legacyOrderKeyOf)).toBe(hash('sha1', written).slice(0, 16));
   });
 });
 
@@ -422,11 +397,4 @@ test('a subscription wants only the items of its space', () => {
     [true, false],
     [false, true],
   ]);
-});
-
-const keysOf = (item: Item) => Object.keys(decide(subscriptionWith({ orderKey: '/id' }), item) ?? {}).join();
-
-test('an item has the order key of 0.3.0 as well, if that is another one', () => {
-  const items = [json('{"id":9007199254740993}'), json('{"id":7}'), json('{}'), text('{"id":9007199254740993}')];
-  expect(items.map(keysOf)).toEqual(['key,legacyKey', 'key', 'key', 'key']);
 });

@@ -1,10 +1,16 @@
 // Which layout the data has, and when it is refused.
 import { describe, expect, test } from 'vitest';
+import { layoutBesideFormat2 } from '../../../../src/migrations/1-format.ts';
 import { decideLayout, isMetaOf, type Meta, metaOf } from '../../../../src/redis/data/data-version.ts';
 
 const FORMER: Meta = { version: '2', partitions: '16', buckets: '2048' };
 const BY_FORMER = { partitions: 16, buckets: 2_048, records: 'k' } as const;
 const DEFAULT = { partitions: 12, buckets: 4_096 };
+
+function decide(metas: readonly Meta[], former: Meta) {
+  const layout = decideLayout(metas);
+  return typeof layout === 'string' ? layout : layoutBesideFormat2(former, metas, layout);
+}
 
 describe('the layout', () => {
   test.each<[string, readonly Meta[], Meta, ReturnType<typeof decideLayout>]>([
@@ -21,7 +27,7 @@ describe('the layout', () => {
       { partitions: 16, buckets: 2_048 },
     ],
   ])('%s', (_name, metas, former, layout) => {
-    expect(decideLayout(metas, former)).toEqual(layout);
+    expect(decide(metas, former)).toEqual(layout);
   });
 });
 
@@ -51,7 +57,7 @@ describe('is refused', () => {
       /12 partitions .* 48 partitions .*: restore/,
     ],
   ])('%s', (_name, metas, former, sentence) => {
-    expect(decideLayout(metas, former)).toMatch(sentence);
+    expect(decide(metas, former)).toMatch(sentence);
   });
 });
 
@@ -69,5 +75,5 @@ test.each<[string, Meta, boolean]>([
 
 test('a resized index counts, although the hash of format 2 has its former buckets', () => {
   const layout = { partitions: 16, buckets: 8_192 };
-  expect(decideLayout([{ ...metaOf(layout), resizes: '1' }], FORMER)).toEqual(layout);
+  expect(decide([{ ...metaOf(layout), resizes: '1' }], FORMER)).toEqual(layout);
 });

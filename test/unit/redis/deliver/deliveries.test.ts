@@ -106,17 +106,11 @@ test('each of many reports has its own outcome, in the order of the reports', as
   expect(await deliveries.settle(BILLING, reports)).toEqual(serials.map((n) => outcomes[n % 3]));
 });
 
-test('a sweep begins once, goes on until all masters are done, and begins anew after an error', async () => {
-  const sweeps = [FAILED, 1, 1, 0, 1, 1];
-  const { deliveries, calls } = deliveriesWith(({ kind }) => {
-    if (kind === 'sweep') return sweeps.shift();
-    return kind === 'indexed' ? 0 : 'dropped';
-  });
-  const drop = () => deliveries.drop('billing', POSITION);
-  await expect(drop()).rejects.toThrow('the delivery script failed');
-  expect(await Promise.all([drop(), drop()])).toEqual(['dropped', 'dropped']);
-  const begun = calls.filter(({ kind, master }) => kind === 'sweep' && master === 0).map(({ isFirst }) => isFirst);
-  expect(begun).toEqual([true, true, false]);
+test('a seek goes on until all masters have swept', async () => {
+  const sweeps = [1, 0, 0, 1, 1, 1];
+  const { deliveries } = deliveriesWith(({ kind }) => (kind === 'sweep' ? sweeps.shift() : [0, 1]));
+  await deliveries.seek('billing', 'now');
+  expect(sweeps).toEqual([]);
 });
 
 test('items that fail again meanwhile are not made due a second time', async () => {

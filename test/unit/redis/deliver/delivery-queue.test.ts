@@ -2,7 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
-import { DeliveryQueue, PartitionMoved } from '../../../../src/redis/deliver/delivery-queue.ts';
+import { DeliveryQueue, TryAgain } from '../../../../src/redis/deliver/delivery-queue.ts';
 import type { DeliveryScript } from '../../../../src/redis/deliver/delivery-script.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 
@@ -128,7 +128,7 @@ test('an error ends only its own call, and says what is wrong', async () => {
   const errors = ['TRYAGAIN the partition is being moved', 'ERR other'];
   const { call } = queueWith(confirm([...errors.map((text) => ['!error', text]), 'c']));
   expect(await Promise.all(['a', 'b', 'c'].map((name) => call(name).catch((error: unknown) => error)))).toEqual([
-    expect.any(PartitionMoved),
+    expect.any(TryAgain),
     new Error('the delivery script failed: ERR other'),
     'c',
   ]);

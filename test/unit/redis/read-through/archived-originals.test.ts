@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { TooLate } from '../../../../src/files/in-time.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import type { SaveCommand, SaveStore, Verdict } from '../../../../src/items/ports.ts';
+import { OldDigestSaves } from '../../../../src/redis/old-digests/old-digest-saves.ts';
 import type { ArchivedItems } from '../../../../src/redis/read-through/archived-items.ts';
 import { ArchivedOriginals } from '../../../../src/redis/read-through/archived-originals.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
@@ -19,15 +20,22 @@ const SLOW = () => Promise.reject(new ServiceFailure('store-unavailable', '', { 
 const DOWN = () => Promise.reject(new Error('Connection is closed.'));
 
 /** `marks` are `expired`, `trimmed` and `sealed`. The store finds a duplicate at first, and saves from then on. */
-async function verdictOf(command: SaveCommand, marks: () => Promise<unknown>, archived: () => Promise<unknown>) {
+async function verdictOf(
+  command: SaveCommand,
+  marks: () => Promise<unknown>,
+  archived: () => Promise<unknown>,
+  hasOldDigests = true,
+) {
   const commit = vi.fn<() => Promise<unknown>>().mockResolvedValue([{ kind: 'saved' }]);
   commit.mockResolvedValueOnce([DUPLICATE]);
-  const shard = { commands: { hmget: marks } } as unknown as Shard;
-  const store = new ArchivedOriginals(
-    { commit } as unknown as SaveStore,
-    singleShard(shard, { prefix: '', partitions: 1, buckets: 8 }),
-    { item: archived, keys: async () => (await archived()) ?? [] } as unknown as ArchivedItems,
-  );
+  const hmget = async (_key: string, ...names: string[]) => {
+    const known = (await marks()) as unknown[];
+    return names.map((name) => known[['expired', 'trimmed', 'sealed'].indexOf(name)] ?? null);
+  };
+  const shards = singleShard({ commands: { hmget } } as unknown as Shard, { prefix: '', partitions: 1, buckets: 8 });
+  const archive = { item: archived, keys: async () => (await archived()) ?? [] } as unknown as ArchivedItems;
+  const originals = new ArchivedOriginals({ commit } as unknown as SaveStore, shards, archive);
+  const store = new OldDigestSaves(originals, { shards, archive, hasOldDigests: () => hasOldDigests });
   const [verdict] = (await store.commit([command])) as [Verdict];
   return 'later' in verdict ? verdict.later : verdict;
 }
@@ -35,10 +43,14 @@ async function verdictOf(command: SaveCommand, marks: () => Promise<unknown>, ar
 test.each([
   ['trimmed', TRIMMED],
   ['expired', EXPIRED],
-])('while the archive is away, only a webhook with a key is a duplicate of an item that is %s', async (_, marks) => {
-  expect(await verdictOf(WITH_KEY, marks, AWAY)).toEqual(DUPLICATE);
-  expect(await verdictOf(WITHOUT_KEY, marks, AWAY)).toBeInstanceOf(ServiceFailure);
-});
+])(
+  'while the archive is away, a webhook is a duplicate of an item that is %s, unless that may be under an old digest of another source',
+  async (_, marks) => {
+    expect(await verdictOf(WITH_KEY, marks, AWAY)).toEqual(DUPLICATE);
+    expect(await verdictOf(WITHOUT_KEY, marks, AWAY)).toBeInstanceOf(ServiceFailure);
+    expect(await verdictOf(WITHOUT_KEY, marks, AWAY, false)).toEqual(DUPLICATE);
+  },
+);
 
 test.each([
   ['the original was erased meanwhile', TRIMMED, async () => null],
@@ -50,7 +62,7 @@ test.each([
 });
 
 test('the archive is not asked about an item that has expired and is not sealed', async () => {
-  expect(await verdictOf(WITHOUT_KEY, async () => ['5-0', null, '4-0'], AWAY)).toEqual(DUPLICATE);
+  expect(await verdictOf(WITHOUT_KEY, async () => ['5-0', null, '4-0'], AWAY)).toMatchObject(DUPLICATE);
 });
 
 test('a post of an expired content is a duplicate also while the archive is away', async () => {
@@ -63,7 +75,7 @@ test.each([
   // It had expired before it was archived.
   ['', 'duplicate'],
 ])('the body of an expired event of the source "%s" comes from the shop: %s', async (source, kind) => {
-  const keys = async () => [{ digest: WITHOUT_KEY.identity.shared, source }];
+  const keys = async () => [{ digest: WITHOUT_KEY.identity.ofContent, source }];
   expect(await verdictOf(WITHOUT_KEY, EXPIRED, keys)).toMatchObject({ kind });
 });
 

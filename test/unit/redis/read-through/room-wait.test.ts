@@ -56,7 +56,7 @@ test.each([
   using _ = vi.spyOn(RedisSaveStore.prototype, 'commit').mockImplementation((all) => saves.commit(all));
   const deps = { shards, data: sameData, observer: recordingObservers([]) };
   const verdicts = await finalOf(
-    openSaveLayers({ ...deps, archive, clock: new ClockAhead(shards), loss: null }),
+    openSaveLayers({ ...deps, archive, clock: new ClockAhead(shards), loss: null, hasOldDigests: () => false }),
     'new',
   );
   expect(verdicts).toEqual([verdict]);

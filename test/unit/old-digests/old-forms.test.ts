@@ -1,13 +1,13 @@
 // An event that an earlier release has saved stays a duplicate, also where it would get another identity today.
 import { createHmac } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import { expect, test, vi } from 'vitest';
-import { Identity, identityOf, identityOfEvent, type NewItem } from '../../../../src/items/content.ts';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
-import { keyOfRest } from '../../../../src/sources/dedup-key.ts';
-import { useFakeTime } from '../../../support/fake-time.ts';
-import { sourcesIn } from '../../../support/sources.ts';
-import { type Headers, sharedTestApp } from '../../../support/test-app.ts';
+import { beforeEach, expect, test, vi } from 'vitest';
+import { Identity, identityOf, identityOfEvent, type NewItem, spareDigestOf } from '../../../src/items/content.ts';
+import { ServiceFailure } from '../../../src/items/errors.ts';
+import { keyOfRest } from '../../../src/sources/dedup-key.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
+import { sourcesIn } from '../../support/sources.ts';
+import { type Headers, sharedTestApp } from '../../support/test-app.ts';
 
 const preset = (scheme: string) => ({ verify: { scheme, secretFile: 'secret' } });
 const entries = {
@@ -22,6 +22,8 @@ const entries = {
 const service = await sharedTestApp({
   sources: sourcesIn(JSON.stringify({ sources: entries }), { '/etc/secret': 'a:b' }),
 });
+
+beforeEach(() => void (service.items.hasOldDigests = true));
 
 /** Stores the item as an earlier release did, and returns its id. */
 async function storeEarlier(item: NewItem, source: string, identify = identityOfEvent): Promise<string | undefined> {
@@ -132,6 +134,16 @@ test('an imported event fails, and is not saved as a new one, if the store canno
   expect([answer.json(), service.items.saves]).toMatchObject([{ results: [{ status: 500 }] }, []]);
 });
 
+test('data without old digests is not asked about old forms', async () => {
+  service.items.hasOldDigests = false;
+  service.items.onRead = () => Promise.reject(new Error('a lookup'));
+
+  expect((await deliverPayment()).statusCode).toBe(200);
+  const imported = await service.post(`{"items":[{"content":${LOGINS}}]}`, {}, '/v1/items/batch?source=okta');
+
+  expect(imported.json()).toMatchObject({ saved: 1, failed: 0 });
+});
+
 const lookUp = (query = '') => service.post('{"content":"order"}', {}, `/v1/items/lookup${query}`);
 
 test('a lookup finds no event that has the digest of its content, but the item that was posted beside it', async () => {
@@ -139,6 +151,6 @@ test('a lookup finds no event that has the digest of its content, but the item t
   await storeEarlier(item, 'open', identityOf);
   expect((await lookUp()).statusCode).toBe(404);
   expect((await lookUp('?webhooks=true')).json()).toMatchObject({ item: { source: 'open' } });
-  const id = await storeEarlier(item, 'app', () => new Identity(identityOf(item, 'app').spare!));
+  const id = await storeEarlier(item, 'app', () => new Identity(spareDigestOf(identityOf(item, 'app').hex, 'app')));
   expect((await lookUp()).json()).toMatchObject({ item: { id } });
 });

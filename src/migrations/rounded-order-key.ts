@@ -1,13 +1,13 @@
-// The order key of release 0.3.0. It can go once no queue that this release has opened is left.
+// The order key of release 0.3.0.
 import type { NewItem } from '../items/content.ts';
-import { DECIMAL, digestOf } from './item-filter.ts';
-import { jsonAt, placeIn } from './item-places.ts';
+import { DECIMAL, digestOf } from '../subscriptions/item-filter.ts';
+import { jsonAt, placeIn } from '../subscriptions/item-places.ts';
 
 /**
  * The order key that release 0.3.0 gave to this item, for queues that it has opened. It differs from `orderKeyOf` for
  * fractions and long numbers, which it read as doubles; it is empty where that release found no key.
  */
-export function legacyOrderKeyOf(key: string, item: NewItem): string {
+export function roundedOrderKeyOf(key: string, item: NewItem): string {
   const at = placeIn(key);
   if (at?.place !== 'body' || item.content.kind !== 'json') return '';
   const [found] = jsonAt(at.path, item);

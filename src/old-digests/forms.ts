@@ -1,12 +1,42 @@
-// Finds the identities that earlier releases gave to an event. Identities are kept for ever, so this code can never go.
+// Finds the forms in which earlier releases saved an event, where its identity was another one.
 import type { Body } from '../items/body/body.ts';
 import { EncodedContent, type NewItem } from '../items/content.ts';
-import { comparedMembers, type Head, keyOfRest, withoutPaths } from './dedup-key.ts';
-import type { Comparison, Source } from './source.ts';
-import { contentOf, eventsOf, isTooDeep, keyOf, listedInDocument, type WebhookEvent } from './webhook-events.ts';
+import type { ItemStore } from '../items/ports.ts';
+import { comparedMembers, type Head, keyOfRest, withoutPaths } from '../sources/dedup-key.ts';
+import type { Comparison, Source } from '../sources/source.ts';
+import {
+  contentOf,
+  eventsOf,
+  isTooDeep,
+  keyOf,
+  listedInDocument,
+  type WebhookEvent,
+} from '../sources/webhook-events.ts';
+import type { OldForms } from '../sources/webhook-items.ts';
+
+export const OLD_FORMS: OldForms = {
+  ofWebhook(source, head, body, elements) {
+    if (elements[0]?.line !== undefined)
+      return (_event, index) => ({ earlier: [], ...(index === 0 && { whole: wholeOf(source, head, body) }) });
+    const earlierOf = formsOf(Math.max(1, elements.length), source, head, body);
+    return (event, index) => ({ earlier: earlierOf(event, index) });
+  },
+  ofImport(source, head, body, event) {
+    const rules = source.earlier;
+    const [before] = rules === null ? [] : eventsOf(rules, head, body, []);
+    return otherForms(event, [
+      before,
+      before && rules && asSavedBySecondRelease(before, rules, head, body),
+      asSavedBySecondRelease(event, source, head, body),
+    ]);
+  },
+};
+
+export const oldFormsIn = (store: Pick<ItemStore, 'hasOldDigests'>): OldForms | undefined =>
+  store.hasOldDigests() ? OLD_FORMS : undefined;
 
 /** Returns a function that gives the `WebhookItem.earlier` of each of a webhook's `count` events. */
-export function legacyFormsOf(
+function formsOf(
   count: number,
   source: Source,
   head: Head,
@@ -29,24 +59,11 @@ export function legacyFormsOf(
 }
 
 /** The `WebhookItem.whole` of a body of JSON lines, which releases up to 1.2.2 saved as one text. */
-export const legacyWholeOf = (source: Source, head: Head, body: Body): NewItem[] =>
+const wholeOf = (source: Source, head: Head, body: Body): NewItem[] =>
   eventsOf(source, head, body, []).flatMap((event) => [
     { content: event.content, details: event.details },
-    ...legacyFormsOf(1, source, head, body)(event, 0),
+    ...formsOf(1, source, head, body)(event, 0),
   ]);
-
-/** The same as `legacyFormsOf` for an imported event. If it lacks the present key of its source, it takes that of release 0.3.0. */
-export function legacyImportOf(present: WebhookEvent, source: Source, head: Head, body: Body) {
-  const rules = source.earlier;
-  const [before] = rules === null ? [] : eventsOf(rules, head, body, []);
-  const event = present.lacksKey ? (before ?? present) : present;
-  const earlier = otherForms(event, [
-    before,
-    before && rules && asSavedBySecondRelease(before, rules, head, body),
-    event === present ? asSavedBySecondRelease(present, source, head, body) : null,
-  ]);
-  return { event, earlier };
-}
 
 const otherForms = (event: WebhookEvent, forms: readonly (NewItem | null | undefined)[]): NewItem[] =>
   forms

@@ -1,12 +1,13 @@
-// Finds events that an earlier release has saved under another identity, so that their repetition stays a duplicate.
-import { Identity, identityOf, identityOfEvent, type NewItem } from '../../items/content.ts';
-import { ServiceFailure } from '../../items/errors.ts';
-import type { ExpiredItem, Item } from '../../items/item.ts';
-import type { ItemStore } from '../../items/ports.ts';
-import { retryUntil } from '../../items/retry.ts';
-import { sourceCalled } from '../../items/space.ts';
-import type { WebhookItem } from '../../sources/webhook-items.ts';
-import type { AppDeps } from '../app-deps.ts';
+// Finds items by their content, also under an identity that an earlier release gave them.
+import { Identity, identityOf, identityOfEvent, type NewItem, spareDigestOf } from '../items/content.ts';
+import { ServiceFailure } from '../items/errors.ts';
+import type { ExpiredItem, Item } from '../items/item.ts';
+import type { ItemStore } from '../items/ports.ts';
+import { retryUntil } from '../items/retry.ts';
+import { sourceCalled } from '../items/space.ts';
+import type { WebhookItem } from '../sources/webhook-items.ts';
+
+type Deps = { readonly saveDeadlineMs: number; readonly store: ItemStore };
 
 /**
  * The item in the form that is stored already, or else the new one. It must be saved either way, because only a save
@@ -15,8 +16,10 @@ import type { AppDeps } from '../app-deps.ts';
 export async function formToSave(
   { item, earlier }: Pick<WebhookItem, 'item' | 'earlier'>,
   source: string,
-  deps: Pick<AppDeps, 'saveDeadlineMs' | 'store'>,
+  deps: Deps,
 ): Promise<NewItem> {
+  // A held webhook has its old forms if Redis was down when its instance started.
+  if (!deps.store.hasOldDigests()) return item;
   const deadlineMs = performance.now() + deps.saveDeadlineMs;
   for (const form of earlier) {
     if ((await retryUntil(deadlineMs, () => storedEvent(form, source, deps.store), isTemporary)) !== null) return form;
@@ -31,10 +34,10 @@ export async function formToSave(
 export async function eventsToSave<Event extends Pick<WebhookItem, 'item' | 'earlier' | 'whole'>>(
   events: readonly Event[],
   source: string,
-  deps: Pick<AppDeps, 'saveDeadlineMs' | 'store'>,
+  deps: Deps,
 ): Promise<readonly Event[]> {
   const [first] = events;
-  if (first?.whole === undefined) return events;
+  if (first?.whole === undefined || !deps.store.hasOldDigests()) return events;
   const deadlineMs = performance.now() + deps.saveDeadlineMs;
   for (const item of first.whole) {
     const stored = await retryUntil(deadlineMs, () => storedEvent(item, source, deps.store), isTemporary);
@@ -47,25 +50,24 @@ export async function eventsToSave<Event extends Pick<WebhookItem, 'item' | 'ear
 
 const isTemporary = (error: Error): boolean => error instanceof ServiceFailure;
 
-/** The item of which this event is a duplicate, or null. See `Identity.shared`. */
+/** The item of which this event is a duplicate, or null. */
 export async function storedEvent(item: NewItem, source: string, store: ItemStore): Promise<Item | ExpiredItem | null> {
   const identity = identityOfEvent(item, source);
-  const [own, shared] = await Promise.all([
-    store.lookup(identity),
-    identity.shared === undefined ? null : store.lookup(new Identity(identity.shared)),
-  ]);
+  if (identity.ofContent === undefined || !store.hasOldDigests()) return store.lookup(identity);
+  const [own, shared] = await Promise.all([store.lookup(identity), store.lookup(new Identity(identity.ofContent))]);
   return own ?? (shared !== null && ('contentExpired' in shared || shared.source === source) ? shared : null);
 }
 
-/** The item of which this post is a duplicate, or null. That is never an event, see `Identity.spare`. */
+/** The item of which this post is a duplicate, or null. That is never an event. */
 export async function storedPost(
   item: NewItem,
   client: string,
-  { store, sources }: Pick<AppDeps, 'store' | 'sources'>,
+  { store, sources }: { readonly store: ItemStore; readonly sources: Parameters<typeof sourceCalled>[1] },
 ): Promise<Item | ExpiredItem | null> {
   const identity = identityOf(item, client);
-  if (identity.spare === undefined) return store.lookup(identity);
-  const [spare, usual] = await Promise.all([store.lookup(new Identity(identity.spare)), store.lookup(identity)]);
+  if (item.details.dedupKey !== undefined || !store.hasOldDigests()) return store.lookup(identity);
+  const beside = new Identity(spareDigestOf(identity.hex, client));
+  const [spare, usual] = await Promise.all([store.lookup(beside), store.lookup(identity)]);
   if (spare !== null || usual === null || 'contentExpired' in usual) return spare ?? usual;
   const isOfSource = usual.source !== client && sourceCalled(usual.source, sources) !== undefined;
   return usual.original !== undefined || isOfSource ? null : usual;
