@@ -15,7 +15,7 @@ const POLL_MS = 100;
 /** With `pushKey`, a copy of Redis is not enough to try out client secrets. `swap` never rejects. */
 export type Sharing = { readonly swap: SwapToken; readonly pushKey: string };
 
-/** Without `remote`, or while it fails, only the pushes of this process share. Instances of 1.1.x lack its route. */
+/** Without `remote`, or while it fails, only the pushes of this process share. */
 export function sharingThrough(remote: SwapToken | null, pushKey = ''): Sharing {
   const local = localTokenSlots();
   return { pushKey, swap: (swap) => remote?.(swap).catch(() => local(swap)) ?? local(swap) };
