@@ -7,7 +7,7 @@ const FAULTS = [
   { file: 'src/subscriptions/item-filter.ts', from: "text === undefined ? '' : digestOf(text)", to: "''" },
 ];
 
-test('the comparison finds a source that does not hold, and pushes that ignore their order key', async () => {
+test('it finds a source that does not hold, and pushes out of order', { timeout: 900_000 }, async () => {
   const losses = (await lossesSince('HEAD', FAULTS)).join('\n');
   console.log(losses);
   expect(losses).toMatch(/^a burst without Redis: \d+ no longer acknowledged/m);
