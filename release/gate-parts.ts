@@ -62,5 +62,6 @@ export const GATE: readonly Part[] = [
   chaos('--only', GATE_SCENARIOS),
   chaos('--only', ['master-kill'], 3),
   chaos('--control', GATE_CONTROLS),
+  testFiles(['slow'], ['test/slow/migrations-beside.test.ts']),
   testFiles(['slow-alone'], ['test/slow/compose-update.test.ts']),
 ];

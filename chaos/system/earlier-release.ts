@@ -2,11 +2,11 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { previousRelease } from '../../src/process/previous-release.ts';
 import type { Launcher } from '../../stack/launcher.ts';
 import { LocalLauncher } from '../../stack/local-launcher.ts';
 import { ROOT } from '../../stack/root.ts';
 
+const { previousRelease } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { previousRelease: string };
 const EARLIER_PARTS: ReadonlySet<string> = new Set(['instance-2', 'instance-4', 'push-2', 'push-4', 'archiver-3']);
 
 export const isEarlier = ({ name }: { readonly name: string }): boolean => EARLIER_PARTS.has(name);
@@ -18,7 +18,7 @@ export function commitOf(version: string): string | null {
   return spawnSync('git', ['cat-file', '-e', `${name}^{commit}`], { cwd: ROOT }).status === 0 ? name : null;
 }
 
-export const hasEarlierRelease = (): boolean => commitOf(previousRelease()) !== null;
+export const hasEarlierRelease = (): boolean => commitOf(previousRelease) !== null;
 
 /** Puts the code of a commit into a new folder in `dir`, and returns that folder. */
 export function unpackRelease(commit: string, dir: string): string {
@@ -31,7 +31,7 @@ export function unpackRelease(commit: string, dir: string): string {
 }
 
 export function mixedLauncher(dir: string): Launcher {
-  const checkout = unpackRelease(commitOf(previousRelease()) as string, dir);
+  const checkout = unpackRelease(commitOf(previousRelease) as string, dir);
   const launcher = new LocalLauncher(join(dir, 'logs'));
   return { start: (command) => launcher.start(isEarlier(command) ? { ...command, dir: checkout } : command) };
 }
