@@ -136,15 +136,18 @@ test.each([SEGMENTS, UNFINISHED])('an erasure stays due while a file in %s canno
   expect((await dueErasures()).length).toBe(1);
 });
 
-test.each(['seal', 'note', 'swept'] as const)('a sweep fails if Redis does not confirm the step %s', async (step) => {
-  const { archiver, keys, save, erase, failStep } = await numberedPartition(redis);
-  await save(2);
-  await erase(1);
-  // As after an erasure of release 0.3.0.
-  await redis.hincrby(keys.counts, 'deleted', 1);
-  failStep(step);
-  await expect(archiver.sweeper.sweep()).rejects.toThrow('no replica');
-});
+test.each(['seal', 'migrated', 'swept'] as const)(
+  'a sweep fails if Redis does not confirm the step %s',
+  async (step) => {
+    const { archiver, keys, save, erase, failStep } = await numberedPartition(redis);
+    await save(2);
+    await erase(1);
+    // As after an erasure of release 0.3.0.
+    await redis.hincrby(keys.counts, 'deleted', 1);
+    failStep(step);
+    await expect(archiver.sweeper.sweep()).rejects.toThrow('no replica');
+  },
+);
 
 test.each([
   ['among its samples', 0],

@@ -64,6 +64,7 @@ async function reject(name: string, sent: Sent): Promise<void> {
 const sentWith = (body: string) => ({ body, query: '', headers: { 'x-signature': hmac(body) } });
 
 test('accepted JSON lines are split, unless an earlier release has saved them as one text', async () => {
+  service.items.hasOldDigests = true;
   const entry = {
     verify: { scheme: 'hmac', header: 'x-signature', encoding: 'hex', secretFile: 'secret' },
     items: 'body:/*',

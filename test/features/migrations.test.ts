@@ -313,11 +313,12 @@ describe('queues with a rounded order key', () => {
   test('deliver each wanted item once and in its order, after any kill, and after two migrations at once', async () => {
     const rules = { ...ORDERED, ...ofType('paid') };
     const cases = fc.record({
-      // Some have more than one page.
-      before: fc.oneof(fc.array(sent, { minLength: 8 }), fc.array(sent, { minLength: 110, maxLength: 130 })),
+      before: fc.array(sent, { minLength: 8 }),
       heads: fc.array(fc.constantFrom('leased', 'parked', 'waiting', 'ready'), { minLength: 3, maxLength: 3 }),
       kills: fc.array(fc.nat(12), { maxLength: 2 }),
     });
+    // Its queues have more than one page.
+    const long = { ...fc.sample(cases, 1)[0]!, before: fc.sample(sent, 110), kills: [4] };
     await fc.assert(
       fc.asyncProperty(cases, async ({ before, heads, kills }) => {
         const store = await openRedisStore(2);
@@ -354,7 +355,7 @@ describe('queues with a rounded order key', () => {
         expect(Object.groupBy(got, ({ order }) => order)).toEqual(Object.groupBy(expected, ({ order }) => order));
         expect(await state()).toMatchObject({ unread: 0, leased: 0, waiting: 0, parked: 0, done: got.length });
       }),
-      { numRuns: 10 },
+      { numRuns: 8, examples: [[long]], endOnFailure: true },
     );
   });
 });

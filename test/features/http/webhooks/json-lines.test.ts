@@ -1,6 +1,6 @@
 // A source with `items` splits JSON lines as it splits a list.
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { Recorder } from '../../../../src/evidence/recorder.ts';
 import { lineOf, newHeldFile, webhooksIn } from '../../../../src/holding/held-file.ts';
 import { BatchAdmission } from '../../../../src/http/items/batch-admission.ts';
@@ -195,6 +195,8 @@ async function storeEarlier(source: string, text: string, dedupKey?: string): Pr
 }
 
 describe('lines that an earlier release has saved as one text', () => {
+  beforeEach(() => void (service.items.hasOldDigests = true));
+
   test.each([
     ['plain', BODY, undefined],
     ['plain', lines({ id: 1 }), undefined],
