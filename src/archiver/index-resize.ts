@@ -1,5 +1,4 @@
 // Gives the index another number of buckets, inside Redis. README.md says why no process can use a former number.
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { JournalPart } from '../archive/journal-file.ts';
 import { FileError } from '../files/errors.ts';
 import { Interrupted, type ResizeRequest } from '../redis/archiver-store/archiver-store.ts';
@@ -7,7 +6,6 @@ import type { PartitionState } from '../redis/archiver-store/partition-state.ts'
 import { bucketsFor, compactItems } from '../status/index-size.ts';
 import type { Context } from './context.ts';
 
-const TOO_SOON_MS = 250;
 
 /** Of two requests that were made at the same time, the one for more buckets wins. As in resize.lua. */
 const later = (a: ResizeRequest, b: ResizeRequest): ResizeRequest =>
@@ -56,10 +54,7 @@ export class IndexResize {
     observer.noticed('info', `the index gets ${request.to} buckets: saves and reads wait, and webhooks are held`);
     await store.resize(states, 'beginResize', request);
     for (const [i, state] of states.entries()) {
-      for (let left = Infinity; left !== 0;) {
-        [left = 0] = await store.resize([state], 'moveEntries', request);
-        if (left < 0) await sleep(TOO_SOON_MS);
-      }
+      for (let left = Infinity; left !== 0;) [left = 0] = await store.resize([state], 'moveEntries', request);
       observer.noticed('info', `${i + 1} of ${states.length} partitions have their new buckets`);
     }
     await store.resize(states, 'finishResize', request);

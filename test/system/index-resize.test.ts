@@ -124,7 +124,6 @@ test.each([
   const { place, jobs, positions } = await filled();
   const [states, request] = [await jobs.states(), { resizes: 1, to: 64 }];
   await jobs.archiverStore.resize(states, 'beginResize', request);
-  await redis.hset(countsKey(place.keyspace, 0), 'resizeMs', 0);
   expect(await jobs.archiverStore.resize(states.slice(0, 1), 'moveEntries', request)).toEqual([0]);
   // What an instance decides that starts now.
   expect(decideLayout([await redis.hgetall(metaKey(place.keyspace, 0))])).toContain('start the newer version');

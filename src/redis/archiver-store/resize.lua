@@ -5,10 +5,9 @@
 --   resizes    counts the requests for another number. The highest one wins, in Redis and in the journal
 --   resizeTo   the number of that request
 --   resizeAt   the next bucket whose entries move. resizeEnd: no entry was in this bucket or a later one
---   resizeMs   when the entries may begin to move
 
 -- See data-version.ts.
-local RESIZING_VERSIONS, EARLIER_INSTANCES_END_MS = 1000, 2500
+local RESIZING_VERSIONS = 1000
 local MAX_BUCKETS = 65536
 -- A step blocks Redis. An entry costs 1.
 local RESIZE_BUDGET, RESIZE_BUCKET_COST, DIGESTS_AT_ONCE = 2000, 1, 1000
@@ -41,10 +40,7 @@ function resize.beginResize(keys, call)
   if call.resizes < resizes or call.resizes == resizes and call.to <= countOf(keys, 'resizeTo') then return 0 end
   local extent, isInPlace = extentOf(keys, call.to)
   redis.call('HSET', keys.counts, 'resizes', call.resizes, 'resizeTo', call.to, 'buckets', isInPlace and call.to or 0)
-  if not isInPlace then
-    redis.call('HSET', keys.counts, 'resizeAt', 0, 'resizeEnd', extent)
-    setCount(keys, 'resizeMs', serverMs() + EARLIER_INSTANCES_END_MS)
-  end
+  if not isInPlace then redis.call('HSET', keys.counts, 'resizeAt', 0, 'resizeEnd', extent) end
   describeResize(keys)
   return 1
 end
@@ -63,12 +59,9 @@ local function moveBucket(keys, bucket, buckets)
   return #digests
 end
 
--- Returns how many buckets are left, or -1 if it is too soon.
+-- Returns how many buckets are left.
 function resize.moveEntries(keys)
   if not isResizing(keys) then return 0 end
-  -- A clock that was ahead must not make the wait last.
-  local waitMs = countOf(keys, 'resizeMs') - serverMs()
-  if waitMs > 0 and waitMs <= EARLIER_INSTANCES_END_MS then return -1 end
   local bucket, extent, to, spent = countOf(keys, 'resizeAt'), countOf(keys, 'resizeEnd'), countOf(keys, 'resizeTo'), 0
   while bucket < extent and spent < RESIZE_BUDGET do
     bucket, spent = bucket + 1, spent + RESIZE_BUCKET_COST + moveBucket(keys, bucket, to)
@@ -81,7 +74,7 @@ function resize.finishResize(keys, call)
   local isAsked = call.resizes == countOf(keys, 'resizes') and call.to == countOf(keys, 'resizeTo')
   if not isResizing(keys) or not isAsked or countOf(keys, 'resizeAt') < countOf(keys, 'resizeEnd') then return 0 end
   redis.call('HSET', keys.counts, 'buckets', call.to)
-  redis.call('HDEL', keys.counts, 'resizeAt', 'resizeEnd', 'resizeMs')
+  redis.call('HDEL', keys.counts, 'resizeAt', 'resizeEnd')
   -- The walk of erasure/forget-items.lua begins again, because entries have moved into buckets that it had passed.
   local last = (redis.call('HGET', keys.counts, 'walk') or ''):match('^%d+ (%S+)$')
   if last then redis.call('HSET', keys.counts, 'walk', '0 ' .. last) end
