@@ -6,7 +6,6 @@ import type { PartitionState } from '../redis/archiver-store/partition-state.ts'
 import { bucketsFor, compactItems } from '../status/index-size.ts';
 import type { Context } from './context.ts';
 
-
 /** Of two requests that were made at the same time, the one for more buckets wins. As in resize.lua. */
 const later = (a: ResizeRequest, b: ResizeRequest): ResizeRequest =>
   (b.resizes - a.resizes || b.to - a.to) > 0 ? b : a;

@@ -1,5 +1,6 @@
 // Raises the formats 2, 5 and 6 of releases up to 0.3.0 to format 7. No item changes: the number only allows compressed contents.
 import { readFileSync } from 'node:fs';
+import { isRefusal } from '../redis/connection/faults.ts';
 import {
   beforeResize,
   DATA_VERSION,
@@ -20,9 +21,17 @@ export const raiseFormat: Step = {
   number: 1,
   async run({ shard, metas }, { shards }) {
     const old = [...metas].filter(([, meta]) => versionIn(beforeResize(meta)) < DATA_VERSION);
-    for (const [partition] of old)
-      await shard.commands.eval(RAISE, 1, metaKey(shards.keyspace, partition), DATA_VERSION);
-    return old.length === 0 ? null : `the data now has format ${DATA_VERSION}`;
+    try {
+      for (const [partition] of old)
+        await shard.commands.eval(RAISE, 1, metaKey(shards.keyspace, partition), DATA_VERSION);
+    } catch (error) {
+      // During an update of three machines, the master can still have the users.acl of 1.3.1. Both versions read such data.
+      if (!isRefusal(error as Error)) throw error;
+      return {
+        problem: `Redis refuses HSET on ${shards.keyspace.prefix}meta:{*}: give all its nodes the users.acl of this version`,
+      };
+    }
+    return old.length === 0 ? {} : { change: `the data now has format ${DATA_VERSION}` };
   },
 };
 

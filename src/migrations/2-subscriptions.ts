@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { ReplyError } from 'ioredis';
 import pLimit from 'p-limit';
-import { ServiceFailure } from '../items/errors.ts';
+import { ArchiveFailure, ServiceFailure } from '../items/errors.ts';
 import { positionOf } from '../items/log-id.ts';
 import { failureOf } from '../redis/connection/faults.ts';
 import { keysOfSubscription, subscriptionsKey } from '../redis/data/keys.ts';
@@ -18,9 +18,20 @@ const CALLS = readFileSync(new URL('2-subscriptions.lua', import.meta.url), 'utf
 const UNOBSERVED = { acknowledged() {}, unconfirmed() {} };
 /** Each content can have many megabytes. */
 const READ_AT_ONCE = 8;
+const UNREADABLE =
+  'these subscriptions deliver nothing, because "where" must be applied to waiting items that cannot be read from the archive';
+
+type Adoption = 'adopted' | 'unconfigured' | 'unreadable';
 
 type Unfinished = readonly [partition: number, id: string, key: string, isUndecided: 0 | 1];
-type Correction = { partition: number; id: string; isUnwanted?: boolean; roundedKey?: string; key?: string };
+type Correction = {
+  partition: number;
+  id: string;
+  isUnwanted?: boolean;
+  isUnknown?: boolean;
+  roundedKey?: string;
+  key?: string;
+};
 
 type Calls = {
   /** Returns the partitions that have the subscription. */
@@ -40,10 +51,15 @@ export const adoptSubscriptions: Step = {
   number: 2,
   async run({ shard }, deps) {
     const names = await findOld(shard, deps);
-    if (names.length === 0) return null;
+    if (names.length === 0) return {};
     const script = new DeliveryScript(deps.shards, UNOBSERVED, MAX_WAITING, CALLS);
-    for (const name of names) await adopt(name, callsOf(script, shard, name), deps);
-    return `adopted the subscriptions ${names.join(', ')}`;
+    const found: Record<Adoption, string[]> = { adopted: [], unconfigured: [], unreadable: [] };
+    for (const name of names) found[await adopt(name, callsOf(script, shard, name), deps)].push(name);
+    const [adopted, unreadable] = [found.adopted.join(', '), found.unreadable.join(', ')];
+    return {
+      change: adopted === '' ? undefined : `adopted the subscriptions ${adopted}`,
+      problem: unreadable === '' ? undefined : `${UNREADABLE}: ${unreadable}`,
+    };
   },
 };
 
@@ -77,12 +93,13 @@ function callsOf(script: DeliveryScript, shard: Shard, name: string): Call {
 }
 
 /**
- * Without its configuration or its contents, the subscription keeps `former`. It then delivers nothing, and its next pull has
- * this step run again, see take.lua.
+ * Unless it is adopted, the subscription keeps `former`. It then delivers nothing, and its next pull has this step run again, see
+ * take.lua.
  */
-async function adopt(name: string, call: Call, deps: MigrationDeps): Promise<void> {
+async function adopt(name: string, call: Call, deps: MigrationDeps): Promise<Adoption> {
   const partitions = await call('adopt', {});
-  let subscription = deps.subscriptions().get(name);
+  const subscription = deps.subscriptions().get(name);
+  let adoption: Adoption = subscription === undefined ? 'unconfigured' : 'adopted';
 
   /** Returns how many items got another queue. */
   async function goThrough(among: Calls['index']['args']['among'], partition: number): Promise<number> {
@@ -90,9 +107,9 @@ async function adopt(name: string, call: Call, deps: MigrationDeps): Promise<voi
     do {
       const [items, next]: Calls['index']['reply'] = await call('index', { partition, among, cursor });
       cursor = next;
-      const corrections = subscription && (await correctionsOf(items, subscription, deps));
-      if (corrections === null) subscription = undefined;
-      for (let rest = corrections ?? []; rest.length > 0;) {
+      const corrections = subscription === undefined ? [] : await correctionsOf(items, subscription, deps);
+      if (corrections.some(({ isUnknown }) => isUnknown)) adoption = 'unreadable';
+      for (let rest = corrections; rest.length > 0;) {
         const [handled, justMoved] = await call('correct', { items: rest });
         [rest, moved] = [rest.slice(handled), moved + justMoved];
       }
@@ -104,20 +121,23 @@ async function adopt(name: string, call: Call, deps: MigrationDeps): Promise<voi
   if (partitions.includes(0)) while ((await goThrough('queues', 0)) > 0);
   for (const among of ['open', 'parked'] as const)
     for (const partition of partitions) await goThrough(among, partition);
-  for (const partition of partitions) await call('endAdoption', { partition, isCorrected: subscription !== undefined });
+  for (const partition of partitions) await call('endAdoption', { partition, isCorrected: adoption === 'adopted' });
+  return adoption;
 }
 
-/** Null if a content cannot be read now, which must not keep the instance from saving. */
 async function correctionsOf(
   unfinished: readonly Unfinished[],
-  { name, where = [], orderKey }: Subscription,
-  { items, notice }: MigrationDeps,
-): Promise<Correction[] | null> {
+  { where = [], orderKey }: Subscription,
+  { items }: MigrationDeps,
+): Promise<Correction[]> {
   async function correctionOf([partition, id, storedKey, isUndecided]: Unfinished): Promise<Correction[]> {
     const needsFilter = isUndecided === 1 && where.length > 0;
     const isOrdered = storedKey !== '' && orderKey !== undefined;
     if (!needsFilter && !isOrdered) return [];
-    const item = await items.find(positionOf(id, partition));
+    const item = await items.find(positionOf(id, partition)).catch((error: Error) => error);
+    // It keeps its order key, because one lost file must not stop a subscription. Only an unapplied filter does that.
+    if (item instanceof ArchiveFailure) return [{ partition, id, isUnknown: needsFilter }];
+    if (item instanceof Error) throw item;
     // Such an item ends when its turn comes, which it must get.
     if (item === null || 'contentExpired' in item) return [{ partition, id }];
     const isUnwanted = needsFilter && !meets(where, item);
@@ -126,11 +146,5 @@ async function correctionsOf(
     return [{ partition, id, isUnwanted, ...(key !== '' && key !== roundedKey && { key, roundedKey }) }];
   }
 
-  try {
-    return (await pLimit(READ_AT_ONCE).map(unfinished, correctionOf)).flat();
-  } catch (error) {
-    if (!(error instanceof ServiceFailure)) throw error;
-    notice('warn', `the subscription "${name}" delivers nothing until its waiting items can be read: ${error.message}`);
-    return null;
-  }
+  return (await pLimit(READ_AT_ONCE).map(unfinished, correctionOf)).flat();
 }

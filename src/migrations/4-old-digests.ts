@@ -11,6 +11,8 @@ export const markOldDigests: Step = {
     const unmarked = [...metas].filter(([, meta]) => !('digests' in meta));
     for (const [partition] of unmarked)
       await addToMeta(shard.commands, metaKey(shards.keyspace, partition), OLD_DIGESTS);
-    return unmarked.length === 0 ? null : 'saves also look for the digests that earlier releases gave to items';
+    return unmarked.length === 0
+      ? {}
+      : { change: 'saves also look for the digests that earlier releases gave to items' };
   },
 };

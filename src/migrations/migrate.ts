@@ -14,16 +14,20 @@ import type { MigrationDeps, Step } from './step.ts';
 const STEPS: readonly Step[] = [raiseFormat, adoptSubscriptions, markOldDigests];
 const RECORD_PROGRESS = readFileSync(new URL('record-progress.lua', import.meta.url), 'utf8');
 
-/** Call it again after a failure, and whenever the data may have been replaced. */
-export async function migrate(deps: MigrationDeps, steps = STEPS): Promise<void> {
+/** Returns the problems of unfinished steps. Call it again then, after a failure, and whenever the data may have been replaced. */
+export async function migrate(deps: MigrationDeps, steps = STEPS): Promise<string[]> {
   const { all, isCluster } = deps.shards;
-  for (const result of await Promise.allSettled(all.map((shard) => migrateShard(shard, deps, steps)))) {
+  const results = await Promise.allSettled(all.map((shard) => migrateShard(shard, deps, steps)));
+  const problems = results.flatMap((result) => {
+    if (result.status === 'fulfilled') return result.value;
     // One shard without a master must not keep an instance from serving the others.
-    if (result.status === 'rejected' && (!isCluster || isRefusal(result.reason as Error))) throw result.reason;
-  }
+    if (isCluster && !isRefusal(result.reason as Error)) return [];
+    throw result.reason;
+  });
+  return [...new Set(problems)];
 }
 
-async function migrateShard(shard: Shard, deps: MigrationDeps, steps: readonly Step[]): Promise<void> {
+async function migrateShard(shard: Shard, deps: MigrationDeps, steps: readonly Step[]): Promise<string[]> {
   const { shards, notice } = deps;
   const { keyspace } = shards;
   const { stream } = shard.commands;
@@ -31,6 +35,7 @@ async function migrateShard(shard: Shard, deps: MigrationDeps, steps: readonly S
     const [progress = null, catchUps] = await redis.hmget(countsKey(keyspace, partition), 'migrated', 'catchUps');
     return { partition, catchUps: Number(catchUps), finished: finishedStepIn(progress, Number(catchUps)) };
   });
+  const problems: string[] = [];
   for (const step of steps) {
     const due = found.filter(({ finished }) => finished < step.number);
     if (due.length === 0) continue;
@@ -40,9 +45,11 @@ async function migrateShard(shard: Shard, deps: MigrationDeps, steps: readonly S
       ),
     );
     // The data has vanished, and must go on looking so.
-    if (metas.some(([, meta]) => versionIn(meta) === 0)) return;
-    const change = await step.run({ shard, metas: new Map(metas) }, deps);
-    if (change !== null) notice('info', `migration ${step.number}: ${change}`);
+    if (metas.some(([, meta]) => versionIn(meta) === 0)) break;
+    const { change, problem } = await step.run({ shard, metas: new Map(metas) }, deps);
+    if (change !== undefined) notice(`migration ${step.number}: ${change}`);
+    if (problem !== undefined) problems.push(`migration ${step.number}: ${problem}`);
+    if (problems.length > 0) continue;
     // On the same connection, no replica gets the record without the work.
     if (shard.commands.stream !== stream) throw new ServiceFailure('store-unavailable', 'Redis has reconnected');
     await Promise.all(
@@ -52,4 +59,5 @@ async function migrateShard(shard: Shard, deps: MigrationDeps, steps: readonly S
       }),
     );
   }
+  return problems;
 }

@@ -9,11 +9,18 @@ export type MigrationDeps = {
   readonly items: Pick<ItemStore, 'find'>;
   /** Those that are configured now. */
   readonly subscriptions: () => ReadonlyMap<string, Subscription>;
-  readonly notice: (level: 'info' | 'warn', text: string) => void;
+  readonly notice: (text: string) => void;
 };
 
 /** The partitions of one master that lack a step, each with its meta hash. */
 export type Unmigrated = { readonly shard: Shard; readonly metas: ReadonlyMap<number, Meta> };
+
+export type Result = {
+  /** For the log. */
+  readonly change?: string | undefined;
+  /** Why the step cannot finish now, although the instance may serve. It then runs again. */
+  readonly problem?: string | undefined;
+};
 
 /**
  * A step works in bounded parts. It may be killed after any of them, be repeated, and run in several instances at once. It
@@ -21,6 +28,5 @@ export type Unmigrated = { readonly shard: Shard; readonly metas: ReadonlyMap<nu
  */
 export type Step = {
   readonly number: number;
-  /** Returns what it has changed, for the log, or null. */
-  run(data: Unmigrated, deps: MigrationDeps): Promise<string | null>;
+  run(data: Unmigrated, deps: MigrationDeps): Promise<Result>;
 };

@@ -10,7 +10,7 @@ import type { RedisStore } from '../redis/store.ts';
 
 const INTERVAL_MS = 1_000;
 
-/** `run` throws unless the data is migrated. `problems` has a failure that no retry cures. */
+/** `run` throws unless the instance may serve the data. `problems` has what needs a person. */
 export function openMigrations(
   { data, items }: Pick<RedisStore, 'data' | 'items'>,
   subscriptions: MigrationDeps['subscriptions'],
@@ -20,7 +20,7 @@ export function openMigrations(
     shards: data.shards,
     items,
     subscriptions,
-    notice: (level, text) => logger[level](text),
+    notice: (text) => logger.info(text),
   };
   const oneAtATime = pLimit(1);
   let problems: readonly string[] = [];
@@ -28,8 +28,7 @@ export function openMigrations(
   const run = (): Promise<void> =>
     oneAtATime(async () => {
       try {
-        await migrate(deps);
-        problems = [];
+        problems = await migrate(deps);
       } catch (error) {
         if (isRefusal(error as Error))
           problems = [

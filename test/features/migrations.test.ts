@@ -1,8 +1,9 @@
 // The migrations that instances run, on data in the shape that release 0.3.0 gave it. The data of real releases is in test/system.
 import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
-import { describe, expect, test, vi } from 'vitest';
-import { ServiceFailure } from '../../src/items/errors.ts';
+import { Redis } from 'ioredis';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { ArchiveFailure, ServiceFailure } from '../../src/items/errors.ts';
 import { expiredItemAt } from '../../src/items/item.ts';
 import { migrate } from '../../src/migrations/migrate.ts';
 import { roundedOrderKeyOf } from '../../src/migrations/rounded-order-key.ts';
@@ -28,6 +29,7 @@ import {
 } from '../support/delivery-examples.ts';
 import { command, onlyShard, redisAtMaster, saved, type TestStore } from '../support/open-store.ts';
 import { openRedisStore } from '../support/redis-deliveries.ts';
+import { RedisServer } from '../support/redis-server.ts';
 
 type Store = Awaited<ReturnType<typeof openRedisStore>>;
 
@@ -63,7 +65,7 @@ function notingSteps(failing: number[] = []) {
     async run({ metas }) {
       runs.push(`${number} in ${[...metas.keys()].join()}`);
       if (failing[0] === number) throw new Error(`step ${failing.shift()} is killed`);
-      return null;
+      return {};
     },
   }));
   const run = ({ shards, items }: Pick<Store, 'shards' | 'items'>) =>
@@ -144,6 +146,19 @@ test('old formats are raised, also during a resize, and no newer one is lowered'
     await redis.hset(metaKey(store.keyspace, partition), { version });
   await migrated(store, null);
   expect(await metasOf(store, 'version')).toEqual(['7', '7', '8', '1007']);
+});
+
+test('a Redis that refuses to raise the format is a problem, but the later steps run', async () => {
+  await using server = await RedisServer.started();
+  const own = new Redis(server.url, { protocol: 2 });
+  onTestFinished(() => own.disconnect());
+  await own.hset('meta:{0}', { version: 5, partitions: 1, buckets: 8 });
+  const store = { shards: onlyShard(own, { prefix: '', partitions: 1, buckets: 8 }) } as Store;
+  await own.acl('SETUSER', 'default', '-hset');
+  expect(await migrated(store, null)).toEqual([expect.stringContaining('refuses HSET on meta:{*}')]);
+  expect(await own.hmget('meta:{0}', 'version', 'digests')).toEqual(['5', 'old']);
+  await own.acl('SETUSER', 'default', '+hset');
+  expect([await migrated(store, null), await own.hget('meta:{0}', 'version')]).toEqual([[], '7']);
 });
 
 describe('old digests', () => {
@@ -257,17 +272,25 @@ describe('a subscription of release 0.3.0', () => {
     expect(await state()).toMatchObject({ filtered: 1 });
   });
 
-  const unreadable = { find: () => Promise.reject(new ServiceFailure('store-unavailable', 'the archive is down')) };
+  const unreadable = { find: () => Promise.reject(new ArchiveFailure(new Error('a file is lost'))) };
+
+  test('goes on beside an item that cannot be read, if no filter must be applied to that', async () => {
+    const { store, ids, take, change } = await queued();
+    change({ where: [] });
+    expect(await migrated(store, ORDERED, { items: unreadable })).toEqual([]);
+    await store.deliveries.resendWaiting(NAME);
+    expect(idsOf(await take())).toEqual([ids[1]]);
+  });
 
   test.each([
-    ['is not configured', null, {}],
-    ['has items that cannot be read', RULES, { items: unreadable }],
-  ])('that %s delivers nothing, until a pull has had its filter applied', async (_, rules, more) => {
+    ['is not configured', null, {}, [], '4 0'],
+    ['has undecided items that cannot be read', RULES, { items: unreadable }, [/deliver nothing.*: example$/], '1 0'],
+  ])('that %s delivers nothing until its filter is applied', async (_, rules, more, problems, progress) => {
     const { store, ids, take, settle } = await queued();
-    await migrated(store, rules, more);
+    expect(await migrated(store, rules, more)).toEqual(problems.map((text) => expect.stringMatching(text)));
     await store.erase(ids[1]!);
     await store.deliveries.drop(NAME, positionAt(ids[2]));
-    expect(await progressOf(store)).toEqual(['4 0']);
+    expect(await progressOf(store)).toEqual([progress]);
     expect(await take({ searchMs: 0 })).toEqual([]);
     await migrated(store, RULES);
     const taken = await take();

@@ -428,7 +428,7 @@ test('an instance is not ready before its data is migrated, says what Redis refu
   await expect.poll(() => JSON.stringify(service.lines)).toMatch(/cannot be migrated.*hset.*users\.acl/);
   expect((await service.ops.inject('/readyz')).statusCode).toBe(503);
 
-  migrate.mockResolvedValue();
+  migrate.mockResolvedValue([]);
   await service.ready();
   migrate.mockClear();
   await pass(3_000);
