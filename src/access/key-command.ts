@@ -18,6 +18,7 @@ import {
   readKeyFile,
   revokeKey,
 } from './key-file.ts';
+import { limitsOf, modelFor } from './key-limits.ts';
 import { keysFolder, otherKeyPaths, type Shell, usualKeyPath } from './key-path.ts';
 import { withElements } from './list-edit.ts';
 import { addSetupKey, SETUP_KEY_NAME } from './setup-key.ts';
@@ -25,7 +26,7 @@ import { addSetupKey, SETUP_KEY_NAME } from './setup-key.ts';
 const COMMAND = commandName('key');
 
 export const KEY_HELP = `${COMMAND} create --client NAME [--space NAME] [--scopes items:write,items:read] [--subscriptions NAME,NAME]
-                     [--expires-days 365] [--expect-every 26h] [--file PATH]
+                     [--expires-days 365] [--expect-every 26h] [--no-inherit] [--file PATH]
 ${COMMAND} list [--file PATH]
 ${COMMAND} revoke ID [--file PATH]
 ${COMMAND} setup [--file PATH]
@@ -36,6 +37,8 @@ Scopes: ${ALL_SCOPES.join(', ')}.
 Clients with different --space know nothing of each other's items.
 With --subscriptions, a key can see and use only those. Without --expires-days a key does not expire.
 With --expect-every, you get a notice if no item of the client comes for that long.
+A further key of a client gets the space, scopes, subscriptions and lifetime of its newest key, except those that you
+name. With --no-inherit, it gets none of them.
 
 "setup" makes no API key, but the key that encrypts stored secrets: SETUP_KEY_FILE, or else ${SETUP_KEY_NAME} in that folder.
 If the file exists, it adds a key, see docs/setup.md#rotate-the-encryption-key.`;
@@ -98,21 +101,26 @@ function runOn(path: string, { values, positionals }: Arguments, now: Date): { t
   const { client } = values;
   const [command, id, ...more] = positionals;
   if (command === 'create' && id === undefined && client !== undefined) {
-    const wanted = {
-      client,
+    const named = {
       space: values.space,
-      scopes: scopesIn(values.scopes),
+      scopes: values.scopes === undefined ? undefined : scopesIn(values.scopes),
       subscriptions: values.subscriptions === undefined ? undefined : listIn(values.subscriptions),
-      expectEvery: values['expect-every'],
-      expiresAt: expiryIn(values['expires-days'], now),
+      lifetimeMs: lifetimeIn(values['expires-days']),
     };
-    if (wanted.expectEvery !== undefined && durationMs(wanted.expectEvery) === null)
+    const expectEvery = values['expect-every'];
+    if (expectEvery !== undefined && durationMs(expectEvery) === null)
       throw new KeyUsageError('--expect-every takes a duration like 90m, 26h or 8d');
     refuseSourceName(path, client);
     const isFirst = !existsSync(path);
-    const { record, key } = editKeyFile(path, (file) => createKey(file, wanted, now));
+    const { record, key, model } = editKeyFile(path, (file) => {
+      const found = values['no-inherit'] === true ? undefined : modelFor(file, client, named.space, now);
+      return { ...createKey(file, { client, ...limitsOf(named, found, now), expectEvery }, now), model: found };
+    });
+    const only = record.subscriptions === undefined ? '' : `, only ${record.subscriptions.join(' ')}`;
     const until = record.expiresAt === null ? 'does not expire' : `expires at ${record.expiresAt}`;
-    const about = `Id ${record.id}, client ${fullNameOf(record)}, ${record.scopes.join(' ')}, ${until}`;
+    const inherited =
+      model === undefined ? '' : `. The limits that you have not named are those of the key ${model.id}`;
+    const about = `Id ${record.id}, client ${fullNameOf(record)}, ${record.scopes.join(' ')}${only}, ${until}${inherited}`;
     const where = isFirst
       ? `Created ${path}. A service that reads it requires keys from now on; a running "up" does so within seconds.`
       : `Changed ${path}.`;
@@ -156,10 +164,11 @@ function read(args: readonly string[]) {
         file: { type: 'string' },
         client: { type: 'string' },
         space: { type: 'string' },
-        scopes: { type: 'string', default: 'items:write,items:read' },
+        scopes: { type: 'string' },
         subscriptions: { type: 'string' },
         'expect-every': { type: 'string' },
         'expires-days': { type: 'string' },
+        'no-inherit': { type: 'boolean' },
       },
     });
   } catch (error) {
@@ -176,13 +185,13 @@ function scopesIn(text: string): string[] {
   return scopes;
 }
 
-function expiryIn(days: string | undefined, now: Date): Date | null {
-  if (days === undefined) return null;
+function lifetimeIn(days: string | undefined): number | undefined {
+  if (days === undefined) return undefined;
   const count = Number(days);
   if (!Number.isInteger(count) || count < 1 || count > MAX_DAYS) {
     throw new KeyUsageError(`--expires-days takes a whole number from 1 to ${MAX_DAYS}`);
   }
-  return new Date(now.getTime() + count * MS_PER_DAY);
+  return count * MS_PER_DAY;
 }
 
 function lineOf(key: KeyRecord, now: Date): string {

@@ -63,5 +63,10 @@ export const CHANGES: readonly Change[] = [
     toCheck:
       'Update our client in your programs: to the previous release before this update, and to this version only after it. Call "save" instead of "post" and "postBody".',
   },
+  {
+    since: '2.0.0',
+    toCheck:
+      'A further API key of a client now gets the limits of its newest key. Run "./items key list", and replace keys that have lost their space in a rotation.',
+  },
   { since: '2.0.0', toCheck: 'Finish interrupted imports before you update the "items" command.' },
 ];

@@ -46,6 +46,56 @@ test('a new key works, is listed without its secret, and disappears when revoked
   expect(() => run('revoke', id)).toThrow(FileError);
 });
 
+describe('a further key of a client', () => {
+  const LIMITS = ['--space', 'shop', '--scopes', 'items:deliver', '--subscriptions', 'billing', '--expires-days', '30'];
+  const inDays = (days: number): string => new Date(NOW.getTime() + days * 86_400_000).toISOString();
+  const newest = () => readKeyFile(path).keys.at(-1);
+  const createAt = (time: Date, ...args: string[]) =>
+    runKeyCommand(['create', '--client', 'acme', ...args, '--file', path], time, { cwd: dir, env: {} });
+
+  test('has all limits of the first, also if that has expired, and the command says so', () => {
+    createAt(new Date(0), ...LIMITS);
+    const first = newest();
+    expect(run('create', '--client', 'acme')).toMatch(new RegExp(`only billing, .* those of the key ${first?.id}`));
+    const limits = { space: 'shop', scopes: ['items:deliver'], subscriptions: ['billing'], expiresAt: inDays(30) };
+    expect(newest()).toMatchObject(limits);
+  });
+
+  test('has the limits that are named, and the others of the first', () => {
+    create(...LIMITS);
+    create('--scopes', 'items:write', '--expires-days', '90');
+    const limits = { space: 'shop', scopes: ['items:write'], subscriptions: ['billing'], expiresAt: inDays(90) };
+    expect(newest()).toMatchObject(limits);
+  });
+
+  test('takes them from a key that is still valid', () => {
+    create('--scopes', 'items:write');
+    createAt(new Date(0), '--scopes', 'items:read,items:delete', '--expires-days', '1');
+    create();
+    expect(newest()).toMatchObject({ scopes: ['items:write'], expiresAt: null });
+  });
+
+  test.each([[['--no-inherit']], [['--space', 'other']]])('has the defaults with %j', (args) => {
+    create(...LIMITS);
+    create(...args);
+    const { space, scopes, subscriptions, expiresAt } = newest()!;
+    expect([space, scopes, subscriptions, expiresAt]).toEqual([
+      args[1],
+      ['items:write', 'items:read'],
+      undefined,
+      null,
+    ]);
+  });
+
+  test('is refused if clients in several spaces have its name, until the space is named', () => {
+    create();
+    create(...LIMITS);
+    expect(() => create()).toThrow(/acme and shop\/acme.*--space/);
+    create('--space', 'shop');
+    expect(newest()).toMatchObject({ space: 'shop', scopes: ['items:deliver'] });
+  });
+});
+
 test('a key works for exactly its days', () => {
   const { key } = create('--expires-days', '2');
   const keyring = new Keyring(readKeyFile(path));
