@@ -92,11 +92,11 @@ if [ -n "${HOSTS:-}" ]; then kind=hosts; else kind=shards; fi
 case ${SHARDS:-} in managed | small) SHARDS=1-$SHARDS ;; esac
 files="$files ops/compose/$kind-${SHARDS:-1}.yml"
 
-# Compose ignores the byte order mark and the line ends of Windows.
+# Compose ignores the byte order mark and the line ends of Windows. It also reads "NAME: value".
 env_lines() { sed "1s/^$(printf '\357\273\277')//" .env | tr -d '\r'; }
 
 # Ignore variables of Compose and Docker.
-unread=$(env_lines | sed -nE 's/^[[:space:]]*(export[[:space:]]+)?([A-Za-z_][A-Za-z0-9_]*)[[:space:]]*=.*/\2/p' | grep -vE '^(COMPOSE|DOCKER)_' |
+unread=$(env_lines | sed -nE 's/^[[:space:]]*(export[[:space:]]+)?([A-Za-z_][A-Za-z0-9_]*)[[:space:]]*[=:].*/\2/p' | grep -vE '^(COMPOSE|DOCKER)_' |
   while read -r name; do
     # shellcheck disable=SC2086 # one word per file, here and below
     cat $files | grep -qE "\\\$(\{${name}[^A-Za-z0-9_]|$name([^A-Za-z0-9_]|\$))" || printf '%s ' "$name"
@@ -107,7 +107,7 @@ unread=$(env_lines | sed -nE 's/^[[:space:]]*(export[[:space:]]+)?([A-Za-z_][A-Z
 # shellcheck disable=SC2086
 known=$(cat $files |
   sed -nE 's/^[[:space:]]*(profiles:[[:space:]]*\[(.*)\]|-[[:space:]]+([^[:space:]]+)).*/\2\3/p' | tr -d "'\" \r" | tr ',' '\n')
-wanted=$(env_lines | sed -nE 's/^[[:space:]]*(export[[:space:]]+)?COMPOSE_PROFILES[[:space:]]*=([^#]*).*/\2/p' | tail -n 1 | tr -d "'\"" | tr ',' ' ')
+wanted=$(env_lines | sed -nE 's/^[[:space:]]*(export[[:space:]]+)?COMPOSE_PROFILES[[:space:]]*[=:]([^#]*).*/\2/p' | tail -n 1 | tr -d "'\"" | tr ',' ' ')
 set -f
 for profile in $wanted; do
   case $profile in '*' | "\$HOST_ADDRESS") continue ;; esac

@@ -43,7 +43,7 @@ is_within_rollback() {
 # name the file. NEW_FILES as for check-update.sh.
 has_compose_files() {
   lacks_file=
-  for part_name in $({ printenv COMPOSE_FILE || grep -sE '^[^#]*COMPOSE_FILE[[:space:]]*=' .env; } |
+  for part_name in $({ printenv COMPOSE_FILE || grep -sE '^[^#]*COMPOSE_FILE[[:space:]]*[=:]' .env; } |
     sed 's/ #.*//' | grep -oE 'docker-compose\.(grafana|keys|replica|replica-tls|tls)\.yml'); do
     [ ! -e "${NEW_FILES:-.}/$part_name" ] || continue
     case $part_name in

@@ -15,7 +15,7 @@ refuse_shell_value() {
   ! in_shell=$(printenv "$1") || [ "$in_shell" = "$2" ] || fail "$1 is set in your shell, which hides the one in .env. Run \"unset $1\" first."
 }
 # An editor on Windows can put a byte order mark before the first line.
-env_without() { grep -vE "^($(printf '\357\273\277'))?[[:space:]]*(export[[:space:]]+)?$1[[:space:]]*=" .env || true; }
+env_without() { grep -vE "^($(printf '\357\273\277'))?[[:space:]]*(export[[:space:]]+)?$1[[:space:]]*[=:]" .env || true; }
 unset_setting() { refuse_shell_value "$1" '' && write_env "$(env_without "$1")"; }
 # set_setting NAME VALUE
 set_setting() {

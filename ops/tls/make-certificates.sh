@@ -23,7 +23,7 @@ month_s=2592000
 authority='item-integration development'
 fail() { printf 'make-certificates: %s\n' "$*" >&2; exit 1; }
 say() { printf 'make-certificates: %s\n' "$*"; }
-in_env() { sed -nE "s/^($(printf '\357\273\277'))?(export +)?$1=//p" .env 2>/dev/null | sed 's/ #.*//' | tr -d "'\"\r"; }
+in_env() { sed -nE "s/^($(printf '\357\273\277'))?(export +)?$1 *[=:] *//p" .env 2>/dev/null | sed 's/ #.*//' | tr -d "'\"\r"; }
 
 # The manual says "tls", which Compose does not read if .env names another folder.
 used=$(in_env TLS_DIR | tail -n 1)

@@ -10,10 +10,14 @@ export type Shell = { readonly cwd: string; readonly env: Readonly<Record<string
 
 const NAME = 'api-keys.json';
 
+/** Compose also reads `NAME: value`, and Node does not. */
+const settingsIn = (dotEnv: string) =>
+  parseEnv(readTextFile(dotEnv).replaceAll(/^([ \t]*(?:export[ \t]+)?\w+)[ \t]*:/gm, '$1='));
+
 /** The folder of keys, sources and subscriptions, as Docker Compose finds it. Throws `FileError`. */
 export function keysFolder({ cwd, env }: Shell): string {
   const dotEnv = join(cwd, '.env');
-  const given = env['KEYS_DIR'] ?? (existsSync(dotEnv) ? parseEnv(readTextFile(dotEnv))['KEYS_DIR'] : undefined);
+  const given = env['KEYS_DIR'] ?? (existsSync(dotEnv) ? settingsIn(dotEnv)['KEYS_DIR'] : undefined);
   if (given === undefined || given === '') return resolve(cwd, 'keys');
   const folder = given.replace(/^~(?=\/|$)/, homedir()).replaceAll(/\$\{(\w+)\}|\$(\w+)/g, (variable, a, b) => {
     return env[String(a ?? b)] ?? variable;

@@ -34,6 +34,7 @@ test.each([
   'COMPOSE_PROFILES="push, replica" # both',
   'COMPOSE_PROFILES=mine',
   'COMPOSE_PROFILES=*',
+  'INSTANCES: 3\nCOMPOSE_PROFILES: push # note: both',
   '\ufeffCOMPOSE_PROFILES=push\r\nINSTANCES=3\r',
 ])('%s is accepted', (env) => {
   expect(check(env)).toBe('');
@@ -44,6 +45,8 @@ test.each([
   ['COMPOSE_PROFILES=replicas', '"replicas"'],
   ['COMPOSE_PROFILES=push,replcia', '"replcia"'],
   ['\ufeffINSTANCE=3\r', 'INSTANCE '],
+  ['INSTANCE: 3', 'INSTANCE '],
+  ['export COMPOSE_PROFILES : replicas', '"replicas"'],
   ['HOST_1=10.0.0.1', 'HOST_1 '],
 ])('%s is rejected with its mistake', (env, named) => {
   expect(check(env)).toContain(named);

@@ -179,6 +179,7 @@ describe('without --file', () => {
   test.each([
     ['keys/api-keys.json', '', {}],
     ['keys/api-keys.json', 'KEYS_DIR=\n', {}],
+    ['own/api-keys.json', 'PUBLIC_URL=https://a.example\nKEYS_DIR: own\n', {}],
     ['own keys/api-keys.json', '# KEYS_DIR=old\nexport KEYS_DIR="./own keys" # ours\n', {}],
     ['shell/api-keys.json', 'KEYS_DIR=file\n', { KEYS_DIR: 'shell' }],
     ['base/keys/api-keys.json', 'KEYS_DIR=${BASE}/keys\n', { BASE: 'base' }],
