@@ -19,7 +19,7 @@ export async function formToSave(
   deps: Deps,
 ): Promise<NewItem> {
   // A held webhook has its old forms if Redis was down when its instance started.
-  if (!deps.store.hasOldDigests()) return item;
+  if (earlier.length === 0 || !deps.store.hasOldDigests()) return item;
   const deadlineMs = performance.now() + deps.saveDeadlineMs;
   for (const form of earlier) {
     if ((await retryUntil(deadlineMs, () => storedEvent(form, source, deps.store), isTemporary)) !== null) return form;
