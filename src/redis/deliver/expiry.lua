@@ -31,8 +31,8 @@ do
     local part = partOf(logAt(call.partition), call.name)
     local expired, finished = countsOf(part.log).expired, 0
     if not part.pos or expired == '0-0' then return { 0 } end
-    if part.seeking and not sweepParts(ownPartsOf(call.name)) then return { 0, call.cursor } end
-    passExpired(adopt(part))
+    if part.seeking and not sweepParts(partsOf(call.name)) then return { 0, call.cursor } end
+    passExpired(part)
     local records = list('ZRANGEBYLEX', part.parked, '-', '(' .. placeOf(expired) .. '!', 'LIMIT', 0, LOOKED_AT_ONCE)
     for _, record in ipairs(records) do finished = finished + finishExpired(parkedIn(part, record)) end
     local cursor, found = unpack(command('ZSCAN', part.open, call.cursor, 'COUNT', LOOKED_AT_ONCE))
@@ -48,7 +48,7 @@ do
   end
 
   function run.dismissMissed(call)
-    local part = adopt(partOf(logAt(call.partition), call.name))
+    local part = partOf(logAt(call.partition), call.name)
     if not part.pos then return 1 end
     passExpired(part)
     storeParts()
