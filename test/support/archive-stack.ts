@@ -9,6 +9,7 @@ import type { RedisServers } from '../../stack/redis-servers.ts';
 import { ROOT } from '../../stack/root.ts';
 import type { Stack, StackOptions } from '../../stack/stack.ts';
 import { waitFor } from '../../stack/wait.ts';
+import { COMPILE_CACHE } from './compile-cache.ts';
 import { scrape, sumOf } from './metrics-text.ts';
 import { temporaryFolder } from './temporary-folder.ts';
 
@@ -33,7 +34,7 @@ export async function loseAllData({ parts }: RedisServers): Promise<void> {
 
 /** Runs `npm run archive` with these settings. Rejects unless the exit code is 0. */
 export async function archiveCommand(env: Readonly<Record<string, string>>, ...args: string[]): Promise<string> {
-  const options = { cwd: ROOT, env };
+  const options = { cwd: ROOT, env: { ...COMPILE_CACHE, ...env } };
   return (await promisify(execFile)(process.execPath, ['src/archiver/command.ts', ...args], options)).stdout;
 }
 

@@ -7,6 +7,8 @@ const { NODE_COMPILE_CACHE } = process.env;
 export const COMPILE_CACHE: Readonly<Record<string, string>> =
   NODE_COMPILE_CACHE === undefined ? {} : { NODE_COMPILE_CACHE };
 
-/** Node writes the cache when a process exits, and tests kill the service. Without settings, it exits as soon as it is loaded. */
-export const fillCompileCache = (): Promise<unknown> =>
-  new Promise((ended) => void execFile(process.execPath, ['src/main.ts'], { cwd: ROOT, env: COMPILE_CACHE }, ended));
+/** Node writes the cache when a process exits, and tests kill the programs. An invalid setting ends them as soon as they are loaded. */
+export function fillCompileCache(): Promise<unknown> {
+  const options = { cwd: ROOT, env: { ...COMPILE_CACHE, LOG_LEVEL: 'invalid' } };
+  return new Promise((ended) => void execFile(process.execPath, ['stack/load-programs.ts'], options, ended));
+}

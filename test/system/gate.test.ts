@@ -8,6 +8,7 @@ import { GATE, GATE_CONTROLS, GATE_SCENARIOS } from '../../release/gate-parts.ts
 import { type Part, runParts } from '../../release/parts.ts';
 import { Results, RESULTS_FILE, type Verdict, worseOf } from '../../release/results.ts';
 import { ROOT } from '../../stack/root.ts';
+import { COMPILE_CACHE } from '../support/compile-cache.ts';
 import { gitRepository } from '../support/git-repository.ts';
 
 function checkout() {
@@ -20,7 +21,7 @@ function checkout() {
     onTestFinished(() => spy.mockRestore());
   }
   const run = (program: string, ...args: string[]) => {
-    const env = { PATH: process.env['PATH'], RECORD_VERDICTS: '1' };
+    const env = { ...COMPILE_CACHE, PATH: process.env['PATH'], RECORD_VERDICTS: '1' };
     const { status, stdout, stderr } = spawnSync(process.execPath, [join(ROOT, program), ...args], { cwd: dir, env });
     return { status, output: `${String(stdout)}${String(stderr)}` };
   };

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { nodeOfImage } from '../../src/node-version.ts';
 import { ROOT } from '../../stack/root.ts';
+import { COMPILE_CACHE } from '../support/compile-cache.ts';
 import { NEWEST_8_6, REDIS_IMAGE } from '../support/redis-versions.ts';
 
 const IMAGES = [
@@ -30,7 +31,7 @@ async function check(repository: string, releases: Record<string, string | null>
     response.end(JSON.stringify(page.map(([tag, body]) => ({ tag_name: tag, body }))));
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
-  const env = { GITHUB_API_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
+  const env = { ...COMPILE_CACHE, GITHUB_API_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
   return await new Promise<{ code: unknown; stdout: string }>((resolve) => {
     execFile(process.execPath, ['.ci/image-patches.ts'], { cwd: ROOT, env }, (error, stdout) =>
       resolve({ code: error?.code ?? 0, stdout }),

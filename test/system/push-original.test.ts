@@ -7,6 +7,7 @@ import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { urlOf } from '../../src/http/app.ts';
 import type { Item } from '../../src/items/item.ts';
 import { readSubscriptions } from '../../src/subscriptions/subscription-file.ts';
+import { COMPILE_CACHE } from '../support/compile-cache.ts';
 import { spawnForTest } from '../support/ending.ts';
 import { MemoryDeliveries } from '../support/memory-deliveries.ts';
 import { type Received, receiverOf, SECRET as OURS, startReceiver, startWorker } from '../support/push.ts';
@@ -135,7 +136,7 @@ describe('items listen', () => {
   const MINE = `whsec_${btoa('the secret of a developer')}`;
   function listen(...options: string[]) {
     const args = [MAIN, 'listen', name, '--url', urlOf(service.app), ...options];
-    const child = spawnForTest(process.execPath, args, { env: {}, stdio: 'pipe' });
+    const child = spawnForTest(process.execPath, args, { env: COMPILE_CACHE, stdio: 'pipe' });
     const lines: string[] = [];
     createInterface(child.stdout!).on('line', (line) => lines.push(line));
     return { lines, press: (key: string) => child.stdin?.write(key), exited: once(child, 'close') };

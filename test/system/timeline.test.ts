@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Delivery, EventFilter, Timeline } from '../../client/index.ts';
 import { event } from '../../stack/events.ts';
+import { COMPILE_CACHE } from '../support/compile-cache.ts';
 import { spawnForTest } from '../support/ending.ts';
 import { follow } from '../support/event-service.ts';
 import { evidenceService, evidenceTextIn } from '../support/evidence-service.ts';
@@ -178,7 +179,7 @@ test('items listen reports the answer of its handler', async () => {
   using handler = await startReceiver((response) => response.writeHead(500).end('TypeError: order is undefined'));
   const main = fileURLToPath(new URL('../../client/cli/main.ts', import.meta.url));
   const args = [main, 'listen', 'laptop', '--url', url, '--forward-to', handler.url];
-  const child = spawnForTest(process.execPath, args, { env: {}, stdio: 'ignore' });
+  const child = spawnForTest(process.execPath, args, { env: COMPILE_CACHE, stdio: 'ignore' });
   onTestFinished(() => void child.kill('SIGKILL'));
   const timeline = await timelineWhen(await send(payment(3, 'laptop')), (one) => attemptsIn(one)[0]?.status === 500);
   expect(attemptsIn(timeline)).toMatchObject([{ result: 'failed', answer: 'TypeError: order is undefined' }]);
