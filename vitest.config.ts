@@ -32,6 +32,11 @@ const ALONE = [
   'three-machines*',
 ].map((name) => `test/slow/${name}.test.ts`);
 
+/** These would harm later files of a shared process: they wrap built-in methods, or load large packages that keep state. */
+const OWN_PROCESS = ['archive-bucket-errors', 'kubernetes', 'search-steps', 'sender-packages'].map(
+  (name) => `test/system/${name}.test.ts`,
+);
+
 const BUILD_CONSOLE = 'test/support/build-console.ts';
 
 /** The files of a worker share its process, so that modules are loaded once and not once for each file. */
@@ -97,8 +102,17 @@ export default defineConfig({
         test: {
           name: 'system',
           include: ['test/system/**/*.test.ts'],
-          setupFiles: ['test/support/seed-properties.ts'],
+          exclude: OWN_PROCESS,
           globalSetup: ['test/support/shared-redis.ts'],
+          ...SHARED_PROCESS,
+          ...SIDE_BY_SIDE,
+        },
+      },
+      {
+        test: {
+          name: 'system-alone',
+          include: OWN_PROCESS,
+          setupFiles: ['test/support/seed-properties.ts'],
           ...SIDE_BY_SIDE,
         },
       },

@@ -48,7 +48,7 @@ const filesIn = (folders: string): string[] => globSync(`test/{${folders}}/**/*.
 export const TESTS: readonly Part[] = [
   script('npm run lint'),
   testFiles(['unit', 'integration', 'cluster'], filesIn('unit,integration,cluster')),
-  testFiles(['features', 'system', 'browser'], filesIn('features,system,browser')),
+  testFiles(['features', 'system', 'system-alone', 'browser'], filesIn('features,system,browser')),
 ];
 
 export const GATE: readonly Part[] = [

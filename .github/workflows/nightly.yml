@@ -66,7 +66,7 @@ jobs:
       # Ubuntu forbids the user namespaces in which the chaos suite cuts networks.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: sh stack/bootstrap.sh --cuts --archive
-      - run: npx vitest run --project integration --project features --project system
+      - run: npx vitest run --project integration --project features --project system --project system-alone
       - run: npm run chaos
       - run: npm run chaos -- --shards 3
 
@@ -100,7 +100,7 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/node
       - run: sh stack/bootstrap.sh --cuts --archive
-      - run: npx vitest run --project integration --project features --project system
+      - run: npx vitest run --project integration --project features --project system --project system-alone
       - run: npm run chaos
       - run: npm run chaos -- --shards 3
 

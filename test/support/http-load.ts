@@ -90,13 +90,15 @@ export type Load = {
   readonly stop: () => Promise<Tally>;
 };
 
-/** Those of all clients in this file. */
-const tallies: { readonly url: string; readonly tally: Tally }[] = [];
+/** Those of all clients in this process. */
+const tallies: { readonly place: string; readonly tally: Tally }[] = [];
+/** With the test file, because the stack of a later one can get the same port. */
+const placeOf = (url: string): string => `${expect.getState().testPath} ${url}`;
 
 /** For clients whose contents `expectStoredOnce` checks, too. */
 export function newTally(url: string): Tally {
   const tally: Tally = { created: [], unknown: [], failures: {} };
-  tallies.push({ url, tally });
+  tallies.push({ place: placeOf(url), tally });
   return tally;
 }
 
@@ -145,7 +147,7 @@ export async function expectUnnoticed(
 
 /** Every acknowledged content of all tallies, and each of the others, is stored once, and nothing else is. */
 export async function expectStoredOnce(url: string, others: readonly string[] = []): Promise<void> {
-  const own = tallies.flatMap((one) => (one.url === url ? [one.tally] : []));
+  const own = tallies.flatMap((one) => (one.place === placeOf(url) ? [one.tally] : []));
   const saved = [...own.flatMap(({ created }) => created), ...others];
   const sent = new Set([...saved, ...own.flatMap(({ unknown }) => unknown)]);
   const stored = Map.groupBy(await contentsAt(url), (content) => content);
