@@ -2,6 +2,7 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { configDefaults, defineConfig } from 'vitest/config';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 // The tests start hundreds of programs. With this cache, Node strips the types of a file and compiles it only once.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/compiled');
@@ -55,8 +56,21 @@ const SIDE_BY_SIDE = {
   sequence: { groupOrder: 1 },
 };
 
+/** Small files that take long. Vitest starts the largest first, so these would run last, beside an idle core. */
+const SMALL_BUT_LONG = /\/test\/system\/(released-|up-|delivery-examples|event-cost|local-stack|parser-growth)/;
+const rankOf = ({ moduleId }: TestSpecification): number => (SMALL_BUT_LONG.test(moduleId) ? 0 : 1);
+
+class LongFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    // oxlint-disable-next-line unicorn/no-array-sort -- not that of an array
+    const byProject = Map.groupBy(await super.sort(files), ({ project }) => project);
+    return [...byProject.values()].flatMap((own) => own.toSorted((a, b) => rankOf(a) - rankOf(b)));
+  }
+}
+
 export default defineConfig({
   test: {
+    sequence: { sequencer: LongFirst },
     reporters: [
       ...configDefaults.reporters,
       './test/support/skipped-reporter.ts',
