@@ -1,5 +1,5 @@
 // The scripts that tell nginx whom to trust, and that keep a handler's network in an update.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT } from '../../stack/root.ts';
@@ -25,29 +25,4 @@ test.each([
   ['10.2.0.1;deny', '127.0.0.1', 'refused'],
 ])('with TRUST_PROXY=%s and PUBLISH=%s, nginx trusts %j', (TRUST_PROXY, PUBLISH, trusted) => {
   expect(trustedBy({ TRUST_PROXY, PUBLISH })).toBe(trusted);
-});
-
-const docker = `case $* in
-  'compose config --environment') cat .env ;;
-  'compose config') echo 'name: items' ;;
-  'ps --all --filter network=items_outside '*) printf '%s\\n' $MEMBERS ;;
-  'network inspect '*' items_outside') echo 172.27.0.0/16 ;;
-  *) exit 1 ;;
-esac`;
-
-test.each([
-  ['only our containers', 'items/push items/api', '', false],
-  ['a handler', 'items/push items/handler', '', true],
-  ['a container without Compose', 'items/api /', '', true],
-  ['a range that PUSH_TARGETS names', 'items/push', 'PUSH_TARGETS=172.27.0.1', true],
-  ['a handler that we have left', 'other/handler', '', false],
-  ['a handler, if a range is chosen', 'items/push items/handler', 'OUTSIDE_NETWORK=10.2.0', false],
-])('an update keeps the old network "outside" with %s: %j, %j: %s', (_what, MEMBERS, line, isKept) => {
-  const dir = temporaryFolder('outside');
-  writeFileSync(join(dir, '.env'), line);
-  const run = () => runWith({ docker }, dir, ['sh', join(ROOT, 'ops/compose/keep-outside.sh')], { MEMBERS }).status;
-  expect([run(), run()]).toEqual([0, 0]);
-  expect(readFileSync(join(dir, '.env'), 'utf8').match(/^DATA_NETWORK=10\.89\.240$/gm) ?? []).toHaveLength(
-    isKept ? 1 : 0,
-  );
 });

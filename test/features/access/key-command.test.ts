@@ -46,12 +46,13 @@ test('a new key works, is listed without its secret, and disappears when revoked
   expect(() => run('revoke', id)).toThrow(FileError);
 });
 
+const inDays = (days: number): string => new Date(NOW.getTime() + days * 86_400_000).toISOString();
+const newest = () => readKeyFile(path).keys.at(-1);
+const createAt = (time: Date, ...args: string[]) =>
+  runKeyCommand(['create', '--client', 'acme', ...args, '--file', path], time, { cwd: dir, env: {} });
+
 describe('a further key of a client', () => {
   const LIMITS = ['--space', 'shop', '--scopes', 'items:deliver', '--subscriptions', 'billing', '--expires-days', '30'];
-  const inDays = (days: number): string => new Date(NOW.getTime() + days * 86_400_000).toISOString();
-  const newest = () => readKeyFile(path).keys.at(-1);
-  const createAt = (time: Date, ...args: string[]) =>
-    runKeyCommand(['create', '--client', 'acme', ...args, '--file', path], time, { cwd: dir, env: {} });
 
   test('has all limits of the first, also if that has expired, and the command says so', () => {
     createAt(new Date(0), ...LIMITS);
