@@ -27,18 +27,18 @@ export function checkDeliveries(
   // Then the late and the pushed ones have an order, too.
   for (const items of ordered === undefined ? [] : [ordered, pushed, seen.get(LATE) ?? new Map<string, Seen>()]) {
     if (items === pushed && isPushUnordered) continue;
-    for (const order of orders) checkOrder(order, items, found);
+    for (const order of orders) checkOrder(order, items, items === pushed ? 'pushed' : 'pulled', found);
   }
 }
 
 /** An event must not come before somebody said that the last one is done, and the last one never after it. */
-function checkOrder(order: readonly string[], items: ReadonlyMap<string, Seen>, found: FindingList): void {
+function checkOrder(order: readonly string[], items: ReadonlyMap<string, Seen>, how: string, found: FindingList): void {
   for (let i = 1; i < order.length; i++) {
     const [before, after] = [items.get(order[i - 1] as string), items.get(order[i] as string)];
     const [first] = after?.deliveries ?? [];
     if (before === undefined || first === undefined) continue;
     if (first.atMs < before.toldAtMs || before.deliveries.some(({ askedAtMs }) => askedAtMs > first.atMs)) {
-      found.add('disordered', () => ({ what: `${order[i]} and ${order[i - 1]}, which was saved before it` }));
+      found.add('disordered', () => ({ what: `${order[i]} and ${order[i - 1]}, which was saved before it (${how})` }));
     }
   }
 }

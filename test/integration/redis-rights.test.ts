@@ -19,13 +19,12 @@ const KINDS = {
   new: 'test-new-keys:{0}',
   sub: 'test-sub:{0}:a',
   archive: 'test-archive:{0}:catalog',
-  formerMark: 'test-feed-mark',
   formerMeta: 'test-meta',
   status: 'test-status',
   other: 'other',
   hello: '__sentinel__:hello',
 } as const;
-const OF_SCRIPTS = 'items,index,counts,lock,record,note,mark,meta,new,formerMark,formerMeta';
+const OF_SCRIPTS = 'items,index,counts,lock,record,note,mark,meta,new,formerMeta';
 
 /** redis-cli sends different subcommands in each version. */
 const COMMAND =
@@ -37,7 +36,7 @@ const AT_NODES: Partial<Record<Role, string>> = {
     `client|setinfo client|setname cluster|nodes del(lock,sub) eval(${OF_SCRIPTS}) evalsha(${OF_SCRIPTS}) exists(lock) ` +
     'get(lock,record,note,sub) hdel(index,sub) hget(index,counts,sub) hgetall(meta,formerMeta) hincrby(counts,sub) hkeys(index,sub) ' +
     'hmget(counts,sub) hset(index,counts,meta,sub) hsetnx(meta,formerMeta) hvals(index) info mget(lock) ping publish(status) role rpushx(new) ' +
-    'sadd(sub,archive) script|load set(lock,record,note,mark,sub,formerMark) smembers(sub) srem(sub) subscribe(status) time wait waitaof xadd(items,sub) ' +
+    'sadd(sub,archive) script|load set(lock,record,note,mark,sub) smembers(sub) srem(sub) subscribe(status) time wait waitaof xadd(items,sub) ' +
     'xdel(items,sub) xlen(items) xrange(items,sub) xread(items) xrevrange(items,sub) xtrim(items) zadd(sub) zcard(sub) ' +
     'zcount(sub) zrange(sub) zrangebylex(sub,archive) zrangebyscore(sub) zrem(sub) zremrangebylex(sub) zrevrangebyscore(sub) ' +
     'zscan(sub) zscore(sub)',

@@ -1,6 +1,6 @@
 // The examples of deliveries once more, with items that leave Redis as soon as they are saved.
 import { expect } from 'vitest';
-import { countsKey, itemsKey } from '../../src/redis/data/keys.ts';
+import { itemsKey } from '../../src/redis/data/keys.ts';
 import { allPartitions } from '../../src/redis/data/shards.ts';
 import { ContentExpiry } from '../../src/redis/erasure/content-expiry.ts';
 import { openArchive } from '../../src/redis/read-through/open-archive.ts';
@@ -17,8 +17,6 @@ const open: OpenExampleStore = async (maxWaiting) => {
   const shards = onlyShard(redis, keyspace);
   const { logReader: log, trimmedKeys } = openArchive(shards, place.files, { archiveFailed() {} });
   const partitions = allPartitions(keyspace);
-  // As after an earlier trim. Otherwise each example would wait for instances of 0.3.0 to end.
-  for (const partition of partitions) await redis.hset(countsKey(keyspace, partition), 'raised', 1);
   const { trimAll } = await openArchiver(place);
   return {
     deliveries: maxWaiting === undefined ? deliveries : await instance({ maxWaiting, items, log }),

@@ -207,7 +207,7 @@ describe('a pause with an end', () => {
     expect(taken!.leasedUntilMs - 1_000).toBeGreaterThanOrEqual(untilMs);
   });
 
-  test('is stored so that release 0.5.0 keeps it, ends it and can resume it', async () => {
+  test("is in force by the field of a worker's pause alone", async () => {
     const { deliveries, redis, keyspace, state, name } = await start([], {});
     await deliveries.halt(SUBSCRIPTION, 'ada');
     await deliveries.halt(SUBSCRIPTION, 'ada', { forMs: 60 * MINUTE_MS });

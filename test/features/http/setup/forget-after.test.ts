@@ -70,7 +70,7 @@ test.each(['6d', '167h', '30m', '1y', '0d', '30', '', 30])('%j is refused', asyn
   expect([status, body['errors']]).toMatchObject([422, [{ pointer: '/forgetAfter' }]]);
 });
 
-test('it is stored beside the entry, so that 0.5.0 can use the source during an update', async () => {
+test('it is stored beside the entry, where the previous release reads it', async () => {
   const { put, send, store, setup, service } = await openSetupApp();
   await put('/sources/health', after('7d'));
   await put('/sources/health/secrets', { secrets: ['whsec_0123456789abcdef0123'] });
