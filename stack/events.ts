@@ -27,13 +27,13 @@ function small(_seed: number, n: number, r: Random, ms: number): Made {
 const KINDS = { payments, shop, code, small };
 const MIX: Kind[] = [...Array<Kind>(5).fill('payments'), 'shop', 'shop', 'shop', 'code', 'code'];
 
-/** For the file of sources. */
+/** For the file of sources. They hold nothing, so that each acknowledged event has an id. */
 export const SOURCES = Object.fromEntries(
   Object.keys(KINDS).map((name) => [
     name,
     name === 'payments'
-      ? { verify: 'none', dedupKey: 'body:/id' }
-      : { verify: 'none', dedupKey: 'header:x-event-id', headers: ['x-topic'] },
+      ? { verify: 'none', dedupKey: 'body:/id', hold: false }
+      : { verify: 'none', dedupKey: 'header:x-event-id', headers: ['x-topic'], hold: false },
   ]),
 );
 

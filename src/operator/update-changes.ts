@@ -68,5 +68,10 @@ export const CHANGES: readonly Change[] = [
     toCheck:
       'A further API key of a client now gets the limits of its newest key. Run "./items key list", and replace keys that have lost their space in a rotation.',
   },
+  {
+    since: '2.0.0',
+    toCheck:
+      'Every source now holds webhooks while Redis is slow or down, and then responds without an id. If a program needs an id in every 2xx, give its source "hold": false.',
+  },
   { since: '2.0.0', toCheck: 'Finish interrupted imports before you update the "items" command.' },
 ];

@@ -149,7 +149,7 @@ const source = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      'Whether a webhook is held (buffered on disk) and acknowledged if Redis has not confirmed it after a second. Unset: `true` for senders with a preset, for sources with `response` and with two sites, and otherwise `false`.',
+      'Whether a webhook is held (buffered on disk) and acknowledged if Redis has not confirmed it after a second. With `false`, each acknowledged webhook has an id, and one that Redis cannot save gets 503. Unset: `true`.',
     ),
   keepRejected: z
     .boolean()

@@ -56,10 +56,8 @@ export type Source = Comparison & {
   readonly lacksSecret?: 'missing' | 'locked';
   /** Whether webhooks with a wrong signature are kept, so that they can be accepted later. */
   readonly keepsRejected: boolean;
-  /** Whether its webhooks may be held while Redis cannot save them. Not by default where a program may expect an id. */
+  /** Whether its webhooks may be held while Redis cannot save them. */
   readonly holds: boolean;
-  /** Its entry says so. Then it does not hold with two sites either. */
-  readonly refusesHolding?: true;
   /** The places of its passwords and tokens, like `header:x-token`. Also those of signatures that never expire. */
   readonly secretPlaces: ReadonlySet<string>;
   /** The places that its rules read. They are stored even if their names look like credentials. */
@@ -126,8 +124,7 @@ export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile)
     asksFor: entry.verify === undefined ? 'api-key' : signer === null ? 'nothing' : 'signature',
     ...(entry.allow && { allow: listOf(entry.allow) }),
     signer,
-    holds: entry.hold ?? (entry.preset !== undefined || entry.response !== undefined),
-    ...(entry.hold === false && { refusesHolding: true }),
+    holds: entry.hold ?? true,
     keepsRejected: entry.keepRejected ?? true,
     secretPlaces: new Set([...passwordPlaces, ...ways.filter(neverExpires).flatMap(placesOf)]),
     usedPlaces: usedPlacesOf({ ...entry, headers }, ways),

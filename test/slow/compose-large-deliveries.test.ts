@@ -28,7 +28,9 @@ const keysDir = temporaryFolder('large-keys');
 chmodSync(keysDir, 0o755);
 for (const [name, text] of Object.entries({
   ...Object.fromEntries(Object.keys(pushes).map((path, n) => [`${path}.secret`, secretOf(n + 1)])),
-  'sources.json': JSON.stringify({ sources: { code: { verify: 'none', maxBytes: 8_388_608, timeout: '100s' } } }),
+  'sources.json': JSON.stringify({
+    sources: { code: { verify: 'none', maxBytes: 8_388_608, timeout: '100s', hold: false } },
+  }),
   'subscriptions.json': JSON.stringify({ subscriptions: { ...pushes, pulled: { from: 'beginning' } } }),
 }))
   writeFileSync(join(keysDir, name), text);

@@ -33,6 +33,8 @@ test('a key is required, works until it is revoked, and the status page has its 
   await waitFor(async () => (await statusOf(items, headers)) === 401, { what: 'the revoked key still works' });
 });
 
+const SAVED_OR_HELD = [201, 200];
+
 test('it does not start open beside a key file that it does not read', () => {
   const cwd = temporaryFolder('up');
   keyCommand(cwd, 'create', '--client', 'acme', '--file', 'api-keys.json');
@@ -55,7 +57,7 @@ test('sources, subscriptions and a first key are applied when they appear, and n
   expect(await said('unknown field "psuh"')).toContain('Not in use yet');
   write('subscriptions.json', { subscriptions: { erp: { push: { url: receiver.url, secretFile: 'absent.secret' } } } });
   expect(await said('absent.secret')).toContain('Not in use yet');
-  expect(await post('demo')).toBe(201);
+  expect(await post('demo')).toBeOneOf(SAVED_OR_HELD);
 
   writeFileSync(join(cwd, 'keys/shop.secret'), 'the-token-of-the-shop');
   write('sources.json', {
@@ -65,7 +67,7 @@ test('sources, subscriptions and a first key are applied when they appear, and n
   write('subscriptions.json', { subscriptions: { erp: { sources: ['shop'], push } } });
   // Two files can be found one after the other, so the first "in use" need not name the source.
   expect(await said(`${url}/v1/sources/shop`)).toContain('are in use');
-  expect(await post('shop', { 'x-token': 'the-token-of-the-shop', 'webhook-id': 'event-1' })).toBe(201);
+  expect(await post('shop', { 'x-token': 'the-token-of-the-shop', 'webhook-id': 'event-1' })).toBeOneOf(SAVED_OR_HELD);
   await expect.poll(() => receiver.received).toMatchObject([{ headers: { 'x-token': 'the-token-of-the-shop' } }]);
   expect(receiver.received[0]?.headers).not.toHaveProperty('webhook-signature');
 

@@ -28,11 +28,7 @@ const FEW_WAITING = 4;
 /** Whether each webhook is another event. */
 export const isAlwaysNew = ({ key }: Source): boolean => key?.some(({ place }) => place === 'delivery') === true;
 
-/** With two sites, a source holds unless it refuses to: a standby could take none of its webhooks. */
-const holds = (source: Source, { history }: AppDeps): boolean =>
-  source.holds || (history !== undefined && source.refusesHolding !== true);
-
-export const canHold = (source: Source, deps: AppDeps): boolean => deps.hold !== null && holds(source, deps);
+export const canHold = (source: Source, deps: AppDeps): boolean => deps.hold !== null && source.holds;
 
 type Stored = readonly StoredOutcome[];
 
@@ -77,7 +73,7 @@ export async function saveWebhook(
   const saving: Saving = { events, source, sender, waitedMs, request, deps: saveDeps, isHeld: false };
   const saved = saveEvents(saving);
   try {
-    if (holds(source, deps) && deps.hold !== null) return await saveOrHold(saved, saving, deps.hold, timeMs);
+    if (source.holds && deps.hold !== null) return await saveOrHold(saved, saving, deps.hold, timeMs);
     return acknowledged(await within(timeMs, saved), saving);
   } catch (error) {
     recordFailed(source, request, deps);

@@ -19,7 +19,7 @@ import { SECRET } from '../senders.ts';
 import { temporaryFolder } from '../temporary-folder.ts';
 
 const github = (secretFile: string) => ({ verify: { scheme: 'github', secretFile } });
-const LISTS = { verify: 'none', items: 'body:/*', dedupKey: 'body:/name' };
+const LISTS = { verify: 'none', items: 'body:/*', dedupKey: 'body:/name', hold: false };
 const SOURCES = {
   code: github('right.secret'),
   rotated: github('rotated.secret'),

@@ -20,6 +20,9 @@ const sources = sourcesIn(
       willing: { verify: 'none', hold: true },
       hasty: { verify: 'none', hold: true, timeout: '1s' },
       plain: { verify: 'none' },
+      keyed: {},
+      lists: { verify: 'none', items: 'body:/*' },
+      strict: { verify: 'none', hold: false },
     },
   }),
   { '/etc/secret': 'user:pass' },
@@ -41,7 +44,10 @@ test.each([
   ['willing', 200, '{"isHeld":true}'],
   ['answering', 200, 'OK'],
   ['unwilling', 507, expect.stringContaining('storage-full')],
-  ['plain', 507, expect.stringContaining('storage-full')],
+  ['plain', 200, '{"isHeld":true}'],
+  ['keyed', 200, '{"isHeld":true}'],
+  ['lists', 200, '{"isHeld":true}'],
+  ['strict', 507, expect.stringContaining('storage-full')],
 ])('while Redis is full, the source "%s" answers %i', async (source, status, body) => {
   await using service = await open(async () => true);
   service.items.onSave = full;
@@ -136,7 +142,7 @@ describe('a holding place that fails', () => {
 
 test.each([
   ['willing', 200],
-  ['plain', 503],
+  ['strict', 503],
 ])('an instance that cannot start answers nginx\'s last attempt for "%s" with %i', async (source, status) => {
   const readiness = new Readiness(15_000);
   readiness.obstructedBy([{ effect: 'prevents', text: 'Redis is older than the archive' }]);
