@@ -42,15 +42,24 @@ const IN_FIRST_ATTEMPT: ReadonlyMap<string, string> = new Map([
   ['x-hookdeck-attempt-count', '1'],
 ]);
 
+/**
+ * Shopify's signature of RFC 9421 expires after five minutes, and covers a header that is not stored. Its library checks the
+ * HMAC only if `Signature` and `Signature-Input` are both missing.
+ */
+const OF_SHOPIFY = /;\s*tag="shopify-webhook-/;
+const OF_MESSAGE_SIGNATURE = /^signature(?:-input)?$/;
+
 /** Names are in lower case. `isNeeded` is true for a header that passes as it is, whatever its name says. */
 export function passedHeaders(
   headers: Readonly<Record<string, string>>,
   isNeeded: (name: string) => boolean,
 ): Record<string, string> {
+  const isOfShopify = OF_SHOPIFY.test(headers['signature-input'] ?? '');
   const passed = Object.entries(headers).flatMap(([name, value]) => {
     const first = IN_FIRST_ATTEMPT.get(name);
     const isOfProxy = OF_PROXY.test(name) && !OF_SENDER.test(name);
-    const isUsual = first === undefined && !isOfProxy && !OF_RETRY.test(name);
+    const isStale = OF_RETRY.test(name) || (isOfShopify && OF_MESSAGE_SIGNATURE.test(name));
+    const isUsual = first === undefined && !isOfProxy && !isStale;
     if (isUsual || isNeeded(name)) return [[name, value] as const];
     return first === undefined ? [] : [[name, first] as const];
   });

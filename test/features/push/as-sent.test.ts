@@ -35,6 +35,7 @@ const entries = {
   paddle: rolled({ scheme: 'paddle' }),
   docusign: rolled({ scheme: 'docusign' }),
   github: rolled({ scheme: 'github' }),
+  shopify: rolled({ scheme: 'shopify' }),
   pager: own({ header: 'x-signature', prefix: 'v1=' }),
   stream: own({ header: 'webhook-signature', prefix: 'sig1=', signs: '{time}.{body}' }),
   counted: own({ header: 'cf-signature', signs: '{header:x-attempt}{body}' }),
@@ -147,6 +148,19 @@ describe('headers', () => {
     'x-vercel-signature x-amz-sns-message-type x-goog-resource-state x-request-id traceparent x-payment-attempt-id x.y*z',
   ])('of senders arrive: %s', async (names) => {
     expect(pushed(await saved('open', withValue(names, '2'))).headers).toMatchObject(withValue(names, '2'));
+  });
+
+  test.each([
+    ['shopify-webhook-v1', []],
+    ['of-a-proxy', ['signature', 'signature-input']],
+  ])('of RFC 9421 are left out if Shopify would check them in place of the HMAC: tag %s', async (tag, names) => {
+    const signed = { 'x-shopify-hmac-sha256': hmac(OLD, BODY, 'base64') };
+    const input = `sig1=("content-digest" "shopify-api-key");created=1;expires=301;tag="${tag}"`;
+    const { headers } = pushed(
+      await saved('shopify', { ...signed, signature: 'sig1=:AA==:', 'signature-input': input }),
+    );
+    expect(headers).toMatchObject(signed);
+    expect(Object.keys(headers).filter((name) => name.startsWith('signature'))).toEqual(names);
   });
 
   test('that count from the first attempt on say that it is the first', async () => {
