@@ -246,7 +246,10 @@ export class ItemsClient {
   }
 
   /** Finds the item with a content, and shows how the service identifies that content. */
-  async lookup(content: Content, call: LookupCall = {}): Promise<Lookup> {
+  lookup(content: Content, call?: LookupCall): Promise<Lookup>;
+  /** Finds the item with a deduplication key. */
+  lookup(content: undefined, call: LookupCall & Required<KeyedCall>): Promise<Pick<Lookup, 'item'>>;
+  async lookup(content: Content | undefined, call: LookupCall = {}): Promise<Lookup> {
     return await this.lookupBody(bodyOf(content, call.dedupKey), call);
   }
 
@@ -423,7 +426,7 @@ function saveHeaders(idempotencyKey: string, prefer?: string): Record<string, st
   return prefer === undefined ? headers : { ...headers, prefer };
 }
 
-const bodyOf = (content: Content, dedupKey: DedupKey | undefined): string =>
+const bodyOf = (content: Content | undefined, dedupKey: DedupKey | undefined): string =>
   JSON.stringify({ content, dedupKey: typeof dedupKey === 'string' ? dedupKey : dedupKey?.toString() });
 
 async function* linesOf<C extends Content>(

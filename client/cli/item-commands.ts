@@ -36,14 +36,16 @@ export const post: Command = {
 
 export const find: Command = {
   summary: 'Finds the item with a content, and shows what the service compares.',
-  usage: `${CONTENT_USAGE} [options]`,
+  usage: '(CONTENT | - | --file FILE | --json-content JSON | --dedup-key KEY) [options]',
   help: CONTENT_HELP,
   options: CONTENT_OPTIONS,
   deadlineSeconds: 60,
   async run(context) {
     const { client, output, signal, values } = context;
     const key = textOf(values, 'dedup-key');
-    const found = await client.lookupBody(await bodyOf(context), { signal, webhooks: true });
+    const hasOnlyKey = key !== undefined && contentsGiven(context) === 0;
+    const body = hasOnlyKey ? JSON.stringify({ dedupKey: key }) : await bodyOf(context);
+    const found = await client.lookupBody(body, { signal, webhooks: true });
     const { item, kind, canonical, sha256 } = found;
     if (output.isJson) await output.json(found);
     else if (item !== null) await output.json(item);
@@ -112,13 +114,15 @@ function notFound({ output }: Context, id: string): number {
   return EXIT.notFound;
 }
 
+const contentsGiven = ({ values, positionals }: Context): number =>
+  [values['file'], values['json-content'], ...positionals].filter((value) => value !== undefined).length;
+
 /** The request body with the content from the command line. JSON is sent unchanged. */
 async function bodyOf(context: Context): Promise<string> {
   const { values, positionals } = context;
   const file = textOf(values, 'file');
   const json = textOf(values, 'json-content');
-  const given = [file, json, ...positionals].filter((value) => value !== undefined);
-  if (given.length !== 1) throw new UsageError('Give one of CONTENT, --file or --json-content.');
+  if (contentsGiven(context) !== 1) throw new UsageError('Give one of CONTENT, --file or --json-content.');
   if (json !== undefined) {
     try {
       JSON.parse(json);

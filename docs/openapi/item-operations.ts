@@ -10,7 +10,7 @@ import {
   lookupResult,
 } from '../../src/http/contract/item-schemas.ts';
 import { lookupExpired, lookupMiss } from '../../src/http/contract/problem-schemas.ts';
-import { newItem } from '../../src/http/items/item-body.ts';
+import { keyOnly, newItem } from '../../src/http/items/item-body.ts';
 import { listQuery, lookupQuery } from '../../src/http/request/queries.ts';
 import type { ProblemCode } from '../../src/http/response/problems.ts';
 import { CURSOR, IDENTITY, ITEM, jsonOf, OTHER_ITEM } from './examples.ts';
@@ -138,15 +138,22 @@ export const itemOperations: ZodOpenApiPathsObject = {
     post: {
       operationId: 'lookUpItem',
       tags: ['items'],
-      summary: 'Look up an item by its content',
-      description: 'Tells whether a save would be a duplicate, and what the service compares. Saves nothing.',
+      summary: 'Look up an item by its content or deduplication key',
+      description:
+        'Tells whether a save would be a duplicate, and what the service compares. With only a `dedupKey`, the response has only the item. Saves nothing.',
       requestParams: { query: lookupQuery, header: z.object({ 'X-Request-Id': requestId }) },
-      requestBody: POSTED,
+      requestBody: {
+        required: true,
+        content: jsonOf(z.union([newItem, keyOnly]), {
+          content: { content: ITEM.content },
+          key: { dedupKey: 'order 17' },
+        }),
+      },
       responses: {
         200: {
           description: 'The item exists. Unless it is a webhook, a save would be its duplicate.',
           headers: headersOf([]),
-          content: jsonOf(lookupResult, { found: { item: ITEM, ...IDENTITY } }),
+          content: jsonOf(z.union([lookupResult, z.strictObject({ item })]), { found: { item: ITEM, ...IDENTITY } }),
         },
         ...problemResponses(...BODY_CODES, 'store-unavailable'),
         404: lookupProblem('item-not-found', 'The item does not exist, so a save would create it.', lookupMiss),

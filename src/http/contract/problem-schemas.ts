@@ -54,9 +54,12 @@ export const problemSchemas = Object.fromEntries(
 export const problemWith = (code: ProblemCode, id: string, members: z.core.$ZodShape): ProblemSchema =>
   problemSchema(code, id, { ...MEMBERS[code], ...members });
 
+/** Missing if the lookup had only a deduplication key. */
+const compared = z.object(comparedContent).partial().shape;
+
 /** `item-not-found` of a lookup, with what the service compared. */
-export const lookupMiss = problemSchema('item-not-found', 'LookupMissProblem', comparedContent);
+export const lookupMiss = problemSchema('item-not-found', 'LookupMissProblem', compared);
 export const lookupExpired = problemSchema('content-expired', 'LookupExpiredProblem', {
   item: expiredItem,
-  ...comparedContent,
+  ...compared,
 });

@@ -44,6 +44,9 @@ export const newItem = z
   .strictObject({ ...itemFields, dedupKey: dedupKey.nullish() }, 'must be an object with the field content')
   .meta({ id: 'NewItem' });
 
+/** A lookup can leave out the content, because a deduplication key alone identifies an item. */
+export const keyOnly = z.strictObject({ dedupKey });
+
 export type SentItem = NewItem & {
   /** Why it is rejected if it is new. Such items can be stored from before a limit, and their duplicates get a 409. */
   readonly problem?: ProblemError;
@@ -79,6 +82,23 @@ export function readItem(body: Buffer | undefined, limits: ContentLimits): SentI
   const isLong = body !== undefined && body.length > maxContentBytes + AROUND_CONTENT.bytes;
   if (isLong && hasMoreValues(body.toString('latin1'), AROUND_CONTENT.values)) throw tooLarge('', maxContentBytes);
   return itemFrom(readJson(body), limits);
+}
+
+/** Like `readItem`. The item of a body with only a deduplication key gets an empty content. */
+export function readLookup(
+  body: Buffer | undefined,
+  limits: ContentLimits,
+): { readonly wanted: NewItem; readonly hasContent: boolean } {
+  try {
+    return { wanted: readItem(body, limits), hasContent: true };
+  } catch (error) {
+    if (!(error instanceof NoContent)) throw error;
+    const { members } = readJson(body);
+    if (!members.some(([name]) => name === 'dedupKey')) throw error;
+    const details = parseBody(keyOnly, Object.fromEntries(members.map(([name, value]) => [name, keyIn(value)])));
+    rejectRepeated(members);
+    return { wanted: { content: { kind: 'string', text: '' }, details }, hasContent: false };
+  }
 }
 
 const NO_BATCH = 'must be an object with the field items';

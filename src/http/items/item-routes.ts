@@ -19,7 +19,7 @@ import { ProblemError } from '../response/problems.ts';
 import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown, strongEtag } from '../response/responses.ts';
 import { storedPost } from '../../old-digests/lookups.ts';
 import { exportRoute } from './export-route.ts';
-import { readItem } from './item-body.ts';
+import { readLookup } from './item-body.ts';
 
 const CONTENT_EXPIRED = 'the content of this item has expired';
 
@@ -85,24 +85,26 @@ function startOf(
 }
 
 /**
- * Finds an item by its content or key. All responses contain the canonical form and its SHA-256, so that clients can see
- * why items are equal or not.
+ * Finds an item by its content or key. Responses contain the canonical form of a content and its SHA-256, so that clients
+ * can see why items are equal or not.
  */
 function lookupRoute(app: FastifyInstance, deps: AppDeps): void {
   app.post<{ Body: Buffer | undefined }>(
     '/v1/items/lookup',
     { config: { scope: 'items:read' } },
     async (request, reply) => {
-      const wanted = readItem(request.body, deps);
+      const { wanted, hasContent } = readLookup(request.body, deps);
       const { kind, value } = comparedForm(wanted.content);
       const compared = { kind, canonical: value.toString(), sha256: hash('sha256', value) };
+      const members = hasContent ? compared : {};
       const item = await lookUp(wanted, request, deps);
       if (item === null) {
-        throw new ProblemError('item-not-found', 'no such item is saved', { members: compared });
+        throw new ProblemError('item-not-found', 'no such item is saved', { members });
       }
       if ('contentExpired' in item) {
-        throw new ProblemError('content-expired', CONTENT_EXPIRED, { members: compared, item });
+        throw new ProblemError('content-expired', CONTENT_EXPIRED, { members, item });
       }
+      if (!hasContent) return reply.type(JSON_TYPE).send(`{"item":${itemJson(item)}}`);
       const found = JSON.stringify({ contentDiffers: contentDiffers(wanted, item), ...compared } satisfies RestOf<
         typeof schemas.lookupResult,
         'item'

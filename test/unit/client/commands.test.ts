@@ -119,6 +119,11 @@ describe('a single item', () => {
     expect((await run('stats --json', { saved: 1 })).stdout).toBe(lines({ saved: 1 }));
   });
 
+  test('is not needed to find an item by its deduplication key', async () => {
+    const { asked } = await run('find --dedup-key k', { item: { id: '1-0-0' } });
+    expect(asked).toEqual(['POST /items/lookup?webhooks=true {"dedupKey":"k"}']);
+  });
+
   test('is posted with all digits of its JSON', async () => {
     const { asked } = await run('post --json-content 12345678901234567891');
     expect(asked).toEqual(['POST /items {"content":12345678901234567891}']);

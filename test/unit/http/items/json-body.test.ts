@@ -101,6 +101,14 @@ describe('a deduplication key', () => {
     expect((await lookup({ content: 'one' })).statusCode).toBe(404);
   });
 
+  test('is enough for a lookup', async () => {
+    const item = (await post('one', 'k')).json<object>();
+    expect((await lookup({ dedupKey: 'k' })).json()).toEqual({ item });
+    expect(problemOf(await lookup({ dedupKey: 'other' }), 404, 'item-not-found')).not.toHaveProperty('canonical');
+    for (const body of [{}, { dedupKey: null }, { dedupKey: 7 }, { dedupKey: 'k', contents: 1 }])
+      problemOf(await lookup(body), 422, 'validation-failed');
+  });
+
   test.each(['', 'x'.repeat(256), '\ud800', 7, false])('cannot be %j', async (dedupKey) => {
     const { errors } = problemOf(await post('a', dedupKey), 422, 'validation-failed');
     expect(errors?.[0]?.pointer).toBe('/dedupKey');
