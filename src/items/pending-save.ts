@@ -8,8 +8,8 @@ import { isRepeatable } from './request-token.ts';
 import { type SaveOutcome, type SaveRequest, type SaveStep, senderOf, type Waiter } from './save.ts';
 
 type Waiting = { readonly request: SaveRequest; readonly waiter: Waiter };
-/** Called before each response. */
-type OnAnswer = (request: SaveRequest, result: SaveOutcome | Error) => void;
+/** Called before each response. Returns true if it takes the waiter over. */
+type OnAnswer = (request: SaveRequest, result: SaveOutcome | Error, waiter: Waiter) => boolean;
 
 /** The verdicts that answer requests. */
 type Decision = Extract<Verdict, { kind: 'saved' | 'duplicate' | 'key_reused' }>;
@@ -192,8 +192,7 @@ export class PendingSave {
   }
 
   #respond({ request, waiter }: Waiting, result: SaveOutcome | Error): void {
-    this.#onAnswer(request, result);
-    waiter(result);
+    if (!this.#onAnswer(request, result, waiter)) waiter(result);
   }
 
   /** `undecided`: the request needs another commit. */

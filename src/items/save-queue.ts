@@ -166,14 +166,17 @@ export class SaveQueue {
     return this.#pending >= maxPendingSaves || (this.#queues.size > 1 && this.#queueOf(request.identity).isFailing);
   }
 
-  readonly #onAnswer = (request: SaveRequest, result: SaveOutcome | Error): void => {
-    if ('item' in result && isRepeat(request, result)) {
+  readonly #onAnswer = (request: SaveRequest, result: SaveOutcome | Error, waiter: Waiter): boolean => {
+    const other = ('item' in result && result.kind === 'duplicate' && request.instead?.(result)) || null;
+    if (other !== null) this.#add({ ...request, ...other }, waiter);
+    else if ('item' in result && isRepeat(request, result)) {
       const answer = result.kind === 'duplicate' ? 'duplicates' : 'replayed';
       const contentDiffers = 'contentDiffers' in result && result.contentDiffers === true;
       this.#deps.store.tally.add(request.identity, answer, { id: result.item.id, contentDiffers });
     }
     this.#count(request, -1);
     if (this.#pending === 0) for (const wake of this.#idle) wake();
+    return other !== null;
   };
 
   readonly #end = (save: PendingSave): void => {

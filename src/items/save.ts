@@ -26,6 +26,8 @@ export type SaveRequest = {
   readonly deadlineMs: number;
   /** Ends the request like its deadline, once somebody else has promised to save the item. */
   readonly isWithdrawn?: (() => boolean) | undefined;
+  /** Asked about a duplicate. If that is another item after all, returns what to save instead. Must not throw. */
+  readonly instead?: ((duplicate: Duplicate) => Pick<SaveRequest, 'identity' | 'item' | 'instead'> | null) | undefined;
   /** Absent unless the request is traced. */
   readonly trace?: SaveTrace | undefined;
 };
@@ -47,6 +49,8 @@ export type SaveOutcome =
       readonly isErased?: true;
     }
   | { readonly kind: 'busy' | 'key_reused' };
+
+type Duplicate = Extract<SaveOutcome, { kind: 'duplicate' }>;
 
 /** Called once with the result of a request. Must not throw. Not a promise, because those took a fifth of the CPU of a stream. */
 export type Waiter = (result: SaveOutcome | Error) => void;

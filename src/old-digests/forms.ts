@@ -1,6 +1,6 @@
 // Finds the forms in which earlier releases saved an event, where its identity was another one.
-import type { Body } from '../items/body/body.ts';
-import { EncodedContent, type NewItem } from '../items/content.ts';
+import { Body } from '../items/body/body.ts';
+import { EncodedContent, type ItemDetails, type NewItem } from '../items/content.ts';
 import type { ItemStore } from '../items/ports.ts';
 import { comparedMembers, type Head, keyOfRest, withoutPaths } from '../sources/dedup-key.ts';
 import type { Comparison, Source } from '../sources/source.ts';
@@ -15,22 +15,49 @@ import {
 import type { OldForms } from '../sources/webhook-items.ts';
 
 export const OLD_FORMS: OldForms = {
-  ofWebhook(source, head, body, elements) {
-    if (elements[0]?.line !== undefined)
-      return (_event, index) => ({ earlier: [], ...(index === 0 && { whole: wholeOf(source, head, body) }) });
-    const earlierOf = formsOf(Math.max(1, elements.length), source, head, body);
-    return (event, index) => ({ earlier: earlierOf(event, index) });
+  ofWebhook(source, { comparedQuery = '', ...head }, body, elements) {
+    const rules = rulesOfLastRelease(source);
+    const isLines = elements[0]?.line !== undefined;
+    const earlierOf = isLines ? () => [] : formsOf(Math.max(1, elements.length), rules, head, body);
+    return (event, item, index) => {
+      const last = rules === source && comparedQuery === '' ? event : withKeyOf(rules, head, body, event, index);
+      const earlier = [...lastForm(item, last), ...earlierOf(last, index)];
+      return { earlier, ...(isLines && index === 0 && { whole: wholeOf(rules, head, body) }) };
+    };
   },
-  ofImport(source, head, body, event) {
+  ofImport(source, head, body, event, item) {
+    const lastRules = rulesOfLastRelease(source);
+    const last = lastRules === source ? event : withKeyOf(lastRules, head, body, event, 0);
     const rules = source.earlier;
     const [before] = rules === null ? [] : eventsOf(rules, head, body, []);
-    return otherForms(event, [
-      before,
-      before && rules && asSavedBySecondRelease(before, rules, head, body),
-      asSavedBySecondRelease(event, source, head, body),
-    ]);
+    return [
+      ...lastForm(item, last),
+      ...otherForms(last, [
+        before,
+        before && rules && asSavedBySecondRelease(before, rules, head, body),
+        asSavedBySecondRelease(last, lastRules, head, body),
+      ]),
+    ];
   },
 };
+
+/** The query did not count either. */
+const rulesOfLastRelease = (source: Source): Source => source;
+
+function withKeyOf(rules: Comparison, head: Head, body: Body, event: WebhookEvent, index: number): WebhookEvent {
+  const { element } = event;
+  const { dedupKey, lacksKey } =
+    element === null ? keyOf(rules, head, body) : keyOf(rules, head, Body.ofText(element.bytes, ''), index);
+  return { ...event, details: withKey(event.details, dedupKey), lacksKey };
+}
+
+function withKey(details: ItemDetails, dedupKey?: string | null): ItemDetails {
+  const { dedupKey: _present, ...rest } = details;
+  return dedupKey == null ? rest : { dedupKey, ...rest };
+}
+
+const lastForm = (item: NewItem, { details: { dedupKey } }: WebhookEvent): NewItem[] =>
+  dedupKey === item.details.dedupKey ? [] : [{ ...item, details: withKey(item.details, dedupKey) }];
 
 export const oldFormsIn = (store: Pick<ItemStore, 'hasOldDigests'>): OldForms | undefined =>
   store.hasOldDigests() ? OLD_FORMS : undefined;

@@ -5,13 +5,20 @@ import type { ExpiredItem, Item } from '../items/item.ts';
 import type { ItemStore } from '../items/ports.ts';
 import { retryUntil } from '../items/retry.ts';
 import { sourceCalled } from '../items/space.ts';
+import { isDigest } from '../sources/dedup-key.ts';
+import { isAnotherEvent } from '../sources/same-event.ts';
+import type { Source } from '../sources/source.ts';
 import type { WebhookItem } from '../sources/webhook-items.ts';
 
-type Deps = { readonly saveDeadlineMs: number; readonly store: ItemStore };
+type Deps = {
+  readonly saveDeadlineMs: number;
+  readonly store: ItemStore;
+  readonly sources: { get(name: string): Source | undefined };
+};
 
 /**
- * The item in the form that is stored already, or else the new one. It must be saved either way, because only a save
- * confirms that the replicas have it. Throws `ServiceFailure` if the store does not respond within the time of a save.
+ * The item in the form that is stored already, or else in the form for a new one. It must be saved either way, because only a
+ * save confirms that the replicas have it. Throws `ServiceFailure` if the store does not respond within the time of a save.
  */
 export async function formToSave(
   { item, earlier }: Pick<WebhookItem, 'item' | 'earlier'>,
@@ -21,11 +28,21 @@ export async function formToSave(
   // A held webhook has its old forms if Redis was down when its instance started.
   if (earlier.length === 0 || !deps.store.hasOldDigests()) return item;
   const deadlineMs = performance.now() + deps.saveDeadlineMs;
+  const storedAs = (form: NewItem) => retryUntil(deadlineMs, () => storedEvent(form, source, deps.store), isTemporary);
+  const rules = sourceCalled(source, deps.sources);
+  const last = earlier.find(({ original }) => original !== undefined);
+  if (last !== undefined && (await storedAs(item)) !== null) return item;
   for (const form of earlier) {
-    if ((await retryUntil(deadlineMs, () => storedEvent(form, source, deps.store), isTemporary)) !== null) return form;
+    const stored = await storedAs(form);
+    if (stored === null) continue;
+    if (form !== last || rules === undefined || !(isAnotherEvent(rules, form, stored) ?? isOfContent(form)))
+      return form;
   }
   return item;
 }
+
+/** Such an identity is the same for all events of a sender that always sends the same body. In doubt, they are new. */
+const isOfContent = ({ details: { dedupKey } }: NewItem): boolean => dedupKey === undefined || isDigest(dedupKey);
 
 /**
  * The events of a webhook, or only its whole text if an earlier release has saved that instead of its JSON lines. Throws like

@@ -73,5 +73,10 @@ export const CHANGES: readonly Change[] = [
     toCheck:
       'Every source now holds webhooks while Redis is slow or down, and then responds without an id. If a program needs an id in every 2xx, give its source "hold": false.',
   },
+  {
+    since: '2.0.0',
+    toCheck:
+      'Without a dedupKey, webhooks with the same body and another query are now different events. If the retries of a sender have another query, give its source "dedupKey": "body".',
+  },
   { since: '2.0.0', toCheck: 'Finish interrupted imports before you update the "items" command.' },
 ];

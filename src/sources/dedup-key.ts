@@ -11,7 +11,10 @@ import { headerOf, parameterOf, type Webhook } from './webhook.ts';
 export type KeyPlace = ItemSelector | { readonly place: 'whole' } | { readonly place: 'delivery' };
 
 /** What a key can take from a webhook besides its body. */
-export type Head = Pick<Webhook, 'id' | 'headers' | 'path' | 'query'>;
+export type Head = Pick<Webhook, 'id' | 'headers' | 'path' | 'query'> & {
+  /** See compared-query.ts. Missing or empty if the query does not count beside the content. */
+  readonly comparedQuery?: string;
+};
 
 const MAX_KEY_LENGTH = 255;
 /** The prefix of digests. A sender's key with this prefix is replaced by its digest, so they never collide. */
@@ -44,7 +47,7 @@ export function keyAt(places: readonly KeyPlace[], head: Head, body: Body, index
     parts.push(String(index));
   const [only = ''] = parts;
   const key = parts.length === 1 ? only : JSON.stringify(parts);
-  const isPlain = key.length <= MAX_KEY_LENGTH && key.isWellFormed() && !key.startsWith(DIGEST);
+  const isPlain = key.length <= MAX_KEY_LENGTH && key.isWellFormed() && !isDigest(key);
   return isPlain ? key : digestOf('key', JSON.stringify(key));
 }
 
@@ -57,9 +60,20 @@ function partAt(at: KeyPlace, head: Head, body: Body): string | undefined {
   return keyOfParts(body) ?? (body.json && keyOfRest(body.text, [])) ?? digestOf('text', body.text);
 }
 
-/** For a key that stands for the content: equal contents at different sub-paths are different events. */
-export const keyBelow = ({ path }: Head, key: string | null): string | null =>
-  key === null || path === undefined ? key : digestOf('path', JSON.stringify([path, key]));
+export const hasAddress = ({ path, comparedQuery = '' }: Head): boolean => path !== undefined || comparedQuery !== '';
+
+/** For a key that stands for the content: equal contents with different sub-paths or queries are different events. */
+export function keyWithAddress({ path, comparedQuery = '' }: Head, key: string | null): string | null {
+  if (key === null) return null;
+  const below = path === undefined ? key : digestOf('path', JSON.stringify([path, key]));
+  return comparedQuery === '' ? below : digestOf('query', JSON.stringify([comparedQuery, below]));
+}
+
+/** For an event whose own identity an item has got by another rule, see same-event.ts. */
+export const keyOfRule = (rule: string, identity: string): string => digestOf('rule', JSON.stringify([rule, identity]));
+
+/** Whether the key is made from a content, or is too long to be shown. */
+export const isDigest = (key: string): boolean => key.startsWith(DIGEST);
 
 /** The key from the text between the boundaries of a multipart form, which differ each time. Null for other bodies. */
 export function keyOfParts(body: Body): string | null {

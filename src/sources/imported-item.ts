@@ -42,8 +42,8 @@ export function importedItem(
   // Some senders have a second rule, by which an event without the usual key is still no mistake.
   const [bySecondRule] = present.lacksKey && source.earlier !== null ? eventsOf(source.earlier, head, body, []) : [];
   const event = bySecondRule ?? present;
-  const earlier = oldForms?.ofImport(source, head, body, event) ?? [];
-  return { item: itemWith(event.details), lacksKey: event.lacksKey, earlier };
+  const item = itemWith(event.details);
+  return { item, lacksKey: event.lacksKey, earlier: oldForms?.ofImport(source, head, body, event, item) ?? [] };
 }
 
 /** The events of a whole request, as another gateway has stored it. Null if the item is a single event. */

@@ -17,8 +17,6 @@ type Found = {
   readonly id: string;
   readonly isDuplicate: boolean;
   readonly differs: boolean;
-  /** It has no key and the same body, but came with another query. */
-  readonly hasOtherQuery?: boolean;
 };
 
 const HOUR_MS = 3_600_000;
@@ -127,12 +125,10 @@ export class SourceWatch {
     return state;
   }
 
-  #isRepeat(key: string, mark: string, { isDuplicate, differs, hasOtherQuery = false }: Found): boolean {
+  #isRepeat(key: string, mark: string, { isDuplicate, differs }: Found): boolean {
     const before = isDuplicate ? (this.#marks.get(key) ?? this.#olderMarks.get(key)) : undefined;
     if (this.#marks.size === MAX_ITEMS) [this.#olderMarks, this.#marks] = [this.#marks, new Map()];
     this.#marks.set(key, mark);
-    // The stored item proves another query, so this instance need not have seen the first webhook.
-    if (hasOtherQuery) return true;
     return before !== undefined && (differs || before !== mark || mark === '');
   }
 }

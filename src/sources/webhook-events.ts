@@ -2,7 +2,7 @@
 import { isAscii } from 'node:buffer';
 import { Body } from '../items/body/body.ts';
 import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type NewItem } from '../items/content.ts';
-import { comparedMembers, type Head, keyAt, keyBelow, keyOfParts, keyOfRest } from './dedup-key.ts';
+import { comparedMembers, hasAddress, type Head, keyAt, keyOfParts, keyOfRest, keyWithAddress } from './dedup-key.ts';
 import { type Element, elementsOf, elementsOfLines } from './elements.ts';
 import type { Comparison } from './source.ts';
 import { webhookPrefix } from './webhook.ts';
@@ -70,14 +70,14 @@ export function keyOf({ key, ignored, isNotice, spareKey }: Comparison, head: He
   const ownKey = places && keyAt(places, head, body, index);
   const dedupKey =
     ownKey ??
-    (members === null || ignored.length === 0 ? null : keyBelow(head, keyOfRest(members.text, ignored))) ??
+    (members === null || ignored.length === 0 ? null : keyWithAddress(head, keyOfRest(members.text, ignored))) ??
     keyAt([{ place: 'header', name: `${webhookPrefix(head)}-id` }], head, body, index) ??
     keyAt(CLOUD_EVENT, head, body, index) ??
     (spareKey === undefined || index !== undefined ? null : keyAt(spareKey, head, body)) ??
-    keyBelow(head, keyOfParts(body)) ??
+    keyWithAddress(head, keyOfParts(body)) ??
     // Two webhooks without any content are two events.
     (body.utf8.length === 0 ? keyAt(EACH, head, body, index) : null) ??
-    (head.path === undefined ? null : keyBelow(head, keyAt(WHOLE, head, body)));
+    (hasAddress(head) ? keyWithAddress(head, keyAt(WHOLE, head, body)) : null);
   return { dedupKey, lacksKey: key !== null && ownKey === null };
 }
 

@@ -1,6 +1,7 @@
 // Creates the items of a webhook.
 import type { Body } from '../items/body/body.ts';
 import type { NewItem, Original, Proof } from '../items/content.ts';
+import { comparedQueryOf } from './compared-query.ts';
 import type { Head } from './dedup-key.ts';
 import type { Element } from './elements.ts';
 import { headOfCut, headOfPartial, requestHeadOf, withBody } from './original.ts';
@@ -12,7 +13,7 @@ export type WebhookItem = {
   readonly item: NewItem;
   /** The key of the source is missing. */
   readonly lacksKey: boolean;
-  /** The same event as old data can have it, with another identity. Nearly always none. */
+  /** The same event as old data can have it, with another identity. Only the form of 1.3.1 has the original request. */
   readonly earlier: readonly NewItem[];
   /** Only with the first event of JSON lines: the whole webhook, as old data can have it. */
   readonly whole?: readonly NewItem[] | undefined;
@@ -25,8 +26,8 @@ export type OldForms = {
     head: Head,
     body: Body,
     elements: readonly Element[],
-  ): (event: WebhookEvent, index: number) => Pick<WebhookItem, 'earlier' | 'whole'>;
-  ofImport(source: Source, head: Head, body: Body, event: WebhookEvent): NewItem[];
+  ): (event: WebhookEvent, item: NewItem, index: number) => Pick<WebhookItem, 'earlier' | 'whole'>;
+  ofImport(source: Source, head: Head, body: Body, event: WebhookEvent, item: NewItem): NewItem[];
 };
 
 /** Of the envelopes and headers that the elements of one webhook repeat. Later elements are stored without them. */
@@ -43,8 +44,11 @@ export function* eachItemOf(
   oldForms?: OldForms,
 ): Generator<WebhookItem> {
   const request = requestHeadOf(webhook, source, proof);
+  // Without a body, the query is the content.
+  const comparedQuery = webhook.unpacked.length === 0 ? '' : comparedQueryOf(webhook.query, source.signer);
   // A key must not take the secret from the address.
-  const head: Head = { id: webhook.id, headers: webhook.headers, path: request.path, query: request.query };
+  const { path, query } = request;
+  const head: Head = { id: webhook.id, headers: webhook.headers, path, query, comparedQuery };
   const count = Math.max(1, elements.length);
   const originalOf = originalsOf(count, request, webhook);
   const oldFormsOf = oldForms?.ofWebhook(source, head, webhook.body, elements);
@@ -53,7 +57,7 @@ export function* eachItemOf(
   for (const event of eachEventOf(source, head, webhook.body, elements)) {
     const { content, details, lacksKey } = event;
     const item = { content, details: { ...details, ...headers }, original: originalOf(event) };
-    yield { item, lacksKey, earlier: [], ...oldFormsOf?.(event, index++) };
+    yield { item, lacksKey, earlier: [], ...oldFormsOf?.(event, item, index++) };
   }
 }
 

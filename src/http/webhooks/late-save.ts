@@ -2,7 +2,8 @@
 import { identityOfEvent, type NewItem } from '../../items/content.ts';
 import type { LateItem, LateWebhook } from '../../items/late-webhook.ts';
 import { saveConfirmed, type SaveRequest, type StoredOutcome } from '../../items/save.ts';
-import { inSpace, nameIn } from '../../items/space.ts';
+import { inSpace, nameIn, sourceCalled } from '../../items/space.ts';
+import { insteadOf } from '../../sources/same-event.ts';
 import { TEST_TYPE } from '../../sources/test-event.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { noteDifferences } from '../items/save-request.ts';
@@ -62,6 +63,7 @@ async function saveOne(
     tokenKind: 'attempt',
     deadlineMs,
     isWithdrawn,
+    instead: insteadOf(sourceCalled(source, deps.sources), item, late.item),
   });
   // To its sender, a webhook that finds its own first save was saved once.
   const kind = outcome.kind === 'duplicate' ? 'duplicate' : 'saved';

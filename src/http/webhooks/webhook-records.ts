@@ -22,7 +22,6 @@ export function recordStored(
     id: one.item.id,
     isDuplicate: one.kind === 'duplicate',
     differs: one.kind === 'duplicate' && one.contentDiffers === true,
-    hasOtherQuery: differsInQuery(one),
   }));
   const duplicates = found.filter(({ isDuplicate }) => isDuplicate).length;
   const saved = stored.length - duplicates;
@@ -44,13 +43,6 @@ export function recordHeld(source: Source, request: FastifyRequest, { sourceWatc
   if (!testEvents.has(request)) sourceWatch.accepted(source, request, []);
   request.saveLog = { outcome: 'held', source: source.name };
 }
-
-/** Without a key, equal contents make a duplicate, so only the query can differ. */
-const differsInQuery = (one: StoredOutcome): boolean =>
-  one.kind === 'duplicate' &&
-  one.contentDiffers === true &&
-  'details' in one.item &&
-  one.item.details.dedupKey === undefined;
 
 /** For a webhook whose items were not all confirmed. */
 export function recordFailed({ name }: Source, request: FastifyRequest, { metrics }: AppDeps): void {

@@ -34,7 +34,7 @@ function openQueue() {
         new PendingSave(
           request(text, { deadlineMs }),
           () => {},
-          () => {},
+          () => false,
         ),
       );
     await settle();
@@ -152,7 +152,7 @@ test('a commit that decides some of its items, as while one partition moves, is 
       new PendingSave(
         request(text),
         () => {},
-        () => {},
+        () => false,
       ),
     );
   await settle();

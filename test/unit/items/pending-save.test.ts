@@ -35,7 +35,7 @@ function saveOf(...requests: Partial<SaveRequest>[]) {
     const waiter: Parameters<PendingSave['join']>[1] = (result) => {
       answers[i] = result instanceof Error ? (result as Error & { code?: string }).code : result.kind;
     };
-    if (save === undefined) save = new PendingSave({ ...usual, ...given }, waiter, () => {});
+    if (save === undefined) save = new PendingSave({ ...usual, ...given }, waiter, () => false);
     else save.join({ ...usual, ...given }, waiter);
   }
   const pending = save as PendingSave;

@@ -66,11 +66,6 @@ test('a source that rejects five deliveries and accepts none is named, until it 
   expect(watch.problems).toEqual([]);
 });
 
-test('duplicates with another query are named, also if another instance has saved their items', () => {
-  for (let n = 0; n < 5; n++) repeat(byContent, {}, { id: `${n}-0-0`, differs: true, hasOtherQuery: true });
-  expect(watch.problems).toHaveLength(1);
-});
-
 test('duplicates that are more than an hour apart do not add up', () => {
   for (let n = 0; n < 12; n++) {
     nowMs += 3_600_001;

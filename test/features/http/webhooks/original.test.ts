@@ -2,14 +2,13 @@
 import { createHmac } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { ItemsClient } from '../../../../client/index.ts';
 import { differences } from '../../../../src/evidence/differences.ts';
 import { urlOf } from '../../../../src/http/app.ts';
 import { pulledOriginalOf } from '../../../../src/http/subscriptions/pulled-original.ts';
 import { contentDiffers, identityOfEvent, type Original } from '../../../../src/items/content.ts';
 import type { Item } from '../../../../src/items/item.ts';
-import { SourceWatch } from '../../../../src/sources/source-watch.ts';
 import { anyBodies } from '../../../support/bodies.ts';
 import { newItem } from '../../../support/new-item.ts';
 import { problemOf } from '../../../support/problem-of.ts';
@@ -338,35 +337,10 @@ test('a parameter of the query can be a part of the key', async () => {
   expect(answers.map(({ isDuplicate }) => isDuplicate)).toEqual([false, false, true]);
 });
 
-test('a duplicate with another query counts for the alert of its source, and a plain repetition does not', async () => {
-  await using own = await createTestApp({ sources });
-  const headers = { 'x-event-id': '1' };
-  const put = (query: string) =>
-    own.app.inject({ method: 'PUT', url: `/v1/sources/open?${query}`, headers, payload: '{"status":"paid"}' });
-  const repeats = async () =>
-    /^source_repeats_total\{source="open"\} (\d+)/m.exec((await own.get('/metrics')).body)?.[1];
-  await put('order=1');
-  await put('order=1');
-  expect((await repeats()) ?? '0').toBe('0');
-  expect((await put('order=2')).json()).toMatchObject({ isDuplicate: true });
-  expect(await repeats()).toBe('1');
-});
-
 test.each(['original', 'request'])('a cache must ask again for /%s, so that an erasure reaches it', async (part) => {
   const path = `/v1/items/${(await send('open', '{}')).id}/${part}`;
   const { headers } = await service.get(path);
   expect(headers['cache-control']).toContain('no-cache');
-});
-
-test('a duplicate with another content under the same key is reported as that, and not as one with another query', async () => {
-  await using own = await createTestApp({ sources });
-  using accepted = vi.spyOn(SourceWatch.prototype, 'accepted');
-  for (const n of [1, 1, 2]) await own.post(`{"status":"paid","n":${n}}`, {}, '/v1/sources/printer?order=A');
-  expect(accepted.mock.calls.flatMap(([, , found]) => found)).toMatchObject([
-    { isDuplicate: false, differs: false },
-    { isDuplicate: true, differs: false },
-    { isDuplicate: true, differs: true, hasOtherQuery: false },
-  ]);
 });
 
 test('a query keeps all that comes after a second question mark', async () => {

@@ -1,0 +1,63 @@
+// Tells a retry from a new event whose deduplication key an item has got by another rule of its source, or from another sender.
+import { Body } from '../items/body/body.ts';
+import { type Identity, identityOfEvent, IMPORTED, type NewItem, type Original } from '../items/content.ts';
+import type { ExpiredItem } from '../items/item.ts';
+import { requestOf } from '../items/original.ts';
+import type { SaveRequest } from '../items/save.ts';
+import { inSpace } from '../items/space.ts';
+import { comparedQueryOf } from './compared-query.ts';
+import { keyOfRule } from './dedup-key.ts';
+import { nameOf } from './signing/auth-scheme.ts';
+import type { Source } from './source.ts';
+import { keyOf, listedIn } from './webhook-events.ts';
+
+/** Whether today's rules of the source make these two events. Null if too little of them is stored to tell. */
+export function isAnotherEvent(source: Source, sent: NewItem, stored: NewItem | ExpiredItem): boolean | null {
+  if ('contentExpired' in stored) return null;
+  const [own, other] = [keyToday(source, sent), keyToday(source, stored)];
+  if (isWhole(sent.original) && isWhole(stored.original))
+    return own.dedupKey !== other.dedupKey || isOfFormerSender(source, sent, stored);
+  return source.key === null || own.lacksKey || other.lacksKey ? null : own.dedupKey !== other.dedupKey;
+}
+
+/**
+ * For the save of `sent`, which is the event `present` or a form of it from old data. If another event has its identity, it
+ * is saved as `present`, and then under a key that only this rule makes. A retry goes the same way, and finds it there.
+ */
+export function insteadOf(source: Source | undefined, sent: NewItem, present: NewItem): SaveRequest['instead'] {
+  if (source === undefined || sent.original === undefined) return undefined;
+  return ({ item: stored, contentDiffers }) => {
+    const isPresent = sent.details.dedupKey === present.details.dedupKey;
+    if ((isPresent && contentDiffers !== true) || isAnotherEvent(source, sent, stored) !== true) return null;
+    if (!isPresent) return { ...toSave(source, present, sent), instead: insteadOf(source, present, present) };
+    const rule = JSON.stringify([source.key, source.ignored, source.signer?.ways.slice(0, 1).map(nameOf)]);
+    const dedupKey = keyOfRule(rule, identityOfEvent(sent, source.name).hex);
+    return { ...toSave(source, { ...sent, details: { ...sent.details, dedupKey } }, sent), instead: undefined };
+  };
+}
+
+/** A late webhook has its time of arrival only in the request that was sent. */
+function toSave({ space, name }: Source, form: NewItem, { original }: NewItem): { item: NewItem; identity: Identity } {
+  const item = { ...form, ...(original && { original }) };
+  return { item, identity: identityOfEvent(item, inSpace(space, name)) };
+}
+
+const isWhole = (original: Original | undefined): boolean =>
+  original !== undefined && original.isPartial !== true && original.proof?.way !== IMPORTED;
+
+/** It lacks what is not stored, such as the place in a list. So compare it only with another one from here. */
+function keyToday(source: Source, item: NewItem) {
+  const { headers, path, query, body } = requestOf(item);
+  const comparedQuery = body.length === 0 ? '' : comparedQueryOf(query, source.signer);
+  const content = Body.ofItem(item);
+  const [element] = source.keepsEnvelope ? listedIn(source, content) : [];
+  const compared = element === undefined ? content : Body.ofText(element.bytes, '');
+  return keyOf(source, { id: '-', headers, path, query, comparedQuery }, compared);
+}
+
+/** Many senders have their id in the same place, but each signs in its own way. */
+function isOfFormerSender({ signer }: Source, sent: NewItem, stored: NewItem): boolean {
+  const way = stored.original?.proof?.way;
+  if (way === sent.original?.proof?.way || sent.content.text === stored.content.text) return false;
+  return signer?.ways.some((one) => nameOf(one) === way) !== true;
+}
