@@ -147,6 +147,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     nowMs: () => performance.now(),
     store: store.items,
     sources: { get: (name) => sources.entries().get(name) },
+    retention,
     auditLog: files.auditLog,
     evidence,
     metrics,

@@ -13,7 +13,16 @@ import { countStored } from './webhook-records.ts';
 
 export type LateSaveDeps = Pick<
   AppDeps,
-  'admission' | 'auditLog' | 'evidence' | 'metrics' | 'nowMs' | 'saveDeadlineMs' | 'sources' | 'store' | 'submit'
+  | 'admission'
+  | 'auditLog'
+  | 'evidence'
+  | 'metrics'
+  | 'nowMs'
+  | 'retention'
+  | 'saveDeadlineMs'
+  | 'sources'
+  | 'store'
+  | 'submit'
 >;
 
 type LateSaveOptions = Pick<SaveRequest, 'isWithdrawn'> & {

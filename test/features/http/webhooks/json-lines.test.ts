@@ -12,6 +12,7 @@ import type { LateWebhook } from '../../../../src/items/late-webhook.ts';
 import { requestOf } from '../../../../src/items/original.ts';
 import { itemsOf } from '../../../../src/sources/webhook-items.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { NO_RETENTION } from '../../../support/no-setup.ts';
 import { sourcesIn, sourceWith, webhook } from '../../../support/sources.ts';
 import { MAX_CONTENT_BYTES, sharedTestApp } from '../../../support/test-app.ts';
 
@@ -35,6 +36,7 @@ const lateDeps: LateSaveDeps = {
   evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: NO_EVIDENCE },
   metrics: service.metrics,
   nowMs: () => performance.now(),
+  retention: NO_RETENTION,
   saveDeadlineMs: 12_000,
   sources: new Map(),
   store: service.items.store,
