@@ -68,6 +68,7 @@ x-set: &set
 x-node-settings: &node-settings
   <<: *set
   REDIS_REWRITE: ${REDIS_REWRITE:-on}
+  DURABILITY: ${DURABILITY:-}
 
 # A volume of this machine, unless .env names a bucket.
 x-archive: &archive

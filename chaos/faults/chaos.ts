@@ -150,6 +150,11 @@ export class Chaos extends Subject {
     await this.#deaths.kill(parts);
   }
 
+  /** For a fault that makes this part end by itself. */
+  expectEnd(part: Part): void {
+    this.#deaths.expect(part);
+  }
+
   pause(...parts: readonly Part[]): void {
     this.fault(`pause ${names(parts)}`);
     for (const part of parts) part.pause();

@@ -19,6 +19,11 @@ export class Deaths {
     return this.#unexpected;
   }
 
+  /** The next end of this part is no crash. */
+  expect(part: Part): void {
+    this.#killed.add(part);
+  }
+
   /** Kills these parts and waits for their end. */
   async kill(parts: readonly Part[]): Promise<void> {
     for (const part of parts) if (part.running) this.#killed.add(part);

@@ -1,11 +1,16 @@
-// Power cuts of one machine, of one while another is off, and of most masters.
+// Power cuts of one machine, of one while another is off, of most masters, and of all machines.
+import { cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { RedisNode } from '../../stack/redis-node.ts';
 import type { Chaos } from '../faults/chaos.ts';
 import { cutPower, neighboursOf } from '../faults/power.ts';
+import { loseUnsynced } from '../system/recorded-syncs.ts';
 import { fact, failover, type Scenario, twoFailovers, unconfirmed } from './scenario.ts';
 
 /** A machine boots for longer than nodes wait for anything. */
 const OFF_MS = 40_000;
 const NOBODY_PROMOTED = 'nobody promoted while most machines were off';
+const UNSYNCED_LOST = 'writes that were not synced';
 const RETURN_TIMEOUT_MS = 180_000;
 
 export const POWER: readonly Scenario[] = [
@@ -60,19 +65,36 @@ export const POWER: readonly Scenario[] = [
       await Promise.all(chaos.shards.map((shard) => chaos.savedMore(50, RETURN_TIMEOUT_MS, shard)));
     },
   },
+  {
+    name: 'power-cut-everywhere',
+    needs: ['sentinels'],
+    recordsSyncs: true,
+    what: 'all machines lose power four times, and all that Redis has not synced; twice only the disk of a replica is left',
+    mustSee: [fact(UNSYNCED_LOST), unconfirmed],
+    async run(chaos) {
+      for (const isMasterLost of [false, true, false, true]) {
+        await chaos.stack.redis.settled();
+        const { master, replicas } = await chaos.roles();
+        await chaos.savedMore(100);
+        await chaos.kill(...chaos.nodes);
+        const bytes = chaos.nodes.map((node) => loseUnsynced(chaos.dir, node));
+        chaos.fault(`the logs lose ${bytes.join(', ')} bytes`);
+        if (bytes.some((lost) => lost > 0)) chaos.fact(UNSYNCED_LOST);
+        if (isMasterLost) copyData(chaos, chaos.dice.pick(replicas), master);
+        await chaos.start(...chaos.nodes);
+        await chaos.savedMore(100, RETURN_TIMEOUT_MS);
+      }
+    },
+  },
 ];
 
-/** What is lost if all machines lose power at once. Only for the red control: with `DURABILITY=disk`, no log is shortened. */
-export const POWER_CUT_EVERYWHERE: Scenario = {
-  name: 'power-cut-everywhere',
-  what: 'all machines lose power at once, and the last second of all logs',
-  mustSee: [unconfirmed],
-  async run(chaos) {
-    await cutPower(chaos, chaos.nodes);
-    await chaos.start(...chaos.nodes);
-    await chaos.savedMore(100, RETURN_TIMEOUT_MS);
-  },
-};
+/** Otherwise the disk of the master would hide it if a replica confirmed a write before its own sync. */
+function copyData(chaos: Chaos, from: RedisNode, to: RedisNode): void {
+  chaos.fault(`${to.name} gets the data of ${from.name}`);
+  const [source, target] = [join(from.dir, 'appendonlydir'), join(to.dir, 'appendonlydir')];
+  rmSync(target, { recursive: true });
+  cpSync(source, target, { recursive: true });
+}
 
 async function mostMasters(chaos: Chaos) {
   const most = Math.floor(chaos.shards.length / 2) + 1;

@@ -32,6 +32,8 @@ export type Scenario = {
   readonly long?: { readonly redisBytes: number; readonly warmUp: (chaos: Chaos) => Promise<void> };
   /** With `scales`: some of these processes are of the previous release. */
   readonly mixesReleases?: boolean;
+  /** The Redis nodes record what they sync, see `recorded-syncs.ts`. */
+  readonly recordsSyncs?: boolean;
   /** The instances hold webhooks there, and a sender that never repeats joins the load. */
   readonly holds?: PlaceKind;
   /** Versions of objects are saved in random order, and two further subscriptions with `outdated` copy them. */

@@ -49,11 +49,13 @@ export const STORES: readonly Scenario[] = [
     name: 'disk-full',
     what: 'the disk under the master’s append-only file full, for 8 s',
     needs: ['namespace'],
-    mustSee: [fact(DISK_FULL), reason('misconf')],
+    mustSee: [fact(DISK_FULL), failover],
     async run(chaos) {
       const master = await chaos.master();
       const filler = join(master.dir, 'filler');
       chaos.fault(`fill the disk of ${master.name}`);
+      // Redis ends if it cannot sync a write.
+      chaos.expectEnd(master);
       try {
         fillDisk(filler);
         chaos.fact(DISK_FULL);

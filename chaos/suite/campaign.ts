@@ -23,6 +23,7 @@ const SET_UP = [
   'long',
   'scales',
   'mixesReleases',
+  'recordsSyncs',
   'holds',
   'shuffles',
   'lacksArchive',
@@ -93,7 +94,7 @@ export class Campaign implements AsyncDisposable {
 
   async #start(first: Scenario): Promise<Current> {
     const { control, shards, instances, say, signal } = this.#options;
-    const { plan, isSmall, trims, long, scales, mixesReleases, holds, shuffles, lacksArchive } = first;
+    const { plan, isSmall, trims, long, scales, mixesReleases, recordsSyncs, holds, shuffles, lacksArchive } = first;
     // An archive could bring back what a control loses.
     const usual = control === undefined && lacksArchive !== true ? 'usual' : undefined;
     const archivers = trims === true && long === undefined ? 'trimming' : usual;
@@ -106,6 +107,7 @@ export class Campaign implements AsyncDisposable {
         instances,
         scales,
         mixesReleases,
+        recordsSyncs,
         redisBytes: long?.redisBytes,
         plan,
         isSmall,

@@ -5,7 +5,6 @@ import { SCENARIOS } from '../scenarios/all.ts';
 import { BROUGHT_BACK, DIVERGED, ONE_POWER_CUT } from '../scenarios/archive-and-redis.ts';
 import { BURST, QUIET_FAILED } from '../scenarios/bursts.ts';
 import { LOCKS_STOLEN } from '../scenarios/instances.ts';
-import { POWER_CUT_EVERYWHERE } from '../scenarios/power.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
 import type { TrialResult } from './trial.ts';
 
@@ -57,7 +56,7 @@ export function planOf(control: Control): ControlPlan {
       };
     case 'no-disk':
       return {
-        scenario: POWER_CUT_EVERYWHERE,
+        scenario: named('power-cut-everywhere'),
         red: (result) => counted(result, 'lost', 'acknowledged contents lost'),
       };
     case 'no-index':

@@ -9,6 +9,7 @@ import { NO_RECOVERY, SITE_SCENARIOS, type SiteScenario } from '../sites/site-sc
 import { hasEarlierRelease } from '../system/earlier-release.ts';
 import { HAS_GARAGE } from '../system/garage.ts';
 import { isInNamespace } from '../system/namespace.ts';
+import { canRecordSyncs } from '../system/recorded-syncs.ts';
 import { planOf } from './control-plans.ts';
 import { ALL_CONTROLS, type AnyControl, type ChaosFlags } from './flags.ts';
 import { nameOfRun } from './run-name.ts';
@@ -16,11 +17,14 @@ import { nameOfRun } from './run-name.ts';
 /** The average on two busy cores, with the check. */
 const SECONDS_PER_RUN = 45;
 
-type Requirements = Pick<Scenario, 'plan' | 'isSmall' | 'holds' | 'mixesReleases' | 'needs'>;
+type Requirements = Pick<Scenario, 'plan' | 'isSmall' | 'holds' | 'mixesReleases' | 'recordsSyncs' | 'needs'>;
 const OF_SITES: Requirements = { holds: 'bucket', needs: ['sentinels'] };
 
 const NEEDS: Readonly<
-  Record<Need | 'managed' | 'bucket' | 'history', { readonly what: string; isMet(shards: number): boolean }>
+  Record<
+    Need | 'managed' | 'bucket' | 'history' | 'compiler',
+    { readonly what: string; isMet(shards: number): boolean }
+  >
 > = {
   namespace: {
     what: 'needs a network namespace (Linux, iptables, and root or user namespaces)',
@@ -30,6 +34,7 @@ const NEEDS: Readonly<
   managed: { what: 'needs one master (--shards 1)', isMet: (shards) => shards === 1 },
   bucket: { what: 'needs Garage (sh stack/bootstrap.sh --archive)', isMet: () => HAS_GARAGE },
   history: { what: 'needs the git history', isMet: hasEarlierRelease },
+  compiler: { what: 'needs Linux and a C compiler', isMet: canRecordSyncs },
   shards: { what: 'needs a Redis Cluster (--shards 3)', isMet: (shards) => shards >= 3 },
 };
 
@@ -100,10 +105,12 @@ function wantedControls({ controls, withControls, shards }: ChaosFlags): readonl
   return shards === 1 ? ALL_CONTROLS : IN_CLUSTER;
 }
 
-function unmetNeed({ plan, isSmall, holds, mixesReleases, needs = [] }: Requirements, shards: number): string | null {
+function unmetNeed(requirements: Requirements, shards: number): string | null {
+  const { plan, isSmall, holds, mixesReleases, recordsSyncs, needs = [] } = requirements;
   const all: (keyof typeof NEEDS)[] = [...needs];
   if (plan !== undefined || isSmall === true) all.push('managed');
   if (holds === 'bucket') all.push('bucket');
   if (mixesReleases === true) all.push('history');
+  if (recordsSyncs === true) all.push('compiler');
   return all.map((need) => NEEDS[need]).find((need) => !need.isMet(shards))?.what ?? null;
 }

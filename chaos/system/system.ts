@@ -18,6 +18,7 @@ import { mixedLauncher } from './earlier-release.ts';
 import { holdingBucket, holdingFolder, type HoldingPlace, type PlaceKind } from './holding-place.ts';
 import { isInNamespace } from './namespace.ts';
 import { Network } from './network.ts';
+import { recordingLauncher } from './recorded-syncs.ts';
 import type { ChaosStack } from './servers.ts';
 
 export type SystemOptions = {
@@ -29,6 +30,7 @@ export type SystemOptions = {
   /** See `Scenario`. */
   readonly scales?: boolean | undefined;
   readonly mixesReleases?: boolean | undefined;
+  readonly recordsSyncs?: boolean | undefined;
   /** That of a long scenario, see `Scenario`. */
   readonly redisBytes?: number | undefined;
   /** Starts an imitated provider instead of our own Redis. */
@@ -129,6 +131,7 @@ export class System implements AsyncDisposable {
         SHUTDOWN_GRACE_MS: '5000',
         SUBSCRIPTIONS_FILE,
         SOURCES_FILE: writeSources(dir),
+        DURABILITY: control === 'no-disk' ? 'memory' : '',
         CHAOS_CONTROL: control ?? '',
         CHAOS_SIGNALS: archive?.signals.dir ?? '',
         ...(holding?.settings ?? { HOLD_URL: '' }),
@@ -137,6 +140,7 @@ export class System implements AsyncDisposable {
       ...(trims ? { archivers: 2, archiverMain: 'chaos/system/archiver/main.ts' } : {}),
       ...(scales ? { archivers: SCALED.archivers, archiverEnv: SCALED_ARCHIVER } : {}),
       ...(given.mixesReleases === true ? { launcher: mixedLauncher(dir) } : {}),
+      ...(given.recordsSyncs === true ? { launcher: recordingLauncher(dir) } : {}),
       keeperEnv: preloads(dir),
       ...(control !== undefined && OF_INSTANCES.includes(control) ? { main: 'chaos/controls/instance.ts' } : {}),
       ...(holding === null ? {} : { main: 'chaos/system/holding-instance.ts' }),

@@ -84,7 +84,7 @@ wait_because() {
   sleep 0.25
 }
 
-# flush: writes the append-only file to the disk, because Redis does not (see appendfsync in redis.conf). Fails if the disk
+# flush: writes the append-only file to the disk, because Redis does not with DURABILITY=memory. Fails if the disk
 # rejects it, and sets $error. On macOS, sync accepts no files.
 flush() {
   error=$(LC_ALL=C sync -d "$dir/alive" "$dir"/appendonlydir/*.aof 2>&1) && return
@@ -146,7 +146,8 @@ run_node() {
     listen_on "$port"
     # In a separate file, because CONFIG REWRITE would change the users here, and ACL LOAD can reload only a separate file.
     printf '%s\n' "aclfile $(quoted "$dir/users.acl")" "masteruser $role" "masterauth $password" "$lines"
-    if [ "${DURABILITY:-}" = disk ]; then echo 'appendfsync always'; fi
+    # Not "everysec", which delays writes by up to 2 s during an fsync, so that a kill of all nodes would lose them.
+    if [ "${DURABILITY:-}" = memory ] && [ -z "${syncs_itself:-}" ]; then echo 'appendfsync no'; fi
     # rewrite.sh reads the comment, and makes the file.
     if [ "${REDIS_REWRITE:-}" = off ]; then echo '# REDIS_REWRITE=off'; elif [ -e "$dir/no-preamble" ]; then echo 'aof-use-rdb-preamble no'; fi
   } >"$dir/node.conf.new"

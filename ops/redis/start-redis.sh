@@ -30,7 +30,7 @@
 #   REDIS_KEY_PREFIX   as for the service, which can use only keys with this prefix            ("")
 #   REPLICA_PRIORITY   the initial value of replica-priority: 0 until the keeper has seen the node in sync and sets 100.
 #                      Without a keeper, set 100 here, or there is never a failover.           (0)
-#   DURABILITY         disk: write to the disk before each reply, as DURABILITY=disk of the service needs (once a second)
+#   DURABILITY         memory: write to the disk once a second, and not before each reply      (disk)
 #   REDIS_REWRITE      off: do not remove erased items from the files every day, see rewrite.sh  (on)
 # Further arguments go to redis-server, and override the configuration files.
 set -eu

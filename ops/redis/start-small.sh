@@ -34,10 +34,8 @@ if ! grep -qsx small "$dir/start-as-master"; then
   sync "$dir/start-as-master" "$dir" 2>/dev/null || sync
 fi
 
-# Redis writes the file before it sends the replies of a turn, and ends if the disk rejects it. So no WAITAOF is needed,
-# which Redis 7.0 lacks.
+# Redis writes the file before it sends the replies of a turn, and ends if the disk rejects it.
 # shellcheck disable=SC2034 # read by run_node
 syncs_itself=yes
 say "the only node starts with $memory"
-run_node "appendfsync always
-maxmemory $memory" "$@"
+run_node "maxmemory $memory" "$@"

@@ -50,7 +50,7 @@ export function connectToRedis(
       acks,
       ackTimeoutMs,
       replicaGraceMs,
-      isOnDisk: DURABILITY === 'disk',
+      durability: DURABILITY,
       view: VIEW_OF_ARCHIVERS,
       role: 'archiver',
     },

@@ -64,7 +64,7 @@ export async function startKeeper(config: KeeperConfig, version: string, logger:
   undo.defer(async () => void (await Promise.all([...keepers.values()].map((keeper) => keeper.close()))));
 
   async function handle(poll: Poll, shard?: string): Promise<void> {
-    const keeper = keepers.get(shard) ?? new Keeper(new SetNodes(access, config.DURABILITY === 'disk'), observer);
+    const keeper = keepers.get(shard) ?? new Keeper(new SetNodes(access, config.DURABILITY !== 'memory'), observer);
     keepers.set(shard, keeper);
     if (poll.confirmed !== null) metrics.polls.inc();
     readiness.storeResponded(poll.confirmed !== null);

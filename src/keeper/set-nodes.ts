@@ -28,7 +28,7 @@ export class SetNodes {
   readonly #setting: string;
   readonly #clients = new Map<string, Redis>();
 
-  /** `isOnDisk`: for `DURABILITY=disk`. Makes the nodes write to disk before each reply. */
+  /** `isOnDisk` makes the nodes write to disk before each reply. */
   constructor(access: StoreAccess, isOnDisk = false) {
     this.#access = access;
     this.#isOnDisk = isOnDisk;
@@ -47,7 +47,7 @@ export class SetNodes {
       const queries = this.#client(node).pipeline();
       queries.call('ROLE').call('CONFIG', 'GET', this.#setting).call('INFO', 'persistence');
       queries.call('CONFIG', 'GET', 'maxmemory').call('CONFIG', 'GET', 'repl-backlog-size');
-      // At each read, because a restart resets it. No save is confirmed until it is set again.
+      // At each read, because a restart resets it on a node of an earlier release, or of somebody else.
       if (this.#isOnDisk) queries.call('CONFIG', 'SET', 'appendfsync', 'always');
       const [role, priority, persistence, memory, backlog] = await repliesOf(queries);
       this.#shrinkBacklog(node, numberIn(memory), numberIn(backlog));

@@ -158,9 +158,9 @@ export const settingsSchema = z.object({
     ),
   DURABILITY: z
     .enum(['memory', 'disk'])
-    .default('memory')
+    .optional()
     .describe(
-      'With `disk`, a save waits for the disks, and so survives a power cut of all machines. Set it for the keepers and the archiver, too. It needs Redis 7.2 or Valkey 8.',
+      'Unset: a save waits for the disks, and at REDIS_URL wherever Redis can confirm them. `disk` also refuses a REDIS_URL that cannot. `memory` is faster, but a power cut of all Redis nodes loses up to the last second of acknowledged items. Give the nodes, keepers and archivers the same value.',
     ),
   LOCK_WAIT_MS: integerOr(2_000, 0, 60_000).describe(
     'How long a request waits while another instance saves the same item. Then it gets 409 `save-in-progress`.',

@@ -17,7 +17,7 @@ export function storeSettings(config: Config): StoreSettings {
     acks: config.ACKS,
     ackTimeoutMs: config.ACK_TIMEOUT_MS,
     replicaGraceMs: config.REPLICA_GRACE_MS,
-    isOnDisk: config.DURABILITY === 'disk',
+    durability: config.DURABILITY,
     deadlineMs: config.SAVE_DEADLINE_MS,
     contentRetentionMs: config.CONTENT_RETENTION ?? config.FORGET_AFTER,
     forgetAfterMs: config.FORGET_AFTER,

@@ -230,7 +230,8 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       roomWaits: archive.roomWaits,
       async workedMs() {
         const { target } = settings.access;
-        const waitsForDisk = settings.isOnDisk === true || (target.kind === 'standalone' && target.isSmall === true);
+        const waitsForDisk =
+          settings.durability !== 'memory' || (target.kind === 'standalone' && target.isSmall === true);
         return new Map(await Promise.all(shards.all.map(({ commands }) => readWorkedMs(commands, waitsForDisk))));
       },
     },

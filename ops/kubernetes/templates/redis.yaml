@@ -95,7 +95,7 @@ spec:
               "SENTINELS" (include "sentinels" $)
               "INITIAL_MASTER" (include "address" (list $ "redis-0"))
               "SECRETS" "/run/secrets/redis"
-              "DURABILITY" ($.Values.settings.DURABILITY | default "memory")
+              "DURABILITY" ($.Values.settings.DURABILITY | default "disk")
               "REDIS_MASTER_NAME" ($.Values.settings.REDIS_MASTER_NAME | default "items")
               "REDIS_KEY_PREFIX" ($.Values.settings.REDIS_KEY_PREFIX | default "")
               "REDIS_PORT" "6379"

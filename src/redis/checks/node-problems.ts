@@ -10,13 +10,8 @@ export const MEMORY_CURE = 'raise maxmemory';
 export const modeOf = (fields: NodeInfo['fields']): string | undefined =>
   fields.get('redis_mode') ?? fields.get('server_mode');
 
-/** `who` is `REDIS_URL` or the address of the node. `isOnDisk`: with `DURABILITY=disk`. */
-export function nodeProblems(
-  who: string,
-  { fields, clockAheadMs }: NodeInfo,
-  isCluster: boolean,
-  isOnDisk = false,
-): SetupProblem[] {
+/** `who` is `REDIS_URL` or the address of the node. */
+export function nodeProblems(who: string, { fields, clockAheadMs }: NodeInfo, isCluster: boolean): SetupProblem[] {
   if (fields.size === 0) {
     return [certain('login', 'warns', `the user of REDIS_USERNAME cannot read the setup of ${who}: grant +info`)];
   }
@@ -43,7 +38,7 @@ export function nodeProblems(
   if (['aof_last_write_status', 'aof_last_bgrewrite_status'].some((name) => fields.get(name) === 'err')) {
     add('persistence', 'warns', 'cannot write its append-only file: check its disk');
   }
-  checkVersion(fields, isCluster, isOnDisk, add);
+  checkVersion(fields, isCluster, add);
   if (Math.abs(clockAheadMs) > MAX_CLOCK_DIFFERENCE_MS) {
     const seconds = Math.round(Math.abs(clockAheadMs) / 1_000);
     const text = `the clocks of ${who} and this instance are ${seconds} s apart: synchronise them`;
@@ -81,7 +76,7 @@ function checkEviction(fields: NodeInfo['fields'], add: Add): void {
 }
 
 /** Which versions of Redis and Valkey lose items. For programs and permissions see ops/redis/ask.sh. */
-function checkVersion(fields: NodeInfo['fields'], isCluster: boolean, isOnDisk: boolean, add: Add): void {
+function checkVersion(fields: NodeInfo['fields'], isCluster: boolean, add: Add): void {
   // Valkey also reports the version of Redis that it is compatible with.
   const valkey = fields.get('valkey_version');
   const redis = fields.get('redis_version') ?? '7';
@@ -95,10 +90,7 @@ function checkVersion(fields: NodeInfo['fields'], isCluster: boolean, isOnDisk: 
     );
   }
   if (valkey !== undefined) return;
-  // The first version with WAITAOF.
-  if (isOnDisk && parseFloat(redis) < 7.2) {
-    add('version', 'forbids', `is Redis ${redis}, and DURABILITY=disk needs 7.2 or later`);
-  } else if (parseInt(redis, 10) < 7 || redis === '7.0.0') {
+  if (parseInt(redis, 10) < 7 || redis === '7.0.0') {
     // When Redis 7.0.0 is full, it refuses even read-only scripts.
     add('version', 'warns', `is Redis ${redis}: use 7.0.4 or later`);
   }

@@ -2,7 +2,7 @@
 import { PollLoop } from '../../poll-loop.ts';
 import { nodeIn, type StoreAccess } from '../connection/connection-options.ts';
 import type { Poll } from '../masters/watched-shard.ts';
-import { askInfo, type NodeInfo } from '../connection/node-info.ts';
+import { askInfo, lacksWaitAof, type NodeInfo } from '../connection/node-info.ts';
 import { isRefusal, quoteOf } from '../connection/faults.ts';
 import type { Keyspace } from '../data/keys.ts';
 import type { UrlView } from '../masters/url-watch.ts';
@@ -40,6 +40,7 @@ type SetupSettings = {
   readonly keyspace: Keyspace;
   readonly replicaGraceMs: number;
   readonly acks: 'all' | number;
+  /** With `DURABILITY=disk`. */
   readonly isOnDisk?: boolean;
   readonly role?: RedisRole;
 };
@@ -91,6 +92,11 @@ export class SetupCheck {
       this.savesForbiddenBy === null &&
       [...this.#infos.values()].some((info) => !(info instanceof Error))
     );
+  }
+
+  /** Whether every node that has answered knows WAITAOF. */
+  get hasWaitAof(): boolean {
+    return this.#infos.values().every((info) => info instanceof Error || !lacksWaitAof(info.fields));
   }
 
   /** The problems that prevent readiness; null before the first check. */
@@ -235,7 +241,7 @@ export class SetupCheck {
       return [...infos.values()].flatMap((info) => urlProblems({ ...facts, info }));
     }
     const ofNodes = [...infos].flatMap(([node, info]) =>
-      info instanceof Error ? [] : nodeProblems(node, info, target.kind === 'cluster', isOnDisk),
+      info instanceof Error ? [] : nodeProblems(node, info, target.kind === 'cluster'),
     );
     const ofMasters =
       target.kind === 'sentinel'

@@ -1,6 +1,7 @@
 // Finds setup problems of the Redis behind REDIS_URL, and says what it can lose. No I/O.
-import type { NodeInfo } from '../connection/node-info.ts';
+import { lacksWaitAof, type NodeInfo } from '../connection/node-info.ts';
 import { isReplicaIn } from '../masters/replication-info.ts';
+import type { Disks } from '../masters/url-disks.ts';
 import type { UrlView } from '../masters/url-watch.ts';
 import { nodeProblems, tooFewReplicas } from './node-problems.ts';
 import { certain, queryProblem, refusal, type SetupProblem, uncertain, type TlsSetting } from './setup-problem.ts';
@@ -12,6 +13,7 @@ export type UrlFacts = {
   readonly acks: 'all' | number;
   readonly graceMs: number;
   readonly hasTls: TlsSetting;
+  /** With `DURABILITY=disk`. */
   readonly isOnDisk: boolean;
   /** The small deployment has no replica by choice. */
   readonly isSmall?: boolean;
@@ -27,7 +29,7 @@ export function urlProblems({ info, view, acks, graceMs, hasTls, isOnDisk, isSma
   if (info instanceof Error) {
     return [queryProblem('REDIS_URL', info, 'REDIS_USERNAME and REDIS_PASSWORD, or both in REDIS_URL', hasTls)];
   }
-  const problems = problemsOfNode(info, isOnDisk);
+  const problems = [...problemsOfNode(info), ...problemsOfDisks(info, view?.disks, isOnDisk)];
   if (isReplicaIn(info.fields)) {
     const master = `${info.fields.get('master_host')}:${info.fields.get('master_port')}`;
     const text = `REDIS_URL names a replica, which accepts no writes: name its master ${master}`;
@@ -38,7 +40,7 @@ export function urlProblems({ info, view, acks, graceMs, hasTls, isOnDisk, isSma
 }
 
 /** Providers have no append-only file, and most begin with a "volatile" policy. Neither is a fault there. */
-function problemsOfNode(info: NodeInfo, isOnDisk: boolean): SetupProblem[] {
+function problemsOfNode(info: NodeInfo): SetupProblem[] {
   const { fields } = info;
   if (fields.size === 0) {
     return [risk('REDIS_URL refuses INFO, so nothing notices if it evicts items: set maxmemory-policy noeviction')];
@@ -48,7 +50,9 @@ function problemsOfNode(info: NodeInfo, isOnDisk: boolean): SetupProblem[] {
   if (fields.get('aof_enabled') === '0') {
     others.delete('aof_enabled');
     const loss = 'if the master and all its replicas stop together, the items since the last snapshot are lost';
-    risks.push(risk(`REDIS_URL has no append-only file: ${loss}. Set appendonly yes if you can`));
+    risks.push(
+      risk(`REDIS_URL has no append-only file: ${loss}. Set appendonly yes and appendfsync always if you can`),
+    );
   }
   const policy = fields.get('maxmemory_policy');
   if (policy?.startsWith('volatile') === true) {
@@ -56,7 +60,23 @@ function problemsOfNode(info: NodeInfo, isOnDisk: boolean): SetupProblem[] {
     const loss = 'may forget idempotency keys when it is full';
     risks.push(risk(`REDIS_URL has maxmemory-policy ${policy} and ${loss}: set noeviction there`));
   }
-  return [...nodeProblems('REDIS_URL', { ...info, fields: others }, false, isOnDisk), ...risks];
+  return [...nodeProblems('REDIS_URL', { ...info, fields: others }, false), ...risks];
+}
+
+const POWER_CUT_LOSES = 'a power cut of the master and all its replicas can lose the items of the last seconds';
+const ABOUT_DISKS: Partial<Record<Disks, string>> = {
+  slow: `REDIS_URL syncs its disk only once a second, and each save waits for that: set appendfsync always there. With DURABILITY=memory, saves do not wait, and ${POWER_CUT_LOSES}`,
+  silent: `REDIS_URL or a replica does not confirm its disk, so ${POWER_CUT_LOSES}: set appendonly yes and appendfsync always on all nodes`,
+  unknown: `REDIS_URL lacks or refuses WAITAOF, so nothing shows whether a save is on its disk. Without appendfsync always there, ${POWER_CUT_LOSES}`,
+};
+
+function problemsOfDisks({ fields }: NodeInfo, disks: Disks | undefined, isOnDisk: boolean): SetupProblem[] {
+  if (isOnDisk && lacksWaitAof(fields)) {
+    const text = `REDIS_URL is Redis ${fields.get('redis_version')}, and DURABILITY=disk needs 7.2 or later there: update it, or set appendfsync always there and unset DURABILITY`;
+    return [certain('version', 'forbids', text)];
+  }
+  const text = disks && ABOUT_DISKS[disks];
+  return text === undefined ? [] : [risk(text)];
 }
 
 /** With the default of ACKS. */

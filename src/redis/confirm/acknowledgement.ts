@@ -49,8 +49,10 @@ const DISK_CHECK = ['PING'] as const;
 
 /**
  * Asks whether a write is on disk here and on so many replicas. Sent after WAIT, because then the replicas have it and write
- * it to the disk before they answer the next question; without WAIT, they answer only once a second. `appendfsync` must be
- * `always`.
+ * it to the disk before they answer the next question; without WAIT, they answer only once a second.
+ *
+ * With `appendfsync always`, WAIT alone shows the same, also in Redis 7.0: a node syncs before it sends anything of a turn,
+ * and that includes the offset of a replica (beforeSleep in server.c). See docs/internals/decisions.md for the one exception.
  */
 const waitForDisks = (replicas: number, timeoutMs: number): Command => [
   'WAITAOF',

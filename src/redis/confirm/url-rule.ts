@@ -48,8 +48,16 @@ export function urlCountRule(watch: Watch, replicas: number, timeoutMs: number, 
   const rule = countRule(replicas, timeoutMs, isOnDisk);
   return (connection) => {
     if (watch.masterId === null) return 'no_view';
+    const untilMs = performance.now() + CONFIRM_MS;
     const counted = rule(connection) as AckAttempt;
-    return { commands: counted.commands, judge: (replies) => doubtAbout(connection, watch) ?? counted.judge(replies) };
+    let doubt: UnconfirmedReason | null = null;
+    const attempt: AckAttempt = {
+      commands: counted.commands,
+      judge: (replies) => (doubt = doubtAbout(connection, watch) ?? counted.judge(replies)),
+      // With `appendfsync everysec`, the disks take longer than one wait.
+      again: () => (doubt === 'not_on_disk' && performance.now() < untilMs ? attempt : null),
+    };
+    return attempt;
   };
 }
 

@@ -44,6 +44,12 @@ export function parseInfo(text: string): Map<string, string> {
   return new Map(lines.map((line) => [line.slice(0, line.indexOf(':')), line.slice(line.indexOf(':') + 1)]));
 }
 
+/** WAITAOF came with Redis 7.2. Valkey reports the version of Redis that it is compatible with. */
+export const lacksWaitAof = (fields: NodeInfo['fields']): boolean => {
+  const [major = 8, minor = 0] = fields.get('redis_version')?.split('.').map(Number) ?? [];
+  return major < 7 || (major === 7 && minor < 2);
+};
+
 /** Only a difference beyond the duration of the request is certain. */
 function aheadOf(askedAt: number, answeredAt: number, serverTime: number): number {
   if (serverTime > answeredAt) return serverTime - answeredAt;

@@ -9,6 +9,7 @@ import { type NodeInfo, ONE_ATTEMPT, parseInfo } from '../connection/node-info.t
 import { AwaitedReplicas } from './awaited-replicas.ts';
 import { isReplicaIn, listedIn, nodeIdIn, sightingIn } from './replication-info.ts';
 import { isCached, UrlConnections } from './url-connections.ts';
+import type { Disks, UrlDisks } from './url-disks.ts';
 
 const INTERVAL_MS = 1_000;
 /** In the small deployment, the address never moves, and a restart closes the connections. */
@@ -38,6 +39,8 @@ export type UrlView = {
   readonly usual: number;
   /** The reply of Redis if it refuses WAIT. */
   readonly waitRefusal: string | null;
+  /** Undefined if DURABILITY is set, and in the small deployment. */
+  readonly disks?: Disks | undefined;
 };
 
 /** `id` is that of the node, or else its marker, or else empty. Each promotion changes `replicationId`. */
@@ -47,6 +50,7 @@ type UrlWatchOptions = {
   readonly access: StoreAccess;
   /** How long a missing replica is awaited. */
   readonly graceMs: number;
+  readonly disks?: UrlDisks | undefined;
   /** The hash in which instances share the awaited replicas. */
   readonly recordKey: string;
   /** False until the layout is written: the record would look like the data of somebody else. */
@@ -157,6 +161,8 @@ export class UrlWatch {
     const shared = await replyOrRefusal(client, 'HGET', this.#options.recordKey, RECORD_FIELD);
     const waited = await replyOrRefusal(client, 'WAIT', String(replicasToCount(fields)), String(COUNT_MS));
     const sighting = sightingIn(fields, waited instanceof Error ? 0 : Number(waited));
+    const replicas = waited instanceof Error ? 0 : Math.max(sighting.listed.length, sighting.confirming);
+    const disks = await this.#options.disks?.look(client, fields, this.#master?.id ?? '', replicas);
     const record = typeof shared === 'string' ? shared : null;
     const awaitedBefore = this.#replicas.count;
     this.#replicas.update(sighting, record, performance.now());
@@ -172,6 +178,7 @@ export class UrlWatch {
       awaited: this.#replicas.count,
       usual: this.#replicas.usual,
       waitRefusal: waited instanceof Error ? quoteOf(waited) : null,
+      disks,
     };
     await this.#share(client, record);
     return true;

@@ -11,12 +11,13 @@ import {
   leave,
 } from '../connection/connect.ts';
 import { type ConnectionName, nodeIn, type StoreAccess } from '../connection/connection-options.ts';
-import { countsKey, statusChannel, type StoredKeyspace } from '../data/keys.ts';
+import { countsKey, metaKey, statusChannel, type StoredKeyspace } from '../data/keys.ts';
 import { type AckRule, countRule, everyReplicaRule } from '../confirm/acknowledgement.ts';
 import { urlCountRule, urlRule } from '../confirm/url-rule.ts';
 import { allPartitions, type Shard, type Shards } from '../data/shards.ts';
 import { watchMasters } from '../masters/master-watch.ts';
 import { REPLICA_GRACE_MS, VIEW_OF_INSTANCES } from '../masters/times.ts';
+import { canConfirm, UrlDisks } from '../masters/url-disks.ts';
 import { UrlWatch } from '../masters/url-watch.ts';
 import type { ViewOptions, WatchedShard } from '../masters/watched-shard.ts';
 import type { RedisRole } from '../checks/permissions.ts';
@@ -33,8 +34,8 @@ export type TopologySettings = {
   readonly ackTimeoutMs: number;
   /** With a URL: how long saves wait for a replica that has dropped out. */
   readonly replicaGraceMs?: number;
-  /** Whether a save must be on disk, too, see `acknowledgement.ts`. */
-  readonly isOnDisk?: boolean;
+  /** Undefined: on disk wherever Redis can, see `asksDisks`. */
+  readonly durability?: 'disk' | 'memory' | undefined;
   /** Whose permissions the Redis user needs. By default those of instances. */
   readonly role?: RedisRole;
   /** By default that of instances. */
@@ -85,7 +86,7 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
     return watch.shards.filter((shard) => found.has(shard));
   };
   const checks = new SetupCheck(
-    { ...settings, replicaGraceMs },
+    { ...settings, replicaGraceMs, isOnDisk: settings.durability === 'disk' },
     {
       polls: () => (owners().length === 0 ? watch.shards : owners()).flatMap((shard) => shard.steadyPoll ?? []),
       unowned: () => watch.unowned,
@@ -137,19 +138,31 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
   };
 }
 
-function watchUrl({ access, keyspace }: TopologySettings, graceMs: number, observer: TopologyObserver): UrlWatch {
+function watchUrl(settings: TopologySettings, graceMs: number, observer: TopologyObserver): UrlWatch {
+  const { access, keyspace, durability } = settings;
+  const isSmall = access.target.kind === 'standalone' && access.target.isSmall === true;
   return new UrlWatch({
     access,
     graceMs,
+    disks: durability === undefined && !isSmall ? new UrlDisks(access, metaKey(keyspace, 0)) : undefined,
     recordKey: countsKey(keyspace, 0),
     mayWrite: () => keyspace.layout !== null,
     onMasterChange: (nodeId) => observer.masterChanged(nodeId),
   });
 }
 
+/**
+ * Whether a commit asks for the disks with WAITAOF. Our start scripts and keepers set `appendfsync always`, so WAIT is enough
+ * there. By default it must be, because during an update or a rollback, a node with `appendfsync no` would never confirm.
+ */
+function asksDisks({ durability }: Pick<TopologySettings, 'durability'>, { checks, url }: ShardDeps): boolean {
+  if (durability === undefined) return canConfirm(url?.view?.disks);
+  return durability === 'disk' && checks.hasWaitAof;
+}
+
 /** What confirms a write. `url` is null unless Redis is behind a URL. */
 export function ackRuleOf(
-  settings: Pick<TopologySettings, 'acks' | 'ackTimeoutMs' | 'isOnDisk'>,
+  settings: Pick<TopologySettings, 'acks' | 'ackTimeoutMs'> & { readonly isOnDisk?: boolean },
   watched: Pick<WatchedShard, 'fresh'>,
   url: Parameters<typeof urlRule>[0] | null,
 ): AckRule {
@@ -161,7 +174,7 @@ export function ackRuleOf(
 }
 
 type ShardDeps = {
-  readonly checks: Pick<SetupCheck, 'allowsSaves' | 'noteRefusal'>;
+  readonly checks: Pick<SetupCheck, 'allowsSaves' | 'hasWaitAof' | 'noteRefusal'>;
   readonly url: UrlWatch | null;
   readonly observer: ConnectionObserver;
   readonly guard: ShardGuard | undefined;
@@ -176,9 +189,13 @@ type OpenShard = Shard & {
 /** Opens our connections to a master. */
 function openShard(settings: TopologySettings, watched: WatchedShard, deps: ShardDeps): OpenShard {
   const { checks, url, observer, guard } = deps;
-  const { ackTimeoutMs, isOnDisk = false } = settings;
-  const rule = ackRuleOf(settings, watched, url);
-  const ackRule: AckRule = (connection) => (checks.allowsSaves ? rule(connection) : 'setup');
+  const { ackTimeoutMs, durability } = settings;
+  const plain = ackRuleOf(settings, watched, url);
+  const withDisks = ackRuleOf({ ...settings, isOnDisk: true }, watched, url);
+  const ackRule: AckRule = (connection) => {
+    if (!checks.allowsSaves) return 'setup';
+    return (asksDisks(settings, deps) ? withDisks : plain)(connection);
+  };
   const shard = watched.label;
   const connections: Redis[] = [];
   const open = (name: ConnectionName, silenceMs: number): Redis => {
@@ -195,7 +212,8 @@ function openShard(settings: TopologySettings, watched: WatchedShard, deps: Shar
   };
   const confirming = { ackRule, shard, onRefusal: (error: Error) => checks.noteRefusal(error) };
   // Separate connections, because commits and feeds wait for replicas and large pages take time.
-  const waitMs = isOnDisk ? 2 * ackTimeoutMs : ackTimeoutMs;
+  const mayAskDisks = durability === 'disk' || (durability === undefined && url !== null);
+  const waitMs = mayAskDisks ? 2 * ackTimeoutMs : ackTimeoutMs;
   let deliveries: Redis | undefined;
   let waits: Redis | undefined;
   return {
@@ -206,7 +224,7 @@ function openShard(settings: TopologySettings, watched: WatchedShard, deps: Shar
     commands: open('command', COMMAND_SILENCE_MS),
     pages: open('read', COMMAND_SILENCE_MS),
     get deliveries() {
-      return { redis: (deliveries ??= open('delivery', ackTimeoutMs)), ...confirming };
+      return { redis: (deliveries ??= open('delivery', waitMs)), ...confirming };
     },
     get waits() {
       return (waits ??= open('wait', COMMAND_SILENCE_MS));

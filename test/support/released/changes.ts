@@ -15,6 +15,7 @@ const CHANGES: Readonly<Record<string, readonly string[]>> = {
     'content_lock_release_failures_total',
     'metric content_lock_release_failures_total: some → none',
   ],
+  'Saves wait for the disks': ['DURABILITY is no longer memory'],
   '`FORMER_METRICS`': ['FORMER_METRICS is unknown', 'FORMER_METRICS='],
   'The service `grafana` is gone': ['GRAFANA_PORT=3030', 'profiles grafana', 'services grafana'],
   '`postBody`': ['post', 'postBody'],

@@ -88,13 +88,13 @@ test('its steps are confirmed as the saves of the instances are', async () => {
     acks: 2,
     ackTimeoutMs: 700,
     replicaGraceMs: 900,
-    isOnDisk: true,
+    durability: 'disk',
   });
 });
 
 test('its steps do not wait for the disk unless the saves do', async () => {
-  const { openMasters } = await start();
-  expect(openMasters.mock.calls[0]?.[0]).toMatchObject({ isOnDisk: false });
+  const { openMasters } = await start({ DURABILITY: 'memory' });
+  expect(openMasters.mock.calls[0]?.[0]).toMatchObject({ durability: 'memory' });
 });
 
 test('it follows the items from a Sentinel set to a cluster', async () => {

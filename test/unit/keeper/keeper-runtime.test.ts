@@ -48,7 +48,7 @@ async function start(env: Record<string, string> = {}, shards = SHARDS) {
     cluster.changes.add(`${node} ${command}`);
     return 'OK';
   });
-  const config = loadKeeperConfig({ REDIS_CLUSTER: `${A}:1`, PORT: '0', ...env }, () => '');
+  const config = loadKeeperConfig({ REDIS_CLUSTER: `${A}:1`, PORT: '0', DURABILITY: 'memory', ...env }, () => '');
   const log: unknown[] = [];
   const logger = createLogger('info', { write: (line: string) => void log.push(JSON.parse(line)) });
   const keeper = await startKeeper(config, '1.0.0', logger);
@@ -164,8 +164,8 @@ test('lets a replica take over if most masters stay on one host', async () => {
   expect(log).toContainEqual(lineOf('warn', `${B}:1`, 'becomes master'));
 });
 
-test('makes every node write at once with DURABILITY=disk', async () => {
-  const { cluster } = await start({ DURABILITY: 'disk' });
+test.each(['', 'disk'])('makes every node write at once with DURABILITY=%s', async (DURABILITY) => {
+  const { cluster } = await start({ DURABILITY });
   expect(cluster.changes).toEqual(new Set(SHARDS.flat().map((node) => `${node} CONFIG SET appendfsync always`)));
 });
 

@@ -36,7 +36,7 @@ test('each setting of the store reaches it', () => {
     acks: 2,
     ackTimeoutMs: 700,
     replicaGraceMs: 900,
-    isOnDisk: true,
+    durability: 'disk',
     deadlineMs: 20_000,
     contentRetentionMs: 86_400_000,
     findOldLayout: expect.any(Function),

@@ -52,14 +52,6 @@ describe('a node', () => {
     expect(nodeProblems('a', info(fields), false)).toEqual([]);
   });
 
-  test.each([
-    ['7.0.15', ['version forbids']],
-    ['7.2.0', []],
-    ['7.4.6', []],
-  ])('with Redis %s and DURABILITY=disk has the problems %j', (version, expected) => {
-    expect(brief(nodeProblems('a', info({ redis_version: version }), false, true))).toEqual(expected);
-  });
-
   test('whose clock differs', () => {
     expect(brief(nodeProblems('a', info({}, -11_000), false))).toEqual(['clock warns']);
     expect(nodeProblems('a', info({}, 9_000), false)).toEqual([]);

@@ -188,10 +188,16 @@ test('permissions are checked again as soon as Redis refuses a script', async ()
   expect(check.savesForbiddenBy?.text).toMatch(/Missing: EVAL$/);
 });
 
-test('the nodes of a cluster must be new enough for DURABILITY=disk, too', async () => {
+test.each([
+  ['7.0.15', false],
+  ['7.2.0', true],
+  ['8.0.0', true],
+])('our own nodes keep DURABILITY=disk with Redis %s; they are asked with WAITAOF: %s', async (version, isAsked) => {
   const target = { kind: 'cluster', nodes: [{ host: 'redis.invalid', port: 1 }] } as const;
-  const fields = { redis_mode: 'cluster', redis_version: '7.0.15' };
-  expect((await start({ fields }, { target, isOnDisk: true })).check.savesForbiddenBy?.kind).toBe('version');
+  const fields = { redis_mode: 'cluster', redis_version: version };
+  const { check } = await start({ fields }, { target, isOnDisk: true });
+  expect(check.problems.map(({ kind }) => kind)).not.toContain('version');
+  expect(check.hasWaitAof).toBe(isAsked);
 });
 
 test('the Redis behind a URL must be new enough for DURABILITY=disk', async () => {

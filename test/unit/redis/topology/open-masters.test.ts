@@ -53,8 +53,8 @@ test.each([
   ['Sentinels', 1, null, '1'],
   ['a URL', 'all', URL_WATCH, '2'],
   ['a URL', 1, URL_WATCH, '1'],
-] as const)('with %s and ACKS=%s, only DURABILITY=disk waits for the disks', (_name, acks, url, replicas) => {
-  const waitsOf = (settings: Partial<TopologySettings>) => {
+] as const)('with %s and ACKS=%s, WAITAOF is sent only on request', (_name, acks, url, replicas) => {
+  const waitsOf = (settings: { isOnDisk?: boolean }) => {
     const rule = ackRuleOf({ acks, ackTimeoutMs: 700, ...settings }, SENTINEL_WATCH, url);
     return (rule({} as Redis) as AckAttempt).commands.filter(([name]) => name.startsWith('WAIT'));
   };
@@ -74,10 +74,10 @@ test.each([
   expect(attempt.judge([2, 'PONG'])).toBe('other_master');
 });
 
-test('with DURABILITY=disk, commits and feeds have the time for both waits', () => {
-  const [usual, onDisk] = [false, true].map((isOnDisk) => {
-    const { commits, feeds } = open(BY_URL, { isOnDisk }).shard;
-    return [commits, feeds].map(({ redis }) => redis.options.socketTimeout ?? 0);
+test('connections that may ask for the disks have the time for both waits', () => {
+  const [usual, onDisk] = (['memory', undefined] as const).map((durability) => {
+    const { commits, feeds, deliveries } = open(BY_URL, { durability }).shard;
+    return [commits, feeds, deliveries].map(({ redis }) => redis.options.socketTimeout ?? 0);
   });
   expect(onDisk).toEqual(usual?.map((ms) => ms + 700));
 });
