@@ -185,7 +185,7 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
           deliveries: [{ receipt: RECEIPT, attempt: 1, leasedUntil: '2025-11-21T08:00:31.000Z', item: ITEM }],
           leaseSeconds: 30,
         }),
-        ...problemResponses(...BODY_CODES, ...READ_CODES),
+        ...problemResponses(...BODY_CODES, ...READ_CODES, 'subscription-in-use'),
       },
     },
   },

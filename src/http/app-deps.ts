@@ -141,6 +141,8 @@ export type AppDeps = OpsDeps &
     readonly corsOrigins: '*' | readonly string[] | null;
     /** Null turns authentication off. */
     readonly keys: KeyCheck | null;
+    /** While there are no API keys, only webhooks may come through a proxy or tunnel. */
+    readonly isLocalWithoutKeys: boolean;
     /** Null turns rate limits off. */
     readonly rateLimit: RateLimit | null;
     /** Null turns the audit log off. */

@@ -4,6 +4,7 @@ import { authenticate } from './access/authentication.ts';
 import { installCors } from './access/cors.ts';
 import { keepPathInHeaders } from './access/forwarded.ts';
 import { checkHost } from './access/known-hosts.ts';
+import { keepLocal } from './access/local-only.ts';
 import type { AppDeps, OpsDeps, StatusDeps } from './app-deps.ts';
 import { clientRoutes } from './clients/client-routes.ts';
 import { recordMisdirectedPosts } from './clients/misdirected-posts.ts';
@@ -55,6 +56,7 @@ async function prepareForClients(app: FastifyInstance, deps: AppDeps): Promise<(
     (request) => deps.proxyWatch.see(request, deps),
     checkHost(deps.allowedHosts, () => deps.keys?.areRequired() !== true),
     authenticate(app, deps),
+    keepLocal(deps),
     limitRate(app, deps.rateLimit),
     parseJsonBodies(app),
     limitBodies(),

@@ -79,4 +79,10 @@ export const CHANGES: readonly Change[] = [
       'Without a dedupKey, webhooks with the same body and another query are now different events. If the retries of a sender have another query, give its source "dedupKey": "body".',
   },
   { since: '2.0.0', toCheck: 'Finish interrupted imports before you update the "items" command.' },
+  {
+    since: '2.0.0',
+    toCheck:
+      'If you have no API keys, requests other than webhooks now get 401 through a proxy or tunnel. Create API keys, or set AUTH=off.',
+  },
+  { since: '2.0.0', toCheck: 'A subscription with "push" can no longer be pulled. Give your worker one of its own.' },
 ];

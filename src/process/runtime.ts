@@ -150,6 +150,7 @@ function appDepsOf(
     publicUrl: config.PUBLIC_URL ?? null,
     proxyWatch,
     keys: keys.check,
+    isLocalWithoutKeys: config.AUTH !== 'off',
     subscriptions: {
       consumers: subscriptions.entries,
       deliveries: store.deliveries,

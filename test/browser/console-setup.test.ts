@@ -378,11 +378,11 @@ test('the overview invites to notices, and the chat gets a test notice', async (
   expect(seen.errors).toEqual([]);
 });
 
-test('through a tunnel, the console says why it cannot set up, and the cure', async () => {
+test('through a tunnel, the console asks for an API key, and says how to create one', async () => {
   const { page } = await openPage(`${url}/console/connect`, {
     extraHTTPHeaders: { 'cf-connecting-ip': '203.0.113.7' },
   });
-  await expectText(page.locator('.empty'), /cannot[^]*--scopes setup/);
+  await expectText(page.locator('body'), 'No API key yet?');
   await expectNoFlaws(page);
 });
 

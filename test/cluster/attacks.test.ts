@@ -79,8 +79,7 @@ test('internal locations of nginx are not reachable', async () => {
 });
 
 test('forged proxy headers of a client are removed', async () => {
-  const forged = { 'x-attempt-id': 'mine', 'x-forwarded-for': '1.2.3.4', forwarded: 'for=1.2.3.4' };
-  const post = () =>
+  const post = (forged: object = { 'x-attempt-id': 'mine' }) =>
     fetch(`${url}/v1/items`, {
       method: 'POST',
       headers: { 'content-type': 'application/json', ...forged },
@@ -89,4 +88,6 @@ test('forged proxy headers of a client are removed', async () => {
   expect((await post()).status).toBe(201);
   // If the attempt id reached the service, the second one would be a replay: 201.
   expect((await post()).status).toBe(409);
+  // This deployment has no API keys.
+  expect((await post({ 'x-forwarded-for': '127.0.0.1' })).status).toBe(401);
 });

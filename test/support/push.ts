@@ -17,6 +17,7 @@ import { ServiceChannels } from '../../src/push/service-channel.ts';
 
 export const secretOf = (byte: number): string => `whsec_${Buffer.alloc(32, byte).toString('base64')}`;
 export const SECRET = secretOf(1);
+export const PUSH_KEY = 'k'.repeat(32);
 
 type Files = Readonly<Record<string, string>>;
 
@@ -83,7 +84,7 @@ export async function startReceiver(
 /** The push worker of a subscription. */
 export function startWorker(baseUrl: string, name: string, receiver: Receiver, shared?: LargeItems) {
   const metrics = createPushMetrics({ connections: [], buildInfo: { version: '1', node: '24' } });
-  const channels = new ServiceChannels(baseUrl, undefined);
+  const channels = new ServiceChannels(baseUrl, PUSH_KEY);
   const reports = new ReceiverReports(baseUrl, undefined);
   const logger = createLogger('silent');
   const network = { lookup, proxy: null };

@@ -4,6 +4,7 @@ import { createKey, EMPTY_KEY_FILE, type Scope } from '../../src/access/key-file
 import { isPushKey, Keyring, PUSH_CALLER } from '../../src/access/keyring.ts';
 import { readSubscriptions } from '../../src/subscriptions/subscription-file.ts';
 import { MemoryDeliveries } from './memory-deliveries.ts';
+import { PUSH_KEY } from './push.ts';
 import { type Headers, sharedTestApp } from './test-app.ts';
 
 const FILE = {
@@ -15,7 +16,7 @@ const FILE = {
 };
 const readFile = (changes = {}) => readSubscriptions(JSON.stringify({ subscriptions: { ...FILE, ...changes } }));
 
-export const PUSH_KEY = 'k'.repeat(32);
+export { PUSH_KEY };
 
 type Taken = { receipt: string; attempt: number; item: { id: string; content: unknown } };
 
@@ -43,7 +44,8 @@ export async function sharedSubscriptionApp() {
   const post = async (path: string, body: object = {}, headers: Headers = {}) =>
     service.post(JSON.stringify(body), headers, `/v1/subscriptions/${path}`);
   async function pull(name: string, body: object = {}, headers: Headers = {}): Promise<Taken[]> {
-    const response = await post(`${name}/pull`, body, headers);
+    const ofPushWorker = consumers.get(name)?.push && { authorization: `Bearer ${PUSH_KEY}` };
+    const response = await post(`${name}/pull`, body, { ...ofPushWorker, ...headers });
     expect(response.statusCode, response.body).toBe(200);
     return response.json<{ deliveries: Taken[] }>().deliveries;
   }

@@ -214,6 +214,7 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     publicUrl: null,
     proxyWatch: new ProxyWatch(() => performance.now()),
     keys: null,
+    isLocalWithoutKeys: false,
     sources: new Map(),
     auditLog: null,
     rateLimit: null,

@@ -64,7 +64,7 @@ test.each([
   ['loopback', 200],
   ['10.0.0.1', 429],
 ])('concurrent requests are limited for each address, with TRUST_PROXY=%s', async (TRUST_PROXY, statusOfOther) => {
-  const { url } = await start({ MAX_REQUESTS_PER_CLIENT: '1', TRUST_PROXY });
+  const { url } = await start({ MAX_REQUESTS_PER_CLIENT: '1', TRUST_PROXY, AUTH: 'off' });
   const [one, other] = [{ 'x-forwarded-for': '192.0.2.1' }, { 'x-forwarded-for': '192.0.2.2' }];
   await using running = await EventStream.open(`${url}/v1/items/feed`, one);
   expect(running.response.statusCode).toBe(200);

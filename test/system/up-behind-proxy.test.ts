@@ -25,6 +25,7 @@ const up = spawnForTest(process.execPath, ['stack/up.mjs', '--small', '--keep', 
     TMPDIR: elsewhere,
     KEYS_DIR: join(elsewhere, 'keys'),
     TRUST_PROXY: 'loopback,10.2.0.0/16',
+    AUTH: 'off',
     AUDIT_LOG,
   },
 });

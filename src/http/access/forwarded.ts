@@ -24,6 +24,22 @@ export function forwarderOf(
   return { address, isTrusted: trust === 'trusted' };
 }
 
+/** Our nginx replaces X-Forwarded-For and X-Forwarded-Proto, and reports those that it got in X-Forwarded-Before. */
+const OF_PROXY =
+  /^(?:forwarded|via|x-forwarded-(?!for$|proto$).*|x-original-.*|(?:.*-)?(?:real|client|connecting)-ip|(?:cf|ngrok|tailscale)-.*)$/;
+
+/** Whether a tunnel or a proxy other than our nginx has left its mark, even if it has rewritten Host. */
+export const hasHeaderOfProxy = ({ headers }: FastifyRequest): boolean =>
+  Object.keys(headers).some((name) => OF_PROXY.test(name));
+
+/** The IP address of the peer, and then those in X-Forwarded-For. */
+export const hopsOf = ({ socket, headers }: FastifyRequest): (string | undefined)[] => [
+  socket.remoteAddress,
+  ...String(headers['x-forwarded-for'] ?? '')
+    .split(/[\s,]+/)
+    .filter(Boolean),
+];
+
 /** In a chain of proxies, the first entry is from the one that the client has reached. */
 export const firstOf = (header: string | string[] | undefined): string =>
   String(header ?? '')

@@ -2,13 +2,11 @@
 import type { FastifyRequest } from 'fastify';
 import type { Finding } from '../../status/report.ts';
 import { forwarderOf, type ProxyDeps } from './forwarded.ts';
-import { trustedProxies } from './trusted-proxy.ts';
+import { isNearby, trustedProxies } from './trusted-proxy.ts';
 
 const SHOWN_FOR_MS = 3_600_000;
 
 const isLoopback = trustedProxies(['loopback']);
-/** Anybody on the internet can send the headers of a proxy, and must not be suggested for TRUST_PROXY. */
-const isNearby = trustedProxies(['loopback', 'private', '100.64.0.0/10']);
 
 export class ProxyWatch {
   readonly #nowMs: () => number;
@@ -23,6 +21,7 @@ export class ProxyWatch {
     if (forwarder === null) return;
     const { address, isTrusted } = forwarder;
     if (isTrusted && address === this.#last?.address) this.#last = null;
+    // Anybody on the internet can send the headers of a proxy, and must not be suggested for TRUST_PROXY.
     // With `set_real_ip_from` in an edited nginx.conf, the address is the sender's already.
     if (!isTrusted && isNearby(address) && request.ip === address) this.#last = { address, atMs: this.#nowMs() };
   }

@@ -51,3 +51,6 @@ function addRange(list: BlockList, range: string): void {
   }
   list.addSubnet(address, prefix, version === 6 ? 'ipv6' : 'ipv4');
 }
+
+/** Whether an IP address is not one of the internet. */
+export const isNearby = trustedProxies(['loopback', 'private', '100.64.0.0/10']);

@@ -35,7 +35,7 @@ export const PROBLEMS = {
   'subscription-in-use': kindOf(
     409,
     'Subscription in use',
-    'Remove the subscription from the subscriptions file, then delete it. Otherwise it would begin again at once.',
+    'The request would take items from the consumer of this subscription, or delete one that would begin again at once. `detail` says what to do first.',
   ),
   'read-only-entry': kindOf(
     409,

@@ -2,17 +2,13 @@
 import type { FastifyRequest } from 'fastify';
 import { commandName } from '../../access/command-name.ts';
 import { SETUP_SCOPE } from '../../access/key-file.ts';
+import { PUSH_HEADER } from '../../access/keyring.ts';
+import { hasHeaderOfProxy, hopsOf } from '../access/forwarded.ts';
 import { trustedProxies } from '../access/trusted-proxy.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
 
 const LOCAL_HOST = /^(?:(?:[a-z\d-]+\.)*localhost|127(?:\.\d{1,3}){3}|\[::1\])(?::\d{1,5})?$/i;
-/**
- * A tunnel or proxy has forwarded the request, even if it has rewritten Host; or a push has sent it. nginx replaces
- * X-Forwarded-For and X-Forwarded-Proto, and reports those that it got in X-Forwarded-Before.
- */
-const OF_PROXY =
-  /^(?:forwarded|via|x-forwarded-(?!for$|proto$).*|x-original-.*|(?:.*-)?(?:real|client|connecting)-ip|(?:cf|ngrok|tailscale)-.*|item-integration-push)$/;
 
 const isLoopback = trustedProxies(['loopback']);
 /** Docker forwards a published port from its gateway. */
@@ -22,7 +18,7 @@ const CURE = `create an API key for it: ${commandName('key')} create --client NA
 
 /** Why this request may not read or change the set-up, and what to do; or null. */
 export function whyNotSetup(request: FastifyRequest, { setup, keys }: Pick<AppDeps, 'setup' | 'keys'>): string | null {
-  const { caller, headers, socket } = request;
+  const { caller, headers } = request;
   if (caller !== null || keys?.areRequired() === true)
     return caller?.scopes.has(SETUP_SCOPE) === true ? null : `This API key does not have the scope ${SETUP_SCOPE}.`;
   if (setup.reach === 'network')
@@ -31,15 +27,10 @@ export function whyNotSetup(request: FastifyRequest, { setup, keys }: Pick<AppDe
   const isOwnPage =
     ['none', 'same-origin'].includes(site) && (origin === undefined || URL.parse(origin)?.host === host);
   if (!isOwnPage) return `Without API keys, no other website may use the configuration. Use the console, or ${CURE}`;
-  const hops = [
-    socket.remoteAddress,
-    ...String(headers['x-forwarded-for'] ?? '')
-      .split(/[\s,]+/)
-      .filter(Boolean),
-  ];
+  const hops = hopsOf(request);
   // At most our own nginx and its client.
   const isNear = hops.length <= 2 && hops.every(setup.reach === 'container' ? isLoopbackOrGateway : isLoopback);
-  if (isNear && LOCAL_HOST.test(host) && !Object.keys(headers).some((name) => OF_PROXY.test(name))) return null;
+  if (isNear && LOCAL_HOST.test(host) && !hasHeaderOfProxy(request) && !(PUSH_HEADER in headers)) return null;
   return `Without API keys, the configuration can be changed only at localhost, and not through a tunnel or proxy. Open http://localhost with the port of the service, or ${CURE}`;
 }
 

@@ -1,6 +1,7 @@
 // Workers: POST …/pull takes items, POST …/settle says what became of them.
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { z } from 'zod';
+import { PUSH_CALLER } from '../../access/keyring.ts';
 import { countAttempts, noteAttempts } from '../../evidence/attempts.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import { itemPieces, joinPieces } from '../../items/item.ts';
@@ -17,6 +18,7 @@ import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/subscription-schemas.ts';
 import { giveWay } from '../overload/give-way.ts';
+import { ProblemError } from '../response/problems.ts';
 import { JSON_TYPE } from '../response/responses.ts';
 import { deferredJson, pulledOriginalOf } from './pulled-original.ts';
 import { consumerOf } from './subscription-access.ts';
@@ -25,6 +27,8 @@ import { WaitingPulls } from './waiting-pulls.ts';
 
 /** Ends before the timeouts of proxies: nginx waits 20 s for a response. */
 const MAX_WAIT_MS = 15_000;
+const IS_PUSHED =
+  'this subscription is pushed, and its endpoint would miss the items that you pull; create another subscription for your worker';
 const NO_STORE = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
 
 /** A pull without HTTP, for push workers in the same process. Null if the route must respond, because it would reject it. */
@@ -88,8 +92,8 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
       },
       current: () => {
         const current = deps.consumers().get(name);
-        // The API key was checked for this space.
-        return current?.space === space ? current : undefined;
+        // The caller was checked for this space, and may not pull what has become a push.
+        return current?.space === space && (push !== undefined || current?.push === undefined) ? current : undefined;
       },
     };
     const reports = withDigest(done.map(doneReport), requestDigest);
@@ -141,6 +145,9 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
     { config: { scope: 'items:deliver', isEndless: true } },
     async (request, reply) => {
       const consumer = consumerOf(request, deps);
+      // Without PUSH_KEY, the push workers are clients like any other.
+      if (consumer.push !== undefined && request.caller !== PUSH_CALLER && deps.pushMark !== null)
+        throw new ProblemError('subscription-in-use', IS_PUSHED);
       const body = readBody(pullBody, request.body);
       app.responseShare.rejectWhenFull();
       const isRevoked = (): boolean => keys?.isStillValid(request.caller) === false;

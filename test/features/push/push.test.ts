@@ -2,6 +2,7 @@
 import type { ServerResponse } from 'node:http';
 import { Webhook } from 'standardwebhooks';
 import { afterAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { PUSH_CALLER } from '../../../src/access/keyring.ts';
 import { urlOf } from '../../../src/http/app.ts';
 import { itemJson } from '../../../src/items/item.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
@@ -17,7 +18,10 @@ let name = '';
 const file = { subscriptions: Object.fromEntries(names.map((one) => [one, entry])) };
 const consumers = readSubscriptions(JSON.stringify(file));
 const deliveries = new MemoryDeliveries();
-const service = await sharedTestApp({ subscriptions: { consumers: () => consumers, deliveries, pushMark: 'own' } });
+const service = await sharedTestApp({
+  subscriptions: { consumers: () => consumers, deliveries, pushMark: 'own' },
+  keys: { areRequired: () => false, callerOf: () => PUSH_CALLER, isStillValid: () => true },
+});
 await service.app.listen({ host: '127.0.0.1', port: 0 });
 
 // Passes pauses quickly, and leases after some seconds.

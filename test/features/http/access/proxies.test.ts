@@ -150,6 +150,38 @@ describe('an untrusted proxy', () => {
   });
 });
 
+describe('without API keys', () => {
+  const local = { isLocalWithoutKeys: true, publicUrl: 'https://hooks.example.com' };
+
+  test.each<[string, Headers, number]>([
+    ['this machine', { host: 'localhost:8080', 'x-forwarded-for': '127.0.0.1', 'x-forwarded-proto': 'http' }, 200],
+    ['a container beside the service', { host: 'nginx:8080', 'x-forwarded-for': '172.18.0.4' }, 200],
+    ['a name in ALLOWED_HOSTS', { host: 'items.example.com' }, 200],
+    ['a trusted proxy', TRUSTED, 401],
+    ['an untrusted one that rewrites Host', { host: 'localhost', 'x-forwarded-before': '203.0.113.5' }, 401],
+    ['a tunnel before an instance', { host: 'localhost', 'x-forwarded-for': '203.0.113.5' }, 401],
+    ['a tunnel that only passes on the host of PUBLIC_URL', { host: 'hooks.example.com' }, 401],
+  ])('items are read through %s with %j: %i', async (_what, headers, status) => {
+    await using service = await open(local);
+    expect((await service.send('/v1/items', headers)).statusCode).toBe(status);
+  });
+
+  test('a proxy brings webhooks and health checks, but no other item', async () => {
+    await using service = await open({ ...local, sources: new Map([['one', sourceWith({})]]) });
+    const statusOf = async (url: string, body?: string) => (await service.send(url, TRUSTED, body)).statusCode;
+    expect(await statusOf('/v1/sources/one', '{"order":1}')).toBe(201);
+    expect(await statusOf('/livez')).toBe(200);
+    expect(await statusOf('/v1/items', '{"content":1}')).toBe(401);
+    expect(await statusOf('/v1/items/batch?source=one', '{"items":[{"content":1}]}')).toBe(401);
+    expect(await statusOf('/v1/sources/one/rejections')).toBe(401);
+  });
+
+  test('the first API key opens the way through the proxy', async () => {
+    await using service = await open({ ...local, keys: keysFor({ 'Bearer right': ['items:read'] }) });
+    expect((await service.send('/v1/items', { ...TRUSTED, authorization: 'Bearer right' })).statusCode).toBe(200);
+  });
+});
+
 test.each<[Headers, number]>([
   [{ 'x-api-key': 'right' }, 200],
   [{ 'x-api-key': 'right', authorization: 'Basic am86cGFzc3dvcmQ=' }, 200],

@@ -387,6 +387,14 @@ test('a delayed item says when it is due, and is no lag', async () => {
   expect(await read(`items/${item.id}/deliveries`)).toMatchObject({ deliveries: [{ state: 'unread', dueAt }] });
 });
 
+test('only the push workers can pull a subscription that is pushed', async () => {
+  await pull('pushed');
+  deliveries.save('17');
+  const refused = [await post('pushed/pull'), await post('pushed/pull', {}, keyWith(['items:deliver']).headers)];
+  for (const response of refused) expect(response.json()).toMatchObject({ status: 409, code: 'subscription-in-use' });
+  expect(await pull('pushed')).toHaveLength(1);
+});
+
 test('a pull can name its share of the partitions', async () => {
   using taking = vi.spyOn(deliveries, 'take').mockResolvedValue([]);
   await pull('shop', {}, { 'item-integration-share': '2/4' });
