@@ -78,6 +78,16 @@ export const CHANGES: readonly Change[] = [
     toCheck:
       'Without a dedupKey, webhooks with the same body and another query are now different events. If the retries of a sender have another query, give its source "dedupKey": "body".',
   },
+  {
+    since: '2.0.0',
+    toCheck:
+      'Without DURABILITY, saves now wait for the disks, which is slower. At REDIS_URL, set appendfsync always if Redis has an append-only file. DURABILITY=memory keeps the former behaviour, in which a power cut loses the last second.',
+  },
+  {
+    since: '2.0.0',
+    toCheck:
+      'If a managed Redis has replicas and refuses WAIT, nothing is saved until you set ACKS=0. Saves also wait for a missing replica until it is back or replaced, unless you set REPLICA_GRACE_MS. With either setting, a failover can lose items.',
+  },
   { since: '2.0.0', toCheck: 'Finish interrupted imports before you update the "items" command.' },
   {
     since: '2.0.0',
