@@ -38,7 +38,7 @@ export async function sendLines(stream: LineStream): Promise<LineStreamResult> {
   const startedMs = performance.now();
   const outgoing = request(`${url}/v1/items/batch`, {
     method: 'POST',
-    headers: { 'content-type': 'application/x-ndjson', prefer: 'return=minimal, results=each' },
+    headers: { 'content-type': 'application/x-ndjson', prefer: 'return=minimal, results=each, respond=while-sending' },
   });
   const answered = once(outgoing, 'response') as Promise<[IncomingMessage]>;
   const sending = pipeline(Readable.from(body(stream)), outgoing);

@@ -8,6 +8,8 @@ type Wire = {
   readonly replayed?: unknown;
   readonly item?: Item | ExpiredItem;
   readonly contentDiffers?: boolean;
+  readonly uncompared?: true;
+  readonly number?: unknown;
   readonly id?: unknown;
   readonly code?: unknown;
   readonly detail?: unknown;
@@ -16,12 +18,31 @@ type Wire = {
 
 /** Throws an `UnreachableError` for anything else: a proxy has changed or cut the response. */
 export function readResult(wire: unknown): BatchResult {
-  const { status, replayed, item, id = item?.id, contentDiffers, code, detail, errors } = (wire ?? {}) as Wire;
+  const {
+    status,
+    replayed,
+    item,
+    id = item?.id,
+    contentDiffers,
+    uncompared,
+    number,
+    code,
+    detail,
+    errors,
+  } = (wire ?? {}) as Wire;
+  // The service has left out the results before it, so it is not that of the next line.
+  if (number !== undefined) throw new UnreachableError('the results were too large for one response');
   const isDuplicate = status === 200 || (status === 409 && code === 'duplicate-item');
   if (isDuplicate || status === 201) {
     if (typeof id !== 'string') throw new UnreachableError('invalid response: a result without an id');
     const kind = isDuplicate ? 'duplicate' : replayed === true ? 'replayed' : 'saved';
-    return { kind, id, ...(item && { item }), ...(contentDiffers !== undefined && { contentDiffers }) };
+    return {
+      kind,
+      id,
+      ...(item && { item }),
+      ...(contentDiffers !== undefined && { contentDiffers }),
+      ...(uncompared && { uncompared }),
+    };
   }
   if (typeof status !== 'number') throw new UnreachableError('invalid response: a result without a status');
   return {

@@ -83,6 +83,8 @@ export type KeptResult = Differing & {
   readonly kind: SaveKind;
   readonly id: string;
   readonly item?: Item | ExpiredItem;
+  /** The item with this deduplication key has expired, so nobody knows whether it had the same content. */
+  readonly uncompared?: true;
 };
 
 /** The result of one rejected item of a batch or stream. `code` is stable, `detail` is for people. */
@@ -102,6 +104,9 @@ export type BatchOutcome = {
   readonly saved: number;
   readonly replayed: number;
   readonly duplicates: number;
+  /** Results with `contentDiffers` or `uncompared` count only here. Missing if there are none. */
+  readonly differing?: number;
+  readonly uncompared?: number;
   readonly failed: number;
 };
 

@@ -170,9 +170,9 @@ export class ItemsClient {
     const { idempotencyKey = randomKey(), minimal = false, signal } = call;
     const asked = {
       method: 'POST',
-      // With `first`, the service knows that we read the results, and gives no error status for a part of them.
+      // `first` asks an instance of 1.3.1 for the same as `PER_ITEM`.
       path: '/v1/items/batch?first=1',
-      headers: saveHeaders(idempotencyKey, minimal ? 'return=minimal' : undefined),
+      headers: saveHeaders(idempotencyKey, minimal ? `${PER_ITEM}, return=minimal` : PER_ITEM),
       body: `{"items":[${contents.map((content) => bodyOf(content, call.dedupKey?.(content))).join()}]}`,
       expected: [200, 207],
     } as const;
@@ -219,7 +219,7 @@ export class ItemsClient {
       first: call.first ?? 1,
       source: call.source,
       importing: call.importing,
-      headers: call.minimal === true ? { prefer: 'return=minimal, results=each' } : {},
+      headers: { prefer: call.minimal === true ? `${PER_ITEM}, return=minimal, results=each` : PER_ITEM },
       // The results of an import are longer, and the service holds only 6 MiB of them.
       maxLines: call.maxLines ?? (call.importing === undefined ? 4_000 : 1_000),
       maxBytes: call.maxBytes ?? 4_194_304,
@@ -421,10 +421,14 @@ const GONE: ReadonlySet<string> = new Set(['item-not-found', 'content-expired'])
 const failedForNow = (result: BatchResult): boolean =>
   result.kind === 'failed' && passesByItself(result.status, result.code);
 
-function saveHeaders(idempotencyKey: string, prefer?: string): Record<string, string> {
-  const headers = { 'content-type': 'application/json', 'idempotency-key': idempotencyKey };
-  return prefer === undefined ? headers : { ...headers, prefer };
-}
+/** We read every result, and would lose them with an error status for a part of them. */
+const PER_ITEM = 'status=per-item';
+
+const saveHeaders = (idempotencyKey: string, prefer: string): Record<string, string> => ({
+  'content-type': 'application/json',
+  'idempotency-key': idempotencyKey,
+  prefer,
+});
 
 const bodyOf = (content: Content | undefined, dedupKey: DedupKey | undefined): string =>
   JSON.stringify({ content, dedupKey: typeof dedupKey === 'string' ? dedupKey : dedupKey?.toString() });

@@ -30,9 +30,13 @@ export class FailedLines {
     return this.#file.path;
   }
 
-  async add({ line, bytes }: LineTag, failure: Failure): Promise<void> {
-    this.firstReason ||= reasonFor(line, failure);
-    const { code, detail, errors = [] } = failure;
+  async add(tag: LineTag, failure: Failure): Promise<void> {
+    this.firstReason ||= reasonFor(tag.line, failure);
+    await this.list(tag, failure);
+  }
+
+  /** Also for a line that has not failed, but whose content may not be saved. */
+  async list({ line, bytes }: LineTag, { code, detail, errors = [] }: Failure): Promise<void> {
     const input = Buffer.from(bytes).toString();
     await this.#file.add(JSON.stringify({ line, code, detail, ...(errors.length === 0 ? {} : { errors }), input }));
   }

@@ -13,7 +13,7 @@ import { type Opened, openImport } from './import-open.ts';
 import { previewImport } from './import-preview.ts';
 import { countsText, type FilePosition, ImportProgress } from './import-progress.ts';
 import { ImportReports } from './import-report.ts';
-import { NothingSaved, runImport } from './import-run.ts';
+import { doubtsIn, NothingSaved, runImport } from './import-run.ts';
 import {
   type FileMark,
   type ImportState,
@@ -233,7 +233,7 @@ async function run(
     await savedIds?.close();
     const { counts, lines, isFinished: finished } = state;
     const seconds = Math.round(performance.now() - startedAtMs) / 1_000;
-    const failedFile = counts.failed === 0 ? null : failedPath;
+    const failedFile = counts.failed + doubtsIn(counts) === 0 ? null : failedPath;
     const { format } = form;
     if (finished && !isQuiet) for (const note of equalRows?.notes() ?? []) output.say(note);
     if (!isQuiet) for (const warning of reports.warnings()) output.say(warning);
@@ -247,7 +247,16 @@ async function run(
         output.say(`The source had missed ${counts.saved}. Their ids: ${savedIds.path}`);
       if (counts.saved > 0 && form.format === 'export')
         output.say('The items have new ids and a new "createdAt". Their delivery history was not in the export.');
-      if (failedFile !== null) output.say(`Failed lines and reasons: ${failedFile}`);
+      if (counts.differing !== undefined)
+        output.say('"differing": the source has these events with another content, which stays.');
+      if (counts.uncompared !== undefined)
+        output.say(
+          '"uncompared": items with these keys exist, but have expired. Whether their contents were the same is unknown.',
+        );
+      if (failedFile !== null)
+        output.say(
+          `${doubtsIn(counts) === 0 ? 'Failed lines' : 'These lines, failed ones'} and reasons: ${failedFile}`,
+        );
       if (finished && failed.firstReason !== '') output.say(failed.firstReason);
       if (!finished && canContinue) output.say('The same command continues from here.');
     }

@@ -82,9 +82,17 @@ export function progressLine(
 }
 
 /** Shows `replayed` only after an interrupted import. */
-export function countsText({ saved, replayed, duplicates, failed }: ImportState['counts']): string {
-  const again = replayed === 0 ? '' : `  replayed ${grouped(replayed)}`;
-  return `saved ${grouped(saved)}${again}  duplicates ${grouped(duplicates)}  failed ${grouped(failed)}`;
+export function countsText({
+  saved,
+  replayed,
+  duplicates,
+  differing,
+  uncompared,
+  failed,
+}: ImportState['counts']): string {
+  const rare = (name: string, count = 0): string => (count === 0 ? '' : `  ${name} ${grouped(count)}`);
+  const doubts = rare('differing', differing) + rare('uncompared', uncompared);
+  return `saved ${grouped(saved)}${rare('replayed', replayed)}  duplicates ${grouped(duplicates)}${doubts}  failed ${grouped(failed)}`;
 }
 
 const grouped = (value: number): string => Math.round(value).toLocaleString('en-US');

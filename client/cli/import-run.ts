@@ -90,7 +90,7 @@ class Trial {
 
   constructor(counts: ImportCounts) {
     this.#counts = counts;
-    this.#isPassed = counts.saved + counts.replayed + counts.duplicates > 0;
+    this.#isPassed = counts.saved + counts.replayed + counts.duplicates + doubtsIn(counts) > 0;
   }
 
   async *hold<T extends OutLine<LineTag>>(lines: AsyncIterable<T>): AsyncGenerator<T, void, undefined> {
@@ -124,6 +124,16 @@ const lossOf = (result: BatchResult): LocalFailure | null =>
     ? { code: 'dedup-key-taken', detail: `the item ${result.id} has the same key, but another content` }
     : null;
 
+export const doubtsIn = ({ differing = 0, uncompared = 0 }: ImportCounts): number => differing + uncompared;
+
+const unknownOf = (result: BatchResult): LocalFailure | null =>
+  result.kind !== 'failed' && result.uncompared === true
+    ? {
+        code: 'content-expired',
+        detail: `the item ${result.id} has the same key, and its content has expired, so it may have been another one`,
+      }
+    : null;
+
 /** Why nothing of a line is saved, or null. `source` is that of `--source`. */
 export function failureOf(
   { tag, result }: LineResult<LineTag>,
@@ -155,8 +165,15 @@ async function count(
     await failed.add(tag, failure);
   } else if (result === null) counts.blank++;
   // A list can have saved events beside a failed one.
-  for (const { kind } of failure === null ? resultsIn(result) : (result?.events ?? []))
-    if (kind !== 'failed') counts[kind === 'duplicate' ? 'duplicates' : kind]++;
+  let doubt: LocalFailure | null = null;
+  for (const one of failure === null ? resultsIn(result) : (result?.events ?? [])) {
+    if (one.kind === 'failed') continue;
+    const [loss, unknown] = [lossOf(one), unknownOf(one)];
+    const name = loss ? 'differing' : unknown ? 'uncompared' : one.kind === 'duplicate' ? 'duplicates' : one.kind;
+    counts[name] = (counts[name] ?? 0) + 1;
+    doubt ??= loss ?? unknown;
+  }
+  if (failure === null && doubt !== null) await failed.list(tag, doubt);
   state.lines = tag.line;
   state.nextNumber = result === null ? number : number + 1;
 }

@@ -3,7 +3,17 @@ import { createHash } from 'node:crypto';
 import { type FileHandle, open, readFile, rename } from 'node:fs/promises';
 
 /** `replayed`: saved by an earlier run that was interrupted before it got the result. */
-export type ImportCounts = { saved: number; replayed: number; duplicates: number; failed: number; blank: number };
+export type ImportCounts = {
+  saved: number;
+  replayed: number;
+  duplicates: number;
+  failed: number;
+  blank: number;
+  /** Events that a source has with another content. Without `--source`, such a line fails. */
+  differing?: number;
+  /** Duplicates by their deduplication key, whose originals have expired. */
+  uncompared?: number;
+};
 
 /** Recognizes a file. */
 export type FileMark = { readonly sizeBytes: number; readonly modifiedMs: number; readonly headSha256: string };

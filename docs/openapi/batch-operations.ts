@@ -7,7 +7,7 @@ import { MAX_HELD_RESULTS_BYTES, STREAM_UNREAD_MS } from '../../src/http/limits/
 import { batchQuery, feedQuery } from '../../src/http/request/queries.ts';
 import { BATCH_PROBLEMS } from './batch-problems.ts';
 import { bodyOf, ITEM, jsonOf, OTHER_ITEM } from './examples.ts';
-import { headersOf, LENIENT, MINIMAL, prefer, REQUEST_HEADERS } from './headers.ts';
+import { headersOf, LENIENT, MINIMAL, PER_ITEM, prefer, REQUEST_HEADERS, WHILE_SENDING } from './headers.ts';
 import { problemResponses } from './problem-responses.ts';
 
 const { 'X-Request-Id': requestId, 'Idempotency-Key': key, 'Last-Event-ID': lastEventId } = REQUEST_HEADERS;
@@ -33,16 +33,20 @@ export const batchOperations: ZodOpenApiPathsObject = {
       summary: 'Save many items',
       description: [
         'Each item has its own result. The results are in the order of the request.',
-        'The status is 503 or 507 if a retry could save an item that is not saved, and 422 if no item has `content`. That problem has the `results`. A stream whose 200 has left breaks off instead, unless its results arrive while you send. A request with both `first` and an `Idempotency-Key` gets an error only if all its items got 503.',
+        'The status is 503 or 507 if a retry could save an item that is not saved, and 422 if no item has `content`. That problem has the `results`.',
         'As `application/json`: up to 1,000 items.',
         'As `application/x-ndjson`: any number of items, one `NewItem` per line. The response has one `BatchResult` per line. ' +
           'An invalid line fails alone. If the connection breaks, retry the request with the same `Idempotency-Key`, or send only the rest.',
-        `Without a \`Content-Length\`, results arrive while you send. Read them at the same time: after ${STREAM_UNREAD_MS / 1_000} seconds unread, the response ends with a \`request-timeout\`, and further lines are not saved. ` +
-          `With a \`Content-Length\`, results arrive at the end. After ${MAX_HELD_RESULTS_BYTES / 2 ** 20} MiB of results, the response lists only failures, with their \`number\`, and the totals (\`BatchTotals\`). With \`Prefer: return=minimal\`, it lists only these from the start.`,
+        `The status and the results arrive after the last line. After ${MAX_HELD_RESULTS_BYTES / 2 ** 20} MiB of results, the response lists only failed, differing and uncompared lines, with their \`number\`, and the totals (\`BatchTotals\`). With \`Prefer: return=minimal\`, it lists only these from the start.`,
+        `With \`Prefer: respond=while-sending\`, all results arrive while you send. Read them at the same time: after ${STREAM_UNREAD_MS / 1_000} seconds unread, the response ends with a \`request-timeout\`, and further lines are not saved.`,
       ].join('\n\n'),
       requestParams: {
         query: batchQuery,
-        header: z.object({ 'X-Request-Id': requestId, 'Idempotency-Key': key, Prefer: prefer(LENIENT, MINIMAL) }),
+        header: z.object({
+          'X-Request-Id': requestId,
+          'Idempotency-Key': key,
+          Prefer: prefer(LENIENT, MINIMAL, PER_ITEM, WHILE_SENDING),
+        }),
       },
       requestBody: {
         required: true,
@@ -56,7 +60,7 @@ export const batchOperations: ZodOpenApiPathsObject = {
       responses: {
         200: {
           description:
-            'Every item is saved, replayed or a duplicate. A stream can have invalid lines, and without a `Content-Length` or `Prefer: return=minimal` any failure: read its results.',
+            'Every item is saved, replayed or a duplicate. A stream can have invalid lines, and with `Prefer: status=per-item` or `respond=while-sending` any failure.',
           headers: headersOf([], ['Preference-Applied']),
           content: {
             ...jsonOf(batchAnswer, {
@@ -70,7 +74,7 @@ export const batchOperations: ZodOpenApiPathsObject = {
         },
         207: {
           description:
-            'At least one item is invalid. A stream gets this only if all its lines were invalid before the response began.',
+            'At least one item is invalid. A stream gets this only if all its lines are invalid, and it has not asked for `results=each`, `status=per-item` or `respond=while-sending`.',
           headers: headersOf([], ['Preference-Applied']),
           content: {
             ...jsonOf(batchAnswer, {

@@ -8,7 +8,7 @@ import { MAX_EXPORTED_LINE_BYTES } from '../../src/http/limits/limits.ts';
 import { FAILED, lines, NDJSON, SENT_NDJSON } from './batch-operations.ts';
 import { BATCH_PROBLEMS } from './batch-problems.ts';
 import { bodyOf, ITEM, jsonOf } from './examples.ts';
-import { headersOf, REQUEST_HEADERS } from './headers.ts';
+import { headersOf, PER_ITEM, prefer, REQUEST_HEADERS, WHILE_SENDING } from './headers.ts';
 import { problemResponses } from './problem-responses.ts';
 
 const { 'X-Request-Id': requestId, 'Idempotency-Key': key } = REQUEST_HEADERS;
@@ -62,7 +62,14 @@ export const movingOperations: ZodOpenApiPathsObject = {
           `of up to ${MAX_EXPORTED_LINE_BYTES / 2 ** 20} MiB. The response has one \`ImportResult\` per line. An unknown parameter is an error.`,
         'With `source`, `exported` or `noDelivery`, an API key also needs the scope `items:delete`. To import items of other spaces, of other API clients, or of sources that are not configured, it also needs `setup`.',
       ].join('\n\n'),
-      requestParams: { query: importQuery, header: z.object({ 'X-Request-Id': requestId, 'Idempotency-Key': key }) },
+      requestParams: {
+        query: importQuery,
+        header: z.object({
+          'X-Request-Id': requestId,
+          'Idempotency-Key': key,
+          Prefer: prefer(PER_ITEM, WHILE_SENDING),
+        }),
+      },
       requestBody: {
         required: true,
         content: bodyOf('application/x-ndjson', SENT_NDJSON, {

@@ -38,7 +38,9 @@ describe('a stream', () => {
   });
 
   test('40 MB arrive completely, although the client begins to read late', async () => {
-    using client = new LineClient(inject('stackUrl'), { prefer: 'return=minimal, results=each' });
+    using client = new LineClient(inject('stackUrl'), {
+      prefer: 'return=minimal, results=each, respond=while-sending',
+    });
     await client.head();
     const line = `{"content":"${'y'.repeat(60_000)}"}\n`;
     let [sent, counted] = [0, 0];
@@ -90,7 +92,10 @@ describe('a stream', () => {
       `POST /v1/items/batch HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Type: application/x-ndjson\r\n${rest}\r\n\r\n`,
     );
     const response = (await socket.toArray()).join('');
-    expect([response.slice(0, 12), response.includes('"status":422')]).toEqual(['HTTP/1.1 200', hasFailure]);
+    expect([response.slice(0, 12), response.includes('"status":422')]).toEqual([
+      `HTTP/1.1 ${hasFailure ? 422 : 200}`,
+      hasFailure,
+    ]);
   });
 
   test('is rejected with a problem before it begins', async () => {

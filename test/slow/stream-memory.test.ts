@@ -30,7 +30,7 @@ test('an instance takes less than 400 MB of memory for a stream of 512 MB, and s
     while (!over.signal.aborted) peakBytes = Math.max(peakBytes, await memoryOf(url));
   })();
 
-  using client = new LineClient(url, { prefer: 'return=minimal, results=each' });
+  using client = new LineClient(url, { prefer: 'return=minimal, results=each, respond=while-sending' });
   await client.read();
   redis.pause();
   let sent = 0;

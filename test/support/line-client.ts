@@ -12,6 +12,8 @@ export type ResultLine = {
   readonly errors?: readonly unknown[];
 };
 
+const WHILE_SENDING = { prefer: 'respond=while-sending' };
+
 export class LineClient implements Disposable {
   readonly outgoing: ClientRequest;
   readonly #agent = new Agent();
@@ -20,12 +22,12 @@ export class LineClient implements Disposable {
   /** Whether the response is complete or broken off; null while it is running. */
   end: 'complete' | 'cut' | null = null;
 
-  /** Sends the headers of a request to an instance or to nginx. */
+  /** Sends the headers of a request to an instance or to nginx. `headers` can replace `WHILE_SENDING`. */
   constructor(url: string, headers: Readonly<Record<string, string>> = {}, query = '') {
     this.outgoing = request(`${url}/v1/items/batch${query}`, {
       method: 'POST',
       agent: this.#agent,
-      headers: { 'content-type': 'application/x-ndjson', ...headers },
+      headers: { 'content-type': 'application/x-ndjson', ...WHILE_SENDING, ...headers },
     });
     this.outgoing.on('error', () => (this.end ??= 'cut'));
     this.#answered = once(this.outgoing, 'response') as Promise<[IncomingMessage]>;

@@ -23,8 +23,8 @@ export const HEAD = 'POST /v1/items HTTP/1.1\r\nHost: x\r\nContent-Type: applica
 export const CLOSE = 'Connection: close\r\n';
 export const post = (body: string | Buffer, extra = ''): Buffer =>
   Buffer.concat([Buffer.from(`${HEAD}Content-Length: ${body.length}\r\n${extra}\r\n`), Buffer.from(body)]);
-export const chunked = (path: string, type: string) =>
-  `POST ${path} HTTP/1.1\r\nHost: x\r\nContent-Type: ${type}\r\nTransfer-Encoding: chunked\r\n\r\n`;
+export const chunked = (path: string, type: string, prefer = '') =>
+  `POST ${path} HTTP/1.1\r\nHost: x\r\nContent-Type: ${type}\r\nPrefer: ${prefer}\r\nTransfer-Encoding: chunked\r\n\r\n`;
 
 /** An application that listens, for the tests of one file. */
 export async function sharedSocketApp(...options: Parameters<typeof sharedTestApp>) {

@@ -29,6 +29,9 @@ type Stored = {
 };
 type Result = Record<string, unknown> & { readonly status: number };
 
+/** An item with this content counts as expired. */
+const EXPIRED = 'expired';
+
 export class ScriptedService implements AsyncDisposable {
   readonly stored = new Map<string, Stored>();
   /** The received requests: method, path with query, and selected headers. */
@@ -113,7 +116,7 @@ export class ScriptedService implements AsyncDisposable {
     const gone = new AbortController();
     response.once('close', () => gone.abort());
     const key = String(request.headers['idempotency-key']);
-    const isMinimal = request.headers.prefer === 'return=minimal, results=each';
+    const isMinimal = request.headers.prefer === 'status=per-item, return=minimal, results=each';
     let n = 0;
     for await (const line of linesOf(request)) {
       this.linesRead++;
@@ -155,6 +158,8 @@ export class ScriptedService implements AsyncDisposable {
     const identity = dedupKey === undefined ? text : `key ${dedupKey}`;
     const known = this.stored.get(identity);
     if (known?.token === token) return { status: 201, replayed: true, item: known.item };
+    if (known?.item.content === EXPIRED)
+      return { status: 409, code: 'duplicate-item', uncompared: true, item: known.item };
     if (known !== undefined) {
       const contentDiffers = dedupKey === undefined ? undefined : text !== JSON.stringify(known.item.content);
       return { status: 409, code: 'duplicate-item', contentDiffers, item: known.item };

@@ -56,21 +56,21 @@ test('a long stream gets 507 with its results, also if its client reads only aft
   expect(streams.items.saves.length).toBeLessThan(lines.length);
 });
 
-test('a stream whose 200 has left breaks off', async () => {
+test('a slow upload without a length gets its status after the last line', async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
-  using client = new LineClient(nginx.url, { prefer: 'return=minimal' });
+  using client = new LineClient(nginx.url, { prefer: '' });
   client.sendContent('a');
   await vi.waitFor(() => expect(streams.items.saves).toHaveLength(1), SOON);
-  vi.advanceTimersByTime(15_000);
-  await client.read();
+  vi.advanceTimersByTime(600_000);
   client.outgoing.end(BAD);
-  await vi.waitFor(() => expect(client.end).not.toBeNull(), SOON);
-  expect([(await client.head()).statusCode, client.end]).toEqual([200, 'cut']);
+  expect((await client.head()).statusCode).toBe(507);
 });
 
-test('the client of the last release gets the results before a failure', async () => {
+test('the client of the last release gets an error for what a retry could save', async () => {
   const old = await releasedClient(temporaryFolder('client'));
   const client = new old.ItemsClient({ baseUrl: nginx.url, retry: false });
-  expect((await client.saveStream(['a', 'bad']).next()).value).toMatchObject({ kind: 'saved' });
-  expect(await client.saveBatch(['a', 'bad'])).toMatchObject({ saved: 1, failed: 1 });
+  await expect(client.saveStream(['a', 'bad']).next()).rejects.toMatchObject({ status: 507 });
+  await expect(client.saveBatch(['a', 'bad'])).rejects.toMatchObject({ status: 507 });
+  const invalid = client.saveStream(['a'], { minimal: true, dedupKey: () => '' });
+  expect(await Array.fromAsync(invalid)).toMatchObject([{ kind: 'failed', status: 422 }]);
 });

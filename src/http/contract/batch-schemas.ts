@@ -9,10 +9,17 @@ export const batchBody = z
   .strictObject({ items: z.array(newItem).min(1).max(MAX_BATCH_ITEMS) })
   .meta({ id: 'Batch', description: 'Items to save. Each has its own result.' });
 
-/** A result has the item, or with `Prefer: return=minimal` its id. */
+const number = z.int().meta({ description: 'The number of the line, if the stream does not list all. See `first`.' });
+
+const uncompared = z.literal(true).optional().meta({
+  description: 'The item with this deduplication key has expired, so nobody knows whether it had the same content.',
+});
+
+/** A result has the item, or with `Prefer: return=minimal` its id. A listed one has the number of its line. */
 const naming = <S extends z.core.$ZodShape>(shape: S, named: z.ZodType = item) => [
   z.strictObject({ ...shape, item: named }),
   z.strictObject({ ...shape, id: itemId }),
+  z.strictObject({ ...shape, id: itemId.optional(), number }),
 ];
 
 export const batchResult = z
@@ -25,11 +32,12 @@ export const batchResult = z
         .optional(),
       contentDiffers,
     }),
-    ...naming({ status: z.literal(409), code: z.literal('duplicate-item'), contentDiffers }, original),
+    ...naming({ status: z.literal(409), code: z.literal('duplicate-item'), contentDiffers, uncompared }, original),
     ...naming(
       {
         status: z.literal(200).meta({ description: 'A duplicate, with Prefer: handling=lenient.' }),
         contentDiffers,
+        uncompared,
       },
       original,
     ),
@@ -38,24 +46,35 @@ export const batchResult = z
       code: z.enum(problemCodes).exclude(['duplicate-item']),
       detail: z.string().min(1),
       errors: z.array(problemDetail).min(1).max(20).optional(),
-      number: z
-        .int()
-        .meta({ description: 'The number of the line, if the stream lists only failures. See `first`.' })
-        .optional(),
+      number: number.optional(),
     }),
   ])
   .meta({ id: 'BatchResult', description: 'The result of one item.' });
 
 const count = z.int().min(0);
 
-const totals = { saved: count, replayed: count, duplicates: count, failed: count };
+const totals = {
+  saved: count,
+  replayed: count,
+  duplicates: count,
+  differing: count.optional().meta({
+    description:
+      'Items with `contentDiffers`: their content is not saved. They count neither as duplicates nor as replayed. Missing if there are none.',
+  }),
+  uncompared: count
+    .optional()
+    .meta({ description: 'Items with `uncompared`, which do not count as duplicates. Missing if there are none.' }),
+  failed: count,
+};
 
 export const batchTotals = z
   .strictObject({
     ...totals,
-    unlisted: count.meta({ description: 'The number of failures that are not listed.' }).optional(),
+    unlisted: count
+      .meta({ description: 'The number of failed, differing and uncompared lines that are not listed.' })
+      .optional(),
   })
-  .meta({ id: 'BatchTotals', description: 'The last line of a stream that lists only failures.' });
+  .meta({ id: 'BatchTotals', description: 'The last line of a stream that does not list all results.' });
 
 export const batchAnswer = z
   .strictObject({ results: z.array(batchResult).meta({ description: 'In the order of the request.' }), ...totals })

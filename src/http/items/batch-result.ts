@@ -23,6 +23,8 @@ export type BatchResult = ImportReport & {
   readonly code?: ProblemCode;
   /** Of a duplicate or replay, see `SaveOutcome`. */
   readonly contentDiffers?: boolean | undefined;
+  /** A duplicate by its deduplication key, whose original has no content any more to compare it with. */
+  readonly uncompared?: true;
   readonly item?: Item | ExpiredItem;
   /** Replaces the item with `Prefer: return=minimal`. */
   readonly id?: string;
@@ -32,7 +34,9 @@ export type BatchResult = ImportReport & {
   readonly events?: readonly BatchResult[];
 };
 
-export function resultOf(outcome: SaveOutcome, { lenient, minimal }: Preferences): BatchResult {
+export type ItemOutcome = SaveOutcome & Pick<BatchResult, 'uncompared'>;
+
+export function resultOf(outcome: ItemOutcome, { lenient, minimal }: Preferences): BatchResult {
   switch (outcome.kind) {
     case 'saved':
       return { status: 201, ...shown(outcome.item, minimal) };
@@ -42,6 +46,7 @@ export function resultOf(outcome: SaveOutcome, { lenient, minimal }: Preferences
       return {
         ...(lenient ? { status: 200 } : { status: 409, code: 'duplicate-item' }),
         contentDiffers: outcome.contentDiffers,
+        ...(outcome.uncompared && { uncompared: true }),
         ...shown(outcome.item, minimal),
       };
     case 'busy':
@@ -52,6 +57,11 @@ export function resultOf(outcome: SaveOutcome, { lenient, minimal }: Preferences
 
 export function failureResult({ code, message, extras: { errors } }: ProblemError): BatchResult {
   return { status: PROBLEMS[code].status, code, detail: message, ...(errors && { errors }) };
+}
+
+/** Why the content of an item may not be saved, although the item has not failed. */
+export function doubtOf({ contentDiffers, uncompared }: BatchResult): 'differing' | 'uncompared' | null {
+  return contentDiffers === true ? 'differing' : uncompared === true ? 'uncompared' : null;
 }
 
 /** A failure that passes comes first, so that the client sends the line again. */
@@ -69,9 +79,13 @@ export function resultJson({ item, ...rest }: BatchResult): string {
   return item === undefined ? json : withMember(json, 'item', itemJson(item));
 }
 
+/** Each item counts once. */
 export type BatchCounts = {
   readonly saved: number;
   readonly replayed: number;
   readonly duplicates: number;
+  /** Duplicates and replays with `contentDiffers` or `uncompared`. Missing if there are none. */
+  readonly differing?: number;
+  readonly uncompared?: number;
   readonly failed: number;
 };

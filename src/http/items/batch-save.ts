@@ -22,14 +22,16 @@ import { PART_EVENTS } from '../webhooks/save-each.ts';
 import {
   type BatchCounts,
   type BatchResult,
+  doubtOf,
   failureResult,
   type ImportReport,
+  type ItemOutcome,
   listResult,
   resultOf,
 } from './batch-result.ts';
 import type { BatchStatus } from './batch-status.ts';
 import type { LineFormat, SentItem } from './item-body.ts';
-import { outcomeOf, readRequestIds, rejectIfNew, submitItem, unsavedProblem, visibleTo } from './save-request.ts';
+import { readRequestIds, rejectIfNew, submitItem, unsavedProblem, visibleTo } from './save-request.ts';
 
 /** What an import adds to a stream. */
 export type Importing = {
@@ -59,12 +61,17 @@ const COUNTED_AS: Partial<Record<SaveMetricOutcome, keyof BatchCounts>> = {
 /** Keeps the tokens of the events of a list apart from those of other lines. */
 const NUMBERS_PER_EVENT = 2 ** 32;
 
-type Outcome = SaveOutcome | Error;
+type Outcome = ItemOutcome | Error;
 /** Gets several outcomes for an imported list. */
 type LineWaiter = (outcome: Outcome | Outcome[]) => void;
 
 export class BatchSave {
-  readonly counts = { saved: 0, replayed: 0, duplicates: 0, failed: 0 };
+  readonly counts: { -readonly [Name in keyof BatchCounts]: BatchCounts[Name] } = {
+    saved: 0,
+    replayed: 0,
+    duplicates: 0,
+    failed: 0,
+  };
   /** The first unexpected error, for the log line. */
   bug: Error | null = null;
   /** Whether an item of a stream waits because its client is over the rate limit. */
@@ -198,7 +205,8 @@ export class BatchSave {
     waiter(error);
   }
 
-  #submit(sent: SentItem, number: number, waiter: Waiter): void {
+  #submit(sent: SentItem, number: number, respond: Waiter): void {
+    const waiter: Waiter = sent.details.dedupKey === undefined ? respond : (result) => respond(ofKeyed(result));
     const { mode, importing } = this.#options;
     const { source = this.#source } = sent;
     const item = importing?.noDelivery === true ? withoutDelivery(sent) : sent;
@@ -225,20 +233,25 @@ export class BatchSave {
     return times;
   }
 
-  #resultOf(result: SaveOutcome | Error): BatchResult {
-    this.counts[COUNTED_AS[outcomeOf(result)] ?? 'failed']++;
+  #resultOf(result: Outcome): BatchResult {
     const { form, importing, status } = this.#options;
     if (!(result instanceof Error)) {
       status.add('item' in result ? null : unsavedProblem(result.kind));
       const shown = resultOf(visibleTo(this.#request.caller, result), form);
+      const counted = doubtOf(shown) ?? COUNTED_AS[result.kind] ?? 'failed';
+      this.counts[counted] = (this.counts[counted] ?? 0) + 1;
       return importing === undefined ? shown : importResult(shown, result, importing);
     }
+    this.counts.failed++;
     if (!(result instanceof ServiceFailure || result instanceof ProblemError)) this.bug ??= result;
     const problem = toProblem(result);
     status.add(problem);
     return failureResult(problem);
   }
 }
+
+const ofKeyed = (result: Outcome): Outcome =>
+  'item' in result && 'contentExpired' in result.item ? { ...result, uncompared: true } : result;
 
 const withoutDelivery = (item: NewItem): NewItem => ({ ...item, details: { ...item.details, noDelivery: true } });
 

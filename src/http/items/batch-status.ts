@@ -1,6 +1,7 @@
 // The status of a batch or stream as a whole. Many programs read nothing else, and forget their items after a 2xx.
 import type { FastifyRequest } from 'fastify';
 import { withMember } from '../../items/item.ts';
+import type { Preferences } from '../request/prefer.ts';
 import {
   hasRetryAfter,
   problemBody,
@@ -24,19 +25,19 @@ function setbackOf(problem: ProblemError): ProblemError | null {
 export class BatchStatus {
   /** Why an item is not saved that a retry could save. */
   setback: ProblemError | null = null;
-  readonly #readsResults: boolean;
+  /** Whether the client has said so by name. It would lose them with an error status, so it gets one only if all are 503. */
+  readonly readsResults: boolean;
   #first: ProblemError | null = null;
   #areAll503 = true;
   #lackAllContent = true;
 
-  /** A client that `readsResults` loses them with an error status, so it gets one only if all of them are 503. */
-  constructor(readsResults: boolean) {
-    this.#readsResults = readsResults;
+  constructor({ perItem, whileSending }: Preferences) {
+    this.readsResults = perItem || whileSending;
   }
 
   /** Whether the request will get an error, whatever becomes of further items. */
   get hasFailed(): boolean {
-    return this.setback !== null && !this.#readsResults;
+    return this.setback !== null && !this.readsResults;
   }
 
   /** Notes the problem of an item, or null for one that is saved. */
@@ -52,7 +53,7 @@ export class BatchStatus {
   /** Why the request gets no 2xx, or null. `unread` is why the rest of a stream was not read. */
   refusal(unread: ProblemError | null = null): ProblemError | null {
     const first = this.#first;
-    if (this.#readsResults) return this.#areAll503 ? first : null;
+    if (this.readsResults) return this.#areAll503 ? first : null;
     if (this.setback !== null || unread !== null) return this.setback ?? unread;
     if (first === null || !this.#lackAllContent) return null;
     const errors = first.extras.errors ?? [{ pointer: '', detail: first.message }];
@@ -91,10 +92,3 @@ export function refusalJson(
   const problem = problemBody(code, message, request.routeOptions.url ?? '/', request.id);
   return withMember(JSON.stringify({ ...problem, errors, ...totals }), 'results', `[${results.join()}]`);
 }
-
-/**
- * Our client does. It reads every result, but only after a 2xx, and expects exactly one for each line.
- * `first` alone shows nothing, because a generated client may send its default.
- */
-export const numbersItsLines = ({ query, headers }: FastifyRequest): boolean =>
-  'first' in (query as object) && headers['idempotency-key'] !== undefined;

@@ -1,20 +1,20 @@
-// Formats the results of a stream: one for each line, or only failures and totals.
+// Formats the results of a stream: one for each line, or only those that need attention, and totals.
 import { onOneLine } from '../../items/item.ts';
 import type { ProblemError } from '../response/problems.ts';
-import { type BatchCounts, type BatchResult, failureResult, resultJson } from './batch-result.ts';
+import { type BatchCounts, type BatchResult, doubtOf, failureResult, resultJson } from './batch-result.ts';
 
-/** The size limit of listed failures, over 5,000 of them. */
-const MAX_FAILURES_BYTES = 1_048_576;
+/** The size limit of listed results, over 5,000 of them. Each kind has its own, so that none crowds out another. */
+const MAX_LISTED_BYTES = 1_048_576;
 
 export class NdjsonResults {
   #number: number;
   #bytesLeft: number;
   #isCut: boolean;
-  readonly #failures: string[] = [];
-  #failureBytes = 0;
+  readonly #listed: string[] = [];
+  readonly #listedBytes = { failed: 0, differing: 0, uncompared: 0 };
   #unlisted = 0;
 
-  /** `firstNumber` is that of the first line. After `maxBytes` of results, only failures are listed. */
+  /** `firstNumber` is that of the first line. After `maxBytes` of results, only failures and doubts are listed. */
   constructor(firstNumber: number, maxBytes: number) {
     this.#number = firstNumber;
     this.#bytesLeft = maxBytes;
@@ -30,7 +30,7 @@ export class NdjsonResults {
         const line = `${onOneLine(resultJson(result))}\n`;
         this.#bytesLeft -= line.length;
         text += line;
-      } else if (result.status >= 400 && result.code !== 'duplicate-item') {
+      } else {
         this.#list(result);
       }
       this.#number++;
@@ -43,9 +43,9 @@ export class NdjsonResults {
     return `${this.failures(fault)}${this.#isCut ? `${JSON.stringify(this.totals(counts))}\n` : ''}`;
   }
 
-  /** The failures that `add` has left out, and why further lines were rejected. */
+  /** The results that `add` has put aside, and why further lines were rejected. */
   failures(fault: ProblemError | null): string {
-    return `${this.#failures.join('')}${fault === null ? '' : `${JSON.stringify(failureResult(fault))}\n`}`;
+    return `${this.#listed.join('')}${fault === null ? '' : `${JSON.stringify(failureResult(fault))}\n`}`;
   }
 
   totals(counts: BatchCounts): BatchCounts & { readonly unlisted?: number } {
@@ -53,9 +53,11 @@ export class NdjsonResults {
   }
 
   #list(result: BatchResult): void {
-    const text = `${JSON.stringify({ number: this.#number, ...result })}\n`;
-    this.#failureBytes += text.length;
-    if (this.#failureBytes > MAX_FAILURES_BYTES) this.#unlisted++;
-    else this.#failures.push(text);
+    const kind = result.status >= 400 && result.code !== 'duplicate-item' ? 'failed' : doubtOf(result);
+    if (kind === null) return;
+    const text = `${JSON.stringify({ number: this.#number, ...result, item: undefined })}\n`;
+    this.#listedBytes[kind] += text.length;
+    if (this.#listedBytes[kind] > MAX_LISTED_BYTES) this.#unlisted++;
+    else this.#listed.push(text);
   }
 }

@@ -17,6 +17,8 @@ type NdjsonStreamOptions = {
   readonly results: NdjsonResults;
   /** Whether results are sent only after the input has ended. */
   readonly respondsAtEnd: boolean;
+  /** Whether to send white space while there is no result to send. */
+  readonly hasHeartbeat?: boolean;
   /** Whether a proxy would stop forwarding the input at the first byte of the output. */
   readonly isHalfDuplex?: boolean;
   readonly admission: Pick<BatchAdmission, 'windowBytes'>;
@@ -48,7 +50,7 @@ export type StreamEnd = 'complete' | 'rejected' | 'failed' | 'stopped' | 'idle' 
 
 export const isWhole = (end: StreamEnd): boolean => end === 'complete' || end === 'rejected';
 
-/** How often to send a byte before the results. nginx disconnects after a minute of silence. */
+/** How often to send a byte before the results. Our client gives up after 30 s of silence, and many proxies after a minute. */
 const HEARTBEAT_MS = 15_000;
 /** The size of a write. With larger ones, a slow reader would look idle. */
 const WRITE_BYTES = 65_536;
@@ -59,7 +61,7 @@ const WRITE_BYTES = 65_536;
 const MAX_INVALID_AT_ONCE = 10;
 
 const UNREAD =
-  'the results were not read in time: read them while you send, or use Prefer: return=minimal; later lines were not saved';
+  'the results were not read in time: read them while you send, or leave out Prefer: respond=while-sending; later lines were not saved';
 const NO_LINES =
   'the stream has no lines, so nothing was saved; a retry must send its body again, and a stream that is empty on purpose can have Content-Length: 0';
 const SEVERAL_VALUES = 'a line must have one value, and with curl, --data-binary keeps the line feeds that -d removes';
@@ -120,8 +122,8 @@ export class NdjsonStream {
 
   /** A stream is a sequence of parts, which take up to half of the window. While the store saves one, the next one is read. */
   async #run(): Promise<StreamEnd> {
-    const { results, items, respondsAtEnd, admission, hasFailed, conclude } = this.#options;
-    const heartbeat = respondsAtEnd ? setInterval(() => this.#beat(), HEARTBEAT_MS).unref() : undefined;
+    const { results, items, hasHeartbeat, admission, hasFailed, conclude } = this.#options;
+    const heartbeat = hasHeartbeat === true ? setInterval(() => this.#beat(), HEARTBEAT_MS).unref() : undefined;
     let lacksLine = this.#options.needsLine === true;
     let answered = Promise.resolve();
     while (this.#end === null) {
@@ -140,7 +142,10 @@ export class NdjsonStream {
     }
     clearInterval(heartbeat);
     await answered;
-    if (this.#end === 'complete' && lacksLine) this.#fault = new ProblemError('validation-failed', NO_LINES);
+    if (this.#end === 'complete' && lacksLine)
+      this.#fault = new ProblemError('validation-failed', NO_LINES, {
+        errors: [{ pointer: '', detail: 'has no lines' }],
+      });
     const ending = { end: this.#end, unsent: this.#unsent, fault: this.#fault };
     const instead = ending.end === 'gone' ? null : conclude?.(ending);
     if (typeof instead === 'string') this.#unsent = instead;

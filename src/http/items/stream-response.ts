@@ -5,11 +5,13 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { AppDeps } from '../app-deps.ts';
 import { allowLongBody } from '../limits/body-timeout.ts';
 import { LINGER_MS, MAX_HELD_RESULTS_BYTES, STREAM_IDLE_MS } from '../limits/limits.ts';
+import { readPreferences } from '../request/prefer.ts';
 import { ProblemError, PROBLEMS } from '../response/problems.ts';
 import { UNBUFFERED } from '../response/responses.ts';
 import { recordRequest } from '../server/request-log.ts';
+import type { BatchCounts } from './batch-result.ts';
 import type { BatchSave, BatchSaveOptions } from './batch-save.ts';
-import { numbersItsLines, refusalHeaders, refusalJson } from './batch-status.ts';
+import { refusalHeaders, refusalJson } from './batch-status.ts';
 import { NdjsonResults } from './ndjson-results.ts';
 import { type Ending, isWhole, NdjsonStream, type StreamEnd } from './ndjson-stream.ts';
 
@@ -23,7 +25,7 @@ const UNREAD: Partial<Record<StreamEnd, ProblemError>> = {
 
 const ABANDONED = new ProblemError(
   'bad-request',
-  'the stream broke off, and its later lines are not saved; send Prefer: return=minimal, and read the response to its end',
+  'the stream broke off, and its later lines are not saved; send it again, and read the response to its end',
 );
 
 export class StreamResponse {
@@ -32,11 +34,9 @@ export class StreamResponse {
   readonly #items: BatchSave;
   readonly #options: BatchSaveOptions;
   readonly #deps: AppDeps;
-  readonly #hasLength: boolean;
-  readonly #respondsAtEnd: boolean;
   readonly #results: NdjsonResults;
-  /** Why the stream has failed as a whole, and whether its status could still say so. */
-  #refusal: { readonly problem: ProblemError; readonly isInStatus: boolean } | null = null;
+  /** The problem in the status of the response. */
+  #refusal: ProblemError | null = null;
 
   constructor(
     request: FastifyRequest,
@@ -52,16 +52,14 @@ export class StreamResponse {
     this.#deps = deps;
     const { form, first } = options;
     const isMinimal = form.minimal && !form.each;
-    this.#hasLength = request.headers['content-length'] !== undefined;
-    // Most clients that send Content-Length send the whole body before they read.
-    this.#respondsAtEnd = isMinimal || this.#hasLength;
-    this.#results = new NdjsonResults(first, isMinimal ? 0 : this.#respondsAtEnd ? MAX_HELD_RESULTS_BYTES : Infinity);
+    this.#results = new NdjsonResults(first, isMinimal ? 0 : form.whileSending ? Infinity : MAX_HELD_RESULTS_BYTES);
   }
 
   /** From here on, Fastify no longer controls the response. */
   begin(input: Readable): NdjsonStream {
-    const [request, reply, respondsAtEnd] = [this.#request, this.#reply, this.#respondsAtEnd];
-    const { importing, status } = this.#options;
+    const [request, reply] = [this.#request, this.#reply];
+    const { form, importing, status } = this.#options;
+    const respondsAtEnd = !form.whileSending;
     reply.hijack();
     allowLongBody(request);
     this.#setHeaders({ ...reply.getHeaders(), 'content-type': NDJSON, ...UNBUFFERED } as Record<string, string>);
@@ -74,13 +72,15 @@ export class StreamResponse {
       items: this.#items,
       results: this.#results,
       respondsAtEnd,
+      // The first heartbeat sends a 200, on which other clients would stop sending and forget their items.
+      hasHeartbeat: status.readsResults && (respondsAtEnd || (form.minimal && !form.each)),
       isHalfDuplex: respondsAtEnd && isThroughOtherProxy(request),
       admission: this.#deps.admission,
       limits: this.#deps,
       format: importing?.lines,
       // A library that retries a used-up generator sends no length. An empty file has one.
-      needsLine: !this.#hasLength && !numbersItsLines(request),
-      hasFailed: () => respondsAtEnd && status.hasFailed,
+      needsLine: request.headers['content-length'] === undefined,
+      hasFailed: () => status.hasFailed,
       conclude: (ending) => this.#conclude(ending),
     });
   }
@@ -90,12 +90,12 @@ export class StreamResponse {
     const [request, reply, refusal] = [this.#request, this.#reply, this.#refusal];
     const { counts, bug } = this.#items;
     if (this.#options.importing?.isDryRun !== true) request.saveLog = { mode: 'stream', end, ...counts };
-    request.failure = bug ?? (refusal?.isInStatus === true ? refusal.problem : null);
+    request.failure = bug ?? refusal;
     this.#countBreak(isAbandoned ? ABANDONED : UNREAD[end]);
     recordRequest(request, reply, this.#deps.logger, this.#deps.metrics);
     // Discard the rest of the request. Unread data would reset the connection before the client reads the response.
     request.raw.removeAllListeners('readable').resume();
-    if (end === 'gone' || !(refusal?.isInStatus ?? isWhole(end))) return cutOff(request, reply, end);
+    if (end === 'gone' || (refusal === null && !isWhole(end))) return cutOff(request, reply, end);
     reply.raw.end();
     if (!isWhole(end)) closeIfEndless(request);
   }
@@ -110,23 +110,19 @@ export class StreamResponse {
   #conclude({ end, unsent, fault }: Ending): string | null {
     const [request, { raw }, { counts }] = [this.#request, this.#reply, this.#items];
     if (fault !== null) this.#deps.clients.rejected(request, fault);
-    if (!this.#respondsAtEnd) return null;
-    const readsResults = numbersItsLines(request);
-    // Our clients continue after the last result of a response that breaks off.
-    if (readsResults && !raw.headersSent && !isWhole(end)) raw.flushHeaders();
-    // An empty stream keeps its 200, because it may be meant.
-    const damage = fault?.code === 'validation-failed' ? null : fault;
-    const problem = this.#options.status.refusal(UNREAD[end] ?? damage);
+    const { status } = this.#options;
+    // Such clients continue after the last result of a response that breaks off.
+    if (status.readsResults && !raw.headersSent && !isWhole(end)) raw.flushHeaders();
+    if (raw.headersSent) return null;
+    const problem = status.refusal(UNREAD[end] ?? fault);
     if (problem === null) {
-      const hasOnlyFailed = counts.failed > 0 && counts.saved + counts.replayed + counts.duplicates === 0;
-      if (hasOnlyFailed && !readsResults && !raw.headersSent) raw.statusCode = 207;
+      // A 207 says only that the results are worth reading, and some who ask for each of them take it for an error.
+      const readsEach = status.readsResults || readPreferences(request.headers).each;
+      if (hasOnlyFailed(counts) && !readsEach) raw.statusCode = 207;
       return null;
     }
-    if (readsResults && raw.headersSent) return null;
-    this.#refusal = { problem, isInStatus: !raw.headersSent };
-    // Without the totals, which would say that the response is complete.
+    this.#refusal = problem;
     const results = unsent + this.#results.failures(fault);
-    if (raw.headersSent) return results;
     raw.statusCode = PROBLEMS[problem.code].status;
     raw.removeHeader('preference-applied');
     this.#setHeaders(refusalHeaders(problem));
@@ -137,6 +133,9 @@ export class StreamResponse {
     for (const [name, value] of Object.entries(headers)) this.#reply.raw.setHeader(name, value);
   }
 }
+
+const hasOnlyFailed = ({ failed, ...others }: BatchCounts): boolean =>
+  failed > 0 && Object.values(others).every((count) => count === 0);
 
 /** Over HTTP/1.1, nginx, Caddy and Traefik stop forwarding a request when its response begins. Our own nginx uses HTTP/2. */
 const isThroughOtherProxy = ({ headers, raw }: FastifyRequest): boolean =>

@@ -1,11 +1,22 @@
 // Parses the Prefer header (RFC 7240).
 import type { IncomingHttpHeaders } from 'node:http';
 
-/**
- * `lenient`: a duplicate gets 200. `minimal`: ids instead of items; a stream reports only failures and totals. `each`:
- * a stream also reports ids.
- */
-export type Preferences = { readonly lenient: boolean; readonly minimal: boolean; readonly each: boolean };
+/** Each preference of a save, as a client writes it. */
+const PREFERENCES = {
+  /** A duplicate gets 200. */
+  lenient: 'handling=lenient',
+  /** Ids instead of items. A stream lists only what is not saved as it was sent, and totals. */
+  minimal: 'return=minimal',
+  /** Such a stream also lists all ids. */
+  each: 'results=each',
+  /** The client reads every result, so the status of the whole request need not cover them. */
+  perItem: 'status=per-item',
+  /** The same, and it reads the results of a stream while it sends. */
+  whileSending: 'respond=while-sending',
+} as const;
+const ENTRIES = Object.entries(PREFERENCES) as [keyof Preferences, string][];
+
+export type Preferences = { readonly [Name in keyof typeof PREFERENCES]: boolean };
 
 /** Finds a preference by its name, without its parameters. The first value of each counts (RFC 7240, section 2). */
 function preferencesIn(headers: IncomingHttpHeaders): (name: string) => string | undefined {
@@ -22,14 +33,10 @@ export const hasRandomKey = (headers: IncomingHttpHeaders): boolean =>
 /** The preferences of a save. Ignores unknown ones. */
 export function readPreferences(headers: IncomingHttpHeaders): Preferences {
   const first = preferencesIn(headers);
-  return {
-    lenient: first('handling') === 'handling=lenient',
-    minimal: first('return') === 'return=minimal',
-    each: first('results') === 'results=each',
-  };
+  const given = ENTRIES.map(([name, text]) => [name, first(text.slice(0, text.indexOf('='))) === text]);
+  return Object.fromEntries(given) as Preferences;
 }
 
-export function preferenceApplied({ lenient, minimal, each }: Partial<Preferences>): string {
-  const applied = [lenient && 'handling=lenient', minimal && 'return=minimal', each && 'results=each'];
-  return applied.filter(Boolean).join(', ');
+export function preferenceApplied(applied: Partial<Preferences>): string {
+  return ENTRIES.flatMap(([name, text]) => (applied[name] === true ? text : [])).join(', ');
 }

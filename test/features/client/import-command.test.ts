@@ -207,10 +207,18 @@ test('what is no file is not imported as an empty one', async () => {
   expect(await run('import', join(dir, 'folder'))).toMatchObject({ code: 2, stderr: saying('is not a file') });
 });
 
-test('--source saves into that source, where an event with other details is a duplicate and no failure', async () => {
+test('a row whose first content has expired is listed as unknown, not as the same', async () => {
+  const path = fileOf('{"content":"expired","dedupKey":"k"}\n{"content":"new","dedupKey":"k"}\n');
+  const { code, stderr } = await run('import', path);
+  expect([code, stderr]).toEqual([0, saying('saved 1  duplicates 0  uncompared 1  failed 0')]);
+  expect(JSON.parse(readFileSync(`${path}.failed.ndjson`, 'utf8'))).toMatchObject({ line: 2, code: 'content-expired' });
+});
+
+test('--source saves into that source, where an event with other details is listed, but is no failure', async () => {
   const path = fileOf('{"id":1,"attempt":1}\n{"id":1,"attempt":2}\n');
   const { code, stderr } = await run('import', path, '--source', 'shop', '--dedup-key', '/id');
-  expect([code, stderr]).toEqual([0, saying('saved 1  duplicates 1  failed 0\nThe source had missed 1.')]);
+  expect([code, stderr]).toEqual([0, saying('saved 1  duplicates 0  differing 1  failed 0\nThe source had missed 1.')]);
+  expect(JSON.parse(readFileSync(`${path}.failed.ndjson`, 'utf8'))).toMatchObject({ line: 2, code: 'dedup-key-taken' });
   expect(service.requests[0]?.line).toBe('POST /v1/items/batch/import?first=1&source=shop');
 });
 

@@ -215,7 +215,7 @@ test('only a duplicate counts as one in a batch', async () => {
   const { client, requests } = clientWith([() => Response.json({ results })], { retry: false });
   const outcome = await client.saveBatch([1, 2, 3], { minimal: true });
   expect(outcome.results.map(({ kind }) => kind)).toEqual(['duplicate', 'duplicate', 'failed']);
-  expect(requests[0]?.headers.get('prefer')).toBe('return=minimal');
+  expect(requests[0]?.headers.get('prefer')).toBe('status=per-item, return=minimal');
 });
 
 test('a problem keeps its details, also that of a proxy its status', () => {
@@ -354,7 +354,7 @@ test('a batch that is rejected at first, or aborted during a repetition, has no 
 test('a batch without an API key and without options has no headers for them', async () => {
   const { client, requests } = clientWith([text('{"results":[]}')]);
   await client.saveBatch([1]);
-  expect([...requests[0]!.headers.keys()]).toEqual(['content-type', 'idempotency-key']);
+  expect([...requests[0]!.headers.keys()]).toEqual(['content-type', 'idempotency-key', 'prefer']);
 });
 
 test('the feed throws the reason of its signal, also if that could pass for an outage', async () => {

@@ -130,9 +130,9 @@ describe('events that were fetched from the sender', () => {
     await deliver('orders', '{"id":1,"attempt":1}');
     await deliver('batches', '[{"event_id":"a","event":"sent"}]');
     const events = [{ content: { id: 1, attempt: 9 } }, { content: { id: 2 } }];
-    expect(await importInto('orders', ...events)).toMatchObject({ saved: 1, duplicates: 1, failed: 0 });
+    expect(await importInto('orders', ...events)).toMatchObject({ saved: 1, differing: 1, failed: 0 });
     expect(saved().at(-1)).toMatchObject({ dedupKey: '2', source: 'orders' });
-    expect(await importInto('batches', { content: { event_id: 'a' } })).toMatchObject({ duplicates: 1 });
+    expect(await importInto('batches', { content: { event_id: 'a' } })).toMatchObject({ differing: 1 });
     // A webhook that comes late is a duplicate of the imported event.
     expect((await deliver('orders', '{"id":2,"attempt":3}')).json()).toMatchObject({ isDuplicate: true });
   });
@@ -140,7 +140,7 @@ describe('events that were fetched from the sender', () => {
   test('need a key of their own if they lack that of the source', async () => {
     await deliver('notes', '{"entry":[]}', { 'webhook-id': 'g1', 'x-id': 'g1' });
     expect(await importInto('notes', { content: {} })).toMatchObject({ saved: 0, failed: 1 });
-    expect(await importInto('notes', { content: {}, dedupKey: 'g1' })).toMatchObject({ duplicates: 1 });
+    expect(await importInto('notes', { content: {}, dedupKey: 'g1' })).toMatchObject({ differing: 1 });
     expect(await importInto('doors', { content: {} })).toMatchObject({ failed: 1 });
   });
 

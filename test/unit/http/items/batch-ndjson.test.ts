@@ -2,6 +2,7 @@
 import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { ItemsClient } from '../../../../client/items-client.ts';
 import { urlOf } from '../../../../src/http/app.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { LineClient } from '../../../support/line-client.ts';
@@ -134,6 +135,27 @@ describe('return=minimal', () => {
     ]);
   });
 
+  test('counts and lists records whose content is not saved, or may not be', async () => {
+    const decide = service.items.onSave;
+    const expired = { id: '1-0-0', createdAt: new Date(1).toISOString(), contentExpired: true } as const;
+    service.items.onSave = async (request) =>
+      request.item.content.text === 'old' ? { kind: 'duplicate', item: expired } : await decide(request);
+    const items = [...['a', 'a', 'b', 'old'].map((content) => ({ content, dedupKey: 'k' })), { content: 'old' }];
+    const totals = { saved: 1, replayed: 0, duplicates: 2, differing: 1, uncompared: 1, failed: 0 };
+    const duplicate = { status: 409, code: 'duplicate-item', id: expect.any(String) as string };
+    expect(results((await send(items.map((item) => JSON.stringify(item)).join('\n'), minimal)).body)).toEqual([
+      { number: 3, ...duplicate, contentDiffers: true },
+      { number: 4, ...duplicate, uncompared: true },
+      totals,
+    ]);
+    const client = new ItemsClient({ baseUrl: url });
+    expect(await client.saveBatch(['c', 'd', 'old'], { minimal: true, dedupKey: () => 'other' })).toMatchObject({
+      ...totals,
+      duplicates: 0,
+      results: [{ kind: 'saved' }, { contentDiffers: true }, { uncompared: true }],
+    });
+  });
+
   test('lists a limited number of failures, and counts the others', async () => {
     const lines = results((await send(`{"content":1}${'\n'.repeat(20_002)}`, minimal)).body);
     const totals = lines.pop();
@@ -142,9 +164,9 @@ describe('return=minimal', () => {
     expect(JSON.stringify(lines).length).toBeLessThan(1_100_000);
   });
 
-  test('sends white space to keep the connection open', async () => {
+  test('sends white space to keep the connection open, if the client reads the results', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
-    using client = new LineClient(url, minimal);
+    using client = new LineClient(url, { prefer: 'return=minimal, status=per-item' });
     client.sendContent('a');
     await vi.waitFor(() => expect(service.items.saves).toHaveLength(1), SOON);
     vi.advanceTimersByTime(30_000);
@@ -156,13 +178,13 @@ describe('return=minimal', () => {
   });
 });
 
-test('a client that sends Content-Length gets its results at the end; if there are too many, only failures and totals', async () => {
+test('a client gets its results at the end; if there are too many, only failures and totals', async () => {
   const [few, many] = [50, 200];
   const lines = Array.from({ length: many - 1 }, (_, n) => `{"content":"${`${n} `.padEnd(60_000, 'x')}"}\n`).concat(
     '{}\n',
   );
   expect(results((await send(lines.slice(0, few).join(''))).body)).toHaveLength(few);
-  const listed = results((await send(lines.join(''))).body);
+  const listed = results((await send(Readable.from(lines))).body);
   expect(listed.pop()).toEqual({ saved: many - few - 1, replayed: 0, duplicates: few, failed: 1 });
   expect(listed.pop()).toMatchObject({ number: many, status: 422 });
   // In order, and without a gap.
@@ -170,6 +192,17 @@ test('a client that sends Content-Length gets its results at the end; if there a
   expect(contents).toEqual(contents.map((_, n) => n));
   expect(contents.length).toBeGreaterThan(100);
   expect(contents.length).toBeLessThan(many - 1);
+});
+
+test('our client takes no listed result for that of another line', async () => {
+  await service.post(JSON.stringify({ content: 'x'.repeat(60_000), dedupKey: 'large' }));
+  const contents = [...Array<string>(120).fill('small'), 'invalid'];
+  const client = new ItemsClient({ baseUrl: url, retry: { baseMs: 1 } });
+  const saved = client.saveStream(contents, { dedupKey: (content) => (content === 'small' ? 'large' : '') });
+  expect((await Array.fromAsync(saved)).map(({ kind }) => kind)).toEqual([
+    ...Array<string>(120).fill('duplicate'),
+    'failed',
+  ]);
 });
 
 describe('lines as others send them', () => {
@@ -254,7 +287,6 @@ test('an error in one line is logged with its stack, in the only log line of the
 });
 
 describe('a stream that saves nothing', () => {
-  const KEY = { 'idempotency-key': 'night' };
   const INVALID = '{"content":1,"x":1}\n';
   const TWO = '{"content":"a"}\n{"content":"b"}\n';
 
@@ -272,16 +304,15 @@ describe('a stream that saves nothing', () => {
     expect(service.lines().at(-1)).toMatchObject({ status: 503, failed: 2 });
   });
 
-  test('gets 207 for invalid lines, except from our client, which would not read them', async () => {
-    const [plain, ours] = [await send(INVALID, {}, '?first=1'), await send(INVALID, KEY, '?first=1')];
-    expect([plain.statusCode, ours.statusCode]).toEqual([207, 200]);
-    expect(plain.body).toBe(ours.body);
+  test.each(['status=per-item', 'results=each'])('gets 207 for invalid lines, except with %s', async (prefer) => {
+    const [plain, asked] = [await send(INVALID), await send(INVALID, { prefer })];
+    expect([plain.statusCode, asked.statusCode]).toEqual([207, 200]);
+    expect(plain.body).toBe(asked.body);
   });
 
-  test('gets a failure if it has neither a line nor a length', async () => {
-    const usedUp = await send(Readable.from([]));
-    expect([usedUp.statusCode, ...results(usedUp.body)]).toMatchObject([200, { status: 422 }]);
-    const onPurpose = [await send('', { 'content-length': '0' }), await send(Readable.from([]), KEY, '?first=1')];
-    for (const answer of onPurpose) expect([answer.statusCode, answer.body]).toEqual([200, '']);
+  test('gets 422 if it has neither a line nor a length', async () => {
+    problemOf(await send(Readable.from([])), 422, 'validation-failed');
+    const answer = await send('', { 'content-length': '0' });
+    expect([answer.statusCode, answer.body]).toEqual([200, '']);
   });
 });

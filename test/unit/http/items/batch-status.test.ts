@@ -1,4 +1,5 @@
 // A program that reads only the status of a batch or stream: a 2xx means that no retry could save more.
+import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { afterEach, describe, expect, test, vi } from 'vitest';
@@ -27,6 +28,8 @@ const FORMS = {
     send(JSON.stringify({ items }), { 'content-type': 'application/json', ...headers }, query),
   stream: (items: unknown[], headers: Headers = {}, query = '') =>
     send(linesOf(items), { ...NDJSON, ...headers }, query),
+  chunked: (items: unknown[], headers: Headers = {}, query = '') =>
+    send(Readable.from([linesOf(items)]), { ...NDJSON, ...headers }, query),
   import: (items: unknown[], headers: Headers = {}, query = '') =>
     send(linesOf(items), { ...NDJSON, ...headers }, `/import${query}`),
 };
@@ -44,7 +47,7 @@ function failWith(failure: Error | 'busy'): void {
 const FULL = new ServiceFailure('storage-full', 'x');
 
 describe.each(Object.entries(FORMS))('%s', (_form, post) => {
-  const numbered = (items: unknown[]) => post(items, { 'idempotency-key': 'night' }, '?first=1');
+  const perItem = (items: unknown[]) => post(items, { prefer: 'status=per-item' });
 
   test.each([
     ['store-unavailable', new ServiceFailure('store-unavailable', 'x'), 503, 503],
@@ -73,11 +76,10 @@ describe.each(Object.entries(FORMS))('%s', (_form, post) => {
     expect((await post([{ host: 'till-2' }, { content: 1, x: 1 }])).statusCode).toBe(207);
   });
 
-  test('a client that numbers its items gets an error status only if all of them got 503', async () => {
+  test('a client that asks for status=per-item gets an error status only if all of them got 503', async () => {
     failWith(new ServiceFailure('not-replicated', 'x'));
-    for (const items of [MIXED, [{}]])
-      expect((await numbered(items)).statusCode).toBe(post === FORMS.batch ? 207 : 200);
-    problemOf(await numbered([{ content: 'bad' }]), 503, 'not-replicated');
+    for (const items of [MIXED, [{}]]) expect((await perItem(items)).statusCode).toBe(post === FORMS.batch ? 207 : 200);
+    problemOf(await perItem([{ content: 'bad' }]), 503, 'not-replicated');
   });
 });
 
@@ -101,10 +103,10 @@ test('saveBatch returns the results of a full Redis', async () => {
   expect(await client.saveBatch(['a', 'bad'], { idempotencyKey: 'night' })).toMatchObject({ saved: 1, failed: 1 });
 });
 
-test('a fetch with an MD5 as its Idempotency-Key gets the error like any other program', async () => {
+test('a fetch with first, and an MD5 as its Idempotency-Key, gets the error like any other program', async () => {
   failWith(FULL);
   const headers = { 'idempotency-key': 'c0ffee00'.repeat(4), 'accept-language': '*' };
-  expect((await FORMS.batch(MIXED, headers)).statusCode).toBe(507);
+  expect((await FORMS.batch(MIXED, headers, '?first=1')).statusCode).toBe(507);
 });
 
 describe('after a line that a retry could save', () => {
@@ -146,21 +148,22 @@ describe('after a line that a retry could save', () => {
   test.each([
     ['such a line', { content: 'bad' }, 507],
     ['records without content', {}, 422],
-  ])('its response breaks off if the 200 has left: %s', async (_name, item, status) => {
+  ])('no 200 has left before it, however long the upload takes: %s', async (_name, item, status) => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     failWith(FULL);
-    using client = new LineClient(url, MINIMAL);
-    await vi.waitFor(() => expect(vi.getTimerCount()).toBeGreaterThan(0), { interval: 2, timeout: 120_000 });
-    vi.advanceTimersByTime(15_000);
-    await client.read();
+    const begun = once(service.app.server, 'request');
+    using client = new LineClient(url, { prefer: '' });
+    await begun;
+    // A later request has passed all that this one needs to begin.
+    await FORMS.stream([{}]);
+    vi.advanceTimersByTime(600_000);
     client.outgoing.end(linesOf([item]));
-    await soon(() => expect(client.end).toBe('cut'));
-    expect([(await client.head()).statusCode, client.lines]).toMatchObject([200, [{ number: 1, status }]]);
+    expect((await client.head()).statusCode).toBe(status);
   });
 
   test('a program that reads while it sends gets a result for each line', async () => {
     failWith(FULL);
-    const answer = await send(Readable.from([linesOf(MANY)]), NDJSON);
+    const answer = await send(Readable.from([linesOf(MANY)]), { ...NDJSON, prefer: 'respond=while-sending' });
     expect([answer.statusCode, answer.body.split('\n').length - 1]).toEqual([200, MANY.length]);
   });
 });

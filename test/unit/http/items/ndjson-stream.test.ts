@@ -46,6 +46,7 @@ function streamOf(
     items,
     results: new NdjsonResults(1, maxResultBytes),
     respondsAtEnd: maxResultBytes === 0,
+    hasHeartbeat: maxResultBytes === 0,
     isHalfDuplex,
     admission: { windowBytes: 40_000 },
     limits: { maxContentBytes: 1_000, maxContentLevels: 96 },
@@ -78,7 +79,7 @@ test('a client that sends everything before it reads gets the results so far, an
     .map((line) => JSON.parse(line) as BatchResult);
   expect(results.pop()).toMatchObject({
     code: 'request-timeout',
-    detail: expect.stringContaining('Prefer: return=minimal') as string,
+    detail: expect.stringContaining('Prefer: respond=while-sending') as string,
   });
   expect(results).toHaveLength(counts.saved);
   expect(counts.saved).toBeLessThan(100);

@@ -18,7 +18,12 @@ async function begin(more: Parameters<typeof createTestApp>[0] = {}, settings: S
   atEnd(() => session.destroy());
   await once(session, 'localSettings');
   session.on('error', () => {});
-  const headers = { 'content-type': 'application/x-ndjson', 'x-attempt-id': 'a1', ...others };
+  const headers = {
+    'content-type': 'application/x-ndjson',
+    'x-attempt-id': 'a1',
+    prefer: 'respond=while-sending',
+    ...others,
+  };
   const stream = session.request({ ':method': 'POST', ':path': '/v1/items/batch', ...headers });
   let text = '';
   stream.on('data', (data: Buffer) => (text += data.toString())).on('error', () => {});
@@ -69,7 +74,7 @@ test('behind another proxy, the response begins only after the request, which th
   const { service, session, stream, end } = await begin(
     {},
     {},
-    { 'x-forwarded-by': 'trusted=10.0.0.9', 'content-length': length },
+    { 'x-forwarded-by': 'trusted=10.0.0.9', 'content-length': length, prefer: 'status=per-item' },
   );
   const responses: unknown[] = [];
   stream.on('response', (headers) => responses.push(headers));

@@ -191,7 +191,7 @@ test('a client that leaves a large response unread is disconnected after two min
 
 test('a silent stream loses its connection, also if its client keeps its side open', async () => {
   holdTimers();
-  const { received, ended } = await open(chunked('/v1/items/batch', 'application/x-ndjson'));
+  const { received, ended } = await open(chunked('/v1/items/batch', 'application/x-ndjson', 'respond=while-sending'));
   await soon(() => expect(received()).toContain(' 200 '));
   vi.advanceTimersByTime(30_000);
   await ended;

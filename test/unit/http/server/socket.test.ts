@@ -52,7 +52,7 @@ describe('a body that cannot be parsed', () => {
     ['a stream that is being answered', '/v1/items/batch', 'HTTP/1.1 200 OK'],
     ['an answer that did not wait for it', '/nowhere', 'HTTP/1.1 404 Not Found'],
   ])('ends %s, and nothing is written after it', async (_name, path, status) => {
-    const { socket, received, ended } = await open(chunked(path, 'application/x-ndjson'));
+    const { socket, received, ended } = await open(chunked(path, 'application/x-ndjson', 'respond=while-sending'));
     await soon(() => expect(received()).toContain('\r\n\r\n'));
     socket.write('zz\r\n');
     await ended;
