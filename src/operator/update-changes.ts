@@ -88,6 +88,11 @@ export const CHANGES: readonly Change[] = [
     toCheck:
       'If a managed Redis has replicas and refuses WAIT, nothing is saved until you set ACKS=0. Saves also wait for a missing replica until it is back or replaced, unless you set REPLICA_GRACE_MS. With either setting, a failover can lose items.',
   },
+  {
+    since: '2.0.0',
+    toCheck:
+      'A stream gets its response after its last line. Allow for that in the timeouts of your programs and proxies, or send "Prefer: respond=while-sending". Totals have "differing" and "uncompared" beside "duplicates".',
+  },
   { since: '2.0.0', toCheck: 'Finish interrupted imports before you update the "items" command.' },
   {
     since: '2.0.0',
