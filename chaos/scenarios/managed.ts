@@ -1,13 +1,13 @@
 // Failovers at an imitated provider of managed Redis. It always promotes the replica that has the least.
 import type { RedisNode } from '../../stack/redis-node.ts';
 import type { Chaos } from '../faults/chaos.ts';
-import { failover, noFailover, reconnect, type Scenario, unconfirmed } from './scenario.ts';
+import { failover, reconnect, type Scenario, unconfirmed } from './scenario.ts';
 
 const TWO_REPLICAS = { replicas: 2 };
 /** Long enough for many saves, if the service did not wait. */
 const BEHIND_MS = 3_000;
-/** Longer than REPLICA_GRACE_MS. */
-const GIVE_UP_MS = 60_000;
+/** Longer than the time after which a replica counts as replaced. */
+const LONG_AWAY_MS = 40_000;
 
 function lag(chaos: Chaos): RedisNode {
   const replica = chaos.dice.pick(chaos.provider.replicas);
@@ -88,12 +88,13 @@ export const MANAGED: readonly Scenario[] = [
   },
   {
     name: 'managed-replica-gone',
-    what: 'a replica of a provider dies for good',
+    what: 'a provider promotes a replica that has been away for 40 s',
     plan: TWO_REPLICAS,
-    mustSee: [noFailover, unconfirmed],
+    mustSee: [failover, unconfirmed],
     async run(chaos) {
-      await chaos.kill(chaos.dice.pick(chaos.provider.replicas));
-      await chaos.savedMore(100, GIVE_UP_MS);
+      const replica = dropOut(chaos);
+      await chaos.rest(LONG_AWAY_MS);
+      await failOverTo(chaos, replica);
     },
   },
   {

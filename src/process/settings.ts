@@ -3,7 +3,6 @@ import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
 import { parsePlace, PLACE_FORMS } from '../files/place.ts';
 import { MAX_PARTITIONS } from '../redis/data/keys.ts';
-import { REPLICA_GRACE_MS } from '../redis/masters/times.ts';
 import { SITE_NAME } from '../site/site-files.ts';
 import { MAX_BUCKETS } from '../status/index-size.ts';
 import { isPushTarget } from '../setup/push-targets.ts';
@@ -148,9 +147,11 @@ export const settingsSchema = z.object({
   ACK_TIMEOUT_MS: integerOr(1_000, 50, 60_000).describe(
     'If the replicas have not confirmed a save within this time, the instance retries the save.',
   ),
-  REPLICA_GRACE_MS: integerOr(REPLICA_GRACE_MS, 0, 3_600_000).describe(
-    'With REDIS_URL: how long saves wait for a replica that has dropped out.',
-  ),
+  REPLICA_GRACE_MS: integer(0, 3_600_000)
+    .optional()
+    .describe(
+      'With REDIS_URL: how long saves wait for a replica that has dropped out. If it is promoted after that, acknowledged items are lost. Unset: until it is back or replaced.',
+    ),
   REDIS_DISK_PATH: nonEmpty
     .optional()
     .describe(

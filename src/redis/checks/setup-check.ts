@@ -38,7 +38,7 @@ type Watched = {
 type SetupSettings = {
   readonly access: StoreAccess;
   readonly keyspace: Keyspace;
-  readonly replicaGraceMs: number;
+  readonly replicaGraceMs?: number | undefined;
   readonly acks: 'all' | number;
   /** With `DURABILITY=disk`. */
   readonly isOnDisk?: boolean;

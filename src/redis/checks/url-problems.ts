@@ -1,4 +1,5 @@
 // Finds setup problems of the Redis behind REDIS_URL, and says what it can lose. No I/O.
+import { lacksWait } from '../confirm/url-rule.ts';
 import { lacksWaitAof, type NodeInfo } from '../connection/node-info.ts';
 import { isReplicaIn } from '../masters/replication-info.ts';
 import type { Disks } from '../masters/url-disks.ts';
@@ -11,7 +12,7 @@ export type UrlFacts = {
   /** Null until a master has answered. */
   readonly view: UrlView | null;
   readonly acks: 'all' | number;
-  readonly graceMs: number;
+  readonly graceMs: number | undefined;
   readonly hasTls: TlsSetting;
   /** With `DURABILITY=disk`. */
   readonly isOnDisk: boolean;
@@ -80,14 +81,19 @@ function problemsOfDisks({ fields }: NodeInfo, disks: Disks | undefined, isOnDis
 }
 
 /** With the default of ACKS. */
-function problemsOfAll(view: UrlView, graceMs: number): SetupProblem[] {
+function problemsOfAll(view: UrlView, graceMs: number | undefined): SetupProblem[] {
   const { listed, confirming, awaited, usual, waitRefusal, showsReplication } = view;
-  if (waitRefusal !== null) {
-    return [risk(`REDIS_URL refuses WAIT, so saves do not wait for replicas, and ${FAILOVER_LOSES} (${waitRefusal})`)];
+  if (lacksWait(view)) {
+    const text = `REDIS_URL refuses WAIT, so its replicas cannot confirm a save, and nothing is saved: allow WAIT, or set ACKS=0 to accept that ${FAILOVER_LOSES} (${waitRefusal})`;
+    return [certain('refused', 'forbids', text)];
   }
   const present = Math.max(listed, confirming);
   if (present < awaited) {
-    const text = `a replica of REDIS_URL has dropped out and could be promoted: saves wait until it is back, for at most ${graceMs / 1_000} s (REPLICA_GRACE_MS)`;
+    const until =
+      graceMs === undefined
+        ? ` or replaced. If it is gone for good, set ACKS=${present}, or REPLICA_GRACE_MS to limit every such wait; if it is then promoted, acknowledged items are lost`
+        : `, for at most ${graceMs / 1_000} s (REPLICA_GRACE_MS)`;
+    const text = `a replica of REDIS_URL has dropped out and could be promoted: saves wait until it is back${until}`;
     return [certain('replicas', 'warns', text)];
   }
   if (confirming < listed) {
@@ -110,7 +116,7 @@ function problemsOfAll(view: UrlView, graceMs: number): SetupProblem[] {
 /** With a number in ACKS. */
 function problemsOfCount({ listed, confirming, waitRefusal }: UrlView, acks: number): SetupProblem[] {
   if (acks > 0 && waitRefusal !== null) {
-    return [refusal(`ACKS=${acks} needs WAIT`, waitRefusal, `unset ACKS; then ${FAILOVER_LOSES}`)];
+    return [refusal(`ACKS=${acks} needs WAIT`, waitRefusal, `allow it, or set ACKS=0; then ${FAILOVER_LOSES}`)];
   }
   const present = Math.max(listed, confirming);
   if (acks > 0 && acks >= present) return tooFewReplicas(present, acks);

@@ -4,7 +4,7 @@ import type { UnconfirmedReason } from '../connection/faults.ts';
 import { parseInfo } from '../connection/node-info.ts';
 import { CONFIRM_MS } from '../masters/times.ts';
 import type { UrlConnections } from '../masters/url-connections.ts';
-import type { UrlWatch } from '../masters/url-watch.ts';
+import type { UrlView, UrlWatch } from '../masters/url-watch.ts';
 import { type AckAttempt, type AckRule, countRule } from './acknowledgement.ts';
 
 type Watch = Pick<UrlWatch, 'view' | 'masterId' | 'awaited' | 'accepts'> & {
@@ -13,9 +13,13 @@ type Watch = Pick<UrlWatch, 'view' | 'masterId' | 'awaited' | 'accepts'> & {
 
 const LIST_REPLICAS = ['INFO', 'replication'] as const;
 
+/** Whether Redis refuses WAIT, and has a replica or may hide one. */
+export const lacksWait = ({ waitRefusal, awaited, showsReplication }: UrlView): boolean =>
+  waitRefusal !== null && (awaited > 0 || !showsReplication);
+
 /**
  * Requires as many replicas as the watch awaits. WAIT only counts, but no other replica exists that could stand in for one of
- * them: the INFO after it would list that one, too. Where Redis refuses WAIT, nothing is required, and the setup check says so.
+ * them: the INFO after it would list that one, too. Where Redis refuses WAIT, only a node without replicas confirms.
  */
 export function urlRule(watch: Watch, timeoutMs: number, isOnDisk = false): AckRule {
   return (connection) => {
@@ -23,7 +27,7 @@ export function urlRule(watch: Watch, timeoutMs: number, isOnDisk = false): AckR
     const attempt = (): ReturnType<AckRule> => {
       const { view, awaited } = watch;
       if (view === null || watch.masterId === null) return 'no_view';
-      if (view.waitRefusal !== null) return urlCountRule(watch, 0, timeoutMs, isOnDisk)(connection);
+      if (lacksWait({ ...view, awaited })) return 'setup';
       const counted = countRule(awaited, timeoutMs, isOnDisk)(connection) as AckAttempt;
       return {
         commands: view.showsReplication ? [...counted.commands, LIST_REPLICAS] : counted.commands,

@@ -1,5 +1,6 @@
 // Decides how many replicas must confirm a save with REDIS_URL. Nobody says which one a provider would promote, so all
 // count, also one that has just dropped out. No I/O.
+import { REPLACED_AFTER_MS } from './times.ts';
 
 /** For so long, fewer replicas than before are a problem. After that, they count as intended. */
 const USUAL_FOR_MS = 3_600_000;
@@ -27,20 +28,16 @@ function countOf(names: readonly string[]): number {
   return Math.max(numbers, names.length - numbers);
 }
 
-/** Addresses mean nothing at another master, and the promoted replica no longer counts. */
-const afterChange = (names: readonly string[], { wasPromoted }: Sighting): string[] =>
-  numbered(Math.max(0, countOf(names) - (wasPromoted ? 1 : 0)));
-
 export class AwaitedReplicas {
-  readonly #graceMs: number;
+  readonly #graceMs: number | undefined;
   #masterId: string | null = null;
   /** Each awaited replica, and since when it is missing; null while it is there. */
   #missingSinceMs = new Map<string, number | null>();
   #lastShared: string | null = null;
   #usual = { count: 0, atMs: 0 };
 
-  /** `graceMs` is how long a missing replica is awaited. */
-  constructor(graceMs: number) {
+  /** `graceMs` is how long a missing replica is awaited. Undefined: until it is back or replaced. */
+  constructor(graceMs: number | undefined) {
     this.#graceMs = graceMs;
   }
 
@@ -60,8 +57,8 @@ export class AwaitedReplicas {
   }
 
   /** Awaits these replicas of the same master from now on. */
-  include(names: readonly string[]): void {
-    for (const name of names) this.#missingSinceMs.set(name, null);
+  include(listed: readonly string[], count = listed.length): void {
+    for (const name of [...listed, ...numbered(count)]) this.#missingSinceMs.set(name, null);
   }
 
   /** `shared` is the `record` that any instance stored last, or null. */
@@ -71,10 +68,12 @@ export class AwaitedReplicas {
     const count = Math.max(sighting.listed.length, sighting.confirming);
     const present = [...sighting.listed, ...numbered(count)];
     this.#noteUsual(count, nowMs);
-    this.include(present);
+    this.include(sighting.listed, count);
     for (const [name, sinceMs] of this.#missingSinceMs) {
       if (present.includes(name)) continue;
-      if (nowMs - (sinceMs ?? nowMs) >= this.#graceMs) this.#missingSinceMs.delete(name);
+      // A number is present again as soon as any replica takes the place.
+      const graceMs = this.#graceMs ?? (isNumbered(name) ? Infinity : REPLACED_AFTER_MS);
+      if (nowMs - (sinceMs ?? nowMs) >= graceMs) this.#missingSinceMs.delete(name);
       else this.#missingSinceMs.set(name, sinceMs ?? nowMs);
     }
   }
@@ -84,17 +83,24 @@ export class AwaitedReplicas {
     const names: string[] = [];
     if (this.#masterId === null && shared === null && sighting.hadReplica) names.push(...numbered(1));
     if (this.#masterId !== sighting.id) {
-      names.push(...afterChange([...this.#missingSinceMs.keys()], sighting));
+      names.push(...this.#afterChange([...this.#missingSinceMs.keys()], sighting));
       this.#missingSinceMs = new Map();
       this.#masterId = sighting.id;
     }
     // Only once, or a record that cannot be replaced would keep saves waiting for ever.
     if (shared !== null && shared !== this.#lastShared) {
       const [masterId, ...recorded] = shared.split(' ');
-      names.push(...(masterId === sighting.id ? recorded : afterChange(recorded, sighting)));
+      names.push(...(masterId === sighting.id ? recorded : this.#afterChange(recorded, sighting)));
     }
     this.#lastShared = shared;
     return names;
+  }
+
+  /** Addresses mean nothing at another master, and the promoted replica no longer counts. */
+  #afterChange(names: readonly string[], { wasPromoted }: Sighting): string[] {
+    // Without a limit, a replica that has just been replaced would be awaited for ever.
+    const count = countOf(this.#graceMs === undefined ? names.filter(isNumbered) : names);
+    return numbered(Math.max(0, count - (wasPromoted ? 1 : 0)));
   }
 
   #noteUsual(present: number, nowMs: number): void {

@@ -72,5 +72,5 @@ export const VIEW_OF_ARCHIVERS = {
 } as const;
 export const VIEW_OF_KEEPERS = { inSyncLagMs: PROMOTABLE_LAG_MS } as const;
 
-/** By default, saves through REDIS_URL wait so long for a replica that has dropped out. A provider could still promote it. */
-export const REPLICA_GRACE_MS = 30_000;
+/** Behind REDIS_URL, a replica that has dropped out counts as replaced after this time, if another one has taken its place. */
+export const REPLACED_AFTER_MS = 30_000;

@@ -48,8 +48,8 @@ type Master = { readonly id: string; readonly replicationId: string | undefined 
 
 type UrlWatchOptions = {
   readonly access: StoreAccess;
-  /** How long a missing replica is awaited. */
-  readonly graceMs: number;
+  /** See `AwaitedReplicas`. */
+  readonly graceMs: number | undefined;
   readonly disks?: UrlDisks | undefined;
   /** The hash in which instances share the awaited replicas. */
   readonly recordKey: string;
@@ -160,7 +160,9 @@ export class UrlWatch {
     if (!(await this.#follow(client, fields))) return false;
     const shared = await replyOrRefusal(client, 'HGET', this.#options.recordKey, RECORD_FIELD);
     const waited = await replyOrRefusal(client, 'WAIT', String(replicasToCount(fields)), String(COUNT_MS));
-    const sighting = sightingIn(fields, waited instanceof Error ? 0 : Number(waited));
+    const seen = sightingIn(fields, waited instanceof Error ? 0 : Number(waited));
+    const isFirst = this.#view === null && seen.listed.length === 0;
+    const sighting = isFirst && seen.hadReplica ? { ...seen, hadReplica: await hasServedReplica(client) } : seen;
     const replicas = waited instanceof Error ? 0 : Math.max(sighting.listed.length, sighting.confirming);
     const disks = await this.#options.disks?.look(client, fields, this.#master?.id ?? '', replicas);
     const record = typeof shared === 'string' ? shared : null;
@@ -235,6 +237,12 @@ export class UrlWatch {
 function replicasToCount(fields: NodeInfo['fields']): number {
   if (fields.get('repl_backlog_active') === '0') return 0;
   return listedIn(fields).length || MAX_REPLICAS;
+}
+
+/** `redis-cli --rdb` leaves the same traces as a replica, but sends SYNC instead of PSYNC. */
+async function hasServedReplica(client: Redis): Promise<boolean> {
+  const stats = parseInfo(String(await replyOrRefusal(client, 'INFO', 'commandstats')));
+  return stats.has('cmdstat_psync') || !stats.has('cmdstat_sync');
 }
 
 /** Returns the error if Redis refuses just this command, and throws any other. */

@@ -16,6 +16,7 @@ const CHANGES: Readonly<Record<string, readonly string[]>> = {
     'metric content_lock_release_failures_total: some → none',
   ],
   'Saves wait for the disks': ['DURABILITY is no longer memory'],
+  '`REPLICA_GRACE_MS=30000`': ['REPLICA_GRACE_MS is no longer 30000'],
   '`FORMER_METRICS`': ['FORMER_METRICS is unknown', 'FORMER_METRICS='],
   'The service `grafana` is gone': ['GRAFANA_PORT=3030', 'profiles grafana', 'services grafana'],
   '`postBody`': ['post', 'postBody'],

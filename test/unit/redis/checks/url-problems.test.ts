@@ -12,7 +12,7 @@ const problemsOf = (view: Partial<UrlView>, acks: 'all' | number = 'all', fields
     info: info(fields),
     view: { ...TWO, listed: 2, confirming: 2, awaited: 2, usual: 2, ...view },
     acks,
-    graceMs: 30_000,
+    graceMs: undefined,
     hasTls: false,
     isOnDisk: false,
   });
@@ -22,7 +22,11 @@ test('a master whose replicas all confirm has no problem', () => {
 });
 
 test.each<[Partial<UrlView>, 'all' | number, string, RegExp]>([
-  [{ listed: 1, confirming: 1 }, 'all', 'replicas warns', /at most 30 s/],
+  [{ listed: 1, confirming: 1 }, 'all', 'replicas warns', /back or replaced.*ACKS=1.*REPLICA_GRACE_MS/],
+  [{ confirming: 0, waitRefusal: 'ERR' }, 'all', 'refused forbids', /refuses WAIT.*ACKS=0/],
+  [{ ...NONE, showsReplication: false, waitRefusal: 'ERR' }, 'all', 'refused forbids', /ACKS=0/],
+  [{ ...NONE, waitRefusal: 'ERR' }, 'all', 'durability warns', /on one node only/],
+  [{ disks: 'slow' }, 'all', 'durability warns', /appendfsync always.*DURABILITY=memory/],
   [{ confirming: 0 }, 'all', 'replicas warns', /do not confirm.*ACKS=0/],
   [NONE, 'all', 'durability warns', /on one node only/],
   [{ ...NONE, showsReplication: false }, 'all', 'durability warns', /hides its replicas.*failover can lose/],

@@ -87,14 +87,18 @@ test('a late replica is waited for again, but not for ever', () => {
   expect(attempt.again?.()).toBeNull();
 });
 
-test('where Redis refuses WAIT, none is sent', () => {
-  const view = { ...VIEW, waitRefusal: 'ERR unknown command' };
-  expect(urlRule({ ...sent().watch, view }, 500)({} as Redis)).toMatchObject({ commands: [] });
+test('where Redis refuses WAIT, only a node that shows no replica confirms', () => {
+  const attemptWith = (awaited: number, showsReplication: boolean) => {
+    const view = { ...VIEW, showsReplication, waitRefusal: 'ERR unknown command' };
+    return urlRule({ ...sent().watch, view, awaited }, 500)({} as Redis);
+  };
+  expect([attemptWith(1, true), attemptWith(0, false)]).toEqual(['setup', 'setup']);
+  expect(attemptWith(0, true)).toMatchObject({ commands: [['INFO', 'replication']] });
 });
 
 test('where Redis refuses WAIT, DURABILITY=disk still waits for the disk of the master', () => {
   const view = { ...VIEW, waitRefusal: 'ERR unknown command' };
-  const { commands } = urlRule({ ...sent().watch, view }, 500, true)({} as Redis) as AckAttempt;
+  const { commands } = urlRule({ ...sent().watch, view, awaited: 0 }, 500, true)({} as Redis) as AckAttempt;
   expect(commands).toContainEqual(['WAITAOF', '1', '0', '500']);
 });
 

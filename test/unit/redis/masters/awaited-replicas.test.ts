@@ -88,6 +88,27 @@ test.each([
   expect(counts).toEqual(expected);
 });
 
+test('by default, a replica is awaited until it is back or replaced, also by an instance that starts later', () => {
+  const running = new AwaitedReplicas(undefined);
+  running.update(seeing(['a', 'b']), null, 0);
+  const countsWith = (replicas: AwaitedReplicas, listed: string[], fromMs: number) =>
+    [0, 86_400_000].map((laterMs) => {
+      replicas.update(seeing(listed), running.record, fromMs + laterMs);
+      return replicas.count;
+    });
+  expect(countsWith(running, ['a'], 0)).toEqual([2, 2]);
+  expect(countsWith(new AwaitedReplicas(undefined), ['a'], 0)).toEqual([2, 2]);
+  expect(countsWith(running, ['a', 'c'], 100_000_000)).toEqual([2, 2]);
+});
+
+test('by default, a replica that only a commit has revealed is awaited, too', () => {
+  const replicas = new AwaitedReplicas(undefined);
+  replicas.update(seeing([]), null, 0);
+  replicas.include(['a']);
+  for (const nowMs of [0, 86_400_000]) replicas.update(seeing([]), null, nowMs);
+  expect(replicas.count).toBe(1);
+});
+
 test('a record that nobody can replace delays saves only once', () => {
   const { record } = after(['a']);
   const replicas = new AwaitedReplicas(GRACE_MS);

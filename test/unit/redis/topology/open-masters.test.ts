@@ -67,7 +67,7 @@ test.each([
   [0, null],
   [1, null],
   ['all', null],
-  ['all', 'ERR unknown command'],
+  [0, 'ERR unknown command'],
 ] as const)('with ACKS=%s and the refusal %j of WAIT, a former master confirms nothing', (acks, waitRefusal) => {
   const url = { ...URL_WATCH, view: { nodeId: '', waitRefusal } as UrlView };
   const attempt = ackRuleOf({ acks, ackTimeoutMs: 700 }, SENTINEL_WATCH, url)({} as Redis) as AckAttempt;
