@@ -38,9 +38,11 @@ import { ArchiveGuard } from './read-through/archive-guard.ts';
 import type { ArchiveObserver } from './read-through/archived-items.ts';
 import { RedisEventLog } from './read-through/event-log.ts';
 import { openArchive } from './read-through/open-archive.ts';
+import { confirmedEventLog, ConfirmedItems } from './read/confirmed-reads.ts';
 import { FeedTails } from './read/feed-tails.ts';
 import { RedisItemFeed } from './read/item-feed.ts';
 import { readStorage, RedisItemStore } from './read/item-store.ts';
+import { MasterProofs } from './read/master-proofs.ts';
 import { RedisRetentionStore } from './retention/retention-store.ts';
 import { openSaveLayers } from './save-layers.ts';
 import { RedisAnswerTally } from './save/answer-tally.ts';
@@ -154,7 +156,9 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   const clock = new ClockAhead(shards);
   const feed = new RedisItemFeed(new FeedTails(shards, logs), deadlineMs);
   const tally = new RedisAnswerTally(shards);
-  const items = new RedisItemStore(shards, logs, deadlineMs, data.hasOldDigests);
+  const confirming = { proofs: new MasterProofs(shards), keyspace, deadlineMs };
+  const items = new ConfirmedItems(new RedisItemStore(shards, logs, deadlineMs, data.hasOldDigests), confirming);
+  const events = new RedisEventLog({ shards, files: settings.archive ?? null, observer: archive.observer, deadlineMs });
   const erasure = new RedisItemErasure({ shards, observer: observers, deadlineMs, trimmedKeys });
   const deliveries = new RedisDeliveries({ shards, observer: observers, items, deadlineMs, log: archive.logReader });
   const prepare = deliveries.prepare.bind(deliveries);
@@ -172,7 +176,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     isWebhookSource,
     hasWebhookSources,
   });
-  const evidence = openEvidence(shards, items);
+  const evidence = openEvidence(shards, items.unconfirmed);
   const keyClaims = shards.isCluster ? new KeyClaims(shards, observers, archive.isMakingRoom) : null;
   const expiry =
     contentRetentionMs === undefined
@@ -189,7 +193,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     deliveries,
     evidence,
     kept: new RedisKeptStore(shards),
-    eventLog: new RedisEventLog({ shards, files: settings.archive ?? null, observer: archive.observer, deadlineMs }),
+    eventLog: confirmedEventLog(events, confirming),
     holding: new RedisHoldingStore(shards),
     site: siteStoreOf(shards, 'service'),
     storedSetup: new RedisSetupStore(shards, observers),

@@ -1,8 +1,10 @@
 // When a save counts: only when every replica that Sentinel could promote has it.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import type { ItemPosition } from '../../src/items/log-id.ts';
+import { BEGINNING, justAfter } from '../../src/search/event-log.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import { LONGEST_MS } from '../../stack/wait.ts';
-import { accessTo, command, confirmed, openTestStore, unconfirmed } from '../support/open-store.ts';
+import { accessTo, command, confirmed, openTestStore, saved, unconfirmed } from '../support/open-store.ts';
 import { ownRedisSet, pauseAll, resumeAll } from '../support/own-redis-set.ts';
 
 // Long enough that no paused node counts as down.
@@ -20,6 +22,39 @@ test('one silent replica of two makes the result unknown, for new contents and f
   await resumeAll(replica);
   // The unknown commit was executed: the retry finds the item.
   expect(await confirmed(store, [meanwhile])).toMatchObject([{ kind: 'duplicate', token: meanwhile.token }]);
+});
+
+test('with a silent replica, items are found, but nothing is called absent or complete', async () => {
+  await using hasty = await openTestStore({ access: accessTo(redis.sentinels), ackTimeoutMs: 300, deadlineMs: 2_000 });
+  const [position] = (await saved(hasty, command('there'))) as [ItemPosition];
+  const replica = redis.nodes[1]!;
+  await pauseAll(replica);
+  const { items, eventLog } = hasty;
+  const range = { partition: 0, after: BEGINNING, before: justAfter(position) };
+  const options = { terms: [[]], keeps: async () => true, pace: async () => {} };
+  const page = await items.list('asc', 10);
+  const doubtful = await Promise.allSettled([
+    items.find({ ...position, seq: 99 }),
+    items.find(position, 'another space'),
+    items.lookup(command('absent').identity),
+    items.list('desc', 10),
+    items.list(page.next!, 10),
+    eventLog.ends(),
+    eventLog.scan(range, options).next(),
+  ]);
+  const found = await Promise.all([items.find(position), items.lookup(command('there').identity)]);
+  await resumeAll(replica);
+  expect(doubtful).toMatchObject(doubtful.map(() => ({ reason: { code: 'store-unavailable' } })));
+  expect([...found, ...page.items]).toMatchObject(Array(3).fill({ content: { text: 'there' } }));
+  await expect.poll(() => items.list(page.next!, 10)).toMatchObject({ items: [], next: null });
+});
+
+test('reads that find nothing share their writes', async () => {
+  using scripts = vi.spyOn(store.data.shards.shardOf(0).feeds.redis, 'evalsha');
+  const lookups = Array.from({ length: 500 }, (_, i) => store.items.lookup(command(`absent ${i}`).identity));
+  expect(new Set(await Promise.all(lookups))).toEqual(new Set([null]));
+  expect(scripts.mock.calls.length).toBeGreaterThan(0);
+  expect(scripts.mock.calls.length).toBeLessThan(100);
 });
 
 test('while a majority of the Sentinels is silent, a save counts when every node has it, and not before', async () => {

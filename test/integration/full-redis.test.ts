@@ -92,6 +92,13 @@ test('an instance that starts meanwhile accepts requests', async () => {
   });
 });
 
+test('a full Redis confirms that an item does not exist, and that a list has ended', async () => {
+  await using store = await openTestStore({ access: accessTo(own.sentinels) });
+  await setMaxMemory('1');
+  expect(await store.items.lookup(command('absent').identity)).toBeNull();
+  expect(await store.items.list('asc', 1)).toMatchObject({ items: [], next: null });
+});
+
 test('duplicates are still counted', async () => {
   await using store = await openTestStore({ access: accessTo(own.sentinels) });
   await setMaxMemory('1');

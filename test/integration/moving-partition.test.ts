@@ -6,6 +6,7 @@ import { countsKey, itemsKey, partitionLockKey, recordKey, setLockKey } from '..
 import { allPartitions } from '../../src/redis/data/shards.ts';
 import { ContentExpiry } from '../../src/redis/erasure/content-expiry.ts';
 import { RedisItemErasure } from '../../src/redis/erasure/item-erasure.ts';
+import { MasterProofs } from '../../src/redis/read/master-proofs.ts';
 import { RedisAnswerTally } from '../../src/redis/save/answer-tally.ts';
 import { KeyClaims } from '../../src/redis/save/key-claims.ts';
 import { RedisSaveStore } from '../../src/redis/save/save-store.ts';
@@ -30,6 +31,16 @@ test('an erasure fails, and the item stays', async () => {
   const erasure = new RedisItemErasure({ shards, observer, deadlineMs: 300, trimmedKeys: async () => [] });
   await expect(erasure.erase(position)).rejects.toMatchObject({ code: 'store-unavailable' });
   expect(await redis.xlen(itemsKey(keyspace, 0))).toBe(1);
+});
+
+test('a read that finds nothing is confirmed in the other partitions only', async () => {
+  const { shards, end } = await moving(2);
+  const proofs = new MasterProofs(shards);
+  const sinceMs = performance.now();
+  expect(await proofs.obtain([1], sinceMs, sinceMs + 600_000)).toBe(true);
+  expect(proofs.hold([0], sinceMs)).toBe(false);
+  await end();
+  expect(await proofs.obtain([0], sinceMs, sinceMs + 600_000)).toBe(true);
 });
 
 test('contents expire in the other partitions only', async () => {

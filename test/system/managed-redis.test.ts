@@ -1,4 +1,6 @@
 // The promise of docs/managed-redis.md, at an imitated provider. The chaos suite tests it under load.
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { askRedis } from '../../stack/ask-redis.ts';
@@ -8,11 +10,11 @@ import type { RedisNode } from '../../stack/redis-node.ts';
 import { loginSettings } from '../../stack/secrets.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { opened } from '../support/ending.ts';
+import { statusOfPost } from '../support/http-load.ts';
+import { RedisServer } from '../support/redis-server.ts';
 import { ServiceProcess } from '../support/service-process.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
-/** A replica that has dropped out is awaited for longer than any test runs. */
-const PATIENT = { REPLICA_GRACE_MS: '3600000' };
 /** For saves that must fail. Those that must succeed are repeated. */
 const HASTY = { SAVE_DEADLINE_MS: '1500', LOCK_WAIT_MS: '0', ACK_TIMEOUT_MS: '200' };
 
@@ -64,7 +66,7 @@ describe('a save waits', () => {
   test('for each replica, so the one that lags can be promoted', async () => {
     const redis = await provider(2);
     const [lagging, other] = redis.replicas as [RedisNode, RedisNode];
-    await using service = instanceAt(redis, PATIENT);
+    await using service = instanceAt(redis);
     const id = await save(service, 'before');
     redis.linkOf(lagging).hold();
     expect((await post(service, 'late')).status).toBe(503);
@@ -82,12 +84,12 @@ describe('a save waits', () => {
   test('for a replica that has dropped out, also at an instance that starts later', async () => {
     const redis = await provider(2);
     const [replica] = redis.replicas as [RedisNode];
-    await using first = instanceAt(redis, PATIENT);
+    await using first = instanceAt(redis);
     await save(first, 'before');
     await waitFor(() => askRedis(redis.master, ['HGET', 'counts:{0}', 'replicas']), { what: 'nothing was shared' });
     await dropOut(redis, replica);
     expect((await post(first, 'a')).status).toBe(503);
-    await using second = instanceAt(redis, PATIENT);
+    await using second = instanceAt(redis);
     expect((await post(second, 'b')).status).toBe(503);
     await redis.attach(replica);
     await Promise.all([save(first, 'a'), save(second, 'b')]);
@@ -96,7 +98,7 @@ describe('a save waits', () => {
   test('for the only replica, even if no instance has ever seen it', async () => {
     const redis = await provider(1);
     await dropOut(redis, redis.replicas[0]!);
-    await using service = instanceAt(redis, PATIENT);
+    await using service = instanceAt(redis);
     expect((await post(service, 'a')).status).toBe(503);
   });
 
@@ -113,7 +115,7 @@ describe('a save waits', () => {
 
   test('for replicas that only WAIT reveals', async () => {
     const redis = await provider(1, '--rename-command', 'INFO', '');
-    await using service = instanceAt(redis, PATIENT);
+    await using service = instanceAt(redis);
     await waitFor(() => askRedis(redis.master, ['HGET', 'counts:{0}', 'replicas']), { what: 'no replica was found' });
     await save(service, 'before');
     redis.linkOf(redis.replicas[0]!).hold();
@@ -138,7 +140,7 @@ describe('saves go on, and the service says what can be lost,', () => {
 
   test('at once after the only replica was promoted', async () => {
     const redis = await provider(1);
-    await using service = instanceAt(redis, PATIENT);
+    await using service = instanceAt(redis);
     await save(service, 'before');
     await redis.master.kill();
     await redis.promote(redis.replicas[0]!);
@@ -146,14 +148,32 @@ describe('saves go on, and the service says what can be lost,', () => {
     expect(await logged(service, /has 0 of its 1 replicas/)).toMatchObject({ kind: 'replicas' });
   });
 
-  test('where WAIT is refused', async () => {
-    await using service = instanceAt(await provider(1, '--rename-command', 'WAIT', ''));
+  test('where WAIT is refused, with ACKS=0', async () => {
+    await using service = instanceAt(await provider(1, '--rename-command', 'WAIT', ''), { ACKS: '0' });
     await save(service, 'a');
-    expect(await logged(service, /refuses WAIT.*failover can lose.*unknown command 'WAIT'/)).toMatchObject({
-      kind: 'durability',
-    });
+    expect(await logged(service, /ACKS is 0.*failover can lose/)).toMatchObject({ kind: 'durability' });
     // These kinds would cause alerts that nobody can end.
     for (const kind of ['persistence', 'acks', 'refused', 'replicas']) await untilProblems(service, kind, 0);
+  });
+
+  test('at a single node that refuses WAIT and was copied with redis-cli, until it gets a replica', async () => {
+    await using redis = await RedisServer.reserve();
+    redis.start(undefined, { 'repl-diskless-sync-delay': '0' });
+    const node = { host: '127.0.0.1', port: redis.port };
+    await waitFor(() => askRedis(node, ['ACL', 'SETUSER', 'default', '-wait']).catch(() => null), { what: 'no Redis' });
+    const copy = connect(redis.port, node.host);
+    copy.write('SYNC\r\n');
+    await once(copy, 'data');
+    copy.destroy();
+    const isGone = async () => String(await askRedis(node, ['INFO'])).includes('connected_slaves:0');
+    await waitFor(isGone, { what: 'the copy did not end' });
+    await using service = new ServiceProcess({ REDIS_URL: redis.url, ...HASTY });
+    await save(service, 'alone');
+    await using replica = await RedisServer.started();
+    const follow = ['REPLICAOF', node.host, `${node.port}`];
+    await waitFor(() => askRedis({ ...node, port: replica.port }, follow).catch(() => null), { what: 'no replica' });
+    await logged(service, /refuses WAIT.*ACKS=0/);
+    expect(await statusOfPost(await service.url(), 'later')).toBe(503);
   });
 
   test('with fewer ACKS than replicas', async () => {
@@ -167,6 +187,7 @@ describe('saves go on, and the service says what can be lost,', () => {
 
 describe('a refused command is named', () => {
   test.each([
+    ['WAIT', {}, /refuses WAIT.*ACKS=0.*unknown command 'WAIT'/, 'refused'],
     ['WAIT', { ACKS: '1' }, /unknown command 'WAIT'/, 'refused'],
     ['EVALSHA', {}, /Missing: EVALSHA for the keys/, 'login'],
     ['XADD', {}, /Missing: XADD for the keys/, 'login'],
@@ -190,7 +211,7 @@ describe('all connections leave a former master', () => {
   test.each(['that becomes a replica', 'that is never told'])('%s', async (how) => {
     const redis = await provider(1);
     const former = redis.master;
-    await using service = instanceAt(redis, PATIENT);
+    await using service = instanceAt(redis);
     await save(service, 'before');
     await redis.promote(redis.replicas[0]!);
     if (how === 'that becomes a replica') await redis.attach(former);
@@ -219,7 +240,7 @@ describe('all connections leave a former master', () => {
     redis.linkOf(spare).reset(null);
     const hasOne = async () => ((await askRedis(former, ['ROLE'])) as unknown[][])[2]?.length === 1;
     await waitFor(hasOne, { what: 'the master still lists the spare node' });
-    await using service = instanceAt(redis, PATIENT);
+    await using service = instanceAt(redis);
     await waitFor(() => askRedis(former, ['HGET', 'counts:{0}', 'replicas']), { what: 'no replica was found' });
     await save(service, 'before');
     await redis.promote(promoted);
@@ -233,7 +254,7 @@ describe('all connections leave a former master', () => {
   test.each([false, true])('that refuses INFO and WAIT, although DNS is stale (archive: %s)', async (hasArchive) => {
     const redis = await provider(1, '--rename-command', 'INFO', '', '--rename-command', 'WAIT', '');
     const former = redis.master;
-    await using service = instanceAt(redis, hasArchive ? { ARCHIVE_URL: temporaryFolder('archive') } : {});
+    await using service = instanceAt(redis, { ACKS: '0', ARCHIVE_URL: hasArchive ? temporaryFolder('archive') : '' });
     await save(service, 'before');
     const [replica] = redis.replicas as [RedisNode];
     const [, offset] = (await askRedis(former, ['ROLE'])) as [string, number];
@@ -251,6 +272,39 @@ describe('all connections leave a former master', () => {
     await former.kill();
     await expect.poll(() => statusOf(service, id)).toBe(200);
   });
+});
+
+test('a master that has been replaced, and still gets the requests, denies no item', async () => {
+  const redis = await provider(1);
+  const [former, promoted] = [redis.master, redis.replicas[0]!];
+  const atFormer = { REDIS_URL: `redis://${former.address}` };
+  await using outdated = instanceAt(redis, atFormer);
+  const before = await save(outdated, 'before');
+  await redis.promote(promoted);
+  await using current = instanceAt(redis, { REPLICA_GRACE_MS: '0' });
+  const id = await save(current, 'after');
+  const url = await outdated.url();
+  const ask = (path: string, init?: RequestInit) => fetch(`${url}/v1${path}`, init);
+  const lookup = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"content":"after"}' };
+  const pageOf = async (path: string) =>
+    (await (await ask(path)).json()) as { items: { id: string }[]; nextCursor: string };
+  const [listed, exported] = await Promise.all([pageOf('/items?order=asc'), pageOf('/items/export')]);
+  for (const page of [listed, exported]) expect(page).toMatchObject({ items: [{ id: before }] });
+  const responses = await Promise.all([
+    ask(`/items/${id}`),
+    ask(`/items/${id}/timeline`),
+    ask(`/items/${id}`, { method: 'DELETE' }),
+    ask('/items/lookup', lookup),
+    ask('/items?order=desc'),
+    ask(`/items?cursor=${listed.nextCursor}`),
+    ask(`/items/export?cursor=${exported.nextCursor}`),
+    ask('/events'),
+    ask(`/events/${id}`),
+  ]);
+  expect(responses.map(({ status }) => status)).toEqual(responses.map(() => 503));
+  expect(await statusOf(outdated, before)).toBe(200);
+  const rest = await fetch(`${await current.url()}/v1/items?cursor=${listed.nextCursor}`);
+  expect(await rest.json()).toMatchObject({ items: [{ id }], nextCursor: null });
 });
 
 describe('vanished data is reported', () => {

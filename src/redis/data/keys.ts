@@ -148,7 +148,7 @@ export const isKeyOf = (keyspace: Keyspace, partition: number, name: string): bo
     name.slice(keyspace.prefix.length),
   );
 
-/** String: written by feeds, because WAIT needs a write. */
+/** String: written by feeds and by reads that find nothing, because WAIT needs a write. */
 export const feedMarkKey = (keyspace: Keyspace, partition: number): string =>
   `${keyspace.prefix}feed-mark:{${partition}}`;
 

@@ -22,6 +22,8 @@ export type Shard = {
   readonly deliveries: ConfirmingConnection;
   /** Waits for new items. */
   readonly waits: Redis;
+  /** Names the node of a connection, where its address does not. */
+  readonly nodeOf?: (connection: Redis) => string | null;
 };
 
 export interface Shards {

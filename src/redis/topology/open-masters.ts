@@ -16,7 +16,7 @@ import { type AckRule, countRule, everyReplicaRule } from '../confirm/acknowledg
 import { urlCountRule, urlRule } from '../confirm/url-rule.ts';
 import { allPartitions, type Shard, type Shards } from '../data/shards.ts';
 import { watchMasters } from '../masters/master-watch.ts';
-import { REPLICA_GRACE_MS, VIEW_OF_INSTANCES } from '../masters/times.ts';
+import { REPLACED_AFTER_MS, VIEW_OF_INSTANCES } from '../masters/times.ts';
 import { canConfirm, UrlDisks } from '../masters/url-disks.ts';
 import { UrlWatch } from '../masters/url-watch.ts';
 import type { ViewOptions, WatchedShard } from '../masters/watched-shard.ts';
@@ -32,8 +32,8 @@ export type TopologySettings = {
   /** `all`: every replica that could be promoted. A number: any replicas, this many. */
   readonly acks: 'all' | number;
   readonly ackTimeoutMs: number;
-  /** With a URL: how long saves wait for a replica that has dropped out. */
-  readonly replicaGraceMs?: number;
+  /** With a URL: how long saves wait for a replica that has dropped out, see `AwaitedReplicas`. */
+  readonly replicaGraceMs?: number | undefined;
   /** Undefined: on disk wherever Redis can, see `asksDisks`. */
   readonly durability?: 'disk' | 'memory' | undefined;
   /** Whose permissions the Redis user needs. By default those of instances. */
@@ -63,8 +63,11 @@ export type Topology = {
 
 /** Returns at once, even if Redis is unreachable. */
 export function openMasters(settings: TopologySettings, observer: TopologyObserver): Topology {
-  const { access, keyspace, ackTimeoutMs, replicaGraceMs = REPLICA_GRACE_MS } = settings;
-  const url = access.target.kind === 'standalone' ? watchUrl(settings, replicaGraceMs, observer) : null;
+  const { access, keyspace, ackTimeoutMs, acks } = settings;
+  const isSmall = access.target.kind === 'standalone' && access.target.isSmall === true;
+  // Nobody promotes a replica of the small deployment. With a number in ACKS, the shared list of replicas must not go stale.
+  const replicaGraceMs = settings.replicaGraceMs ?? (isSmall || acks !== 'all' ? REPLACED_AFTER_MS : undefined);
+  const url = access.target.kind === 'standalone' ? watchUrl({ ...settings, replicaGraceMs }, isSmall, observer) : null;
   const opened = new Map<WatchedShard, OpenShard>();
   const watch = watchMasters(access, observer, {
     ...(settings.view ?? VIEW_OF_INSTANCES),
@@ -138,9 +141,8 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
   };
 }
 
-function watchUrl(settings: TopologySettings, graceMs: number, observer: TopologyObserver): UrlWatch {
-  const { access, keyspace, durability } = settings;
-  const isSmall = access.target.kind === 'standalone' && access.target.isSmall === true;
+function watchUrl(settings: TopologySettings, isSmall: boolean, observer: TopologyObserver): UrlWatch {
+  const { access, keyspace, durability, replicaGraceMs: graceMs } = settings;
   return new UrlWatch({
     access,
     graceMs,
@@ -229,6 +231,7 @@ function openShard(settings: TopologySettings, watched: WatchedShard, deps: Shar
     get waits() {
       return (waits ??= open('wait', COMMAND_SILENCE_MS));
     },
+    ...(url !== null && { nodeOf: (connection: Redis) => url.connections.nodeIdOf(connection) }),
     follow: (masterPeers) => follow(masterPeers, connections),
     close(graceMs) {
       guard?.close();
