@@ -35,6 +35,8 @@ export type EventSummary = {
   readonly createdAt: string;
   /** The true time of the save. Only if `createdAt` is later, because the clock of Redis was once ahead. */
   readonly savedAt?: string;
+  /** The client whose API key posted it to its source. */
+  readonly postedBy?: string;
   readonly source: string;
   /** As its sender names it, such as `orders/paid`. Null if it has none. */
   readonly type: string | null;

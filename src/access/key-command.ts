@@ -7,25 +7,27 @@ import { findingText, locate } from '../config/file-findings.ts';
 import { FileError, jsonIn, readTextFile } from '../config/json-file.ts';
 import { commandName } from './command-name.ts';
 import {
-  ALL_SCOPES,
   createKey,
   EMPTY_KEY_FILE,
   fullNameOf,
   isLiveAt,
   type KeyFile,
   type KeyRecord,
+  KNOWN_SCOPES,
+  OWN_SCOPE,
   parseKeyFile,
   readKeyFile,
   revokeKey,
 } from './key-file.ts';
 import { limitsOf, modelFor } from './key-limits.ts';
 import { keysFolder, otherKeyPaths, type Shell, usualKeyPath } from './key-path.ts';
+import { reachSubscriptions } from './keyring.ts';
 import { withElements } from './list-edit.ts';
 import { addSetupKey, SETUP_KEY_NAME } from './setup-key.ts';
 
 const COMMAND = commandName('key');
 
-export const KEY_HELP = `${COMMAND} create --client NAME [--space NAME] [--scopes items:write,items:read] [--subscriptions NAME,NAME]
+export const KEY_HELP = `${COMMAND} create --client NAME [--space NAME] [--scopes SCOPE,SCOPE] [--subscriptions NAME,NAME]
                      [--expires-days 365] [--expect-every 26h] [--no-inherit] [--file PATH]
 ${COMMAND} list [--file PATH]
 ${COMMAND} revoke ID [--file PATH]
@@ -33,7 +35,9 @@ ${COMMAND} setup [--file PATH]
 
 Without --file, the file is API_KEYS_FILE, or else api-keys.json in keys/ (KEYS_DIR, also from .env), as for compose. The
 service applies changes within seconds. A key is shown once, when it is created: only its hash is stored.
-Scopes: ${ALL_SCOPES.join(', ')}.
+Scopes: ${KNOWN_SCOPES.join(', ')}.
+Without --scopes, a key saves items and reads only those of its client (items:write,${OWN_SCOPE}). items:read reads the
+items of all clients and sources.
 Clients with different --space know nothing of each other's items.
 With --subscriptions, a key can see and use only those. Without --expires-days a key does not expire.
 With --expect-every, you get a notice if no item of the client comes for that long.
@@ -124,7 +128,8 @@ function runOn(path: string, { values, positionals }: Arguments, now: Date): { t
     const where = isFirst
       ? `Created ${path}. A service that reads it requires keys from now on; a running "up" does so within seconds.`
       : `Changed ${path}.`;
-    return { text: `${key}\n\nThis is the only time that it is shown. ${about}.\n${where}` };
+    const lines = [`${key}\n`, `This is the only time that it is shown. ${about}.`, ...remarksOn(record), where];
+    return { text: lines.join('\n') };
   }
   if (command === 'list' && id === undefined) {
     const { keys } = existsSync(path) ? readKeyFile(path) : EMPTY_KEY_FILE;
@@ -136,6 +141,18 @@ function runOn(path: string, { values, positionals }: Arguments, now: Date): { t
     return { text: `${id} is revoked in ${path}; instances that read this file reject it within seconds.` };
   }
   throw new KeyUsageError('expected create --client NAME, list, or revoke and the id of one key');
+}
+
+/** What people may not expect of a new key. */
+function remarksOn({ scopes, subscriptions }: KeyRecord): string[] {
+  if (scopes.includes('items:read'))
+    return scopes.includes('items:write') ? ['It reads the items of all clients and sources of its space.'] : [];
+  const remarks = scopes.includes(OWN_SCOPE)
+    ? ['It reads only what its client has saved. To read the items of others, a key needs the scope items:read.']
+    : [];
+  if (subscriptions !== undefined && !reachSubscriptions(scopes))
+    remarks.push('It cannot use its subscriptions. To pull from them, a key needs the scope items:deliver.');
+  return remarks;
 }
 
 /**
@@ -180,8 +197,8 @@ const listIn = (text: string): string[] => [...new Set(text.split(',').map((part
 
 function scopesIn(text: string): string[] {
   const scopes = listIn(text);
-  if (!scopes.every((scope) => ALL_SCOPES.some((known) => known === scope)))
-    throw new KeyUsageError(`--scopes takes ${ALL_SCOPES.join(', ')}`);
+  if (!scopes.every((scope) => KNOWN_SCOPES.some((known) => known === scope)))
+    throw new KeyUsageError(`--scopes takes ${KNOWN_SCOPES.join(', ')}`);
   return scopes;
 }
 

@@ -5,14 +5,18 @@ import { durationMs } from '../config/duration.ts';
 import { FileError, parseFile, type ReadFile, readTextFile } from '../config/json-file.ts';
 
 /**
- * `write`: save items. `read`: items, lists, feed and counts. `delete`: erase items. `deliver`: take and acknowledge the
+ * `write`: save items. `read`: the items of all clients, and counts. `delete`: erase items. `deliver`: take and acknowledge the
  * items of subscriptions. `manage`: drop or repeat items of subscriptions, and move their positions.
  */
 export const SCOPES = ['items:write', 'items:read', 'items:delete', 'items:deliver', 'subscriptions:manage'] as const;
 /** Creates and changes sources and subscriptions of all spaces. A push can send any item elsewhere. */
 export const SETUP_SCOPE = 'setup' as const;
+/** Together, they allow everything. */
 export const ALL_SCOPES = [...SCOPES, SETUP_SCOPE] as const;
-export type Scope = (typeof ALL_SCOPES)[number];
+/** Reads only what the key's client has saved. It adds nothing to `items:read`. */
+export const OWN_SCOPE = 'items:read-own' as const;
+export const KNOWN_SCOPES = [OWN_SCOPE, ...ALL_SCOPES] as const;
+export type Scope = (typeof KNOWN_SCOPES)[number];
 
 // Secret scanners recognise the prefix. The id names the key in lists and logs.
 const KEY = /^items_([a-z0-9]{12})_[A-Za-z0-9_-]{43}$/;
@@ -50,7 +54,7 @@ const keyRecord = z.strictObject({
   space: clientName.optional(),
   /** SHA-256 of the key, in hex. */
   sha256: z.string().regex(/^[0-9a-f]{64}$/, 'must be 64 hexadecimal digits'),
-  scopes: z.array(z.enum(ALL_SCOPES)).min(1).max(ALL_SCOPES.length),
+  scopes: z.array(z.enum(KNOWN_SCOPES)).min(1).max(KNOWN_SCOPES.length),
   /** The only subscriptions that the key may use. Missing means all. */
   subscriptions: z.array(clientName).min(1).max(100).optional(),
   /** It is a problem if no item of the client comes for this long. */

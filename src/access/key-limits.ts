@@ -1,8 +1,8 @@
 // The limits of a new API key. A further key of a client inherits them, so that a rotation gives nobody more rights.
 import { FileError } from '../config/json-file.ts';
-import { fullNameOf, isLiveAt, type KeyFile, type KeyRecord } from './key-file.ts';
+import { fullNameOf, isLiveAt, type KeyFile, type KeyRecord, OWN_SCOPE } from './key-file.ts';
 
-const DEFAULT_SCOPES = ['items:write', 'items:read'];
+const DEFAULT_SCOPES = ['items:write', OWN_SCOPE];
 
 /** Undefined where the command names none. */
 type NamedLimits = {

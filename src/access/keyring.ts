@@ -1,6 +1,6 @@
 // Identifies clients by API key.
 import { hash, timingSafeEqual } from 'node:crypto';
-import { fullNameOf, hashOfKey, type KeyFile, keyIdOf, type Scope } from './key-file.ts';
+import { fullNameOf, hashOfKey, type KeyFile, keyIdOf, OWN_SCOPE, type Scope } from './key-file.ts';
 
 /** A client and its scopes. `client` becomes the `source` of its items. */
 export type Caller = {
@@ -11,6 +11,12 @@ export type Caller = {
   /** The only subscriptions that it may use; undefined for all. */
   readonly subscriptions?: ReadonlySet<string> | undefined;
 };
+
+export const readsOnlyOwn = (scopes: ReadonlySet<Scope>): boolean => scopes.has(OWN_SCOPE) && !scopes.has('items:read');
+
+/** Whether these scopes give access to any subscription. */
+export const reachSubscriptions = (scopes: readonly Scope[]): boolean =>
+  scopes.some((scope) => ['items:read', 'items:deliver', 'subscriptions:manage'].includes(scope));
 
 /** Whether this client may use a subscription. Null is a client without a key. */
 export const mayUse = (caller: Caller | null, subscription: string): boolean =>
@@ -92,6 +98,8 @@ function entriesOf({ keys }: KeyFile): Map<string, Entry> {
           keyId: id,
           scopes: new Set(scopes),
           ...(subscriptions && { subscriptions: new Set(subscriptions) }),
+          // Subscriptions have the items of other clients, and the answers of the operator's handlers.
+          ...(scopes.includes(OWN_SCOPE) && !reachSubscriptions(scopes) && { subscriptions: new Set<string>() }),
         },
         hash: Buffer.from(sha256, 'hex'),
         expiresAtMs: expiresAt === null ? Infinity : Date.parse(expiresAt),

@@ -65,6 +65,8 @@ export type Original = {
   readonly isPartial?: true;
   /** Only an item that has one is ever signed in the name of its source. */
   readonly proof?: Proof;
+  /** The client whose API key posted it, without its space. */
+  readonly postedBy?: string;
   /** When the webhook arrived, in milliseconds since 1970. Only if it is saved later, see `LateWebhook`. */
   readonly receivedMs?: number;
   /** When it arrived at the deployment whose export it comes from. Unlike `receivedMs`, it decides nothing. */

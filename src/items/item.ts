@@ -1,6 +1,6 @@
 // Saved items, their ids and their JSON.
 import { formatItemId, type ItemPosition } from './log-id.ts';
-import { nameIn } from './space.ts';
+import { inSpace, nameIn, spaceOf } from './space.ts';
 import { type Content, type ItemDetails, type NewItem, NO_DETAILS } from './content.ts';
 
 /** A saved item. `createdAt` is RFC 3339 in UTC with milliseconds. */
@@ -15,6 +15,16 @@ export const withoutOrigin = ({ original: _original, ...item }: Item): Item => (
   source: HIDDEN_SOURCE,
   details: item.details.dedupKey === undefined ? NO_DETAILS : { dedupKey: item.details.dedupKey },
 });
+
+/** Stands for an item of which a client may know only that it exists. An id would say when it was saved. */
+export const hiddenItem = (content: Content = { kind: 'json', text: 'null' }): Item =>
+  itemAt({ ms: 0, seq: 0, partition: 0 }, { content, details: NO_DETAILS }, HIDDEN_SOURCE);
+
+/** Whether this client has saved the item, itself or through a source. The events of a source with its name are not its own. */
+export const isSavedBy = ({ source, original }: Item, client: string): boolean =>
+  original === undefined
+    ? source === client
+    : original.postedBy !== undefined && inSpace(spaceOf(source), original.postedBy) === client;
 
 /** What is left of an item whose content has expired. */
 export type ExpiredItem = Pick<Item, 'id' | 'createdAt'> & { readonly contentExpired: true };
@@ -56,8 +66,10 @@ export function joinPieces(pieces: readonly (string | Buffer)[]): Buffer {
 export const itemBytes = (item: Item): Buffer => joinPieces(itemPieces(item));
 
 const beforeContent = ({ id }: Item): string => `{"id":"${id}","content":`;
-const afterContent = ({ source, details, createdAt }: Item): string =>
-  `,"source":${JSON.stringify(nameIn(source))}${detailsJson(details)},"createdAt":"${createdAt}"}`;
+function afterContent({ source, original, details, createdAt }: Item): string {
+  const postedBy = original?.postedBy === undefined ? '' : `,"postedBy":${JSON.stringify(original.postedBy)}`;
+  return `,"source":${JSON.stringify(nameIn(source))}${postedBy}${detailsJson(details)},"createdAt":"${createdAt}"}`;
+}
 
 export const contentJson = ({ kind, text }: Content): string => (kind === 'string' ? JSON.stringify(text) : text);
 

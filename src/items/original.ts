@@ -1,6 +1,7 @@
 // The request that an item came with.
 import { typeOfText } from './body/body.ts';
 import type { NewItem, Original } from './content.ts';
+import { nameIn } from './space.ts';
 
 export type OriginalRequest = Omit<Original, 'body' | 'around' | 'receivedMs' | 'firstReceivedMs'> & {
   readonly body: Buffer;
@@ -17,6 +18,10 @@ export function requestOf({ content, details, original }: NewItem): OriginalRequ
   if (around === undefined) return { ...request, body: body ?? text() };
   return { ...request, body: Buffer.concat([Buffer.from(around[0]), text(), Buffer.from(around[1])]) };
 }
+
+/** The event with the client that has posted it to its source. */
+export const withPoster = <T extends NewItem>(item: T, client: string): T =>
+  item.original === undefined ? item : { ...item, original: { ...item.original, postedBy: nameIn(client) } };
 
 /** As JSON, with the body in base64. Empty without an original. */
 export function originalText(original: Original | undefined): string {

@@ -95,6 +95,8 @@ export type ListOptions = {
   readonly withOtherSpaces?: boolean;
   /** Only the items of this source. A page may then have fewer than `limit`, or none, and still a next one. */
   readonly source?: string | undefined;
+  /** Only the items that this client has saved. Pages may be short, as with `source`. */
+  readonly client?: string | undefined;
   /** Called before reading. If it returns false, the page is empty. */
   readonly isWanted?: () => boolean;
 };

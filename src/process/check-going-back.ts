@@ -1,7 +1,10 @@
 // Process entry: `node src/process/check-going-back.ts [VERSION]`, with the settings of an instance. Exits with code 1, and says
 // why, if that release is older than the previous one, or would expose or misread the stored data. `update.sh --back` runs it.
+import { existsSync } from 'node:fs';
+import { OWN_SCOPE, readKeyFile } from '../access/key-file.ts';
 import { isBefore } from '../redis/data/going-back.ts';
-import { loadConfig } from './config.ts';
+import { storedEntryIn } from '../setup/stored-entry.ts';
+import { type Config, loadConfig } from './config.ts';
 import { readProcessConfig } from './entry.ts';
 import { openCommandStore, readLayout } from './open-command-store.ts';
 import { previousRelease } from './previous-release.ts';
@@ -24,14 +27,37 @@ if (/^\d+\.\d+\.\d+$/.test(version)) {
 }
 
 async function obstaclesInData(): Promise<string[]> {
-  const store = openCommandStore(storeSettings(readProcessConfig(loadConfig)));
+  const config = readProcessConfig(loadConfig);
+  const store = openCommandStore(storeSettings(config));
   try {
     await readLayout(store);
-    return await store.obstaclesFor({ version });
+    const records = Object.values((await store.storedSetup.read(null))?.records ?? {});
+    const ofAccess = isBefore(version, '2.0.0') ? [...unknownScopes(config), ...unknownFields(records)] : [];
+    return [...(await store.obstaclesFor({ version })), ...ofAccess];
   } catch (error) {
     const causes = [(error as Error).message, ...store.checks.problems.map(({ text }) => text)];
     return [`The data could not be checked: ${causes.join('; ')}`];
   } finally {
     await store.close(0);
   }
+}
+
+function unknownScopes({ API_KEYS_FILE: path }: Config): string[] {
+  const { keys = [] } = path !== undefined && existsSync(path) ? readKeyFile(path) : {};
+  const names = keys.filter(({ scopes }) => scopes.includes(OWN_SCOPE)).map(({ id, client }) => `${id} (${client})`);
+  return names.length === 0
+    ? []
+    : [
+        `That release does not start with the scope ${OWN_SCOPE}, which these API keys have: ${names.join(', ')}. Remove the scope in ${path}. The keys then still save items, but read none.`,
+      ];
+}
+
+function unknownFields(records: readonly string[]): string[] {
+  return records
+    .flatMap((text) => storedEntryIn(text) ?? [])
+    .filter(({ kind, action, entry }) => kind === 'sources' && action !== 'deleted' && 'clients' in entry)
+    .map(
+      ({ name }) =>
+        `That release would reject all posts to the source ${name}, because it does not know "clients". Remove that field in the console. Every API key with items:write can then post there.`,
+    );
 }

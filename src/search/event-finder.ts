@@ -2,7 +2,7 @@
 import pLimit, { type LimitFunction } from 'p-limit';
 import { isBinary } from '../items/body/binary.ts';
 import { ServiceFailure } from '../items/errors.ts';
-import type { Item } from '../items/item.ts';
+import { isSavedBy, type Item } from '../items/item.ts';
 import { parseItemId, type StreamPosition } from '../items/log-id.ts';
 import type { ItemStore } from '../items/ports.ts';
 import { nameIn, spaceOf } from '../items/space.ts';
@@ -32,6 +32,8 @@ export type EventFilter = {
   readonly space: string;
   /** With its space. */
   readonly source?: string | undefined;
+  /** Only what this client has saved. With its space. */
+  readonly client?: string | undefined;
   readonly sinceMs?: number | undefined;
   readonly untilMs?: number | undefined;
   readonly state?: EventState | undefined;
@@ -71,6 +73,7 @@ type EventFailure = {
 
 export type EventSummary = Pick<Item, 'id' | 'createdAt' | 'source'> & {
   readonly savedAt?: string;
+  readonly postedBy?: string;
   readonly type: string | null;
   readonly dedupKey: string | null;
   readonly sizeBytes: number;
@@ -155,7 +158,12 @@ export class EventFinder {
     return paced(work, this.#pace);
   }
 
-  async summariesOf(items: readonly Item[], visible: VisibleSubscriptions | null): Promise<EventSummary[]> {
+  /** `client` is that of the filter. */
+  async summariesOf(
+    items: readonly Item[],
+    visible: VisibleSubscriptions | null,
+    client?: string,
+  ): Promise<EventSummary[]> {
     const [states, marks] = await Promise.all([statesOf(visible, items), marksOf(this.#repeats, items)]);
     const failures = visible && (await failuresOf(visible, items, states));
     const summaries: EventSummary[] = [];
@@ -170,12 +178,13 @@ export class EventFinder {
         createdAt: item.createdAt,
         ...(item.details.savedAt !== undefined && { savedAt: item.details.savedAt }),
         source: nameIn(item.source),
+        ...(item.original?.postedBy !== undefined && { postedBy: item.original.postedBy }),
         type,
         dedupKey: item.details.dedupKey ?? null,
         sizeBytes: item.content.bytes?.length ?? (await this.run(bytesIn(item.content.text))),
         preview: isData ? binaryPreviewOf(item) : previewOf(item.content.text, members, type),
         isBinary: isData,
-        hasDifferingRepeat: marks[i] ?? false,
+        hasDifferingRepeat: marks[i] === true && showsRepeats(item, client),
         deliveries: (states[i] ?? []).map((one) => {
           const { subscription, state, outcome, isFailing } = one;
           const failed = failures?.get(one);
@@ -195,7 +204,7 @@ export class EventFinder {
 
   async #read(request: PageRequest): Promise<EventPage> {
     const { filter, visible, query, history, shown, before, from, limit, isWanted } = request;
-    const { space, source, type, ids, sinceMs = 0, untilMs } = filter;
+    const { space, source, client, repeat, type, ids, sinceMs = 0, untilMs } = filter;
     const snippets = new Map<string, Snippet>();
     let isAbandoned = false;
     // A long text in a large item can take a minute, and other searches wait for this turn.
@@ -215,6 +224,8 @@ export class EventFinder {
     const keeps = async (item: Item): Promise<boolean> => {
       await this.#pace();
       if (spaceOf(item.source) !== space || (source !== undefined && item.source !== source)) return false;
+      if (client !== undefined && !isSavedBy(item, client)) return false;
+      if (repeat !== undefined && !showsRepeats(item, client)) return false;
       if (ids?.has(item.id) === false) return false;
       if (type !== undefined && !isOfType(eventTypeOf(item, await this.run(membersOf(item))), type)) return false;
       return query === undefined || history !== undefined || finds(item.id, query.findIn(shown?.(item) ?? item));
@@ -237,9 +248,9 @@ export class EventFinder {
       items: isWanted() ? limit : 0,
       isTimeUp: (found) => !isWanted() || performance.now() - startedMs >= (found === 0 ? emptyMs : withItemsMs),
     });
-    if (query?.readsAll === true && !history && origin.length === 0 && page.covered >= MIN_MEASURED_ITEMS)
+    if (query?.readsAll === true && !history && origin.length === 0 && !client && page.covered >= MIN_MEASURED_ITEMS)
       this.#msPerItem = (this.#msPerItem + (performance.now() - startedMs) / page.covered) / 2;
-    const summaries = await this.summariesOf(items, visible);
+    const summaries = await this.summariesOf(items, visible, client);
     const events = summaries.map((summary) => ({ ...summary, snippet: snippets.get(summary.id) }));
     return { ...page, events, rest: isAbandoned ? before : page.rest };
   }
@@ -263,6 +274,9 @@ export class EventFinder {
     return scanInState(scan, chosen, 'troubled', status);
   }
 }
+
+/** Other clients can repeat an event of a source. */
+const showsRepeats = ({ source }: Item, client = source): boolean => source === client;
 
 const timeOf = (ms: number | null | undefined): string | null => (ms ? new Date(ms).toISOString() : null);
 

@@ -44,6 +44,10 @@ export function sourceWarnings(next: Source, before: Source | undefined, isNew: 
       next.allow !== undefined &&
       (before?.allow?.rules.some((rule) => !allowed.has(rule)) ?? true) &&
       'Webhooks from IP addresses that are not in "allow" are rejected, and cannot be recovered.',
+    before?.clients !== undefined &&
+      next.asksFor === 'api-key' &&
+      next.clients === undefined &&
+      'Every client with the scope items:write can post to it, because it names no "clients" any more.',
     isOpen(next) &&
       (isNew || !isOpen(before)) &&
       'Anybody who knows the URL can post events, and can make a real one a duplicate.',

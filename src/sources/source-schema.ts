@@ -200,6 +200,14 @@ const source = z.strictObject({
     .describe(
       'The IP addresses and ranges of the sender, such as `192.0.2.0/24`. A request from any other address gets 403, and cannot be recovered. Behind a proxy of yours, it needs `TRUST_PROXY`. Unset: all addresses.',
     ),
+  clients: z
+    .array(clientName)
+    .min(1)
+    .max(1_000)
+    .optional()
+    .describe(
+      'The API clients that may post, such as `["acme"]`. Other API keys get 403, unless they have the scope `setup`. Only without `verify`. Unset: every client of the space with the scope `items:write`.',
+    ),
   rateLimit: z
     .strictObject({
       perSecond: z.number().min(0.001).max(1_000_000).describe('Webhooks a second, on average. `0.5` is 30 a minute.'),
@@ -251,7 +259,13 @@ export const sourceFile = z.strictObject({
     .record(
       // Its events would be compared with the items of all clients without a key.
       clientName.refine((name) => name !== ANONYMOUS, `must not be ${ANONYMOUS}`),
-      z.preprocess(withKnownEntry, source),
+      z.preprocess(
+        withKnownEntry,
+        source.refine((entry) => entry.clients === undefined || entry.verify === undefined, {
+          path: ['clients'],
+          error: 'cannot be used with verify, because such a source takes no API key; remove one of the two',
+        }),
+      ),
     )
     .refine((sources) => Object.keys(sources).length <= MAX_SOURCES, `must be at most ${MAX_SOURCES}`),
 });

@@ -50,6 +50,8 @@ export type Source = Comparison & {
   readonly asksFor: 'api-key' | 'signature' | 'nothing';
   /** The IP addresses that may post; undefined if all may. */
   readonly allow?: BlockList;
+  /** The only API clients that may post, without their space. */
+  readonly clients?: readonly string[];
   /** Checks its webhooks, and signs them anew. Null unless it asks for a signature, which can also be a password or token. */
   readonly signer: Verifier | null;
   /** Only a stored source can lack its secret: it has none yet, or no key decrypts it. Then it verifies nothing. */
@@ -123,6 +125,7 @@ export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile)
     headers,
     asksFor: entry.verify === undefined ? 'api-key' : signer === null ? 'nothing' : 'signature',
     ...(entry.allow && { allow: listOf(entry.allow) }),
+    ...(entry.clients && { clients: entry.clients }),
     signer,
     holds: entry.hold ?? true,
     keepsRejected: entry.keepRejected ?? true,

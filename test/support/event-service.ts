@@ -15,14 +15,16 @@ import { createTestApp } from './test-app.ts';
 /** Each page ends after its first reads, so that cursors are used wherever they can be. */
 export const NO_TIME = { emptyMs: 0, startedMs: 0 };
 
-/** `Bearer acme` is a key in that space. Requests without a key have none. */
+/** `Bearer acme` is a key in that space. `Bearer own` reads only what the client desk has saved. */
 const KEYS: KeyCheck = {
   areRequired: () => true,
   isStillValid: () => true,
   callerOf: (header = '') => ({
     client: header === 'Bearer acme' ? 'acme/desk' : 'desk',
     keyId: 'a'.repeat(12),
-    scopes: new Set(header === 'Bearer writer' ? ['items:write'] : ['items:read']),
+    scopes: new Set([
+      header === 'Bearer writer' ? 'items:write' : header === 'Bearer own' ? 'items:read-own' : 'items:read',
+    ]),
   }),
 };
 export const keyOf = (space: string) => ({ authorization: `Bearer ${space || 'none'}` });

@@ -1,8 +1,9 @@
 // The list of events: its live view, and its filter by state.
 import { expect, test } from 'vitest';
 import { type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
+import { withPoster } from '../../src/items/original.ts';
 import type { Subscription } from '../../src/subscriptions/deliveries.ts';
-import { webhook, webhooks } from '../support/archive.ts';
+import { listAll, webhook, webhooks } from '../support/archive.ts';
 import { keyOf, NO_TIME, ofShop, openEvents } from '../support/event-service.ts';
 
 test('the live view gets each new event once, also if there are more than a page', async () => {
@@ -88,4 +89,23 @@ test('events whose repeat differed are marked and found, also in the archive, an
   expect((await list({ repeat: 'differs' }, 'acme')).ids).toEqual([theirs]);
   expect((await search({ text: repeated[0], repeat: 'differs' })).ids).toEqual([repeated[0]]);
   expect((await search({ text: ids[0], repeat: 'differs' })).ids).toEqual([]);
+});
+
+test('a client finds its own few items among those of others, also in the archive', async () => {
+  const { store, archiver, save, list, search } = await openEvents();
+  const postedBy = (client: string, n: number, space = '') => {
+    const command = webhook(n, { source: 'shop', space });
+    return { ...command, item: withPoster(command.item, client) };
+  };
+  const own: string[] = [];
+  for (const first of [0, 100]) {
+    own.push(...(await save([postedBy('desk', first)])));
+    // Also of a source, and of a client in a space, that have its name.
+    const namesakes = [webhook(first + 1, { source: 'desk' }), postedBy('desk', first + 2, 'acme')];
+    await save([...namesakes, postedBy('rival', first + 3), ...ofShop(first + 4, 40)]);
+    if (first === 0) await archiver.trimAll();
+  }
+  expect((await list({ limit: 1 }, 'own')).ids).toEqual(own.toReversed());
+  expect((await search({ text: 'n=', match: 'anywhere' }, 'own')).ids).toEqual(own.toReversed());
+  expect((await listAll(store, 'asc', { client: 'desk' })).map(({ id }) => id)).toEqual(own);
 });

@@ -2,9 +2,11 @@
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
+import { runKeyCommand } from '../../src/access/key-command.ts';
 import { previousRelease } from '../../src/process/previous-release.ts';
 import { LAST_RELEASE, startReleasedRedis } from '../support/released/archive.ts';
 import { ServiceProcess } from '../support/service-process.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const CHECK = join(import.meta.dirname, '../../src/process/check-going-back.ts');
 
@@ -27,6 +29,16 @@ test('the previous release may have its data back, and the check removes no expi
   expect(before).toBeGreaterThan(0);
   expect(await check({ REDIS_URL, CONTENT_RETENTION: '1d' })).toBe(`0 ${previousRelease()} can use the stored data.\n`);
   expect(await redis.xlen('items:{0}')).toBe(before);
+});
+
+test('an API key that the previous release cannot read is named, with the fix', async () => {
+  const { REDIS_URL } = await releasedData();
+  const cwd = temporaryFolder('keys');
+  const env = { API_KEYS_FILE: join(cwd, 'api-keys.json') };
+  runKeyCommand(['create', '--client', 'acme'], new Date(), { cwd, env });
+  expect(await check({ REDIS_URL, ...env })).toMatch(
+    /^1 Do not roll back[^]*items:read-own.*\(acme\)\. Remove the scope/,
+  );
 });
 
 test('an older release is refused with the fix, whatever the data is', async () => {

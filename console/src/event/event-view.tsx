@@ -99,7 +99,7 @@ function copyAsCurl(event: StoredEvent, needsKey: boolean): Promise<Message> {
   return copy(curlFor(requestOf(event, needsKey)), `the request as a curl command${missing}`);
 }
 
-function EventFacts({ summary: { id, source, createdAt, savedAt, dedupKey }, webhookSource }: StoredEvent) {
+function EventFacts({ summary: { id, source, postedBy, createdAt, savedAt, dedupKey }, webhookSource }: StoredEvent) {
   const saved = (
     <>
       {dateAndTime(Date.parse(savedAt ?? createdAt))}{' '}
@@ -114,6 +114,7 @@ function EventFacts({ summary: { id, source, createdAt, savedAt, dedupKey }, web
       <Facts
         facts={[
           ['Source', sender],
+          ['Posted by', postedBy !== undefined && <a href={pathTo('clients', postedBy)}>{postedBy}</a>],
           ['Saved', saved],
           ['Dated by a wrong clock', savedAt !== undefined && dateAndTime(Date.parse(createdAt))],
           ['Deduplication key', dedupKey !== null && <Copyable text={dedupKey} what="the key" />],

@@ -29,7 +29,11 @@ export const schemeOf = (entry: EntryDefinition): string =>
 export const needsSecret = (entry: EntryDefinition): boolean => !['none', API_KEY].includes(schemeOf(entry));
 
 export const withScheme = (entry: EntryDefinition, scheme: string): EntryDefinition =>
-  withValue(entry, 'verify', Object.hasOwn(VERIFY, scheme) ? VERIFY[scheme] : { scheme });
+  withValue(
+    scheme === API_KEY ? entry : withValue(entry, 'clients', undefined),
+    'verify',
+    Object.hasOwn(VERIFY, scheme) ? VERIFY[scheme] : { scheme },
+  );
 
 /** People also write `30` and `30 days`. */
 const daysIn = (text: string): string => text.trim().replace(/^(\d+) *(?:d|days?)?$/i, '$1d');
@@ -76,6 +80,15 @@ export function SenderFields({ senders, ...draft }: Props) {
           path="verify.in"
           label="Location of the token"
           hint="Such as query:token or header:x-token"
+        />
+      )}
+      {scheme === API_KEY && (
+        <Member
+          {...draft}
+          path="clients"
+          read={listIn}
+          label="Accept only these clients"
+          hint="The names of their API keys, such as acme, bolt. If empty, every client that may save is accepted."
         />
       )}
       {scheme === 'none' && entry['allow'] === undefined && (

@@ -53,6 +53,7 @@ const OPTIONAL: Readonly<Record<string, (value: unknown) => Row>> = {
     'Batches',
     value === 'none' ? 'A webhook is always one event.' : `A webhook can have several events, in ${valuesText(value)}.`,
   ],
+  clients: (value) => ['Clients', `Only the API keys of ${textOf(value)} can post.`],
   headers: (value) => ['Headers', `The JSON of each event includes ${textOf(value)}.`],
   parameters: (value) => ['Parameters', `Stored although they look like credentials: ${textOf(value)}.`],
   hold: (value) => [

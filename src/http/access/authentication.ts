@@ -13,6 +13,7 @@ import { networkOf, tooMany } from '../limits/rate-limit.ts';
 import { TokenBuckets } from '../limits/token-buckets.ts';
 import { ProblemError } from '../response/problems.ts';
 import { audit } from './audit.ts';
+import { unlessOfOthers } from './own-items.ts';
 
 /** Wrong keys, passwords and tokens from one address that get 401. Further ones get 429. */
 const FAILURES_PER_SECOND = 5;
@@ -130,7 +131,7 @@ export const isOperator = ({ caller }: Pick<FastifyRequest, 'caller'>): boolean 
   (caller.scopes.has('subscriptions:manage') && spaceIn({ caller }) === '' && caller.subscriptions === undefined);
 
 /** The item at this position, if it is in the client's space. Operators also find the service's own. */
-export async function findVisible(
+export async function findInSpace(
   request: FastifyRequest,
   store: AppDeps['store'],
   position: ItemPosition,
@@ -138,6 +139,10 @@ export async function findVisible(
   const item = await store.find(position, spaceIn(request));
   return item === null && isOperator(request) ? store.find(position, SERVICE_SPACE) : item;
 }
+
+/** The same, if the API key may read it. */
+export const findVisible: typeof findInSpace = async (request, store, position) =>
+  unlessOfOthers(request, await findInSpace(request, store, position));
 
 /** Throws `forbidden` for clients in a space. */
 export function rejectInSpace(request: FastifyRequest): void {

@@ -3,9 +3,10 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { RANGES, type Rejection, sumOf } from '../../evidence/store.ts';
 import { inSpace, nameIn, spaceOf } from '../../items/space.ts';
 import { isOperator, spaceIn } from '../access/authentication.ts';
+import { onlyClientOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import type * as schemas from '../contract/traffic-schemas.ts';
-import { READ_EVIDENCE, sendFresh, trafficQuery, withTime } from '../evidence/responses.ts';
+import { READ_OWN_EVIDENCE, sendFresh, trafficQuery, withTime } from '../evidence/responses.ts';
 import { sumAt } from '../evidence/source-health.ts';
 import { ratesOf } from '../evidence/source-routes.ts';
 import { MAX_LISTED_CLIENTS } from '../limits/limits.ts';
@@ -18,9 +19,12 @@ import { type Client, postCounts, seriesOfClient } from './known-clients.ts';
 const knowsAllOf = (request: FastifyRequest, { name }: Client): boolean =>
   isOperator(request) || request.caller?.client === name;
 
+const isInView = (request: FastifyRequest, { name }: Client): boolean =>
+  spaceOf(name) === spaceIn(request) && name === (onlyClientOf(request) ?? name);
+
 /** Other clients of its space know a name only from its items. */
 async function isVisible(request: FastifyRequest, client: Client, { evidence }: AppDeps): Promise<boolean> {
-  if (spaceOf(client.name) !== spaceIn(request)) return false;
+  if (!isInView(request, client)) return false;
   if (knowsAllOf(request, client)) return true;
   return sumAt(0, (await evidence.store.read(seriesOfClient(client.name), 'week', Date.now())).points) > 0;
 }
@@ -28,7 +32,7 @@ async function isVisible(request: FastifyRequest, client: Client, { evidence }: 
 /** Ordered by name. If there are too many, those that can have a problem are among them. */
 export async function visibleClients(request: FastifyRequest, deps: AppDeps) {
   const posting = [...(await watchedClients(deps)), ...deps.clients.known.all.filter(({ mayWrite }) => mayWrite)];
-  const all = [...new Set(posting)].filter(({ name }) => spaceOf(name) === spaceIn(request));
+  const all = [...new Set(posting)].filter((client) => isInView(request, client));
   const listed = all.slice(0, MAX_LISTED_CLIENTS).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const areVisible = await Promise.all(listed.map((client) => isVisible(request, client, deps)));
   return { clients: listed.filter((_, i) => areVisible[i]), isComplete: listed.length === all.length };
@@ -43,13 +47,13 @@ export function clientRoutes(app: FastifyInstance, deps: AppDeps): void {
     throw new ProblemError('not-found', 'there is no client with this name');
   }
 
-  app.get('/v1/clients', READ_EVIDENCE, async (request, reply) => {
+  app.get('/v1/clients', READ_OWN_EVIDENCE, async (request, reply) => {
     const { clients, isComplete } = await visibleClients(request, deps);
     const states = await Promise.all(clients.map((client) => stateOf(health, client, request)));
     return sendFresh<typeof schemas.clientList>(reply, { clients: states, isComplete });
   });
 
-  app.get('/v1/clients/:client/rejections', READ_EVIDENCE, async (request, reply) => {
+  app.get('/v1/clients/:client/rejections', READ_OWN_EVIDENCE, async (request, reply) => {
     const client = await named(request);
     const rejections = await store.rejectionsOf(seriesOfClient(client.name).name);
     return sendFresh<typeof schemas.rejectionList>(reply, {
@@ -57,7 +61,7 @@ export function clientRoutes(app: FastifyInstance, deps: AppDeps): void {
     });
   });
 
-  app.get('/v1/clients/:client/traffic', READ_EVIDENCE, async (request, reply) => {
+  app.get('/v1/clients/:client/traffic', READ_OWN_EVIDENCE, async (request, reply) => {
     const { range } = parseQuery(trafficQuery, request.query);
     const { points } = await store.read(seriesOfClient((await named(request)).name), range, Date.now());
     return sendFresh<typeof schemas.clientTraffic>(reply, {

@@ -40,6 +40,7 @@ const eventMembers = {
   createdAt: time,
   savedAt: described(time.optional(), 'As in the item.'),
   source: z.string(),
+  postedBy: described(z.string().optional(), 'As in the item.'),
   type: described(z.string().nullable(), 'As its sender names it in a header or a field, such as `orders/paid`.'),
   dedupKey: z.string().nullable(),
   sizeBytes: described(z.int(), 'Of the content, in UTF-8.'),

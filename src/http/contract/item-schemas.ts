@@ -25,8 +25,9 @@ export const item = z
     ...itemFields,
     source: z.string().min(1).meta({
       description:
-        'The client or webhook source that saved the item; `anonymous` without an API key; `*` if it is a duplicate and the API key may not read items.',
+        'The client or webhook source that saved the item; `anonymous` without an API key; `*` in a duplicate that the API key may not read. With the scope `items:read-own`, the id is then `0-0-0`, and the time is that of this id.',
     }),
+    postedBy: z.string().optional().meta({ description: 'The client whose API key posted the event to its source.' }),
     headers: z
       .record(z.string(), z.string())
       .optional()

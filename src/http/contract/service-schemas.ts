@@ -1,6 +1,6 @@
 // Schemas of the status of the service, and of what an API key may do.
 import { z } from 'zod';
-import { ALL_SCOPES } from '../../access/key-file.ts';
+import { KNOWN_SCOPES } from '../../access/key-file.ts';
 import { text, time } from './common-schemas.ts';
 import { itemId } from './item-schemas.ts';
 import { openProblems } from './notice-schemas.ts';
@@ -14,7 +14,7 @@ export const access = z
     client: z.string().nullable(),
     keyId: z.string().nullable(),
     space: z.string().nullable(),
-    scopes: z.array(z.enum(ALL_SCOPES)),
+    scopes: z.array(z.enum(KNOWN_SCOPES)),
     subscriptions: z.array(name).nullable().meta({ description: 'The only ones that it may use; null for all.' }),
     may: z.strictObject({ save: may, read: may, erase: may, deliver: may, manage: may, watch: may, setup: may }),
   })

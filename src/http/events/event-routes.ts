@@ -2,6 +2,7 @@
 import type { FastifyInstance } from 'fastify';
 import { parseItemId } from '../../items/log-id.ts';
 import { findVisible } from '../access/authentication.ts';
+import { onlyClientOf, READ_OWN, viewOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/event-schemas.ts';
@@ -13,7 +14,7 @@ import { extentOf, filterOf, NO_STORE, positionsIn, subscriptionsFor } from './e
 import { matchesRoute } from './matches-route.ts';
 import { searchRoute } from './search-route.ts';
 
-const READ = { config: { scope: 'items:read' as const } };
+const READ = { config: { scope: READ_OWN } };
 
 export function eventRoutes(app: FastifyInstance, deps: AppDeps): void {
   const { events: finder, store } = deps;
@@ -23,7 +24,8 @@ export function eventRoutes(app: FastifyInstance, deps: AppDeps): void {
     app.responseShare.rejectWhenFull();
     const visible = await subscriptionsFor(request, deps);
     const filter = filterOf(request, filters, visible);
-    const cursors = await cursorsFor(filter.space, deps.partitions, deps.cursorSecret);
+    const view = viewOf(request) || filter.space;
+    const cursors = await cursorsFor(view, deps.partitions, deps.cursorSecret);
     const from = after === undefined ? undefined : positionsIn(cursors, 'after', after, 'asc');
     const before = cursor === undefined ? await finder.log.ends() : positionsIn(cursors, 'cursor', cursor, 'desc');
     const page = await finder.page({ filter, visible, before, from, limit, isWanted: () => !reply.raw.destroyed });
@@ -32,7 +34,7 @@ export function eventRoutes(app: FastifyInstance, deps: AppDeps): void {
       nextCursor: page.rest && cursors.encode({ order: 'desc', positions: page.rest }),
       newerCursor: cursor === undefined ? cursors.encode({ order: 'asc', positions: before }) : null,
       filteredBy: Object.keys(filters),
-      ...extentOf(page, filter.space),
+      ...extentOf(page, view),
     } satisfies BodyOf<typeof schemas.eventPage>);
   });
 
@@ -42,7 +44,7 @@ export function eventRoutes(app: FastifyInstance, deps: AppDeps): void {
     if (item === null) throw new ProblemError('item-not-found', 'no item has this id');
     if ('contentExpired' in item)
       throw new ProblemError('content-expired', 'the content of this item has expired', { item });
-    const [summary] = await finder.summariesOf([item], await subscriptionsFor(request, deps));
+    const [summary] = await finder.summariesOf([item], await subscriptionsFor(request, deps), onlyClientOf(request));
     return reply.headers(NO_STORE).send(summary! satisfies BodyOf<typeof schemas.event>);
   });
 

@@ -6,6 +6,7 @@ import { inSpace, SERVICE_SPACE } from '../../items/space.ts';
 import type { EventFilter, EventPage } from '../../search/event-finder.ts';
 import type { VisibleSubscriptions } from '../../search/event-states.ts';
 import { spaceIn } from '../access/authentication.ts';
+import { onlyClientOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { type Cursors, invalidCursor, NO_CURSOR } from '../request/cursors.ts';
 import { ProblemError } from '../response/problems.ts';
@@ -40,6 +41,7 @@ export function filterOf(request: FastifyRequest, given: Filters, visible: Visib
   const space = isOfService ? SERVICE_SPACE : spaceIn(request);
   return {
     space,
+    client: onlyClientOf(request),
     source: source && inSpace(space, source),
     sinceMs: msOf(since),
     untilMs: msOf(until),
@@ -66,17 +68,17 @@ export function positionsIn(
 /** All events after this time have been looked at. */
 export const reachedMsOf = (rest: readonly StreamPosition[]): number => Math.max(...rest.map(({ ms }) => ms));
 
-/** A space gets whole hours, because the exact times would show when others saved. */
-export const timeFor = (space: string, ms: number, round = Math.ceil): string =>
-  new Date(space === '' ? ms : round(ms / HOUR_MS) * HOUR_MS).toISOString();
+/** A limited view gets whole hours, see `viewOf`. */
+export const timeFor = (view: string, ms: number, round = Math.ceil): string =>
+  new Date(view === '' ? ms : round(ms / HOUR_MS) * HOUR_MS).toISOString();
 
 /** How far a page got, and what it lacks. */
-export function extentOf({ rest, unreadable }: Pick<EventPage, 'rest' | 'unreadable'>, space: string) {
+export function extentOf({ rest, unreadable }: Pick<EventPage, 'rest' | 'unreadable'>, view: string) {
   return {
-    reachedAt: rest && timeFor(space, reachedMsOf(rest)),
+    reachedAt: rest && timeFor(view, reachedMsOf(rest)),
     unreadable: unreadable.map(({ sinceMs, untilMs, detail }) => ({
-      since: sinceMs === 0 ? null : timeFor(space, sinceMs, Math.floor),
-      until: timeFor(space, untilMs),
+      since: sinceMs === 0 ? null : timeFor(view, sinceMs, Math.floor),
+      until: timeFor(view, untilMs),
       detail,
     })),
   };

@@ -6,6 +6,7 @@ import { BEGINNING, compareInPartition, justAfter } from '../../search/event-log
 import { cleaned } from '../../search/letters.ts';
 import { Query } from '../../search/query.ts';
 import { trimmed } from '../../search/work.ts';
+import { READ_OWN, viewOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/event-schemas.ts';
@@ -16,11 +17,11 @@ import { type EventSearch, eventSearchBody } from './event-requests.ts';
 import { extentOf, filterOf, NO_STORE, positionsIn, reachedMsOf, subscriptionsFor, timeFor } from './event-view.ts';
 import { historyFor, historyGapsFor } from './searched-history.ts';
 
-const SEARCH = { config: { scope: 'items:read' as const } };
+const SEARCH = { config: { scope: READ_OWN } };
 /** For a page without JavaScript, which cannot continue by itself. */
 const FIRST_MATCHES_MS = 8_000;
 const MAX_PASTED_ID_LENGTH = 100;
-const PROGRESS_STEPS = { exact: 1_000, inSpace: 10 };
+const PROGRESS_STEPS = { exact: 1_000, limited: 10 };
 
 type Deps = Pick<
   AppDeps,
@@ -72,8 +73,8 @@ async function searchPage(request: FastifyRequest, deps: Deps, search: EventSear
   const history = searched === 'history' ? historyFor(request, deps) : undefined;
   const visible = await subscriptionsFor(request, deps);
   const filter = { ...filterOf(request, filters, visible), ids: ids && new Set(ids) };
-  const { space } = filter;
-  const cursors = await cursorsFor(space, () => deps.partitions() + 1, deps.cursorSecret);
+  const view = viewOf(request) || filter.space;
+  const cursors = await cursorsFor(view, () => deps.partitions() + 1, deps.cursorSecret);
   const start = async (isWidened: boolean, hasFound = false): Promise<SearchCursor> => ({
     before: await finder.log.ends(),
     covered: 0,
@@ -82,7 +83,7 @@ async function searchPage(request: FastifyRequest, deps: Deps, search: EventSear
     isWidened,
   });
   const place = cursor === undefined ? await start(false) : placeIn(cursors, cursor);
-  const { from, newerCursor } = await newerOf(deps, space, { after, cursor }, place.before);
+  const { from, newerCursor } = await newerOf(deps, view, { after, cursor }, place.before);
   const texts: string[] = [];
   for (const one of [typed, ...or]) texts.push(await finder.run(trimmed(one)));
   const queryAt = ({ isWidened, hasFound }: SearchCursor): Promise<Query> =>
@@ -132,24 +133,24 @@ async function searchPage(request: FastifyRequest, deps: Deps, search: EventSear
     ...(newerCursor !== undefined && { newerCursor }),
     match: query.match,
     nextMatch: next && (widens ? 'anywhere' : query.match),
-    progress: page.rest === null ? 1 : progressOf(space, share),
-    remainingSeconds: isSlow && itemsLeft !== null ? secondsFor(space, finder.secondsToRead(itemsLeft)) : null,
-    archiveBytes: space === '' ? page.archiveBytes : null,
-    expiredUntil: lacksExpired ? timeFor(space, expiredMs) : null,
-    ...extentOf({ ...page, unreadable: [...gaps, ...page.unreadable] }, space),
+    progress: page.rest === null ? 1 : progressOf(view, share),
+    remainingSeconds: isSlow && itemsLeft !== null ? secondsFor(view, finder.secondsToRead(itemsLeft)) : null,
+    archiveBytes: view === '' ? page.archiveBytes : null,
+    expiredUntil: lacksExpired ? timeFor(view, expiredMs) : null,
+    ...extentOf({ ...page, unreadable: [...gaps, ...page.unreadable] }, view),
   };
 }
 
 /** Where the events `after` begin, and on the first page, the cursor for those after `ends`. */
 async function newerOf(
   deps: Deps,
-  space: string,
+  view: string,
   { after, cursor }: Pick<EventSearch, 'after' | 'cursor'>,
   ends: readonly StreamPosition[],
 ) {
   // Always encrypted: another installation at the same URL must reject it, or it would pass over its own events.
   const open = async (): Promise<Cursors> =>
-    acrossTakeovers(await cursorsFor(`search in ${space}`, deps.partitions, deps.cursorSecret), deps.history);
+    acrossTakeovers(await cursorsFor(`search in ${view}`, deps.partitions, deps.cursorSecret), deps.history);
   if (after === undefined) return {};
   const from = after === 'beginning' ? undefined : positionsIn(await open(), 'after', after, 'asc');
   // A full Redis may be unable to make the secret, and that is when people erase events.
@@ -179,19 +180,19 @@ async function shareOf(
   return sinceMs === undefined ? covered / (await store.counts()).stored : (untilMs - reachedMs) / (untilMs - sinceMs);
 }
 
-/** A space learns little of the others from it. */
-function progressOf(space: string, share: number): number {
-  const steps = space === '' ? PROGRESS_STEPS.exact : PROGRESS_STEPS.inSpace;
+/** A limited view learns little of the others from it. */
+function progressOf(view: string, share: number): number {
+  const steps = view === '' ? PROGRESS_STEPS.exact : PROGRESS_STEPS.limited;
   return Math.max(0, Math.min(steps - 1, Math.floor(share * steps || 0))) / steps;
 }
 
-/** A space gets a power of two, for the same reason. */
-const secondsFor = (space: string, seconds: number): number =>
-  space === '' ? Math.ceil(seconds) : 2 ** Math.ceil(Math.log2(Math.max(1, seconds)));
+/** A limited view gets a power of two, for the same reason. */
+const secondsFor = (view: string, seconds: number): number =>
+  view === '' ? Math.ceil(seconds) : 2 ** Math.ceil(Math.log2(Math.max(1, seconds)));
 
 const FLAGS = { hasFoundAsTyped: 1, isWidened: 2, hasFound: 4 };
 
-/** The rest of a place takes the room of one more position, so that it is encrypted for spaces too. */
+/** The rest of a place takes the room of one more position, so that it is encrypted for limited views too. */
 function cursorOf(cursors: Cursors, { before, covered, hasFound, hasFoundAsTyped, isWidened }: SearchCursor): string {
   const flags =
     (hasFoundAsTyped ? FLAGS.hasFoundAsTyped : 0) | (isWidened ? FLAGS.isWidened : 0) | (hasFound ? FLAGS.hasFound : 0);

@@ -7,12 +7,16 @@ import { idOf } from '../../items/log-id.ts';
 import type { Unreadable } from '../../search/event-log.ts';
 import type { History } from '../../search/history-scan.ts';
 import { spaceIn } from '../access/authentication.ts';
+import { onlyClientOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';
+import { forbidden } from '../setup/setup-access.ts';
 
 type Deps = Pick<AppDeps, 'evidence' | 'subscriptions'>;
 
 /** Notes outlive their subscription, and a subscription keeps its errors for longer than the notes. So both are read. */
 export function historyFor({ caller }: FastifyRequest, { evidence, subscriptions }: Deps): History {
+  if (onlyClientOf({ caller }) !== undefined)
+    throw forbidden('to search the delivery history, an API key needs the scope items:read');
   const textsIn = (note: Note): (string | null)[] => {
     if (note.kind === 'repeat')
       return note.changes.map(shownChange).flatMap((one) => [one.path, one.saved, one.repeated]);

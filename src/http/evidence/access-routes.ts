@@ -1,6 +1,6 @@
 // GET /v1/access: what an API key may do. GET /v1/status: the figures of the status page, for the key of an operator.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { ALL_SCOPES, type Scope, SETUP_SCOPE } from '../../access/key-file.ts';
+import { KNOWN_SCOPES, OWN_SCOPE, type Scope, SCOPES } from '../../access/key-file.ts';
 import { nameIn } from '../../items/space.ts';
 import { originAt } from '../../notices/console-origin.ts';
 import { isOperator, spaceIn } from '../access/authentication.ts';
@@ -39,7 +39,7 @@ export function originOf(request: FastifyRequest, deps: ProxyDeps): string | nul
 
 export function accessRoutes(app: FastifyInstance, deps: AppDeps): void {
   const { keys, setup, snapshot, notices, publicUrl } = deps;
-  app.get('/v1/access', { config: { ...config, scope: ALL_SCOPES } }, async (request, reply) => {
+  app.get('/v1/access', { config: { ...config, scope: KNOWN_SCOPES } }, async (request, reply) => {
     const { caller } = request;
     // The console asks this first.
     if (isOperator(request)) notices?.reachedAt(originOf(request, deps), 'operator');
@@ -51,11 +51,11 @@ export function accessRoutes(app: FastifyInstance, deps: AppDeps): void {
       keyId: caller?.keyId ?? null,
       space: spaceIn(request) || null,
       // Without a key, `may.setup` says whether it works from here.
-      scopes: ALL_SCOPES.filter((scope) => has(scope) && (caller !== null || scope !== SETUP_SCOPE)),
+      scopes: caller === null ? [...SCOPES] : KNOWN_SCOPES.filter(has),
       subscriptions: caller?.subscriptions === undefined ? null : [...caller.subscriptions],
       may: {
         save: has('items:write'),
-        read: has('items:read'),
+        read: has('items:read') || has(OWN_SCOPE),
         erase: has('items:delete'),
         deliver: has('items:deliver'),
         manage: has('subscriptions:manage'),

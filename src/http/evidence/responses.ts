@@ -3,6 +3,7 @@ import type { FastifyReply } from 'fastify';
 import { z } from 'zod';
 import { responseTimesOf } from '../../evidence/attempt-figures.ts';
 import { COUNTED, type Counts, type EvidenceStore, type Range, RANGES, type Series } from '../../evidence/store.ts';
+import { READ_OWN } from '../access/own-items.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import { JSON_TYPE } from '../response/responses.ts';
 
@@ -17,6 +18,7 @@ export const sendFresh = <Schema extends z.ZodType = never>(
 ): FastifyReply => reply.headers(HEADERS).send(JSON.stringify(body));
 
 export const READ_EVIDENCE = { config: { scope: 'items:read' as const } };
+export const READ_OWN_EVIDENCE = { config: { scope: READ_OWN } };
 
 /** The condition keeps the variants of a union apart. */
 type WithTime<T> = T extends unknown ? { readonly at: string } & Omit<T, 'atMs'> : never;

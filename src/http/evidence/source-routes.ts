@@ -5,6 +5,7 @@ import { RANGES, type Rejection, type SeriesReading } from '../../evidence/store
 import { nameIn } from '../../items/space.ts';
 import type { Source } from '../../sources/source.ts';
 import { spaceIn } from '../access/authentication.ts';
+import { onlyClientOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import type * as schemas from '../contract/traffic-schemas.ts';
 import { parseQuery } from '../request/validation.ts';
@@ -13,11 +14,12 @@ import { checkListOf } from '../webhooks/checks.ts';
 import { keptRoutes } from '../webhooks/kept-routes.ts';
 import type { VerifiedState } from '../webhooks/kept-states.ts';
 import { findSource, noSource } from '../webhooks/webhook-access.ts';
-import { READ_EVIDENCE, sendFresh, trafficOf, trafficQuery, withTime } from './responses.ts';
+import { READ_EVIDENCE, READ_OWN_EVIDENCE, sendFresh, trafficOf, trafficQuery, withTime } from './responses.ts';
 import { seriesOf, SourceHealth } from './source-health.ts';
 
+/** The counts and rejections of a source are those of all its senders. */
 const isVisible = (request: FastifyRequest, source?: Source): source is Source =>
-  source !== undefined && (source.space ?? '') === spaceIn(request);
+  source !== undefined && (source.space ?? '') === spaceIn(request) && onlyClientOf(request) === undefined;
 
 export function visibleSources(request: FastifyRequest, deps: AppDeps): Source[] {
   const names = [...new Set(deps.senders().map(nameIn))].toSorted();
@@ -33,7 +35,7 @@ export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
     return source;
   };
 
-  app.get('/v1/sources', READ_EVIDENCE, async (request, reply) => {
+  app.get('/v1/sources', READ_OWN_EVIDENCE, async (request, reply) => {
     const sources = visibleSources(request, deps);
     return sendFresh<typeof schemas.sourceList>(reply, {
       sources: await Promise.all(sources.map((source) => stateOf(health, source, deps))),

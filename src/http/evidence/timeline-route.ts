@@ -1,7 +1,7 @@
 // GET /v1/items/{id}/timeline: what happened to one item. DELETE erases the texts in it.
 import type { FastifyInstance } from 'fastify';
 import { shownChange } from '../../evidence/differences.ts';
-import type { Action } from '../../evidence/store.ts';
+import type { Action, Note } from '../../evidence/store.ts';
 import { type Entry, timelineOf } from '../../evidence/timeline.ts';
 import type { ExpiredItem, Item } from '../../items/item.ts';
 import { type ItemPosition, parseItemId } from '../../items/log-id.ts';
@@ -13,20 +13,21 @@ import { refusalToResend, wants } from '../../subscriptions/selection.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
 import { audit } from '../access/audit.ts';
 import { findVisible, spaceIn } from '../access/authentication.ts';
+import { seesRepeatsOf, unlessOfOthers } from '../access/own-items.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import type * as schemas from '../contract/evidence-schemas.ts';
 import { ProblemError } from '../response/problems.ts';
 import { timeOf, visibleRepeats } from '../subscriptions/item-history.ts';
 import { visibleNames } from '../subscriptions/subscription-access.ts';
 import { hasScope } from './access-routes.ts';
-import { READ_EVIDENCE, sendFresh, withTime } from './responses.ts';
+import { READ_OWN_EVIDENCE, sendFresh, withTime } from './responses.ts';
 
 const ERASED = '(erased)';
 
 export function timelineRoute(app: FastifyInstance, deps: AppDeps & SubscriptionDeps): void {
   const { deliveries, consumers, store, evidence } = deps;
 
-  app.get<{ Params: { id: string } }>('/v1/items/:id/timeline', READ_EVIDENCE, async (request, reply) => {
+  app.get<{ Params: { id: string } }>('/v1/items/:id/timeline', READ_OWN_EVIDENCE, async (request, reply) => {
     const position = parseItemId(request.params.id);
     const item = position && (await findVisible(request, store, position));
     if (position === null || item === null) throw new ProblemError('item-not-found', 'no item has this id');
@@ -40,6 +41,7 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
       visibleRepeats(request, deps, position, item),
       evidence.store.notesOf(position).catch(() => null),
     ]);
+    const isShown = ({ kind }: Note): boolean => kind !== 'repeat' || seesRepeatsOf(request, item);
     const { entries, gap } = timelineOf({
       createdMs: Date.parse(('details' in item ? item.details.savedAt : undefined) ?? item.createdAt),
       receivedMs: 'contentExpired' in item ? undefined : (item.original?.firstReceivedMs ?? item.original?.receivedMs),
@@ -47,7 +49,7 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
       hasExpired: 'contentExpired' in item,
       deliveries: histories.filter(({ subscription }) => names.has(subscription)),
       repeats,
-      kept,
+      kept: kept && { ...kept, notes: kept.notes.filter(isShown) },
     });
     const mayAct = hasScope(request, 'subscriptions:manage');
     const reasons = await Promise.all(states.map((state) => whyParked(deliveries, state, position)));
@@ -76,7 +78,7 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
   const erasing = { scope: 'items:delete' as const };
   app.delete<{ Params: { id: string } }>('/v1/items/:id/timeline', { config: erasing }, async (request, reply) => {
     const position = parseItemId(request.params.id);
-    const item = position && (await store.find(position, spaceIn(request)));
+    const item = position && unlessOfOthers(request, await store.find(position, spaceIn(request)));
     if (position === null || item === null) throw new ProblemError('item-not-found', 'no item has this id');
     audit(deps.auditLog, request, { event: 'erase', outcome: 'history', itemId: item.id });
     await evidence.store.redact(position, ERASED);

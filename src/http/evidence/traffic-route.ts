@@ -4,6 +4,7 @@ import { figuresOf, type Points, responseTimesOf } from '../../evidence/attempt-
 import { type Counts, RANGES, type Series, sumOf } from '../../evidence/store.ts';
 import { nameIn } from '../../items/space.ts';
 import { spaceIn } from '../access/authentication.ts';
+import { onlyClientOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { visibleClients } from '../clients/client-routes.ts';
 import { postCounts, seriesOfClient } from '../clients/known-clients.ts';
@@ -11,7 +12,7 @@ import { postsOfSpace } from '../clients/post-times.ts';
 import type * as schemas from '../contract/traffic-schemas.ts';
 import { parseQuery } from '../request/validation.ts';
 import { seriesFor, visibleNames } from '../subscriptions/subscription-access.ts';
-import { namedCounts, READ_EVIDENCE, sendFresh, trafficQuery, withTime } from './responses.ts';
+import { namedCounts, READ_OWN_EVIDENCE, sendFresh, trafficQuery, withTime } from './responses.ts';
 import { seriesOf } from './source-health.ts';
 import { visibleSources } from './source-routes.ts';
 
@@ -24,7 +25,7 @@ const totalOf = ({ name, points }: { readonly name: string; readonly points: Poi
 });
 
 export function trafficRoute(app: FastifyInstance, deps: AppDeps): void {
-  app.get('/v1/traffic', READ_EVIDENCE, async (request, reply) => {
+  app.get('/v1/traffic', READ_OWN_EVIDENCE, async (request, reply) => {
     const { range } = parseQuery(trafficQuery, request.query);
     const { stepMs, steps } = RANGES[range];
     const nowMs = Date.now();
@@ -36,7 +37,10 @@ export function trafficRoute(app: FastifyInstance, deps: AppDeps): void {
     const names = known === null ? [] : [...(await visibleNames(request, known))];
     const { clients: posting } = await visibleClients(request, deps);
     const [posts, clients, sources, subscriptions] = await Promise.all([
-      deps.evidence.store.read(postsOfSpace(spaceIn(request)), range, nowMs),
+      // The response times are those of all clients.
+      onlyClientOf(request) === undefined
+        ? deps.evidence.store.read(postsOfSpace(spaceIn(request)), range, nowMs)
+        : null,
       Promise.all(posting.map(({ name }) => read(nameIn(name), seriesOfClient(name)))),
       Promise.all(visibleSources(request, deps).map((source) => read(source.name, seriesOf(source)))),
       Promise.all(names.map((name) => read(name, seriesFor(request, known?.consumers().get(name) ?? { name })))),
@@ -50,7 +54,7 @@ export function trafficRoute(app: FastifyInstance, deps: AppDeps): void {
           ...namedCounts({ kind: 'subscription' }, sumOfAll(subscriptions.map(({ points }) => points[i]))),
           posts: {
             failed: postCounts(sumOfAll(clients.map(({ points }) => points[i]))).failed,
-            ...responseTimesOf(posts.points[i]?.attempts),
+            ...responseTimesOf(posts?.points[i]?.attempts),
           },
         }),
       ),

@@ -5,6 +5,7 @@ import { type Item, itemJson } from '../../items/item.ts';
 import type { ListCursor } from '../../items/ports.ts';
 import { nameIn, SERVICE_SPACE, spaceOf } from '../../items/space.ts';
 import { spaceIn } from '../access/authentication.ts';
+import { onlyClientOf, READ_OWN, viewOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import type { RestOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/moving-schemas.ts';
@@ -31,7 +32,7 @@ export const exportQuery = z.object({
   }),
 });
 
-const config = { scope: 'items:read' as const };
+const config = { scope: READ_OWN };
 
 export function exportRoute(app: FastifyInstance, deps: AppDeps): void {
   app.get('/v1/items/export', { config }, async (request, reply) => {
@@ -39,9 +40,14 @@ export function exportRoute(app: FastifyInstance, deps: AppDeps): void {
     const refusal = whyNotSetup(request, deps);
     if (all && refusal !== null)
       throw forbidden(`To export all spaces, you need the right to change the configuration. ${refusal}`);
+    if (all && onlyClientOf(request) !== undefined)
+      throw forbidden('To export all spaces, an API key needs the scope items:read.');
     app.responseShare.rejectWhenFull();
     const space = spaceIn(request);
-    const cursors = acrossTakeovers(await cursorsFor(space, deps.partitions, deps.cursorSecret), deps.history);
+    const cursors = acrossTakeovers(
+      await cursorsFor(viewOf(request), deps.partitions, deps.cursorSecret),
+      deps.history,
+    );
     const sinceMs = since === undefined ? 0 : Date.parse(since);
     const untilMs = until === undefined ? Infinity : Date.parse(until);
     const from = cursor === undefined ? startAt(sinceMs, deps.partitions()) : cursors.decode(cursor);
@@ -49,8 +55,9 @@ export function exportRoute(app: FastifyInstance, deps: AppDeps): void {
 
     // The default space may know that others have items, as it does from the totals. Their sources are not its business.
     const isWanted = (): boolean => !reply.raw.destroyed;
-    const withOtherSpaces = space === '' && (source === undefined || refusal === null);
-    const page = await deps.store.list(from, limit, { space, withOtherSpaces, isWanted });
+    const client = onlyClientOf(request);
+    const withOtherSpaces = viewOf(request) === '' && (source === undefined || refusal === null);
+    const page = await deps.store.list(from, limit, { space, withOtherSpaces, client, isWanted });
     const isInTime = ({ createdAt }: Item): boolean => Date.parse(createdAt) < untilMs;
     const selected = page.items
       .filter(isInTime)

@@ -66,6 +66,7 @@ const request = z
     proof: proof
       .optional()
       .meta({ description: 'How the webhook was verified. A push needs it to re-sign the request. It has no secret.' }),
+    postedBy: clientName.optional().meta({ description: 'As in `Item`.' }),
     isPartial: flag.meta({
       description: 'The event was one of very many in its webhook, and lacks the envelope and headers.',
     }),
@@ -116,10 +117,10 @@ export function exportedJson(item: Item): string {
   return onOneLine(`${JSON.stringify(before).slice(0, -1)},"content":${shown},${JSON.stringify(after).slice(1)}`);
 }
 
-function requestJson(item: Item, { firstReceivedMs, receivedMs }: Original) {
+function requestJson(item: Item, { firstReceivedMs, receivedMs, postedBy }: Original) {
   const { method, path, query, headers, spelling, withheld, proof: proven, isPartial, body } = requestOf(item);
   const receivedAt = new Date(firstReceivedMs ?? receivedMs ?? item.details.savedAt ?? item.createdAt).toISOString();
-  const head = { receivedAt, method, path, query, headers, spelling, withheld, proof: proven, isPartial };
+  const head = { receivedAt, method, path, query, headers, spelling, withheld, proof: proven, postedBy, isPartial };
   const isText = isUtf8(body);
   return {
     ...head,

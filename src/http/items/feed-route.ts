@@ -2,10 +2,11 @@
 import { finished, Readable } from 'node:stream';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
-import { itemJson, onOneLine } from '../../items/item.ts';
+import { isSavedBy, itemJson, onOneLine } from '../../items/item.ts';
 import type { FeedEvent, FeedReader, FeedStart, ListCursor } from '../../items/ports.ts';
 import { inSpace, spaceOf } from '../../items/space.ts';
 import { spaceIn } from '../access/authentication.ts';
+import { onlyClientOf, READ_OWN, viewOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { clientOf } from '../limits/rate-limit.ts';
 import { acrossTakeovers, type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../request/cursors.ts';
@@ -23,9 +24,9 @@ export function feedRoute(app: FastifyInstance, deps: AppDeps): void {
   const { feed, partitions, cursorSecret, logger, metrics, maxFeedConsumers, times } = deps;
   const consumers = new FeedSlots(maxFeedConsumers);
 
-  app.get('/v1/items/feed', { config: { scope: 'items:read', isEndless: true } }, async (request, reply) => {
+  app.get('/v1/items/feed', { config: { scope: READ_OWN, isEndless: true } }, async (request, reply) => {
     const space = spaceIn(request);
-    const cursors = acrossTakeovers(await cursorsFor(space, partitions, cursorSecret), deps.history);
+    const cursors = acrossTakeovers(await cursorsFor(viewOf(request), partitions, cursorSecret), deps.history);
     const query = parseQuery(feedQuery, request.query);
     const from = startOf(request, query, cursors);
     void reply.headers(EVENT_HEADERS);
@@ -51,8 +52,10 @@ export function feedRoute(app: FastifyInstance, deps: AppDeps): void {
     const reader = await feed.open(from);
     // Also calls back if the consumer has already disconnected.
     finished(reply.raw, () => reader.close());
+    const client = onlyClientOf(request);
     const isWanted = ({ item }: FeedEvent): boolean =>
-      query.source === undefined ? spaceOf(item.source) === space : item.source === inSpace(space, query.source);
+      (query.source === undefined ? spaceOf(item.source) === space : item.source === inSpace(space, query.source)) &&
+      (client === undefined || isSavedBy(item, client));
     return sendEvents(reply, eventText(reader, isWanted, cursors, request, deps), times.stallMs);
   });
 }
@@ -86,7 +89,7 @@ async function* eventText(
   let position = reader.start;
   /** Whether the filter left out items after the last id that was sent. */
   let hasSkipped = false;
-  const hasSpace = spaceIn(request) !== '';
+  const isLimited = viewOf(request) !== '';
   /** Items that the filter leaves out do not delay the next heartbeat. */
   const next = () => reader.next(Math.max(0, writtenMs + heartbeatMs - performance.now()));
   try {
@@ -103,8 +106,8 @@ async function* eventText(
       }
       if (events.length === 0) {
         if (last !== undefined && performance.now() - writtenMs < heartbeatMs) continue;
-        // In a space, every heartbeat has an id. Otherwise an id would reveal that other spaces saved items.
-        const id = hasSkipped || hasSpace ? `id: ${encode(position)}\n` : '';
+        // For a space or a single client, every heartbeat has an id. Otherwise an id would reveal that others saved items.
+        const id = hasSkipped || isLimited ? `id: ${encode(position)}\n` : '';
         // Jobs stop at the first `nothing new`. Reconnecting consumers resume at the id.
         yield `: ${reader.isAtEnd(writtenMs) ? 'nothing new' : 'still reading'}\n${id}\n`;
         hasSkipped = false;

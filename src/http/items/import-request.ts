@@ -3,6 +3,7 @@ import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { SETUP_SCOPE } from '../../access/key-file.ts';
 import type { Item } from '../../items/item.ts';
+import { withPoster } from '../../items/original.ts';
 import { nameIn, spaceOf } from '../../items/space.ts';
 import { typeHeaderOf } from '../../sources/imported-item.ts';
 import type { Source } from '../../sources/source.ts';
@@ -14,6 +15,7 @@ import { batchQuery, flagParameter } from '../request/queries.ts';
 import { parseQuery } from '../request/validation.ts';
 import { ProblemError } from '../response/problems.ts';
 import { forbidden } from '../setup/setup-access.ts';
+import { checkClient } from '../webhooks/webhook-access.ts';
 import type { ImportReport } from './batch-result.ts';
 import type { Importing } from './batch-save.ts';
 import { fitsRequest, headerName, readExported } from './exported-item.ts';
@@ -79,12 +81,14 @@ export async function importingFor(request: FastifyRequest, events: Source | nul
   };
 }
 
-/** Without the scope `setup`, an API key writes only where it can without an export. */
+/** Without the scope `setup`, an API key writes only where it can without an export, and only in its own name. */
 function permitted(item: SentItem & { readonly source: string }, request: FastifyRequest, deps: AppDeps): SentItem {
   const { caller } = request;
-  if (caller === null || caller.scopes.has(SETUP_SCOPE) || item.source === caller.client) return item;
+  if (caller === null || caller.scopes.has(SETUP_SCOPE)) return item;
   const [space, source] = [spaceOf(item.source), deps.sources.get(nameIn(item.source))];
-  if (space === spaceIn(request) && source !== undefined && (source.space ?? '') === space) return item;
+  const isOfSource = space === spaceIn(request) && source !== undefined && (source.space ?? '') === space;
+  if (isOfSource) checkClient(request, source);
+  if (isOfSource || item.source === caller.client) return withPoster(item, caller.client);
   throw forbidden(
     `without the scope ${SETUP_SCOPE}, an API key can import only its own items, and events of the sources in its space`,
   );

@@ -9,6 +9,7 @@ import { inSpace, sourceCalled, spaceOf } from '../../items/space.ts';
 import type { EraseMetricOutcome } from '../../observability/metrics.ts';
 import { audit } from '../access/audit.ts';
 import { findVisible, rejectInSpace, sourceOf, spaceIn } from '../access/authentication.ts';
+import { ifCertainlyOwn, onlyClientOf, READ_OWN, unlessOfOthers, viewOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import type { BodyOf, RestOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/item-schemas.ts';
@@ -31,7 +32,7 @@ export function itemRoutes(app: FastifyInstance, deps: AppDeps): void {
 }
 
 function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret, history }: AppDeps): void {
-  app.get<{ Params: { id: string } }>('/v1/items/:id', { config: { scope: 'items:read' } }, async (request, reply) => {
+  app.get<{ Params: { id: string } }>('/v1/items/:id', { config: { scope: READ_OWN } }, async (request, reply) => {
     const position = parseItemId(request.params.id);
     const item = position && (await findVisible(request, store, position));
     if (item === null) throw new ProblemError('item-not-found', 'no item has this id');
@@ -40,16 +41,17 @@ function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret, his
     return sendUnlessKnown(request, reply, etagOf(item), itemJson(item));
   });
 
-  app.get('/v1/items', { config: { scope: 'items:read' } }, async (request, reply) => {
+  app.get('/v1/items', { config: { scope: READ_OWN } }, async (request, reply) => {
     const { limit, cursor, order, source } = parseQuery(listQuery, request.query);
     app.responseShare.rejectWhenFull();
     // Skip pages of disconnected clients. Over HTTP/2, one client could cancel thousands of requests a second.
     const isWanted = (): boolean => !reply.raw.destroyed;
     const space = spaceIn(request);
-    const cursors = acrossTakeovers(await cursorsFor(space, partitions, cursorSecret), history);
+    const cursors = acrossTakeovers(await cursorsFor(viewOf(request), partitions, cursorSecret), history);
     const page = await store.list(startOf(cursor, order, cursors), limit, {
       space,
       source: source && inSpace(space, source),
+      client: onlyClientOf(request),
       isWanted,
     });
     const nextCursor = page.next === null ? null : cursors.encode(page.next);
@@ -91,7 +93,7 @@ function startOf(
 function lookupRoute(app: FastifyInstance, deps: AppDeps): void {
   app.post<{ Body: Buffer | undefined }>(
     '/v1/items/lookup',
-    { config: { scope: 'items:read' } },
+    { config: { scope: READ_OWN } },
     async (request, reply) => {
       const { wanted, hasContent } = readLookup(request.body, deps);
       const { kind, value } = comparedForm(wanted.content);
@@ -118,17 +120,20 @@ function lookupRoute(app: FastifyInstance, deps: AppDeps): void {
 async function lookUp(wanted: NewItem, request: FastifyRequest, deps: AppDeps): Promise<Item | ExpiredItem | null> {
   const { caller, query } = request;
   const { webhooks = String(caller?.scopes.has('items:write') === false) } = parseQuery(lookupQuery, query);
-  const posted = await storedPost(wanted, sourceOf(caller), deps);
-  if (posted !== null || webhooks === 'false' || wanted.details.dedupKey !== undefined) return posted;
+  const stored = await storedPost(wanted, sourceOf(caller), deps);
+  if (wanted.details.dedupKey !== undefined) return unlessOfOthers(request, stored);
+  const posted = ifCertainlyOwn(request, stored);
+  if (posted !== null || webhooks === 'false') return posted;
   const content = identityOf(wanted, sourceOf(caller));
   const sources = deps
     .senders()
     .filter((name) => spaceOf(name) === spaceIn(request) && sourceCalled(name, deps.sources));
   const identities = [content, ...sources.map((source) => eventWith(content, source))];
-  return (await Promise.all(identities.map((one) => deps.store.lookup(one)))).find((item) => item !== null) ?? null;
+  const found = await Promise.all(identities.map((one) => deps.store.lookup(one)));
+  return found.find((item) => ifCertainlyOwn(request, item) !== null) ?? null;
 }
 
-function eraseRoute(app: FastifyInstance, { erasure, metrics, auditLog }: AppDeps): void {
+function eraseRoute(app: FastifyInstance, { store, erasure, metrics, auditLog }: AppDeps): void {
   app.delete<{ Params: { id: string } }>(
     '/v1/items/:id',
     { config: { scope: 'items:delete' } },
@@ -136,7 +141,10 @@ function eraseRoute(app: FastifyInstance, { erasure, metrics, auditLog }: AppDep
       let outcome: EraseMetricOutcome = 'failed';
       const position = parseItemId(request.params.id);
       try {
-        outcome = position === null ? 'absent' : await erasure.erase(position, spaceIn(request));
+        const isAbsent =
+          position === null ||
+          (onlyClientOf(request) !== undefined && ifCertainlyOwn(request, await store.find(position)) === null);
+        outcome = isAbsent ? 'absent' : await erasure.erase(position, spaceIn(request));
       } finally {
         metrics.itemErasures.inc({ outcome });
         // Do not log an invalid id: the client could have written anything.

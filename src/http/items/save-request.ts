@@ -1,9 +1,10 @@
 // What all routes that save have in common: the request to the save queue, and the records of its outcome.
 import type { FastifyRequest } from 'fastify';
-import type { Caller } from '../../access/keyring.ts';
-import { withoutOrigin } from '../../items/item.ts';
+import { type Caller, readsOnlyOwn } from '../../access/keyring.ts';
+import type { NewItem } from '../../items/content.ts';
+import { hiddenItem, isSavedBy, withoutOrigin } from '../../items/item.ts';
 import type { RequestToken } from '../../items/request-token.ts';
-import type { SaveOutcome, SaveRequest, Waiter } from '../../items/save.ts';
+import type { SaveOutcome, SaveRequest, StoredOutcome, Waiter } from '../../items/save.ts';
 import type { SAVE_MODES, SaveMetricOutcome } from '../../observability/metrics.ts';
 import { audit } from '../access/audit.ts';
 import { sourceOf } from '../access/authentication.ts';
@@ -36,11 +37,21 @@ export async function rejectIfNew(item: SentItem, source: string, deps: AppDeps)
   if (item.problem !== undefined && (await storedPost(item, source, deps)) === null) throw item.problem;
 }
 
-/** The outcome as this client may see it: without `items:read`, it learns nothing about those who saved a duplicate first. */
-export function visibleTo(caller: Caller | null, outcome: SaveOutcome): SaveOutcome {
-  if (outcome.kind !== 'duplicate' || 'contentExpired' in outcome.item) return outcome;
-  const mayRead = caller === null || caller.scopes.has('items:read') || outcome.item.source === caller.client;
-  return mayRead ? outcome : { ...outcome, item: withoutOrigin(outcome.item) };
+/**
+ * The outcome as this client may see it: without `items:read`, it learns nothing about those who saved a duplicate first.
+ * `sent` is the item of the request, if it is the client's own and no event of a source.
+ */
+export function visibleTo<Outcome extends SaveOutcome>(
+  caller: Caller | null,
+  outcome: Outcome,
+  sent?: NewItem,
+): Outcome | StoredOutcome {
+  if (outcome.kind !== 'duplicate' || caller === null || caller.scopes.has('items:read')) return outcome;
+  const { item } = outcome;
+  const isOwn = 'contentExpired' in item ? sent?.details.dedupKey !== undefined : isSavedBy(item, caller.client);
+  if (isOwn) return outcome;
+  if (readsOnlyOwn(caller.scopes)) return { kind: 'duplicate', item: hiddenItem(sent?.content) };
+  return 'contentExpired' in item ? outcome : { ...outcome, item: withoutOrigin(item) };
 }
 
 export const outcomeOf = (result: SaveOutcome | Error): SaveMetricOutcome =>
@@ -49,7 +60,7 @@ export const outcomeOf = (result: SaveOutcome | Error): SaveMetricOutcome =>
 /** One item of a request. */
 type ItemToSave = Pick<
   SaveRequest,
-  'identity' | 'item' | 'source' | 'sender' | 'formerToken' | 'isWithdrawn' | 'trace'
+  'identity' | 'item' | 'source' | 'sender' | 'formerToken' | 'isWithdrawn' | 'instead' | 'trace'
 > & {
   readonly token: RequestToken;
   readonly mode: (typeof SAVE_MODES)[number];
@@ -75,13 +86,13 @@ export async function saveItem(toSave: ItemToSave, request: FastifyRequest, deps
 
 /** Gives an item to the save queue, and records its outcome in the metrics and the audit log. Batches and streams call this directly. */
 export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: AppDeps, waiter: Waiter): void {
-  const { identity, item, source, sender, formerToken, isWithdrawn, trace, mode, client } = toSave;
+  const { identity, item, source, sender, formerToken, isWithdrawn, instead, trace, mode, client } = toSave;
   const { token, tokenKind } = toSave.token;
   const { submit, nowMs, metrics, auditLog } = deps;
   const startedMs = nowMs();
   const deadlineMs = startedMs + deps.saveDeadlineMs;
   submit(
-    { identity, item, source, sender, token, tokenKind, formerToken, deadlineMs, isWithdrawn, trace },
+    { identity, item, source, sender, token, tokenKind, formerToken, deadlineMs, isWithdrawn, instead, trace },
     (result) => {
       // Whoever has taken the item over records it.
       if (isWithdrawn?.() === true) return waiter(result);

@@ -46,7 +46,7 @@ export function saveRoute(app: FastifyInstance, deps: AppDeps): void {
       );
       if ('item' in outcome)
         clients.accepted(request, Number(outcome.kind === 'saved'), Number(outcome.kind !== 'saved'));
-      return respondToSave(visibleTo(request.caller, outcome), request, reply);
+      return respondToSave(visibleTo(request.caller, outcome, item), request, reply);
     },
   );
 }

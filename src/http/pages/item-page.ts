@@ -6,6 +6,7 @@ import { fieldIn } from '../../search/form-field.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { reachedAt } from '../access/forwarded.ts';
 import { rejectFormsOfOtherWebsites } from '../access/other-websites.ts';
+import { READ_OWN, unlessOfOthers } from '../access/own-items.ts';
 import { firstMatches } from '../events/search-route.ts';
 import { addBodyParser } from '../request/body-parser.ts';
 import { HTML } from '../response/responses.ts';
@@ -19,7 +20,7 @@ const HEADERS = {
   'content-type': HTML,
   'cache-control': 'no-store',
 };
-const PAGE = { config: { scope: 'items:read' as const, isPage: true } };
+const PAGE = { config: { scope: READ_OWN, isPage: true } };
 
 const PARKED_PER_PAGE = 20;
 const MAX_FOUND = 50;
@@ -41,7 +42,7 @@ export async function itemPage(app: FastifyInstance, deps: StateDeps): Promise<v
     send(reply.code(404), 'No such item', `<p>No item has this id, key or text, or it was erased.</p>\n${FORM}`);
   addBodyParser(app, 'application/x-www-form-urlencoded', (bytes) => bytes);
   const sendItem = async (request: FastifyRequest, reply: FastifyReply, position: ItemPosition | null) => {
-    const item = position && (await deps.store.find(position, spaceIn(request)));
+    const item = position && unlessOfOthers(request, await deps.store.find(position, spaceIn(request)));
     if (position === null || item === null) return notFound(reply);
     const history = await historyOf(request, deps, position, item);
     const content = 'contentExpired' in item ? 'Its content has expired.' : itemJson(item);

@@ -10,7 +10,7 @@ import { wants } from '../../subscriptions/selection.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
 import { waitAtMost } from '../../timeout.ts';
 import { audit } from '../access/audit.ts';
-import { findVisible } from '../access/authentication.ts';
+import { findInSpace } from '../access/authentication.ts';
 import { rejectOtherWebsites } from '../access/other-websites.ts';
 import type * as schemas from '../contract/subscription-schemas.ts';
 import { membersOfGroup } from '../evidence/error-routes.ts';
@@ -96,7 +96,7 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
   for (const action of ['park', 'drop'] as const) {
     app.post(`/v1/subscriptions/:name/${action}`, options, async (request, reply) => {
       const act = async (consumer: Consumer, position: ItemPosition) => {
-        const item = await findVisible(request, store, position);
+        const item = await findInSpace(request, store, position);
         if (item === null) return 'not-found';
         if (action === 'park') return deliveries.park(consumer, position);
         return deliveries.drop(consumer.name, position, !('contentExpired' in item) && wants(consumer, item));

@@ -9,7 +9,8 @@ import { formatItemId, type ItemPosition, parseItemId } from '../../items/log-id
 import { spaceOf } from '../../items/space.ts';
 import { dueMsWithDelay } from '../../subscriptions/delay.ts';
 import type { ItemDelivery } from '../../subscriptions/deliveries.ts';
-import { findVisible, spaceIn } from '../access/authentication.ts';
+import { findInSpace, findVisible, spaceIn } from '../access/authentication.ts';
+import { ifCertainlyOwn, onlyClientOf, READ_OWN, seesRepeatsOf, unlessOfOthers } from '../access/own-items.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/subscription-schemas.ts';
@@ -22,16 +23,18 @@ import { readBody, searchBody } from './subscription-bodies.ts';
 
 type Deps = AppDeps & SubscriptionDeps;
 
-const READ = { config: { scope: ['items:read', 'items:deliver'] as const } };
-const SEARCH = { config: { scope: 'items:read' as const } };
+const READ = { config: { scope: [...READ_OWN, 'items:deliver'] as const } };
+const SEARCH = { config: { scope: READ_OWN } };
 const NO_STORE = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
 
 export function historyRoutes(app: FastifyInstance, deps: Deps): void {
   app.get('/v1/items/:id/deliveries', READ, async (request, reply) => {
     const position = parseItemId((request.params as { readonly id: string }).id);
-    const item = position && (await findVisible(request, deps.store, position));
+    // A worker gets the items of other clients.
+    const isLimited = onlyClientOf(request) !== undefined && !hasScope(request, 'items:deliver');
+    const item = position && (await (isLimited ? findVisible : findInSpace)(request, deps.store, position));
     // While no key has a space, it also says what became of an erased item.
-    if (position === null || (item === null && haveKeysSpaces(request, deps)))
+    if (position === null || (item === null && (isLimited || haveKeysSpaces(request, deps))))
       throw new ProblemError('item-not-found', 'no item has this id');
     const history = await historyOf(request, deps, position, item);
     return reply.headers(NO_STORE).send(JSON.stringify(history satisfies BodyOf<typeof schemas.history>));
@@ -66,7 +69,7 @@ export async function visibleRepeats(
   item: Item | ExpiredItem | null,
 ) {
   const mayBeOfOthers = item === null || ('contentExpired' in item && hasSpaces(request, deps));
-  return mayBeOfOthers ? [] : deps.deliveries.repeatsOf(position);
+  return mayBeOfOthers || !seesRepeatsOf(request, item) ? [] : deps.deliveries.repeatsOf(position);
 }
 
 export async function historyOf(
@@ -117,7 +120,7 @@ export async function findItems(
 ): Promise<ItemPosition[]> {
   const space = spaceIn(request);
   const position = parseItemId(text.trim());
-  if (position !== null && (await store.find(position, space)) !== null) return [position];
+  if (position !== null && unlessOfOthers(request, await store.find(position, space)) !== null) return [position];
   if (Buffer.byteLength(text) > maxContentBytes) return [];
   const names = senders().filter((sender) => spaceOf(sender) === space);
   const [any] = names;
@@ -133,7 +136,7 @@ export async function findItems(
   const found = await Promise.all(
     [...new Map(identities.map((identity) => [identity.hex, identity])).values()].map((one) => store.lookup(one)),
   );
-  const ids = new Set(found.flatMap((item) => item?.id ?? []));
+  const ids = new Set(found.flatMap((item) => ifCertainlyOwn(request, item)?.id ?? []));
   return [...ids].flatMap((id) => parseItemId(id) ?? []);
 }
 

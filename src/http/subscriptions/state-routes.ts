@@ -7,6 +7,7 @@ import { itemJson, withMember } from '../../items/item.ts';
 import { formatItemId } from '../../items/log-id.ts';
 import { BUSY_HEADER } from '../../status/load-watch.ts';
 import type { ParkedItem } from '../../subscriptions/deliveries.ts';
+import { READ_OWN } from '../access/own-items.ts';
 import type { BodyOf, RestOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/subscription-schemas.ts';
 import { hasScope } from '../evidence/access-routes.ts';
@@ -22,6 +23,7 @@ import { readBody, receiverBody, receiversBody } from './subscription-bodies.ts'
 import { type StateDeps, stateOf, statesOf } from './subscription-states.ts';
 
 const READ = { config: { scope: ['items:read', 'items:deliver'] as const } };
+const LIST = { config: { scope: [...READ_OWN, 'items:deliver'] as const } };
 const REPORT = {
   config: {
     scope: 'items:deliver' as const,
@@ -32,7 +34,7 @@ const NO_STORE = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
 export function stateRoutes(app: FastifyInstance, deps: StateDeps): void {
   const { deliveries, store } = deps;
 
-  app.get('/v1/subscriptions', READ, async (request, reply) => {
+  app.get('/v1/subscriptions', LIST, async (request, reply) => {
     const list = { subscriptions: await statesOf(request, deps) };
     return reply.headers(NO_STORE).send(JSON.stringify(list satisfies BodyOf<typeof schemas.subscriptionList>));
   });

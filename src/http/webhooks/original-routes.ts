@@ -5,6 +5,7 @@ import type { Item } from '../../items/item.ts';
 import { parseItemId } from '../../items/log-id.ts';
 import { requestOf } from '../../items/original.ts';
 import { findVisible } from '../access/authentication.ts';
+import { READ_OWN } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/webhook-schemas.ts';
@@ -24,7 +25,7 @@ const ONLY_BYTES = {
 };
 
 export function originalRoutes(app: FastifyInstance, deps: AppDeps): void {
-  const config = { scope: 'items:read' } as const;
+  const config = { scope: READ_OWN };
 
   app.get<{ Params: Params }>('/v1/items/:id/original', { config }, async (request, reply) => {
     const item = await findItem(request, deps);

@@ -1,14 +1,17 @@
 // Decides who may post to a source.
 import type { FastifyRequest } from 'fastify';
+import { SETUP_SCOPE } from '../../access/key-file.ts';
 import { PUSH_HEADER } from '../../access/keyring.ts';
 import type { Proof } from '../../items/content.ts';
+import { nameIn } from '../../items/space.ts';
 import { answerToCheck } from '../../sources/echo.ts';
 import { type Refusal, verify } from '../../sources/signing/verify.ts';
 import { mayPost, type Source } from '../../sources/source.ts';
 import type { Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
-import { spaceIn } from '../access/authentication.ts';
+import { sourceOf, spaceIn } from '../access/authentication.ts';
 import { ProblemError } from '../response/problems.ts';
+import { forbidden } from '../setup/setup-access.ts';
 import { recordCheck } from './checks.ts';
 import { keepRejected } from './keep-rejected.ts';
 import { noteAddress, noteRefusal } from './rejections.ts';
@@ -24,6 +27,13 @@ export function visibleSource(request: FastifyRequest, deps: AppDeps): Source {
   if (source === undefined) throw noSource();
   if (request.caller !== null && spaceIn(request) !== (source.space ?? '')) throw noSource();
   return source;
+}
+
+/** Throws a `forbidden` problem if the source names its clients, and not this one. Whoever may change that list may post. */
+export function checkClient({ caller }: FastifyRequest, { name, clients }: Source): void {
+  const client = nameIn(sourceOf(caller));
+  if (clients?.includes(client) === false && caller?.scopes.has(SETUP_SCOPE) !== true)
+    throw forbidden(`the client ${client} is not in "clients" of the source ${name}`);
 }
 
 /** Rejects our own pushes, unknown sources, other IP addresses and requests from other websites, before their body is read. */

@@ -2,11 +2,13 @@
 import { oldFormsIn } from '../../old-digests/forms.ts';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify';
 import { ServiceFailure } from '../../items/errors.ts';
+import { withPoster } from '../../items/original.ts';
 import { answerToCheck, answerToEvent } from '../../sources/echo.ts';
 import type { Answer } from '../../sources/response-template.ts';
 import type { Source } from '../../sources/source.ts';
-import { eachItemOf } from '../../sources/webhook-items.ts';
+import { eachItemOf, type WebhookItem } from '../../sources/webhook-items.ts';
 import type { AppDeps } from '../app-deps.ts';
+import { visibleTo } from '../items/save-request.ts';
 import { MemoryShare } from '../limits/memory-share.ts';
 import { OverLimit } from '../limits/rate-limit.ts';
 import { countRefusal } from '../overload/refusals.ts';
@@ -21,7 +23,7 @@ import { recordRejection } from './rejections.ts';
 import { retriedProblem } from './retried-problem.ts';
 import { SOURCE_ROUTE } from './sub-path.ts';
 import { UnknownSources } from './unknown-sources.ts';
-import { checkOrigin, findSource, proofOf, visibleSource } from './webhook-access.ts';
+import { checkClient, checkOrigin, findSource, proofOf, visibleSource } from './webhook-access.ts';
 import { checkedElements, type Received } from './webhook-body.ts';
 import { recordFailed, recordRejected } from './webhook-records.ts';
 import {
@@ -121,6 +123,7 @@ async function receive(
     return sendCheck(hasQuery(webhook, source) ? 'query-ignored' : 'no-event', NO_EVENT);
   }
 
+  checkClient(request, source);
   const proof = proofOf(webhook, source, request, deps);
   const secret = source.signer?.secrets[proof?.secret ?? 0] ?? '';
   const provenAnswer = answerToCheck(source, webhook, secret);
@@ -137,7 +140,13 @@ async function receive(
   const event = withEventInQuery(webhook, source);
   const elements = checkedElements(source, event, deps.maxContentBytes);
   const items = eachItemOf(source, event, proof, elements, oldFormsIn(deps.store));
-  const stored = await saveWebhook(items, source, request, deps, arrivedMs);
+  const stored = await saveWebhook(postedBy(request, items), source, request, deps, arrivedMs);
   const expected = answerToEvent(source, { webhook, secret, nowMs: Date.now() });
-  return stored === 'held' ? sendHeld(reply, expected) : sendSaved(reply, stored, source, expected);
+  if (stored === 'held') return sendHeld(reply, expected);
+  const shown = stored.map((outcome) => visibleTo(request.caller, outcome));
+  return sendSaved(reply, shown, source, expected);
+}
+
+function* postedBy({ caller }: FastifyRequest, events: Iterable<WebhookItem>): Generator<WebhookItem> {
+  for (const event of events) yield caller === null ? event : { ...event, item: withPoster(event.item, caller.client) };
 }

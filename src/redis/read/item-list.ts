@@ -1,5 +1,5 @@
 // Merges the logs of all partitions into one list, ordered by id.
-import type { Item } from '../../items/item.ts';
+import { isSavedBy, type Item } from '../../items/item.ts';
 import {
   comparePositions,
   idOf,
@@ -20,8 +20,9 @@ const MIN_CHUNK = 4;
 const MAX_CHUNK = 8;
 /** The size at which a page ends, and the limit for reading ahead. */
 const PAGE_BYTES = 8 * 1024 * 1024;
-/** How many entries to search for items of one source before the page ends. */
+/** How much to search for the items of one source, client or space before the page ends. */
 const MAX_READ = 10_000;
+const MAX_SKIPPED_BYTES = 8 * PAGE_BYTES;
 
 /** How far the listing has read the log of a partition. */
 type PartitionLog = {
@@ -45,7 +46,7 @@ export async function listItems(
   reader: Logs,
   from: ListCursor | ListOrder,
   limit: number,
-  { space = '', withOtherSpaces = false, source }: ListOptions = {},
+  { space = '', withOtherSpaces = false, source, client }: ListOptions = {},
 ): Promise<ItemPage> {
   const { keyspace } = shards;
   const { order, positions } = typeof from === 'string' ? { order: from, positions: [] } : from;
@@ -55,12 +56,13 @@ export async function listItems(
     return { partition, entries: [], taken: position, read: position, exhausted: false };
   });
   const expected = Math.min(limit, Math.max(MIN_CHUNK, Math.ceil((limit / keyspace.partitions) * 1.5)));
-  const chunk = source === undefined && space === '' ? Math.min(MAX_CHUNK, expected) : MAX_CHUNK;
+  const seesAll = space === '' && client === undefined;
+  const chunk = source === undefined && seesAll ? Math.min(MAX_CHUNK, expected) : MAX_CHUNK;
   const isListed = (other: string): boolean => other === space || (withOtherSpaces && other !== SERVICE_SPACE);
   const items: Item[] = [];
-  let bytes = 0;
+  let [bytes, skippedBytes] = [0, 0];
   let hasMore = true;
-  for (let entries = 0; entries < MAX_READ; entries++) {
+  for (let entries = 0; entries < MAX_READ && skippedBytes < MAX_SKIPPED_BYTES; entries++) {
     // A full page reads on only to find out whether there is a next one.
     const isFull = items.length >= limit || bytes >= PAGE_BYTES;
     await refill(shards, reader, logs, order, isFull ? 1 : chunk);
@@ -70,13 +72,19 @@ export async function listItems(
     const { partition } = log;
     const [read] = log.entries as [ReadEntry];
     // A large entry counts as visible: reading it only for its space would cost too much.
-    if (isFull && read.length === 1 && space === '') break;
+    if (isFull && read.length === 1 && seesAll) break;
     const entry = await wholeEntry(reader, shards.shardOf(partition).pages, partition, read);
-    const isVisible = entry !== null && isListed(spaceOf(sourceIn(entry[1])));
+    const isVisible =
+      entry !== null &&
+      isListed(spaceOf(sourceIn(entry[1]))) &&
+      (client === undefined || isSavedBy(itemOf(entry, partition), client));
     if (isFull && isVisible) break;
     log.entries.shift();
     log.taken = positionOf(read[0], partition);
-    if (!isVisible) continue;
+    if (!isVisible) {
+      skippedBytes += entry?.[1].reduce((sum, field) => sum + field.length, 0) ?? 0;
+      continue;
+    }
     const item = itemOf(entry, partition);
     // The request of a webhook can be much larger than its content.
     bytes += Buffer.byteLength(item.content.text) + (entry[1][7]?.length ?? 0);
@@ -84,8 +92,8 @@ export async function listItems(
   }
   const next = hasMore ? { order, positions: logs.map((log) => positionIn(log, order)) } : null;
   // In descending order, expired items are missing only after the last page.
-  // A space gets no gap, because its time would show when others saved.
-  const isGapPossible = space === '' && (order === 'asc' || next === null);
+  // A space or a single client gets no gap, because its time would show when others saved.
+  const isGapPossible = seesAll && (order === 'asc' || next === null);
   const expiredUntilMs = isGapPossible ? await findGap(shards, order === 'asc' ? positions : []) : undefined;
   return { items, next, expiredUntilMs };
 }

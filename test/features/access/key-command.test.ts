@@ -38,7 +38,7 @@ test('a new key works, is listed without its secret, and disappears when revoked
   const { key, id } = create('--expires-days', '90');
   const keyring = new Keyring(readKeyFile(path));
   expect(keyring.callerOf(`Bearer ${key}`, NOW.getTime())).toMatchObject({ client: 'acme', keyId: id });
-  expect(run('list')).toMatch(new RegExp(`^${id}  acme  items:write items:read  created .* expires `));
+  expect(run('list')).toMatch(new RegExp(`^${id}  acme  items:write items:read-own  created .* expires `));
   expect(run('list')).not.toContain(key);
   expect(readFileSync(path, 'utf8')).not.toContain(key.slice(19));
   expect(run('revoke', id)).toContain('revoked');
@@ -82,7 +82,7 @@ describe('a further key of a client', () => {
     const { space, scopes, subscriptions, expiresAt } = newest()!;
     expect([space, scopes, subscriptions, expiresAt]).toEqual([
       args[1],
-      ['items:write', 'items:read'],
+      ['items:write', 'items:read-own'],
       undefined,
       null,
     ]);
@@ -97,6 +97,15 @@ describe('a further key of a client', () => {
   });
 });
 
+test.each([
+  [[], /only what its client has saved/],
+  [['--space', 'shop'], /only what its client has saved/],
+  [['--subscriptions', 'billing'], /only what its client has saved.*\n.*needs the scope items:deliver/],
+  [['--scopes', 'items:write,items:read'], /reads the items of all clients/],
+])('the command says what a key with %j can read', (args, remark) => {
+  expect(run('create', '--client', 'acme', ...args)).toMatch(remark);
+});
+
 test('a key works for exactly its days', () => {
   const { key } = create('--expires-days', '2');
   const keyring = new Keyring(readKeyFile(path));
@@ -105,7 +114,7 @@ test('a key works for exactly its days', () => {
 });
 
 test('the command says whether a key expires, and when', () => {
-  expect(run('create', '--client', 'acme')).toContain('items:read, does not expire.');
+  expect(run('create', '--client', 'acme')).toContain('items:read-own, does not expire.');
   expect(run('list')).toMatch(/ never expires$/);
   const args = ['create', '--client', 'old', '--expires-days', '1', '--file', path];
   expect(runKeyCommand(args, new Date(0), { cwd: dir, env: {} }).text).toContain('expires at 1970-01-02T00:00:00.000Z');
