@@ -2,6 +2,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { ANONYMOUS, isLiveAt, type KeyFile, readKeyFile } from '../access/key-file.ts';
+import { SETUP_KEY_NAME } from '../access/setup-key.ts';
 import { doubtsAbout, type Finding, locate, membersIn, placeOf } from '../config/file-findings.ts';
 import { FileError, type ReadFile, readTextFile } from '../config/json-file.ts';
 import { childrenOf, lineAt, syntaxOf, valueOf } from '../config/json-syntax.ts';
@@ -28,7 +29,16 @@ type Read = (readFile: ReadFile) => readonly string[];
 /** The entries of a file by name, as they are written. */
 type Entries = Readonly<Record<string, unknown>>;
 
-export function checkFiles(paths: FilePaths, nowMs: number, addressesOf: AddressesOf = () => []): CheckResult {
+/** A warning if the files do not have this name of a `kind` of entry. */
+type Unknown = (kind: string, name: string, known: readonly string[]) => string[];
+
+export function checkFiles(
+  paths: FilePaths,
+  nowMs: number,
+  addressesOf: AddressesOf = () => [],
+  setupKeyPath = join(dirname(paths.keys), SETUP_KEY_NAME),
+): CheckResult {
+  const unknown = existsSync(setupKeyPath) ? misspelled : notInFiles;
   const hasKeys = existsSync(paths.keys);
   const sources = entriesIn(paths.sources, 'sources');
   const subscriptions = entriesIn(paths.subscriptions, 'subscriptions');
@@ -36,13 +46,20 @@ export function checkFiles(paths: FilePaths, nowMs: number, addressesOf: Address
   const clients = keys && Object.values(keys).flatMap((key) => textsAt(key, 'client'));
   const senders = sources && clients && [...Object.keys(sources), ...clients];
   const all = [
-    checkFile(paths.keys, null, (readFile) => keyWarnings(readKeyFile(paths.keys, readFile), subscriptions, nowMs)),
-    checkFile(paths.sources, 'sources', (readFile) => sourceWarnings(paths.sources, hasKeys, readFile)),
+    checkFile(paths.keys, null, (readFile) =>
+      keyWarnings(readKeyFile(paths.keys, readFile), subscriptions, nowMs, unknown),
+    ),
+    checkFile(
+      paths.sources,
+      'sources',
+      (readFile) => sourceWarnings(paths.sources, hasKeys, readFile),
+      unknownClients(sources, clients),
+    ),
     checkFile(
       paths.subscriptions,
       'subscriptions',
       (readFile) => [...checkReceivers(paths, readFile, addressesOf), ...filterWarnings(readFile(paths.subscriptions))],
-      unknownSources(subscriptions, senders),
+      unknownSources(subscriptions, senders, unknown),
     ),
   ];
   return {
@@ -128,14 +145,14 @@ function unreadableFiles(path: string, text: string, readFile: ReadFile): { reas
   });
 }
 
-function keyWarnings({ keys }: KeyFile, subscriptions: Entries | null, nowMs: number): string[] {
+function keyWarnings({ keys }: KeyFile, subscriptions: Entries | null, nowMs: number, unknown: Unknown): string[] {
   return keys.flatMap((key, index) => {
     if (!isLiveAt(nowMs)(key)) return [`keys.${index}.expiresAt: the key ${key.id} has expired; revoke it`];
     if (subscriptions === null) return [];
     const known = Object.keys(subscriptions);
     return (key.subscriptions ?? [])
-      .filter((name) => !known.includes(name))
-      .map((name) => `keys.${index}.subscriptions: there is no subscription "${name}"; ${cureFor(name, known)}`);
+      .flatMap((name) => unknown('subscription', name, known))
+      .map((warning) => `keys.${index}.subscriptions: ${warning}`);
   });
 }
 
@@ -175,23 +192,39 @@ const filterWarnings = (text: string): string[] =>
   );
 
 /** `senders`: the names of all sources and clients. */
-function unknownSources(subscriptions: Entries | null, senders: readonly string[] | null): string[] {
+function unknownSources(subscriptions: Entries | null, senders: readonly string[] | null, unknown: Unknown): string[] {
   if (senders === null) return [];
   return Object.entries(subscriptions ?? {}).flatMap(([name, entry]) =>
     textsAt(entry, 'sources')
       .filter(() => !textsAt(entry, 'space').includes('_service'))
-      .filter((source) => source !== ANONYMOUS && !senders.includes(source))
-      .map(
-        (source) =>
-          `subscriptions.${name}.sources: there is no source or client "${source}"; ${cureFor(source, senders)}`,
-      ),
+      .flatMap((source) => (source === ANONYMOUS ? [] : unknown('source or client', source, senders)))
+      .map((warning) => `subscriptions.${name}.sources: ${warning}`),
   );
 }
 
-function cureFor(name: string, known: readonly string[]): string {
-  const meant = nearest(name, known);
-  return meant === undefined ? 'add it, or correct the name' : `did you mean "${meant}"?`;
+function unknownClients(sources: Entries | null, clients: readonly string[] | null): string[] {
+  if (clients === null) return [];
+  return Object.entries(sources ?? {}).flatMap(([name, entry]) =>
+    textsAt(entry, 'clients')
+      .flatMap((client) => (client === ANONYMOUS ? [] : notInFiles('client', client, clients)))
+      .map((warning) => `sources.${name}.clients: ${warning}`),
+  );
 }
+
+const notInFiles: Unknown = (kind, name, known) => {
+  if (known.includes(name)) return [];
+  const meant = nearest(name, known);
+  const cure = meant === undefined ? 'add it, or correct the name' : `did you mean "${meant}"?`;
+  return [`there is no ${kind} "${name}"; ${cure}`];
+};
+
+/** With an encryption key, Redis can have further sources and subscriptions, which this check does not see. */
+const misspelled: Unknown = (kind, name, known) => {
+  const meant = known.includes(name) ? undefined : nearest(name, known);
+  return meant === undefined
+    ? []
+    : [`the files have no ${kind} "${name}"; unless it is configured in the console or API, did you mean "${meant}"?`];
+};
 
 /** Files beside a missing one that were probably meant to be it, such as the `sources.json.txt` of Notepad. */
 export function misnamedFiles(path: string): Finding[] {

@@ -47,8 +47,15 @@ export function entriesIn<T>(path: string | undefined, read: (path: string) => R
   }
 }
 
-export const checkOwnFiles = ({ API_KEYS_FILE, SOURCES_FILE, SUBSCRIPTIONS_FILE }: Config): CheckResult =>
+export const checkOwnFiles = ({
+  API_KEYS_FILE,
+  SOURCES_FILE,
+  SUBSCRIPTIONS_FILE,
+  SETUP_KEY_FILE,
+}: Config): CheckResult =>
   checkFiles(
     { keys: API_KEYS_FILE ?? '', sources: SOURCES_FILE ?? '', subscriptions: SUBSCRIPTIONS_FILE ?? '' },
     Date.now(),
+    undefined,
+    SETUP_KEY_FILE ?? '',
   );

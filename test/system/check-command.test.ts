@@ -104,6 +104,27 @@ test('the files can name each other, and their schemas', () => {
   );
 });
 
+test('a name that can be configured in the console gets a warning only if it looks misspelled', () => {
+  const { shell, check } = project({
+    'subscriptions.json': '{ "subscriptions": { "billing": { "sources": ["stripe"] } } }',
+  });
+  runKeyCommand(['setup'], new Date(), shell);
+  runKeyCommand(['create', '--client', 'worker', '--subscriptions', 'warehouse,biling'], new Date(), shell);
+  expect(check().lines).toEqual([
+    expect.stringMatching(/no subscription "biling"; unless it is configured in the console or API, did you mean/),
+    expect.stringMatching(/^0 errors and 1 warning/),
+  ]);
+});
+
+test('the clients of a source need API keys, and so a source without verify', () => {
+  const sources = { orders: { clients: ['acne'] }, open: { verify: 'none', clients: ['acme'] } };
+  const { shell, check } = project({ 'sources.json': JSON.stringify({ sources }) });
+  runKeyCommand(['create', '--client', 'acme'], new Date(), shell);
+  expect(check().lines.join('\n')).toMatch(
+    /open\.clients: cannot be used with verify[^]*no client "acne"; did you mean "acme"/,
+  );
+});
+
 test('a folder without the files is no success', () => {
   expect(project({}).check()).toEqual({ lines: [expect.stringMatching(/^There is none of/)], exitCode: 2 });
 });
