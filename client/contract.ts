@@ -13,6 +13,8 @@ export type Item = {
   readonly content: unknown;
   /** The API key client or webhook source that saved it. */
   readonly source: string;
+  /** The client whose API key posted it to that webhook source. */
+  readonly postedBy?: string;
   /** The deduplication key, if it was saved with one. */
   readonly dedupKey?: string;
   /** Headers of the webhook delivery, if its source stores any. */
@@ -58,6 +60,7 @@ export type ExpiredItem = Pick<Item, 'id' | 'createdAt'> & {
   readonly contentExpired: true;
   readonly content?: undefined;
   readonly source?: undefined;
+  readonly postedBy?: undefined;
   readonly dedupKey?: undefined;
   readonly headers?: undefined;
   readonly hasRawBytes?: undefined;

@@ -1,4 +1,5 @@
 // What an update changes for this installation. The new version runs it with the settings of an instance, beside the old one.
+import { readKeyFile } from '../access/key-file.ts';
 import { linesOf } from '../check/check-command.ts';
 import { readTextFile } from '../config/json-file.ts';
 import { loadConfig } from '../process/config.ts';
@@ -31,6 +32,12 @@ export const checkUpdate: Step = async ([from = '', hostChanges], { env, readFil
   const installation: Installation = {
     config,
     env,
+    keys: [
+      ...entriesIn(
+        config.API_KEYS_FILE,
+        (path) => new Map(readKeyFile(path).keys.map((key) => [key.id, key])),
+      ).values(),
+    ],
     sources: [...entriesIn(config.SOURCES_FILE, (path) => readSources(path, false, readTextFile)).values()],
     consumers: [...entriesIn(config.SUBSCRIPTIONS_FILE, (path) => readSubscriptions(readTextFile(path))).values()],
   };

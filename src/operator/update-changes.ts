@@ -1,4 +1,5 @@
 // The changes since the previous release that can affect an installation, and how to tell whether they do.
+import { fullNameOf, isLiveAt, type KeyRecord, OWN_SCOPE } from '../access/key-file.ts';
 import type { Config, Environment } from '../process/config.ts';
 import type { Source } from '../sources/source.ts';
 import type { Consumer } from '../subscriptions/subscription-file.ts';
@@ -7,6 +8,7 @@ export type Installation = {
   readonly config: Config;
   /** Also has the settings that this version no longer knows. */
   readonly env: Environment;
+  readonly keys: readonly KeyRecord[];
   /** These two are those of the files. `openRecords` opens those of the console and the API. */
   readonly sources: readonly Source[];
   readonly consumers: readonly Consumer[];
@@ -92,6 +94,19 @@ export const CHANGES: readonly Change[] = [
     since: '2.0.0',
     toCheck:
       'A stream gets its response after its last line. Allow for that in the timeouts of your programs and proxies, or send "Prefer: respond=while-sending". Totals have "differing" and "uncompared" beside "duplicates".',
+  },
+  {
+    since: '2.0.0',
+    find({ keys }) {
+      const names = keys
+        .filter(isLiveAt(Date.now()))
+        .filter(({ scopes }) => scopes.includes('items:write') && scopes.includes('items:read'))
+        .map((key) => `${fullNameOf(key)} (${key.id})`);
+      const text = `A new API key reads only what its client has saved. These keys still save and read the items of all clients of their space: ${names.join(', ')}. For each that belongs to a partner, replace items:read by ${OWN_SCOPE} in api-keys.json after the update.`;
+      return names.length === 0 ? [] : [{ text, isLoss: false }];
+    },
+    toCheck:
+      'If a script creates an API key that must read webhooks or the items of others, give it --scopes with items:read.',
   },
   { since: '2.0.0', toCheck: 'Finish interrupted imports before you update the "items" command.' },
   {

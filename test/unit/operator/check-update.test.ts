@@ -1,6 +1,9 @@
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { runKeyCommand } from '../../../src/access/key-command.ts';
 import { checkUpdate } from '../../../src/operator/check-update.ts';
 import { previousRelease } from '../../../src/process/previous-release.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const PREVIOUS = previousRelease();
 
@@ -26,6 +29,19 @@ test.each([
   ['', /^0 No change since/],
 ])('FORMER_METRICS=%s needs consent only if it has added series', async (FORMER_METRICS, expected) => {
   expect(await check([PREVIOUS], { FORMER_METRICS })).toMatch(expected);
+});
+
+test('it names the API keys that save and read everything, and no subscription that the console can have', async () => {
+  const cwd = temporaryFolder('keys');
+  const env = { API_KEYS_FILE: join(cwd, 'api-keys.json'), SETUP_KEY_FILE: join(cwd, 'setup.key') };
+  const run = (args: string) => runKeyCommand(args.split(' '), new Date(), { cwd, env });
+  run('setup');
+  run('create --client acme --scopes items:write,items:read');
+  run('create --client writer --scopes items:write');
+  run('create --client reader --scopes items:read --subscriptions billing');
+  const text = await check([PREVIOUS], env);
+  expect(text).toMatch(/^0 Changes: .*read the items of all clients.*: acme \(\w{12}\)\. /);
+  expect(text).not.toMatch(/writer|billing/);
 });
 
 test('a version before the previous release is refused with both ways', async () => {
