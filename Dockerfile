@@ -21,6 +21,7 @@ RUN npm ci --workspace console --ignore-scripts --no-audit --no-fund
 COPY client ./client
 COPY console ./console
 COPY src/status ./src/status
+COPY src/subscriptions/secret-path.ts ./src/subscriptions/
 # The manual.
 COPY README.md SECURITY.md CHANGELOG.md ./
 COPY examples ./examples

@@ -6,6 +6,7 @@ import { MAX_SOURCES } from '../sources/source-schema.ts';
 import type { Source } from '../sources/source.ts';
 import type { Deliveries } from '../subscriptions/deliveries.ts';
 import { expiryWarnings } from '../subscriptions/expiry.ts';
+import { hasSecretPath } from '../subscriptions/secret-path.ts';
 import { type Consumer, MAX_SUBSCRIPTIONS } from '../subscriptions/subscription-file.ts';
 import { addressOf } from './definition.ts';
 import type { KnownSetup } from './known-setup.ts';
@@ -69,6 +70,10 @@ async function applyRules(next: OpenEntry, former: Source | undefined, around: S
   const address = addressOf(record.entry, next.secrets ?? NO_SECRETS);
   const refusal = address && whyNotAllowed(address, around.pushTargets);
   if (refusal !== null) throw invalid(consumer.push?.url === undefined ? '/url' : '/push/url', refusal);
+  const url = consumer.push?.url;
+  // One that is stored in the clear already must not prevent other changes.
+  if (url !== undefined && hasSecretPath(url) && url.href !== present?.consumer?.push?.url?.href)
+    throw invalid('/push/url', 'has a secret in its path; leave url out, and set such a URL among the secrets');
   const ofToken = consumer.push?.oauth2 && whyNotAllowed(consumer.push.oauth2.url, around.pushTargets);
   if (ofToken) throw invalid('/push/oauth2/url', ofToken);
   const space = (await around.deliveries.spaces()).get(name);

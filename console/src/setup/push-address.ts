@@ -1,14 +1,18 @@
 // Saves a subscription together with the address of its push. An address with a secret in it is stored as a secret.
 import type { EntryDefinition, ItemsClient, SetupCall, SetupEntry, SetupResult } from '../../../client/index.ts';
+import { hasSecretPath } from '../../../src/subscriptions/secret-path.ts';
 import type { Apply } from './apply.ts';
 import { withValue } from './draft.ts';
 
 const PLACEHOLDERS = /\{(?:id|source|link|body|(?:createdAt|nowMs)(?:\|[^{}]+)?|(?:body|header|query):[^{}]+)\}/g;
 
-/** A password, or a query with more than placeholders. Only its owner can tell a secret in the path. */
+/** A password, a query with more than placeholders, or the URL of a chat. Only its owner can tell a secret in another path. */
 export function mayHaveSecret(address: string): boolean {
   const url = URL.parse(address.replaceAll(PLACEHOLDERS, '{}'));
-  return url !== null && url.username + url.password + url.search.replaceAll(/[?&][^&=]+=\{\}(?=&|$)/g, '') !== '';
+  if (url === null) return false;
+  return (
+    hasSecretPath(url) || url.username + url.password + url.search.replaceAll(/[?&][^&=]+=\{\}(?=&|$)/g, '') !== ''
+  );
 }
 
 /** For a trial: the host and the placeholders of a URL, whose rest is a secret. Undefined if it is no URL. */

@@ -4,7 +4,7 @@ import { bodyIn, pairsIn, pairsText, starterFor, withBody } from '../../../conso
 import { CHAT_FORMATS, chatFormatOf } from '../../../console/src/setup/chat-address.ts';
 import { whereOf } from '../../../console/src/setup/conditions.ts';
 import { differences, numberIn, parsed, withValue } from '../../../console/src/setup/draft.ts';
-import { withProtocol } from '../../../console/src/setup/push-address.ts';
+import { mayHaveSecret, withProtocol } from '../../../console/src/setup/push-address.ts';
 import { guideOf, isLocalHost, signsWithPrivateKey } from '../../../console/src/setup/sender-guides.ts';
 import { SENDER_NAMES } from '../../../src/sources/known-entries.ts';
 import { bodyOf } from '../../support/own-body.ts';
@@ -104,4 +104,9 @@ test('a number that can be read in two ways is not guessed', () => {
   ]);
   expect(where).toEqual({ '/c': ['19', '90'] });
   expect(mistakes).toEqual(['Write 1500 or 1.5, whichever you mean.', expect.stringContaining('For one number'), '']);
+});
+
+test('the URL of a chat is stored as a secret without a tick', () => {
+  const urls = ['https://hooks.slack.com/services/T0/B0/x', 'https://slack.com/api/chat.postMessage', 'no URL'];
+  expect(urls.map(mayHaveSecret)).toEqual([true, false, false]);
 });

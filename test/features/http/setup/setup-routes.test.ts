@@ -208,6 +208,16 @@ test('a deleted subscription leaves no position', async () => {
   expect(await deliveries.state('shop')).toBeNull();
 });
 
+test.each([
+  ['https://hooks.slack.com/services/T0/B0/abc', 422],
+  ['https://discord.com/api/webhooks/1/abc', 422],
+  ['https://api.telegram.org/bot1:abc/sendMessage', 422],
+  ['https://slack.com/api/chat.postMessage', 201],
+])('a URL whose path is a secret is not stored in the clear: %s gets %i', async (url, status) => {
+  const { put } = await openSetupApp();
+  expect((await put('/subscriptions/chat', { push: { url } })).status).toBe(status);
+});
+
 const types = (...choices: string[]) => ({ where: { '/type': choices } });
 
 describe('a warning explains', () => {
