@@ -233,7 +233,7 @@ function endingOfService(gone: Gone, seen: Seen): Ending {
     case 'backup':
       return seen.backup?.at
         ? resolved('A new backup was made.')
-        : closed('Redis no longer knows of any backup, so nothing warns you until you have made the next one.');
+        : closed('Redis knows of no backup. If that stays so, you are told again within two days.');
     case 'expiry':
       // Deleting a file or waiting two weeks after the end of an API key has the same effect as a renewal.
       return closed(`This was renewed, or is no longer in use: ${summary.replace(/(?<= UTC\.) .*/, '')}`);

@@ -30,7 +30,7 @@ export const problem = (kind: ProblemKind, name: string | null, path: string, su
 export const sourcePath = (name: string): string => `/console/sources/${name}`;
 export const subscriptionPath = (name: string): string => `/console/subscriptions/${name}`;
 
-type Figures = Pick<Snapshot, 'at' | 'backup' | 'subscriptions' | 'holding' | 'storage'> & {
+type Figures = Pick<Snapshot, 'at' | 'backup' | 'instances' | 'subscriptions' | 'holding' | 'storage'> & {
   readonly findings: readonly Finding[];
   /** Those that Redis knows of, see source-problems.ts. Null if they could not be read. */
   readonly ofSources: readonly Problem[] | null;
@@ -131,11 +131,15 @@ function problemsOfIndex(storage: StorageReport): Problem[] {
   return [problem('memory', 'index', REDIS, summary, cure)];
 }
 
-/** That there never was one is only shown: somebody who tries the service out must not be notified. */
-function problemsOfBackup({ at, backup }: Figures): Problem[] {
-  const ageMs = backup?.at ? at - Date.parse(backup.at) : 0;
+/** Without any backup, the time counts from the start, so that somebody who tries the service out is not notified. */
+function problemsOfBackup({ at, backup, instances }: Figures): Problem[] {
+  if (backup === null) return [];
+  const ageMs = at - (backup.at === null ? Math.min(...instances.map((one) => one.startedAt)) : Date.parse(backup.at));
   if (ageMs <= OLD_BACKUP_MS) return [];
-  const summary = `Backups have stopped: the last one is ${durationText(ageMs)} old.`;
+  const summary =
+    backup.at === null
+      ? 'There is no backup yet.'
+      : `Backups have stopped: the last one is ${durationText(ageMs)} old.`;
   return [
     problem('backup', null, `${REDIS}?figure=backup`, summary, 'Run "./items backup DIR", and check its cron job.'),
   ];
