@@ -49,6 +49,7 @@ import { Setup } from './setup.ts';
 import { PostingClient } from './posting-client.ts';
 import { Source } from './source.ts';
 import { listSubscriptions, searchItems, Subscription } from './subscription.ts';
+import { parseKeepingDigits } from './whole-numbers.ts';
 
 export type ItemsClientOptions = {
   /** Such as `https://items.example.com`, with a path if the service is behind one, and `user:password@` for a proxy. */
@@ -59,7 +60,7 @@ export type ItemsClientOptions = {
   /** Changes some of the defaults; `false` sends every request once. */
   readonly retry?: Partial<RetryOptions> | false;
   readonly fetch?: typeof globalThis.fetch;
-  /** Replaces `JSON.parse`, which rounds numbers of more than 15 digits. */
+  /** Reads JSON. By default, a whole number that `JSON.parse` would round becomes a string. */
   readonly parse?: (text: string) => unknown;
 };
 
@@ -127,7 +128,7 @@ export class ItemsClient {
   readonly #connection: Connection;
 
   constructor(options: ItemsClientOptions) {
-    const { baseUrl, fetch = globalThis.fetch, parse = JSON.parse, retry = {} } = options;
+    const { baseUrl, fetch = globalThis.fetch, parse = parseKeepingDigits, retry = {} } = options;
     this.#connection = {
       baseUrl: Object.assign(new URL(baseUrl), { username: '', password: '' }).href.replace(/\/+$/, ''),
       // Browsers reject fetch if it is called as a method of another object.

@@ -1,4 +1,5 @@
 // Splits a JSON object into its members as text, because parsing would change long numbers.
+import { endOfString } from '../whole-numbers.ts';
 
 export type JsonParts = ReadonlyMap<string, string>;
 
@@ -23,16 +24,6 @@ export function endOfValue(text: string, start: number): number {
     if (bracket === '"') BRACKET.lastIndex = endOfString(text, match.index);
     else depth += bracket === '{' || bracket === '[' ? 1 : -1;
     if (depth === 0) return BRACKET.lastIndex;
-  }
-  return text.length;
-}
-
-/** Not a regular expression, because those fail with millions of escapes. */
-function endOfString(text: string, start: number): number {
-  for (let end = text.indexOf('"', start + 1); end > 0; end = text.indexOf('"', end + 1)) {
-    let backslashes = 0;
-    while (text[end - 1 - backslashes] === '\\') backslashes++;
-    if (backslashes % 2 === 0) return end + 1;
   }
   return text.length;
 }

@@ -435,6 +435,18 @@ test('no call sends a request if its signal is aborted', async () => {
   expect(asked).toEqual([]);
 });
 
+test.each<[string, unknown]>([
+  ['{"id":820982911946154508,"n":17}', { id: '820982911946154508', n: 17 }],
+  ['[-9007199254740993,9007199254740992,100000000000000000000]', ['-9007199254740993', 2 ** 53, 1e20]],
+  ['[0.10000000000000001,12345678901234567e-16]', [0.1, 1.2345678901234567]],
+  [String.raw`["\" 820982911946154508 \\",820982911946154508]`, ['" 820982911946154508 \\', '820982911946154508']],
+])('a whole number in %s keeps its digits', async (content, expected) => {
+  const body = `{"id":"1-0-0","content":${content},"source":"shop","createdAt":"2027-01-01T00:00:00.000Z"}`;
+  const headers = { 'content-type': 'application/json' };
+  const client = new ItemsClient({ baseUrl: 'http://items.test', fetch: async () => new Response(body, { headers }) });
+  expect(await client.get('1-0-0')).toMatchObject({ content: expected });
+});
+
 test('the results of a stream are read with the parser of the client', async () => {
   const { service } = await scriptedClient();
   const client = new ItemsClient({
