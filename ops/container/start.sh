@@ -8,6 +8,7 @@ verb_install() {
   # Its own error would point to the help of "install" with Compose.
   (need_number PORT "$port" 65535) 2>/dev/null || fail "PORT must be a whole number from 1 to 65535, not \"$port\"."
   need_own_volume
+  need_disk
   # Also before the wait, so that a platform keeps the container that runs.
   need_known_data
   lock_volume || wait_for_volume
@@ -28,6 +29,11 @@ verb_install() {
   cd "$home" || exit
   # tini keeps the lock, and collects the processes whose parent has ended.
   exec tini -s -- node --optimize-for-size --liftoff-only stack/up.mjs --small --container --keep "$data" --port "$port" 2>&1
+}
+
+need_disk() {
+  [ "$(of_mount TARGET "$data")" = "$data" ] && case $(of_mount FSTYPE "$data") in tmpfs | ramfs) false ;; esac ||
+    fail "$data is not a volume on a disk, so all items would be lost with this container. Add \"-v items:$data\", or \"--rm -v $data\" for a throwaway."
 }
 
 need_own_volume() {

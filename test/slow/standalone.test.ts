@@ -220,28 +220,23 @@ test('a second container waits for the volume, and takes over', LONG, async () =
   expect(await attempt(findContent)).toEqual({ code: 1, output: '' });
 });
 
-test('it names the fix for a folder of another user, and warns without a volume', LONG, async () => {
-  const { folder, giveTo, name, port, url, logs, untilStarted } = await openServer();
+test('it names the fix for a folder of another user, and for a missing volume', LONG, async () => {
+  const { folder, giveTo, name, logs, untilStarted } = await openServer();
   mkdirSync(join(folder, 'data'));
   await run(giveTo('0:0', 'data'));
   const mount = `-v ${folder}/data:/data`;
   await expectRefusal(`docker run --rm ${mount} ${image}`, 'sudo chown -R 1000:1000 FOLDER');
   await expectRefusal(`docker run --rm --read-only ${image}`, 'no volume is mounted there');
-  await expectRefusal(`docker run --rm -e AUTH=off ${image}`, 'never runs without API keys');
-  await expectRefusal(`docker run --rm -e PUBLIC_URL=nonsense ${image}`, 'PUBLIC_URL');
+  for (const memory of ['', '--tmpfs /data:uid=1000'])
+    await expectRefusal(`docker run --rm ${memory} ${image}`, 'is not a volume on a disk');
+  await expectRefusal(`docker run --rm -v /data -e AUTH=off ${image}`, 'never runs without API keys');
+  await expectRefusal(`docker run --rm -v /data -e PUBLIC_URL=nonsense ${image}`, 'PUBLIC_URL');
 
   await run(`docker run -d --name ${name}-root --user 0 ${mount} ${image}`);
   await untilStarted(`${name}-root`);
   const users = (await run(`docker top ${name}-root -o pid,uid,comm`)).match(/\d+(?= +(node|Main|nginx|redis|tini))/g);
   expect(new Set(users)).toEqual(new Set(['1000']));
-  expect(await logs(`${name}-root`)).not.toMatch(/will be lost|cannot open/);
+  expect(await logs(`${name}-root`)).not.toMatch(/cannot open/);
   expect(await run(`docker exec ${name}-root items key list`)).toContain('admin');
   await run(`docker rm --force ${name}-root`);
-
-  await run(`docker run -d --name ${name} -p 127.0.0.1:${port}:8080 -e ADMIN_API_KEY=${OWN_KEY} ${image}`);
-  await untilStarted();
-  expect(await logs()).toContain('Warning: All data will be lost');
-  const status = async () =>
-    (await fetch(`${url}/v1/status`, { headers: { authorization: `Bearer ${OWN_KEY}` } })).text();
-  await expect.poll(status).toContain('All data will be lost');
 });

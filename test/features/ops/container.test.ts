@@ -1,5 +1,5 @@
 // The scripts of the standalone image that run without it. test/slow/standalone.test.ts runs the image.
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -45,4 +45,17 @@ test.each([
   const help = execFileSync('sh', args, { cwd: ROOT, encoding: 'utf8' });
   expect(help).toContain(words);
   expect(help).not.toMatch(/has your settings|without a gap/);
+});
+
+test.each([
+  ['/data', 'ext4', 0],
+  ['/data', 'tmpfs', 1],
+  ['/', 'overlay', 1],
+])('with /data in the mount %s of %s, the check of the start exits with %i', (target, type, status) => {
+  const script = `data=/data
+fail() { exit 1; }
+of_mount() { if [ "$1" = TARGET ]; then echo ${target}; else echo ${type}; fi; }
+. ops/container/start.sh
+need_disk`;
+  expect(spawnSync('sh', ['-euc', script], { cwd: ROOT })).toMatchObject({ status });
 });
