@@ -36,6 +36,7 @@ export const importItems: Command = {
   usage: '(FILE | -) [options]',
   help: `  --dry-run           show the first items, what would fail and which subscriptions would get the items; save nothing
   --no-delivery       no subscription gets these items, such as old events that the handlers have had
+  --deliver           subscriptions get the items of a complete export, although they had them under other ids
   --dedup-key POINTER the field that identifies an item, such as /id; by default the whole content does. Give it
                       several times if only several fields together identify an item
   --source NAME       save events that were fetched from the sender of this webhook source, and add only those that it
@@ -66,6 +67,7 @@ export const importItems: Command = {
     source: { type: 'string' },
     type: { type: 'string' },
     headers: { type: 'string' },
+    deliver: { type: 'boolean', default: false },
     'no-delivery': { type: 'boolean', default: false },
     items: { type: 'string' },
     format: { type: 'string' },

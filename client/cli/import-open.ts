@@ -1,4 +1,5 @@
 // Opens the input of an import as its options say, and tells the user how it is read.
+import { ProblemError } from '../errors.ts';
 import type { ImportOptions } from '../moving.ts';
 import { type Context, listOf, textOf, UsageError, type Values } from './command.ts';
 import { EqualRows } from './equal-rows.ts';
@@ -27,7 +28,8 @@ export type Opened = {
 const NAMED_EQUAL_ROWS = { import: 10, dryRun: 1_000_000 } as const;
 
 /** `path` is null for standard input. Throws a `UsageError`. */
-export async function openImport({ values, output }: Context, bytes: Bytes, path: string | null): Promise<Opened> {
+export async function openImport(context: Context, bytes: Bytes, path: string | null): Promise<Opened> {
+  const { values, output } = context;
   const format = formatOf(values);
   const dedupKey = listOf(values, 'dedup-key');
   const items = textOf(values, 'items');
@@ -52,6 +54,9 @@ export async function openImport({ values, output }: Context, bytes: Bytes, path
       'The items of a complete export keep their sources and deduplication keys: no --source or --dedup-key.',
     );
   const noDelivery = values['no-delivery'] === true || undefined;
+  if (noDelivery && values['deliver'] === true) throw new UsageError('Give --deliver or --no-delivery, not both.');
+  if (exported && !noDelivery && values['deliver'] !== true && values['dry-run'] !== true)
+    await needNoSubscription(context);
   const importing = (events ?? exported ?? noDelivery) === undefined ? undefined : { exported, noDelivery };
   const name = [
     source.encodedAs,
@@ -80,6 +85,19 @@ export async function openImport({ values, output }: Context, bytes: Bytes, path
     equalRows,
     target: { source: events, importing },
   };
+}
+
+/** The items of an export get new ids, so not even a handler that skips known ids would notice the repetition. */
+async function needNoSubscription({ client, signal }: Context): Promise<void> {
+  const found = await client.subscriptions({ signal }).catch((error: unknown) => {
+    // The API key may not see them.
+    if (error instanceof ProblemError && error.status === 403) return null;
+    throw error;
+  });
+  if (found?.length === 0) return;
+  throw new UsageError(
+    'Subscriptions would get the items of this export as new ones. Add --no-delivery if your handlers have had them, or else --deliver.',
+  );
 }
 
 function formatOf(values: Values): Format | undefined {

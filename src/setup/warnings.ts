@@ -123,9 +123,7 @@ function changeWarnings(next: Consumer, before: Consumer): string[] {
     before.push !== undefined &&
       next.push === undefined &&
       'Nothing is pushed any more, and the secrets of the push are discarded. Events wait until a worker pulls them.',
-    before.push === undefined &&
-      next.push !== undefined &&
-      'Workers that still pull this subscription take events away from the push. Stop them first.',
+    before.push === undefined && next.push !== undefined && 'Workers that pull this subscription get no more events.',
     before.push !== undefined &&
       next.push !== undefined &&
       (before.push.as !== next.push.as || (before.push.body === undefined) !== (next.push.body === undefined)) &&

@@ -99,7 +99,7 @@ test('an empty deployment gets the same events and requests, recognises them, an
   const push = { url: handler.url, as: 'original', allow: ['127.0.0.1'] };
   const reviews = { sources: ['github'], from: 'beginning', where: { 'header:x-github-event': 'pull_request' }, push };
   const { url } = await openStack({ ...archiveStack('1gb', { reviews }, SOURCES), archivers: 0, push: true });
-  expect(await items(url, 'import', join(dir, 'all.ndjson'))).toMatchObject({ code: 0 });
+  expect(await items(url, 'import', join(dir, 'all.ndjson'), '--deliver')).toMatchObject({ code: 0 });
   // A line that is retried is saved later than its neighbours.
   const [sent, copied] = [lines, await exportOf(url, 'copy.ndjson')].map((all) => all.map(withoutIdAndTime).toSorted());
   expect(copied).toHaveLength(lines.length);

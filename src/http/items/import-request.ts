@@ -71,7 +71,9 @@ export async function importingFor(request: FastifyRequest, events: Source | nul
     throw forbidden('to import an export, or without delivery, an API key needs the scope items:delete');
   const read = (line: Buffer): SentItem => {
     if (exported) return permitted(readExported(line, deps), request, deps);
-    return events === null ? readItem(line, deps) : readEvent(line, events, deps);
+    return events === null
+      ? readItem(line, deps)
+      : withType(readEvent(line, events, deps), noDelivery ? undefined : typeHeaderOf(events));
   };
   return {
     isDryRun: dryRun,
@@ -92,6 +94,15 @@ function permitted(item: SentItem & { readonly source: string }, request: Fastif
   throw forbidden(
     `without the scope ${SETUP_SCOPE}, an API key can import only its own items, and events of the sources in its space`,
   );
+}
+
+/** Filters and handlers need the type, and it cannot be added later: the same event with it would be a duplicate. */
+function withType(event: SentItem, header: string | undefined): SentItem {
+  if (header === undefined || event.sentHeaders?.[header] !== undefined) return event;
+  throw invalid({
+    pointer: '/type',
+    detail: `is required, because the sender has it in the header ${header} (--type)`,
+  });
 }
 
 function readEvent(line: Buffer, source: Source, { maxContentBytes, maxContentLevels }: AppDeps): SentItem {

@@ -129,7 +129,7 @@ describe('a complete export', () => {
           'x-github-event': 'push',
         });
         for (const one of all) await send(from, one);
-        expect(await run(to, 'import', await exportAll())).toMatchObject({ code: 0 });
+        expect(await run(to, 'import', await exportAll(), '--deliver')).toMatchObject({ code: 0 });
         expect(await storedIn(to)).toEqual(await storedIn(from));
         // Without any content, each webhook is an event of its own.
         for (const one of all) expect(await send(to, one)).toBe(await send(from, one));
@@ -138,12 +138,21 @@ describe('a complete export', () => {
     );
   });
 
+  test('is imported beside subscriptions only after a choice about its delivery', async () => {
+    await from.save('delivered long ago');
+    const path = await exportAll();
+    expect(await run(to, 'import', path)).toMatchObject({ code: 2, stderr: saying('--no-delivery') });
+    expect(await itemsOf(to)).toEqual([]);
+    expect(await run(to, 'import', path, '--no-delivery')).toMatchObject({ code: 0 });
+    expect(await run(from, 'import', path, '--restart')).toMatchObject({ code: 0 });
+  });
+
   test('keeps the time of arrival, and the exact text after a tool has rewritten its lines', async () => {
     await hook(from, 'open', '{\n  "b": 1,\n  "a": 2\n}');
     const [line] = linesIn(await exportAll());
     const request = { ...(line?.['request'] as object), receivedAt: '2020-02-03T04:05:06.007Z' };
     const { id, ...rest } = { id: '', ...line, content: { a: 2, b: 1 }, request };
-    expect(await run(to, 'import', fileOf({ ...rest, id }))).toMatchObject({ code: 0 });
+    expect(await run(to, 'import', fileOf({ ...rest, id }), '--deliver')).toMatchObject({ code: 0 });
     expect(await storedIn(to)).toEqual(await storedIn(from));
     expect((await run(to, 'export', '--requests')).stdout).toContain('"receivedAt":"2020-02-03T04:05:06.007Z"');
   });
@@ -151,13 +160,13 @@ describe('a complete export', () => {
   test('takes a line that is longer than any other, as for the largest event of GitHub', async () => {
     const body = JSON.stringify({ text: '"'.repeat(4_000_000) });
     await hook(from, 'code', body, { 'x-hub-signature-256': sign(body), 'x-github-delivery': 'a' });
-    expect(await run(to, 'import', await exportAll())).toMatchObject({ code: 0 });
+    expect(await run(to, 'import', await exportAll(), '--deliver')).toMatchObject({ code: 0 });
     expect((await itemsOf(to)).map((item) => requestOf(item).body.toString() === body)).toEqual([true]);
   });
 
   test('keeps a header of the connection that a source includes in its items', async () => {
     await hook(from, 'sized', '17');
-    expect(await run(to, 'import', await exportAll())).toMatchObject({ code: 0 });
+    expect(await run(to, 'import', await exportAll(), '--deliver')).toMatchObject({ code: 0 });
     expect(await itemsOf(to)).toMatchObject([{ details: { headers: { 'content-length': '2' } } }]);
   });
 
@@ -199,10 +208,13 @@ describe('a complete export', () => {
   test('continues after items of another space, and undo says that those stay', async () => {
     for (const source of ['open', 'north']) await hook(from, source, '1');
     const path = await exportAll();
-    await run(to, 'import', path);
+    await run(to, 'import', path, '--deliver');
     const statePath = `${path}.items-import.json`;
     writeFileSync(statePath, readFileSync(statePath, 'utf8').replace('"isFinished": true', '"isFinished": false'));
-    expect(await run(to, 'import', path)).toMatchObject({ code: 0, stderr: saying('Continuing after line 2') });
+    expect(await run(to, 'import', path, '--deliver')).toMatchObject({
+      code: 0,
+      stderr: saying('Continuing after line 2'),
+    });
     expect((await run(to, 'undo', path, '--yes')).stderr).toMatch(/other spaces stay: 1\..*\n1 items erased\.\n$/);
   });
 
@@ -240,7 +252,7 @@ describe('history', () => {
   test('--no-delivery marks the items, and a complete export keeps the mark', async () => {
     await run(from, 'import', payments(), '--source', 'stripe', '--no-delivery');
     await run(from, 'import', fileOf({ of: 'a client' }), '--no-delivery');
-    await run(to, 'import', await exportAll());
+    await run(to, 'import', await exportAll(), '--deliver');
     expect((await itemsOf(to)).map(({ details }) => details.noDelivery)).toEqual([true, true, true]);
   });
 
@@ -281,10 +293,16 @@ describe('a filled gap', () => {
     ]);
   });
 
-  test.each([[[]], [['--dry-run']]])('without a type gets warnings, with the options %j', async (options) => {
-    const { stderr } = await run(to, 'import', missed(), ...GAP, ...options);
+  test('without its type is saved only as history', async () => {
+    expect(await run(to, 'import', missed(), ...GAP)).toMatchObject({ code: 1, stderr: saying('x-github-event') });
+    expect(to.items.saves).toEqual([]);
+    const history = await run(to, 'import', missed(), ...GAP, '--no-delivery');
+    expect(history).toMatchObject({ code: 0, stderr: saying('without the header x-github-event') });
+  });
+
+  test.each([[[]], [['--dry-run']]])('that no filter takes gets a warning, with the options %j', async (options) => {
+    const { stderr } = await run(to, 'import', missed(), ...GAP, '--type', 'push', ...options);
     expect(stderr).toContain('the filter of the subscription reviews leaves out every new item (1)');
-    expect(stderr).toContain('without the header x-github-event');
   });
 
   test('takes its deduplication key and type from --headers, and stores no credentials', async () => {
