@@ -115,4 +115,9 @@ export const CHANGES: readonly Change[] = [
       'If you have no API keys, requests other than webhooks now get 401 through a proxy or tunnel. Create API keys, or set AUTH=off.',
   },
   { since: '2.0.0', toCheck: 'A subscription with "push" can no longer be pulled. Give your worker one of its own.' },
+  {
+    since: '2.0.0',
+    toCheck:
+      'Our client returns whole numbers that JavaScript would round as strings. In scripts, "items import" needs --deliver or --no-delivery for a complete export, and --type for events whose sender has their type in a header.',
+  },
 ];
