@@ -20,6 +20,7 @@ import { parseQuery } from '../request/validation.ts';
 import { isFailureOfService } from '../response/error-handler.ts';
 import { ProblemError, PROBLEMS } from '../response/problems.ts';
 import { JSON_TYPE } from '../response/responses.ts';
+import { checkClient } from '../webhooks/webhook-access.ts';
 import { type BatchResult, resultJson } from './batch-result.ts';
 import { BatchSave } from './batch-save.ts';
 import { BatchStatus, refusalHeaders, refusalJson } from './batch-status.ts';
@@ -161,6 +162,7 @@ function namedSource(request: FastifyRequest, { sources }: AppDeps): Source | nu
     throw new ProblemError('forbidden', 'to save events of a source, an API key needs the scope items:delete', {
       headers: { 'www-authenticate': 'Bearer realm="items", error="insufficient_scope", scope="items:delete"' },
     });
+  checkClient(request, found);
   return found;
 }
 

@@ -5,6 +5,7 @@ import { MAX_WEBHOOK_ITEMS } from '../../items/body/json-lines.ts';
 import { contentDiffers, type Identity, identityOf, identityOfEvent, type NewItem } from '../../items/content.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import type { Item } from '../../items/item.ts';
+import { withPoster } from '../../items/original.ts';
 import { itemTokens } from '../../items/request-token.ts';
 import type { SaveOutcome, Waiter } from '../../items/save.ts';
 import { inSpace } from '../../items/space.ts';
@@ -189,8 +190,10 @@ export class BatchSave {
       const detail = 'the item lacks what the dedupKey of the source needs; give it a dedupKey of its own';
       return this.#reject(new ProblemError('validation-failed', detail), waiter);
     }
+    const { caller } = this.#request;
     // An old form has no request, which would mark it as an event.
-    const submit = (item: NewItem): void => this.#submit({ ...item, isEvent: true }, number, waiter);
+    const submit = (item: NewItem): void =>
+      this.#submit({ ...(caller === null ? item : withPoster(item, caller.client)), isEvent: true }, number, waiter);
     if (event.earlier.length === 0) return submit(event.item);
     formToSave(event, this.#source, this.#deps)
       .then(submit)
@@ -206,11 +209,15 @@ export class BatchSave {
   }
 
   #submit(sent: SentItem, number: number, respond: Waiter): void {
-    const waiter: Waiter = sent.details.dedupKey === undefined ? respond : (result) => respond(ofKeyed(result));
     const { mode, importing } = this.#options;
     const { source = this.#source } = sent;
     const item = importing?.noDelivery === true ? withoutDelivery(sent) : sent;
     const isEvent = item.original !== undefined || sent.isEvent === true;
+    const waiter: Waiter = (result) => {
+      const shown =
+        result instanceof Error ? result : visibleTo(this.#request.caller, result, isEvent ? undefined : item);
+      respond(sent.details.dedupKey === undefined ? shown : ofKeyed(shown));
+    };
     if (importing?.isDryRun === true) return void foreseen(item, source, isEvent, this.#deps).then(waiter, waiter);
     const identity = isEvent ? identityOfEvent(item, source) : identityOf(item, source);
     // In a stream, the token depends on the number of the line. In a batch, it depends on how often the item occurred
@@ -237,7 +244,7 @@ export class BatchSave {
     const { form, importing, status } = this.#options;
     if (!(result instanceof Error)) {
       status.add('item' in result ? null : unsavedProblem(result.kind));
-      const shown = resultOf(visibleTo(this.#request.caller, result), form);
+      const shown = resultOf(result, form);
       const counted = doubtOf(shown) ?? COUNTED_AS[result.kind] ?? 'failed';
       this.counts[counted] = (this.counts[counted] ?? 0) + 1;
       return importing === undefined ? shown : importResult(shown, result, importing);

@@ -139,6 +139,9 @@ test('no route tells a partner anything of another one, and each shows it its ow
   }
   const dryRun = await ask('bolt', 'POST /v1/items/batch/import?dryRun=true', ...bodies['/v1/items/batch/import']!);
   expect(dryRun.text).not.toMatch(leak);
+  expect((await ask('bolt', 'POST /v1/items/batch', { items: [common] })).json()).toMatchObject({
+    results: [{ status: 409, item: { ...common, id: '0-0-0', source: '*' } }],
+  });
   expect((await ask('bolt', 'POST /v1/events/search', { text: 'secret', in: 'history' })).status).toBe(403);
   expect((await ask('bolt', 'GET /v1/events?repeat=differs')).json().events).toEqual([]);
 
@@ -205,11 +208,13 @@ test('an event names the client that posted it, also in an export, and a source 
   const importing = (client: Client, query: string, sent: unknown) =>
     ask(client, `POST /v1/items/batch/import?${query}`, JSON.stringify(sent), 'application/x-ndjson');
   expect((await importing('eraser', 'exported=true', line)).text).toContain('the client eraser is not in');
+  expect((await importing('eraser', 'source=reserved', { content: 1 })).status).toBe(403);
   await importing('admin', 'exported=true', line);
   expect((await ask('acme', 'GET /v1/items')).json().items).toMatchObject([{ postedBy: 'acme' }]);
 
   // Nobody but the operator names another client.
   await importing('eraser', 'exported=true', { ...line, source: 'orders' });
+  await importing('eraser', 'source=orders', { content: { order: 2 } });
   const { items } = (await ask('admin', 'GET /v1/items?source=orders')).json();
-  expect(items).toMatchObject([{ postedBy: 'eraser' }]);
+  expect(items).toMatchObject([{ postedBy: 'eraser' }, { postedBy: 'eraser' }]);
 });
