@@ -13,8 +13,9 @@ images:
 
 # API clients, each with a key in the Secret items-clients. Options: scopes, subscriptions, space, expiresAt and expectEvery as for
 # "npm run key". "keys: [1, 2]" adds a second key for a change without an interruption, "keys: [2]" removes the first.
-# To set up in the console, a client needs "scopes: [setup, items:read, subscriptions:manage]".
-# Without any, there is one client, "first".
+# Without scopes, a client saves items and reads only its own. To set up in the console, a client
+# needs "scopes: [setup, items:read, subscriptions:manage]".
+# Without any, there is one client, "first", which saves and reads all items.
 clients: {}
 # Webhooks and subscriptions as in docs/webhooks.md and docs/subscriptions.md. They apply within about a minute.
 sources: {}

@@ -166,7 +166,7 @@ readinessProbe: { httpGet: { path: /readyz, port: metrics }, periodSeconds: 5, t
 {{- /* The API clients as JSON. A default in values.yaml would be merged with yours. "first: null" leaves that one out. */}}
 {{- define "clients" }}
 {{- $clients := dict }}
-{{- range $client, $options := .Values.clients | default (dict "first" dict) }}
+{{- range $client, $options := .Values.clients | default (dict "first" (dict "scopes" (list "items:write" "items:read"))) }}
 {{- if kindIs "map" $options }}{{ $_ := set $clients $client $options }}{{ end }}
 {{- end }}
 {{- toJson $clients }}

@@ -36,14 +36,20 @@
 {{- if or (not $keys) (eq "Helm" (dig "metadata" "labels" "app.kubernetes.io/managed-by" "" $keys)) }}
 {{- $clients := dict }}
 {{- $records := list }}
+{{- $before := dig "data" "api-keys.json" "" $keys | b64dec | default "{}" | fromJson }}
 {{- range $client, $options := include "clients" . | fromJson }}
+{{- /* A client keeps the scopes that were the default when it was added. */}}
+{{- $scopes := list "items:write" "items:read-own" }}
+{{- range $before.keys }}
+{{- if and (eq .client $client) (eq (join "," .scopes) "items:write,items:read") }}{{ $scopes = .scopes }}{{ end }}
+{{- end }}
 {{- range $number := $options.keys | default (list 1) }}
 {{- $hash := printf "key %v of %s %s" $number $client $seed | sha256sum }}
 {{- $id := printf "id of %s" $hash | sha256sum | trunc 12 }}
 {{- $key := printf "items_%s_%s" $id (trunc 43 $hash) }}
 {{- $_ := set $clients $client $key }}
 {{- $records = append $records (merge (dict "id" $id "client" $client "sha256" (sha256sum $key) "createdAt" $created "expiresAt" $options.expiresAt)
-  (omit $options "keys") (dict "scopes" (list "items:write" "items:read"))) }}
+  (omit $options "keys") (dict "scopes" $scopes)) }}
 {{- end }}
 {{- end }}
 {{- $_ := set $secrets "api-keys" (dict "api-keys.json" (dict "version" 1 "keys" $records | toJson)) }}
