@@ -4,7 +4,7 @@ import { lossesSince } from '../support/same-traffic/compare.ts';
 
 const FAULTS = [
   { file: 'src/sources/source.ts', from: 'holds: entry.hold ??', to: 'holds: entry.hold ?? false ??' },
-  { file: 'src/subscriptions/item-filter.ts', from: "text === undefined ? '' : digestOf(text)", to: "''" },
+  { file: 'src/sources/webhook-events.ts', from: 'of elements.entries()', to: 'of elements.toReversed().entries()' },
 ];
 
 test('it finds a source that does not hold, and pushes out of order', { timeout: 900_000 }, async () => {
