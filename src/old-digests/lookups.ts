@@ -5,6 +5,7 @@ import type { ExpiredItem, Item } from '../items/item.ts';
 import type { ItemStore } from '../items/ports.ts';
 import { retryUntil } from '../items/retry.ts';
 import { sourceCalled } from '../items/space.ts';
+import { isProof } from '../sources/compared-query.ts';
 import { isDigest } from '../sources/dedup-key.ts';
 import { isAnotherEvent } from '../sources/same-event.ts';
 import type { Source } from '../sources/source.ts';
@@ -14,6 +15,7 @@ type Deps = {
   readonly saveDeadlineMs: number;
   readonly store: ItemStore;
   readonly sources: { get(name: string): Source | undefined };
+  readonly retention: { readonly contentRetentionMs: number | null };
 };
 
 /**
@@ -32,17 +34,27 @@ export async function formToSave(
   const rules = sourceCalled(source, deps.sources);
   const last = earlier.find(({ original }) => original !== undefined);
   if (last !== undefined && (await storedAs(item)) !== null) return item;
+  let isLastFree = true;
   for (const form of earlier) {
     const stored = await storedAs(form);
     if (stored === null) continue;
     if (form !== last || rules === undefined || !(isAnotherEvent(rules, form, stored) ?? isOfContent(form)))
       return form;
+    isLastFree = false;
   }
-  return item;
+  // 1.3.1 can run beside this instance, or after it, and finds a retry only under its own identity.
+  return last !== undefined && isLastFree && staysComparable(last, rules, deps) ? last : item;
 }
 
 /** Such an identity is the same for all events of a sender that always sends the same body. In doubt, they are new. */
 const isOfContent = ({ details: { dedupKey } }: NewItem): boolean => dedupKey === undefined || isDigest(dedupKey);
+
+/** Whether the item will keep all that tells it from a later event with the same identity. */
+function staysComparable({ original }: NewItem, rules: Source | undefined, { retention }: Deps): boolean {
+  if (rules === undefined || retention.contentRetentionMs !== null || original?.isPartial === true) return false;
+  const withheld = original?.withheld ?? [];
+  return withheld.every((at) => !at.startsWith('query:') || isProof(at.slice('query:'.length), '', rules.signer));
+}
 
 /**
  * The events of a webhook, or only its whole text if an earlier release has saved that instead of its JSON lines. Throws like

@@ -11,6 +11,7 @@ import { comparedQueryOf } from '../../src/sources/compared-query.ts';
 import type { Source } from '../../src/sources/source.ts';
 import { itemsOf } from '../../src/sources/webhook-items.ts';
 import { systemClock } from '../../src/items/ports.ts';
+import { NO_RETENTION } from '../support/no-setup.ts';
 import { openTestStore, redisAtMaster, useOldDigests } from '../support/open-store.ts';
 import { sourceWith, webhook } from '../support/sources.ts';
 import { createTestApp, type Headers } from '../support/test-app.ts';
@@ -138,9 +139,57 @@ describe('beside 1.3.1', () => {
   test('its event stays a duplicate, and does not stand for another order', async () => {
     const { send, sendToLastRelease } = await open('old', OPEN);
     await sendToLastRelease('order=17&shop=a');
-    expect(await inTurn(['shop=a&order=17', 'order=18&shop=a', 'order=18&shop=a'], (query) => send(query))).toEqual([
-      0, 1, 1,
-    ]);
+    expect(
+      await inTurn(['shop=a&order=17', 'order=18&shop=a', '', 'order=18&shop=a', ''], (query) => send(query)),
+    ).toEqual([0, 1, 2, 1, 2]);
+  });
+
+  test('it finds the retry of an event that we have saved', async () => {
+    const { send, sendToLastRelease } = await open('old', OPEN);
+    expect([await send('shop=a'), await sendToLastRelease('shop=a')]).toEqual([0, 0]);
+  });
+
+  test('if contents expire, an event gets an identity that needs no comparison', async () => {
+    const { send, sendToLastRelease } = await open('old', OPEN, {
+      retention: { ...NO_RETENTION, contentRetentionMs: 1 },
+    });
+    expect([await send('shop=a'), await sendToLastRelease('shop=a')]).toEqual([0, 1]);
+  });
+});
+
+describe('after a change of the source', () => {
+  test.each([
+    ['another field', { dedupKey: 'body:/order' }, {}],
+    ['a header', { dedupKey: 'header:x-id' }, { 'x-id': '17' }],
+    ['no key, so that a header of Standard Webhooks decides', {}, { 'webhook-id': '17' }],
+  ])('to %s, a new event with the key of an old one is saved once', async (_, rule, headers) => {
+    const { send, change, store } = await open('new', { ...OPEN, dedupKey: 'body:/id' });
+    await send('', { id: 17, order: 5 });
+    change({ ...OPEN, ...rule });
+    const numbers = await inTurn([1, 2], (attempt) => send('', { id: 18, order: 17, attempt }, headers));
+    expect(numbers).toEqual([1, 1]);
+    change({ ...OPEN, dedupKey: 'body:/id' });
+    expect(await send('', { id: 17, order: 5, attempt: 2 })).toBe(0);
+    await expect.poll(() => store.items.counts()).toMatchObject({ saved: 2, duplicates: 2 });
+  });
+
+  test('an old event that has the same key by the new rule stays a duplicate', async () => {
+    const { send, change } = await open('new', { ...OPEN, dedupKey: 'body:/id' });
+    await send('', { id: 17, order: 17 });
+    change({ ...OPEN, dedupKey: 'body:/order' });
+    expect(await send('', { id: 18, order: 17 })).toBe(0);
+  });
+
+  test('to another sender with its id in the same field, only an equal body is a duplicate', async () => {
+    const { send, change } = await open('new', { ...TOKEN, dedupKey: 'body:/id' });
+    await send(`t=${SECRETS[0]}`, { id: 17, of: 'shop' });
+    change({ verify: { ...TOKEN.verify, in: 'header:x-who' }, dedupKey: 'body:/id' });
+    const bodies = [
+      { id: 17, of: 'shop' },
+      { id: 17, of: 'bank' },
+      { id: 17, of: 'bank', attempt: 2 },
+    ];
+    expect(await inTurn(bodies, (body) => send('', body, { 'x-who': SECRETS[0] }))).toEqual([0, 1, 1]);
   });
 });
 

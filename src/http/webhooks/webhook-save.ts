@@ -6,6 +6,7 @@ import { ServiceFailure } from '../../items/errors.ts';
 import { type RequestToken, requestToken } from '../../items/request-token.ts';
 import type { StoredOutcome } from '../../items/save.ts';
 import { inSpace } from '../../items/space.ts';
+import { insteadOf } from '../../sources/same-event.ts';
 import type { Source } from '../../sources/source.ts';
 import type { WebhookItem } from '../../sources/webhook-items.ts';
 import { waitAtMost, withTimeout } from '../../timeout.ts';
@@ -180,8 +181,9 @@ async function saveEvent(event: Saving['events'][number], index: number, saving:
   const item = await formToSave(event, source, deps);
   const identity = identityOfEvent(item, source);
   const isWithdrawn = (): boolean => saving.isHeld;
+  const instead = insteadOf(saving.source, item, event.item);
   const outcome = await saveItem(
-    { identity, item, source, sender: saving.sender.key, token, isWithdrawn, mode: 'source', client: name },
+    { identity, item, source, sender: saving.sender.key, token, isWithdrawn, instead, mode: 'source', client: name },
     request,
     deps,
   );
