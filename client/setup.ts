@@ -35,6 +35,8 @@ export type SetupEntry = {
     readonly code: 'secret-missing' | 'address-missing' | 'secrets-locked' | 'hidden-by-file' | 'invalid';
     readonly detail: string;
   } | null;
+  /** Of the handshakes of Notion within the last day, newest first. Anybody can post one. */
+  readonly verificationTokens?: readonly { readonly token: string; readonly at: string; readonly address: string }[];
 };
 
 export type SetupList = {

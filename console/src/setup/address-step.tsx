@@ -10,6 +10,7 @@ import { Cancel, guideFor, SecretForm } from './secrets.tsx';
 import { guideOf, isLocalHost } from './sender-guides.ts';
 import { needsSecret, schemeOf } from './source-fields.tsx';
 import { CREATE_KEY, OtherKeyCommands } from './use-setup.tsx';
+import { VerificationTokens } from './verification-tokens.tsx';
 
 export const hasSecret = ({ entry, secrets, problem }: SetupEntry): boolean =>
   !needsSecret(entry) || (problem === null && secrets?.count !== 0);
@@ -35,6 +36,7 @@ export function AddressStep({ source, sender, isConnected }: Props) {
         </div>
         {!isConnected && !(isLocal && isStripe) && <p class="hint">{guide.address}</p>}
       </div>
+      <VerificationTokens source={source} />
       {!hasSecret(source) && <SourceSecret source={source} isConnected={isConnected} />}
       {hasSecret(source) && isReplacing && (
         <SourceSecret source={source} isConnected={isConnected} onEnd={() => setReplacing(false)} />

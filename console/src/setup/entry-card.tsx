@@ -16,6 +16,7 @@ import { Secrets } from './secrets.tsx';
 import { needsSecret } from './source-fields.tsx';
 import { Failure, useChange } from './use-change.tsx';
 import { formPath } from './use-setup.tsx';
+import { VerificationTokens } from './verification-tokens.tsx';
 
 const DELETED = {
   sources: 'Its secret is deleted with it.',
@@ -65,6 +66,7 @@ export function EntryCard(props: Props) {
   const all: Rows = [
     ...(rows ?? rowsOf(used)),
     ...(hasSecrets ? [['Secret', <Secrets key="secrets" stored={stored} />] as const] : []),
+    ...(used.verificationTokens ? [['Handshake', <VerificationTokens key="tokens" source={used} />] as const] : []),
   ];
   const actions = stored && (
     <>

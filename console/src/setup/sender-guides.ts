@@ -91,7 +91,7 @@ const SECRETS: Readonly<Record<string, Partial<Guide>>> = {
   meta: the('app secret'),
   'microsoft-graph': the('clientState of the subscription, or one secret for each subscription'),
   monday: inAddress('token'),
-  notion: the('verification_token that Notion posts first'),
+  notion: { secret: 'The verification_token that Notion posts first. A new source in the console takes it by itself.' },
   okta: OWN,
   'public-key': the('public key of the sender'),
   pubsub: inAddress('token'),

@@ -30,7 +30,14 @@ const members = {
     .strictObject({ code: z.enum(ENTRY_PROBLEMS), detail: text('Why it does not work, and what to do.') })
     .nullable(),
 };
-export const entry = z.strictObject(members).meta({ id: 'SetupEntry' });
+const verificationTokens = z
+  .array(z.strictObject({ token: z.string(), at: time, address: text('The IP address that posted it.') }))
+  .optional()
+  .meta({
+    description:
+      'Only for a source that has got a handshake of Notion within a day: their tokens, newest first. Anybody can post one.',
+  });
+export const entry = z.strictObject({ ...members, verificationTokens }).meta({ id: 'SetupEntry' });
 export const result = z
   .strictObject({
     ...members,

@@ -10,6 +10,7 @@ import { invalid, SetupRefusal } from '../../setup/refusal.ts';
 import { type Definition, type Kind, KINDS } from '../../setup/stored-entry.ts';
 import { type EntryView, fileView, storedView } from '../../setup/view.ts';
 import { SENDER_NAMES } from '../../sources/known-entries.ts';
+import { waitAtMost } from '../../timeout.ts';
 import { audit } from '../access/audit.ts';
 import { sourceOf } from '../access/authentication.ts';
 import type { AppDeps, SetupDeps } from '../app-deps.ts';
@@ -21,6 +22,7 @@ import { parseQuery } from '../request/validation.ts';
 import { notJson } from '../request/malformed.ts';
 import { ProblemError } from '../response/problems.ts';
 import { nameIn } from '../subscriptions/subscription-access.ts';
+import { isNotion, verificationTokensOf } from '../webhooks/verification-tokens.ts';
 import { lookAgain } from './look-again.ts';
 import { sealedRoute } from './sealed-route.ts';
 import { readSecrets } from './secrets-body.ts';
@@ -31,6 +33,7 @@ import { testEventRoute } from './test-event-route.ts';
 const MAX_BODY_BYTES = 65_536;
 const MAX_BODY_LEVELS = 64;
 const HISTORY_PAGE = 100;
+const TOKENS_WAIT_MS = 1_000;
 
 const config = { scope: SETUP_SCOPE };
 
@@ -77,7 +80,12 @@ export function setupRoutes(app: FastifyInstance, deps: AppDeps): void {
       available,
       unavailable: available ? null : { reason: 'no-key', detail: setup.whyNoKey() },
       problems: setup.problems(),
-      ...Object.fromEntries(KINDS.map((kind) => [kind, viewsOf(kind, setup)])),
+      sources: await Promise.all(
+        viewsOf('sources', setup).map((view) =>
+          isNotion(deps.sources.get(view.name)) ? withTokens(view, deps) : view,
+        ),
+      ),
+      subscriptions: viewsOf('subscriptions', setup),
     });
   });
 
@@ -112,7 +120,7 @@ export function setupRoutes(app: FastifyInstance, deps: AppDeps): void {
       await newest(setup);
       const view = viewsOf(kind, setup).find(({ name }) => name === nameIn(request));
       if (view === undefined) throw noEntry(kind);
-      return sendEntry(reply, view);
+      return sendEntry(reply, await withTokens(view, deps));
     });
     app.put(
       path,
@@ -137,6 +145,13 @@ async function newest(setup: SetupDeps): Promise<void> {
   const { known } = setup;
   if (!(await lookAgain(setup)) && known.storeStamp === null && known.snapshot.stamp === '')
     throw new ProblemError('store-unavailable', 'this instance has not read the configuration yet; retry the request');
+}
+
+async function withTokens(view: EntryView, deps: AppDeps) {
+  const source = view.kind === 'sources' ? deps.sources.get(view.name) : undefined;
+  // The configuration must also be shown while Redis hangs.
+  const verificationTokens = source && (await waitAtMost(verificationTokensOf(source, deps), TOKENS_WAIT_MS));
+  return verificationTokens?.length ? { ...view, verificationTokens } : view;
 }
 
 const sendEntry = (reply: FastifyReply, view: EntryView): FastifyReply =>

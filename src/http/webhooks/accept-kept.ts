@@ -12,9 +12,11 @@ import { isSignature } from '../../sources/signing/auth-scheme.ts';
 import type { Source } from '../../sources/source.ts';
 import { itemsOf, type OldForms, type WebhookItem } from '../../sources/webhook-items.ts';
 import type { Webhook } from '../../sources/webhook.ts';
+import { verificationTokenIn } from '../../sources/verification-token.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
 import { saveLater } from './late-save.ts';
+import { isNotion } from './verification-tokens.ts';
 import { checkedElements } from './webhook-body.ts';
 import { withEventInQuery } from './webhook-request.ts';
 
@@ -47,7 +49,7 @@ export function verifyKept(
   const proof = verify({ ...source.signer, ways: source.signer.ways.filter(isSignature) }, webhook, receivedMs);
   if (typeof proof === 'string') return 'invalid';
   const isCheck = answerToCheck(source, webhook, source.signer.secrets[proof.secret ?? 0] ?? '') !== undefined;
-  if (isCheck) return { ...kept, items: () => [] };
+  if (isCheck || verificationTokenIn(webhook.unpacked, isNotion(source)) !== null) return { ...kept, items: () => [] };
   const event = withEventInQuery(webhook, source);
   try {
     const elements = checkedElements(source, event, maxContentBytes);
