@@ -9,7 +9,6 @@ import { Notice } from '../ui/parts.tsx';
 import { Cancel, guideFor, SecretForm } from './secrets.tsx';
 import { guideOf, isLocalHost } from './sender-guides.ts';
 import { needsSecret, schemeOf } from './source-fields.tsx';
-import { CREATE_KEY, OtherKeyCommands } from './use-setup.tsx';
 import { VerificationTokens } from './verification-tokens.tsx';
 
 export const hasSecret = ({ entry, secrets, problem }: SetupEntry): boolean =>
@@ -119,15 +118,6 @@ const LocalAddress = ({ address, sender, isStripe }: LocalProps) => (
           Or start a tunnel, and use its host in place of {location.host}. {guideOf('stripe').address}
         </p>
       )}
-      <TunnelWarning />
     </div>
   </Notice>
 );
-
-const TunnelWarning = () =>
-  useSession().access.needsKey ? null : (
-    <p>
-      <strong>Create an API key before you start a tunnel,</strong> or everybody who finds its URL may be able to read
-      your events: <code>{CREATE_KEY.replace(' \\\n ', '')}</code> <OtherKeyCommands />
-    </p>
-  );

@@ -10,7 +10,7 @@ import { Loaded } from '../ui/loaded.tsx';
 import { Empty, Notice } from '../ui/parts.tsx';
 import { type Data, SLOW_MS, useData } from '../use-data.ts';
 
-export const CREATE_KEY = './items key create admin \\\n  --scopes setup,items:read,subscriptions:manage';
+const CREATE_KEY = './items key create admin \\\n  --scopes setup,items:read,subscriptions:manage';
 
 /** The console cannot know how the service was installed. */
 export const OtherKeyCommands = () => (
