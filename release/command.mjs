@@ -22,11 +22,11 @@ const HELP = `item-integration COMMAND [options]
 
 const shared = [...readFileSync(join(ROOT, 'ops/items/commands.txt'), 'utf8').matchAll(/^([\w-]+) +\w+ +(\S+)$/gm)];
 
-/** The program of each command, and its arguments before those of the user. */
+/** The program of each command. */
 const COMMANDS = {
-  up: ['stack/up.js', '--keep', 'items-data'],
-  ...Object.fromEntries(shared.map(([, name, program]) => [name, [`${program}.js`]])),
-  start: ['src/main.js'],
+  up: 'stack/up.js',
+  ...Object.fromEntries(shared.map(([, name, program]) => [name, `${program}.js`])),
+  start: 'src/main.js',
 };
 
 const [name, ...args] = process.argv.slice(2);
@@ -43,10 +43,9 @@ if (name === '--version' || name === '-v') {
     const { status } = spawnSync('sh', [join(ROOT, 'stack/bootstrap.sh'), '--programs'], { stdio: 'inherit' });
     if (status !== 0) process.exit(1);
   }
-  const [program, ...first] = COMMANDS[name];
   // The launcher does little, and stays in memory.
   const flags = name === 'up' ? ['--optimize-for-size', '--liftoff-only'] : [];
-  const child = spawn(process.execPath, [...flags, join(ROOT, program), ...first, ...args], { stdio: 'inherit' });
+  const child = spawn(process.execPath, [...flags, join(ROOT, COMMANDS[name]), ...args], { stdio: 'inherit' });
   // The terminal sends Ctrl-C to both; only other signals must be passed on.
   process.on('SIGINT', () => {});
   for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal));

@@ -9,23 +9,24 @@ import { ItemsClient } from '../client/index.ts';
 import { ownNamesIn } from './demo/files.ts';
 import { race } from './demo/race.ts';
 import { announce, isAlive, type RunningStack, runningAt } from './demo/running-stack.ts';
+import { isFree } from './ports.ts';
 import { ROOT } from './root.ts';
 import { wholeNumber } from './up-flags.ts';
 import { waitFor } from './wait.ts';
 
 const HELP = `npm run demo -- [options]
 
-Fills the console of "npm run up" with a shop's day, failures included. If nothing runs yet, it starts the stack, too.
+Starts a temporary stack, as "npm run up -- --temporary" does, and fills its console with a shop's day, failures included.
 First it posts a few contents many times in parallel, and counts what was saved.
 
-  --url URL       the service (http://127.0.0.1:8080)
+  --url URL       use the service that runs there, which then keeps the made-up items
   --contents N    different contents, 1 to 1000 (5)
   --times N       how often each is posted, all at once, 1 to 1000 (40)
   --help          this text
 
 ITEMS_API_KEY is an API key, if the service needs one.`;
 
-const SECOND_STACK = 'For a second stack beside this one: npm run demo -- --url http://127.0.0.1:8090';
+const SECOND_STACK = 'Without --url, the demo starts a temporary stack of its own.';
 const NO_SHOP = `The shop's day needs sources and subscriptions of its own. It is only played on a stack of "npm run up" that has
 no API keys and no files of yours. ${SECOND_STACK}`;
 
@@ -45,7 +46,8 @@ async function main(): Promise<number> {
     console.log(HELP);
     return 0;
   }
-  const { url, contents, times } = flags;
+  const { contents, times } = flags;
+  const url = flags.url ?? (await freeUrl());
   const ownStack = (await responds(url)) ? null : await startStack(url);
   const stack = runningAt(url);
   const own = stack === null ? [] : ownNamesIn(await new ItemsClient({ baseUrl: url }).setup.list());
@@ -62,23 +64,30 @@ The demo could override them, or deliver made-up orders to your handlers.\n${SEC
   return isOnce ? 0 : 1;
 }
 
-function parseFlags(args: string[]): { url: string; contents: number; times: number } | null {
+function parseFlags(args: string[]): { url: string | undefined; contents: number; times: number } | null {
   const { values } = parseArgs({
     args,
     options: {
-      url: { type: 'string', default: 'http://127.0.0.1:8080' },
+      url: { type: 'string' },
       contents: { type: 'string', default: '5' },
       times: { type: 'string', default: '40' },
       help: { type: 'boolean', short: 'h', default: false },
     },
   });
   if (values.help) return null;
-  if (!URL.canParse(values.url)) throw new Error(`--url is not a URL: "${values.url}".`);
+  if (values.url !== undefined && !URL.canParse(values.url)) throw new Error(`--url is not a URL: "${values.url}".`);
   return {
-    url: values.url.replace(/\/$/, ''),
+    url: values.url?.replace(/\/$/, ''),
     contents: wholeNumber('--contents', values.contents, 1, 1000),
     times: wholeNumber('--times', values.times, 1, 1000),
   };
+}
+
+/** Made-up orders must not stay among the items of a running `npm run up`. */
+async function freeUrl(): Promise<string> {
+  let port = 8080;
+  while (!(await isFree(port))) port += 10;
+  return `http://127.0.0.1:${port}`;
 }
 
 function responds(url: string): Promise<boolean> {
@@ -90,8 +99,8 @@ async function startStack(url: string): Promise<ChildProcess> {
   const { origin, port } = new URL(url);
   if (origin !== `http://127.0.0.1:${port}` && origin !== `http://localhost:${port}`)
     throw new Error(`Nothing responds at ${url}. Start the service, or name its URL with --url.`);
-  console.log(`Nothing responds at ${url}, so the stack is started.\n`);
-  const up = spawn(process.execPath, ['stack/up.mjs', '--port', port], {
+  console.log(`Starting a temporary stack at ${url}\n`);
+  const up = spawn(process.execPath, ['stack/up.mjs', '--temporary', '--port', port], {
     cwd: ROOT,
     env: { ...process.env, ...NO_FILES },
     stdio: ['ignore', 'ignore', 'inherit'],

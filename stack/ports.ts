@@ -13,6 +13,9 @@ const BLOCKS = Math.floor((LAST - FIRST) / BLOCK);
 
 type Kept = { readonly first: number; readonly ports: Record<string, number> };
 
+/** The block that a file names is in use. */
+export class PortsTakenError extends Error {}
+
 /** A block of ports. It is reserved while we listen on its first port, so the system frees it when the process ends. */
 export class Ports implements AsyncDisposable {
   readonly #lock: Server;
@@ -34,14 +37,18 @@ export class Ports implements AsyncDisposable {
     const kept = file === undefined ? undefined : readKept(file);
     if (kept !== undefined) {
       const lock = await listen(kept.first);
-      if (lock === null) throw new Error(`Port ${kept.first} is taken: is another stack running from ${file}?`);
+      if (lock === null)
+        throw new PortsTakenError(`Port ${kept.first} is taken: is another stack running from ${file}?`);
       return new Ports(lock, kept.first, file, new Map(Object.entries(kept.ports)));
     }
     const start = Math.floor(Math.random() * BLOCKS);
     for (let i = 0; i < BLOCKS; i++) {
       const first = FIRST + ((start + i) % BLOCKS) * BLOCK;
       const lock = await listen(first);
-      if (lock !== null) return new Ports(lock, first, file, new Map());
+      if (lock === null) continue;
+      if (file === undefined || createKept(file, { first, ports: {} })) return new Ports(lock, first, file, new Map());
+      await close(lock);
+      throw new PortsTakenError(`Another stack has just started from ${file}.`);
     }
     throw new Error(`No block of ${BLOCK} free ports between ${FIRST} and ${LAST}.`);
   }
@@ -95,6 +102,17 @@ async function close(server: Server): Promise<void> {
   const closed = once(server, 'close');
   server.close();
   await closed;
+}
+
+/** False if the file exists, so that of two first starts only one goes on. */
+function createKept(file: string, kept: Kept): boolean {
+  try {
+    writeFileSync(file, JSON.stringify(kept), { flag: 'wx' });
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
+    throw error;
+  }
 }
 
 function readKept(file: string): Kept | undefined {

@@ -42,7 +42,7 @@ export function whatToTry(url: string, keys: Keys | null, files: UpFiles): strin
     keys === null ? '' : `Requests need one of the API keys in ${keys.keyFile}. Put it into ITEMS_API_KEY.\n\n`;
   const post = `${curl} -i ${url}/v1/items -H 'content-type: application/json' -d '{"content":"hello"}'`;
   const demo = takesDemo(keys !== null, files)
-    ? `\n\n  # Fill the console with a shop's day, failures included.\n  npm run demo${url.endsWith(':8080') ? '' : ` -- --url ${url}`}`
+    ? `\n\n  # See a shop's day, failures included, in a temporary stack beside this one.\n  npm run demo`
     : '';
   return `Once you have saved an item, try these:
 
@@ -118,5 +118,5 @@ ${lines.join('\n')}
 Logs: ${logDir}`;
 }
 
-export const howToStop = (isKept: boolean): string =>
-  `Ctrl-C stops everything${isKept ? '' : ' and deletes the items; --keep DIR keeps them'}.`;
+export const howToStop = (keep: string | undefined): string =>
+  `Ctrl-C stops everything${keep === undefined ? ' and deletes the items.' : `. The data stays in ${keep}`}`;

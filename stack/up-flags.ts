@@ -3,16 +3,20 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { commandName } from '../src/access/command-name.ts';
 
+/** In the current directory. ops/items/main.sh and .gitignore name it, too. */
+const DATA_FOLDER = 'items-data';
+
 export const UP_HELP = `${commandName('up')} [options]
 
-Starts the whole system as local processes on 127.0.0.1 and stops it on Ctrl-C.
+Starts the whole system as local processes on 127.0.0.1 and stops it on Ctrl-C. The next start goes on with its data.
 
   --small         one process and one Redis, for a server of 512 MB; no failover
   --grow          turn the small deployment in --keep into a Sentinel deployment, with all its data
   --instances N   instances of the service, and as many push workers, 1 to 16 (2 instances and 1 push worker)
   --shards N      Redis masters that share the items, 1 to 8 (1)
   --port P        port of nginx, 1 to 65535 (8080)
-  --keep DIR      keep data and logs there, and go on with them at the next start
+  --keep DIR      the folder of the items, the configuration and the logs (${DATA_FOLDER})
+  --temporary     use a temporary folder instead, and delete it with all items at the end
   --container     for the standalone image: listen on all addresses, require API keys, and log to standard output
   --help          this text
 
@@ -26,6 +30,7 @@ export type UpFlags = {
   readonly pushWorkers: number;
   readonly shards: number;
   readonly port: number;
+  /** Undefined with --temporary. */
   readonly keep: string | undefined;
   readonly help: boolean;
 };
@@ -42,6 +47,7 @@ export function parseUpFlags(args: readonly string[]): UpFlags {
       shards: { type: 'string', default: '1' },
       port: { type: 'string', default: '8080' },
       keep: { type: 'string' },
+      temporary: { type: 'boolean', default: false },
       help: { type: 'boolean', short: 'h', default: false },
     },
   });
@@ -50,6 +56,9 @@ export function parseUpFlags(args: readonly string[]): UpFlags {
   if (values.small && (values.grow || instances > 1 || shards > 1))
     throw new Error('--small is one instance and one Redis: leave out --grow, --instances and --shards.');
   if (values.grow && shards > 1) throw new Error('--grow makes a Sentinel deployment: leave out --shards.');
+  if (values.temporary && (values.keep !== undefined || values.grow))
+    throw new Error('--temporary begins and ends without data: leave out --keep and --grow.');
+  if (values.keep === '') throw new Error('--keep needs a folder.');
   if (values.container && (!values.small || values.keep === undefined))
     throw new Error('--container needs --small and --keep.');
   return {
@@ -61,7 +70,7 @@ export function parseUpFlags(args: readonly string[]): UpFlags {
     pushWorkers: values.instances === undefined ? 1 : instances,
     shards,
     port: wholeNumber('--port', values.port, 1, 65_535),
-    keep: values.keep === undefined ? undefined : resolve(values.keep),
+    keep: values.temporary ? undefined : resolve(values.keep ?? DATA_FOLDER),
     help: values.help,
   };
 }

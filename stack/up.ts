@@ -8,7 +8,7 @@ import { parsePlace } from '../src/files/place.ts';
 import { msUntilDue, PollLoop } from '../src/poll-loop.ts';
 import { HAS_CHECKSUM } from '../src/zstd.ts';
 import { canOpenStandardOutput, containerOf, whereTheContainerIs } from './container.ts';
-import { checkDataKind } from './data-kind.ts';
+import { checkDataKind, reserveFolder } from './data-folder.ts';
 import { announce } from './demo/running-stack.ts';
 import { handedOn } from './handed-on.ts';
 import { LocalLauncher, missingPrograms } from './local-launcher.ts';
@@ -62,6 +62,7 @@ async function run(flags: UpFlags): Promise<void> {
     if (keep === undefined) rmSync(dir, { recursive: true, force: true, maxRetries: 5 });
   };
   try {
+    await using ports = await reserveFolder(dir);
     const grows = checkDataKind(dir, flags);
     if (grows) say('The small deployment becomes a Sentinel deployment. Its Redis is the first master.');
     const logDir = join(dir, 'logs');
@@ -77,7 +78,7 @@ async function run(flags: UpFlags): Promise<void> {
     const { settings: given, ignored } = handedOn(process.env);
     if (ignored.length > 0) say(`Not used, because the stack sets it itself: ${ignored.join(', ')}`);
     if (given['SITE'] !== undefined && (given['HOLD_URL'] === undefined || keep === undefined))
-      throw new Error('SITE needs --keep, and the HOLD_URL that both sites share: see docs/second-site.md.');
+      throw new Error('SITE needs the HOLD_URL that both sites share, and no --temporary: see docs/second-site.md.');
     const folder = keysFolder({ cwd: process.cwd(), env: process.env });
     const keyFile = resolve(given['API_KEYS_FILE'] ?? join(folder, 'api-keys.json'));
     refuseUnreadKeys(keyFile, process.cwd());
@@ -118,6 +119,8 @@ async function run(flags: UpFlags): Promise<void> {
       metricsPorts: hasKeys,
       signal: stop.signal,
     };
+    // The stack reserves them again.
+    await ports[Symbol.asyncDispose]();
     const start = isSmall ? startSmallStack : startStack;
     await using stack = await (shards === 1 ? start(options) : startClusterStack({ ...options, shards }));
     if (grows) say('The replicas have all data. From now on, start without --small and --grow.');
@@ -135,7 +138,7 @@ async function run(flags: UpFlags): Promise<void> {
         ? [
             whatToKill(stack, masters, logDir),
             passive ?? whatToTry(stack.url, hasKeys ? keys : null, files),
-            howToStop(keep !== undefined),
+            howToStop(keep),
           ]
         : [passive ?? whereTheContainerIs(container, port, settings['PUBLIC_URL'])];
     console.log(`\n${story.join('\n\n')}\n`);

@@ -1,9 +1,11 @@
 // `npm run up` uses the API keys of `npm run key` and the files that appear while it runs, and holds webhooks.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { Ports } from '../../stack/ports.ts';
 import { waitFor } from '../../stack/wait.ts';
+import { opened } from '../support/ending.ts';
 import { startReceiver } from '../support/push.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 import { startUp } from '../support/up.ts';
@@ -15,12 +17,14 @@ const keyCommand = (cwd: string, ...args: string[]): string =>
   execFileSync(process.execPath, [join(ROOT, 'src/access/main.ts'), ...args], { cwd, encoding: 'utf8' });
 const createKey = (cwd: string): string => keyCommand(cwd, 'create', '--client', 'acme').split('\n')[0] ?? '';
 
+const otherPort = async (): Promise<number> => (await opened(Ports.reserve())).get('up');
+
 const statusPageIn = (output: string): string => /http:\S+\/status$/m.exec(output)?.[0] ?? '';
 
-test('a key is required, works until it is revoked, and the status page has its own port', async () => {
+test('a key is required, works until it is revoked, and is missed when it is lost. The status page has its own port', async () => {
   const cwd = temporaryFolder('up');
   const key = createKey(cwd);
-  const { url, said } = await startUp(cwd);
+  const { url, said, stop } = await startUp(cwd);
   const output = await said('Ctrl-C');
   expect(output).toContain('keys/api-keys.json');
 
@@ -31,6 +35,16 @@ test('a key is required, works until it is revoked, and the status page has its 
   expect(await statusOf(statusPageIn(output))).toBe(200);
   keyCommand(cwd, 'revoke', key.slice(6, 18));
   await waitFor(async () => (await statusOf(items, headers)) === 401, { what: 'the revoked key still works' });
+
+  const second = spawnSync(process.execPath, [join(ROOT, 'stack/up.ts'), '--port', `${await otherPort()}`], {
+    cwd,
+    encoding: 'utf8',
+    timeout: 60_000,
+  });
+  expect([second.status, second.stderr]).toEqual([1, expect.stringMatching(/another stack.*--temporary/)]);
+  await stop();
+  rmSync(join(cwd, 'keys'), { recursive: true });
+  await (await startUp(cwd)).said('but the service had API keys: restore it, or set AUTH=off');
 });
 
 const SAVED_OR_HELD = [201, 200];
@@ -45,8 +59,9 @@ test('it does not start open beside a key file that it does not read', () => {
 
 test('sources, subscriptions and a first key are applied when they appear, and not while they have a mistake', async () => {
   const cwd = temporaryFolder('up');
-  const { url, said } = await startUp(cwd);
-  await said('Ctrl-C');
+  const { url, said } = await startUp(cwd, ['--instances', '1', '--temporary']);
+  await said('Ctrl-C stops everything and deletes the items');
+  expect(existsSync(join(cwd, 'items-data'))).toBe(false);
   using receiver = await startReceiver();
   mkdirSync(join(cwd, 'keys'));
   const write = (name: string, value: object): void => writeFileSync(join(cwd, 'keys', name), JSON.stringify(value));

@@ -11,8 +11,6 @@ import { postJson, steadySender } from '../support/steady-senders.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 import { startUp } from '../support/up.ts';
 
-const KEEP = ['--keep', 'data'];
-
 const pidIn = (output: string, name: string): number => Number(new RegExp(`^  ${name} +(\\d+)`, 'm').exec(output)?.[1]);
 
 async function expectRefusal(cwd: string, flags: readonly string[], reason: string): Promise<void> {
@@ -31,10 +29,10 @@ test('it keeps everything when it is killed, starts only as what it is, and grow
   write('subscriptions.json', {
     subscriptions: { pushed: { sources: ['once'], push }, pulled: { from: 'beginning' } },
   });
-  await expectRefusal(cwd, [...KEEP, '--grow'], 'has no data that could grow');
+  await expectRefusal(cwd, ['--grow'], 'has no data that could grow');
 
   // Its stop would wait long for the Redis that is paused below.
-  const small = await startUp(cwd, [...KEEP, '--small'], { SHUTDOWN_GRACE_MS: '1000' });
+  const small = await startUp(cwd, ['--small'], { SHUTDOWN_GRACE_MS: '1000' });
   const { url } = small;
   const output = await small.said('Ctrl-C');
   expect(output.match(/^  [\w-]+(?= +\d+)/gm)).toEqual(['  redis-1', '  service', '  nginx']);
@@ -49,23 +47,27 @@ test('it keeps everything when it is killed, starts only as what it is, and grow
   const redis = Number(/redis-1 is started again, pid (\d+)/.exec(await small.said('redis-1 is started again'))?.[1]);
   await savedMore(sender);
   await sender.stop();
-  const env = { ...process.env, REDIS_DIR: 'data/redis/redis-1', SECRETS: 'data/redis/secrets/replication' };
+  const env = {
+    ...process.env,
+    REDIS_DIR: 'items-data/redis/redis-1',
+    SECRETS: 'items-data/redis/secrets/replication',
+  };
   const backUp = () => spawnSync('sh', [join(OPS, 'backup.sh'), 'items.tar'], { cwd, env, encoding: 'utf8' });
   expect(backUp()).toMatchObject({ status: 0 });
   const backup = readFileSync(join(cwd, 'items.tar'));
   expect(backup.includes('appendonly.aof.manifest')).toBe(true);
-  expect(['items.tar', 'data'].map((path) => statSync(join(cwd, path)).mode & 0o077)).toEqual([0, 0]);
+  expect(['items.tar', 'items-data'].map((path) => statSync(join(cwd, path)).mode & 0o077)).toEqual([0, 0]);
 
   // The stop finds a webhook that is still held.
   process.kill(redis, 'SIGSTOP');
   expect((await postJson(`${url}/v1/sources/once`, '"held"')).body).toEqual({ isHeld: true });
   await small.stop();
-  expect(readdirSync(join(cwd, 'data/holding/held'))).not.toEqual([]);
+  expect(readdirSync(join(cwd, 'items-data/holding/held'))).not.toEqual([]);
   expect(backUp()).toMatchObject({ status: 1 });
   expect(readFileSync(join(cwd, 'items.tar')).equals(backup)).toBe(true);
 
-  await expectRefusal(cwd, KEEP, 'has the data of the small deployment');
-  const grown = await startUp(cwd, [...KEEP, '--grow']);
+  await expectRefusal(cwd, [], 'has the data of the small deployment');
+  const grown = await startUp(cwd, ['--grow']);
   const parts = await grown.said('Ctrl-C');
   await expect.poll(backUp).toMatchObject({ status: 0 });
   // What follows comes from a copy.
@@ -74,5 +76,6 @@ test('it keeps everything when it is killed, starts only as what it is, and grow
   await expectKept(url, traces, sender);
   await expect.poll(() => receiver.received.map(({ body }) => body.toString())).toContain('"held"');
   await grown.stop();
-  await expectRefusal(cwd, [...KEEP, '--small'], 'has the data of several Redis nodes');
+  await expectRefusal(cwd, ['--small'], 'has the data of several Redis nodes');
+  await expectRefusal(cwd, ['--shards', '3'], 'use --shards 1');
 });

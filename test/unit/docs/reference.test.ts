@@ -50,7 +50,7 @@ test('the settings include every variable that a Compose file or the small deplo
 
 test('the commands include every program of the package, and no help text is empty', () => {
   const names = [
-    ...(readProjectFile('release/command.mjs').match(/(?<=^ {2}'?)[\w-]+(?='?: \[)/gm) ?? []),
+    ...(readProjectFile('release/command.mjs').match(/(?<=^ {2}'?)[\w-]+(?='?: ')/gm) ?? []),
     ...(readProjectFile('ops/items/commands.txt').match(/^[\w-]+(?= .* src\/)/gm) ?? []),
   ];
   // "start" has no options.
