@@ -17,18 +17,21 @@ export type Listing = {
 /** Lists up to release 1.2.2 have no `listings`. */
 type AboutErased = { readonly listings?: readonly Listing[] };
 
+/** Returns the name of the list. */
 export async function storeErased(
   files: FileStore,
   itemIds: readonly string[],
   about: AboutErased = {},
-): Promise<void> {
+): Promise<string> {
   const writer = new FileWriter({ hasFilter: false });
   for (const itemId of itemIds) {
     const line = Buffer.from(`${JSON.stringify({ id: itemId })}\n`);
     writer.addLine({ ...splitItemId(itemId), digest: '', source: '' }, line);
   }
   const bytes = writer.finish(about);
-  await writeVerified(files, newErasedName(bytes), bytes);
+  const name = newErasedName(bytes);
+  await writeVerified(files, name, bytes);
+  return name;
 }
 
 export async function readErasedList(files: FileStore, file: StoredFile) {

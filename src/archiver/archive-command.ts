@@ -164,7 +164,9 @@ export function stepsInRedis(files: FileStore, options: Options, undo: AsyncDisp
     async rebuild() {
       const context = { ...(await open()), isOfSite: true };
       const archiver = new Archiver(context, { rebuilds: true, acceptsLoss: options.acceptsLoss });
-      return patiently(() => rebuild(archiver, context, options));
+      await patiently(() => rebuild(archiver, context, options));
+      // A recovery reads from it where the copy has ended.
+      await patiently(() => archiver.journal.write());
     },
   };
 }
@@ -269,9 +271,14 @@ async function rebuild(archiver: Archiver, { files, store }: Context, { say, buc
   return 0;
 }
 
-async function sweep({ sweeper, damage }: Archiver, { files }: Context, { say }: Options): Promise<number> {
+async function sweep({ sweeper, damage, reconciler }: Archiver, { files }: Context, { say }: Options): Promise<number> {
   await sweeper.sweep();
   if (damage.lost.size + damage.cold.size > 0) return 1;
+  if ((await reconciler.allStates()).some(({ lateUploads }) => lateUploads.tickets.length > 0)) {
+    say('The files are swept, but an upload from before an erasure can still arrive.');
+    say('Receipts stay pending until the archiver has looked for it, usually within six minutes.');
+    return 0;
+  }
   const copies = (await files.formerCopies?.()) ?? null;
   if (copies === null) say('No file has an erased item or an expired content.');
   else say(`No current file has an erased item or an expired content, but ${copies.text}`);

@@ -4,6 +4,7 @@ import { explain } from '../files/errors.ts';
 import { inTime } from '../files/in-time.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { PollLoop } from '../poll-loop.ts';
+import { Overtaken } from './build-segment.ts';
 import { Completeness } from './completeness.ts';
 import type { Context } from './context.ts';
 import { Damage } from './damage.ts';
@@ -280,6 +281,9 @@ export class Archiver {
       .gather(
         () => !(this.#isGatheringDue ||= this.#givesWay) && !this.#isClosed && performance.now() < this.#sweepDueMs,
       )
-      .catch((error: Error) => this.#context.observer.noticed('warn', `no filters were gathered: ${explain(error)}`));
+      .catch((error: Error) => {
+        if (error instanceof Overtaken) this.#isGatheringDue = true;
+        else this.#context.observer.noticed('warn', `no filters were gathered: ${explain(error)}`);
+      });
   }
 }

@@ -23,6 +23,7 @@ import { readAllDigests, restoreDigests } from './erased-digests.ts';
 import { recount } from './losses.ts';
 import { keysOfSuspects, readErasures, type Suspect } from './missed-erasures.ts';
 import { findLargeSubscriptions, restoreSubscriptions, type Stamps, withTrueStates } from './restore-subscriptions.ts';
+import { cutNote } from './site/true-cuts.ts';
 import { restoreSetup } from './stored-setup.ts';
 import { countUnlisted } from './unlisted-erasures.ts';
 import { ChainPlan } from './whole-chain.ts';
@@ -109,7 +110,8 @@ async function planAndRestore(
   // An earlier attempt may have finished some partitions.
   const newest = latest(...[...partitions, ...journal.partitions.values()].map(({ last }) => last));
   // Partition 0 comes last, because a site is active as soon as that one has its archive.
-  for (const partition of partitions.toReversed()) await partition.finish(archive, newest, isUnexpected);
+  const isTakeover = (journal.partitions.get(0)?.newest.versions?.archive ?? archive) !== archive;
+  for (const partition of partitions.toReversed()) await partition.finish(archive, newest, isUnexpected, isTakeover);
   observer.caughtUp(added);
 }
 
@@ -214,7 +216,7 @@ class PartitionCatchUp {
   }
 
   /** `newest` is the last id of all partitions, for the clock in partition 0. */
-  async finish(archive: string, newest: string, isUnexpected: boolean): Promise<void> {
+  async finish(archive: string, newest: string, isUnexpected: boolean, isTakeover: boolean): Promise<void> {
     const { state, journaled, forgotten } = this.#found;
     const { meta, counts: known, currentMs = 0 } = journaled.newest;
     const counts = { ...known, deleted: known.deleted + this.#lost };
@@ -224,7 +226,9 @@ class PartitionCatchUp {
       state.partition === 0 && { ...(isUnexpected && rebuiltNote()), ...(!hasAllVersions && lostVersionsNote()) };
     // An instance that found Redis empty has called its digests new, but those of the journal's items count.
     const described = { ...OLD_DIGESTS, ...meta, ...(!this.#isOlder && state.meta) };
-    const allMeta = { ...described, ...notes, version: versionOf(state.meta, meta) };
+    // What is lost here may still be recovered from the old site.
+    const cut = isTakeover && this.#found.plan.lost.length === 0 && cutNote(archive, this.last);
+    const allMeta = { ...cut, ...described, ...notes, version: versionOf(state.meta, meta) };
     const clock = state.partition === 0 ? newest : NO_ID;
     const args = { archive, last: this.last, clock, expired: this.#expired, counts, unnoted, currentMs, meta: allMeta };
     await this.#context.store.catchUp(state, this.#round, 'finish', {

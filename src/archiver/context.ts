@@ -14,6 +14,8 @@ export type Limits = {
   readonly sweepMs: number;
   /** How long a sweep waits after an erasure, because erasures often come together. */
   readonly erasureDelayMs: number;
+  /** For so long, an upload whose end nobody has seen can still arrive, and keeps receipts pending. */
+  readonly uploadMs: number;
   /** Above this share of `maxmemory`, contents leave Redis. */
   readonly memoryShare: number;
   /** Further confirmed versions go into the next journal file. */
@@ -32,6 +34,8 @@ export const LIMITS: Limits = {
   claimMs: 10_000,
   sweepMs: 3_600_000,
   erasureDelayMs: 20_000,
+  // More than twice the time limit of a request to a bucket.
+  uploadMs: 300_000,
   memoryShare: 0.5,
   versionsPerFile: 1_000_000,
   subscriptionBytesPerFile: 64 * 1024 * 1024,

@@ -14,6 +14,7 @@ import type { Context } from './context.ts';
 import { noteErasuresIn } from './unlisted-erasures.ts';
 import { dropLostItems, keysWithoutLine, onlyInFiles } from './losses.ts';
 import { copyFromRedis } from './build-segment.ts';
+import { upload } from './uploads.ts';
 
 /** Of each partition in a sweep, so that in time all are read again. */
 const SAMPLED_SEGMENTS = 2;
@@ -160,7 +161,8 @@ export class Damage {
     for (const file of await this.#sourcesOf(segment)) {
       await noteErasuresIn(this.#context, state, file).catch(ignoreCold);
     }
-    const copy = await copyFromRedis(this.#context, state, segment, { version: segment.version + 1, lines });
+    const options = { version: segment.version + 1, lines };
+    const copy = await upload(this.#context, [state], () => copyFromRedis(this.#context, state, segment, options));
     const isReplaced = await store.step(state, 'replace', { old: memberOf(segment), member: memberOf(copy.segment) });
     if (!isReplaced) throw new Interrupted('another archiver has replaced the segment');
     observer.rewritten(copy.segment, 'damage');

@@ -21,12 +21,18 @@ import type { Segment } from '../archive/names.ts';
 import { addTermsOf } from '../archive/search-filter.ts';
 import { TermSet } from '../archive/term-set.ts';
 import type { Catalog } from '../redis/read-through/catalog.ts';
+import { Overtaken } from './build-segment.ts';
+
+type Upload = (write: () => Promise<void>) => Promise<void>;
+const atOnce: Upload = (write) => write();
 
 /** Contents up to `expired` are gone. */
 export type Catalogued = {
   readonly partition: number;
   readonly expired: string;
   readonly catalog: Pick<Catalog, 'allAfter'>;
+  /** Runs the write of a file, see uploads.ts. */
+  readonly upload?: Upload;
 };
 
 /** A file takes no more columns when it has so many, or when its pages have so many bytes. It then has up to about 32 MB. */
@@ -72,13 +78,13 @@ export class Gatherer {
   async gather(partitions: readonly Catalogued[], isWanted: () => boolean): Promise<number> {
     let added = 0;
     const all = await this.#tidy(partitions);
-    for (const { partition, expired, catalog } of partitions) {
+    for (const { partition, expired, catalog, upload = atOnce } of partitions) {
       let { known, uncovered } = all.get(partition) ?? { known: [], uncovered: null };
       while (isWanted()) {
         uncovered ??= await Array.fromAsync(catalog.allAfter(expired));
         const missing = uncovered.filter(({ name, last }) => isAfter(last, expired) && !this.#unreadable.has(name));
         if (missing[0] === undefined) break;
-        added += await this.#add(missing, known, isWanted);
+        added += await this.#add(missing, known, isWanted, upload);
         // Another archiver can have swept meanwhile, and this one has then written the column of a replaced segment.
         const again = await this.#tidy(partitions, { partition, after: missing[0].after });
         ({ known, uncovered } = again.get(partition) ?? { known: [], uncovered: null });
@@ -98,7 +104,7 @@ export class Gatherer {
     for (const [partition, files] of Map.groupBy(listed, (file) => file.partition)) {
       if (only !== undefined && only.partition !== partition) continue;
       const from = only === undefined ? NO_ID : beginningOf(files, only.after);
-      const catalog = partitions.find((one) => one.partition === partition)?.catalog;
+      const { catalog, upload = atOnce } = partitions.find((one) => one.partition === partition) ?? {};
       const uncovered = new Map(
         await Array.fromAsync(catalog?.allAfter(from) ?? [], (one) => [one.name, one] as const),
       );
@@ -111,7 +117,7 @@ export class Gatherer {
         const kept = table?.columns.filter(({ segment }) => uncovered.delete(segment) || !isCompared) ?? [];
         if (kept.length === table?.columns.length) known.push({ file, table });
         else {
-          await this.#keepOnly(file, new Set(kept.map(({ segment }) => segment)));
+          await this.#keepOnly(file, new Set(kept.map(({ segment }) => segment)), upload);
           isChanged ||= kept.length > 0;
         }
       }
@@ -120,16 +126,24 @@ export class Gatherer {
     return isChanged ? this.#tidy(partitions, only) : result;
   }
 
-  async #keepOnly(file: GatheredFile, segments: ReadonlySet<string>): Promise<void> {
+  async #keepOnly(file: GatheredFile, segments: ReadonlySet<string>, upload: Upload): Promise<void> {
     const columns = segments.size === 0 ? null : await unlessUnreadable(readColumns(this.#files, file));
     // First, because the new file may not fit on the disk, and nothing may keep an erased item.
     await this.#files.remove(file.name);
     const kept = columns?.filter(({ segment }) => segments.has(segment)) ?? [];
-    if (kept.length > 0) await storeGathered(this.#files, file, kept);
+    if (kept.length === 0) return;
+    await upload(() => storeGathered(this.#files, file, kept)).catch((error: unknown) => {
+      if (!(error instanceof Overtaken)) throw error;
+    });
   }
 
   /** Adds the first missing segments to the file that is nearest before them, or to a new one. */
-  async #add(missing: readonly Segment[], own: readonly Known[], isWanted: () => boolean): Promise<number> {
+  async #add(
+    missing: readonly Segment[],
+    own: readonly Known[],
+    isWanted: () => boolean,
+    upload: Upload,
+  ): Promise<number> {
     const first = missing[0] as Segment;
     const ordered = own.toSorted((a, b) => (a.file.name < b.file.name ? -1 : 1));
     const before = ordered.findLast(({ file }) => !isAfter(file.after, first.after));
@@ -149,7 +163,7 @@ export class Gatherer {
       }
     }
     if (added === 0) return 0;
-    await storeGathered(this.#files, range, columns);
+    await upload(() => storeGathered(this.#files, range, columns));
     if (old !== undefined) await this.#files.remove(old.name);
     return added;
   }

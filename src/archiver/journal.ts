@@ -16,6 +16,8 @@ import type { Estimates } from './estimates.ts';
 import type { ArchiveReconciler } from './reconciler.ts';
 import { SetupFiles } from './stored-setup.ts';
 import { type AddedSubscriptions, steadyText, SubscriptionJournal } from './subscription-journal.ts';
+import { listAgainIfLost } from './unlisted-erasures.ts';
+import { upload } from './uploads.ts';
 
 /** Only a rebuild reads these files, and it reads all of them. */
 const BLOCK_BYTES = 1024 * 1024;
@@ -107,7 +109,7 @@ export class Journal {
 
   /** Writes a file without items, unless one describes the partition already. */
   async describe(partition: number): Promise<void> {
-    const isDescribed = (): boolean => this.#reconciler.journaled.has(partition);
+    const isDescribed = (): boolean => this.#reconciler.isDescribed(partition);
     if (isDescribed()) return;
     await this.#turns(async () => {
       if (isDescribed()) return;
@@ -159,11 +161,12 @@ export class Journal {
       return result;
     }
 
-    await storeJournal(files, writer, {
+    const about = {
       parts: [...parts, ...this.#othersThan(parts)],
       versionPages: versions.pages,
       ...(condemned.length > 0 && { condemned }),
-    });
+    };
+    await upload(this.#context, states, () => storeJournal(files, writer, about));
     versions.stored();
     subscriptions.stored();
     this.#reconciler.remember(parts);
@@ -187,12 +190,14 @@ export class Journal {
     const listings = erasing.map(({ partition, archive, round, currentMs, deleted }) => {
       return { partition, archive, round, currentMs, deleted };
     });
-    await storeErased(
+    // Now, because the new list would hide that an earlier one is gone.
+    await listAgainIfLost(this.#context, erasing);
+    const name = await storeErased(
       files,
       erasing.flatMap(({ partition, unlistedErasures }) => unlistedErasures.map((id) => `${id}-${partition}`)),
       { listings },
     );
-    for (const state of erasing) await store.step(state, 'listed', { ids: state.unlistedErasures });
+    for (const state of erasing) await store.step(state, 'listed', { ids: state.unlistedErasures, name });
   }
 
   async #addPart(

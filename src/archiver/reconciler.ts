@@ -94,6 +94,13 @@ export class ArchiveReconciler {
     throw refusal(`${files.place} no longer has the archive`);
   }
 
+  /** Whether a journal file of this archive describes the partition. After a takeover, those of the old site do not count. */
+  isDescribed(partition: number): boolean {
+    return (
+      this.journaled.has(partition) && (this.journaled.get(0)?.versions?.archive ?? this.#archive) === this.#archive
+    );
+  }
+
   remember(parts: readonly JournalPart[]): void {
     for (const part of parts) if (part.round > this.#roundOf(part.partition)) this.journaled.set(part.partition, part);
   }

@@ -11,6 +11,7 @@ import type { Estimates } from './estimates.ts';
 import { SealClaims } from './seal-claim.ts';
 import type { SealThreads } from './seal-threads.ts';
 import { ThreadDemand } from './thread-demand.ts';
+import { upload } from './uploads.ts';
 
 /**
  * Of a full segment. A partition that gets so much between two journal files is sealed at once, and the journal leaves its
@@ -219,7 +220,8 @@ export class Sealer {
   async #commit(state: PartitionState, { segment, bytes }: BuiltSegment): Promise<Segment | null> {
     const { files, store, observer, probe } = this.#context;
     const { name, after, last, items } = segment;
-    await writeVerified(files, name, Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
+    const content = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    await upload(this.#context, [state], () => writeVerified(files, name, content));
     await probe?.('segment-written');
     const sealedItems = last === state.tail ? state.saved : state.sealedItems + items;
     if (!(await store.step(state, 'seal', { after, last, member: memberOf(segment), sealedItems }))) return null;

@@ -47,3 +47,12 @@ export async function listErasuresAgain({ store }: Context, state: PartitionStat
   const ids = await new PartitionReader(store.keyspace, state).erasuresToSweep(MAX_LISTED_AGAIN);
   for (const some of chunksOf(ids, IDS_PER_STEP)) await store.step(state, 'note', { ids: some });
 }
+
+/** The same unless the archive still has the newest list. A sweep would otherwise leave no trace of these erasures. */
+export async function listAgainIfLost(context: Context, states: readonly PartitionState[]): Promise<void> {
+  const waiting = states.filter(({ erasures, unlistedErasures }) => erasures > unlistedErasures.length);
+  for (const [name, some] of Map.groupBy(waiting, ({ lastList }) => lastList)) {
+    if (name === null || (await unlessLost(context.files.read(name, 0, 1))) !== null) continue;
+    for (const state of some) await listErasuresAgain(context, state);
+  }
+}

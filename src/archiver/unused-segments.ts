@@ -9,6 +9,8 @@ import { mayBecomeStub } from './forgetter.ts';
 
 export type Comparison = {
   readonly needless: readonly Segment[];
+  /** The other files outside the catalog: a step may still put them there, or they lie beside a lost segment. */
+  readonly spared: readonly Segment[];
   /** The segments of the catalog that are lost. Any other file with their range may be the last copy of some items. */
   readonly unreadable: readonly Segment[];
 };
@@ -37,7 +39,9 @@ export async function compareWithCatalog(
   if (hasChanged) return compareWithCatalog(context, damage, state, written);
   const unreadable = [...damage.lost.values()].filter(({ partition }) => partition === state.partition);
   const needless = unused.filter((file) => !unreadable.some((one) => overlaps(one, file)));
-  return { needless, unreadable };
+  const decided = new Set([...current, ...needless].map(({ name }) => name));
+  const spared = listed.filter((file) => !decided.has(file.name) && file.items > 0);
+  return { needless, spared, unreadable };
 }
 
 /** The files that are not in the catalog, and that no step can put there. The listing must be older than the catalog. */

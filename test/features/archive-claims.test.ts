@@ -53,7 +53,8 @@ test('a slow seal renews its claim as it reads', async () => {
   await save(10);
   const step = vi.spyOn(store, 'step');
   await sealer.seal(await state());
-  expect(step.mock.calls.map(([, name]) => name)).toEqual(['claim', 'claim', 'claim', 'seal']);
+  const names = step.mock.calls.map(([, name]) => name);
+  expect(names.filter((name) => name !== 'beginUpload')).toEqual(['claim', 'claim', 'claim', 'seal']);
 });
 
 test('an archiver that cannot write frees the partition, and its further attempts let no save wait for room', async () => {

@@ -8,6 +8,7 @@ import { verifyArchive } from '../../src/archive/verify.ts';
 import { Archiver } from '../../src/archiver/archiver.ts';
 import { catchUp } from '../../src/archiver/catch-up.ts';
 import { repair as runRepair } from '../../src/archiver/repair.ts';
+import { hasErasures } from '../../src/archiver/sweep.ts';
 import { msOf, NO_ID } from '../../src/items/log-id.ts';
 import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
 import { StoredKeyspace } from '../../src/redis/data/keys.ts';
@@ -188,6 +189,23 @@ describe('any readable file with an item is a source for it', () => {
     expect(await indexed()).toEqual([2]);
   });
 
+  test.each([[[]], [[2]]])('also if a sweep comes before the repair, after the erasures %j', async (further) => {
+    const { archiver, save, erase, copy, snapshot, rebuild, repair, indexed } = await installation();
+    await save(3);
+    await archiver.reconciler.states();
+    const [restoreCopy, restoreSnapshot] = [copy(), await snapshot()];
+    await erase(1);
+    await archiver.journal.write();
+    restoreCopy();
+    await erase(...further);
+    await archiver.journal.write();
+    await archiver.sweeper.sweep();
+    await repair();
+    await restoreSnapshot();
+    await rebuild();
+    expect(await indexed()).toEqual([2, 3].slice(further.length));
+  });
+
   test('an earlier version that a catch-up takes loses its erased items again', async () => {
     const { archiver, files, save, seal, erase, catalog, snapshot, addFile, repair, contentsIn } = await installation();
     await seal(2);
@@ -269,9 +287,10 @@ describe('each sweep lists all segments', () => {
 
 describe('a journal file that has missed a catch-up, and ends with an item that Redis has lost', () => {
   test.each([
-    ['stays while it has no erased item', [], true],
-    ['is deleted after an erasure', [1], false],
-  ])('%s', async (_, erased, stays) => {
+    ['stays while nothing was ever erased', [], [], true],
+    ['is deleted after an erasure', [], [1], false],
+    ['is deleted if it arrives after the sweep of an erasure', [1], [], false],
+  ])('%s', async (_, swept, erased, stays) => {
     const { archiver, files, save, beforeStep, emptyRedis, rebuild, erase, newProcess, contentsIn } =
       await installation();
     await save(2);
@@ -285,11 +304,176 @@ describe('a journal file that has missed a catch-up, and ends with an item that 
     await emptyRedis();
     await rebuild();
     const { sweeper } = newProcess();
+    await erase(...swept);
     await sweeper.sweep();
     for (const [name, bytes] of late) files.bytes.set(name, bytes);
     await erase(...erased);
     await sweeper.sweep();
     expect((await contentsIn(JOURNAL)).flat()).toEqual(stays ? [1, 2, 3] : []);
+  });
+});
+
+describe('a file that arrives after the sweep of an erasure is found by the next sweep', () => {
+  test('a journal file of a time that a restore of Redis has undone, although no catch-up came between', async () => {
+    const { archiver, files, save, erase, snapshot, copy, beforeStep, newProcess, contentsIn } = await installation();
+    await save(1);
+    beforeStep('journaled', () => Promise.reject(new Error('no reply')));
+    await expect(archiver.journal.write()).rejects.toThrow('no reply');
+    const [restoreSnapshot, restoreCopy] = [await snapshot(), copy()];
+    await save(1);
+    await archiver.journal.write();
+    const late = [...files.bytes].filter(([name]) => name.startsWith(JOURNAL));
+    restoreCopy();
+    await restoreSnapshot();
+    const { sweeper } = newProcess();
+    await erase(1);
+    await sweeper.sweep();
+    for (const [name, bytes] of late) files.bytes.set(name, bytes);
+    await sweeper.sweep();
+    expect((await contentsIn(JOURNAL)).flat()).toEqual([]);
+  });
+
+  test.each<[string, [after: number, last: number, version: number], number[][]]>([
+    ['the next version of a segment', [0, 2, 2], [[2]]],
+    ['a segment with an item that Redis has lost', [2, 4, 0], [[2]]],
+  ])('%s', async (_, file, contents) => {
+    const { archiver, seal, erase, addFile, contentsIn } = await installation();
+    await seal(2);
+    await erase(1);
+    await archiver.sweeper.sweep();
+    await addFile(...file);
+    await archiver.sweeper.sweep();
+    expect(await contentsIn(SEGMENTS)).toEqual(contents);
+  });
+
+  test('a segment with other items than Redis has in its range', async () => {
+    const { archiver, save, seal, erase, addFile, contentsIn } = await installation();
+    await seal(2);
+    await erase(1);
+    await archiver.sweeper.sweep();
+    await save(2);
+    await addFile(2, 3, 0, [itemOf(3, 0, 'of a former history')]);
+    await archiver.sweeper.sweep();
+    expect(await contentsIn(SEGMENTS)).toEqual([[2], [3, 4]]);
+  });
+
+  test('a receipt is pending again while such a file stays beside a lost segment', async () => {
+    const { archiver, files, seal, erase, leaveLog, addFile, catalog, state } = await installation();
+    await seal(3);
+    await leaveLog('trimmed', 3);
+    await erase(1);
+    await archiver.sweeper.sweep();
+    await files.remove((await catalog())[0]!.name);
+    await addFile(0, 2);
+    await archiver.sweeper.sweep();
+    expect((await state()).sweptMs).toBe(0);
+  });
+});
+
+describe('an upload that was prepared before an erasure', () => {
+  type Place = Awaited<ReturnType<typeof installation>>;
+
+  /** Another archiver prepares a file with the items 1 and 2, or with their terms. */
+  const UPLOADS: [folder: string, (place: Place) => Promise<() => Promise<unknown>>][] = [
+    [JOURNAL, ({ save, rival }) => save(2).then(() => () => rival().journal.write())],
+    [SEGMENTS, ({ save, rival }) => save(2).then(() => () => rival().sweeper.sealAll())],
+    ['filters', ({ seal, rival }) => seal(2).then(() => () => rival().sweeper.gather(() => true))],
+    [
+      `${SEGMENTS}/`,
+      async ({ seal, erase, rival }) => {
+        await seal(3);
+        await erase(3);
+        return () => rival().sweeper.sweep();
+      },
+    ],
+  ];
+
+  /** Resolves when the next upload into the folder has begun. */
+  function holdUpload({ files }: Place, folder: string) {
+    const write = files.write.bind(files);
+    const held = Promise.withResolvers<{ name: string; arrive(): Promise<void>; end(error?: Error): void }>();
+    files.write = (name, bytes) => {
+      if (!name.startsWith(folder)) return write(name, bytes);
+      files.write = write;
+      return new Promise((resolve, reject) => {
+        held.resolve({ name, arrive: () => write(name, bytes), end: (error) => (error ? reject(error) : resolve()) });
+      });
+    };
+    return held.promise;
+  }
+
+  /** Times have whole milliseconds. */
+  async function eraseLater({ state, erase }: Place): Promise<number> {
+    const { readAtMs } = await state();
+    await expect.poll(async () => (await state()).readAtMs).toBeGreaterThan(readAtMs);
+    await erase(1);
+    return readAtMs;
+  }
+
+  test.each(UPLOADS)('keeps the receipt pending until its file in %s is deleted', async (folder, prepare) => {
+    const place = await installation();
+    const { archiver, files, state } = place;
+    const run = await prepare(place);
+    const holding = holdUpload(place, folder);
+    const running = run().catch(() => {});
+    const upload = await holding;
+    const erasedMs = await eraseLater(place);
+    await archiver.sweeper.sweep();
+    expect([(await state()).sweptMs, hasErasures(await state())]).toEqual([0, false]);
+
+    await upload.arrive();
+    upload.end();
+    await running;
+    expect([(await state()).sweptMs, hasErasures(await state())]).toEqual([0, true]);
+    await archiver.sweeper.sweep();
+    expect([files.bytes.has(upload.name), hasErasures(await state())]).toEqual([false, false]);
+    expect((await state()).sweptMs).toBeGreaterThan(erasedMs);
+  });
+
+  test('does so also after it has failed, because its request can still arrive', async () => {
+    const place = await installation();
+    const { archiver, save, rival, state } = place;
+    await save(2);
+    const holding = holdUpload(place, JOURNAL);
+    const running = rival().journal.write();
+    (await holding).end(new Error('timed out'));
+    await expect(running).rejects.toThrow('timed out');
+    await eraseLater(place);
+    await archiver.sweeper.sweep();
+    expect((await state()).sweptMs).toBe(0);
+  });
+
+  test('counts as over after its time, and makes the receipt pending again if it ends even later', async () => {
+    const place = await installation();
+    const { archiver, context, save, state, contentsIn } = place;
+    await save(2);
+    const holding = holdUpload(place, JOURNAL);
+    const limits = { ...context.limits, uploadMs: 0 };
+    const running = new Archiver({ ...context, limits }, { rebuilds: false }).journal.write();
+    const upload = await holding;
+    const erasedMs = await eraseLater(place);
+    await archiver.sweeper.sweep();
+    expect((await state()).sweptMs).toBeGreaterThan(erasedMs);
+
+    await upload.arrive();
+    upload.end();
+    await running;
+    expect((await state()).sweptMs).toBeLessThanOrEqual(erasedMs);
+    expect(hasErasures(await state())).toBe(true);
+    await archiver.sweeper.sweep();
+    expect((await contentsIn(JOURNAL)).flat()).toEqual([]);
+  });
+
+  test('is never sent once the sweep is over', async () => {
+    const place = await installation();
+    const { archiver, save, rival, beforeStep, contentsIn } = place;
+    await save(2);
+    beforeStep('beginUpload', async () => {
+      await eraseLater(place);
+      await rival().sweeper.sweep();
+    });
+    await expect(archiver.journal.write()).rejects.toBeInstanceOf(Interrupted);
+    expect((await contentsIn(JOURNAL)).flat()).toEqual([]);
   });
 });
 

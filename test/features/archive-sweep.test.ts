@@ -249,6 +249,27 @@ test.each([
   expect(copy.bytes.has(`${UNFINISHED}/cut-short`)).toBe(false);
 });
 
+test.each([
+  ['does not count as swept while an upload that has failed can still arrive', 3_600_000],
+  ['deletes the file of such an upload when its time is over', 0],
+])('a standby %s', async (_, uploadMs) => {
+  const { context, files, state, seal, erase } = await numberedPartition(redis);
+  await seal(2);
+  const { journal, sweeper } = new Archiver({ ...context, isOfSite: true }, { rebuilds: false });
+  const copy = new MemoryFiles();
+  const standby = new StandbyCopy(files, copy, uploadMs);
+  const { write } = copy;
+  const failed: Parameters<typeof write>[] = [];
+  copy.write = (...upload) => (failed.push(upload) > 1 ? write(...upload) : Promise.reject(new Error('timed out')));
+  await expect(standby.pass()).rejects.toThrow('timed out');
+  await erase(1);
+  await sweeper.sweep();
+  await journal.write();
+  if (uploadMs === 0) await write(...failed[0]!);
+  await standby.pass();
+  expect([standby.sweptMs, await segmentsIn(copy)]).toEqual([uploadMs === 0 ? (await state()).sweptMs : 0, ['0-2 v1']]);
+});
+
 test('an erasure of release 0.3.0 is counted once, and not taken from another partition or a newer item', async () => {
   const { archiver, files, keys, state, seal, erase, failStep, contentsIn } = await numberedPartition(redis);
   await seal(3);

@@ -48,6 +48,11 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     from: 'checkpoint(condemned.map(({ name }) => name))',
     to: 'checkpoint([])',
   }),
+  'receipts-ignore-uploads': inArchive({
+    file: 'src/redis/archiver-store/steps.lua',
+    from: ' and #lateUploadsIn(keys) == 0',
+    to: '',
+  }),
   'moving-items-are-missed': inArchive({
     file: 'src/redis/archiver-store/subscription-scan.ts',
     from: 'else if (!placed.has(id)) open.set(id, DUE);',

@@ -28,6 +28,7 @@ import {
 import { untilHandedOver } from './hand-over.ts';
 import { lateItems } from './late-items.ts';
 import type { SitePlaces } from './site-places.ts';
+import { trueCuts } from './true-cuts.ts';
 
 /** Of one step, after which its ids are noted. */
 const BATCH_ITEMS = 1_000;
@@ -62,7 +63,7 @@ export async function recover(deps: RecoverDeps): Promise<number> {
     throw refusal(
       `The site ${site.name} has not taken over. Run "archive take-over" at the standby first, or again if it was interrupted.`,
     );
-  const cuts = await readCuts(holding, listing);
+  const cuts = await trueCuts(await readCuts(holding, listing), own);
   const old = await findOldArchive(deps, cuts, into).catch((error: Error) => {
     if (!acceptsLoss) throw error;
     say(error.message);

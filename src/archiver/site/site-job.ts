@@ -31,6 +31,8 @@ export type SiteJobDeps = SitePlaces & {
   /** `error` is null if the work ended well. */
   readonly onResult: (task: 'copy' | 'site', error: Error | null) => void;
   readonly say: (text: string) => void;
+  /** See `Limits`. Only the simulation sets it. */
+  readonly uploadMs?: number;
 };
 
 export class SiteJob {
@@ -53,7 +55,7 @@ export class SiteJob {
     this.#deps = deps;
     this.#watch = new SiteWatch(site, holding, store, (role) => deps.say(`the site ${site.name} is ${role}`));
     const guarded = onlyWhile(own, () => this.#watch.confirm('standby'));
-    this.#copy = other && new StandbyCopy(other, guarded);
+    this.#copy = other && new StandbyCopy(other, guarded, deps.uploadMs);
     this.#loop = new PollLoop(() => this.#tick().catch((error: Error) => deps.onResult('site', error)), TICK_MS);
   }
 

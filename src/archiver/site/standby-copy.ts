@@ -8,6 +8,7 @@ import { JOURNAL, listOurs, listOursBackwards, listSegments, type Segment } from
 import { copyArchive } from '../../archive/verify.ts';
 import { gapsIn, isAfter, latest, NO_ID } from '../../items/log-id.ts';
 import { epochOf } from '../../redis/data/epochs.ts';
+import { LIMITS } from '../context.ts';
 
 /** Deleted files are announced by no journal file, and they can have erased items. */
 const WHOLE_PASS_MS = 300_000;
@@ -58,10 +59,18 @@ export class StandbyCopy {
   #seenSweptMs = 0;
   /** When a file of the copy was last written or deleted. */
   #changedMs = -Infinity;
+  /** Until then, an upload that has failed can still arrive. Null once a whole pass has begun afterwards. */
+  #unsureUntilMs: number | null = null;
 
-  constructor(from: FileStore, to: FileStore) {
+  constructor(from: FileStore, to: FileStore, uploadMs = LIMITS.uploadMs) {
     this.#from = from;
-    this.#to = onlyWhile(to, async () => void (this.#changedMs = performance.now()));
+    const watched = onlyWhile(to, async () => void (this.#changedMs = performance.now()));
+    const write: FileStore['write'] = (name, bytes) =>
+      watched.write(name, bytes).catch((error: unknown) => {
+        this.#unsureUntilMs = performance.now() + uploadMs;
+        throw error;
+      });
+    this.#to = { ...watched, write };
   }
 
   /** Afterwards the copy has all items that the archive had before the call. */
@@ -70,7 +79,9 @@ export class StandbyCopy {
     this.#known = null;
     const isIdle = this.#changedMs < this.#wholeMs - WHOLE_PASS_MS;
     const isWholeDue =
-      known === null || performance.now() - this.#wholeMs > (isIdle ? IDLE_WHOLE_PASS_MS : WHOLE_PASS_MS);
+      known === null ||
+      performance.now() >= (this.#unsureUntilMs ?? Infinity) ||
+      performance.now() - this.#wholeMs > (isIdle ? IDLE_WHOLE_PASS_MS : WHOLE_PASS_MS);
     if (!isWholeDue) this.#known = await this.#copyNewer(known);
     if (this.#known === null) await this.#copyAll();
   }
@@ -118,7 +129,8 @@ export class StandbyCopy {
     const unfinished = sweptMs === this.sweptMs ? [] : await Array.fromAsync(this.#to.list(UNFINISHED));
     const { isExact } = await copyArchive(this.#from, this.#to, () => {});
     for (const { name } of unfinished) await this.#to.remove(name);
-    if (isExact) this.sweptMs = sweptMs;
+    if (startedMs >= (this.#unsureUntilMs ?? Infinity)) this.#unsureUntilMs = null;
+    if (isExact) this.sweptMs = this.#unsureUntilMs === null ? sweptMs : Math.min(sweptMs, this.sweptMs);
     this.#seenSweptMs = sweptMs;
     this.#wholeMs = startedMs;
     for await (const file of listOursBackwards(this.#to, JOURNAL)) {

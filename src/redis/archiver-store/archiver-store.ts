@@ -37,7 +37,7 @@ import {
 } from './partition-state.ts';
 
 const SOURCE = withIds(
-  ['common', 'subscriptions', 'steps', 'forget', 'resize', 'catch-up', 'run']
+  ['common', 'subscriptions', 'uploads', 'steps', 'forget', 'resize', 'catch-up', 'run']
     .map((name) => readFileSync(new URL(`${name}.lua`, import.meta.url), 'utf8'))
     .join('\n'),
 );
@@ -50,7 +50,10 @@ export const indexEntryOf = (keyspace: Keyspace, { digest, id }: ItemKey): Index
   id,
 ];
 
-/** The arguments of steps.lua and forget.lua. `member` and `old` are members of the catalog. */
+/** See uploads.lua. */
+type Upload = { readonly ticket: string; readonly readMs: number };
+
+/** The arguments of steps.lua, uploads.lua and forget.lua. `member` and `old` are members of the catalog. */
 type Steps = {
   journaled: { last: string };
   claim: { owner: string; after: string; forMs: number; isForced: boolean; makesRoom: boolean };
@@ -59,9 +62,11 @@ type Steps = {
   replace: { old: string; member: string };
   allowTrims: object;
   trim: { member: string; last: string };
-  listed: { ids: readonly string[] };
+  listed: { ids: readonly string[]; name: string };
   listedDigests: { members: readonly string[] };
-  swept: { ids: readonly string[]; cleared: string; sweptMs?: number; redacted?: number };
+  swept: { ids: readonly string[]; cleared: string; sweptMs?: number; redacted?: number; uploads?: readonly string[] };
+  beginUpload: Upload & { forMs: number };
+  fence: { ms: number };
   lose: { items: readonly IndexEntry[] };
   note: { ids: readonly string[] };
   migrated: { progress: string; unnoted: number };
@@ -185,6 +190,11 @@ export class ArchiverStore {
   /** Returns false if another archiver was faster. */
   async step<S extends keyof Steps>(state: PartitionState, step: S, args: Steps[S]): Promise<boolean> {
     return (await this.#runFor(state, step, { ...args, round: state.round })) === 1;
+  }
+
+  /** Works on any connection, and after any catch-up. */
+  async endUpload(partition: number, upload: Upload): Promise<void> {
+    await this.#run(this.#shards.shardOf(partition), 'endUpload', [{ ...upload, partition, round: 0 }]);
   }
 
   /** The next confirmed versions of a subscription by their scores. */

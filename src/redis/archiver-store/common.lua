@@ -1,6 +1,6 @@
 #!lua flags=allow-oom,allow-cross-slot-keys
--- What subscriptions.lua, steps.lua, forget.lua, resize.lua and catch-up.lua share. With run.lua, they are one script. It also
--- runs when Redis is full, because it frees memory.
+-- What subscriptions.lua, uploads.lua, steps.lua, forget.lua, resize.lua and catch-up.lua share. With run.lua, they are one
+-- script. It also runs when Redis is full, because it frees memory.
 --
 -- ARGV:
 --   1 step   the name of a function in `steps`, `resize` or `catchUp`
@@ -27,6 +27,8 @@
 --   trimmed      the entries up to this id have left the log; archived: how many of them are still readable
 --   cleared      no segment has an expired content up to this id
 --   sweptMs      no file has an item that was erased before this time, or a content that had expired by then
+--   fenceMs      when the last sweep with an erasure began, as `currentMs`. It and `uploads` are for uploads.lua
+--   lastList     the name of the newest list of erased ids
 --   erasedAgainMs  when an erased item last left a restored backup, or the copy of a move; see erasure-facts.ts
 --   noted        how many erasures reached `erased`. A migration looks for the others that `deleted` counts
 --   redacted     how often a text of a subscription was removed, see deliver/parts.lua; redactedSwept: how many of these are in no file

@@ -30,6 +30,7 @@ const NUMBERS = [
   'redactedSwept',
   'raised',
   'sweptMs',
+  'fenceMs',
   'claimedMs',
   'currentMs',
   'unparked',
@@ -41,6 +42,7 @@ const NUMBERS = [
 export const STATE_FIELDS = [
   'archive',
   'archiveMigrated',
+  'lastList',
   ...MARKS,
   ...NUMBERS,
   'forgotten',
@@ -79,6 +81,8 @@ export type PartitionState = Readonly<AllWatermarks & Numbers> & {
   readonly archive: string | null;
   /** See migrations/progress.ts. */
   readonly archiveMigrated: string | null;
+  /** The name of the newest list of erased ids. */
+  readonly lastList: string | null;
   readonly shard: string;
   /** What the state describes is confirmed only on this connection. After a reconnect, it may lead to another master. */
   readonly connection: { readonly redis: Redis; readonly stream: object };
@@ -94,6 +98,8 @@ export type PartitionState = Readonly<AllWatermarks & Numbers> & {
   readonly untrimmed: Segment | null;
   /** How many erased items may still be in a file. */
   readonly erasures: number;
+  /** The uploads that a sweep has not waited for, see uploads.lua. */
+  readonly lateUploads: { readonly tickets: readonly string[]; readonly areOver: boolean };
   readonly counts: Counts;
   readonly meta: Readonly<Record<string, string>>;
   /** This and the next three are empty unless the state is for the journal. */
@@ -121,6 +127,7 @@ export type StateReply = [
     versions?: [name: string, first: string, last: string][],
     unlistedDigests?: string[],
     readAtMs?: number,
+    lateUploads?: [tickets: string[], areOver: number],
   ],
 ];
 
@@ -143,6 +150,7 @@ export function stateIn(
     status,
     archive: valueOf('archive'),
     archiveMigrated: valueOf('archiveMigrated'),
+    lastList: valueOf('lastList'),
     readAtMs: description[12] ?? 0,
     tail,
     left: latest(marks.expired, marks.trimmed),
@@ -151,6 +159,7 @@ export function stateIn(
     oldestUnsealed,
     untrimmed: untrimmed === null ? null : segmentOf(place.partition, untrimmed),
     erasures,
+    lateUploads: { tickets: (description[13]?.[0] ?? []).toSorted(), areOver: description[13]?.[1] !== 0 },
     counts: { deleted, duplicates, replayed, expired: Math.max(0, saved - deleted - stored - archived) },
     meta: hashIn(meta),
     // Redis returns them in a random order, and the same state should give the same file.

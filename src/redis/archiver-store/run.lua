@@ -12,6 +12,7 @@ local function run(keys, call)
     return { 'done', { status, describe(keys, call, status) } }
   end
   if step == 'report' then return { 'done', report(keys, call) } end
+  if step == 'endUpload' then return { 'done', endUpload(keys, call) } end
   if resize[step] then
     redis.call('HINCRBY', keys.counts, 'commits', 1)
     return { 'done', resize[step](keys, call) }

@@ -45,6 +45,7 @@ local function describe(keys, call, status)
     keys.setup and call.isForJournal and keptVersionsIn(keys) or {},
     call.isForJournal and redis.call('SRANDMEMBER', keys.digests, MAX_ERASED) or {},
     serverMs(),
+    { lateUploadsIn(keys) },
   }
 end
 
@@ -158,6 +159,7 @@ steps.restoreSetup = writeSetup
 
 function steps.listed(keys, call)
   for _, id in ipairs(call.ids) do redis.call('SMOVE', keys.erased, keys.sweep, id) end
+  redis.call('HSET', keys.counts, 'lastList', call.name)
   return 1
 end
 
@@ -170,7 +172,8 @@ function steps.swept(keys, call)
   for _, id in ipairs(call.ids) do redis.call('SREM', keys.sweep, id) end
   advance(keys, 'cleared', call.cleared)
   if call.redacted then setCount(keys, 'redactedSwept', call.redacted) end
-  if call.sweptMs then setCount(keys, 'sweptMs', call.sweptMs) end
+  dropUploads(keys, call.uploads or {})
+  if call.sweptMs == 0 or (call.sweptMs and #lateUploadsIn(keys) == 0) then setCount(keys, 'sweptMs', call.sweptMs) end
   return 1
 end
 

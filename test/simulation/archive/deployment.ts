@@ -34,6 +34,9 @@ export type CommandResult = { readonly code: number; readonly lines: readonly st
 
 type InstanceOptions = { readonly prefix?: string; readonly disk?: () => Disk; readonly isDirect?: boolean };
 
+/** Longer than a plan delays an upload. */
+const UPLOAD_MS = 20_000;
+
 export class Deployment implements Surroundings {
   readonly plan: Plan;
   readonly seed: number;
@@ -66,7 +69,7 @@ export class Deployment implements Surroundings {
     this.scheduler = beginVirtualTime(plan.seed);
     this.story = new Story(this.scheduler, detail);
     this.ledger = new Ledger(plan, this.story);
-    this.limits = { ...LIMITS, ...plan.limits };
+    this.limits = { ...LIMITS, uploadMs: UPLOAD_MS, ...plan.limits };
     this.partitions = [...Array.from({ length: plan.partitions }).keys()];
     this.instance = this.newInstance('instance', { isDirect: true });
   }

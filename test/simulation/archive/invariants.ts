@@ -104,18 +104,22 @@ export class Invariants {
     }
   }
 
-  /** What a receipt calls done is in no file. The one exception is an upload that has arrived since that sweep began. */
-  async checkReceipts(): Promise<void> {
-    const { partitions, disk, ledger, story } = this.#at;
+  /** Up to when receipts call the archive done. */
+  async sweptMs(): Promise<number> {
+    const times = await Promise.all(this.#at.partitions.map((partition) => this.#at.counts(partition, 'sweptMs')));
+    return Math.min(...times.map(([ms]) => Number(ms)));
+  }
+
+  /** What a receipt calls done is in no file. One of which Redis cannot know may stay until the next sweep. */
+  async checkReceipts(unknown: ReadonlySet<string>): Promise<void> {
+    const { disk, ledger, story } = this.#at;
     const erased = ledger.items.filter((item) => item.state === 'erased' && this.#at.fileWith(item) !== undefined);
     if (erased.length === 0) return;
-    const times = await Promise.all(partitions.map((partition) => this.#at.counts(partition, 'sweptMs')));
-    const sweptMs = Math.min(...times.map(([ms]) => Number(ms)));
+    const sweptMs = await this.sweptMs();
     for (const { id } of erased.filter(({ erasedMs }) => (erasedMs ?? Infinity) < sweptMs)) {
       for (const [name, { ids, arrivedMs }] of disk) {
-        if (!ids.has(id)) continue;
-        if (arrivedMs < sweptMs) story.violate('receipt-wrong', `the erasure of ${id} is done, and ${name} has it`);
-        else story.count('a late upload has an erased item');
+        if (ids.has(id) && (arrivedMs < sweptMs || !unknown.has(name)))
+          story.violate('receipt-wrong', `the erasure of ${id} is done, and ${name} has it`);
       }
     }
   }

@@ -27,6 +27,6 @@ export const ARCHIVE: Simulation<Plan> = {
     'an archiver catches up',
     'Redis refuses a step',
     'repair gives up an item',
-    'a late upload has an erased item',
+    'a late upload keeps a receipt pending',
   ],
 };

@@ -52,6 +52,10 @@ export class World {
   #isCalm = false;
   /** Grows with each loss, so that what was planned before it ends. */
   #losses = 0;
+  /** When Redis last went back or caught up. It then knows of no upload that is under way. */
+  #forgotUploadsMs = -Infinity;
+  /** The names of such files, and of those that the operator has copied back. */
+  readonly #unknownFiles = new Set<string>();
 
   constructor(plan: Plan, server: RedisServer, detail: Detail) {
     this.#at = new Deployment(plan, server, detail, async (call) => {
@@ -171,7 +175,11 @@ export class World {
     if (this.#isUsable && /^write:(items|journal)/.test(kind)) this.#invariants.checkFile(name);
     if (!this.#isCalm) this.#tear(call);
     if (kind === 'step:finish') await this.#checkCatchUp();
-    const { disk, ledger } = this.#at;
+    const { disk, ledger, limits, story } = this.#at;
+    const isUpload = /^write:(items|journal)/.test(kind);
+    if (kind === 'step:finish') this.#forgotUploadsMs = wallMs();
+    if (isUpload && wallMs() < this.#forgotUploadsMs + limits.uploadMs) this.#unknownFiles.add(name);
+    if (kind === 'step:swept' && name.includes('"uploads":["')) story.count('a late upload keeps a receipt pending');
     const file = kind === 'read:journal' ? disk.get(name) : undefined;
     if (file?.writer === actor.name && !actor.isDisturbed) ledger.filed(file);
     if (kind === 'step:subscription') {
@@ -181,7 +189,7 @@ export class World {
     }
     if (!this.#isUsable) return;
     if (kind === 'step:journaled') await this.#invariants.checkJournaled();
-    if (kind === 'step:swept') await this.#invariants.checkReceipts();
+    if (kind === 'step:swept' || isUpload) await this.#invariants.checkReceipts(this.#unknownFiles);
     if (/^remove:items|^step:(seal|replace|stub|trim|catalog|index|finish)/.test(kind))
       await this.#invariants.checkCatalog();
   }
@@ -392,6 +400,7 @@ export class World {
     scheduler.after(forMs, () => {
       story.note(`operator copies ${name} back`);
       disk.set(name, { ...file, arrivedMs: wallMs() });
+      this.#unknownFiles.add(name);
       vanished.delete(name);
     });
   }
@@ -441,6 +450,7 @@ export class World {
       `== Redis ${backup === EMPTY ? 'comes back empty' : 'goes back'}${withFiles ? ', and the archive, too' : ''}`,
     );
     const losses = ++this.#losses;
+    this.#forgotUploadsMs = wallMs();
     ledger.redisWentBack(backup.known, withFiles);
     // Before the first journal file, an empty Redis looks like a new installation.
     ledger.isLossKnown = backup === EMPTY && this.#at.hasJournal;
@@ -505,6 +515,7 @@ export class World {
     const { scheduler, story, processes, limits } = this.#at;
     story.note('== no further faults');
     this.#isCalm = true;
+    const calmMs = wallMs();
     this.#faults.clear();
     await scheduler.run(Math.max(0, this.#faults.endMs - scheduler.nowMs) + limits.journalMs + LOOK_MS);
     const archivers = () => [...processes].flatMap(({ archiver }) => archiver ?? []);
@@ -521,6 +532,10 @@ export class World {
       const sinceMs = wallMs();
       const hasSwept = (): boolean => archivers().every(({ sweptAtMs }) => sweptAtMs > sinceMs);
       if (!(await scheduler.run(12 * limits.sweepMs, hasSwept))) return fail('end-no-sweep', 'no sweep ends');
+    }
+    for (let waitedMs = 0; (await this.#invariants.sweptMs()) < calmMs; waitedMs += limits.sweepMs) {
+      if (waitedMs > limits.uploadMs + 3 * limits.sweepMs) return fail('end-no-sweep', 'receipts stay pending');
+      await scheduler.run(limits.sweepMs);
     }
     return true;
   }

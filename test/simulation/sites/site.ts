@@ -201,7 +201,14 @@ export class Site {
     let archiver: Archiver | null = null;
     const say = (text: string): void => this.#say(process, `says: ${text}`);
     const store = this.#siteStoreOf(actor, 'archiver');
-    const job = new SiteJob({ ...places, store, archiver: () => archiver, onResult, say });
+    const job = new SiteJob({
+      ...places,
+      store,
+      archiver: () => archiver,
+      onResult,
+      say,
+      uploadMs: this.#around.limits.uploadMs,
+    });
     const connecting: PollLoop = new PollLoop(async () => {
       if (!(await job.mayArchive())) return job.isWaiting ? CONNECT_MS.waiting : CONNECT_MS.otherwise;
       const opened = await this.#openStore(actor, places.own).catch(() => null);

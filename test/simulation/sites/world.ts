@@ -22,6 +22,9 @@ const PATIENCE_MS = 50_000;
 /** Without faults, a command has succeeded by then. */
 const MAX_COMMAND_MS = 120_000;
 const RETRY_MS = 2_000;
+const ALWAYS_JUDGED = ['lost', 'erased-returns', 'end-erased-in-file', 'report-wrong'];
+/** Longer than a plan delays an upload with items. */
+const UPLOAD_MS = 15_000;
 
 type Outage = { readonly who: string; readonly from: Place; readonly untilMs: number };
 type Report = { copy: { at: string; failure: string | null; sweptAt?: string } | null };
@@ -46,7 +49,6 @@ export class World implements SiteSurroundings {
   #keepsData = false;
   #claimedMs = Infinity;
   #hasTakenOver = false;
-  #hasLateFile = false;
   /** Something has happened that can keep the old site from handing over. */
   #mayMissHandOver = false;
   #lastOutput = '';
@@ -59,7 +61,7 @@ export class World implements SiteSurroundings {
     this.server = server;
     this.scheduler = beginVirtualTime(plan.seed);
     this.story = new Story(this.scheduler, detail);
-    this.limits = { ...LIMITS, ...plan.limits };
+    this.limits = { ...LIMITS, uploadMs: UPLOAD_MS, ...plan.limits };
     this.#ledger = new Ledger(this.story, 'a');
     this.#clients = new Clients(this, this.#ledger);
     this.#faults = new Faults<Action>(this, {
@@ -84,7 +86,6 @@ export class World implements SiteSurroundings {
     if (!call.hasMetFault) return;
     this.#troubled.add(call.actor);
     this.#mayMissHandOver ||= call.actor.name.startsWith(this.#sites.old.name) || call.kind.startsWith('other-');
-    this.#hasLateFile ||= call.kind.startsWith('write:');
   }
 
   isCutOff(name: string, from: Place): boolean {
@@ -92,12 +93,12 @@ export class World implements SiteSurroundings {
     return this.#outages.some((one) => one.from === from && name.startsWith(one.who) && nowMs < one.untilMs);
   }
 
-  /** A limit of the manual: an id can change, and then an erased item can stay. No item may be lost, and a label excuses nothing. */
+  /** A limit of the manual: an id can change. No item may be lost, no erased one may stay, and a label excuses nothing. */
   changedLate(name: string): void {
     this.story.note(`== ${name} changes after the cutover point`);
     this.story.count('the copy changes after the cutover point');
     if (name.startsWith('erased/')) this.#ledger.hasLateList = true;
-    else if (name !== 'archive.json') this.#judged ??= new Set([...this.story.violations.keys(), 'lost']);
+    else if (name !== 'archive.json') this.#judged ??= new Set([...this.story.violations.keys(), ...ALWAYS_JUDGED]);
   }
 
   crash(actor: Actor, downMs: number): void {
@@ -243,9 +244,7 @@ export class World implements SiteSurroundings {
     if (kind !== 'hold-write:site' || this.#claimedMs < Infinity || this.#keepsData) return;
     const { copy } = JSON.parse(file.bytes.toString()) as Report;
     if (copy?.failure === null) this.#ledger.checkCopy(next.disk, Date.parse(copy.at));
-    // A late upload has erased items until the next sweep.
-    if (copy?.sweptAt !== undefined && !this.#hasLateFile)
-      this.#ledger.checkSwept(next.disk, Date.parse(copy.sweptAt), [], 'report-wrong');
+    if (copy?.sweptAt !== undefined) this.#ledger.checkSwept(next.disk, Date.parse(copy.sweptAt), [], 'report-wrong');
   }
 
   /** The operator runs the command again until it succeeds. */

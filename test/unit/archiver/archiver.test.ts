@@ -14,6 +14,7 @@ const IDLE = {
   erasures: 0,
   deleted: 0,
   noted: 0,
+  lateUploads: { tickets: [] as readonly string[], areOver: true },
   left: '0-0',
   sealed: '0-0',
   journaled: '0-0',
