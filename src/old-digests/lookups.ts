@@ -7,7 +7,7 @@ import { retryUntil } from '../items/retry.ts';
 import { sourceCalled } from '../items/space.ts';
 import { isProof } from '../sources/compared-query.ts';
 import { isDigest } from '../sources/dedup-key.ts';
-import { isAnotherEvent } from '../sources/same-event.ts';
+import { isAnotherEvent, withKeyOf } from '../sources/same-event.ts';
 import type { Source } from '../sources/source.ts';
 import type { WebhookItem } from '../sources/webhook-items.ts';
 
@@ -43,7 +43,7 @@ export async function formToSave(
     isLastFree = false;
   }
   // 1.3.1 can run beside this instance, or after it, and finds a retry only under its own identity.
-  return last !== undefined && isLastFree && staysComparable(last, rules, deps) ? last : item;
+  return last !== undefined && isLastFree && staysComparable(last, rules, deps) ? withKeyOf(last, item) : item;
 }
 
 /** Such an identity is the same for all events of a sender that always sends the same body. In doubt, they are new. */

@@ -27,16 +27,12 @@ export function sourceWarnings(next: Source, before: Source | undefined, isNew: 
     before !== undefined && !isDeepStrictEqual(partOf(before), partOf(next));
   const had = isNew ? 'An earlier source with this name had' : 'Until now it had';
   const allowed = new Set(next.allow?.rules);
-  const isOtherSender = differs(({ senderName }) => senderName);
   return sentences([
     differs(({ space }) => space) &&
       `${had} another space. Duplicates of saved events are saved again, and the subscriptions of the former space get nothing more from it.`,
-    isOtherSender &&
-      `${had} another sender. A new event with the deduplication key of a saved one is taken for a duplicate and lost; a new name avoids that.`,
     differs(identityOf) &&
       `${had} another dedupKey, ignore or items. Duplicates of saved events are saved again, and a key that different events share loses all but the first.`,
     !isNew &&
-      !isOtherSender &&
       next.asksFor !== 'nothing' &&
       differs(({ asksFor, signer }) => [asksFor, signer?.ways]) &&
       'Webhooks are verified in another way. They are rejected unless the sender does the same.',

@@ -1,6 +1,6 @@
 // Tells a retry from a new event whose deduplication key an item has got by another rule of its source, or from another sender.
 import { Body } from '../items/body/body.ts';
-import { type Identity, identityOfEvent, IMPORTED, type NewItem, type Original } from '../items/content.ts';
+import { identityOfEvent, IMPORTED, type NewItem, type Original } from '../items/content.ts';
 import type { ExpiredItem } from '../items/item.ts';
 import { requestOf } from '../items/original.ts';
 import type { SaveRequest } from '../items/save.ts';
@@ -29,17 +29,22 @@ export function insteadOf(source: Source | undefined, sent: NewItem, present: Ne
   return ({ item: stored, contentDiffers }) => {
     const isPresent = sent.details.dedupKey === present.details.dedupKey;
     if ((isPresent && contentDiffers !== true) || isAnotherEvent(source, sent, stored) !== true) return null;
-    if (!isPresent) return { ...toSave(source, present, sent), instead: insteadOf(source, present, present) };
+    if (!isPresent) return toSave(source, withKeyOf(present, sent), present);
     const rule = JSON.stringify([source.key, source.ignored, source.signer?.ways.slice(0, 1).map(nameOf)]);
     const dedupKey = keyOfRule(rule, identityOfEvent(sent, source.name).hex);
-    return { ...toSave(source, { ...sent, details: { ...sent.details, dedupKey } }, sent), instead: undefined };
+    return toSave(source, withKeyOf({ details: { dedupKey } }, sent));
   };
 }
 
-/** A late webhook has its time of arrival only in the request that was sent. */
-function toSave({ space, name }: Source, form: NewItem, { original }: NewItem): { item: NewItem; identity: Identity } {
-  const item = { ...form, ...(original && { original }) };
-  return { item, identity: identityOfEvent(item, inSpace(space, name)) };
+function toSave(source: Source, item: NewItem, present?: NewItem) {
+  const identity = identityOfEvent(item, inSpace(source.space, source.name));
+  return { item, identity, instead: present && insteadOf(source, item, present) };
+}
+
+/** The item with the deduplication key of another form of it. It keeps what was added since, such as its client. */
+export function withKeyOf({ details: { dedupKey } }: Pick<NewItem, 'details'>, item: NewItem): NewItem {
+  const { dedupKey: _own, ...details } = item.details;
+  return { ...item, details: dedupKey === undefined ? details : { dedupKey, ...details } };
 }
 
 const isWhole = (original: Original | undefined): boolean =>

@@ -116,7 +116,7 @@ const source = z.strictObject({
     )
     .optional()
     .describe(
-      'The deduplication key: webhooks with the same value are duplicates. It is `body:/POINTER`, `header:NAME`, `query:NAME`, `path` (the URL path below the source), `body` (the whole body), or a list of up to 8 of these. With `delivery`, every webhook is new. Unset: the rule of the preset, or else the id in the headers of Standard Webhooks or CloudEvents, or else the body.',
+      'The deduplication key: webhooks with the same value are duplicates. It is `body:/POINTER`, `header:NAME`, `query:NAME`, `path` (the URL path below the source), `body` (the whole body), or a list of up to 8 of these. With `delivery`, every webhook is new. Unset: the rule of the preset, or else the id in the headers of Standard Webhooks or CloudEvents, or else the path, query and body.',
     ),
   ignore: z
     .array(readBy(pathOf, 'a JSON pointer like /sentAt'))

@@ -14,7 +14,7 @@ import { systemClock } from '../../src/items/ports.ts';
 import { NO_RETENTION } from '../support/no-setup.ts';
 import { openTestStore, redisAtMaster, useOldDigests } from '../support/open-store.ts';
 import { sourceWith, webhook } from '../support/sources.ts';
-import { createTestApp, type Headers } from '../support/test-app.ts';
+import { createTestApp, type Headers, keysFor } from '../support/test-app.ts';
 
 const redis = await redisAtMaster();
 const SECRETS = ['the-first-secret-of-all', 'the-second-secret-of-all'] as const;
@@ -52,6 +52,7 @@ async function open(age: 'new' | 'old', entry: object, overrides: Partial<AppDep
   return {
     change,
     store,
+    service,
     erase: (number: number) => store.erasure.erase(parseItemId(ids[number]!)!),
     /** Returns the number of its item, in the order of their first appearance. */
     send: async (query: string, body: object = PAID, headers: Headers = {}) => {
@@ -157,7 +158,29 @@ describe('beside 1.3.1', () => {
   });
 });
 
+test('in old data, each order records who has posted it', async () => {
+  const { send, store } = await open('old', {}, { keys: keysFor({ 'Bearer acme': ['items:write'] }) });
+  await Promise.all(['order=1', 'order=2'].map((query) => send(query, PAID, { authorization: 'Bearer acme' })));
+  const { items } = await store.items.list('asc', 10);
+  expect(items.map(({ original }) => original?.postedBy)).toEqual(['acme', 'acme']);
+});
+
 describe('after a change of the source', () => {
+  test('an imported event with the key of an old one is saved, as history', async () => {
+    const { send, change, service, store } = await open('new', { ...OPEN, dedupKey: 'body:/id' });
+    await send('', { id: 17, order: 5 });
+    change({ ...OPEN, dedupKey: 'body:/order' });
+    const batch = JSON.stringify({ content: { id: 18, order: 17 } });
+    for (const _ of [1, 2])
+      await service.post(
+        batch,
+        { 'content-type': 'application/x-ndjson' },
+        '/v1/items/batch/import?source=one&noDelivery=true',
+      );
+    const { items } = await store.items.list('asc', 10);
+    expect(items.map(({ details }) => details.noDelivery)).toEqual([undefined, true]);
+  });
+
   test.each([
     ['another field', { dedupKey: 'body:/order' }, {}],
     ['a header', { dedupKey: 'header:x-id' }, { 'x-id': '17' }],
@@ -202,5 +225,9 @@ test('queries are equal if they have the same values for each name', () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'b', '=', '&', '+', ' ', '%', 'ü'), minLength: 1, maxLength: 2 });
   const fields = fc.array(fc.tuple(text, text), { maxLength: 3 });
   const pairs = fields.chain((one) => fc.tuple(fc.constant(one), fc.oneof(fields, fc.shuffledSubarray(one))));
-  fc.assert(fc.property(pairs, ([a, b]) => void expect(compared(a) === compared(b)).toBe(byName(a) === byName(b))));
+  fc.assert(
+    fc.property(pairs, ([a, b]) => {
+      expect(compared(a) === compared(b)).toBe(byName(a) === byName(b));
+    }),
+  );
 });

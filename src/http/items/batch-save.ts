@@ -11,6 +11,7 @@ import type { SaveOutcome, Waiter } from '../../items/save.ts';
 import { inSpace } from '../../items/space.ts';
 import type { SaveMetricOutcome } from '../../observability/metrics.ts';
 import { importedItem, importedList } from '../../sources/imported-item.ts';
+import { insteadOf } from '../../sources/same-event.ts';
 import type { Source } from '../../sources/source-file.ts';
 import type { WebhookItem } from '../../sources/webhook-items.ts';
 import type { AppDeps } from '../app-deps.ts';
@@ -193,7 +194,12 @@ export class BatchSave {
     const { caller } = this.#request;
     // An old form has no request, which would mark it as an event.
     const submit = (item: NewItem): void =>
-      this.#submit({ ...(caller === null ? item : withPoster(item, caller.client)), isEvent: true }, number, waiter);
+      this.#submit(
+        { ...(caller === null ? item : withPoster(item, caller.client)), isEvent: true },
+        number,
+        waiter,
+        event.item,
+      );
     if (event.earlier.length === 0) return submit(event.item);
     formToSave(event, this.#source, this.#deps)
       .then(submit)
@@ -208,8 +214,9 @@ export class BatchSave {
     waiter(error);
   }
 
-  #submit(sent: SentItem, number: number, respond: Waiter): void {
-    const { mode, importing } = this.#options;
+  /** `present` is the event of which `sent` is a form. */
+  #submit(sent: SentItem, number: number, respond: Waiter, present?: NewItem): void {
+    const { mode, importing, events } = this.#options;
     const { source = this.#source } = sent;
     const item = importing?.noDelivery === true ? withoutDelivery(sent) : sent;
     const isEvent = item.original !== undefined || sent.isEvent === true;
@@ -225,8 +232,9 @@ export class BatchSave {
     const byNumber = this.#tokenOf(number);
     const token = mode === 'stream' ? byNumber : this.#tokenOf(this.#count(identity));
     const formerToken = mode === 'stream' ? undefined : byNumber.token;
+    const instead = present && insteadOf(events ?? undefined, item, present);
     submitItem(
-      { identity, item, source, sender: this.#sender, token, formerToken, mode },
+      { identity, item, source, sender: this.#sender, token, formerToken, instead, mode },
       this.#request,
       this.#deps,
       waiter,

@@ -244,7 +244,7 @@ describe('a warning explains', () => {
     const { put, send } = await withStripe();
     await send('DELETE', '/sources/stripe');
     const { warnings } = (await put('/sources/stripe', { verify: { scheme: 'github' } })).body;
-    expect(warnings).toContainEqual(expect.stringMatching(/^An earlier source with this name had another sender/));
+    expect(warnings).toContainEqual(expect.stringMatching(/^An earlier source with this name had another dedupKey/));
   });
 });
 
