@@ -24,10 +24,9 @@ subscriptions: {}
 secretFiles: {}
 # Settings of the service, see docs/reference/settings.md. With REDIS_URL, the chart runs no Redis: see docs/managed-redis.md.
 # Behind a gateway, set PUBLIC_URL and TRUST_PROXY: see docs/proxy.md.
-# With a bucket in ARCHIVE_URL, it runs an archiver: see docs/archive.md.
+# ARCHIVE_URL and HOLD_URL are required: a bucket, or "none". See docs/archive.md and docs/holding.md.
 # With FORGET_AFTER, such as 90d, later duplicates are new items, and Redis stops growing: see docs/erasure.md#forget-old-items.
-# With a bucket in HOLD_URL, webhooks are held while Redis is away: see docs/holding.md.
-# With both, SITE names this site, and STANDBY_OF makes it the standby of another one: see docs/second-site.md.
+# With both locations, SITE names this site, and STANDBY_OF makes it the standby of another one: see docs/second-site.md.
 settings:
   LOG_LEVEL: info
 # Instead of a bucket: the name of your PersistentVolumeClaim with ReadWriteMany, and "/archive" in settings.ARCHIVE_URL.

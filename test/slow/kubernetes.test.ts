@@ -18,6 +18,7 @@ import { ArchiveReader } from '../../chaos/check/read-archive.ts';
 import { ItemsClient } from '../../client/items-client.ts';
 import { CLOCK_MARGIN_MS } from '../../src/erasure/status.ts';
 import { waitFor } from '../../stack/wait.ts';
+import { NO_LOCATIONS } from '../support/helm.ts';
 import { pushOfEverything } from '../support/push-of-everything.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
@@ -103,7 +104,7 @@ describe.skipIf(cut === undefined)('the Helm chart', { timeout: 1_800_000 }, () 
     const address = await read(`node ${nodes[0]}`, '.status.addresses[?(@.type=="InternalIP")].address');
     push = await pushOfEverything(await ownAddressTowards(address));
     const { subscriptions, secretFiles } = push;
-    writeFileSync(join(dir, 'push.json'), JSON.stringify({ subscriptions, secretFiles }));
+    writeFileSync(join(dir, 'push.json'), JSON.stringify({ subscriptions, secretFiles, settings: NO_LOCATIONS }));
     await run('helm', 'package', CHART, `--destination=${dir}`);
     const [version] = /(?<=^version: ).*/m.exec(await run('helm', 'show', 'chart', CHART)) ?? [];
     await run(
@@ -341,7 +342,7 @@ describe.skipIf(cut === undefined)('the Helm chart', { timeout: 1_800_000 }, () 
     'two archivers share a volume, also when their pods are replaced',
     async () => {
       await claimSharedVolume('archive');
-      const archive = 'archiveClaim=archive,settings.ARCHIVE_URL=/archive';
+      const archive = 'archiveClaim=archive,settings.ARCHIVE_URL=/archive,holdingClaim=,settings.HOLD_URL=none';
       await run('helm', 'upgrade', 'items', CHART, ...options, '--reuse-values', `--set=${archive}`);
       const archivers = 'deployment/items-archiver';
       const repeats = await repeatsDuring('archived', async () => {

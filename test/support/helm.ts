@@ -20,11 +20,15 @@ export function hasHelm(): boolean {
   }
 }
 
+/** The chart has no default for these. */
+export const NO_LOCATIONS = { ARCHIVE_URL: 'none', HOLD_URL: 'none' };
+
 export function manifestsOf(values: object): Manifest[] {
+  const settings = { ...NO_LOCATIONS, ...(values as { settings?: object }).settings };
   const text = execFileSync('helm', ['template', 'items', CHART, '--values', '-'], {
-    input: JSON.stringify(values),
+    input: JSON.stringify({ ...values, settings }),
     encoding: 'utf8',
-    stdio: ['pipe', 'pipe', 'ignore'],
+    stdio: ['pipe', 'pipe', 'pipe'],
   });
   return parseAllDocuments(text).flatMap((document) => (document.toJS() as Manifest | null) ?? []);
 }

@@ -55,6 +55,7 @@ async function imagesWith(objects: readonly Manifest[], ...options: string[]): P
     JSON.stringify({ clusters: [{ name: 'mock', cluster: { server } }], contexts, 'current-context': 'mock' }),
   );
   const flags = ['--dry-run=server', '--disable-openapi-validation', '--take-ownership', '--set=backups.enabled=true'];
+  flags.push('--set=settings.ARCHIVE_URL=none,settings.HOLD_URL=none');
   const env = { PATH: process.env['PATH'], HOME, KUBECONFIG };
   const { stdout } = await promisify(execFile)('helm', ['template', 'items', CHART, ...flags, ...options], { env });
   return [...new Set(stdout.match(/(?<= image: )redis:\S+/g))];

@@ -143,6 +143,17 @@ test.skipIf(!hasHelm())('REDIS_URL replaces Redis and the keepers, and stays in 
   expect(having(/"REDIS_(SENTINELS|USERNAME|PASSWORD_FILE)"/)).toEqual([]);
 });
 
+const rendering = (settings: object) => () => manifestsOf({ settings });
+
+test.skipIf(!hasHelm())('it asks for each missing location, and passes no "none" on (needs helm)', () => {
+  expect(rendering({ ARCHIVE_URL: undefined, HOLD_URL: undefined })).toThrow(/ARCHIVE_URL .* or to none.*HOLD_URL/);
+  expect(rendering({ ARCHIVE_URL: 's3://events', HOLD_URL: '' })).toThrow(/: Set settings.HOLD_URL .* or to none/);
+  expect(rendering({ ARCHIVE_URL: '', HOLD_URL: 's3://held' })).toThrow(/: Set settings.ARCHIVE_URL .* or to none/);
+  const manifests = manifestsOf({ metrics: { enabled: true } });
+  expect(JSON.stringify(manifests)).not.toMatch(/"name":"(ARCHIVE|HOLD)_URL"/);
+  expect(namesOf(manifests).filter((name) => /^(Deployment|Service\w*) items-archiver/.test(name))).toEqual([]);
+});
+
 test.skipIf(!hasHelm())('an archive in a folder needs a shared volume, and gives no pod a way out (needs helm)', () => {
   const manifests = manifestsOf(OPTIONS['with an archive on a volume']);
   const having = (text: string): string[] => namesOf(manifests.filter((one) => JSON.stringify(one).includes(text)));
@@ -180,7 +191,7 @@ test.skipIf(!hasHelm())('instances and archiver of a standby know the buckets, a
   const knowing = namesOf(manifests.filter((one) => JSON.stringify(one).includes('"value":"s3://first"')));
   expect(knowing).toEqual(expect.arrayContaining(['Deployment items-api', 'Deployment items-archiver']));
   expect(namesOf(manifests)).toContain('NetworkPolicy items-archiver');
-  for (const mistake of [{ SITE: '' }, { HOLD_URL: '' }, { STANDBY_OF: '/first' }])
+  for (const mistake of [{ SITE: '' }, { HOLD_URL: 'none' }, { ARCHIVE_URL: 'none' }, { STANDBY_OF: '/first' }])
     expect(() => manifestsOf({ settings: { ...settings, ...mistake }, archiveClaim })).toThrow('helm');
 });
 

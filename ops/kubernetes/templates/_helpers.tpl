@@ -97,7 +97,9 @@ spec:
 {{/* Environment variables from a map. */}}
 {{- define "env" }}
 {{- range $name, $value := . }}
+{{- if not (and (has $name (list "ARCHIVE_URL" "HOLD_URL")) (eq (toString $value) "none")) }}
 - { name: {{ $name }}, value: {{ toString $value | quote }} }
+{{- end }}
 {{- end }}
 {{- end }}
 
@@ -137,6 +139,10 @@ spec:
 {{- end }}
 {{- .Values.images.redis | default $image }}
 {{- end }}
+
+{{/* The two locations. Empty for "none". */}}
+{{- define "archive-url" }}{{ with .Values.settings.ARCHIVE_URL }}{{ if ne . "none" }}{{ . }}{{ end }}{{ end }}{{ end }}
+{{- define "hold-url" }}{{ with .Values.settings.HOLD_URL }}{{ if ne . "none" }}{{ . }}{{ end }}{{ end }}{{ end }}
 
 {{/* Not empty if webhooks are held in a bucket. */}}
 {{- define "holds-in-bucket" }}{{ if regexMatch "^(s3|https?)://" (.Values.settings.HOLD_URL | default "") }}true{{ end }}{{ end }}

@@ -1,11 +1,20 @@
 # The instances. They store nothing, so any number works.
 {{- $name := include "name" (list . "api") }}
-{{- $holdUrl := .Values.settings.HOLD_URL | default "" }}
+{{- /* No default is safe: the disk of a pod ends with it, and other pods cannot read it. */}}
+{{- $unchosen := list }}
+{{- if not .Values.settings.ARCHIVE_URL }}
+{{- $unchosen = append $unchosen "Set settings.ARCHIVE_URL to a bucket, such as s3://BUCKET/archive, or to none. With none, all contents stay in Redis until it is full, and a lost Redis costs everything since its last backup." }}
+{{- end }}
+{{- if not .Values.settings.HOLD_URL }}
+{{- $unchosen = append $unchosen "Set settings.HOLD_URL to a bucket, such as s3://BUCKET/holding, or to none. With none, webhooks get 503 while Redis is down, and some senders never retry." }}
+{{- end }}
+{{- with $unchosen }}{{ fail (printf "%s A shared volume also works: see docs/kubernetes.md." (join " " .)) }}{{ end }}
+{{- $holdUrl := include "hold-url" . }}
 {{- if and (or $holdUrl .Values.holdingClaim) (not (include "holds-in-bucket" .)) (not (and .Values.holdingClaim (eq $holdUrl "/holding"))) }}
 {{- fail "settings.HOLD_URL must name a bucket, or be /holding with a volume that all pods share in holdingClaim" }}
 {{- end }}
 {{- $standbyOf := .Values.settings.STANDBY_OF | default "" }}
-{{- if and (or .Values.settings.SITE $standbyOf) (not (and .Values.settings.SITE .Values.settings.ARCHIVE_URL (include "holds-in-bucket" .) (regexMatch "^($|(s3|https?)://)" $standbyOf))) }}
+{{- if and (or .Values.settings.SITE $standbyOf) (not (and .Values.settings.SITE (include "archive-url" .) (include "holds-in-bucket" .) (regexMatch "^($|(s3|https?)://)" $standbyOf))) }}
 {{- fail "a site needs settings.SITE, ARCHIVE_URL and a bucket in HOLD_URL, and a standby also a bucket in STANDBY_OF" }}
 {{- end }}
 {{- if and .Values.holdingClaim (eq .Values.holdingClaim .Values.archiveClaim) }}
@@ -14,7 +23,7 @@
 {{- $others := dict }}
 {{- if not (include "is-managed" .) }}{{ $_ := set $others "keeper" 2 }}{{ end }}
 {{- with .Values.replicas.push }}{{ $_ := set $others "push" . }}{{ end }}
-{{- if .Values.settings.ARCHIVE_URL }}{{ $_ := set $others "archiver" 1 }}{{ end }}
+{{- if include "archive-url" . }}{{ $_ := set $others "archiver" 1 }}{{ end }}
 {{- $targets := list }}
 {{- range $role, $_ := $others }}
 {{- $targets = append $targets (dict "job" $role "host" (include "name" (list $ $role)) "port" 3000) }}

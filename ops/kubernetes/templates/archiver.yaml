@@ -1,5 +1,5 @@
-{{- if or .Values.settings.ARCHIVE_URL .Values.archiveClaim }}
-{{- $url := .Values.settings.ARCHIVE_URL | default "" }}
+{{- $url := include "archive-url" . }}
+{{- if or $url .Values.archiveClaim }}
 {{- $isBucket := regexMatch "^(s3|https?)://" $url }}
 {{- if not (or $isBucket (and .Values.archiveClaim (eq $url "/archive"))) }}
 {{- fail "settings.ARCHIVE_URL must name a bucket, or be /archive with a volume that all pods share in archiveClaim" }}

@@ -2,7 +2,7 @@
 # For the Prometheus operator. Each pod is scraped directly, with the job names that the alerts use.
 {{- $parts := dict "items" "api" "keeper" "keeper" "push" "push" "redis" "redis" "sentinel" "sentinel" "nginx" "nginx" }}
 {{- if include "is-managed" . }}{{ $parts = omit $parts "keeper" "redis" "sentinel" }}{{ end }}
-{{- if .Values.settings.ARCHIVE_URL }}{{ $_ := set $parts "archiver" "archiver" }}{{ end }}
+{{- if include "archive-url" . }}{{ $_ := set $parts "archiver" "archiver" }}{{ end }}
 {{- range $job, $part := $parts }}
 ---
 apiVersion: monitoring.coreos.com/v1

@@ -62,7 +62,7 @@ spec:
               dns=$(awk '$1 == "nameserver" { print $2; exit }' /etc/resolv.conf)
               domain=$(awk '$1 == "search" { print $2; exit }' /etc/resolv.conf)
               sed "s/127\.0\.0\.11/$dns/; s/server api:/server {{ include "name" (list . "api") }}.$domain:/" /config/nginx.conf >/tmp/nginx.conf
-              {{- if .Values.settings.HOLD_URL }}
+              {{- if include "hold-url" . }}
               sed -i "s/server {{ include "name" (list . "api") }}\(\..* resolve max_fails=0.*\);/& server {{ include "name" (list . "api-all") }}\1 backup;/" /tmp/nginx.conf
               {{- end }}
               ln -sfn /config/entry /tmp/entry
@@ -72,7 +72,7 @@ spec:
             # The status page, for port forwarding.
             - { name: status, containerPort: 8082 }
           # Until it reaches an instance, because DNS may say for 30 s that there is none. To hold webhooks, that need not be ready.
-          startupProbe: { httpGet: { path: {{ if .Values.settings.HOLD_URL }}/livez{{ else }}/readyz{{ end }}, port: http }, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 10000 }
+          startupProbe: { httpGet: { path: {{ if include "hold-url" . }}/livez{{ else }}/readyz{{ end }}, port: http }, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 10000 }
           # Later, it returns useful errors if no instance is ready.
           livenessProbe: { tcpSocket: { port: http }, periodSeconds: 5, failureThreshold: 6 }
           readinessProbe: { tcpSocket: { port: http }, periodSeconds: 2, failureThreshold: 2 }
