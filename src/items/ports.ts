@@ -97,6 +97,8 @@ export type ListOptions = {
   readonly source?: string | undefined;
   /** Only the items that this client has saved. Pages may be short, as with `source`. */
   readonly client?: string | undefined;
+  /** The caller ends an ascending list at the first item of this time (since 1970), so that end is confirmed, too. */
+  readonly untilMs?: number;
   /** Called before reading. If it returns false, the page is empty. */
   readonly isWanted?: () => boolean;
 };
@@ -117,7 +119,10 @@ export interface SaveStore {
   commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly Verdict[]>;
 }
 
+/** A null and the end of a list are confirmed like a save. Without that, the methods throw `ServiceFailure`. */
 export interface ItemStore {
+  /** The same reads without that confirmation, for a caller whose save follows. */
+  readonly unconfirmed?: ItemStore;
   /** Whether items can have digests that they would not get today. True until the store knows its data. */
   hasOldDigests(): boolean;
   /** The item with this id, or null. With `space`, also null for those of others. Throws `ServiceFailure` if the store does not respond. */

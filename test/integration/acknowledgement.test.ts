@@ -39,13 +39,14 @@ test('with a silent replica, items are found, but nothing is called absent or co
     items.lookup(command('absent').identity),
     items.list('desc', 10),
     items.list(page.next!, 10),
+    items.list('asc', 1, { untilMs: 0 }),
     eventLog.ends(),
     eventLog.scan(range, options).next(),
   ]);
   const found = await Promise.all([items.find(position), items.lookup(command('there').identity)]);
   await resumeAll(replica);
   expect(doubtful).toMatchObject(doubtful.map(() => ({ reason: { code: 'store-unavailable' } })));
-  expect([...found, ...page.items]).toMatchObject(Array(3).fill({ content: { text: 'there' } }));
+  expect([...found, ...page.items]).toMatchObject([1, 2, 3].map(() => ({ content: { text: 'there' } })));
   await expect.poll(() => items.list(page.next!, 10)).toMatchObject({ items: [], next: null });
 });
 

@@ -170,7 +170,7 @@ describe('saves go on, and the service says what can be lost,', () => {
     await using service = new ServiceProcess({ REDIS_URL: redis.url, ...HASTY });
     await save(service, 'alone');
     await using replica = await RedisServer.started();
-    const follow = ['REPLICAOF', node.host, `${node.port}`];
+    const follow: [string, ...string[]] = ['REPLICAOF', node.host, `${node.port}`];
     await waitFor(() => askRedis({ ...node, port: replica.port }, follow).catch(() => null), { what: 'no replica' });
     await logged(service, /refuses WAIT.*ACKS=0/);
     expect(await statusOfPost(await service.url(), 'later')).toBe(503);
@@ -298,6 +298,7 @@ test('a master that has been replaced, and still gets the requests, denies no it
     ask('/items?order=desc'),
     ask(`/items?cursor=${listed.nextCursor}`),
     ask(`/items/export?cursor=${exported.nextCursor}`),
+    ask('/items/export?limit=1&until=2020-01-01T00:00:00Z'),
     ask('/events'),
     ask(`/events/${id}`),
   ]);

@@ -57,7 +57,7 @@ export function exportRoute(app: FastifyInstance, deps: AppDeps): void {
     const isWanted = (): boolean => !reply.raw.destroyed;
     const client = onlyClientOf(request);
     const withOtherSpaces = viewOf(request) === '' && (source === undefined || refusal === null);
-    const page = await deps.store.list(from, limit, { space, withOtherSpaces, client, isWanted });
+    const page = await deps.store.list(from, limit, { space, withOtherSpaces, client, untilMs, isWanted });
     const isInTime = ({ createdAt }: Item): boolean => Date.parse(createdAt) < untilMs;
     const selected = page.items
       .filter(isInTime)

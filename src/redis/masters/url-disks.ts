@@ -26,11 +26,13 @@ export type Disks = 'untried' | 'prompt' | 'slow' | 'silent' | 'unknown' | 'none
 export const canConfirm = (disks: Disks | undefined): boolean =>
   disks === 'untried' || disks === 'prompt' || disks === 'slow';
 
+/** `of` names the master and its replicas. */
+type Found = { readonly of: string; disks: Disks; triedAtMs: number };
+
 export class UrlDisks {
   readonly #access: StoreAccess;
   readonly #key: string;
-  /** `of` names the master and its replicas. */
-  #found: { readonly of: string; disks: Disks; triedAtMs: number } | null = null;
+  #found: Found | null = null;
   #isTrying = false;
 
   /** `key` is a hash that exists as soon as Redis has data. */
@@ -50,14 +52,17 @@ export class UrlDisks {
     }
     const found = this.#found;
     const isOld = found.disks !== 'prompt' && performance.now() - found.triedAtMs >= REPEAT_AFTER_MS;
-    if (!this.#isTrying && (found.disks === 'untried' || isOld)) {
-      this.#isTrying = true;
-      void askOnce(this.#access, (own) => this.#try(own, replicas).catch(unknownIfRefused)).then((disks) => {
-        this.#isTrying = false;
-        if (typeof disks === 'string') Object.assign(found, { disks, triedAtMs: performance.now() });
-      });
-    }
+    if (!this.#isTrying && (found.disks === 'untried' || isOld)) void this.#update(found, replicas);
     return found.disks;
+  }
+
+  async #update(found: Found, replicas: number): Promise<void> {
+    this.#isTrying = true;
+    const disks = await askOnce(this.#access, (own) => this.#try(own, replicas).catch(unknownIfRefused));
+    this.#isTrying = false;
+    if (typeof disks !== 'string') return;
+    found.disks = disks;
+    found.triedAtMs = performance.now();
   }
 
   /** Null if it has shown nothing. */

@@ -76,10 +76,12 @@ export class ConfirmedItems implements ItemStore {
     if (order === 'desc') return proven(this.#deps, all, sinceMs, read);
     // The page is read again after the proof, because all waiting pages together would take too much memory.
     let page: ItemPage | undefined = await read();
-    if (page.next !== null || options.isWanted?.() === false) return page;
-    const isEmpty = page.items.length === 0;
+    const { untilMs = Infinity, isWanted } = options;
+    const isCut = page.items.some(({ createdAt }) => Date.parse(createdAt) >= untilMs);
+    if ((page.next !== null && !isCut) || isWanted?.() === false) return page;
+    const needsProof = isCut || page.items.length === 0;
     page = undefined;
-    if (isEmpty) return proven(this.#deps, all, sinceMs, read);
+    if (needsProof) return proven(this.#deps, all, sinceMs, read);
     const soon = { ...this.#deps, deadlineMs: SHARE_FOR_LAST_PAGE * deadlineMs };
     return (await tryProven(soon, all, sinceMs, read)) ?? withoutEnd(await read(), all, positions);
   }

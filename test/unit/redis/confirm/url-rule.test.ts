@@ -87,11 +87,12 @@ test('a late replica is waited for again, but not for ever', () => {
   expect(attempt.again?.()).toBeNull();
 });
 
+const attemptWith = (awaited: number, showsReplication: boolean) => {
+  const view = { ...VIEW, showsReplication, waitRefusal: 'ERR unknown command' };
+  return urlRule({ ...sent().watch, view, awaited }, 500)({} as Redis);
+};
+
 test('where Redis refuses WAIT, only a node that shows no replica confirms', () => {
-  const attemptWith = (awaited: number, showsReplication: boolean) => {
-    const view = { ...VIEW, showsReplication, waitRefusal: 'ERR unknown command' };
-    return urlRule({ ...sent().watch, view, awaited }, 500)({} as Redis);
-  };
   expect([attemptWith(1, true), attemptWith(0, false)]).toEqual(['setup', 'setup']);
   expect(attemptWith(0, true)).toMatchObject({ commands: [['INFO', 'replication']] });
 });
