@@ -1,5 +1,6 @@
 // The OpenAPI document, created from the schemas.
 import { createDocument, type ZodOpenApiObject, type ZodOpenApiPathsObject } from 'zod-openapi';
+import { checksQuery } from '../../src/http/request/known-parameters.ts';
 import { batchResult, batchTotals } from '../../src/http/contract/batch-schemas.ts';
 import { batchOperations } from './batch-operations.ts';
 import { erasureOperations } from './erasure-operations.ts';
@@ -21,6 +22,7 @@ Saves each item exactly once and keeps every acknowledged item.
 - Every error is an RFC 9457 problem with a stable \`code\`. Its \`type\` links to a page that says what to do.
 - After a timeout or a response with \`Retry-After\`, retry the request. This never saves an item twice.
 - HEAD works wherever GET does. OPTIONS gets 204 and \`Allow\`; an unsupported method gets 405 and \`Allow\`.
+- A query parameter gets 422 if this API has its name, but not for that operation. Other names are ignored.
 - Every response has an \`X-Request-Id\`.
 - If the operators require API keys, send yours to all paths below /v1: \`Authorization: Bearer <key>\`.`;
 
@@ -32,6 +34,7 @@ const KEY_HEADER = 'apiKeyHeader';
 /** Adds the API key and its problems to all paths below /v1, and to pages with items. */
 function withKeys(paths: ZodOpenApiPathsObject): ZodOpenApiPathsObject {
   const rejections = problemResponses('unauthorized', 'forbidden');
+  const invalid = problemResponses('validation-failed');
   return Object.fromEntries(
     Object.entries(paths).map(([path, operations]) => [
       path,
@@ -42,7 +45,7 @@ function withKeys(paths: ZodOpenApiPathsObject): ZodOpenApiPathsObject {
               {
                 ...operation,
                 security: [{ [KEY]: [] }, { [KEY_HEADER]: [] }, {}],
-                responses: { ...rejections, ...operation.responses },
+                responses: { ...rejections, ...(checksQuery(path) && invalid), ...operation.responses },
               },
             ]),
           )

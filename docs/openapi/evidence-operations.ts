@@ -86,7 +86,17 @@ const CHECK = {
   headerNames: ['host', 'user-agent'],
 };
 
-const ACCEPTANCE = { valid: 212, invalid: 2, tooLarge: 0, saved: 209, duplicate: 3, erased: 0, checks: 0, next: null };
+const ACCEPTANCE = {
+  valid: 212,
+  invalid: 2,
+  tooLarge: 0,
+  saved: 209,
+  duplicate: 3,
+  erased: 0,
+  checks: 0,
+  nextCursor: null,
+  next: null,
+};
 
 const SOURCE = {
   name: 'stripe',

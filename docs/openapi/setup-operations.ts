@@ -175,6 +175,7 @@ export const setupOperations: ZodOpenApiPathsObject = {
       responses: {
         200: ok('One page.', historyPage, {
           changes: [{ ...CHANGE, action: 'created', before: null, after: DEFINITIONS.sources }],
+          nextCursor: null,
           next: null,
         }),
         ...problemResponses('validation-failed', 'store-unavailable'),

@@ -241,6 +241,7 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
       responses: {
         200: ok('A page, in the order in which the items were saved.', parkedPage, {
           parked: [PARKED],
+          nextCursor: null,
           next: null,
         }),
         ...problemResponses('validation-failed', ...READ_CODES),

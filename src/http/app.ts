@@ -31,6 +31,7 @@ import { manualRoutes } from './pages/manual-routes.ts';
 import { problemPages } from './pages/problem-pages.ts';
 import { statusRoutes } from './pages/status-routes.ts';
 import { parseJsonBodies } from './request/body-parser.ts';
+import { checkParameters } from './request/known-parameters.ts';
 import { prepare, serverOptions } from './server/base-app.ts';
 import { leaveToNextInstance } from './server/next-instance.ts';
 import { lookAgainForNames } from './setup/look-again.ts';
@@ -58,6 +59,7 @@ async function prepareForClients(app: FastifyInstance, deps: AppDeps): Promise<(
     authenticate(app, deps),
     keepLocal(deps),
     limitRate(app, deps.rateLimit),
+    checkParameters,
     parseJsonBodies(app),
     limitBodies(),
   ]);

@@ -81,6 +81,11 @@ export function createMetrics(labels: MetricLabels) {
       'Posted items, by API client and outcome. `invalid` ones would be rejected again, and `failed` ones can be retried.',
       { client: [], outcome: [] },
     ),
+    clientDiffering: set.counter(
+      'client_differing_items_total',
+      'Posted items whose content was not saved, because their deduplication key was saved with another one.',
+      { client: [] },
+    ),
     // Their series come and go with the sources in the file, see `openSources`.
     sourceWebhooks: set.counter('source_deliveries_total', 'Webhook deliveries, by source and outcome.', {
       source: [],

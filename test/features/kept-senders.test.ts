@@ -103,7 +103,7 @@ test.each(NAMES.filter((name) => ![...WITH_PASSWORDS, 'dropbox'].includes(name))
     vi.setSystemTime(NOW_MS + 3 * 86_400_000);
     use(name, right.get(name));
     await expectKept({ count: 1, valid: 1 });
-    expect(await accept(name)).toMatchObject({ valid: 1, saved: 1, next: null });
+    expect(await accept(name)).toMatchObject({ valid: 1, saved: 1, nextCursor: null, next: null });
     const [accepted] = service.items.saves;
     expect(accepted?.identity).toEqual(usual?.identity);
     expect(accepted?.item.content.text).toBe(usual?.item.content.text);

@@ -6,10 +6,6 @@ groups:
       # Only those of the last minute. After a restart, Prometheus still returns former ones for 5 min.
       - record: items:instances_up
         expr: count(timestamp(process_start_time_seconds{job="items"}) > time() - 60) or vector(0)
-      - record: items:duplicates:ratio_rate15m
-        expr: |
-          sum(rate(item_saves_total{job="items", outcome="duplicate"}[15m]))
-          / (sum(rate(item_saves_total{job="items", outcome=~"saved|replayed|duplicate"}[15m])) > 0)
       # By shard of a Redis Cluster; without one, there is no such label.
       - record: items:unconfirmed:ratio_rate5m
         expr: |
@@ -125,16 +121,13 @@ groups:
           summary: Locks expire before their save is complete. Saves are slow.
           description: Look for a machine that swaps, is paused for snapshots, or has no CPU left.
           runbook_url: docs/runbook.md#lockslost
-      - alert: DuplicatesJump
-        expr: |
-          items:duplicates:ratio_rate15m > avg_over_time(items:duplicates:ratio_rate15m[1d] offset 15m) + 0.3
-          and sum(rate(item_saves_total{job="items", outcome="duplicate"}[15m])) > 1
-        for: 15m
+      - alert: ClientLosesItems
+        expr: sum by (client) (increase(client_differing_items_total{job="items"}[1h])) > 5
         labels: { severity: ticket }
         annotations:
-          summary: Far more items than yesterday are duplicates.
-          description: Log lines with status 409 name the client. Ask why it sends saved items again.
-          runbook_url: docs/runbook.md#duplicatesjump
+          summary: A client posts new contents under deduplication keys that it has used before. They are not saved.
+          description: The console shows the differences at /console/events?repeat=differs. The client needs a `dedupKey` that changes whenever its content does.
+          runbook_url: docs/runbook.md#clientlosesitems
       - alert: ConsumerBehind
         expr: max by (subscription) (last_over_time(subscription_behind_seconds{job="items"}[20s])) > 3600
         for: 5m

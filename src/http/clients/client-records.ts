@@ -9,6 +9,7 @@ export type Post = Pick<FastifyRequest, 'id' | 'method' | 'ip' | 'headers' | 'ca
 export type PostResult = {
   readonly status: number;
   readonly replayed?: true;
+  readonly contentDiffers?: boolean | undefined;
   readonly code?: ProblemCode;
   readonly detail?: string;
   readonly errors?: readonly ProblemDetail[];
@@ -16,8 +17,8 @@ export type PostResult = {
 
 export interface ClientRecords {
   readonly known: KnownClients;
-  /** A replay counts as a duplicate, because it saves nothing. */
-  accepted(request: FastifyRequest, saved: number, duplicates: number): void;
+  /** A replay counts as a duplicate, because it saves nothing. `differing` of the duplicates had another content. */
+  accepted(request: FastifyRequest, saved: number, duplicates: number, differing?: number): void;
   /** For some items of a batch or stream. */
   answered(request: FastifyRequest, results: readonly PostResult[]): void;
   /** For a whole request, which counts as one item. */

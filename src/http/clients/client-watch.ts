@@ -21,11 +21,16 @@ type Outcome = (typeof SOURCE_OUTCOMES)[number];
 export class ClientWatch implements ClientRecords {
   readonly known = new KnownClients();
   readonly #saves: Metrics['clientSaves'];
+  readonly #differing: Metrics['clientDiffering'];
   readonly #recorder: Pick<Recorder, 'count' | 'rejected'>;
   readonly #labels = new Set<string>();
 
-  constructor({ clientSaves }: Pick<Metrics, 'clientSaves'>, recorder: Pick<Recorder, 'count' | 'rejected'>) {
-    this.#saves = clientSaves;
+  constructor(
+    metrics: Pick<Metrics, 'clientSaves' | 'clientDiffering'>,
+    recorder: Pick<Recorder, 'count' | 'rejected'>,
+  ) {
+    this.#saves = metrics.clientSaves;
+    this.#differing = metrics.clientDiffering;
     this.#recorder = recorder;
     this.useKeys(null);
   }
@@ -36,16 +41,18 @@ export class ClientWatch implements ClientRecords {
     for (const client of this.#labels) {
       if (this.known.get(client) !== undefined) continue;
       this.#labels.delete(client);
+      this.#differing.remove({ client });
       for (const outcome of SOURCE_OUTCOMES) this.#saves.remove({ client, outcome });
     }
     for (const { name } of this.known.all) this.#labelOf(name, MAX_LABELS.atStart);
   }
 
-  accepted({ caller }: FastifyRequest, saved: number, duplicates: number): void {
+  accepted({ caller }: FastifyRequest, saved: number, duplicates: number, differing = 0): void {
     if (saved + duplicates === 0) return;
     const client = caller?.client ?? ANONYMOUS;
     this.#measure(client, 'saved', saved);
     this.#measure(client, 'duplicate', duplicates);
+    if (differing > 0) this.#differing.inc({ client: this.#labelOf(client, MAX_LABELS.inAll) }, differing);
     this.#recorder.count(seriesOfClient(client), [saved, duplicates], true, Date.now());
   }
 
@@ -56,7 +63,7 @@ export class ClientWatch implements ClientRecords {
       else if (result.status === 201 && result.replayed !== true) saved++;
       else duplicates++;
     }
-    this.accepted(request, saved, duplicates);
+    this.accepted(request, saved, duplicates, results.filter((one) => one.contentDiffers === true).length);
   }
 
   rejected(request: Post, error: Error): void {
@@ -98,6 +105,7 @@ export class ClientWatch implements ClientRecords {
     if (this.#labels.has(client)) return client;
     if (this.#labels.size >= maxLabels) return OTHER_CLIENTS;
     this.#labels.add(client);
+    this.#differing.inc({ client }, 0);
     for (const outcome of SOURCE_OUTCOMES) this.#saves.inc({ client, outcome }, 0);
     return client;
   }

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { ENTRY_PROBLEMS } from '../../setup/open-entry.ts';
 import { ACTIONS, KINDS } from '../../setup/stored-entry.ts';
-import { count, text, time } from './common-schemas.ts';
+import { count, text, time, nextPage } from './common-schemas.ts';
 
 export const definition = z.record(z.string(), z.unknown()).meta({
   description:
@@ -76,7 +76,7 @@ const change = z.strictObject({
   after: definition.nullable(),
 });
 
-export const historyPage = z.strictObject({ changes: z.array(change), next: text('For `before`.').nullable() });
+export const historyPage = z.strictObject({ changes: z.array(change), ...nextPage(z.string()) });
 
 export const rekeyed = z.strictObject({
   rekeyed: count('The entries that had an earlier encryption key.'),

@@ -4,7 +4,7 @@ import { FRESHNESS, OUTCOMES, RESEND_OUTCOMES, SET_ASIDE_OUTCOMES } from '../../
 import { CHAT_FORMATS } from '../../subscriptions/push-target.ts';
 import { LIMITS } from '../../subscriptions/subscription-status.ts';
 import { attemptFigures } from './attempt-schemas.ts';
-import { count, time } from './common-schemas.ts';
+import { count, time, nextPage } from './common-schemas.ts';
 import { item, itemId } from './item-schemas.ts';
 import { openProblems } from './notice-schemas.ts';
 
@@ -250,7 +250,7 @@ export const pulled = z.strictObject({
 
 export const settled = z.strictObject({ results });
 
-export const parkedPage = z.strictObject({ parked: z.array(parkedItem), next: itemId.nullable() });
+export const parkedPage = z.strictObject({ parked: z.array(parkedItem), ...nextPage(itemId) });
 
 export const matchCount = z.strictObject({ matching: z.int().min(0), countedUntil: time.nullable() });
 

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { NOT_KEPT_REASONS } from '../../evidence/kept-store.ts';
 import { MAX_LISTED_CLIENTS } from '../limits/limits.ts';
 import { attemptFigures, responseTimes } from './attempt-schemas.ts';
-import { count, text, time } from './common-schemas.ts';
+import { count, text, time, nextPage } from './common-schemas.ts';
 import { openProblems } from './notice-schemas.ts';
 import { name } from './subscription-schemas.ts';
 
@@ -69,7 +69,7 @@ export const acceptance = z
     duplicate: count('Valid ones with only existing items.'),
     erased: count('Valid ones whose items were erased after their arrival. They are not saved again.'),
     checks: count('Valid ones that were a verification handshake, and no event.'),
-    next: text('Send it as `after` to go on. Null at the end.').nullable(),
+    ...nextPage(z.string()),
   })
   .meta({ id: 'Acceptance' });
 

@@ -55,7 +55,7 @@ export function metricsRoute(
     // On the port for clients, strangers must not learn who has an API key.
     const caller = request.caller ?? keys?.callerOf(request.headers.authorization) ?? null;
     const hidesClients = servesMetrics === true && keys?.areRequired() === true && !(caller && isOperator({ caller }));
-    const text = hidesClients ? all.replaceAll(/^client_saves_total\{.*\n/gm, '') : all;
+    const text = hidesClients ? all.replaceAll(/^client_\w+\{.*\n/gm, '') : all;
     return sendMetrics(reply, text);
   });
 }

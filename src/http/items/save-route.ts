@@ -45,7 +45,12 @@ export function saveRoute(app: FastifyInstance, deps: AppDeps): void {
         deps,
       );
       if ('item' in outcome)
-        clients.accepted(request, Number(outcome.kind === 'saved'), Number(outcome.kind !== 'saved'));
+        clients.accepted(
+          request,
+          Number(outcome.kind === 'saved'),
+          Number(outcome.kind !== 'saved'),
+          Number(outcome.contentDiffers === true),
+        );
       return respondToSave(visibleTo(request.caller, outcome, item), request, reply);
     },
   );

@@ -2,10 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { FastifyInstance } from 'fastify';
+import { OPENAPI_FILE } from '../request/known-parameters.ts';
 import { fixedResponse, JSON_TYPE } from '../response/responses.ts';
 import { bar, designAt, documentWith, fixedPage, hashSource, linkedAt, type Page, pageHeaders } from './page.ts';
-
-const DOCUMENT = new URL('../../../docs/openapi.json', import.meta.url);
 
 function pageAt(root: string): Page {
   const design = designAt(root);
@@ -47,7 +46,7 @@ export function documentRoutes(app: FastifyInstance): void {
   const swaggerFile = (name: string): Buffer => readFileSync(resolve(`#swagger-ui/${name}`));
   const script = 'text/javascript; charset=utf-8';
   const answers = {
-    '/openapi.json': fixedResponse(JSON_TYPE, readFileSync(DOCUMENT), { link: '</docs>; rel="service-doc"' }),
+    '/openapi.json': fixedResponse(JSON_TYPE, readFileSync(OPENAPI_FILE), { link: '</docs>; rel="service-doc"' }),
     '/docs': fixedPage(pageAt),
     '/docs/start.js': fixedResponse(script, START),
     '/docs/compact.css': fixedResponse('text/css; charset=utf-8', readFileSync(new URL('docs.css', import.meta.url))),

@@ -1,4 +1,4 @@
-// The query parameters. Unknown ones are ignored, because proxies, caches and trackers add their own.
+// The query parameters. A list takes `cursor` and responds with `nextCursor`. known-parameters.ts deals with other names.
 import { z } from 'zod';
 import { MAX_CURSOR_LENGTH } from '../../items/list-cursor.ts';
 import { parseItemId } from '../../items/log-id.ts';
@@ -51,7 +51,8 @@ export const itemPosition = z.string('must be given once').transform((text, cont
 
 export const parkedQuery = z.object({
   limit,
-  after: itemPosition.optional().meta({ description: 'The `next` of the previous page.' }),
+  cursor: itemPosition.optional().meta({ description: 'The `nextCursor` of the previous page.' }),
+  after: itemPosition.optional().meta({ description: 'The same as `cursor`.' }),
 });
 
 export const matchesQuery = z.object({

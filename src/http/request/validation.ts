@@ -1,5 +1,5 @@
 // Validates input with zod, and reports errors in terms of the request: 422, because it was readable. What is not gets 400.
-import type { z } from 'zod';
+import { z } from 'zod';
 import { type ProblemDetail, ProblemError } from '../response/problems.ts';
 import { removeRejectedNulls } from './null-fields.ts';
 
@@ -9,8 +9,8 @@ export function parseBody<T extends z.ZodType>(schema: T, body: unknown, at = ''
 }
 
 /**
- * Validates the query parameters. Throws a `validation-failed` problem with their names. Schemas ignore unknown ones, because
- * proxies add their own.
+ * Validates the query parameters. Throws a `validation-failed` problem with their names. Schemas ignore unknown ones, see
+ * known-parameters.ts.
  */
 export function parseQuery<T extends z.ZodType>(schema: T, query: unknown): z.output<T> {
   return parse(schema, query, (path) => ({ parameter: String(path[0] ?? '') }));
@@ -18,8 +18,8 @@ export function parseQuery<T extends z.ZodType>(schema: T, query: unknown): z.ou
 
 type Where = (path: readonly PropertyKey[]) => Pick<ProblemDetail, 'pointer' | 'parameter'>;
 
-const MAX_ERRORS = 20;
-const MAX_NAME_LENGTH = 100;
+export const MAX_ERRORS = 20;
+export const MAX_NAME_LENGTH = 100;
 
 /** A JSON pointer (RFC 6901, section 3). Shortens and repairs names, because clients can send anything. */
 const pointerTo = (path: readonly PropertyKey[]): string =>
@@ -41,7 +41,9 @@ function parse<T extends z.ZodType>(schema: T, input: unknown, where: Where): z.
       ? issue.keys.map((key) => ({ ...where([...issue.path, key]), detail: 'is not a known field' }))
       : [{ ...where(issue.path), detail: detailOf(issue) }],
   );
-  throw new ProblemError('validation-failed', 'the request has invalid fields or parameters', {
+  const hasUnknown = result.error.issues.some(({ code, path }) => code === 'unrecognized_keys' && path.length === 0);
+  const known = hasUnknown && schema instanceof z.ZodObject ? `; it takes ${Object.keys(schema.shape).join(', ')}` : '';
+  throw new ProblemError('validation-failed', `the request has invalid fields or parameters${known}`, {
     errors: errors.slice(0, MAX_ERRORS),
   });
 }

@@ -46,13 +46,16 @@ export const changeQuery = z.object({
   }),
 });
 
+const changeId = z
+  .string()
+  .regex(/^[1-9]\d{0,14}-\d{1,15}$/, 'must be the `nextCursor` of a page')
+  .optional();
+
 export const historyQuery = z.object({
   kind: z.enum(KINDS, 'must be sources or subscriptions').optional(),
   name: z.string().max(64).optional(),
-  before: z
-    .string()
-    .regex(/^[1-9]\d{0,14}-\d{1,15}$/, 'must be the `next` of a page')
-    .optional(),
+  cursor: changeId.meta({ description: 'The `nextCursor` of the previous page.' }),
+  before: changeId.meta({ description: 'The same as `cursor`.' }),
   limit: z.coerce.number('must be a number from 1 to 100').int().min(1).max(HISTORY_PAGE).default(50),
 });
 
@@ -167,24 +170,25 @@ function viewsOf(kind: Kind, { known, inFile }: SetupDeps): EntryView[] {
   ].toSorted((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
 }
 
-async function historyOf({ kind, name, before, limit }: z.output<typeof historyQuery>, { store }: SetupDeps) {
+async function historyOf(
+  { kind, name, before, cursor = before, limit }: z.output<typeof historyQuery>,
+  { store }: SetupDeps,
+) {
   const found = [];
-  for (let last = before ?? null, isOver = false; !isOver && found.length <= limit;) {
+  for (let last = cursor ?? null, isOver = false; !isOver && found.length <= limit;) {
     const page = await store.history(last, HISTORY_PAGE);
     found.push(...page.filter((one) => one.kind === (kind ?? one.kind) && one.name === (name ?? one.name)));
     [last, isOver] = [page.at(-1)?.id ?? null, page.length < HISTORY_PAGE];
   }
   const changes = found.slice(0, limit);
-  return { changes: changes.map(withTime), next: found.length > limit ? changes.at(-1)!.id : null };
+  const nextCursor = found.length > limit ? changes.at(-1)!.id : null;
+  return { changes: changes.map(withTime), nextCursor, next: nextCursor };
 }
 
 const authorOf = ({ caller }: FastifyRequest): Author => ({ by: sourceOf(caller), keyId: caller?.keyId ?? null });
 
 function changeRequestOf(kind: Kind, request: FastifyRequest, { isTrustedProxy }: AppDeps): ChangeRequest {
   const { headers, socket, query } = request;
-  // Unlike other unknown parameters, a misspelling of this one would make the change.
-  const misspelled = Object.keys(query as object).find((name) => /^dry.?run$/i.test(name) && name !== 'dryRun');
-  if (misspelled !== undefined) throw new ProblemError('bad-request', 'the parameter must be written dryRun');
   const attemptId = isTrustedProxy(socket.remoteAddress) ? attemptIdOf(headers) : undefined;
   const author = authorOf(request);
   const { dryRun, behindFile } = parseQuery(changeQuery, query);

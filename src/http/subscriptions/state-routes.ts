@@ -46,16 +46,14 @@ export function stateRoutes(app: FastifyInstance, deps: StateDeps): void {
   });
 
   app.get('/v1/subscriptions/:name/parked', READ, async (request, reply) => {
-    const { limit, after } = parseQuery(parkedQuery, request.query);
+    const { limit, after, cursor = after } = parseQuery(parkedQuery, request.query);
     const name = await knownName(request, deps);
     app.responseShare.rejectWhenFull();
-    const { items, next } = await deliveries.parked(name, after ?? null, limit);
+    const { items, next } = await deliveries.parked(name, cursor ?? null, limit);
     const answers = hasScope(request, 'items:read') ? await answersTo(items, name, deps) : [];
     const parked = items.map((one, i) => parkedJson(one, answers[i] ?? null));
-    const rest = JSON.stringify({ next: next && formatItemId(next) } satisfies RestOf<
-      typeof schemas.parkedPage,
-      'parked'
-    >);
+    const nextCursor = next && formatItemId(next);
+    const rest = JSON.stringify({ nextCursor, next: nextCursor } satisfies RestOf<typeof schemas.parkedPage, 'parked'>);
     return reply.headers(NO_STORE).send(`{"parked":[${parked.join()}],${rest.slice(1)}`);
   });
 

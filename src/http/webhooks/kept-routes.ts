@@ -12,16 +12,17 @@ import { readBody } from '../subscriptions/subscription-bodies.ts';
 import { acceptKept } from './accept-kept.ts';
 import { visibleSource } from './webhook-access.ts';
 
-const NO_CURSOR = 'must be the next of an earlier response';
+const NO_CURSOR = 'must be the nextCursor of an earlier response';
+const position = z
+  .string(NO_CURSOR)
+  .regex(/^\d{1,16}$/, NO_CURSOR)
+  .optional();
 
 export const acceptBody = z.strictObject(
   {
     dryRun: z.boolean('must be true or false').optional().meta({ description: 'Only verify and count them.' }),
-    after: z
-      .string(NO_CURSOR)
-      .regex(/^\d{1,16}$/, NO_CURSOR)
-      .optional()
-      .meta({ description: 'The `next` of the previous response.' }),
+    cursor: position.meta({ description: 'The `nextCursor` of the previous response.' }),
+    after: position.meta({ description: 'The same as `cursor`.' }),
   },
   'must be an object',
 );
@@ -33,12 +34,13 @@ export function keptRoutes(app: FastifyInstance, deps: AppDeps): void {
   app.post('/v1/sources/:source/kept/accept', accepting, async (request, reply) => {
     rejectLimitedKey(request);
     const source = visibleSource(request, deps);
-    const { dryRun = false, after = '0' } = readBody(acceptBody, request.body);
+    const { dryRun = false, after = '0', cursor = after } = readBody(acceptBody, request.body);
     if (!dryRun) audit(deps.auditLog, request, { event: 'source', outcome: 'accept', source: source.name });
     const { id: requestId, ip: address, caller } = request;
     const by = { requestId, address, client: caller?.client, keyId: caller?.keyId };
-    const { next, ...counts } = await acceptKept(source, { after: Number(after), isDryRun: dryRun, by }, deps);
-    return sendFresh<typeof schemas.acceptance>(reply, { ...counts, next: next === null ? null : String(next) });
+    const { next, ...counts } = await acceptKept(source, { after: Number(cursor), isDryRun: dryRun, by }, deps);
+    const nextCursor = next === null ? null : String(next);
+    return sendFresh<typeof schemas.acceptance>(reply, { ...counts, nextCursor, next: nextCursor });
   });
 
   const discarding = { config: { scope: ['subscriptions:manage', 'items:delete'] }, preHandler } as const;

@@ -134,7 +134,7 @@ test('a dry run stores nothing, and a stale ETag overwrites nothing', async () =
     status: 200,
     body: { outcome: 'created', dryRun: true, etag: null, generatedSecret: null },
   });
-  expect((await put('/subscriptions/shop?dry_run=true', PUSH)).status).toBe(400);
+  expect((await put('/subscriptions/shop?dry_run=true', PUSH)).status).toBe(422);
   expect((await send('GET', '/subscriptions/shop')).status).toBe(404);
   const { etag } = await put('/subscriptions/shop', {}, { 'if-none-match': '*' });
   expect((await put('/subscriptions/shop', {}, { 'if-none-match': '*' })).status).toBe(412);
@@ -169,15 +169,16 @@ test('the history has each change, newest first and in pages', async () => {
   const { put, send } = await withStripe();
   await put('/subscriptions/shop', {});
   await send('DELETE', '/sources/stripe');
-  const { changes, next } = (await send('GET', '/history?kind=sources&limit=2')).body;
+  const { changes, next, nextCursor } = (await send('GET', '/history?kind=sources&limit=2')).body;
   expect(changes).toMatchObject([
     { action: 'deleted', by: 'anonymous', before: STRIPE, after: null },
     { action: 'secrets' },
   ]);
-  expect((await send('GET', `/history?before=${String(next)}`)).body).toMatchObject({
-    changes: [{ action: 'created', before: null, after: STRIPE }],
-    next: null,
-  });
+  for (const query of [`cursor=${String(nextCursor)}`, `before=${String(next)}`])
+    expect((await send('GET', `/history?${query}`)).body).toMatchObject({
+      changes: [{ action: 'created', before: null, after: STRIPE }],
+      next: null,
+    });
 });
 
 test('an entry of a file is shown, wins, and is read-only', async () => {

@@ -313,12 +313,14 @@ test('the pages of parked items have each one once, and no content that has expi
 
   expect(await read('subscriptions/shop/parked?limit=2')).toMatchObject({
     parked: ids.slice(0, 2).map((id) => ({ id, item: { id }, attempts: 1, parkedAt: '2027-01-01T00:00:00.000Z' })),
+    nextCursor: ids[1],
     next: ids[1],
   });
-  expect(await read(`subscriptions/shop/parked?limit=2&after=${ids[1]}`)).toMatchObject({
-    parked: [{ id: ids[2], item: null }],
-    next: null,
-  });
+  for (const name of ['cursor', 'after'])
+    expect(await read(`subscriptions/shop/parked?limit=2&${name}=${ids[1]}`)).toMatchObject({
+      parked: [{ id: ids[2], item: null }],
+      nextCursor: null,
+    });
 });
 
 test('an action gets its response although its notes cannot be written', async () => {

@@ -16,9 +16,10 @@ const first = createKey(EMPTY_KEY_FILE, { ...WANTED, expectEvery: '26h' }, new D
 function watching(keys: readonly KeyRecord[], store = NO_EVIDENCE) {
   useFakeTime();
   const clientSaves = new MetricSet().counter('saves', 'Saves.', { client: [], outcome: [] });
-  const watch = new ClientWatch({ clientSaves }, new Recorder(store, Date.now));
+  const clientDiffering = new MetricSet().counter('differing', 'Differing.', { client: [] });
+  const watch = new ClientWatch({ clientSaves, clientDiffering }, new Recorder(store, Date.now));
   watch.useKeys(keys);
-  return { watch, series: async () => (await clientSaves.get()).values };
+  return { watch, clientDiffering, series: async () => (await clientSaves.get()).values };
 }
 
 test('a thousand clients have about 800 series, and the last one is named when it is rejected', async () => {
@@ -33,6 +34,15 @@ test('a thousand clients have about 800 series, and the last one is named when i
   expect(all.reduce((sum, { value }) => sum + value, 0)).toBe(2_000);
   watch.useKeys([]);
   expect(new Set((await series()).map(({ labels }) => labels.client))).toEqual(new Set(['_unknown', '_other']));
+});
+
+test('only duplicates with another content count as lost, from a series that begins at 0', async () => {
+  const { watch, clientDiffering } = watching(first.file.keys);
+  const lost = async () => (await clientDiffering.get()).values.find(({ labels }) => labels.client === 'job')?.value;
+  expect(await lost()).toBe(0);
+  const results = [true, false, undefined].map((contentDiffers) => ({ status: 200, contentDiffers }));
+  watch.answered({ caller: { client: 'job' } } as FastifyRequest, results);
+  expect(await lost()).toBe(1);
 });
 
 test('after a rotation, a client is still expected, and is named if it sends its revoked API key', async () => {

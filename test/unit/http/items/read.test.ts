@@ -130,12 +130,32 @@ describe('GET /v1/items', () => {
     }
   });
 
+  const BUSTERS = 't&ts&v&cb&time&timestamp&version&nocache&rand&nonce&ref&fbclid&gclid&_ga&_at&token&key';
+
   test('every wrong parameter is named, and unknown ones are ignored', async () => {
     const { errors } = problemOf(await service.get('/v1/items?limit=0&order=up'), 422, 'validation-failed');
     expect(errors?.map(({ parameter }) => parameter).toSorted()).toEqual(['limit', 'order']);
-    for (const query of ['_=1763712000', 'utm_source=x&limit=5', '__proto__=1', 'constructor=1', 'x', '&&']) {
+    for (const query of ['_=1763712000', 'utm_source=x&limit=5', '__proto__=1', 'constructor=1', 'x', '&&', BUSTERS]) {
       expect((await service.get(`/v1/items?${query}`)).statusCode, query).toBe(200);
     }
+  });
+
+  test.each(['after', 'next', 'nextCursor', 'since', 'dedupKey', 'dedup_key', 'createdAt', 'text', 'Limit'])(
+    '%s is rejected, because it is a name of this API that the list does not take',
+    async (parameter) => {
+      const { errors } = problemOf(await service.get(`/v1/items?${parameter}=x&_=1`), 422, 'validation-failed');
+      const detail = expect.stringContaining('which takes limit, cursor, order, source') as string;
+      expect(errors).toEqual([{ parameter, detail }]);
+    },
+  );
+
+  test('other routes reject such names, too, and a search names the fields of its body', async () => {
+    for (const path of ['/v1/items/feed?cursor=x', '/v1/items/1-0-0?source=x', '/v1/stats?since=x'])
+      problemOf(await service.get(path), 422, 'validation-failed');
+    for (const path of ['/v1/items?dedupKey=k', '/v1/items/batch?dryRun=true', '/v1/events/search?cursor=x'])
+      expect(problemOf(await service.post('{}', {}, path), 422, 'validation-failed').detail).toContain('this route');
+    const search = await service.post('{"text":"a","next":"x"}', {}, '/v1/events/search');
+    expect(problemOf(search, 422, 'validation-failed').detail).toMatch(/it takes text, .*cursor/);
   });
 });
 
