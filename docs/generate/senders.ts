@@ -30,7 +30,7 @@ const INTRODUCTION = `For these senders, a [source](../webhooks.md) needs only t
 The service answers the sender's verification handshake, and responds to events as the sender expects. [Fields](fields.md#source) that you set replace those of the preset. If you set \`dedupKey\` or \`ignore\`, the preset's rule for duplicates does not apply.
 
 - **Verified by** says what proves the sender. An HMAC or public key covers the parts that are named, and a signed time must be that recent. **With a token or password, no signature is checked**: whoever knows the secret can post anything, so use HTTPS.
-- **Duplicates by** says when two webhooks are the same event. A name that begins with a slash is a field of the body, and any other name is a header. An event without that value is compared by its content.
+- **Duplicates by** says when two webhooks are the same event. A name that begins with a slash is a field of the body, and any other name is a header. An event without its id is compared by its content, except in [some modes of GitLab and Pub/Sub](../senders.md#notes-on-single-senders).
 - **Headers in the item** are part of the item's JSON. All other headers, except credentials, are in its original request.`;
 
 const pointer = (path: readonly string[]): string => code(`/${path.join('/')}`);
@@ -58,7 +58,12 @@ function placeOf(at: KeyPlace): string {
   return at.place === 'whole' ? 'content' : 'nothing: always new';
 }
 
-function comparisonOf({ key, ignored, items, signer }: Source): string {
+/** Reads a webhook that has all optional parts. Pub/Sub has these headers only in another mode. */
+const readUsual = (at: KeyPlace): string | null =>
+  at.place === 'header' && at.name.startsWith('x-goog-pubsub-') ? null : 'present';
+
+function comparisonOf({ key: usual, keyFor, ignored, items, signer }: Source): string {
+  const key = keyFor?.(usual, readUsual) ?? usual;
   const isStandard = signer?.ways.some((way) => isSignature(way) && way.secretEncoding === 'whsec') === true;
   const content = ignored.length === 0 ? 'content' : `content without ${ignored.map(pointer).join(', ')}`;
   const rule = key?.map(placeOf).join(', ') ?? (isStandard ? code('webhook-id') : content);

@@ -41,8 +41,19 @@ export const OLD_FORMS: OldForms = {
   },
 };
 
-/** The query did not count either. */
-const rulesOfLastRelease = (source: Source): Source => source;
+/** 1.3.1 had only the usual key of each sender. The query did not count either. */
+function rulesOfLastRelease(source: Source): Source {
+  const { keyFor } = source;
+  if (keyFor === undefined) return source;
+  return {
+    ...source,
+    keyFor(usual, read) {
+      const key = keyFor(usual, read);
+      // An old item with its content would stand for all later events that have no id.
+      return key?.[0]?.place === 'delivery' ? key : usual;
+    },
+  };
+}
 
 function withKeyOf(rules: Comparison, head: Head, body: Body, event: WebhookEvent, index: number): WebhookEvent {
   const { element } = event;

@@ -108,6 +108,16 @@ export const CHANGES: readonly Change[] = [
     toCheck:
       'If a script creates an API key that must read webhooks or the items of others, give it --scopes with items:read.',
   },
+  {
+    since: '2.0.0',
+    find: ({ sources }) =>
+      sources
+        .filter(({ keyFor }) => keyFor !== undefined)
+        .map(({ name }) => ({
+          text: `New events of the source ${name} can have a longer dedupKey, so that different ones are no longer merged. Read the sender's id from the content, and import events without --dedup-key.`,
+          isLoss: false,
+        })),
+  },
   { since: '2.0.0', toCheck: 'Finish interrupted imports before you update the "items" command.' },
   {
     since: '2.0.0',

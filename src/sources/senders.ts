@@ -169,7 +169,9 @@ function noticesIn(members: JsonValue): JsonValue[] {
 function hasVersion(notice: JsonValue): boolean {
   const has = (...path: string[]): boolean => notice.at(path).some(({ isNull }) => !isNull);
   const isPresent = (name: string): boolean => notice.at(['resourceData', name]).length > 0;
-  const happensOnce = notice.scalarAt(['changeType']) !== 'updated' && isPresent('id');
+  // A member who leaves and joins again has the same id.
+  const isMember = /\/members\b/i.test(notice.scalarAt(['resource']) ?? '');
+  const happensOnce = notice.scalarAt(['changeType']) !== 'updated' && isPresent('id') && !isMember;
   return (
     happensOnce ||
     has('id') ||

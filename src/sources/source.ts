@@ -7,6 +7,7 @@ import type { AddressCheck } from './address-check.ts';
 import type { KeyPlace } from './dedup-key.ts';
 import { mistakenSecrets } from './mistaken-secrets.ts';
 import type { ResponseTemplate } from './response-template.ts';
+import { type KeyFor, SENDER_KEYS } from './sender-keys.ts';
 import type { Sender } from './senders.ts';
 import {
   fieldOf,
@@ -32,6 +33,8 @@ export type Comparison = {
   readonly keepsEnvelope: boolean;
   /** The parts of the deduplication key; null if the content is compared. */
   readonly key: readonly KeyPlace[] | null;
+  /** Only with the rule of a preset: the parts for one event, where `key` is not enough. */
+  readonly keyFor?: KeyFor | undefined;
   /** Members of the body that are not compared. */
   readonly ignored: readonly (readonly string[])[];
 } & Pick<Sender, 'isNotice' | 'spareKey'>;
@@ -171,6 +174,7 @@ function comparisonOf({ items, dedupKey, ignore, preset }: SourceEntry): Compari
     items: items === 'none' ? null : (items ?? events ?? null),
     keepsEnvelope: items === undefined && events !== undefined,
     key: dedupKey ?? null,
+    keyFor: preset?.compares === true ? SENDER_KEYS[preset.name] : undefined,
     ignored: ignore ?? [],
     ...(isNotice && { isNotice }),
     ...(spareKey && { spareKey }),

@@ -64,7 +64,9 @@ export function* eachEventOf(
 }
 
 /** The first rule that applies gives the key. Without one, the content is compared. */
-export function keyOf({ key, ignored, isNotice, spareKey }: Comparison, head: Head, body: Body, index?: number) {
+export function keyOf(rules: Comparison, head: Head, body: Body, index?: number) {
+  const { ignored, isNotice, spareKey, keyFor } = rules;
+  const key = keyFor === undefined ? rules.key : keyFor(rules.key, (at) => keyAt([at], head, body));
   const members = isNotice === undefined && ignored.length === 0 ? null : comparedMembers(body);
   const places = members !== null && isNotice?.(members, head) === true ? EACH : key;
   const ownKey = places && keyAt(places, head, body, index);

@@ -225,6 +225,109 @@ describe('an event that comes again with other details is saved once', () => {
   });
 });
 
+const adyen = (fields: object): Sent =>
+  sentBy('adyen', {
+    notificationItems: [
+      { NotificationRequestItem: { eventCode: 'REPORT_AVAILABLE', pspReference: '1.csv', success: 'true', ...fields } },
+    ],
+  });
+function sentWith(name: string, headers: Headers, event?: object | string): Sent {
+  const sent = sentBy(name, event);
+  return { ...sent, headers: { ...sent.headers, ...headers } };
+}
+const pubsub = (subscription: string, publishTime: string) =>
+  sentBy('pubsub', { message: { messageId: '1', publishTime, data: '' }, subscription });
+const unwrapped = (id: string, subscription: string, event: object | string = { change: -1 }) =>
+  sentWith('pubsub', { 'x-goog-pubsub-message-id': id, 'x-goog-pubsub-subscription-name': subscription }, event);
+const ofOldGitlab = (uuid: string, after: string): Sent => ({
+  body: JSON.stringify({ object_kind: 'push', after }),
+  headers: { 'x-gitlab-token': `whsec_${btoa(SECRET)}`, 'x-gitlab-event-uuid': uuid },
+  query: '',
+});
+function mailgun(timestamp: string): Sent {
+  const sent = sentBy('mailgun');
+  return { ...sent, body: sent.body.replace('"G9Bn"', `"G9Bn","timestamp":${timestamp}`) };
+}
+function twilio(type: string): Sent {
+  const signed = `https://${HOST}/v1/sources/twilioEventType${type}MessageSidSM1SmsStatusdelivered`;
+  const headers = { 'x-twilio-signature': hmac(signed, 'base64', 'sha1') };
+  return sentWith('twilio', headers, `MessageSid=SM1&SmsStatus=delivered&EventType=${type}`);
+}
+
+/** Each makes a webhook from a text. 1.3.1 took the webhooks of different texts for one event. */
+const LOOKALIKES: [name: string, what: string, (text: string) => Sent][] = [
+  ['adyen', 'reports of two accounts', (n) => adyen({ merchantAccountCode: `Shop${n}` })],
+  ['adyen', 'a test report and a live one', (n) => adyen({ reason: `https://ca-${n}.example.com/1.csv` })],
+  ['adyen', 'two payments with one token', (n) => adyen({ eventCode: 'RECURRING_CONTRACT', originalReference: n })],
+  ['adyen', 'two partial chargebacks', (n) => adyen({ eventCode: 'CHARGEBACK', amount: { value: Number(n) } })],
+  ['gitlab', 'equal pushes of an old version', (n) => ofOldGitlab(n, 'a')],
+  ['google', 'two resources with one channel id', (n) => sentWith('google', { 'x-goog-resource-id': n })],
+  ['google', 'a channel and its successor', (n) => sentWith('google', { 'x-goog-channel-expiration': n })],
+  ['jira', 'two sites', (n) => sentBy('jira', { issue: { self: `https://site${n}.example.com/1` } })],
+  ['mailgun', 'two days', (n) => mailgun(`17${n}9000000.25`)],
+  ['pubsub', 'two topics', (n) => pubsub(n, '2027-01-05T00:00:00Z')],
+  ['pubsub', 'a topic and its successor', (n) => pubsub('s', `2027-01-0${n}T00:00:00Z`)],
+  ['pubsub', 'equal unwrapped messages', (n) => unwrapped(n, 's')],
+  ['pubsub', 'unwrapped messages of two topics', (n) => unwrapped('1', n)],
+  ['pubsub', 'unwrapped messages with an id of their own', (n) => unwrapped(n, 's', { message: { messageId: 'm' } })],
+  ['sns', 'equal raw messages', (n) => sentWith('sns', { 'x-amz-sns-message-id': n }, { change: -1 })],
+  ['sns', 'raw messages with an id of their own', (n) => sentWith('sns', { 'x-amz-sns-message-id': n })],
+  ['telegram', 'two bots, or two weeks', (n) => sentBy('telegram', { update_id: 1, message: { date: n } })],
+  ['twilio', 'a delivery and a read receipt', twilio],
+  ['woocommerce', 'two shops', (n) => sentWith('woocommerce', { 'x-wc-webhook-source': `https://${n}.example.com/` })],
+];
+
+async function postAll(name: string, ...webhooks: Sent[]): Promise<number> {
+  for (const sent of webhooks) expect((await post(name, sent)).statusCode).toBeLessThan(300);
+  return (await contents()).length;
+}
+
+describe('events that share an id or a body', () => {
+  test.each(LOOKALIKES)('%s: %s are two items, and their retries none', async (name, _what, sent) => {
+    expect(await postAll(name, sent('1'), sent('2'), sent('1'), sent('2'))).toBe(2);
+  });
+
+  test.each(LOOKALIKES)('%s: of %s, the one that 1.3.1 saved stays a duplicate', async (name, _what, sent) => {
+    const source = sources.get(name)!;
+    sources.set(name, { ...source, keyFor: undefined });
+    await postAll(name, sent('1')).finally(() => sources.set(name, source));
+    service.items.hasOldDigests = true;
+
+    expect(await postAll(name, sent('1'))).toBe(1);
+    expect(await postAll(name, sent('2'), sent('1'), sent('2'))).toBe(2);
+  });
+
+  test('gitlab: webhooks that cause each other are two items', async () => {
+    expect(await postAll('gitlab', ofOldGitlab('u', 'a'), ofOldGitlab('u', 'b'))).toBe(2);
+  });
+
+  test('pubsub: unwrapped messages without data are saved', async () => {
+    expect(await postAll('pubsub', unwrapped('1', 's', ''), unwrapped('2', 's', ''), unwrapped('1', 's', ''))).toBe(2);
+  });
+
+  test.each([false, true])('pubsub: without metadata, each webhook is new (old data: %s)', async (hasOldDigests) => {
+    service.items.hasOldDigests = hasOldDigests;
+    const sent = sentBy('pubsub', { change: -1 });
+    expect(await postAll('pubsub', sent, sent)).toBe(2);
+  });
+
+  test('adyen: a copy of a signed report with another URL is no new item', async () => {
+    const additionalData = { hmacSignature: 'AA==' };
+    expect(await postAll('adyen', adyen({ additionalData, reason: 'a' }), adyen({ additionalData, reason: 'b' }))).toBe(
+      1,
+    );
+  });
+
+  test.each([
+    ["chats('c')/members('m')", 2],
+    ["chats('c')/messages('m')", 1],
+  ])('microsoft-graph: two notifications that %s was created are %i items', async (resource, count) => {
+    const value = [{ changeType: 'created', resource, resourceData: { id: 'm' }, clientState: SECRET }];
+    const sent = sentBy('microsoft-graph', { value });
+    expect(await postAll('microsoft-graph', sent, sent)).toBe(count);
+  });
+});
+
 test('a slash command of Slack gets an empty response, because its user would see any text', async () => {
   const sent = sentBy('slack', 'command=%2Fship');
   const answer = await post('slack', { ...sent, headers: { ...sent.headers, ...FORM } });
