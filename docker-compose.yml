@@ -1,7 +1,7 @@
 # The whole service on one host: nginx, any number of API instances, Redis with Sentinels, monitoring.
 #
-#   docker compose up --wait     start
-#   docker compose down          stop; the data stays on the named volumes (-v deletes it, the archive and held webhooks)
+#   docker compose up --wait --build   start; without --build, Compose takes any image that has the right name
+#   docker compose down                stop; the data stays on the named volumes (-v deletes it, the archive and held webhooks)
 #
 # After a change of .env, run "./items apply". "up" alone removes the old instances first, so an error would stop the service.
 #
@@ -310,11 +310,9 @@ services:
         # For up to eight threads, which run only under load. A CPU limit would limit the saves of all instances.
         limits: { memory: 2g, pids: 100 }
 
-  # Posts the items of subscriptions to their receivers, with COMPOSE_PROFILES=push in .env. It has a way out, and no
-  # access to Redis.
+  # Posts the items of subscriptions to their receivers. It has a way out, and no access to Redis.
   push:
     <<: [*service, *image]
-    profiles: [push]
     command:
       [node, --max-semi-space-size=16, --heap-growing-percent=100, --no-allocation-site-pretenuring, src/push/main.ts]
     healthcheck: { interval: 10s }
@@ -420,6 +418,10 @@ services:
     environment:
       SHARDS: 1
       SHARDS_FILE: /secrets/operator/shards
+      TLS_IN_ENV: ${TLS:-}
+      TLS_MARK: /secrets/nginx/nginx.crt
+      ARCHIVE: ${ARCHIVE:-}
+      ARCHIVE_URL: ${ARCHIVE_URL:-}
       SITE: ${SITE:-}
       HOLD_URL: ${HOLD_URL:-}
       STANDBY_OF: ${STANDBY_OF:-}

@@ -34,7 +34,7 @@ const RARE_COMPOSE_SETTINGS = {
 };
 
 /** Compose gives them another meaning than the service. */
-const REDEFINED = ['PORT', 'PUBLISH', 'REDIS_URL'];
+const REDEFINED = ['PORT', 'PUBLISH', 'REDIS_URL', 'TLS'];
 
 const INTRODUCTION = `All settings are environment variables. A process reads them once, when it starts. If a value is invalid, the process does not start, and names the setting. A setting without a default is off. Only the files of API keys, sources and subscriptions can change while the service runs.
 
@@ -72,7 +72,7 @@ function serviceSections(inEnv: readonly string[]): string[] {
   for (const [name, { description }] of Object.entries(settingsSchema.shape)) {
     const title = GROUPS[name];
     if (title !== undefined) groups.push({ title, rows: [] });
-    const isInEnv = inEnv.includes(name) && name !== 'PORT';
+    const isInEnv = inEnv.includes(name) && name !== 'PORT' && name !== 'TLS';
     groups.at(-1)?.rows.push([nameOf(name), shown(defaults[name]), isInEnv ? 'yes' : '', textOf(description)]);
   }
   return groups.flatMap(({ title, rows }) => [

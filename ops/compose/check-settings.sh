@@ -4,11 +4,12 @@
 #   sh check-settings.sh DIR [KEYS]      the directory of docker-compose.yml, and the folder of API keys
 #
 # SHARDS is the number of masters in the compose files, or "managed" or "small". SMALL and PROFILES are from .env.
-# SMALL_MARK is the file that marks the data of the small deployment, see ops/redis/start-small.sh.
+# SMALL_MARK is the file that marks the data of the small deployment, see ops/redis/start-small.sh. GROW lets it grow.
+# TLS is from tls/compose.env, and TLS_IN_ENV is that of .env. TLS_MARK is a file on a volume that exists while TLS is on.
 # SHARDS_FILE has the number of masters with the items. SHARDS_BEFORE is
 # the old number while items move.
-# From ops/compose/hosts-*.yml: HOSTS, the addresses of the three machines, and HOST_ADDRESS, PROFILES, ARCHIVE_URL,
-# ARCHIVE_VOLUME, HOLD_URL and HOLD_VOLUME as Compose read them. SITE, HOLD_URL and STANDBY_OF come from docker-compose.yml.
+# From ops/compose/hosts-*.yml: HOSTS, the addresses of the three machines, and HOST_ADDRESS and ARCHIVE_VOLUME
+# as Compose read them. ARCHIVE, ARCHIVE_URL, SITE, HOLD_URL and STANDBY_OF come from docker-compose.yml.
 set -eu
 cd "$1"
 refuse() { printf 'check-settings: %s\n' "$*" >&2; exit 1; }
@@ -19,6 +20,26 @@ case ${SMALL:-}:${SHARDS:-} in
   *) refuse "SMALL in .env is $SMALL: set it to 1, or remove the line" ;;
 esac
 
+case ${TLS_IN_ENV:-}:${TLS:-} in
+  :) [ ! -e "${TLS_MARK:-}" ] ||
+    refuse 'this deployment had TLS, but tls/compose.env is missing: restore the folder tls/ and the TLS_DIR of .env, or make new certificates with "sh ops/tls/make-certificates.sh tls". To go on without encryption, set TLS=off in .env' ;;
+  :* | off:) ;;
+  off:*) refuse '.env has TLS=off, and tls/compose.env turns TLS on: remove that line, or the file (docs/operations.md#turn-tls-off)' ;;
+  *) refuse "TLS in .env is $TLS_IN_ENV, and can only be \"off\": remove the line. Certificates turn TLS on (docs/operations.md#turn-tls-on)" ;;
+esac
+
+case ${ARCHIVE:-}:${ARCHIVE_URL:-} in
+  *:none) refuse 'ARCHIVE_URL in .env names a location: remove it, and set ARCHIVE=none' ;;
+  none:?*) refuse '.env has both ARCHIVE=none and ARCHIVE_URL: remove one of them' ;;
+  :?*) ;;
+  # A volume of one machine is no default where instances on other machines must read the archive.
+  :) [ -z "${HOSTS:-}" ] && [ "${SHARDS:-}" != managed ] ||
+    refuse 'choose the location of the archive: set ARCHIVE_URL in .env (docs/archive.md#set-it-up). Or set ARCHIVE=none: all contents then stay in Redis until it is full, and a lost Redis costs everything since its last backup' ;;
+  none:) [ -n "${HOSTS:-}" ] || [ "${SHARDS:-}" = managed ] ||
+    refuse 'ARCHIVE=none is for three machines and a managed Redis. This deployment always has an archive: remove the line from .env' ;;
+  *) refuse "ARCHIVE in .env is $ARCHIVE, and can only be \"none\". A location goes into ARCHIVE_URL" ;;
+esac
+
 # Another number starts an empty set beside the one with the items.
 if [ -n "${SHARDS_FILE:-}" ]; then
   [ -s "$SHARDS_FILE" ] || printf '%s\n' "$SHARDS" >"$SHARDS_FILE"
@@ -27,10 +48,8 @@ if [ -n "${SHARDS_FILE:-}" ]; then
   case $stored:$SHARDS in
     small:small) ;;
     small:1)
-      case ",${PROFILES:-}," in
-        *,push,*) ;;
-        *) refuse 'SMALL=1 is missing in .env. To grow to the Sentinel deployment, set COMPOSE_PROFILES=push, or nothing would be pushed (docs/small.md)' ;;
-      esac
+      [ -n "${GROW:-}" ] ||
+        refuse 'SMALL=1 is missing in .env: write it there again. To grow to the Sentinel deployment, run "./items grow" (docs/small.md#grow-to-a-sentinel-deployment)'
       echo 'check-settings: the small deployment becomes a Sentinel deployment, with all its data'
       stored=1 && echo 1 >"$SHARDS_FILE"
       ;;
@@ -68,9 +87,9 @@ if [ -n "${HOSTS:-}" ]; then
     ' ' | s3://* | http://* | https://* | '/archive /'*) ;;
     *) refuse 'the archive of three machines needs a bucket in ARCHIVE_URL, or ARCHIVE_URL=/archive and a folder that they share in ARCHIVE_VOLUME (docs/archive.md)' ;;
   esac
-  case "${HOLD_URL:-} ${HOLD_VOLUME:-}" in
-    ' ' | s3://* | http://* | https://* | '/holding /'*) ;;
-    *) refuse 'held webhooks of three machines need a bucket in HOLD_URL, or HOLD_URL=/holding and a folder that they share in HOLD_VOLUME (docs/holding.md)' ;;
+  case ${HOLD_URL:-} in
+    '' | /holding | s3://* | http://* | https://*) ;;
+    *) refuse 'HOLD_URL in .env must name a bucket. Without it, each machine holds webhooks on its own disk, or in the folder HOLD_VOLUME (docs/holding.md)' ;;
   esac
   [ -n "${TLS:-}" ] ||
     refuse 'Redis needs TLS between machines: run "sh ops/tls/make-certificates.sh tls" on one of them, and copy tls/ to the others'
@@ -110,7 +129,8 @@ known=$(cat $files |
 wanted=$(env_lines | sed -nE 's/^[[:space:]]*(export[[:space:]]+)?COMPOSE_PROFILES[[:space:]]*[=:]([^#]*).*/\2/p' | tail -n 1 | tr -d "'\"" | tr ',' ' ')
 set -f
 for profile in $wanted; do
-  case $profile in '*' | "\$HOST_ADDRESS") continue ;; esac
+  # The previous release needs "push", also after a rollback.
+  case $profile in '*' | push | "\$HOST_ADDRESS") continue ;; esac
   printf '%s\n' "$known" | grep -qxF -e "$profile" ||
     refuse "COMPOSE_PROFILES in .env names \"$profile\", which no compose file has (.env.example lists them)"
 done

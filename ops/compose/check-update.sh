@@ -3,8 +3,7 @@
 #
 #   sh check-update.sh [--redis]      --redis: only the image of Redis, without asking the new image of the service
 #
-#   ON_LOSS     "go-on" does not ask. Otherwise it asks in a terminal. Without one, it stops before a new Redis that cannot be
-#               undone, and with "ask" also before the other changes
+#   ON_LOSS     "go-on" does not ask. Otherwise it asks in a terminal, and stops without one
 #   NEW_FILES   the folder with the files of the new version, if update.sh has not prepared this directory for them
 set -eu
 # shellcheck source=/dev/null
@@ -56,6 +55,13 @@ leftovers() {
     echo "Changes: the service grafana is gone. Remove its profile and GRAFANA_PORT from .env, and run: docker rm --force $grafana"
 }
 
+new_defaults() {
+  running | grep -qx push || [ -n "$(setting SMALL)" ] || [ "$(setting PUSH_WORKERS)" = 0 ] ||
+    echo 'Changes: push workers now run without a profile, and deliver what waits for them. If this is a copy that must not push, set PUSH_WORKERS=0 in .env.'
+  [ -z "$(setting HOST_ADDRESS)$(setting REDIS_URL)" ] || [ -n "$(setting ARCHIVE_URL)$(setting ARCHIVE)" ] ||
+    echo 'Changes: the update stops until .env has a location for the archive in ARCHIVE_URL, or ARCHIVE=none.'
+}
+
 if [ "${1:-}" != --redis ]; then
   has_compose_files
   sh "$(dirname "$0")/check-running.sh"
@@ -75,18 +81,17 @@ else
   find -L "${tls:-tls}" -name '*.key' -perm -004 2>/dev/null | while IFS= read -r key; do
     say "warning: every user of this machine can read $key. Run: chmod 600 '$key'"
   done
-  changes=$({ printf '%s\n' "$changes" && leftovers; } | grep . || true)
+  changes=$({ printf '%s\n' "$changes" && leftovers && new_defaults; } | grep . || true)
   docker compose --progress quiet run --rm --no-deps -T api node src/operator/main.ts check-update "$from" "$changes" </dev/null || code=$?
   [ "$code" -eq 0 ] || [ "$code" -eq "$NEEDS_CONSENT" ] || exit "$code"
 fi
 
-case $changes in *'Cannot be undone'*) ON_LOSS=${ON_LOSS:-ask} ;; *) [ "$code" -ne 0 ] || exit 0 ;; esac
+case $changes in *'Cannot be undone'*) ;; *) [ "$code" -ne 0 ] || exit 0 ;; esac
 if [ "${ON_LOSS:-}" = go-on ]; then exit 0; fi
 if [ -t 0 ]; then
   printf 'A change above loses something, or cannot be undone. Go on? [y/N] '
   read -r answer
   case $answer in [yY] | [yY]es) exit 0 ;; *) exit 1 ;; esac
 fi
-[ "${ON_LOSS:-}" = ask ] || exit 0
 say 'a change above loses something, or cannot be undone. To go on anyway, add --yes' >&2
 exit 1

@@ -20,7 +20,27 @@ check_out() { git checkout --quiet --detach && git checkout --quiet ${branch:+-B
 # Asks a running instance, because it knows what it has written.
 check_data() { docker compose exec -T api node "$CHECK" "$release" </dev/null; }
 
+# The previous release runs push workers only with their profile.
+keep_pushing() {
+  printf '%s\n' "$containers" | grep -q '^push ' || return 0
+  ! docker compose config --services | grep -qx push || return 0
+  profiles=$(setting COMPOSE_PROFILES)
+  # On three machines, the check of .env wants the variable, and not its value.
+  [ -z "$(setting HOST_ADDRESS)" ] || profiles=$(printf %s "$profiles" | sed "s/$(setting HOST_ADDRESS)/\$HOST_ADDRESS/")
+  ! printenv COMPOSE_PROFILES >/dev/null || fail 'add "push" to COMPOSE_PROFILES in your shell; nothing was changed'
+  printf '\nCOMPOSE_PROFILES=%s\n' "${profiles:+$profiles,}push" >>.env
+  say "added \"push\" to COMPOSE_PROFILES in .env, because $release would push nothing without it"
+}
+
+# On three machines, the previous release looks for held webhooks only with HOLD_URL.
+check_held() {
+  [ -n "$(setting HOST_ADDRESS)" ] && [ -z "$(setting HOLD_URL)" ] || return 0
+  [ -z "$(docker compose exec -T api find /holding -path '/holding/held/*' -type f </dev/null)" ] ||
+    fail "this machine holds webhooks that $release would not save: run this again when \"./items status\" shows none"
+}
+
 check_older_version() {
+  keep_pushing
   keep_redis
   check_settings
   confirm --redis
@@ -40,6 +60,7 @@ remove_newer_services() {
 
 # Since the first check, the newer version has gone on writing.
 check_data_again() {
+  check_held
   check_data || fail "the newer version continues${removed:+; \"docker compose up --wait\" starts what was removed}"
 }
 

@@ -19,12 +19,9 @@ x-sentinel: &sentinel
   <<: *hosts
   ports: ['${HOST_ADDRESS}:26379:26379']
 
-# A volume of one machine would be lost with it. So there is an archive only if .env has ARCHIVE_URL.
+# A volume of one machine would be lost with it. So .env must have ARCHIVE_URL, or ARCHIVE=none.
 x-archive: &archive
   ARCHIVE_URL: ${ARCHIVE_URL:-}
-# For the same reason, webhooks are held only if .env has HOLD_URL.
-x-holding: &holding
-  HOLD_URL: ${HOLD_URL:-}
 x-targets: &targets
   METRICS_TARGETS: items=api:9464,keeper=keeper:3000,push=push:3000${ARCHIVE_URL:+,archiver=archiver:3000}
 x-archiver: &archiver
@@ -42,7 +39,7 @@ services:
 
   api:
     <<: *hosts
-    environment: { <<: [*archive, *holding, *targets] }
+    environment: { <<: [*archive, *targets] }
     volumes: ['${HOLD_VOLUME:-holding}:/holding']
   archiver:
     <<: [*hosts, *archiver]
@@ -56,11 +53,7 @@ services:
       # For ops/compose/check-settings.sh, and the file that all passwords are made from.
       HOSTS: ${HOST_1} ${HOST_2} ${HOST_3}
       HOST_ADDRESS: ${HOST_ADDRESS}
-      PROFILES: ${COMPOSE_PROFILES:-}
-      ARCHIVE_URL: ${ARCHIVE_URL:-}
       ARCHIVE_VOLUME: ${ARCHIVE_VOLUME:-}
-      HOLD_URL: ${HOLD_URL:-}
-      HOLD_VOLUME: ${HOLD_VOLUME:-}
       PASSWORD_SEED: /tls/password-seed
 
 networks:

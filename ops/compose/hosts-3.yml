@@ -12,12 +12,9 @@ x-joined: &joined
   depends_on:
     cluster: { condition: service_completed_successfully }
 
-# A volume of one machine would be lost with it. So there is an archive only if .env has ARCHIVE_URL.
+# A volume of one machine would be lost with it. So .env must have ARCHIVE_URL, or ARCHIVE=none.
 x-archive: &archive
   ARCHIVE_URL: ${ARCHIVE_URL:-}
-# For the same reason, webhooks are held only if .env has HOLD_URL.
-x-holding: &holding
-  HOLD_URL: ${HOLD_URL:-}
 x-targets: &targets
   METRICS_TARGETS: items=api:9464,keeper=keeper:3000,push=push:3000${ARCHIVE_URL:+,archiver=archiver:3000}
 x-archiver: &archiver
@@ -26,7 +23,7 @@ x-archiver: &archiver
 services:
   # It does not wait for the cluster, so that it can hold webhooks while Redis is away.
   api:
-    environment: { <<: [*client, *archive, *holding, *targets] }
+    environment: { <<: [*client, *archive, *targets] }
     volumes: ['${HOLD_VOLUME:-holding}:/holding']
   archiver:
     <<: [*joined, *archiver]
@@ -82,11 +79,7 @@ services:
       # As in hosts-1.yml.
       HOSTS: ${HOST_1} ${HOST_2} ${HOST_3}
       HOST_ADDRESS: ${HOST_ADDRESS}
-      PROFILES: ${COMPOSE_PROFILES:-}
-      ARCHIVE_URL: ${ARCHIVE_URL:-}
       ARCHIVE_VOLUME: ${ARCHIVE_VOLUME:-}
-      HOLD_URL: ${HOLD_URL:-}
-      HOLD_VOLUME: ${HOLD_VOLUME:-}
       PASSWORD_SEED: /tls/password-seed
 
 networks:

@@ -7,7 +7,7 @@ x-unused: &unused
 services:
   api:
     environment:
-      &client # Instances on other machines could not read a volume of this one. So there is an archive only with ARCHIVE_URL.
+      &client # Instances on other machines could not read a volume of this one. So .env must have ARCHIVE_URL, or ARCHIVE=none.
       ARCHIVE_URL: ${ARCHIVE_URL:-}
       REDIS_URL: ${REDIS_URL:-}
       # The provider's CA, not ours from tls/compose.env. The folder keys/ is at /keys.

@@ -74,6 +74,7 @@ restore() {
     refuse_data
     say 'Restoring the settings.'
     restore_settings
+    need_current_image
     keep_redis "$backup/redis-all.tar"
     check_env
     step_in archiver check-archive "$archive_id" "$bucket"
@@ -173,7 +174,7 @@ restore_settings() {
   read_settings
   edit_env
   if [ -n "$is_new" ]; then
-    if [ "$(value_in "$facts" deployment)" = small ]; then set_setting SMALL 1; else set_safe_values; fi
+    [ "$(value_in "$facts" deployment)" != small ] || set_setting SMALL 1
     [ -z "$bucket" ] || { default_setting ARCHIVE_URL "$bucket" && default_setting ARCHIVE_REGION "$(value_in "$facts" region)"; }
   fi
   set_image

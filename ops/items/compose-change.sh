@@ -28,14 +28,6 @@ set_setting() {
 # default_setting NAME VALUE: unless the operator has chosen one.
 default_setting() { [ -n "$(setting "$1")" ] || set_setting "$1" "$2"; }
 
-# Pushes are on, and a power cut loses nothing. The small deployment has both anyway.
-set_safe_values() {
-  profiles=$(setting COMPOSE_PROFILES)
-  # On three machines, the line has a variable, which must stay.
-  case $deployment:,$profiles, in *,push,* | machines:*) ;; *) set_setting COMPOSE_PROFILES "${profiles:+$profiles,}push" ;; esac
-  [ "$deployment" = managed ] || default_setting DURABILITY disk
-}
-
 # Unpacked files cannot be built, so .env must name their image.
 set_image() {
   if [ -n "$given_image" ] || [ -f ops/unpacked ]; then need_image && set_setting IMAGE "$image"; fi
@@ -49,7 +41,7 @@ keep_redis() {
   read_settings
 }
 
-# Its lines about new passwords are noise. The others are for the operator.
+# check_env [OPTION…]: runs the service "secrets". Its lines about new passwords are noise. The others are for the operator.
 check_env() {
   # Compose notices that only when it replaces the container.
   for port_name in PORT TLS_PORT STATUS_PORT PROMETHEUS_PORT ALERTMANAGER_PORT; do
@@ -59,7 +51,7 @@ check_env() {
       *) false ;;
     esac || fail "$port_name must be a port number up to 65535, not \"$(setting "$port_name")\". Nothing was changed."
   done
-  said=$(compose run --rm --no-deps -T secrets 2>&1 </dev/null) || { say "$said" >&2; fail 'Nothing was changed.'; }
+  said=$(compose run --rm --no-deps -T "$@" secrets 2>&1 </dev/null) || { say "$said" >&2; fix_for "$said" >&2; fail 'Nothing was changed.'; }
   say "$said" | grep -vE '^$|^make-secrets: wrote|^install-setup-key: made' || true
 }
 
@@ -117,12 +109,12 @@ verb_install() {
   [ -z "$is_small" ] || set_setting SMALL 1
   read_settings
   warn_of_memory "$deployment" "$(setting REDIS_MAXMEMORY)"
-  [ "$deployment" = small ] || set_safe_values
   if [ -n "$has_proxy" ]; then
     [ ! -e "$tls_dir/compose.env" ] || fail 'TLS is on here. For a proxy, turn it off first: see "Turn TLS off" in docs/operations.md.'
     set_setting PUBLIC_URL "https://$host"
     default_setting TRUST_PROXY loopback
   elif [ -n "$host" ]; then
+    [ -z "$(setting TLS)" ] || unset_setting TLS
     default_setting PUBLISH 0.0.0.0
     default_setting TLS_PORT 443
     tls_port=$(setting TLS_PORT)
@@ -136,19 +128,18 @@ verb_install() {
   read_settings
   mkdir -p "$keys_dir" "$tls_dir"
   chmod a+rx "$keys_dir"
-  need_image
+  refuse_other_instances
+  need_current_image
+  refuse_other_image
   if [ -n "$host" ] && [ -z "$has_proxy" ]; then set_up_tls; fi
   say 'Checking the settings.'
   keep_redis
   check_env
   keep_env
 
-  # An installation that runs without API keys would lock out its clients.
   admin_key=
-  if ! is_running || [ -n "$host" ]; then
-    at_exit show_admin_key
-    [ "$(setting AUTH)" = off ] || make_admin_key
-  fi
+  at_exit show_admin_key
+  need_api_key "$keys_dir/api-keys.json" "$(setting AUTH)"
   if is_running && [ "$(cat .env)" = "$former_env" ] && [ -z "$host" ] && ! would_replace; then start; else apply_settings; fi
   show_admin_key
   find_url
@@ -160,6 +151,30 @@ verb_install() {
   fi
   say 'Next: connect a sender in the console, then run "./items backup DIR".'
   say "The service runs at ${public_url:-$url}"
+}
+
+# Only an update checks what another version changes, and makes a backup first.
+refuse_other_instances() {
+  is_running || return 0
+  theirs=$(instance_version) ours=$(version_in <package.json)
+  if [ "$theirs" = "$ours" ] && [ -z "$(setting IMAGE)" ] && [ -e .git ]; then
+    theirs=$(docker compose exec -T api cat COMMIT 2>/dev/null </dev/null || true) ours=$(git rev-parse HEAD 2>/dev/null | cut -c 1-7)
+  fi
+  [ -z "$theirs" ] || [ -z "$ours" ] || [ "$theirs" = "$ours" ] ||
+    fail "The service runs $theirs, and this directory has $ours. Run \"./items update\" first. Nothing was changed."
+}
+
+# The name of an image says nothing about its version, and Docker never pulls one that it has.
+refuse_other_image() {
+  [ -n "$(setting IMAGE)" ] || return 0
+  theirs=$(docker run --rm --network none "$image" cat package.json </dev/null | version_in) ours=$(version_in <package.json)
+  [ "$theirs" = "$ours" ] ||
+    fail "The image $image has version ${theirs:-unknown}, and this directory has $ours. Run \"docker pull $image\", or name another image with --image. Nothing was changed."
+  [ -e .git ] && [ ! -f ops/unpacked ] || return 0
+  theirs=$(docker run --rm --network none "$image" cat COMMIT </dev/null)
+  # A later commit that changes nothing but the changelog names the commit of a release.
+  [ -z "$theirs" ] || ! command -v git >/dev/null || git diff --quiet "$theirs" HEAD -- . ':!CHANGELOG.md' 2>/dev/null ||
+    fail "The image $image is from commit $theirs, and this directory has another one. Pull or build the image again, or run \"git checkout $theirs\". Nothing was changed."
 }
 
 has_own_certificate() { say "$certificates" | grep -q 'kept your own .*/nginx.crt'; }
@@ -244,9 +259,7 @@ verb_grow() {
   unset_setting SMALL
   unset_setting REDIS_MAXMEMORY
   read_settings
-  set_safe_values
-  read_settings
-  check_env
+  check_env --env GROW=1
   keep_env
   at_exit '[ "$exit_code" -eq 0 ] || say "items: The deployment has not finished growing. Run \"./items grow\" again." >&2'
   say 'Starting the replicas and the Sentinels.'

@@ -3,7 +3,7 @@
 
 verb_update() {
   wanted='' is_check='' wants_back=''
-  export ON_LOSS=ask
+  export ON_LOSS=
   for word; do
     case $word in
       --check) is_check=yes ;;

@@ -7,13 +7,14 @@ compose() { docker compose --progress quiet "$@"; }
 in_home() { case $1 in /*) say "$1" ;; \~/*) say "$HOME/${1#??}" ;; *) say "$home/${1#./}" ;; esac; }
 is_running() { [ -n "$(docker compose ps --quiet api)" ]; }
 not_running='The service does not run in Docker. "./items install" starts it, and "./items doctor" says what is wrong.
-If you have started it with "npm run up -- --keep DIR", add --data DIR to this command.'
+If you have started it with "npm run up", add "--data items-data" to this command, or the folder of its --keep.'
 need_running() { is_running || fail "$not_running"; }
 # fix_for OUTPUT: what to do if Docker has said that something else on this machine is in the way.
 fix_for() {
   case $1 in
     *'Pool overlaps'*) say 'Another network has this IP range. Choose a free one in .env, such as DATA_NETWORK=10.89.241.' ;;
     *'port is already allocated'* | *'address already in use'*) say 'That port is taken. Choose a free PORT, TLS_PORT or STATUS_PORT in .env.' ;;
+    *'bind source path does not exist'*) say 'Restore that folder from a backup, or correct KEYS_DIR or TLS_DIR in .env. If it was empty, create it.' ;;
   esac
 }
 memory_bytes() { docker info --format '{{.MemTotal}}'; }
@@ -41,6 +42,14 @@ open_deployment() {
   need_readable "$home/.env"
   has_compose_files || fail 'Nothing was changed.'
   read_settings
+  case ${verb:-} in install | apply | scale | grow | update | key | backup) refuse_other_copy ;; esac
+}
+
+# Compose knows a deployment by its name alone, so a second copy would give it other API keys, certificates and settings.
+refuse_other_copy() {
+  started_in=$(docker compose ps --all --format '{{.Label "com.docker.compose.project.working_dir"}}' api 2>/dev/null | head -n 1)
+  [ -z "$started_in" ] || [ ! -f "$started_in/docker-compose.yml" ] || [ "$(cd "$started_in" && pwd -P)" = "$(pwd -P)" ] ||
+    fail "The deployment $project was started in $started_in. Run this there. For a second deployment, set another COMPOSE_PROJECT_NAME, other ports and DATA_NETWORK in .env. Nothing was changed."
 }
 
 read_settings() {
@@ -86,6 +95,15 @@ need_image() {
   fi
   [ "$(docker image inspect --format '{{index .Config.Labels "item-integration.command"}}' "$image")" = items ] ||
     fail "The image $image is older than this directory. Run \"./items update\" first."
+}
+
+# Like need_image, for a command that starts the service. Another checkout may have built the images of this name.
+need_current_image() {
+  if [ -z "$given_image$(setting IMAGE)" ] && [ ! -f ops/unpacked ]; then
+    say 'Building the images, which takes some minutes the first time.'
+    compose build || fail 'The images could not be built.'
+  fi
+  need_image
 }
 
 # in_image DOCKER_OPTION… IMAGE COMMAND…: as the user, and unable to write outside the folders that it gets.

@@ -85,13 +85,18 @@ up() {
 }
 
 verb_install() {
-  if is_running; then say "The service already runs at $(setting URL)" && return; fi
   for word; do
     case $word in
       --host | --proxy | --image | [A-Z]*=*) misuse "With --data, there is no $word. Put settings such as PUBLIC_URL into the environment." ;;
     esac
   done
-  if [ ! -d "$data/redis" ]; then make_admin_key && show_admin_key; fi
+  key_file=${API_KEYS_FILE:-$(setting API_KEYS_FILE)}
+  # This is also the command for later starts. A new file would hide that the former one is lost, which the service reports.
+  if [ -z "$(setting API_KEYS_FILE)" ] || [ -e "$key_file" ] || [ "${AUTH:-}" = off ]; then
+    need_api_key "${key_file:-$keys_dir/api-keys.json}" "${AUTH:-}"
+    show_admin_key
+  fi
+  if is_running; then say "The service already runs at $(setting URL)" && return; fi
   planned=$deployment
   case " $* " in *' --small '*) planned=small ;; esac
   warn_of_memory "$planned" "${REDIS_MAXMEMORY:-}"

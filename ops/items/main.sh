@@ -97,8 +97,15 @@ make_admin_key() {
   admin_key=$(run_key create --client admin --scopes setup,items:read,items:write,items:delete,items:deliver,subscriptions:manage)
   admin_key=$(say "$admin_key" | head -n 1)
 }
+# need_api_key FILE AUTH: "install" makes the first API key, or says why not.
+need_api_key() {
+  admin_key=
+  if [ -e "$1" ]; then say "No API key was made, because $1 exists. \"key list\" shows its keys, and \"key create NAME\" adds one."
+  elif [ "$2" = off ]; then warn 'No API key was made, because AUTH is off. Everybody who reaches the service can read and erase items.'
+  else make_admin_key; fi
+}
 show_admin_key() {
-  [ -z "$admin_key" ] || printf '\nYour admin API key is shown only this once. The console asks for it, and ./items reads it from ITEMS_API_KEY:\n\n  %s\n\n' "$admin_key"
+  [ -z "$admin_key" ] || printf '\nYour admin API key is shown only this once. From now on, every client needs an API key. The console asks for this one,\nand ./items reads it from ITEMS_API_KEY:\n\n  %s\n\n' "$admin_key"
   admin_key=
 }
 

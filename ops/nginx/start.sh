@@ -11,6 +11,9 @@ set -eu
 run=/tmp/nginx
 certificates=/etc/nginx/certificates
 if [ -n "${TLS:-}" ]; then entry=tls; else entry=plain; fi
+# "docker compose restart" does not wait for the check of the service "secrets", which alone removes the certificate.
+[ "$entry" = tls ] || [ ! -e "$certificates/nginx.crt" ] ||
+  { echo 'This deployment had TLS, and would start without it. "docker compose run --rm secrets" says what to do.' >&2 && exit 1; }
 # The configuration includes the folder "entry" beside it.
 mkdir -p "$run/conf"
 ln -sfn /etc/nginx/nginx.conf "$run/conf/nginx.conf"

@@ -124,7 +124,7 @@ export const checkEndpoints: Step = async ([workers], { env, readFile, say }) =>
   if (workers === 'none') {
     if (receivers.size > 0)
       say(
-        `No push workers run, so nothing is pushed for ${[...receivers.keys()].join(', ')}. Add push to COMPOSE_PROFILES in .env, and run "./items apply".`,
+        `No push workers run, so nothing is pushed for ${[...receivers.keys()].join(', ')}. Remove PUSH_WORKERS=0 from .env, and run "./items apply".`,
       );
     return 0;
   }

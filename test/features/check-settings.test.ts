@@ -79,21 +79,33 @@ test('another number of shards than at the first start is rejected', () => {
   expect(check('', { SHARDS: '1', SHARDS_FILE })).toBe('');
 });
 
-test('the small deployment grows only into a Sentinel set that pushes, and no set starts as the small one', () => {
+test('the small deployment grows only on request, and only into a Sentinel set, and no set starts as the small one', () => {
   const files = { SHARDS_FILE: join(dir, 'shards-of-small'), SMALL_MARK: join(dir, 'mark') };
   const small = { ...files, SHARDS: 'small', SMALL: '1' };
-  const grown = { ...files, SHARDS: '1', PROFILES: 'push' };
+  const grown = { ...files, SHARDS: '1', GROW: '1' };
   expect(check('SMALL=1\nREDIS_MAXMEMORY=256mb', small)).toBe('');
   expect(check('', { ...small, SMALL: '0' })).toContain('set it to 1, or remove the line');
   expect(check('', { ...grown, SMALL: '1' })).toContain('has no effect');
-  for (const SHARDS of ['3', 'managed'])
-    expect(check('', { ...grown, SHARDS })).toContain('are in the small deployment');
-  expect(check('', { ...grown, PROFILES: '' })).toContain('or nothing would be pushed');
+  for (const other of [{ SHARDS: '3' }, { SHARDS: 'managed', ARCHIVE: 'none' }])
+    expect(check('', { ...grown, ...other })).toContain('are in the small deployment');
+  expect(check('', { ...grown, GROW: '', PROFILES: 'push' })).toContain('SMALL=1 is missing');
   expect(check('', grown)).toBe('');
   expect(check('', small)).toContain('are not in the small deployment');
   // Its Redis has not started as a node of the set yet.
   writeFileSync(files.SMALL_MARK, 'small\n');
   expect(check('', small)).toBe('');
+});
+
+test('a deployment that had TLS starts without it only with TLS=off', () => {
+  const TLS_MARK = join(dir, 'installed.crt');
+  expect(check('', { TLS_MARK })).toBe('');
+  writeFileSync(TLS_MARK, '');
+  expect(check('', { TLS_MARK, TLS: '/run/secrets' })).toBe('');
+  expect(check('', { TLS_MARK })).toMatch(/had TLS.*restore the folder tls.*TLS=off/);
+  expect(check('TLS=off', { TLS_MARK, TLS_IN_ENV: 'off' })).toBe('');
+  expect(check('TLS=on', { TLS_MARK, TLS_IN_ENV: 'on' })).toContain('can only be "off"');
+  // A line that stayed would allow the next loss.
+  expect(check('TLS=off', { TLS_MARK, TLS_IN_ENV: 'off', TLS: '/run/secrets' })).toContain('remove that line');
 });
 
 const MACHINES = {
@@ -102,15 +114,16 @@ const MACHINES = {
   HOST_ADDRESS: '10.0.0.2',
   PROFILES: '10.0.0.2',
   TLS: '/run/secrets',
+  ARCHIVE: 'none',
 };
 const ENV = 'HOST_1=10.0.0.1\nHOST_ADDRESS=10.0.0.2\nCOMPOSE_PROFILES=$HOST_ADDRESS,push';
 
 test('the settings of three machines are accepted', () => {
   expect(check(ENV, MACHINES)).toBe('');
-  expect(check(ENV, { ...MACHINES, ARCHIVE_URL: 's3://events' })).toBe('');
-  expect(check(ENV, { ...MACHINES, ARCHIVE_URL: '/archive', ARCHIVE_VOLUME: '/mnt/shared' })).toBe('');
+  expect(check(ENV, { ...MACHINES, ARCHIVE: '', ARCHIVE_URL: 's3://events' })).toBe('');
+  expect(check(ENV, { ...MACHINES, ARCHIVE: '', ARCHIVE_URL: '/archive', ARCHIVE_VOLUME: '/mnt/shared' })).toBe('');
   expect(check(ENV, { ...MACHINES, HOLD_URL: 's3://held' })).toBe('');
-  expect(check(ENV, { ...MACHINES, HOLD_URL: '/holding', HOLD_VOLUME: '/mnt/shared' })).toBe('');
+  expect(check(ENV, { ...MACHINES, HOLD_URL: '/holding' })).toBe('');
 });
 
 test.each([
@@ -118,20 +131,25 @@ test.each([
   ['with two machines', { HOSTS: '10.0.0.1 10.0.0.2 10.0.0.2' }, 'must be three addresses'],
   ['with another address', { HOST_ADDRESS: '10.0.0.4' }, 'HOST_ADDRESS in .env is 10.0.0.4'],
   ['without a Redis node of its own', { PROFILES: 'push' }, 'COMPOSE_PROFILES=$HOST_ADDRESS is missing'],
-  ['with an archive on one of them', { ARCHIVE_URL: '/archive' }, 'a folder that they share'],
+  ['without a word about the archive', { ARCHIVE: '' }, 'choose the location of the archive'],
+  ['with an archive and none', { ARCHIVE_URL: 's3://events' }, 'remove one of them'],
+  ['with a folder named "none"', { ARCHIVE: '', ARCHIVE_URL: 'none' }, 'set ARCHIVE=none'],
+  ['with an archive on one of them', { ARCHIVE: '', ARCHIVE_URL: '/archive' }, 'a folder that they share'],
   ['with a shared folder that nothing uses', { ARCHIVE_VOLUME: '/mnt/shared' }, 'ARCHIVE_URL=/archive'],
-  ['with held webhooks on one of them', { HOLD_URL: '/holding' }, 'a folder that they share in HOLD_VOLUME'],
-  ['with a shared folder that holds nothing', { HOLD_VOLUME: '/mnt/shared' }, 'HOLD_URL=/holding'],
+  ['with held webhooks outside a volume', { HOLD_URL: '/tmp/held' }, 'must name a bucket'],
   ['with a fourth Redis node', { PROFILES: '10.0.0.2,replica' }, '"replica" is for one machine'],
 ])('three machines %s are rejected, and the mistake is named', (_, change, named) => {
   expect(check(ENV, { ...MACHINES, ...change })).toContain(named);
 });
 
 test('a project stays with the managed Redis or the own one that has its items', () => {
-  const managed = { SHARDS: 'managed', SHARDS_FILE: join(dir, 'began-managed') };
+  const managed = { SHARDS: 'managed', SHARDS_FILE: join(dir, 'began-managed'), ARCHIVE_URL: 's3://events' };
+  expect(check('', { ...managed, ARCHIVE_URL: '' })).toContain('choose the location of the archive');
   expect(check('REDIS_URL=redis://a\nREDIS_TLS_CA_FILE=/keys/ca.crt', managed)).toBe('');
   expect(check('', { ...managed, SHARDS: '1' })).toContain('REDIS_URL is missing');
   const own = { SHARDS: '1', SHARDS_FILE: join(dir, 'began-own') };
   expect(check('', own)).toBe('');
-  expect(check('REDIS_URL=redis://a', { ...own, SHARDS: 'managed' })).toContain('are in its own Redis');
+  expect(check('REDIS_URL=redis://a', { ...own, SHARDS: 'managed', ARCHIVE: 'none' })).toContain(
+    'are in its own Redis',
+  );
 });

@@ -240,7 +240,6 @@ test.skipIf(!HAS_GARAGE)(
 test('a Sentinel deployment is backed up, proved and restored', LONG, async () => {
   const server = await openServer();
   const { sender, expectWhole, expectRestored } = await server.install((commands) => commands.replace(' --small', ''));
-  expect(readFileSync(join(server.dir, '.env'), 'utf8')).toMatch(/^COMPOSE_PROFILES=push\nDURABILITY=disk$/m);
   await sender.during(() => server.follow('backup', 'Back up'));
   await server.follow('backup', 'Back up');
   expect(await server.follow('backup', 'Test a backup')).toContain(`brings back ${sender.acknowledged.size} items`);

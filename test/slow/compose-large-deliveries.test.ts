@@ -42,7 +42,7 @@ const COMPOSE_FILE =
 
 test.for([
   ['the small deployment', { SMALL: '1' }, ['api']],
-  ['an instance and a push worker', { INSTANCES: '1', COMPOSE_PROFILES: 'push' }, ['api', 'push']],
+  ['an instance and a push worker', { INSTANCES: '1' }, ['api', 'push']],
 ] as const)('%s', { timeout: 1_800_000 }, async ([, env, services]) => {
   const stack = await defineStack({ keysDir, env: { ...env, MONITORING: '0', COMPOSE_FILE } });
   await stack.compose('up', '--build', '--wait');

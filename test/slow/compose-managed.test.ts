@@ -8,6 +8,7 @@ needDocker();
 const stack = await defineStack({
   env: {
     REDIS_URL: 'redis://default:secret@provider:6379',
+    ARCHIVE: 'none',
     INSTANCES: '1',
     COMPOSE_FILE: 'docker-compose.yml:docker-compose.override.yml:test/support/provider.yml',
   },

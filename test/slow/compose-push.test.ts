@@ -52,7 +52,6 @@ const stack = await defineStack({
   env: {
     INSTANCES: '1',
     MONITORING: '0',
-    COMPOSE_PROFILES: 'push',
     COMPOSE_FILE:
       'docker-compose.yml:docker-compose.override.yml:test/support/slow-start.yml:test/support/proxied-receiver.yml',
   },

@@ -18,14 +18,13 @@ writeFileSync(
   join(keysDir, 'subscriptions.json'),
   JSON.stringify({ subscriptions: { pulled: { from: 'beginning' } } }),
 );
-// With the profile, the end of the test also removes the push workers.
-const stack = await defineStack({ keysDir, env: { MONITORING: '0', COMPOSE_PROFILES: 'push' } });
+const stack = await defineStack({ keysDir, env: { MONITORING: '0' } });
 const { url } = stack;
 
 const [, growing = ''] = readFileSync(join(ROOT, 'docs/reference/by-hand.md'), 'utf8').split('## Grow by hand');
-const [settings = '', commands = ''] = [...growing.matchAll(/^```sh\n([^]*?)^```$/gm)].map(([, block]) => block);
+const [commands = ''] = [...growing.matchAll(/^```sh\n([^]*?)^```$/gm)].map(([, block]) => block);
 const small = (line: string): Promise<string> => stack.shell(`set -e; export SMALL=1; ${line}`);
-const grown = (line: string): Promise<string> => stack.shell(`set -ea\n${settings}${line}`);
+const grown = (line: string): Promise<string> => stack.shell(`set -e; ${line}`);
 const RUNNING = 'docker compose ps --services --status running';
 
 test(
@@ -47,9 +46,7 @@ test(
       'contains all items',
     );
     await small('sh ops/compose/restart-redis.sh --changed');
-    await expect(stack.shell('COMPOSE_PROFILES= docker compose run --rm --no-deps -T secrets')).rejects.toThrow(
-      'SMALL=1 is missing',
-    );
+    await expect(stack.shell('docker compose run --rm --no-deps -T secrets')).rejects.toThrow('SMALL=1 is missing');
 
     sender.failures.length = 0;
     await grown(commands);

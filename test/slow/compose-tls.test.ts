@@ -1,5 +1,5 @@
 // Compose with certificates: all connections between clients, nginx and Redis are encrypted.
-import { rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, setDefaultCACertificates } from 'node:tls';
 import { expect, test } from 'vitest';
@@ -34,6 +34,17 @@ test('a new certificate of nginx is served after the next "up", in the same cont
   expect((await stack.containers('nginx')).map(({ id }) => id)).toEqual([nginx?.id]);
   // The connection to the old worker can close while it is used.
   await expect.poll(() => statusOfPost(stack.url, 'once')).toBe(409);
+});
+
+test('without its certificates, it starts only with TLS=off', async () => {
+  for (const file of readdirSync(dir)) rmSync(join(dir, file));
+  await expect(stack.compose('up', '--wait')).rejects.toThrow(`service "secrets" didn't complete successfully`);
+  expect(await stack.compose('logs', 'secrets')).toContain('set TLS=off');
+  const nginxAlone = stack.compose('run', '--rm', '--no-deps', '-T', 'nginx', 'sh', '/ops/nginx/start.sh', '-t');
+  await expect(nginxAlone).rejects.toThrow('had TLS');
+  await stack.shell('TLS=off docker compose up --wait');
+  const url = `http://${await stack.compose('port', 'nginx', '8080')}`;
+  await expect.poll(() => statusOfPost(url, 'once')).toBe(409);
 });
 
 test.each([

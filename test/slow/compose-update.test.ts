@@ -66,6 +66,8 @@ test('from the last release and back', { timeout: 3_600_000 }, async ({ skip }) 
   await step(`${commandsOf('update.md', 'Roll back').trimEnd()} ${LAST}\n`);
   expect(await runningVersions()).toBe(older);
   expect(await redisImages()).toBe(newerRedis);
+  // The push workers that the update has started go on, with the older version.
+  expect(await run('docker compose exec -T push cat COMMIT')).toContain(commit.slice(0, 7));
   await expectDelivered();
 
   await step(UPDATE);

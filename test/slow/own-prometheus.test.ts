@@ -24,7 +24,7 @@ const metricsWithout = (section: string): string[] =>
     .filter((name) => !['site_role', 'standby_lag_seconds', 'trace_spans_total'].includes(name));
 
 const small = await defineStack({ env: { SMALL: '1' } });
-const sentinel = await defineStack({ env: { MONITORING: '0', COMPOSE_PROFILES: 'push' } });
+const sentinel = await defineStack({ env: { MONITORING: '0' } });
 
 test.each([
   { name: 'the small deployment', stack: small, jobs: ['archiver', 'items', 'push'], lacks: 'Keepers' },

@@ -51,6 +51,16 @@ describe.skipIf(!canMakeMachines())('one set on three machines (needs root and a
   test('every acknowledged item is on every machine once, in the archive, and was pushed', async () => {
     expect(await set.findings()).toEqual([]);
   });
+
+  test('while Redis is down, each machine holds webhooks on its own disk, and saves them later', async () => {
+    await Promise.all(MACHINES.map((n) => set.compose(n, 'pause', `redis-${n}`)));
+    for (const n of MACHINES) expect(await set.sendWebhook(n, `held by ${n}`)).toEqual({ isHeld: true });
+    await Promise.all(MACHINES.map((n) => set.compose(n, 'unpause', `redis-${n}`)));
+    for (const n of MACHINES) {
+      await expect.poll(() => set.compose(n, 'exec', '-T', 'api', 'ls', '/holding/held')).toBe('');
+      await expect.poll(() => set.sendWebhook(other(n), `held by ${n}`)).toMatchObject({ isDuplicate: true });
+    }
+  });
 });
 
 /** The script rejects a set in which a node looks unhealthy, as on a busy machine. */

@@ -10,6 +10,7 @@ services:
   sentinel-3: *slow-start
   api: *slow-start
   keeper: *slow-start
+  push: *slow-start
   nginx: *slow-start
   prometheus: *slow-start
   alertmanager: *slow-start

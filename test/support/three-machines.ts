@@ -2,7 +2,8 @@
 import { execFile, execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { chownSync, cpSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
-import { get } from 'node:https';
+import type { IncomingMessage } from 'node:http';
+import { get, request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
@@ -63,7 +64,11 @@ export async function makeMachines(shards: 1 | 3) {
   mkdirSync(archive);
   chownSync(archive, 1000, 1000);
   const push = await pushOfEverything(await machines('address', '100'));
-  const keys = { ...push.secretFiles, 'subscriptions.json': JSON.stringify({ subscriptions: push.subscriptions }) };
+  const keys = {
+    ...push.secretFiles,
+    'sources.json': JSON.stringify({ sources: { shop: { verify: 'none', hold: true, timeout: '100s' } } }),
+    'subscriptions.json': JSON.stringify({ subscriptions: push.subscriptions }),
+  };
   for (const n of MACHINES) {
     const home = join(dir, `${n}`, 'project');
     for (const part of ['docker-compose.yml', 'docker-compose.override.yml', 'nginx.conf', 'ops', 'keys']) {
@@ -78,7 +83,7 @@ SHARDS=${shards}
 COMPOSE_FILE=docker-compose.yml:ops/compose/hosts-$SHARDS.yml
 ${MACHINES.map((each) => `HOST_${each}=${addresses[each - 1]}`).join('\n')}
 HOST_ADDRESS=${addresses[n - 1]}
-COMPOSE_PROFILES=$HOST_ADDRESS,push
+COMPOSE_PROFILES=$HOST_ADDRESS
 ARCHIVE_URL=/archive
 ARCHIVE_VOLUME=${archive}
 PUBLISH=0.0.0.0
@@ -108,10 +113,16 @@ INSTANCES=1
 
   return {
     addresses,
+    compose,
     operator,
     settled,
     start: (n: Machine, ...services: string[]) =>
       compose(n, 'up', '--wait', '--no-build', ...services, 'keeper', 'nginx', 'archiver', 'push'),
+    /** The body of the response. */
+    async sendWebhook(n: Machine, body: string): Promise<unknown> {
+      const sent = request(`https://${addresses[n - 1]}:8443/v1/sources/shop`, { ca, method: 'POST' }).end(body);
+      return json(((await once(sent, 'response')) as [IncomingMessage])[0]);
+    },
     crash: (n: Machine) => machines('crash', `${n}`),
     boot: (n: Machine) => machines('boot', `${n}`),
     cut: (n: Machine) => machines('cut', `${n}`),

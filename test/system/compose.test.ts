@@ -86,7 +86,7 @@ test('every running container has a health check, unless its image has no progra
 
 test('every target is up: instances, keepers, Redis nodes, Sentinels, nginx, monitoring', async () => {
   await expect.poll(upByJob).toMatchObject({ items: 2, archiver: 1, keeper: 2, redis: 3, sentinel: 3, nginx: 1 });
-  await expect.poll(upByJob).toMatchObject({ prometheus: 1, alertmanager: 1 });
+  await expect.poll(upByJob).toMatchObject({ push: 1, prometheus: 1, alertmanager: 1 });
   // `up` is about the exporter, not about Redis.
   await expect.poll(() => up('redis_up{job="redis"} == 1')).toEqual(names('redis', 6_379));
   await expect.poll(() => up('redis_up{job="sentinel"} == 1')).toEqual(names('sentinel', 26_379));
@@ -111,7 +111,7 @@ test('each series of the healthy system that tests the alerts exists', async () 
 });
 
 test('a Prometheus elsewhere gets the metrics of all instances and keepers from one address', async () => {
-  const jobs = ['archiver', 'items', 'items', 'keeper', 'keeper'];
+  const jobs = ['archiver', 'items', 'items', 'keeper', 'keeper', 'push'];
   await expect.poll(processesAtOneAddress).toEqual(jobs.map((job) => `process_start_time_seconds{job="${job}"`));
 });
 
@@ -245,7 +245,7 @@ test('only clients of Redis and Sentinel can reach them, and only with a passwor
   expect(await stack.exec(api!, 'node', '-e', ASK_WITHOUT_PASSWORD, `${stack.dataNetwork}.11`)).toMatch(/^-NOAUTH/);
 });
 
-test('only nginx, Prometheus and Alertmanager can connect to the outside', async () => {
+test('only nginx, the push workers, Prometheus and Alertmanager can connect to the outside', async () => {
   const networks = JSON.parse(
     await stack.docker(
       'network',
@@ -256,9 +256,10 @@ test('only nginx, Prometheus and Alertmanager can connect to the outside', async
     ),
   ) as { Name: string; Internal: boolean }[];
   const ways = networks.filter(({ Internal }) => !Internal).map(({ Name }) => Name.replace(`${stack.project}_`, ''));
-  expect(ways.toSorted()).toEqual(['dashboards', 'public']);
+  expect(ways.toSorted()).toEqual(['dashboards', 'outside', 'public']);
   const who = (network: string) =>
     containers.filter((one) => `${stack.project}_${network}` in one.NetworkSettings.Networks).map(({ Name }) => Name);
+  expect(who('outside')).toEqual([expect.stringContaining('-push-1')]);
   expect(who('public')).toEqual([expect.stringContaining('-nginx-1')]);
   expect(
     who('dashboards')

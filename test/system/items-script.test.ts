@@ -19,6 +19,9 @@ case "$*" in
   *' begin-backup '*) [ -z "$MEANWHILE" ] || MEANWHILE= sh -c "$MEANWHILE" || true ;;
   *'/ops/redis/backup.sh') echo "$6" ;;
   *' finish-backup '*) until [ "$1" = finish-backup ]; do shift; done; echo "keeps: $5."; mv "$2" "$(dirname "$2")/items-$(echo "$3" | tr -d :-)" ;;
+  *' cat package.json') echo '"version": "'"\${VERSION:-1.2.3}"'"' ;;
+  *' cat COMMIT') echo "$COMMIT" ;;
+  *'.project.working_dir"}} api') echo "$STARTED_IN" ;;
   'image ls '*) printf '%s\\n' $IMAGES ;;
   'info '*) echo '[]' ;;
   'compose config --environment') cat .env 2>/dev/null; env ;;
@@ -98,15 +101,13 @@ test.each([
   expect([read('.env'), read('ups')]).toEqual([null, null]);
 });
 
-test('install writes a private .env with safe values, and a second run changes nothing', () => {
+test('install writes a private .env, and a second run changes nothing', () => {
   const { items, read, dir } = deployment();
   const args = ['install', '--host', 'a.example', '--proxy', 'ARCHIVE_SECRET_ACCESS_KEY=a$b c'];
   expect(items(args).output).toMatch(/the-key[^]*The service runs at https:\/\/a\.example\n$/);
   const env = read('.env');
   expect(env?.split('\n').slice(1)).toEqual([
     "ARCHIVE_SECRET_ACCESS_KEY='a$b c'",
-    'COMPOSE_PROFILES=push',
-    'DURABILITY=disk',
     'PUBLIC_URL=https://a.example',
     'TRUST_PROXY=loopback',
     '',
@@ -136,7 +137,42 @@ test('install keeps what the operator has chosen, and takes back its changes if 
   });
   expect([read('.env'), read('ups')]).toEqual([own, null]);
   expect(items(['install']).status).toBe(0);
-  expect(read('.env')).toBe('# Mine.\nDURABILITY=memory\nCOMPOSE_PROFILES=replica,push\n');
+  expect(read('.env')).toBe(own);
+});
+
+test('install makes an API key also beside a running service, or says why not', () => {
+  const { items } = deployment('# Mine.\n');
+  expect(items(['install'], { IS_RUNNING: '1' }).output).toContain('the-key');
+  expect(items(['install'], { IS_RUNNING: '1' }).output).toMatch(/No API key was made, because .*api-keys.json exists/);
+  expect(deployment().items(['install', 'AUTH=off']).output).toContain('No API key was made, because AUTH is off');
+});
+
+const refusal = (text: string) => ({ status: 1, output: expect.stringContaining(text) as string });
+
+test('install builds the images although Docker has some of their names, and starts no other version', () => {
+  const built = deployment();
+  expect(built.items(['install']).status).toBe(0);
+  expect(built.read('calls')).toMatch(/ build\n[^]* up --detach/);
+
+  const { items, read, dir } = deployment();
+  const named = ['install', '--image', 'items:latest'];
+  expect(items(named, { VERSION: '1.2.2' })).toEqual(refusal('items:latest has version 1.2.2'));
+  expect(items(['install'], { IS_RUNNING: '1', VERSION: '1.2.2' })).toEqual(refusal('Run "./items update"'));
+  const commit = 'git init -q && git -c user.name=T -c user.email=t@example.com commit -qm one --allow-empty';
+  const COMMIT = runWith({}, dir, ['sh', '-c', `${commit} && git rev-parse --short=7 HEAD`]).stdout.trim();
+  expect(items(named, { COMMIT: 'abcdef0' })).toEqual(refusal('is from commit abcdef0'));
+  expect(items(['install'], { IS_RUNNING: '1', COMMIT: 'abcdef0' })).toEqual(refusal('The service runs abcdef0'));
+  expect([read('.env'), read('ups')]).toEqual([null, null]);
+  expect(items(named, { COMMIT }).status).toBe(0);
+});
+
+test('a second copy of the folder does not change the deployment of the first', () => {
+  const [first, copy] = [deployment(), deployment()];
+  for (const args of [['install'], ['apply'], ['key', 'create', 'shop']])
+    expect(copy.items(args, { STARTED_IN: first.dir }).output).toContain(`was started in ${first.dir}. Run this there`);
+  expect([copy.read('.env'), copy.read('ups')]).toEqual([null, null]);
+  expect(first.items(['install'], { STARTED_IN: first.dir }).status).toBe(0);
+  expect(copy.items(['install'], { STARTED_IN: '/has/moved' }).status).toBe(0);
 });
 
 test.each(['PORT=abc', 'STATUS_PORT=65536', 'TLS_PORT=443x'])('install and apply refuse %s', (line) => {

@@ -13,7 +13,8 @@ const MANAGED = { REDIS_URL: 'rediss://redis.example.com' };
 const DOCKER = `
 case "$*" in
   'compose ps --services --status running') cat "$DIR/services"; exit ;;
-  'compose config --services') cat "$DIR/services"; exit ;;
+  'compose config --services') grep -vx "$BEHIND_PROFILE" "$DIR/services"; exit ;;
+  *' api find /holding '*) echo "$HELD"; exit ;;
   'compose config --environment') [ -z "$IS_OLD_COMPOSE" ] && env; exit ;;
   'compose --profile * config --services') cat "$DIR/older-services"; exit ;;
   'info '*) echo '[]'; exit ;;
@@ -176,13 +177,11 @@ test('shows the warnings of the new version, and what it has compared with', () 
   expect(output).toContain('since 7.4.0');
 });
 
-test('without a terminal, a loss for a handler stops only the update that should ask', () => {
-  const { status, steps, output } = update({ env: { LOSES: '1', ON_LOSS: 'ask' } });
+test('without a terminal, a loss for a handler stops the update, unless it has --yes', () => {
+  const { status, steps, output } = update({ env: { LOSES: '1' } });
   expect([status, steps.at(-1)]).toEqual([1, 'build']);
   expect(output).toContain('add --yes');
-  expect([update({ env: { LOSES: '1', ON_LOSS: 'go-on' } }).status, update({ env: { LOSES: '1' } }).status]).toEqual([
-    0, 0,
-  ]);
+  expect(update({ env: { LOSES: '1' }, args: ['--yes'] }).status).toBe(0);
 });
 
 test('--apply replaces in the same order, without a build and a backup', () => {
@@ -217,6 +216,22 @@ test.each([
   const { status, output, steps, version } = update({ args, env: { IMAGE: `item-integration:${former}` } });
   expect(output).toContain(`IMAGE in .env has version ${former}`);
   expect([status, steps.at(-1), version]).toEqual([1, 'pull', 'next']);
+});
+
+test('an update names the push workers that it will start, and an archive that must be chosen', () => {
+  expect(update({ env: MANAGED }).output).toMatch(/set PUSH_WORKERS=0[^]*or ARCHIVE=none/);
+  const { output } = update({ services: ['api', 'push'], env: { ...MANAGED, ARCHIVE: 'none' } });
+  expect(output).not.toMatch(/PUSH_WORKERS|ARCHIVE/);
+});
+
+test('a rollback keeps the push workers running, and leaves no held webhooks behind on a machine', () => {
+  const clone = cloneWithReleases();
+  writeFileSync(join(clone.dir, '.env'), '');
+  const back = { clone, args: ['--back', '7.3.0'], services: ['api', 'redis-1', 'push'] };
+  const held = update({ ...back, env: { HOST_ADDRESS: '10.0.0.1', HELD: '/holding/held/one' } });
+  expect([held.status, held.version, held.output]).toEqual([1, 'next', expect.stringContaining('holds webhooks')]);
+  expect(update({ ...back, env: { BEHIND_PROFILE: 'push' } }).status).toBe(0);
+  expect(readFileSync(join(clone.dir, '.env'), 'utf8')).toBe('\nCOMPOSE_PROFILES=push\n');
 });
 
 test('--no-backup neither makes nor deletes one', () => {
@@ -352,7 +367,7 @@ test.each<[string, Case, string]>([
 
 test('names what this version no longer looks after', () => {
   const clone = cloneWithReleases();
-  expect(update({ clone }).output).not.toContain('Changes:');
+  expect(update({ clone, services: ['api', 'redis-1', 'push'] }).output).not.toContain('Changes:');
   mkdirSync(join(clone.dir, 'backups'));
   writeFileSync(join(clone.dir, 'backups/items-all-20260101T000000Z.tar'), '');
   expect(update({ clone, env: { NAMES: 'items-api-1\nitems-grafana-1' } }).output).toMatch(

@@ -15,8 +15,7 @@ import { Waiting } from './step.tsx';
 export const WATCHED_MS = 1_000;
 /** Until the push workers have reported on a new subscription, it looks stopped. */
 const STARTING_MS = 10_000;
-const NO_WORKERS =
-  ' With Docker Compose, add push to COMPOSE_PROFILES in .env, and run “docker compose up --wait”. The event waits until then.';
+const NO_WORKERS = ' Run “./items doctor” to see why. The event waits until they run.';
 
 /** The last attempt of the subscription at this event; undefined if there is none yet. */
 export function useAttempt(subscription: string | undefined, id: string | undefined): AttemptEntry | undefined {

@@ -19,6 +19,7 @@ const CHANGES: Readonly<Record<string, readonly string[]>> = {
   '`REPLICA_GRACE_MS=30000`': ['REPLICA_GRACE_MS is no longer 30000'],
   '`FORMER_METRICS`': ['FORMER_METRICS is unknown', 'FORMER_METRICS='],
   'The service `grafana` is gone': ['GRAFANA_PORT=3030', 'profiles grafana', 'services grafana'],
+  'Compose runs the push workers without a profile': ['profiles push'],
   '`postBody`': ['post', 'postBody'],
   '`openProblems`': [
     '',

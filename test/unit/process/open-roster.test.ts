@@ -34,10 +34,10 @@ function wantedFile() {
 }
 
 test.each<[Env, string, object]>([
-  [{}, COMPOSE, { instance: 2, keeper: 2, archiver: 1 }],
-  [{ PROFILES: 'replica,push' }, COMPOSE, { instance: 2, keeper: 2, push: 1, archiver: 1 }],
-  [{ PROFILES: 'push', INSTANCES: '4' }, 'items=api:9464,push=push:3000', { instance: 4, push: 4 }],
-  [{ PROFILES: '*', INSTANCES: '4', PUSH_WORKERS: '2' }, 'push=push:3000', { instance: 4, push: 2 }],
+  [{ PUSH_WORKERS: '0' }, COMPOSE, { instance: 2, keeper: 2, archiver: 1 }],
+  [{}, COMPOSE, { instance: 2, keeper: 2, push: 1, archiver: 1 }],
+  [{ INSTANCES: '4' }, 'items=api:9464,push=push:3000', { instance: 4, push: 4 }],
+  [{ INSTANCES: '4', PUSH_WORKERS: '2' }, 'push=push:3000', { instance: 4, push: 2 }],
 ])('Compose with %j and the targets %s wants %j', async (env, METRICS_TARGETS, expected) => {
   const { path, write } = wantedFile();
   write(env);
