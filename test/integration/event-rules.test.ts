@@ -137,6 +137,15 @@ describe.each(['new', 'old'] as const)('in %s data', (age) => {
 });
 
 describe('beside 1.3.1', () => {
+  test('its raw message of SNS stays a duplicate, and does not stand for an equal one', async () => {
+    const { send, change } = await open('old', { verify: { ...TOKEN.verify, in: 'query:token' } });
+    const publish = (id: string) => send(`token=${SECRETS[0]}`, PAID, { 'x-amz-sns-message-id': id });
+    // Without the preset, it is saved by its content, as in 1.3.1.
+    await publish('m1');
+    change({ verify: { scheme: 'sns', secretFile: 'secret' } });
+    expect(await inTurn(['m1', 'm2', 'm2', 'm1'], publish)).toEqual([0, 1, 1, 0]);
+  });
+
   test('its event stays a duplicate, and does not stand for another order', async () => {
     const { send, sendToLastRelease } = await open('old', OPEN);
     await sendToLastRelease('order=17&shop=a');
