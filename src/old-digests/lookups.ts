@@ -30,7 +30,8 @@ export async function formToSave(
   // A held webhook has its old forms if Redis was down when its instance started.
   if (earlier.length === 0 || !deps.store.hasOldDigests()) return item;
   const deadlineMs = performance.now() + deps.saveDeadlineMs;
-  const storedAs = (form: NewItem) => retryUntil(deadlineMs, () => storedEvent(form, source, deps.store), isTemporary);
+  const storedAs = (form: NewItem) =>
+    retryUntil(deadlineMs, () => storedEvent(form, source, beforeSave(deps)), isTemporary);
   const rules = sourceCalled(source, deps.sources);
   const last = earlier.find(({ original }) => original !== undefined);
   if (last !== undefined && (await storedAs(item)) !== null) return item;
@@ -69,13 +70,16 @@ export async function eventsToSave<Event extends Pick<WebhookItem, 'item' | 'ear
   if (first?.whole === undefined || !deps.store.hasOldDigests()) return events;
   const deadlineMs = performance.now() + deps.saveDeadlineMs;
   for (const item of first.whole) {
-    const stored = await retryUntil(deadlineMs, () => storedEvent(item, source, deps.store), isTemporary);
+    const stored = await retryUntil(deadlineMs, () => storedEvent(item, source, beforeSave(deps)), isTemporary);
     // A single event can have the same key, and must not stand for all of these.
     if (stored !== null && ('contentExpired' in stored || stored.content.kind === 'string'))
       return [{ ...first, item, earlier: [], lacksKey: false }];
   }
   return events;
 }
+
+/** A confirmed miss would cost each new webhook further writes. */
+const beforeSave = ({ store }: Deps): ItemStore => store.unconfirmed ?? store;
 
 const isTemporary = (error: Error): boolean => error instanceof ServiceFailure;
 
