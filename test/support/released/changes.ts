@@ -28,6 +28,7 @@ const CHANGES: Readonly<Record<string, readonly string[]>> = {
     '[].text',
     ...['setup', 'source', 'subscription', 'parked'].map((kind) => `[].kind="${kind}"`),
   ].map((field) => `GET /v1/status 200.problems${field}`),
+  '`DuplicatesJump`': ['DuplicatesJump ticket', 'items:duplicates:ratio_rate15m'],
   '`?source=`': ['batch with an unknown source/status: 200 → 422'],
   '`contentOmitted`': ['GET /v1/items/feed header prefer'],
 };
