@@ -1,6 +1,5 @@
 // What `up --container` does differently. ops/container prepares the volume before, and has locked it.
-import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
-import { NO_VOLUME } from '../src/process/redis-disk.ts';
+import { closeSync, existsSync, openSync } from 'node:fs';
 import type { Published } from './nginx-config.ts';
 import { wholeNumber } from './up-flags.ts';
 
@@ -9,7 +8,6 @@ const SHUTDOWN_GRACE_MS = 2_500;
 const SERVICE_STOP_MS = 7_500;
 
 export type Container = Published & {
-  readonly hasVolume: boolean;
   /** They replace those of the environment. */
   readonly settings: Readonly<Record<string, string>>;
   /** For the Node process. Undefined if the operator has chosen SHUTDOWN_GRACE_MS. */
@@ -17,12 +15,7 @@ export type Container = Published & {
 };
 
 /** Throws for settings that the container cannot have. */
-export function containerOf(
-  dir: string,
-  port: number,
-  keyFile: string,
-  given: Readonly<Record<string, string>>,
-): Container {
+export function containerOf(port: number, keyFile: string, given: Readonly<Record<string, string>>): Container {
   const { AUTH, STATUS_PORT, SHUTDOWN_GRACE_MS: graceMs } = given;
   if (AUTH !== undefined) throw new Error('This container never runs without API keys: remove AUTH.');
   const statusPort = STATUS_PORT === undefined ? undefined : wholeNumber('STATUS_PORT', STATUS_PORT, 1, 65_535);
@@ -31,21 +24,10 @@ export function containerOf(
     // The private networks of some platforms have only IPv6.
     hosts: ['0.0.0.0', ...(existsSync('/proc/net/if_inet6') ? ['[::]'] : [])],
     statusPort,
-    hasVolume: isVolume(dir, readFileSync('/proc/self/mounts', 'utf8')),
     // With PUBLISH, the service refuses to start without the file.
     settings: { API_KEYS_FILE: keyFile, PUBLISH: '0.0.0.0', SHUTDOWN_GRACE_MS: graceMs ?? `${SHUTDOWN_GRACE_MS}` },
     stopGraceMs: graceMs === undefined ? SERVICE_STOP_MS : undefined,
   };
-}
-
-/** Whether a disk is mounted at `dir`. `mounts` is the text of /proc/self/mounts, in which a later line hides an earlier one. */
-export function isVolume(dir: string, mounts: string): boolean {
-  const [, , type] =
-    mounts
-      .split('\n')
-      .map((line) => line.split(' '))
-      .findLast(([, path]) => path === dir) ?? [];
-  return type !== undefined && type !== 'tmpfs' && type !== 'ramfs';
 }
 
 /** nginx opens it by its name. That fails for a socket, and for a pipe of another user. */
@@ -59,11 +41,10 @@ export function canOpenStandardOutput(): boolean {
 }
 
 /** The last lines of the start. */
-export function whereTheContainerIs({ hasVolume }: Container, port: number, publicUrl: string | undefined): string {
+export function whereTheContainerIs(port: number, publicUrl: string | undefined): string {
   return [
     `The console is at ${publicUrl ?? `http://127.0.0.1:${port}, or at the port that you have published for ${port}`}`,
     'Sign in with your admin API key. Unless you have set ADMIN_API_KEY, it is at the top of the log of the first start.',
     'If it is lost, see docs/reference/container.md#api-keys, which the service has at /manual/reference/container.',
-    ...(hasVolume ? [] : [`\nWarning: ${NO_VOLUME}`]),
   ].join('\n');
 }

@@ -81,11 +81,8 @@ export async function startSmallStack(options: StackOptions): Promise<Stack<Sing
     },
     flags: SMALL_FLAGS,
     main,
-    args: [
-      // Its own folder can only be the archive of this stack's Redis.
-      ...(options.env?.['ARCHIVE_URL'] === undefined ? ['--rebuild'] : []),
-      ...(container?.hasVolume === false ? ['--no-volume'] : []),
-    ],
+    // Its own folder can only be the archive of this stack's Redis.
+    args: options.env?.['ARCHIVE_URL'] === undefined ? ['--rebuild'] : [],
     stopGraceMs: container?.stopGraceMs ?? STOP_GRACE_MS,
   });
   cleanup.defer(() => reportUnfinishedJournal(service, say));

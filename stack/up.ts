@@ -82,7 +82,7 @@ async function run(flags: UpFlags): Promise<void> {
     const folder = keysFolder({ cwd: process.cwd(), env: process.env });
     const keyFile = resolve(given['API_KEYS_FILE'] ?? join(folder, 'api-keys.json'));
     refuseUnreadKeys(keyFile, process.cwd());
-    const container = flags.isContainer ? containerOf(dir, port, keyFile, given) : undefined;
+    const container = flags.isContainer ? containerOf(port, keyFile, given) : undefined;
     const settings = { ...given, ...container?.settings };
     const files = (flags.isContainer ? containerFiles : upFiles)(dir, folder, keyFile, settings);
     const { hasKeys } = files;
@@ -140,7 +140,7 @@ async function run(flags: UpFlags): Promise<void> {
             passive ?? whatToTry(stack.url, hasKeys ? keys : null, files),
             howToStop(keep),
           ]
-        : [passive ?? whereTheContainerIs(container, port, settings['PUBLIC_URL'])];
+        : [passive ?? whereTheContainerIs(port, settings['PUBLIC_URL'])];
     console.log(`\n${story.join('\n\n')}\n`);
     const read = (inUse: UpFiles): UpFiles => upFiles(dir, folder, keyFile, { ...settings, ...ownSettingsFor(inUse) });
     const apply = async (next: UpFiles): Promise<void> => {

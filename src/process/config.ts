@@ -8,8 +8,8 @@ import type { Site } from '../site/site-watch.ts';
 import { SAFE_FORGET_AFTER_MS, SECRET_SETTINGS, settingsSchema } from './settings.ts';
 
 type Settings = z.output<typeof settingsSchema>;
-/** `isSmall` and `lacksVolume` are no settings: the entry of the small deployment adds them. */
-export type Config = Readonly<Omit<Settings, 'ACKS'> & { ACKS: 'all' | number; isSmall?: true; lacksVolume?: boolean }>;
+/** `isSmall` is no setting: the entry of the small deployment adds it. */
+export type Config = Readonly<Omit<Settings, 'ACKS'> & { ACKS: 'all' | number; isSmall?: true }>;
 
 /** Invalid settings. The message has one line and never contains secrets. */
 export class ConfigError extends Error {

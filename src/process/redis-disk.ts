@@ -9,9 +9,6 @@ const LOW = { share: 0.15, bytes: 5_000_000_000 };
 const IS_LOW =
   'The disk of Redis has less than 15 % of free space, and Redis stops when it is full. Delete old backups, logs or Docker images there, or enlarge the disk.';
 
-export const NO_VOLUME =
-  'All data will be lost when this container is removed or updated, because /data is not a volume on a disk. Start it with "-v items:/data", see docs/reference/container.md#the-volume.';
-
 type Space = { readonly bavail: number; readonly bfree: number; readonly blocks: number; readonly bsize: number };
 
 /** `problems` has one sentence, or none. Without a folder, nothing is watched. */

@@ -35,7 +35,7 @@ import { openSetup } from './open-setup.ts';
 import { type OpenSite, openSite } from './open-site.ts';
 import { openSubscriptions } from './open-subscriptions.ts';
 import { openTurns } from './open-turns.ts';
-import { NO_VOLUME, watchRedisDisk } from './redis-disk.ts';
+import { watchRedisDisk } from './redis-disk.ts';
 import type { Start, StartedFiles } from './start-files.ts';
 import { fileProblems, saveTotals, sourceTotals } from './status-totals.ts';
 import { storeSettings } from './store-settings.ts';
@@ -173,7 +173,6 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   const disk = watchRedisDisk(config.REDIS_DISK_PATH);
   undo.defer(disk.stop);
   findings.add(() => findingsOf('redis-disk', disk.problems()));
-  if (config.lacksVolume === true) findings.add(() => findingsOf('setup', [NO_VOLUME]));
   findings.add(() => findingsOf('clock-ahead', store.clockProblems()));
   findings.add(() => findingsOf('holding', holding?.state().problems));
   findings.add(() => findingsOf('setup', [...migrations.problems(), ...setup.problems()]));

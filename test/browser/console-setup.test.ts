@@ -18,7 +18,7 @@ import { ROOT } from '../../stack/root.ts';
 import { buttonOf, cardOf, clipboardOf, expectText, flawsOf, hasBrowser, openPage } from '../support/browser.ts';
 import { atEnd, opened } from '../support/ending.ts';
 import { RedisServer } from '../support/redis-server.ts';
-import { isReady, ServiceProcess } from '../support/service-process.ts';
+import { ServiceProcess } from '../support/service-process.ts';
 
 beforeEach((context) => context.skip(!hasBrowser, 'there is no Chromium'));
 
@@ -439,13 +439,4 @@ test('a form gives a push its method, placeholders and OAuth 2, and lets only th
   await expect.poll(() => receivedAt('/hooks/erp/c')).toMatchObject([{ headers }]);
   expect(await tracesIn(page)).not.toContain('the-client-secret');
   expect(seen.errors).toEqual([]);
-});
-
-test('the first page of a container without a volume says that its data will be lost', async () => {
-  const port = await workshop.ports.get('small');
-  const small = { ...settings, PORT: `${port}`, REDIS_URL: (await RedisServer.started()).url };
-  await using service = new ServiceProcess(small, undefined, [join(ROOT, 'src/small/main.ts'), '--no-volume']);
-  await service.until(() => isReady(`http://127.0.0.1:${port}`), 'it did not start');
-  const { page } = await openPage(`http://127.0.0.1:${port}`);
-  await expectText(page.locator('main'), /Connect a sender[^]*All data will be lost[^]*Choose the sender/);
 });

@@ -96,7 +96,7 @@ function PostFromProgram() {
   );
 }
 
-/** This is the first page of a new service, and some faults, such as a missing volume, must be fixed before it gets events. */
+/** This is the first page of a new service, and some faults, such as a full disk, must be fixed before it gets events. */
 function DeploymentProblems() {
   const problems = problemsOfService(useStatus(STATUS_EVERY_MS).value ?? null);
   return (
