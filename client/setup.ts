@@ -110,6 +110,8 @@ export type SetupCall = Call & {
   readonly ifNew?: boolean;
   /** Also stores it if a file has this name. It takes over when the file gives the name up. */
   readonly behindFile?: boolean;
+  /** Also deletes a subscription that has not delivered all its items. */
+  readonly acceptLoss?: boolean;
 };
 export type SetupHistoryCall = Call & {
   readonly kind?: SetupKind;
@@ -148,7 +150,7 @@ export class Setup {
     return await this.#change('PUT', `${pathOf(kind, name)}/secrets`, secrets, call);
   }
 
-  /** A source leaves its items. A subscription loses its position, and its waiting and parked items. */
+  /** A source leaves its items. A subscription with undelivered items rejects with `subscription-in-use`, see `acceptLoss`. */
   async delete(kind: SetupKind, name: string, call: SetupCall = {}): Promise<SetupResult> {
     return await this.#change('DELETE', pathOf(kind, name), undefined, call);
   }
@@ -180,9 +182,11 @@ export class Setup {
     method: Exchange['method'],
     path: string,
     body: object | undefined,
-    { dryRun = false, ifMatch, ifNew = false, behindFile = false, signal }: SetupCall,
+    { dryRun, ifMatch, ifNew = false, behindFile, acceptLoss, signal }: SetupCall,
   ): Promise<SetupResult> {
-    const query = [...(dryRun ? ['dryRun=true'] : []), ...(behindFile ? ['behindFile=true'] : [])].join('&');
+    const query = Object.entries({ dryRun, behindFile, acceptLoss })
+      .flatMap(([flag, isOn]) => (isOn === true ? `${flag}=true` : []))
+      .join('&');
     const asked = {
       method,
       path: query === '' ? path : `${path}?${query}`,

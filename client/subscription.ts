@@ -208,9 +208,18 @@ export class Subscription implements AsyncIterable<Delivery> {
     return total;
   }
 
-  /** Continues from this time, or from `now` or `beginning`. Later items are delivered again. */
-  async seek(to: string, { signal }: Call = {}): Promise<SubscriptionState> {
-    return (await this.#ask({ ...postOf('/seek', { to }), expected: [200] }, signal)) as SubscriptionState;
+  /**
+   * Continues from this time, or from `now` or `beginning`. Later items are delivered again.
+   * A time that could skip undelivered items rejects with `subscription-in-use`, unless `acceptLoss` is true.
+   */
+  async seek(
+    to: string,
+    { acceptLoss, signal }: Call & { readonly acceptLoss?: boolean } = {},
+  ): Promise<SubscriptionState> {
+    return (await this.#ask(
+      { ...postOf('/seek', { to, ...(acceptLoss === true && { acceptLoss }) }), expected: [200] },
+      signal,
+    )) as SubscriptionState;
   }
 
   /** Delivers the items again that were saved from `since` (or `beginning`) and before `until`. Returns how many. */

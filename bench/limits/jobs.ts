@@ -60,7 +60,7 @@ export async function jobsOf({ redis, ask, start, stop, archiveCommand }: Instal
 
   const ledger = () => redis.hget(keysOfSubscription(KEYSPACE, 0, 'notices').state, 'notices');
   async function notify(): Promise<void> {
-    await ask('DELETE', '/v1/setup/subscriptions/few-0');
+    await ask('DELETE', '/v1/setup/subscriptions/few-0?acceptLoss=true');
     await ask('PUT', '/v1/setup/subscriptions/notices', { space: '_service', sources: ['notices'] });
     await until('the ledger has no quiet client', async () => (await ledger())?.includes('client-quiet') === true);
   }
@@ -108,6 +108,6 @@ export async function jobsOf({ redis, ask, start, stop, archiveCommand }: Instal
     request('POST', '/v1/subscriptions/parked/parked/retry', { all: true }),
     request('POST', '/v1/subscriptions/queued/seek', { to: 'beginning' }),
     request('POST', '/v1/subscriptions/waiting/seek', { to: 'now' }),
-    request('DELETE', '/v1/setup/subscriptions/parked'),
+    request('DELETE', '/v1/setup/subscriptions/parked?acceptLoss=true'),
   ];
 }

@@ -14,7 +14,7 @@ type Action = {
 };
 
 const ACTIONS: Readonly<Record<string, Action>> = {
-  apply: { run: apply, takes: [1, 1], flags: ['dry-run', 'prune'] },
+  apply: { run: apply, takes: [1, 1], flags: ['dry-run', 'prune', 'accept-loss'] },
   export: { run: (context, folder) => exportTo(context, folder || '.'), takes: [0, 1], flags: ['dry-run', 'prune'] },
   secret: { run: secret, takes: [1, 1], flags: ['dry-run', 'keep'] },
   test: { run: sendTest, takes: [1, 1], flags: [] },
@@ -22,7 +22,7 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   rekey: { run: rekey, takes: [0, 0], flags: [] },
 };
 const FLAG = { type: 'boolean', default: false } as const;
-const OPTIONS = { 'dry-run': FLAG, prune: FLAG, keep: FLAG };
+const OPTIONS = { 'dry-run': FLAG, prune: FLAG, 'accept-loss': FLAG, keep: FLAG };
 
 export const setup: Command = {
   summary: 'Moves sources and subscriptions between a folder and the service, and sets their secrets.',
@@ -36,6 +36,7 @@ export const setup: Command = {
 
   --dry-run           only show the differences
   --prune             for apply and export: also delete the sources and subscriptions that the other side does not have
+  --accept-loss       for apply --prune: also delete subscriptions that have not delivered all their events
   --keep              for secret: the newest present secret stays valid, too. With empty input, only that one
 
 apply and export show the differences first. With API keys, it needs the scope setup.

@@ -231,7 +231,8 @@ async function planDeletion(
       notes: ['The folder does not have it. --prune deletes it.'],
     };
   const { warnings } = await setup.delete(kind, name, { signal, dryRun: true });
-  const run = () => setup.delete(kind, name, { signal, ifMatch: etag ?? '' });
+  const run = () =>
+    setup.delete(kind, name, { signal, ifMatch: etag ?? '', acceptLoss: values['accept-loss'] === true });
   return { kind, name, outcome: 'deleted', differences: differences(entry, undefined), notes: warnings, run };
 }
 

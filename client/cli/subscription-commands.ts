@@ -191,8 +191,9 @@ export const seek: Command = {
   usage: 'NAME TIME [--until TIME] [--yes] [options]',
   help: `  TIME                such as 2027-01-31 (local time), 2027-01-31T00:00:00Z (UTC), "beginning" or "now"
   --until TIME        deliver only the items from before this time again, and skip none
+  --accept-loss       skip the unread items from before TIME, instead of stopping if there are any
   --yes               do it; without it, only count the items`,
-  options: { until: { type: 'string' }, yes: { type: 'boolean', default: false } },
+  options: { until: { type: 'string' }, 'accept-loss': { type: 'boolean' }, yes: { type: 'boolean', default: false } },
   deadlineSeconds: 60,
   async run(context: Context) {
     const { client, output, signal, values, positionals } = context;
@@ -210,12 +211,13 @@ export const seek: Command = {
         return EXIT.ok;
       }
       const count = await client.subscription(name).countMatches(to === 'beginning' ? undefined : to, { signal });
-      output.say(
-        `Items since then that meet the filter of ${name}: ${count}. --yes delivers them, and skips unread items from before.`,
-      );
+      output.say(`Items since then that meet the filter of ${name}: ${count}. --yes delivers them.`);
       return EXIT.ok;
     }
-    return show(context, await client.subscription(name).seek(to, { signal }));
+    return show(
+      context,
+      await client.subscription(name).seek(to, { acceptLoss: values['accept-loss'] === true, signal }),
+    );
   },
 };
 

@@ -113,7 +113,7 @@ function operationsOf(kind: Kind, noun: string, deletion: string): ZodOpenApiPat
         ...operation(`delete${noun}Setup`, `Delete a stored ${one}`, deletion),
         responses: {
           200: changed('It is deleted, or this is a dry run.', 'deleted'),
-          ...problemResponses(...CHANGE_CODES),
+          ...problemResponses(...CHANGE_CODES, ...(kind === 'sources' ? [] : (['subscription-in-use'] as const))),
         },
       },
     },

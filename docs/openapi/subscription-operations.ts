@@ -380,7 +380,7 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
       tags: ['subscriptions'],
       summary: 'Continue from another time, or replay a span of time',
       description:
-        'Later items are delivered again, whatever became of them. Earlier ones that are unfinished stay, but a step forward skips those that no worker has had. With `until`, only the items of that span are delivered again, and none is skipped. Other subscriptions notice nothing.',
+        'Later items are delivered again, whatever became of them. Earlier ones that are unfinished stay, but a step forward skips those that no worker has had, and so needs `now` or `acceptLoss`. With `until`, only the items of that span are delivered again, and none is skipped. Other subscriptions notice nothing.',
       requestParams: inSubscription,
       requestBody: {
         required: true,
@@ -390,7 +390,10 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
           span: { to: '2027-01-01T10:00:00Z', until: '2027-01-01T11:00:00Z' },
         }),
       },
-      responses: { 200: ok('Its state.', state, STATE), ...problemResponses(...BODY_CODES, ...READ_CODES) },
+      responses: {
+        200: ok('Its state.', state, STATE),
+        ...problemResponses(...BODY_CODES, ...READ_CODES, 'subscription-in-use'),
+      },
     },
   },
   '/v1/subscriptions/{name}/pause': switching(

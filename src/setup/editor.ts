@@ -54,6 +54,8 @@ export type ChangeRequest = Author & {
   readonly isDryRun: boolean;
   /** Whether it may be stored although a file has its name, and wins. */
   readonly isBehindFile: boolean;
+  /** Whether a subscription may be deleted with events that it has not delivered. */
+  readonly acceptsLoss?: boolean;
   /** Whether its author may erase items. */
   readonly mayErase: boolean;
   /** Whether the conditions of the request hold for this ETag; null if there is no entry. */
@@ -114,9 +116,12 @@ export class SetupEditor {
     const result = await this.#changeOne(request, ['delete'], async (present, stamp) => {
       const { record, source } = existing(present, request);
       let warnings: string[] = [];
-      if (kind === 'subscriptions' && !inFile(kind).has(name))
-        warnings = subscriptionDeletionWarnings(await deliveries.state(name));
-      else if (source !== undefined && !inFile(kind).has(name))
+      if (kind === 'subscriptions' && !inFile(kind).has(name)) {
+        const state = await deliveries.state(name);
+        const open = state === null ? 0 : state.unread + state.leased + state.waiting + state.parked;
+        if (open > 0 && request.acceptsLoss !== true && !request.isDryRun) throw stillDelivering(open);
+        warnings = subscriptionDeletionWarnings(state);
+      } else if (source !== undefined && !inFile(kind).has(name))
         warnings = [
           ...sourceDeletionWarnings(source, [...consumers().values()]),
           ...formerEventsWarnings(source),
@@ -290,6 +295,12 @@ const readOnly = ({ kind, name }: ChangeRequest): SetupRefusal =>
   new SetupRefusal(
     'read-only-entry',
     `${name} is in the ${kind} file; change it there, choose another name, or move it with "items setup apply"`,
+  );
+
+const stillDelivering = (open: number): SetupRefusal =>
+  new SetupRefusal(
+    'subscription-in-use',
+    `it has not delivered up to ${open} ${open === 1 ? 'event' : 'events'}; let it finish, or give them up with acceptLoss=true (--accept-loss)`,
   );
 
 const outdated = (present: OpenEntry | undefined): SetupRefusal =>

@@ -12,6 +12,7 @@ export class SetupRefusal extends Error {
     | 'validation-failed'
     | 'precondition-failed'
     | 'read-only-entry'
+    | 'subscription-in-use'
     | 'setup-key-missing';
   readonly mistakes: readonly Mistake[];
 

@@ -58,7 +58,9 @@ export function EntryCard(props: Props) {
   async function remove(apply: Apply, entry: SetupEntry): Promise<void> {
     const text = entry === used ? DELETED[kind] : 'The configuration in the file stays in use.';
     const question = { title: `Delete ${name}?`, verb: 'Delete', text };
-    await apply((call) => client.setup.delete(kind, name, { ...call, ...unlessChanged(entry.etag) }), question);
+    // The question shows how many events are not delivered.
+    const confirmed = { ...unlessChanged(entry.etag), acceptLoss: true };
+    await apply((call) => client.setup.delete(kind, name, { ...call, ...confirmed }), question);
     announce(good(`Deleted ${name}.`));
     if (entry === used) go(pathTo(kind), 'replace');
   }

@@ -27,9 +27,12 @@ export function ReplayDialog({ state, onClose }: { readonly state: SubscriptionS
   const { oldestUnfinishedAt: oldest } = state;
   // A replay without an end moves the position of the subscription, also forward.
   const maySkip =
-    until === undefined && oldest !== null && Date.parse(oldest) < Date.parse(since ?? '') && state.unread !== 0;
+    until === undefined &&
+    oldest !== null &&
+    Date.parse(oldest) < Date.parse(since ?? '') &&
+    (state.unread !== 0 || (state.setup?.orderKey ?? null) !== null);
   async function replay(): Promise<Message> {
-    if (until === undefined) await subscription.seek(since ?? '').finally(onClose);
+    if (until === undefined) await subscription.seek(since ?? '', { acceptLoss: maySkip }).finally(onClose);
     else {
       // After an error, the dialog offers the rest.
       let reached: string | undefined;

@@ -44,6 +44,9 @@ export const changeQuery = z.object({
   behindFile: z.enum(['true', 'false'], 'must be true or false').default('false').meta({
     description: 'Also stores the entry if a file has its name. It takes over when the file gives the name up.',
   }),
+  acceptLoss: z.enum(['true', 'false'], 'must be true or false').default('false').meta({
+    description: 'Also deletes a subscription that has not delivered all its events.',
+  }),
 });
 
 const changeId = z
@@ -191,7 +194,7 @@ function changeRequestOf(kind: Kind, request: FastifyRequest, { isTrustedProxy }
   const { headers, socket, query } = request;
   const attemptId = isTrustedProxy(socket.remoteAddress) ? attemptIdOf(headers) : undefined;
   const author = authorOf(request);
-  const { dryRun, behindFile } = parseQuery(changeQuery, query);
+  const { dryRun, behindFile, acceptLoss } = parseQuery(changeQuery, query);
   const { 'if-match': wanted, 'if-none-match': unwanted } = headers;
   return {
     kind,
@@ -200,6 +203,7 @@ function changeRequestOf(kind: Kind, request: FastifyRequest, { isTrustedProxy }
     token: requestToken({ source: author.by, idempotencyKey: idempotencyKeyOf(headers), attemptId }).token,
     isDryRun: dryRun === 'true',
     isBehindFile: behindFile === 'true',
+    acceptsLoss: acceptLoss === 'true',
     mayErase: request.caller?.scopes.has('items:delete') ?? true,
     accepts: (etag) =>
       (wanted === undefined || names(wanted, etag)) && (unwanted === undefined || !names(unwanted, etag)),

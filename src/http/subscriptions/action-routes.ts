@@ -19,6 +19,7 @@ import { idempotencyKeyOf } from '../request/request-headers.ts';
 import { ProblemError } from '../response/problems.ts';
 import { continueAfterGone } from './continue-after-gone.ts';
 import { timeOf } from './item-history.ts';
+import { rejectSkipping } from './reject-skipping.ts';
 import { replaySpan } from './replay-span.ts';
 import { consumerOf, knownName } from './subscription-access.ts';
 import { idsBody, readBody, readPause, resendBody, retryBody, seekBody } from './subscription-bodies.ts';
@@ -135,16 +136,19 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
   });
 
   app.post('/v1/subscriptions/:name/seek', options, async (request, reply) => {
-    const { to, until } = readBody(seekBody, request.body);
+    const { to, until, acceptLoss } = readBody(seekBody, request.body);
     const acting = await actingFor(request);
     acting.audit('seek');
+    const isWanted = (): boolean => !reply.raw.destroyed;
     let replay = {};
     if (until === undefined) {
+      if (typeof to !== 'string' && acceptLoss !== true)
+        await rejectSkipping(acting.subscription, to.timeMs, deps, isWanted);
       await deliveries.seek(acting.subscription, to);
       acting.mark('skipped');
     } else {
       const span = { sinceMs: typeof to === 'string' ? 0 : to.timeMs, endMs: Date.parse(until) };
-      const { matching, untilMs } = await replaySpan(consumerOf(request, deps), span, deps, () => !reply.raw.destroyed);
+      const { matching, untilMs } = await replaySpan(consumerOf(request, deps), span, deps, isWanted);
       if (matching > 0) acting.mark('retried');
       replay = { replayed: matching, replayedUntil: timeOf(untilMs) };
     }

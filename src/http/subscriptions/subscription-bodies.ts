@@ -197,6 +197,10 @@ export const seekBody = z
         description:
           'Only the items that were saved before this time are delivered again. The position stays, so no item is skipped.',
       }),
+      acceptLoss: z.boolean('must be true or false').optional().meta({
+        description:
+          'Also moves to a time before which items are still unread, and skips them. `now` does not need it.',
+      }),
     },
     OBJECT,
   )

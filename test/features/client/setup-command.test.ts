@@ -104,6 +104,16 @@ test('in CI, without the secret files, they stay; nothing is deleted without --p
   expect(setup.known.entries.map(({ record }) => record.name).toSorted()).toEqual(['hook', 'stripe']);
 });
 
+test('--prune leaves a subscription with undelivered events, unless their loss is accepted', async () => {
+  const { items, put, deliveries } = await open();
+  await put('/subscriptions/shop', { from: 'beginning' });
+  deliveries.save('17');
+  const prune = ['apply', write({ 'subscriptions.json': { subscriptions: {} } }), '--prune'];
+  expect(await items(...prune)).toMatchObject({ code: 5, stderr: expect.stringContaining('--accept-loss') });
+  expect(await items(...prune, '--accept-loss')).toMatchObject({ code: 0 });
+  expect(await deliveries.state('shop')).toBeNull();
+});
+
 test('with a mistake or a missing secret of a push, all of them are named and nothing changes', async () => {
   const { items, store } = await open();
   const sources = { good: { verify: 'none' }, bad: { verfy: 'none' } };

@@ -33,7 +33,7 @@ const HARMLESS = {
   // A pause without an end also removes the end of an earlier one.
   pauseSubscription: ['for', 'until'],
   // Null can only mean that there is no end, and released programs send it to move the position.
-  seekSubscription: ['until'],
+  seekSubscription: ['until', 'acceptLoss'],
   acceptKeptWebhooks: ['dryRun', 'after'],
   // These two only read.
   tryFilter: [

@@ -219,6 +219,21 @@ test.each([
   expect((await put('/subscriptions/chat', { push: { url } })).status).toBe(status);
 });
 
+test('a subscription with undelivered events is deleted only if their loss is accepted', async () => {
+  const { put, send, deliveries } = await openSetupApp();
+  await put('/subscriptions/shop', { from: 'beginning' });
+  deliveries.save('17');
+  expect((await send('DELETE', '/subscriptions/shop')).body).toMatchObject({
+    status: 409,
+    code: 'subscription-in-use',
+  });
+  expect((await send('DELETE', '/subscriptions/shop?dryRun=true')).body['warnings']).toContainEqual(
+    expect.stringContaining('1 event is not delivered'),
+  );
+  expect(await deliveries.state('shop')).toMatchObject({ unread: 1 });
+  expect((await send('DELETE', '/subscriptions/shop?acceptLoss=true')).body).toMatchObject({ outcome: 'deleted' });
+});
+
 const types = (...choices: string[]) => ({ where: { '/type': choices } });
 
 describe('a warning explains', () => {

@@ -92,3 +92,24 @@ test('a span is rejected if it ends before it begins, and while too many items w
   expect(await seek({ to: 'beginning', until: timeAt(1_003) })).toMatchObject({ code: 'overloaded' });
   expect(await take()).toEqual([]);
 });
+
+test('a seek skips unread items that the subscription wants only if their loss is accepted', async () => {
+  const subscriptions = { shop: { from: 'beginning' }, other: { from: 'beginning', sources: ['other'] } };
+  const consumers = readSubscriptions(JSON.stringify({ subscriptions }));
+  const deliveries = new MemoryDeliveries();
+  deliveries.add(...POSITIONS.map((position) => itemAt(position, CONTENT, 'shop')));
+  for (const consumer of consumers.values()) await deliveries.create(consumer);
+  await using service = await createTestApp({
+    store: { ...new MemoryItems().store, list },
+    subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
+  });
+  useFakeTime();
+  const seek = async (name: string, body: object) =>
+    (await service.post(JSON.stringify(body), {}, `/v1/subscriptions/${name}/seek`)).json<object>();
+  const to = timeAt(9_000);
+
+  expect(await seek('shop', { to })).toMatchObject({ status: 409, code: 'subscription-in-use' });
+  expect(await seek('shop', { to: timeAt(POSITIONS[0]!.ms) })).toMatchObject({ unread: POSITIONS.length });
+  expect(await seek('other', { to: timeAt(1_001) })).toMatchObject({ name: 'other' });
+  expect(await seek('shop', { to, acceptLoss: true })).toMatchObject({ unread: 0 });
+});
