@@ -189,12 +189,22 @@ set_up_tls() {
 would_replace() { docker compose --dry-run up --detach 2>&1 | grep -v -e -secrets- | grep -q Recreate; }
 
 # Starts the service, or brings a running one to the current settings.
+# The service never looks at a former holding location again.
+need_nothing_held() {
+  held_at=$(docker compose exec -T api printenv HOLD_URL </dev/null 2>/dev/null) || return 0
+  next_hold_url=$(setting HOLD_URL)
+  [ -n "$held_at" ] && [ "$held_at" != "${next_hold_url:-/holding}" ] || return 0
+  ! status_step status --json | tr -d ' \n' | grep -q '"holding":{[^}]*"webhooks":[1-9]' ||
+    fail "HOLD_URL has changed, but webhooks are still held at $held_at. Run this again when \"./items status\" shows none. The service continues as it was."
+}
+
 apply_settings() {
   if ! is_running; then
     say 'Starting the service.'
     start
     return
   fi
+  need_nothing_held
   had_tls=$(docker inspect --format '{{range .Config.Env}}{{println .}}{{end}}' "$(docker compose ps --quiet api | head -n 1)" | grep -c '^TLS=.' || true)
   if [ "$had_tls" != "$(grep -s '^TLS=.' "$tls_dir/compose.env" | grep -c . || true)" ]; then
     say 'TLS is turned on or off, so all containers restart at once. Senders get no answer meanwhile.'

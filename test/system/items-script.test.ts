@@ -24,6 +24,8 @@ case "$*" in
   *'.project.working_dir"}} api') echo "$STARTED_IN" ;;
   'image ls '*) printf '%s\\n' $IMAGES ;;
   'info '*) echo '[]' ;;
+  *' printenv HOLD_URL') echo /holding ;;
+  *'/main.ts status '*' --json') echo '{"holding": {"webhooks": '"\${HELD:-0}"', "since": null}}' ;;
   'compose config --environment') cat .env 2>/dev/null; env ;;
   'compose config') echo 'name: test' ;;
   'compose config --services') printf 'nginx\\napi\\n' ;;
@@ -173,6 +175,17 @@ test('a second copy of the folder does not change the deployment of the first', 
   expect([copy.read('.env'), copy.read('ups')]).toEqual([null, null]);
   expect(first.items(['install'], { STARTED_IN: first.dir }).status).toBe(0);
   expect(copy.items(['install'], { STARTED_IN: '/has/moved' }).status).toBe(0);
+});
+
+test.each([
+  ['HOLD_URL=s3://bucket/holding', '3', false],
+  ['HOLD_URL=s3://bucket/holding', '0', true],
+  ['LOG_LEVEL=warn', '3', true],
+])('with %s and %s held webhooks, apply replaces the instances: %s', (line, HELD, isApplied) => {
+  const { items, read, write } = deployment(`${line}\n`);
+  write('ops/compose/update.sh', 'echo "$1" >applied');
+  const { status, output } = items(['apply'], { IS_RUNNING: 'yes', HELD });
+  expect([status === 0, read('applied') !== null], output).toEqual([isApplied, isApplied]);
 });
 
 test.each(['PORT=abc', 'STATUS_PORT=65536', 'TLS_PORT=443x'])('install and apply refuse %s', (line) => {
