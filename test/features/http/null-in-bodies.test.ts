@@ -34,7 +34,7 @@ const HARMLESS = {
   pauseSubscription: ['for', 'until'],
   // Null can only mean that there is no end, and released programs send it to move the position.
   seekSubscription: ['until', 'acceptLoss'],
-  acceptKeptWebhooks: ['dryRun', 'after'],
+  acceptKeptWebhooks: ['dryRun', 'after', 'cursor'],
   // These two only read.
   tryFilter: [
     ...'space sources where orderKey limit push'.split(' '),
@@ -47,7 +47,7 @@ const HARMLESS = {
   ImportedEvent: ['dedupKey', 'type', 'headers'],
   ExportedItem: [
     ...'id dedupKey hasRawBytes headers noDelivery savedAt createdAt contentText'.split(' '),
-    ...within('request', 'receivedAt path spelling withheld isPartial body bodyBase64 proof'.split(' ')),
+    ...within('request', 'receivedAt path spelling withheld isPartial postedBy body bodyBase64 proof'.split(' ')),
     ...within('request/proof', ['secret', 'several', 'isBearer', 'isOfUnpacked']),
   ],
 };
