@@ -99,7 +99,7 @@ export type AppDeps = OpsDeps &
     readonly erasure: ItemErasure;
     readonly erasureStatus: ReadErasureStatus;
     readonly feed: ItemFeed;
-    readonly events: EventFinder;
+    readonly events: Pick<EventFinder, keyof EventFinder>;
     readonly maxFeedConsumers: number;
     /** See `OpenStore`. */
     readonly partitions: () => number;

@@ -41,6 +41,7 @@ import { recordWrongMethods, unreadableWebhooks } from './webhooks/early-rejecti
 import { originalRoutes } from './webhooks/original-routes.ts';
 import { routedUrl } from './webhooks/sub-path.ts';
 import { webhookRoutes } from './webhooks/webhook-routes.ts';
+import { withholdingSecrets } from './withholding.ts';
 
 export { urlOf } from './server/base-app.ts';
 
@@ -71,20 +72,21 @@ export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   installFrontDoor(app, deps);
   lookAgainForNames(app, deps);
   const addAllowedMethods = await prepareForClients(app, deps);
+  const reading = withholdingSecrets(deps);
   saveRoute(app, deps);
   await app.register(batchRoute, deps);
   await app.register(webhookRoutes, deps);
   recordWrongMethods(app, deps);
-  itemRoutes(app, deps);
+  itemRoutes(app, reading);
   erasureRoute(app, deps);
-  originalRoutes(app, deps);
-  feedRoute(app, deps);
+  originalRoutes(app, reading);
+  feedRoute(app, reading);
   sourceRoutes(app, deps);
   clientRoutes(app, deps);
   trafficRoute(app, deps);
   accessRoutes(app, deps);
   noticeRoutes(app, deps);
-  eventRoutes(app, deps);
+  eventRoutes(app, reading);
   await subscriptionRoutes(app, deps);
   setupRoutes(app, deps);
   documentRoutes(app);

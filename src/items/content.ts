@@ -61,6 +61,8 @@ export type Original = {
   readonly around?: readonly [before: string, after: string];
   /** The credentials that were left out, like `header:authorization` and `query:token`. */
   readonly withheld?: readonly string[];
+  /** Where the body has a secret of its source, in bytes of the content with `around`. See sources/item-secrets.ts. */
+  readonly secretSpans?: readonly (readonly [start: number, end: number])[];
   /** The webhook had too many elements to keep its envelope and headers with each. The body is then the element alone. */
   readonly isPartial?: true;
   /** Only an item that has one is ever signed in the name of its source. */

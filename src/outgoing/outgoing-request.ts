@@ -3,6 +3,7 @@ import { createHmac } from 'node:crypto';
 import type { Freshness } from '../../client/contract.ts';
 import { firstSecretSegment, isCredentialName, isCredentialParameter } from '../items/credentials.ts';
 import { spelled } from '../items/header-case.ts';
+import { IN_BODY } from '../sources/secret-marks.ts';
 import { type AuthScheme, fieldOf, isSignature, USUAL_TOLERANCE_MS } from '../sources/signing/auth-scheme.ts';
 import { signAnew, type Signer } from '../sources/signing/sign-anew.ts';
 import { spellingsOf } from '../sources/webhook.ts';
@@ -141,7 +142,7 @@ const MAX_NAME_LENGTH = 50;
 export function lackingIn({ headers, url }: OutgoingRequest, { original }: PulledItem): string[] {
   const isSent = (at: string): boolean =>
     at.startsWith('header:') ? Object.hasOwn(headers, at.slice(7)) : url.searchParams.has(at.slice(6));
-  const lacking = (original?.withheld ?? []).filter((at) => !isSent(at));
+  const lacking = (original?.withheld ?? []).filter((at) => at !== IN_BODY && !isSent(at));
   return lacking.slice(0, MAX_NAMED).map((at) => at.slice(0, MAX_NAME_LENGTH).replaceAll(/[^!-~]/g, '?'));
 }
 

@@ -53,7 +53,7 @@ export type PageRequest = {
   readonly query?: Query;
   /** The query looks at this, and not at the items. */
   readonly history?: History | undefined;
-  /** What the client may see of an item. Only that is searched. */
+  /** What the client may see of an item. Only that is searched and listed. */
   readonly shown?: (item: Item) => Item;
   /** For each partition: only items before this position, and none before that of `from`. */
   readonly before: readonly StreamPosition[];
@@ -203,7 +203,7 @@ export class EventFinder {
   }
 
   async #read(request: PageRequest): Promise<EventPage> {
-    const { filter, visible, query, history, shown, before, from, limit, isWanted } = request;
+    const { filter, visible, query, history, shown = (item) => item, before, from, limit, isWanted } = request;
     const { space, source, client, repeat, type, ids, sinceMs = 0, untilMs } = filter;
     const snippets = new Map<string, Snippet>();
     let isAbandoned = false;
@@ -221,14 +221,15 @@ export class EventFinder {
       if (snippet !== null) snippets.set(id, snippet);
       return snippet !== null;
     };
-    const keeps = async (item: Item): Promise<boolean> => {
+    const keeps = async (stored: Item): Promise<boolean> => {
       await this.#pace();
-      if (spaceOf(item.source) !== space || (source !== undefined && item.source !== source)) return false;
+      if (spaceOf(stored.source) !== space || (source !== undefined && stored.source !== source)) return false;
+      const item = shown(stored);
       if (client !== undefined && !isSavedBy(item, client)) return false;
       if (repeat !== undefined && !showsRepeats(item, client)) return false;
       if (ids?.has(item.id) === false) return false;
       if (type !== undefined && !isOfType(eventTypeOf(item, await this.run(membersOf(item))), type)) return false;
-      return query === undefined || history !== undefined || finds(item.id, query.findIn(shown?.(item) ?? item));
+      return query === undefined || history !== undefined || finds(item.id, query.findIn(item));
     };
     const origin = originTermsOf(filter);
     const terms = (query?.terms ?? [[]]).map((list) => [...list, ...origin]);
@@ -250,7 +251,7 @@ export class EventFinder {
     });
     if (query?.readsAll === true && !history && origin.length === 0 && !client && page.covered >= MIN_MEASURED_ITEMS)
       this.#msPerItem = (this.#msPerItem + (performance.now() - startedMs) / page.covered) / 2;
-    const summaries = await this.summariesOf(items, visible, client);
+    const summaries = await this.summariesOf(items.map(shown), visible, client);
     const events = summaries.map((summary) => ({ ...summary, snippet: snippets.get(summary.id) }));
     return { ...page, events, rest: isAbandoned ? before : page.rest };
   }

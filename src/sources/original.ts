@@ -31,7 +31,7 @@ const NOT_OF_SENDER = new Set([
   'x-last-attempt',
 ]);
 /** A shorter secret could be a part of any value. */
-const MIN_SEARCHED_LENGTH = 8;
+export const MIN_SEARCHED_LENGTH = 8;
 
 /** Everything but the body. `proof` is missing if the source asks for none. */
 export function requestHeadOf(webhook: Webhook, source: Source, proof: Proof | undefined): Original {

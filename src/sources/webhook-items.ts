@@ -4,6 +4,7 @@ import type { NewItem, Original, Proof } from '../items/content.ts';
 import { comparedQueryOf } from './compared-query.ts';
 import type { Head } from './dedup-key.ts';
 import type { Element } from './elements.ts';
+import { withSecretSpans } from './item-secrets.ts';
 import { headOfCut, headOfPartial, requestHeadOf, withBody } from './original.ts';
 import type { Source } from './source.ts';
 import { eachEventOf, listedIn, type WebhookEvent } from './webhook-events.ts';
@@ -56,7 +57,7 @@ export function* eachItemOf(
   let index = 0;
   for (const event of eachEventOf(source, head, webhook.body, elements)) {
     const { content, details, lacksKey } = event;
-    const item = { content, details: { ...details, ...headers }, original: originalOf(event) };
+    const item = withSecretSpans({ content, details: { ...details, ...headers }, original: originalOf(event) }, source);
     yield { item, lacksKey, earlier: [], ...oldFormsOf?.(event, item, index++) };
   }
 }

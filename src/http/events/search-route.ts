@@ -12,7 +12,6 @@ import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/event-schemas.ts';
 import { acrossTakeovers, type Cursors, cursorsFor } from '../request/cursors.ts';
 import { readBody } from '../subscriptions/subscription-bodies.ts';
-import { shownItem } from '../webhooks/shown-item.ts';
 import { type EventSearch, eventSearchBody } from './event-requests.ts';
 import { extentOf, filterOf, NO_STORE, positionsIn, reachedMsOf, subscriptionsFor, timeFor } from './event-view.ts';
 import { historyFor, historyGapsFor } from './searched-history.ts';
@@ -103,7 +102,6 @@ async function searchPage(request: FastifyRequest, deps: Deps, search: EventSear
     ...asked,
     query,
     history,
-    shown: (item) => shownItem(item, deps.sources),
     limit: limit - named.length,
   });
   // With a query, the finder returns only events with a snippet.

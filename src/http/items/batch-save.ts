@@ -34,6 +34,7 @@ import {
 import type { BatchStatus } from './batch-status.ts';
 import type { LineFormat, SentItem } from './item-body.ts';
 import { readRequestIds, rejectIfNew, submitItem, unsavedProblem, visibleTo } from './save-request.ts';
+import { shownOutcome } from '../webhooks/shown-item.ts';
 
 /** What an import adds to a stream. */
 export type Importing = {
@@ -222,7 +223,9 @@ export class BatchSave {
     const isEvent = item.original !== undefined || sent.isEvent === true;
     const waiter: Waiter = (result) => {
       const shown =
-        result instanceof Error ? result : visibleTo(this.#request.caller, result, isEvent ? undefined : item);
+        result instanceof Error
+          ? result
+          : visibleTo(this.#request.caller, shownOutcome(result, this.#deps.sources), isEvent ? undefined : item);
       respond(sent.details.dedupKey === undefined ? shown : ofKeyed(shown));
     };
     if (importing?.isDryRun === true) return void foreseen(item, source, isEvent, this.#deps).then(waiter, waiter);

@@ -15,7 +15,6 @@ import { parseQuery } from '../request/validation.ts';
 import { JSON_TYPE } from '../response/responses.ts';
 import { forbidden, whyNotSetup } from '../setup/setup-access.ts';
 import { visibleNames } from '../subscriptions/subscription-access.ts';
-import { shownItem } from '../webhooks/shown-item.ts';
 import { exportedJson } from './exported-item.ts';
 
 /** The highest that the cursor of a space can hold. */
@@ -64,7 +63,7 @@ export function exportRoute(app: FastifyInstance, deps: AppDeps): void {
       .filter((item) => source === undefined || nameIn(item.source) === source);
     const items = all ? selected : selected.filter((item) => spaceOf(item.source) === space);
     const isComplete = all || requests;
-    const lines = items.map((item) => (isComplete ? exportedJson(shownItem(item, deps.sources)) : itemJson(item)));
+    const lines = items.map((item) => (isComplete ? exportedJson(item) : itemJson(item)));
     const nextCursor = page.next !== null && page.items.every(isInTime) ? cursors.encode(page.next) : null;
     const others = JSON.stringify({
       nextCursor,

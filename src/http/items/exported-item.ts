@@ -8,6 +8,7 @@ import { contentJson, type Item, onOneLine } from '../../items/item.ts';
 import { canonicalBytes } from '../../items/json/canonical-json.ts';
 import { requestOf } from '../../items/original.ts';
 import { inSpace, nameIn, spaceOf } from '../../items/space.ts';
+import { withSecretsOf } from '../../sources/item-secrets.ts';
 import { OF_CONNECTION, withBody } from '../../sources/original.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { MAX_BODY_BYTES, MAX_HEADER_BYTES } from '../limits/limits.ts';
@@ -166,7 +167,8 @@ export function readExported(line: Buffer, limits: Limits): SentItem & { readonl
   const maxBytes = configured === undefined ? MAX_BODY_BYTES : (configured.maxBytes ?? limits.maxContentBytes);
   const maxContentBytes = body.length > maxBytes ? maxBytes : MAX_GROWTH_BY_DECODING * maxBytes;
   const item = checkedItem({ content, details }, levels, { maxContentBytes, maxContentLevels: MAX_CONTENT_LEVELS });
-  return { ...item, original, source };
+  const isOfSource = configured !== undefined && inSpace(configured.space, name) === source;
+  return withSecretsOf({ ...item, original, source }, isOfSource ? configured : undefined);
 }
 
 function rejectOfConnection(headers: Readonly<Record<string, string>>, at: string): void {

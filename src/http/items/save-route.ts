@@ -10,6 +10,7 @@ import { hasRandomKey, preferenceApplied, readPreferences } from '../request/pre
 import { isFailureOfService } from '../response/error-handler.ts';
 import { sendProblem } from '../response/problems.ts';
 import { etagOf, JSON_TYPE, pathOf } from '../response/responses.ts';
+import { shownOutcome } from '../webhooks/shown-item.ts';
 import { readItem } from './item-body.ts';
 import { readRequestIds, rejectIfNew, saveItem, unsavedProblem, visibleTo } from './save-request.ts';
 
@@ -51,7 +52,7 @@ export function saveRoute(app: FastifyInstance, deps: AppDeps): void {
           Number(outcome.kind !== 'saved'),
           Number(outcome.contentDiffers === true),
         );
-      return respondToSave(visibleTo(request.caller, outcome, item), request, reply);
+      return respondToSave(visibleTo(request.caller, shownOutcome(outcome, deps.sources), item), request, reply);
     },
   );
 }

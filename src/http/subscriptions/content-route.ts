@@ -4,12 +4,14 @@ import { itemBytes } from '../../items/item.ts';
 import { requestOf } from '../../items/original.ts';
 import { spaceOf } from '../../items/space.ts';
 import { readReceipt } from '../../subscriptions/receipt.ts';
-import type { SubscriptionDeps } from '../app-deps.ts';
+import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
+import { shownItem } from '../webhooks/shown-item.ts';
+import { isOfPushWorker } from './pulled-original.ts';
 import { consumerOf } from './subscription-access.ts';
 import { contentBody, readBody } from './subscription-bodies.ts';
 
-export function contentRoute(app: FastifyInstance, deps: SubscriptionDeps): void {
+export function contentRoute(app: FastifyInstance, deps: SubscriptionDeps & Pick<AppDeps, 'sources'>): void {
   const { deliveries } = deps;
   app.post('/v1/subscriptions/:name/content', { config: { scope: 'items:deliver' } }, async (request, reply) => {
     const { name, push, space = '' } = consumerOf(request, deps);
@@ -21,6 +23,8 @@ export function contentRoute(app: FastifyInstance, deps: SubscriptionDeps): void
     void reply.header('cache-control', 'no-store');
     // A receipt outlives its subscription, whose name can then be used in another space.
     if (item === null || spaceOf(item.source) !== space) return reply.code(204).send();
-    return reply.type('application/octet-stream').send(part === 'item' ? itemBytes(item) : requestOf(item).body);
+    const isAsStored = part !== 'item' && push?.as === 'original' && isOfPushWorker(request, deps);
+    const shown = isAsStored ? item : shownItem(item, deps.sources);
+    return reply.type('application/octet-stream').send(part === 'item' ? itemBytes(shown) : requestOf(shown).body);
   });
 }

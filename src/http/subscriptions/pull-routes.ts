@@ -20,7 +20,8 @@ import type * as schemas from '../contract/subscription-schemas.ts';
 import { giveWay } from '../overload/give-way.ts';
 import { ProblemError } from '../response/problems.ts';
 import { JSON_TYPE } from '../response/responses.ts';
-import { deferredJson, pulledOriginalOf } from './pulled-original.ts';
+import { shownItem } from '../webhooks/shown-item.ts';
+import { deferredJson, isOfPushWorker, pulledOriginalOf } from './pulled-original.ts';
 import { consumerOf } from './subscription-access.ts';
 import { pullBody, readBody, settleBody } from './subscription-bodies.ts';
 import { WaitingPulls } from './waiting-pulls.ts';
@@ -52,6 +53,7 @@ type Puller = {
   readonly requestDigest: string | undefined;
   /** It fetches large contents afterwards. */
   readonly defers: boolean;
+  readonly isPushWorker: boolean;
   readonly share?: Share | undefined;
 };
 
@@ -70,7 +72,7 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
   async function pull(
     consumer: Consumer,
     body: z.output<typeof pullBody>,
-    { signal, isGone, requestDigest, defers, share }: Puller,
+    { signal, isGone, requestDigest, defers, share, isPushWorker }: Puller,
   ): Promise<Buffer> {
     const { max, maxRetries, waitSeconds, leaseSeconds, original, done } = body;
     const { name, space, push, orderKey } = consumer;
@@ -122,8 +124,10 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
     const isPush = push !== undefined;
     const entries = items.flatMap((one, index) => {
       const isWhole = !(defers && isPush && isDeferred(one.item));
-      const request = original ? pulledOriginalOf(one.item, deps.sources, isPush, isWhole) : null;
-      return deliveryJson(one, isWhole ? itemPieces(one.item) : [deferredJson(one.item)], request, index === 0);
+      const shown = shownItem(one.item, deps.sources);
+      const ofRequest = isPushWorker && push?.as === 'original' ? one.item : shown;
+      const request = original ? pulledOriginalOf(ofRequest, deps.sources, isWhole) : null;
+      return deliveryJson(one, isWhole ? itemPieces(shown) : [deferredJson(shown)], request, index === 0);
     });
     const response = joinPieces([
       '{"deliveries":[',
@@ -155,7 +159,14 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
       const requestDigest = digestIn(request.headers[DIGEST_HEADER]);
       const share = shareIn(request.headers[SHARE_HEADER]);
       const pulled = await waitingPulls.run(request, reply, (signal) =>
-        pull(consumer, body, { signal, isGone, requestDigest, share, defers: DEFERS_HEADER in request.headers }),
+        pull(consumer, body, {
+          signal,
+          isGone,
+          requestDigest,
+          share,
+          defers: DEFERS_HEADER in request.headers,
+          isPushWorker: isOfPushWorker(request, deps),
+        }),
       );
       if (isRevoked()) throw unauthorized();
       return reply.headers(NO_STORE).send(pulled);
@@ -167,7 +178,7 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
     const consumer = deps.consumers().get(name);
     const { data: body } = pullBody.safeParse(given);
     if (consumer === undefined || body === undefined || !readiness.canServe || readiness.isDraining) return null;
-    const puller = { signal, isGone: () => signal.aborted, requestDigest, defers: true };
+    const puller = { signal, isGone: () => signal.aborted, requestDigest, defers: true, isPushWorker: true };
     return pull(consumer, body, puller).catch((error: Error) => {
       if (error instanceof ServiceFailure) logger.warn({ subscription: name, reason: error.message }, 'a pull failed');
       else logger.error({ subscription: name, err: error }, 'a pull failed');

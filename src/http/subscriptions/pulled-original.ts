@@ -1,22 +1,22 @@
 // The request that an item came with, for workers that pass it on.
+import type { FastifyRequest } from 'fastify';
+import { PUSH_CALLER } from '../../access/keyring.ts';
 import { type Item, itemJson, itemPieces, withMember } from '../../items/item.ts';
 import { requestOf } from '../../items/original.ts';
 import type { PulledOriginal } from '../../outgoing/pulled-items.ts';
 import type { DeferredBytes } from '../../subscriptions/deferred-content.ts';
-import type { AppDeps } from '../app-deps.ts';
-import { shownItem, sourceOfItem } from '../webhooks/shown-item.ts';
+import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
+import { sourceOfItem } from '../webhooks/shown-item.ts';
 
 /**
- * It contains no secret of the source. Only a push gets the credentials that an earlier release has stored, because its
- * handler got them from that release.
+ * Only a push of the original request gets it as it was stored, because its handler checks the secrets in it. Without PUSH_KEY
+ * and API keys, nothing tells the push workers from other clients.
  */
-export function pulledOriginalOf(
-  item: Item,
-  sources: AppDeps['sources'],
-  isForPush = false,
-  hasBody = true,
-): PulledOriginal {
-  const { body, ...head } = requestOf(isForPush ? item : shownItem(item, sources));
+export const isOfPushWorker = ({ caller }: FastifyRequest, { pushMark }: SubscriptionDeps): boolean =>
+  caller === PUSH_CALLER || (caller === null && pushMark === null);
+
+export function pulledOriginalOf(item: Item, sources: AppDeps['sources'], hasBody = true): PulledOriginal {
+  const { body, ...head } = requestOf(item);
   const { signer, senderName } = sourceOfItem(item, sources) ?? {};
   return {
     ...head,

@@ -14,6 +14,7 @@ import { hasScope } from '../evidence/access-routes.ts';
 import { groupsOf } from '../evidence/error-routes.ts';
 import { matchesQuery, parkedQuery } from '../request/queries.ts';
 import { parseQuery } from '../request/validation.ts';
+import { shownItem } from '../webhooks/shown-item.ts';
 import { JSON_TYPE } from '../response/responses.ts';
 import { continueAfterGone } from './continue-after-gone.ts';
 import { countMatches } from './count-matches.ts';
@@ -51,7 +52,7 @@ export function stateRoutes(app: FastifyInstance, deps: StateDeps): void {
     app.responseShare.rejectWhenFull();
     const { items, next } = await deliveries.parked(name, cursor ?? null, limit);
     const answers = hasScope(request, 'items:read') ? await answersTo(items, name, deps) : [];
-    const parked = items.map((one, i) => parkedJson(one, answers[i] ?? null));
+    const parked = items.map((one, i) => parkedJson(one, answers[i] ?? null, deps.sources));
     const nextCursor = next && formatItemId(next);
     const rest = JSON.stringify({ nextCursor, next: nextCursor } satisfies RestOf<typeof schemas.parkedPage, 'parked'>);
     return reply.headers(NO_STORE).send(`{"parked":[${parked.join()}],${rest.slice(1)}`);
@@ -114,7 +115,11 @@ async function answersTo(
   return (await failuresOf(evidence.store, name, troubles)).map(({ answer }) => answer);
 }
 
-function parkedJson({ item, position, parkedAtMs, attempts, reason }: ParkedItem, answer: string | null): string {
+function parkedJson(
+  { item, position, parkedAtMs, attempts, reason }: ParkedItem,
+  answer: string | null,
+  sources: StateDeps['sources'],
+): string {
   const rest = JSON.stringify({
     id: formatItemId(position),
     parkedAt: timeOf(parkedAtMs),
@@ -122,5 +127,5 @@ function parkedJson({ item, position, parkedAtMs, attempts, reason }: ParkedItem
     error: reason,
     ...(answer && { answer }),
   } satisfies RestOf<typeof schemas.parkedItem, 'item'>);
-  return withMember(rest, 'item', item === null ? 'null' : itemJson(item));
+  return withMember(rest, 'item', item === null ? 'null' : itemJson(shownItem(item, sources)));
 }

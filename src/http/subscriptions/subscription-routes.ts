@@ -5,6 +5,7 @@ import type { AppDeps } from '../app-deps.ts';
 import { errorRoutes } from '../evidence/error-routes.ts';
 import { sentRequestRoute } from '../evidence/sent-request-route.ts';
 import { timelineRoute } from '../evidence/timeline-route.ts';
+import { withholdingSecrets } from '../withholding.ts';
 import { actionRoutes } from './action-routes.ts';
 import { contentRoute } from './content-route.ts';
 import { historyRoutes } from './item-history.ts';
@@ -19,14 +20,16 @@ export async function subscriptionRoutes(app: FastifyInstance, deps: AppDeps): P
   const all = { ...deps, ...deps.subscriptions, warnings: new SubscriptionWarnings(deps) };
   const stopLogging = logWarnings(all.consumers, all.warnings, deps.logger);
   app.addHook('onClose', async () => stopLogging());
+  // Filters and pushes need the stored items, so the routes that get `all` withhold secrets themselves.
+  const reading = { ...all, ...withholdingSecrets(deps) };
   pullRoutes(app, all);
   contentRoute(app, all);
   stateRoutes(app, all);
   tokenRoute(app, all);
   actionRoutes(app, all);
   errorRoutes(app, all);
-  historyRoutes(app, all);
-  timelineRoute(app, all);
-  sentRequestRoute(app, all);
-  await app.register(itemPage, all);
+  historyRoutes(app, reading);
+  timelineRoute(app, { ...all, evidence: reading.evidence });
+  sentRequestRoute(app, reading);
+  await app.register(itemPage, reading);
 }

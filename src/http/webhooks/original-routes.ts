@@ -11,7 +11,6 @@ import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/webhook-schemas.ts';
 import { ProblemError } from '../response/problems.ts';
 import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown } from '../response/responses.ts';
-import { shownItem } from './shown-item.ts';
 
 type Params = { readonly id: string };
 
@@ -35,7 +34,7 @@ export function originalRoutes(app: FastifyInstance, deps: AppDeps): void {
   app.get<{ Params: Params }>('/v1/items/:id/request', { config }, async (request, reply) => {
     const item = await findItem(request, deps);
     void reply.type(JSON_TYPE).header('cache-control', NO_CACHE);
-    return sendUnlessKnown(request, reply, etagOf(item), JSON.stringify(requestJson(shownItem(item, deps.sources))));
+    return sendUnlessKnown(request, reply, etagOf(item), JSON.stringify(requestJson(item)));
   });
 }
 

@@ -1,6 +1,8 @@
-// What clients get of the request of a stored item.
+// What clients get of a stored item.
 import type { Item } from '../../items/item.ts';
+import type { SaveOutcome } from '../../items/save.ts';
 import { nameIn, spaceOf } from '../../items/space.ts';
+import { withoutSecrets } from '../../sources/item-secrets.ts';
 import { withoutCredentials } from '../../sources/original.ts';
 import type { Source } from '../../sources/source.ts';
 import type { AppDeps } from '../app-deps.ts';
@@ -11,5 +13,14 @@ export function sourceOfItem(item: Item, sources: AppDeps['sources']): Source | 
   return (source?.space ?? '') === spaceOf(item.source) ? source : undefined;
 }
 
-export const shownItem = (item: Item, sources: AppDeps['sources']): Item =>
-  withoutCredentials(item, sourceOfItem(item, sources));
+export function shownItem(item: Item, sources: AppDeps['sources']): Item {
+  const source = sourceOfItem(item, sources);
+  return withoutSecrets(withoutCredentials(item, source), source);
+}
+
+/** An import into a source, or a post in old data, can meet a stored event. */
+export function shownOutcome(outcome: SaveOutcome, sources: AppDeps['sources']): SaveOutcome {
+  if (!('item' in outcome) || 'contentExpired' in outcome.item) return outcome;
+  const item = shownItem(outcome.item, sources);
+  return item === outcome.item ? outcome : { ...outcome, item };
+}

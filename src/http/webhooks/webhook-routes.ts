@@ -23,6 +23,7 @@ import { recordRejection } from './rejections.ts';
 import { retriedProblem } from './retried-problem.ts';
 import { SOURCE_ROUTE } from './sub-path.ts';
 import { UnknownSources } from './unknown-sources.ts';
+import { takeVerificationToken } from './verification-tokens.ts';
 import { checkClient, checkOrigin, findSource, proofOf, visibleSource } from './webhook-access.ts';
 import { checkedElements, type Received } from './webhook-body.ts';
 import { recordFailed, recordRejected } from './webhook-records.ts';
@@ -39,6 +40,8 @@ import { canHold, saveWebhook } from './webhook-save.ts';
 
 /** Eight of the largest, and half of what all requests share. So one source leaves memory for the others. */
 const MAX_BODIES_BYTES_OF_SOURCE = 67_108_864;
+
+const OK: Answer = { headers: {}, body: 'OK' };
 
 export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promise<void> {
   app.addHook('onRequest', async (request) => {
@@ -124,6 +127,8 @@ async function receive(
   }
 
   checkClient(request, source);
+  if (await takeVerificationToken(webhook, source, request, deps)) return sendCheck('challenge', OK);
+
   const proof = proofOf(webhook, source, request, deps);
   const secret = source.signer?.secrets[proof?.secret ?? 0] ?? '';
   const provenAnswer = answerToCheck(source, webhook, secret);

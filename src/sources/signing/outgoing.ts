@@ -4,6 +4,7 @@ import { Body, FORM_TYPE } from '../../items/body/body.ts';
 import type { JsonValue } from '../../items/body/json-value.ts';
 import type { OriginalRequest } from '../../items/original.ts';
 import { whyNoBrotli } from '../../node-version.ts';
+import { IN_BODY, withSecrets } from '../secret-marks.ts';
 import { filteredQuery, spellingsOf, type Webhook } from '../webhook.ts';
 import type { FieldSelector } from '../../items/field-selector.ts';
 
@@ -55,6 +56,13 @@ export class Outgoing implements Webhook {
     return names.some((name) => this.#withheld.includes(`${at.place}:${name}`));
   }
 
+  /** Only for a request that somebody has read, exported or imported: a push gets the stored one. */
+  restoreSecrets(secrets: readonly string[]): void {
+    if (!this.#withheld.includes(IN_BODY)) return;
+    this.bytes = withSecrets(this.bytes, secrets);
+    this.#unpacked = this.#body = undefined;
+  }
+
   /** `text` must be ASCII for a place in the body. */
   set(at: FieldSelector, text: string): void {
     if (at.place === 'header') {
@@ -102,7 +110,7 @@ function withValue(root: JsonValue, path: readonly string[], text: string): stri
 }
 
 /** The service has unpacked these bytes before, within its limits. */
-function unpack(bytes: Buffer, coding: string): Buffer {
+export function unpack(bytes: Buffer, coding: string): Buffer {
   if (bytes.length === 0) return bytes;
   if (/gzip/i.test(coding)) return zlib.gunzipSync(bytes);
   if (/\bbr\b/i.test(coding)) {

@@ -57,6 +57,7 @@ function sign(outgoing: Outgoing, proof: Proof | undefined, { ways, secrets }: S
   const proven = ways.find((way) => proof.way === IMPORTED || nameOf(way) === proof.way);
   if (proven === undefined) return 'its source has another scheme now';
   if (proven.kind === 'public-key') return 'only the sender has the private key';
+  if (proven.kind === 'token' || proven.kind === 'client-state') outgoing.restoreSecrets(secrets);
 
   // Some senders sign in several ways at once, and a handler can check any of them.
   const isBeside = (way: AuthScheme): boolean =>
@@ -105,7 +106,7 @@ function prove(way: AuthScheme, secrets: readonly string[], outgoing: Outgoing, 
       outgoing.set(way.in, proof.isBearer === true ? `Bearer ${secret}` : secret);
       return true;
     case 'client-state':
-      // It is still in the body.
+      // It is in the body.
       return true;
     case 'public-key':
       return false;

@@ -65,7 +65,7 @@ const pulled = (item: Item) => ({
   id: item.id,
   source: item.source,
   json: Buffer.alloc(0),
-  original: pulledOriginalOf(item, sources, true),
+  original: pulledOriginalOf(item, sources),
 });
 
 function pushed(item: Item, { url = 'https://app.example/hooks', keys = [OURS], nowMs = Date.now() } = {}) {

@@ -7,6 +7,7 @@ import { ItemsClient } from '../../../../client/index.ts';
 import { differences } from '../../../../src/evidence/differences.ts';
 import { urlOf } from '../../../../src/http/app.ts';
 import { pulledOriginalOf } from '../../../../src/http/subscriptions/pulled-original.ts';
+import { shownItem } from '../../../../src/http/webhooks/shown-item.ts';
 import { contentDiffers, identityOfEvent, type Original } from '../../../../src/items/content.ts';
 import type { Item } from '../../../../src/items/item.ts';
 import { anyBodies } from '../../../support/bodies.ts';
@@ -164,7 +165,7 @@ describe('code, sig and joined names', () => {
 
   test('are neither shown nor pulled if an earlier release has stored them', async () => {
     const item = await savedEarlier('open', 'earlier', {});
-    for (const request of [await requestOf(item), pulledOriginalOf(item, sources)]) {
+    for (const request of [await requestOf(item), pulledOriginalOf(shownItem(item, sources), sources)]) {
       expect(request).toMatchObject(SHOWN);
       expect(JSON.stringify(request)).not.toContain('hunter2');
     }
