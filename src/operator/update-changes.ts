@@ -123,6 +123,11 @@ export const CHANGES: readonly Change[] = [
     toCheck:
       'Items now have "(withheld)" in place of the secret of their source, as with Microsoft Graph, Acrobat Sign and Mailgun. If a consumer checks that value, remove the check, or push with "as": "original". Rotate such a secret if others could read your items. The token of Notion is in the console, and no longer in an item.',
   },
+  {
+    since: '2.0.0',
+    toCheck:
+      'A query parameter that only another route takes, such as "after" in GET /v1/items, now gets 422. Correct or remove it. The alert ClientLosesItems replaces DuplicatesJump.',
+  },
   { since: '2.0.0', toCheck: 'Finish interrupted imports before you update the "items" command.' },
   {
     since: '2.0.0',
