@@ -128,6 +128,11 @@ export const CHANGES: readonly Change[] = [
     toCheck:
       'A query parameter that only another route takes, such as "after" in GET /v1/items, now gets 422. Correct or remove it. The alert ClientLosesItems replaces DuplicatesJump.',
   },
+  {
+    since: '2.0.0',
+    toCheck:
+      'On Kubernetes, set settings.ARCHIVE_URL and settings.HOLD_URL to a location or to none, or the upgrade stops.',
+  },
   { since: '2.0.0', toCheck: 'Finish interrupted imports before you update the "items" command.' },
   {
     since: '2.0.0',

@@ -73,7 +73,9 @@ test('the second set of the manual shares nothing that only one can have', () =>
     .trimEnd()
     .split('\n')
     .filter((line) => !taken.includes(line));
-  expect(new Set(changed.map(nameOf))).toEqual(new Set(['COMPOSE_PROJECT_NAME', 'PUSH_WORKERS', 'MONITORING', ...taken.map(nameOf)]));
+  expect(new Set(changed.map(nameOf))).toEqual(
+    new Set(['COMPOSE_PROJECT_NAME', 'PUSH_WORKERS', 'MONITORING', ...taken.map(nameOf)]),
+  );
 });
 
 // openapi.test.ts compares that of the OpenAPI document.
