@@ -145,4 +145,9 @@ export const CHANGES: readonly Change[] = [
     toCheck:
       'Our client returns whole numbers that JavaScript would round as strings. In scripts, "items import" needs --deliver or --no-delivery for a complete export, and --type for events whose sender has their type in a header.',
   },
+  {
+    since: '2.0.0',
+    toCheck:
+      'Scripts that delete a subscription with undelivered events, or skip them with a seek to a time, must add acceptLoss (--accept-loss).',
+  },
 ];
