@@ -42,6 +42,7 @@ const keys = {
   leaver: keyFor('leaver', 'acme', 'items:read'),
   operator: keyFor('operator', '', 'items:read,subscriptions:manage'),
   shop: keyFor('shop', '', 'items:write'),
+  partner: keyFor('partner', 'acme', 'items:write,items:read-own'),
   stranger: keyFor('stranger', 'other', 'items:read,subscriptions:manage'),
 };
 writeFileSync(files.SUBSCRIPTIONS_FILE, '{"subscriptions":{"billing":{"space":"acme","from":"beginning"}}}');
@@ -131,6 +132,24 @@ test('a key of another space sees nothing of this one, nor of the whole service'
     expect(await main.innerText()).not.toMatch(/Jürgen|acme|take traffic|Memory/);
     expect(await flawsOf(page)).toEqual([]);
   }
+});
+
+test('a partner sees its own events, and nothing of other clients', async () => {
+  const own = await new ItemsClient({ baseUrl: url, apiKey: keys.partner }).save({ name: 'Amélie' });
+  const { page, main, seen } = await signedIn(keys.partner, `/console/events/${own.item.id}`);
+  await expectText(main, 'Amélie');
+  const views = {
+    Events: 'Amélie',
+    Subscriptions: 'No subscriptions yet',
+    Sources: 'partner',
+    Overview: 'No problems',
+  };
+  for (const [name, text] of Object.entries(views)) {
+    await page.getByRole('navigation', { name: 'Sections' }).getByRole('link', { name }).click();
+    await expectText(main, text);
+    expect(await main.innerText()).not.toMatch(/Jürgen|billing/);
+  }
+  expect(seen.errors.join()).not.toContain('403');
 });
 
 test('a key without the scope setup is told how to get one', async () => {

@@ -91,12 +91,13 @@ test('events whose repeat differed are marked and found, also in the archive, an
   expect((await search({ text: ids[0], repeat: 'differs' })).ids).toEqual([]);
 });
 
+function postedBy(client: string, n: number, space = '') {
+  const command = webhook(n, { source: 'shop', space });
+  return { ...command, item: withPoster(command.item, client) };
+}
+
 test('a client finds its own few items among those of others, also in the archive', async () => {
   const { store, archiver, save, list, search } = await openEvents();
-  const postedBy = (client: string, n: number, space = '') => {
-    const command = webhook(n, { source: 'shop', space });
-    return { ...command, item: withPoster(command.item, client) };
-  };
   const own: string[] = [];
   for (const first of [0, 100]) {
     own.push(...(await save([postedBy('desk', first)])));

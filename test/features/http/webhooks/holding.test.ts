@@ -1,5 +1,6 @@
 // What a sender gets while its save is not confirmed.
 import { describe, expect, test, vi } from 'vitest';
+import { lineOf, newHeldFile, webhooksIn } from '../../../../src/holding/held-file.ts';
 import type { Hold } from '../../../../src/holding/ports.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { Readiness } from '../../../../src/observability/readiness.ts';
@@ -54,6 +55,19 @@ test.each([
   const answer = await service.send(source);
   expect([answer.statusCode, answer.body, answer.headers.location]).toEqual([status, body, undefined]);
   expect(service.hold).toHaveBeenCalledTimes(status === 200 ? 1 : 0);
+});
+
+test('the file of a held event has the client that posted it', async () => {
+  const caller = { client: 'acme', keyId: 'a'.repeat(12), scopes: new Set(['items:write']) };
+  const keys = { areRequired: () => true, isStillValid: () => true, callerOf: () => caller };
+  await using service = await open(async () => true, { keys });
+  service.items.onSave = full;
+  await service.send('keyed');
+  const { file, bytes } = newHeldFile(
+    service.hold.mock.calls.map(([webhook]) => lineOf(webhook)),
+    'owner',
+  );
+  expect(webhooksIn(file, bytes)).toMatchObject([{ items: [{ item: { original: { postedBy: 'acme' } } }] }]);
 });
 
 test('a held webhook gets the echo that its sender expects', async () => {
