@@ -68,7 +68,7 @@ export function EntryCard(props: Props) {
   const all: Rows = [
     ...(rows ?? rowsOf(used)),
     ...(hasSecrets ? [['Secret', <Secrets key="secrets" stored={stored} />] as const] : []),
-    ...(used.verificationTokens ? [['Handshake', <VerificationTokens key="tokens" source={used} />] as const] : []),
+    ...(used?.verificationTokens ? [['Handshake', <VerificationTokens key="tokens" source={used} />] as const] : []),
   ];
   const actions = stored && (
     <>
