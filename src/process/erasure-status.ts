@@ -25,13 +25,15 @@ const HELD_MARGIN_MS = 2_000;
 type Needs = {
   readonly store: Pick<RedisStore, 'erasureFacts' | 'kept'>;
   readonly holdingPlace: FileStore | undefined;
+  /** The arrival of the oldest webhook that other machines hold, which can be on their own disks. */
+  readonly heldElsewhereSinceMs?: number | undefined;
   /** SITE. */
   readonly site: string | undefined;
 };
 
 /** Throws `ServiceFailure`. A holding location that cannot be read only leaves its parts pending. */
 export async function readErasureStatus(needs: Needs, query: ErasureQuery): Promise<ErasureStatus> {
-  const { store, holdingPlace: place, site } = needs;
+  const { store, holdingPlace: place, heldElsewhereSinceMs = Infinity, site } = needs;
   const { space } = query;
   const facts = await store.erasureFacts();
   const { atMs = facts.nowMs } = query;
@@ -42,7 +44,8 @@ export async function readErasureStatus(needs: Needs, query: ErasureQuery): Prom
       ? []
       : inTime(() => standbysIn(place, site)).catch(() => [{ name: null, cleanMs: 0 }]),
   ]);
-  return erasureStatusOf({ ...facts, rejected, held, standbys }, atMs, space);
+  const isHeldElsewhere = held === 'none' && heldElsewhereSinceMs <= atMs + HELD_MARGIN_MS;
+  return erasureStatusOf({ ...facts, rejected, held: isHeldElsewhere ? 'unknown' : held, standbys }, atMs, space);
 }
 
 /** The folder of a volume that is not mounted can be listed, and is empty. */

@@ -40,6 +40,8 @@ export type OpenRoster = {
   readonly problems: () => readonly Problem[];
   /** A sentence while the file cannot be used. */
   readonly fileProblems: () => readonly string[];
+  /** See `Roster.heldSinceMsBeside`. */
+  readonly heldElsewhereSinceMs: () => number;
   readonly stop: () => void;
 };
 
@@ -49,6 +51,7 @@ export async function openRoster(
   config: Settings,
   selfId: string,
   channel: StatusChannel,
+  heldSinceMs: () => number | undefined,
   network = NETWORK,
 ): Promise<OpenRoster> {
   const { WANTED_PROCESSES_FILE: path } = config;
@@ -96,7 +99,7 @@ export async function openRoster(
     });
     const found = (await Promise.all(called)).flat().slice(0, MAX_CALLED);
     if (calls.isClosed) return;
-    const rollCall = { of: selfId, machine, wanted, found };
+    const rollCall = { of: selfId, machine, wanted, found, heldSinceMs: heldSinceMs() };
     // Directly, because the channel needs Redis.
     roster.note(rollCall);
     channel.publish(JSON.stringify(rollCall));
@@ -108,6 +111,7 @@ export async function openRoster(
     roles: () => roster.roles(),
     problems: () => roster.problems(),
     fileProblems: () => fileProblems,
+    heldElsewhereSinceMs: () => roster.heldSinceMsBeside(machine),
     stop() {
       calls.close();
       stopListening();
@@ -119,7 +123,14 @@ export async function openRoster(
 function oneProcess(name: string, hasArchive: boolean): OpenRoster {
   const own: Role[] = hasArchive ? ['instance', 'push', 'archiver'] : ['instance', 'push'];
   const roles = own.map((role) => ({ role, running: 1, wanted: 1, missing: [] }));
-  return { name, roles: () => roles, problems: () => [], fileProblems: () => [], stop() {} };
+  return {
+    name,
+    roles: () => roles,
+    problems: () => [],
+    fileProblems: () => [],
+    heldElsewhereSinceMs: () => Infinity,
+    stop() {},
+  };
 }
 
 /** Not /readyz: a keeper without Redis runs all the same, and other problems name that cause. */

@@ -117,6 +117,7 @@ function appDepsOf(
     queue,
     saving,
     holding,
+    roster,
     status,
     notices,
     proxyWatch,
@@ -128,7 +129,11 @@ function appDepsOf(
     logger,
     readiness,
     erasure: store.erasure,
-    erasureStatus: (query) => readErasureStatus({ store, holdingPlace, site: config.SITE }, query),
+    erasureStatus: (query) =>
+      readErasureStatus(
+        { store, holdingPlace, site: config.SITE, heldElsewhereSinceMs: roster.heldElsewhereSinceMs() },
+        query,
+      ),
     feed: store.feed,
     events: new EventFinder(store.eventLog, store.items, {
       isSaving: () => queue.pending > 0,

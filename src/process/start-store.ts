@@ -186,7 +186,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
 
   const id = randomUUID();
   const channel = sharedChannel(store.reports.channel);
-  const roster = await openRoster(config, id, channel);
+  const roster = await openRoster(config, id, channel, () => holding?.state().sinceMs ?? undefined);
   undo.defer(roster.stop);
   findings.add(() => findingsOf('setup', roster.fileProblems()));
   metrics.instanceInfo.set({ name: roster.name }, 1);
@@ -265,6 +265,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     queue,
     saving: { ...saving, clients, turns, floods: new Floods(saving.nowMs) },
     holding,
+    roster,
     findings,
     status,
     notices,

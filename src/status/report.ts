@@ -144,6 +144,8 @@ const rollCall = z.object({
   wanted: z.partialRecord(z.enum(ROLES), wantedCount),
   /** The processes that have an address, except for the instances. */
   found: z.array(z.object({ role: z.enum(ROLES), name, responds: z.boolean() })).max(MAX_CALLED),
+  /** When the oldest webhook arrived that the machine holds, in milliseconds since 1970. */
+  heldSinceMs: z.number().optional(),
 });
 export type RollCall = z.infer<typeof rollCall>;
 

@@ -85,6 +85,12 @@ export class Roster {
     this.#noteShortages();
   }
 
+  /** When the oldest webhook arrived that another machine has last reported as held. Infinity if none. */
+  heldSinceMsBeside(machine: string): number {
+    const others = [...this.#machines.values()].filter(({ call }) => call.machine !== machine);
+    return Math.min(...others.map(({ call }) => call.heldSinceMs ?? Infinity));
+  }
+
   /** The roles that run or should run, on all machines together. */
   roles(): RoleReport[] {
     const counts = this.#counts();

@@ -21,15 +21,23 @@ type Given = Partial<StoreFacts> & {
   rejected?: Omit<KeptRemains, 'acceptedMs'>;
   place?: MemoryFiles;
   site?: string;
+  heldElsewhereSinceMs?: number;
   space?: string | null;
 };
 
-function statusOf({ rejected = { sources: [], goneMs: 0 }, place, site, space = '', ...facts }: Given = {}) {
+function statusOf({
+  rejected = { sources: [], goneMs: 0 },
+  place,
+  site,
+  heldElsewhereSinceMs = Infinity,
+  space = '',
+  ...facts
+}: Given = {}) {
   const store = {
     erasureFacts: async () => ({ ...CLEAN, ...facts }),
     kept: { ...NO_KEPT, remains: async () => ({ ...rejected, acceptedMs: 0 }) },
   };
-  return readErasureStatus({ store, holdingPlace: place, site }, { atMs: AT, space });
+  return readErasureStatus({ store, holdingPlace: place, site, heldElsewhereSinceMs }, { atMs: AT, space });
 }
 
 const pendingIn = ({ locations }: ErasureStatus): string[] =>
@@ -42,6 +50,12 @@ async function labelled(): Promise<MemoryFiles> {
   await writeLabel(place, 'ours');
   return place;
 }
+
+test('webhooks from before that another machine holds keep it pending', async () => {
+  const place = await labelled();
+  const states = [AT - 1, AT + HOUR].map((ms) => stateOf('held-webhooks', { place, heldElsewhereSinceMs: ms }));
+  expect(await Promise.all(states)).toMatchObject([{ state: 'pending' }, { state: 'done' }]);
+});
 
 test.each<[string, Given, string[]]>([
   ['all have reported', {}, []],

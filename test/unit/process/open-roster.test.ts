@@ -21,7 +21,13 @@ const DOCKER = {
 };
 
 async function open(env: Env, network?: typeof DOCKER, more = {}) {
-  const roster = await openRoster({ ...load({ ...SENTINELS, ...env }), ...more }, 'a', NO_REDIS, network);
+  const roster = await openRoster(
+    { ...load({ ...SENTINELS, ...env }), ...more },
+    'a',
+    NO_REDIS,
+    () => undefined,
+    network,
+  );
   onTestFinished(roster.stop);
   const wanted = () => Object.fromEntries(roster.roles().map((one) => [one.role, one.wanted]));
   return { ...roster, wanted };
@@ -59,6 +65,32 @@ test('a changed file applies without a restart, and an unusable one is a problem
   writeFileSync(path, '{ "instance": -1 }');
   await vi.advanceTimersByTimeAsync(10_000);
   expect([roster.wanted(), roster.fileProblems()]).toMatchObject([{ instance: 3 }, [expect.stringContaining(path)]]);
+});
+
+test('each machine learns since when the others hold webhooks', async () => {
+  useFakeTime();
+  const listeners: ((text: string) => void)[] = [];
+  const channel = {
+    publish: (text: string) => listeners.forEach((hear) => hear(text)),
+    listen: (hear: (text: string) => void) => (listeners.push(hear), () => {}),
+  };
+  const held: (number | undefined)[] = [1_000, 2_000, undefined];
+  const rosters = await Promise.all(
+    held.map(async (_, n) => {
+      const { path, write } = wantedFile();
+      write({ HOST_ADDRESS: `10.1.1.${n}` });
+      const config = load({ ...SENTINELS, WANTED_PROCESSES_FILE: path });
+      const roster = await openRoster(config, `instance-${n}`, channel, () => held[n], DOCKER);
+      onTestFinished(roster.stop);
+      return roster;
+    }),
+  );
+  const known = () => rosters.map((roster) => roster.heldElsewhereSinceMs());
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(known()).toEqual([2_000, 1_000, 1_000]);
+  held.fill(undefined);
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(known()).toEqual([Infinity, Infinity, Infinity]);
 });
 
 test('without a file, each IP address is a process that must respond at /livez', async () => {
