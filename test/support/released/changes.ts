@@ -20,6 +20,7 @@ const CHANGES: Readonly<Record<string, readonly string[]>> = {
   '`FORMER_METRICS`': ['FORMER_METRICS is unknown', 'FORMER_METRICS='],
   'The service `grafana` is gone': ['GRAFANA_PORT=3030', 'profiles grafana', 'services grafana'],
   'Compose runs the push workers without a profile': ['profiles push'],
+  'hold webhooks on their own disks': ['HOLD_VOLUME='],
   '`postBody`': ['post', 'postBody'],
   '`openProblems`': [
     '',
