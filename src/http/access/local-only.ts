@@ -9,6 +9,9 @@ import { hasHeaderOfProxy, hopsOf } from './forwarded.ts';
 import { isKnownHost } from './known-hosts.ts';
 import { isNearby } from './trusted-proxy.ts';
 
+/** It has no scope, but names the sources, the subscriptions and their problems. */
+const STATUS_EVENTS = '/status/events';
+
 /** Call it after `authenticate`, which recognises the push workers. */
 export function keepLocal({
   isLocalWithoutKeys,
@@ -24,7 +27,8 @@ export function keepLocal({
     if (request.caller !== null || keys?.areRequired() === true) return;
     // Only the routes of webhooks have `isSigned`. The configuration has a stricter check of its own.
     const { scope, isSigned } = request.routeOptions.config;
-    if (scope === undefined || scope === SETUP_SCOPE || isSigned !== undefined) return;
+    const isForAll = scope === undefined && request.routeOptions.url !== STATUS_EVENTS;
+    if (isForAll || scope === SETUP_SCOPE || isSigned !== undefined) return;
     if (!hasHeaderOfProxy(request) && !isPublic(request) && !isFromAfar(request)) return;
     throw new ProblemError(
       'unauthorized',

@@ -176,6 +176,13 @@ describe('without API keys', () => {
     expect(await statusOf('/v1/sources/one/rejections')).toBe(401);
   });
 
+  test('a proxy does not show the data of the status page', async () => {
+    await using service = await open({ ...local, status: {} as AppDeps['status'] });
+    const statusOf = async (headers: Headers) =>
+      (await service.app.inject({ method: 'HEAD', url: '/status/events', headers })).statusCode;
+    expect([await statusOf({ host: 'localhost' }), await statusOf(TRUSTED)]).toEqual([200, 401]);
+  });
+
   test('the first API key opens the way through the proxy', async () => {
     await using service = await open({ ...local, keys: keysFor({ 'Bearer right': ['items:read'] }) });
     expect((await service.send('/v1/items', { ...TRUSTED, authorization: 'Bearer right' })).statusCode).toBe(200);
