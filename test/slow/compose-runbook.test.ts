@@ -15,11 +15,7 @@ const KEY_COMMAND = `'${process.execPath}' '${join(import.meta.dirname, '../../s
 const ITEMS_COMMAND = `'${process.execPath}' '${join(import.meta.dirname, '../../client/cli/main.ts')}'`;
 const SLOW = { timeout: 1_800_000 };
 
-const { run, attempt, write, url, dir, env } = await operatorsClone({
-  MONITORING: '0',
-  INSTANCES: '1',
-  COMPOSE_PROFILES: 'push',
-});
+const { run, attempt, write, url, dir, env } = await operatorsClone({ MONITORING: '0', INSTANCES: '1' });
 const follow = (page: string, heading: string): Promise<string> => run(commandsOf(`${page}.md`, heading));
 const becomes = (condition: () => Promise<boolean>, what: string) => waitFor(condition, { what, everyMs: 500 });
 const answers = (status: number, headers = {}) =>
