@@ -12,6 +12,8 @@ import { isNearby } from './trusted-proxy.ts';
 /** It has no scope, but names the sources, the subscriptions and their problems. */
 const STATUS_EVENTS = '/status/events';
 
+const isFromAfar = (request: FastifyRequest): boolean => !hopsOf(request).slice(1).every(isNearby);
+
 /** Call it after `authenticate`, which recognises the push workers. */
 export function keepLocal({
   isLocalWithoutKeys,
@@ -22,7 +24,6 @@ export function keepLocal({
   const { hostname = '' } = URL.parse(publicUrl ?? '') ?? {};
   const isPublic = ({ headers: { host = '' } }: FastifyRequest): boolean =>
     !isKnownHost(host, []) && isKnownHost(host, [hostname]);
-  const isFromAfar = (request: FastifyRequest): boolean => !hopsOf(request).slice(1).every(isNearby);
   return (request) => {
     if (request.caller !== null || keys?.areRequired() === true) return;
     // Only the routes of webhooks have `isSigned`. The configuration has a stricter check of its own.
