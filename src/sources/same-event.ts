@@ -17,7 +17,8 @@ export function isAnotherEvent(source: Source, sent: NewItem, stored: NewItem | 
   const [own, other] = [keyToday(source, sent), keyToday(source, stored)];
   if (isWhole(sent.original) && isWhole(stored.original))
     return own.dedupKey !== other.dedupKey || isOfFormerSender(source, sent, stored);
-  return source.key === null || own.lacksKey || other.lacksKey ? null : own.dedupKey !== other.dedupKey;
+  const isOtherUnknown = other.lacksKey && !isWhole(stored.original);
+  return source.key === null || own.lacksKey || isOtherUnknown ? null : own.dedupKey !== other.dedupKey;
 }
 
 /**
@@ -28,7 +29,8 @@ export function insteadOf(source: Source | undefined, sent: NewItem, present: Ne
   if (source === undefined || sent.original === undefined) return undefined;
   return ({ item: stored, contentDiffers }) => {
     const isPresent = sent.details.dedupKey === present.details.dedupKey;
-    if ((isPresent && contentDiffers !== true) || isAnotherEvent(source, sent, stored) !== true) return null;
+    const mayDiffer = !isPresent || contentDiffers === true || mayDifferInHeaders(source, sent, stored);
+    if (!mayDiffer || isAnotherEvent(source, sent, stored) !== true || hasGivenKey(source, present)) return null;
     if (!isPresent) return toSave(source, withKeyOf(present, sent), present);
     const rule = JSON.stringify([source.key, source.ignored, source.signer?.ways.slice(0, 1).map(nameOf)]);
     const dedupKey = keyOfRule(rule, identityOfEvent(sent, source.name).hex);
@@ -49,6 +51,17 @@ export function withKeyOf({ details: { dedupKey } }: Pick<NewItem, 'details'>, i
 
 const isWhole = (original: Original | undefined): boolean =>
   original !== undefined && original.isPartial !== true && original.proof?.way !== IMPORTED;
+
+/** Equal bodies are two events if the rule reads a header in which they differ. */
+const mayDifferInHeaders = ({ key }: Source, sent: NewItem, stored: NewItem | ExpiredItem): boolean =>
+  key?.some(({ place }) => place === 'header') === true &&
+  isWhole(sent.original) &&
+  'original' in stored &&
+  isWhole(stored.original);
+
+/** An import can name the key of an event. Then the rule has no say. */
+const hasGivenKey = (source: Source, item: NewItem): boolean =>
+  item.original?.proof?.way === IMPORTED && keyToday(source, item).dedupKey !== (item.details.dedupKey ?? null);
 
 /** It lacks what is not stored, such as the place in a list. So compare it only with another one from here. */
 function keyToday(source: Source, item: NewItem) {

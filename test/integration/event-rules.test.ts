@@ -52,7 +52,6 @@ async function open(age: 'new' | 'old', entry: object, overrides: Partial<AppDep
   return {
     change,
     store,
-    service,
     erase: (number: number) => store.erasure.erase(parseItemId(ids[number]!)!),
     /** Returns the number of its item, in the order of their first appearance. */
     send: async (query: string, body: object = PAID, headers: Headers = {}) => {
@@ -61,6 +60,12 @@ async function open(age: 'new' | 'old', entry: object, overrides: Partial<AppDep
       const { id, items } = response.json<{ id: string; items?: { id: string }[] }>();
       return numberOf(items?.[0]?.id ?? id);
     },
+    importLine: (line: object) =>
+      service.post(
+        JSON.stringify(line),
+        { 'content-type': 'application/x-ndjson' },
+        '/v1/items/batch/import?source=one&noDelivery=true',
+      ),
     /** The same for 1.3.1, which gave such a webhook the identity of its body. */
     sendToLastRelease: async (query: string) => {
       const sent = webhook({ query, body: JSON.stringify(PAID), headers: { 'content-type': 'application/json' } });
@@ -174,18 +179,23 @@ test('in old data, each order records who has posted it', async () => {
   expect(items.map(({ original }) => original?.postedBy)).toEqual(['acme', 'acme']);
 });
 
+test('the key that an import gives an event decides, whatever its content has in the place of the rule', async () => {
+  const { send, importLine, store } = await open('new', { ...OPEN, dedupKey: 'body:/id' });
+  await send('', { id: 'event-1', data: { id: 'order-5' } });
+  await importLine({ dedupKey: 'event-1', content: { id: 'order-5' } });
+  expect((await store.items.counts()).saved).toBe(1);
+});
+
 describe('after a change of the source', () => {
-  test('an imported event with the key of an old one is saved, as history', async () => {
-    const { send, change, service, store } = await open('new', { ...OPEN, dedupKey: 'body:/id' });
-    await send('', { id: 17, order: 5 });
+  test.each([
+    ['has another value', { id: 17, order: 5 }],
+    ['lacks the new field', { id: 17 }],
+  ])('an imported event with the key of an old one that %s is saved, as history', async (_, old) => {
+    const { send, change, importLine, store } = await open('new', { ...OPEN, dedupKey: 'body:/id' });
+    await send('', old);
     change({ ...OPEN, dedupKey: 'body:/order' });
-    const batch = JSON.stringify({ content: { id: 18, order: 17 } });
-    for (const _ of [1, 2])
-      await service.post(
-        batch,
-        { 'content-type': 'application/x-ndjson' },
-        '/v1/items/batch/import?source=one&noDelivery=true',
-      );
+    await importLine({ content: { id: 18, order: 17 } });
+    await importLine({ content: { id: 18, order: 17 } });
     const { items } = await store.items.list('asc', 10);
     expect(items.map(({ details }) => details.noDelivery)).toEqual([undefined, true]);
   });
@@ -203,6 +213,13 @@ describe('after a change of the source', () => {
     change({ ...OPEN, dedupKey: 'body:/id' });
     expect(await send('', { id: 17, order: 5, attempt: 2 })).toBe(0);
     await expect.poll(() => store.items.counts()).toMatchObject({ saved: 2, duplicates: 2 });
+  });
+
+  test('to another header, a new event with the key and the body of an old one is saved once', async () => {
+    const { send, change } = await open('new', { ...OPEN, dedupKey: 'header:x-id' });
+    await send('', PAID, { 'x-id': '17', 'x-order': '5' });
+    change({ ...OPEN, dedupKey: 'header:x-order' });
+    expect(await inTurn(['18', '19'], (id) => send('', PAID, { 'x-id': id, 'x-order': '17' }))).toEqual([1, 1]);
   });
 
   test('an old event that has the same key by the new rule stays a duplicate', async () => {
