@@ -66,6 +66,7 @@ export const SENDER_KEYS: Readonly<Record<string, KeyFor>> = {
   telegram: withBody,
   // A read receipt can have the status of the delivery.
   twilio: within(inBody('EventType')),
-  // Each shop counts its own ids.
-  woocommerce: within(inHeader('x-wc-webhook-source')),
+  // Each shop counts its own ids. A body with a link names its shop, and then matches an import, which lacks this header.
+  woocommerce: (usual, read) =>
+    read(inBody('_links', 'self', '0', 'href')) === null ? within(inHeader('x-wc-webhook-source'))(usual, read) : usual,
 };

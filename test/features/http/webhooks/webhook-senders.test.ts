@@ -301,6 +301,17 @@ describe('events that share an id or a body', () => {
     expect(await postAll('gitlab', ofOldGitlab('u', 'a'), ofOldGitlab('u', 'b'))).toBe(2);
   });
 
+  test('woocommerce: an order that is fetched from the shop and imported is a duplicate of its webhook', async () => {
+    const content = { id: 17, _links: { self: [{ href: 'https://example.com/wp-json/wc/v3/orders/17' }] } };
+    await postAll('woocommerce', sentWith('woocommerce', { 'x-wc-webhook-source': 'https://example.com/' }, content));
+    const { body } = await service.post(
+      JSON.stringify({ content, type: 'order.created' }),
+      { 'content-type': 'application/x-ndjson' },
+      '/v1/items/batch/import?source=woocommerce',
+    );
+    expect(JSON.parse(body)).toMatchObject({ code: 'duplicate-item' });
+  });
+
   test('pubsub: unwrapped messages without data are saved', async () => {
     expect(await postAll('pubsub', unwrapped('1', 's', ''), unwrapped('2', 's', ''), unwrapped('1', 's', ''))).toBe(2);
   });
