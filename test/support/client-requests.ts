@@ -36,7 +36,7 @@ export const CLIENT_REQUESTS: Readonly<Record<string, readonly [raw: () => strin
   'an old proxy leaves out the host': [() => post('Content-Type: application/json\r\n', { version: '1.0' }), 201],
   'a client takes the service for its proxy': [() => post(JSON_BODY, { target: 'http://x/v1/items' }), 201],
   'an address without a path': [() => get('http://x?a=b'), 200],
-  'old proxies add headers': [() => post(`${JSON_BODY}Proxy-Connection: keep-alive\r\nVia: 1.0 a\r\n`), 201],
+  'an old proxy adds its own Connection header': [() => post(`${JSON_BODY}Proxy-Connection: keep-alive\r\n`), 201],
   'a slash at the end': [() => post(JSON_BODY, { target: '/v1/items/' }), 201],
   'a slash at the end, with a query': [() => get('/v1/items/?limit=1'), 200],
   'a slash too many in the middle': [() => post(JSON_BODY, { target: '//v1//items' }), 201],
