@@ -69,6 +69,8 @@ export type Original = {
   readonly proof?: Proof;
   /** The client whose API key posted it, without its space. */
   readonly postedBy?: string;
+  /** It was imported without a deduplication key, so the rule of its source made that. */
+  readonly hasKeyOfRule?: true;
   /** When the webhook arrived, in milliseconds since 1970. Only if it is saved later, see `LateWebhook`. */
   readonly receivedMs?: number;
   /** When it arrived at the deployment whose export it comes from. Unlike `receivedMs`, it decides nothing. */
@@ -183,8 +185,10 @@ export const IMPORTED = 'import';
 export function queryDiffers(a: Original | undefined, b: Original | undefined): boolean {
   if (a === undefined || b === undefined) return false;
   if (a.query === b.query || a.proof?.way === IMPORTED || b.proof?.way === IMPORTED) return false;
-  return queryBeside(a, b) !== queryBeside(b, a);
+  return inAnyOrder(queryBeside(a, b)) !== inAnyOrder(queryBeside(b, a));
 }
+
+const inAnyOrder = (query: string): string => query.split('&').toSorted().join('&');
 
 export const pathDiffers = (a: Original | undefined, b: Original | undefined): boolean =>
   a !== undefined && b !== undefined && a.path !== b.path && a.proof?.way !== IMPORTED && b.proof?.way !== IMPORTED;

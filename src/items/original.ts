@@ -3,7 +3,10 @@ import { typeOfText } from './body/body.ts';
 import type { NewItem, Original } from './content.ts';
 import { nameIn } from './space.ts';
 
-export type OriginalRequest = Omit<Original, 'body' | 'around' | 'secretSpans' | 'receivedMs' | 'firstReceivedMs'> & {
+export type OriginalRequest = Omit<
+  Original,
+  'body' | 'around' | 'secretSpans' | 'hasKeyOfRule' | 'receivedMs' | 'firstReceivedMs'
+> & {
   readonly body: Buffer;
 };
 
@@ -14,7 +17,15 @@ export function requestOf({ content, details, original }: NewItem): OriginalRequ
     const type = content.kind === 'json' ? 'application/json' : typeOfText(content.text);
     return { method: 'POST', query: '', headers: { ...details.headers, 'content-type': type }, body: text() };
   }
-  const { body, around, secretSpans: _spans, receivedMs: _, firstReceivedMs: __, ...request } = original;
+  const {
+    body,
+    around,
+    secretSpans: _spans,
+    hasKeyOfRule: _rule,
+    receivedMs: _,
+    firstReceivedMs: __,
+    ...request
+  } = original;
   if (around === undefined) return { ...request, body: body ?? text() };
   return { ...request, body: Buffer.concat([Buffer.from(around[0]), text(), Buffer.from(around[1])]) };
 }

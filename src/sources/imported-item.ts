@@ -42,7 +42,7 @@ export function importedItem(
   // Some senders have a second rule, by which an event without the usual key is still no mistake.
   const [bySecondRule] = present.lacksKey && source.earlier !== null ? eventsOf(source.earlier, head, body, []) : [];
   const event = bySecondRule ?? present;
-  const item = itemWith(event.details);
+  const item = withKeyOfRule(itemWith(event.details));
   return { item, lacksKey: event.lacksKey, earlier: oldForms?.ofImport(source, head, body, event, item) ?? [] };
 }
 
@@ -66,7 +66,8 @@ export function importedList(source: Source, item: NewItem, sentHeaders: Headers
   const webhook = { id: '', headers, query: '', method: 'POST', urls: () => [], bytes, unpacked: bytes, body };
   // A given key is that of the request, and counts like one in a header.
   const withKey = (event: WebhookItem, index: number): WebhookItem => {
-    if (dedupKey === undefined || (!event.lacksKey && event.item.details.dedupKey !== undefined)) return event;
+    if (dedupKey === undefined || (!event.lacksKey && event.item.details.dedupKey !== undefined))
+      return { ...event, item: withKeyOfRule(event.item) };
     const key = keyAt([{ place: 'delivery' }], { ...webhook, id: dedupKey }, body, index) ?? dedupKey;
     return { item: { ...event.item, details: { ...event.item.details, dedupKey: key } }, lacksKey: false, earlier: [] };
   };
@@ -78,6 +79,9 @@ export function importedList(source: Source, item: NewItem, sentHeaders: Headers
     }));
   return { length: elements.length, events };
 }
+
+const withKeyOfRule = (item: NewItem): NewItem =>
+  item.original === undefined ? item : { ...item, original: { ...item.original, hasKeyOfRule: true } };
 
 /** What a handler of the sender's webhooks needs, as far as it is known. */
 function originalOf({ content, details: { dedupKey = '' } }: NewItem, request: Original, source: Source): Original {

@@ -13,7 +13,7 @@ import { keyOf, listedIn } from './webhook-events.ts';
 
 /** Whether today's rules of the source make these two events. Null if too little of them is stored to tell. */
 export function isAnotherEvent(source: Source, sent: NewItem, stored: NewItem | ExpiredItem): boolean | null {
-  if ('contentExpired' in stored) return null;
+  if ('contentExpired' in stored || hasGivenKey(sent) || hasGivenKey(stored)) return null;
   const [own, other] = [keyToday(source, sent), keyToday(source, stored)];
   if (isWhole(sent.original) && isWhole(stored.original))
     return own.dedupKey !== other.dedupKey || isOfFormerSender(source, sent, stored);
@@ -30,7 +30,7 @@ export function insteadOf(source: Source | undefined, sent: NewItem, present: Ne
   return ({ item: stored, contentDiffers }) => {
     const isPresent = sent.details.dedupKey === present.details.dedupKey;
     const mayDiffer = !isPresent || contentDiffers === true || mayDifferInHeaders(source, sent, stored);
-    if (!mayDiffer || isAnotherEvent(source, sent, stored) !== true || hasGivenKey(source, present)) return null;
+    if (!mayDiffer || isAnotherEvent(source, sent, stored) !== true) return null;
     if (!isPresent) return toSave(source, withKeyOf(present, sent), present);
     const rule = JSON.stringify([source.key, source.ignored, source.signer?.ways.slice(0, 1).map(nameOf)]);
     const dedupKey = keyOfRule(rule, identityOfEvent(sent, source.name).hex);
@@ -60,8 +60,8 @@ const mayDifferInHeaders = ({ key }: Source, sent: NewItem, stored: NewItem | Ex
   isWhole(stored.original);
 
 /** An import can name the key of an event. Then the rule has no say. */
-const hasGivenKey = (source: Source, item: NewItem): boolean =>
-  item.original?.proof?.way === IMPORTED && keyToday(source, item).dedupKey !== (item.details.dedupKey ?? null);
+const hasGivenKey = ({ original }: NewItem): boolean =>
+  original?.proof?.way === IMPORTED && original.hasKeyOfRule !== true;
 
 /** It lacks what is not stored, such as the place in a list. So compare it only with another one from here. */
 function keyToday(source: Source, item: NewItem) {

@@ -60,11 +60,11 @@ async function open(age: 'new' | 'old', entry: object, overrides: Partial<AppDep
       const { id, items } = response.json<{ id: string; items?: { id: string }[] }>();
       return numberOf(items?.[0]?.id ?? id);
     },
-    importLine: (line: object) =>
+    importLine: (line: object, query = 'noDelivery=true') =>
       service.post(
         JSON.stringify(line),
         { 'content-type': 'application/x-ndjson' },
-        '/v1/items/batch/import?source=one&noDelivery=true',
+        `/v1/items/batch/import?source=one&${query}`,
       ),
     /** The same for 1.3.1, which gave such a webhook the identity of its body. */
     sendToLastRelease: async (query: string) => {
@@ -183,10 +183,22 @@ test('the key that an import gives an event decides, whatever its content has in
   const { send, importLine, store } = await open('new', { ...OPEN, dedupKey: 'body:/id' });
   await send('', { id: 'event-1', data: { id: 'order-5' } });
   await importLine({ dedupKey: 'event-1', content: { id: 'order-5' } });
-  expect((await store.items.counts()).saved).toBe(1);
+  await importLine({ dedupKey: 'event-2', content: { id: 'order-6' } });
+  await send('', { id: 'event-2', data: { id: 'order-6' } });
+  expect((await store.items.counts()).saved).toBe(2);
 });
 
 describe('after a change of the source', () => {
+  test('an event that was imported by the old rule does not stand for a new one, in a dry run either', async () => {
+    const { send, change, importLine, store } = await open('new', { ...OPEN, dedupKey: 'body:/id' });
+    await importLine({ content: { id: 17, order: 5 } });
+    change({ ...OPEN, dedupKey: 'body:/order' });
+    const content = { id: 18, order: 17 };
+    expect((await importLine({ content }, 'dryRun=true')).body).toContain('"status":201');
+    await send('', content);
+    expect((await store.items.counts()).saved).toBe(2);
+  });
+
   test.each([
     ['has another value', { id: 17, order: 5 }],
     ['lacks the new field', { id: 17 }],

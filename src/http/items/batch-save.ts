@@ -7,7 +7,7 @@ import { ServiceFailure } from '../../items/errors.ts';
 import type { Item } from '../../items/item.ts';
 import { withPoster } from '../../items/original.ts';
 import { itemTokens } from '../../items/request-token.ts';
-import type { SaveOutcome, Waiter } from '../../items/save.ts';
+import type { SaveOutcome, SaveRequest, Waiter } from '../../items/save.ts';
 import { inSpace } from '../../items/space.ts';
 import type { SaveMetricOutcome } from '../../observability/metrics.ts';
 import { importedItem, importedList } from '../../sources/imported-item.ts';
@@ -228,14 +228,15 @@ export class BatchSave {
           : visibleTo(this.#request.caller, shownOutcome(result, this.#deps.sources), isEvent ? undefined : item);
       respond(sent.details.dedupKey === undefined ? shown : ofKeyed(shown));
     };
-    if (importing?.isDryRun === true) return void foreseen(item, source, isEvent, this.#deps).then(waiter, waiter);
+    const instead = present && insteadOf(events ?? undefined, item, present);
+    if (importing?.isDryRun === true)
+      return void foreseen({ item, instead }, source, isEvent, this.#deps).then(waiter, waiter);
     const identity = isEvent ? identityOfEvent(item, source) : identityOf(item, source);
     // In a stream, the token depends on the number of the line. In a batch, it depends on how often the item occurred
     // before, so a retry may change the order.
     const byNumber = this.#tokenOf(number);
     const token = mode === 'stream' ? byNumber : this.#tokenOf(this.#count(identity));
     const formerToken = mode === 'stream' ? undefined : byNumber.token;
-    const instead = present && insteadOf(events ?? undefined, item, present);
     submitItem(
       { identity, item, source, sender: this.#sender, token, formerToken, instead, mode },
       this.#request,
@@ -274,14 +275,21 @@ const ofKeyed = (result: Outcome): Outcome =>
 const withoutDelivery = (item: NewItem): NewItem => ({ ...item, details: { ...item.details, noDelivery: true } });
 
 /** The outcome that a save would have now. A new item has no id. */
-async function foreseen(item: NewItem, source: string, isEvent: boolean, deps: AppDeps): Promise<SaveOutcome> {
+async function foreseen(
+  { item, instead }: Pick<SaveRequest, 'item' | 'instead'>,
+  source: string,
+  isEvent: boolean,
+  deps: AppDeps,
+): Promise<SaveOutcome> {
   const found = await (isEvent ? storedEvent(item, source, deps.store) : storedPost(item, source, deps));
   if (found === null) return { kind: 'saved', item: { ...item, id: '', source, createdAt: '' } };
-  return {
+  const duplicate = {
     kind: 'duplicate',
     item: found,
     contentDiffers: 'contentExpired' in found ? undefined : contentDiffers(item, found),
-  };
+  } as const;
+  const other = instead?.(duplicate) ?? null;
+  return other === null ? duplicate : foreseen(other, source, isEvent, deps);
 }
 
 function importResult({ id, ...result }: BatchResult, outcome: SaveOutcome, importing: Importing): BatchResult {

@@ -114,6 +114,7 @@ const sentWith = (query: string, way?: string): Original => ({
 });
 
 test.each([
+  ['a query in another order does not differ', sentWith('a=1&b=2'), sentWith('b=2&a=1'), undefined],
   ['another query differs', sentWith('a=1'), sentWith('a=2'), true],
   ['the same query does not', sentWith('a=1'), sentWith('a=1'), undefined],
   ['the query of an imported original is unknown', sentWith('a=1'), sentWith('', IMPORTED), undefined],
