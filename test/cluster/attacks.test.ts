@@ -78,16 +78,17 @@ test('internal locations of nginx are not reachable', async () => {
   }
 });
 
+const postForged = (forged: object = { 'x-attempt-id': 'mine' }) =>
+  fetch(`${url}/v1/items`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', ...forged },
+    body: '{"content":"forged"}',
+  });
+
 test('forged proxy headers of a client are removed', async () => {
-  const post = (forged: object = { 'x-attempt-id': 'mine' }) =>
-    fetch(`${url}/v1/items`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json', ...forged },
-      body: '{"content":"forged"}',
-    });
-  expect((await post()).status).toBe(201);
+  expect((await postForged()).status).toBe(201);
   // If the attempt id reached the service, the second one would be a replay: 201.
-  expect((await post()).status).toBe(409);
+  expect((await postForged()).status).toBe(409);
   // This deployment has no API keys.
-  expect((await post({ 'x-forwarded-for': '127.0.0.1' })).status).toBe(401);
+  expect((await postForged({ 'x-forwarded-for': '127.0.0.1' })).status).toBe(401);
 });

@@ -87,7 +87,7 @@ export function setupRoutes(app: FastifyInstance, deps: AppDeps): void {
       unavailable: available ? null : { reason: 'no-key', detail: setup.whyNoKey() },
       problems: setup.problems(),
       sources: await Promise.all(
-        viewsOf('sources', setup).map((view) =>
+        viewsOf('sources', setup).map(async (view) =>
           isNotion(deps.sources.get(view.name)) ? withTokens(view, deps) : view,
         ),
       ),

@@ -154,8 +154,8 @@ test('no route tells a partner anything of another one, and each shows it its ow
     }
   }
   const idsAt = async (route: string, body?: object) => {
-    const { items, events = items } = (await ask('bolt', route, body)).json();
-    return events.map(({ id }) => id).toSorted();
+    const found = (await ask('bolt', route, body)).json();
+    return (route.includes('/events') ? found.events : found.items).map(({ id }) => id).toSorted();
   };
   for (const path of ['/v1/items', '/v1/items?order=desc', '/v1/items/export?requests=true', '/v1/events'])
     expect(await idsAt(`GET ${path}`), path).toEqual(own.toSorted());

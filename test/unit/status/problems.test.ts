@@ -201,13 +201,14 @@ describe('a source', () => {
 const problemsAfter = (hours: number | null) =>
   listOf({ backup: { at: hours && new Date(NOW_MS - hours * HOUR_MS).toISOString(), drillAt: null } });
 
+const afterStart = (hours: number, backup: object | null = { at: null, drillAt: null }) =>
+  listOf({ backup, instances: [{ startedAt: NOW_MS }, { startedAt: NOW_MS - hours * HOUR_MS }] });
+
 test('backups are a problem after two days without one', () => {
   expect([problemsAfter(null), problemsAfter(47)]).toEqual([[], []]);
   expect(problemsAfter(73)).toMatchObject([
     { kind: 'backup', summary: 'Backups have stopped: the last one is 3 days old.' },
   ]);
-  const afterStart = (hours: number, backup: object | null = { at: null, drillAt: null }) =>
-    listOf({ backup, instances: [{ startedAt: NOW_MS }, { startedAt: NOW_MS - hours * HOUR_MS }] });
   expect([afterStart(47), afterStart(49, null)]).toEqual([[], []]);
   expect(afterStart(49)).toMatchObject([{ kind: 'backup', summary: 'There is no backup yet.' }]);
 });
