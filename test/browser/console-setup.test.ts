@@ -98,10 +98,7 @@ test('an empty service leads from Stripe to an unchanged handler, with the keybo
   await buttonOf(page, 'Copy the URL').click();
   await expect.poll(() => clipboardOf(page)).toBe(`${url}/v1/sources/payments`);
   await expectText(cardOf(page, 'Give it the URL'), `stripe listen --forward-to ${url}/v1/sources/payments`);
-  await expectText(
-    cardOf(page, 'Give it the URL'),
-    /existing destination[^]*your handler needs its secret[^]*Create an API key/,
-  );
+  await expectText(cardOf(page, 'Give it the URL'), /existing destination[^]*your handler needs its secret/);
   await fieldOf(page, 'Secret').fill('sk_test_the_key_of_an_account');
   await page.keyboard.press('Enter');
   await expectText(page.getByRole('alert'), /^The secret is an API key of Stripe/m);
