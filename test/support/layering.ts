@@ -160,6 +160,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   main: { ours: ['process'], packages: [] },
   'node-version': { ours: [], packages: [] },
   'poll-loop': { ours: [], packages: [] },
+  slices: { ours: [], packages: [] },
   timeout: { ours: [], packages: [] },
   zstd: { ours: [], packages: ['@hpcc-js/wasm-zstd'] },
 };
@@ -217,7 +218,7 @@ function whyForbidden(from: string, to: string, sources: Sources): string | null
   const path = to.slice('src/'.length);
   if (sources[path] === undefined) return 'there is no such file in src';
   const target = layerOf(path);
-  if (['node-version', 'poll-loop', 'timeout', 'zstd'].includes(target)) return null;
+  if (['node-version', 'poll-loop', 'slices', 'timeout', 'zstd'].includes(target)) return null;
   if (target === 'redis' && layer === 'redis' && posix.dirname(path) !== posix.dirname(from)) {
     return posix.dirname(from) === 'redis' || floorOf(path) < floorOf(from)
       ? null
