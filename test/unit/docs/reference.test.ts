@@ -3,6 +3,7 @@ import { globSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { commandsPage } from '../../../docs/generate/commands.ts';
 import { fieldsPage } from '../../../docs/generate/fields.ts';
+import { limitsPage } from '../../../docs/generate/limits/page.ts';
 import { readProjectFile } from '../../../docs/generate/markdown.ts';
 import { metricsPage } from '../../../docs/generate/metrics.ts';
 import { sendersPage } from '../../../docs/generate/senders.ts';
@@ -14,6 +15,7 @@ const PAGES = {
   fields: fieldsPage(),
   commands: commandsPage(),
   metrics: metricsPage(),
+  limits: limitsPage(),
 };
 
 test.each(Object.entries(PAGES))(
