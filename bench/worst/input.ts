@@ -1,0 +1,41 @@
+// What a file of inputs provides, and what it gets.
+
+export type WorstRequest = {
+  /** POST if it has a body, else GET. */
+  readonly method?: string;
+  readonly path: string;
+  /** By default, a body is `application/json`. */
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string | Buffer;
+  /** Compresses the body. Its size before counts as the unpacked size. */
+  readonly encoding?: 'gzip' | 'zstd';
+  /** For a body that is compressed already, and has its own `content-encoding`. */
+  readonly unpackedBytes?: number;
+};
+
+export type Service = {
+  /** Sends JSON with an API key that has all scopes, and returns the parsed response. Throws unless that is 2xx. */
+  ask<Reply = unknown>(method: string, path: string, body?: object): Promise<Reply>;
+  /** Configures a source or subscription, with these secrets. Names must differ between inputs. */
+  configure(kind: 'sources' | 'subscriptions', name: string, entry: object, secrets?: object): Promise<void>;
+};
+
+export type WorstInput = {
+  /** The route, the input, and "below" or "above" a limit. `--only` selects by a part of it. */
+  readonly name: string;
+  /** The status that it must get when it comes alone. Another one means that it has measured something else. */
+  readonly status: number;
+  /** It has no valid credentials, so it gets no API key, and the target for CPU time applies. */
+  readonly isStranger?: boolean;
+  /** Stores what it needs, which is not measured. To send different requests, return a function of their number. */
+  readonly prepare: (service: Service) => Requests | Promise<Requests>;
+};
+
+export type Requests = WorstRequest | ((n: number) => WorstRequest);
+
+/** `unit`, repeated between `start` and `end`, as often as fits into `length` characters. */
+export const filled = (length: number, start: string, unit: string, end: string): string =>
+  start + unit.repeat(Math.floor((length - start.length - end.length) / unit.length)) + end;
+
+export const times = <T>(count: number, make: (n: number) => T): T[] =>
+  Array.from({ length: count }, (_, n) => make(n));
