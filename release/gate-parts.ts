@@ -54,6 +54,7 @@ export const TESTS: readonly Part[] = [
 export const GATE: readonly Part[] = [
   ...TESTS,
   testFiles(['slow-alone'], ['test/slow/same-traffic.test.ts', 'test/slow/packages.test.ts']),
+  script('npm run fuzz'),
   // New seeds for each commit. The control has fixed ones, so that it cannot miss by chance.
   script('npm run simulate -- --seeds 5000'),
   script('npm run simulate -- --control only-the-journal-is-a-source --from 1'),

@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { type AddressInfo, connect } from 'node:net';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { fuzzRuns } from '../../../support/fuzz.ts';
 import { hostileBytes } from '../../../support/hostile-bytes.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';
 
-const RUNS = Number(process.env['FUZZ_RUNS'] ?? '300');
 const service = await sharedTestApp();
 await service.app.listen({ host: '127.0.0.1', port: 0 });
 const { port } = service.app.server.address() as AddressInfo;
@@ -31,7 +31,7 @@ test('any input gets a success, a client error or no response', async () => {
       expect(statuses.filter((status) => status >= 500)).toEqual([]);
       expect(received === '' || received.startsWith('HTTP/1.1 ')).toBe(true);
     }),
-    { numRuns: RUNS },
+    fuzzRuns(300),
   );
   expect(service.lines().filter(({ level }) => level === 'error' || level === 'fatal')).toEqual([]);
   expect((await service.get('/livez')).statusCode).toBe(200);
