@@ -1,0 +1,22 @@
+// Seals the items that exist now, for a sweep or a command that needs them in segments.
+import { earliest, isAfter, NO_ID } from '../items/log-id.ts';
+import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { Overtaken } from './build-segment.ts';
+import type { ArchiveReconciler } from './reconciler.ts';
+import type { Sealer } from './seal.ts';
+
+export type SealDeps = { readonly reconciler: ArchiveReconciler; readonly sealer: Sealer };
+
+/** Later items are left out, because under load it would otherwise never end. */
+export async function sealAll({ reconciler, sealer }: SealDeps): Promise<void> {
+  const first = await reconciler.allStates();
+  const isBehind = ({ partition, tail, sealed }: PartitionState): boolean =>
+    isAfter(earliest(tail, first[partition]?.tail ?? NO_ID), sealed);
+  for (let states = first; states.some(isBehind); states = await reconciler.allStates()) {
+    for (const state of states.filter(isBehind)) {
+      await sealer.sealAll(state).catch((error: unknown) => {
+        if (!(error instanceof Overtaken)) throw error;
+      });
+    }
+  }
+}
