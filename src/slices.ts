@@ -47,3 +47,15 @@ export function atOnce<Result>(steps: Steps<Result>): Result {
     if (step.done === true) return step.value;
   }
 }
+
+let lastAlone: Promise<unknown> = Promise.resolve();
+
+/** The same as `inSlices` for work that takes much memory until it ends. It begins when earlier work of this kind has ended. */
+export function aloneInSlices<Result>(steps: Steps<Result>): Promise<Result> {
+  const result = lastAlone.then(giveTurn).then(() => inSlices(steps));
+  lastAlone = result.then(
+    () => null,
+    () => null,
+  );
+  return result;
+}

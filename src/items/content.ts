@@ -1,6 +1,8 @@
 // Contents, and what makes two items equal.
 import { createHash, hash } from 'node:crypto';
-import { canonicalBytes } from './json/canonical-json.ts';
+import { aloneInSlices, atOnce, inSlices, type Steps } from '../slices.ts';
+import { canonicalSteps } from './json/canonical-json.ts';
+import { needsMoreThan } from './json/least-length.ts';
 import { inSpace, markedDigest, spaceOf } from './space.ts';
 
 /** A content exactly as sent: the characters of a string, or the JSON text of any other value. */
@@ -162,8 +164,43 @@ function digestWithin(source: string, hex: string): string {
   return markedDigest(place + own, spaceOf(source));
 }
 
+/** Up to this size, the worst content keeps the event loop for a few milliseconds. */
+const MAX_QUICK_LENGTH = 8_192;
+/** Above this size, the canonical form can take megabytes. */
+const MAX_LIGHT_LENGTH = 262_144;
+
+/** The identities that were found in slices. */
+const prepared = new WeakMap<Content, { readonly space: string; readonly identity: Identity }>();
+
+/** A text counts in characters, because counting its bytes takes time. */
+export const lengthOf = (content: Content): number => (content.bytes ?? content.text).length;
+
+/** Await it before `identityOf` or `identityOfEvent`, which then take no time, whatever the content. */
+export function prepareIdentity({ content, details }: NewItem, source: string): Promise<void> | undefined {
+  if (details.dedupKey !== undefined || lengthOf(content) <= MAX_QUICK_LENGTH) return undefined;
+  const space = spaceOf(source);
+  return identityInSlices(content, space).then((identity) => void prepared.set(content, { space, identity }));
+}
+
+/** Runs work that makes the canonical form of this content. */
+export const formInSlices = <Result>(content: Content, steps: Steps<Result>): Promise<Result> =>
+  (content.kind === 'json' && lengthOf(content) > MAX_LIGHT_LENGTH ? aloneInSlices : inSlices)(steps);
+
+const identityInSlices = (content: Content, space: string): Promise<Identity> =>
+  formInSlices(content, identitySteps(content, space));
+
 function contentIdentity(content: Content, space: string): Identity {
-  const { kind, value } = comparedForm(content);
+  const known = prepared.get(content);
+  return known?.space === space ? known.identity : identityWith(comparedForm(content), space);
+}
+
+function* identitySteps(content: Content, space: string): Steps<Identity> {
+  // Many can begin at the same time.
+  yield;
+  return identityWith(yield* comparedFormSteps(content), space);
+}
+
+function identityWith({ kind, value }: ComparedForm, space: string): Identity {
   const prefix = space === '' ? `${kind}\n` : `space\n${space}\n${kind}\n`;
   const hex = createHash('sha256').update(prefix).update(value).digest('hex');
   return new Identity(markedDigest(hex.slice(0, 2 * DIGEST_BYTES), space));
@@ -171,11 +208,42 @@ function contentIdentity(content: Content, space: string): Identity {
 
 /** Whether the saved item with the same identity has another content, path or query. Undefined if none can differ. */
 export function contentDiffers(sent: NewItem, saved: NewItem): boolean | undefined {
+  return plainlyDiffers(sent, saved, formsDiffer);
+}
+
+const formsDiffer = (a: Content, b: Content): boolean => contentIdentity(a, '').hex !== contentIdentity(b, '').hex;
+
+/** Two contents of this size together are compared at once, also if a thousand of them come with one commit. */
+const MAX_TINY_LENGTH = 256;
+
+/** The same as `contentDiffers`. It returns a promise if that would keep others waiting. */
+export const contentDiffersSoon = (sent: NewItem, saved: NewItem): boolean | undefined | Promise<boolean> =>
+  plainlyDiffers(sent, saved, (a, b) =>
+    lengthOf(a) + lengthOf(b) <= MAX_TINY_LENGTH ? formsDiffer(a, b) : formsDifferInSlices(a, b),
+  );
+
+/** Many requests can wait for the same saved item. */
+const ofSaved = new WeakMap<Content, Promise<Identity>>();
+
+async function formsDifferInSlices(sent: Content, saved: Content): Promise<boolean> {
+  if (!ofSaved.has(saved)) ofSaved.set(saved, identityInSlices(saved, ''));
+  const [a, b] = await Promise.all([identityInSlices(sent, ''), ofSaved.get(saved)]);
+  return a.hex !== b?.hex;
+}
+
+/** `compareForms` decides if nothing else does. */
+function plainlyDiffers<Result>(
+  sent: NewItem,
+  saved: NewItem,
+  compareForms: (sent: Content, saved: Content) => Result,
+): boolean | undefined | Result {
   if (queryDiffers(sent.original, saved.original) || pathDiffers(sent.original, saved.original)) return true;
   if (sent.details.dedupKey === undefined) return undefined;
   const [a, b] = [sent.content, saved.content];
   if (a.kind !== b.kind) return true;
-  return a.text !== b.text && (a.kind === 'string' || contentIdentity(a, '').hex !== contentIdentity(b, '').hex);
+  if (a === b || (a.bytes !== undefined && b.bytes !== undefined ? a.bytes.equals(b.bytes) : a.text === b.text))
+    return false;
+  return a.kind === 'string' || needsMoreThan(b.bytes ?? b.text, lengthOf(a)) || compareForms(a, b);
 }
 
 /** `Proof.way` of an event that an operator imported into a source. */
@@ -206,9 +274,11 @@ export function queryBeside({ query }: Original, { withheld = [] }: Original): s
 type ComparedForm = { readonly kind: 'string' | 'json' | 'text'; readonly value: string | Buffer };
 
 /** A string itself; the canonical form (RFC 8785) of any other JSON value, or the text as sent if it has none. */
-export function comparedForm(content: Content): ComparedForm {
+export const comparedForm = (content: Content): ComparedForm => atOnce(comparedFormSteps(content));
+
+export function* comparedFormSteps(content: Content): Steps<ComparedForm> {
   if (content.kind === 'string') return { kind: 'string', value: content.bytes ?? content.text };
   const bytes = content.bytes ?? Buffer.from(content.text);
-  const canonical = canonicalBytes(bytes);
+  const canonical = yield* canonicalSteps(bytes);
   return canonical === null ? { kind: 'text', value: bytes } : { kind: 'json', value: canonical };
 }

@@ -1,5 +1,5 @@
 // One item that is being saved, with all requests that wait for it.
-import { contentDiffers, type Identity, type NewItem } from './content.ts';
+import { contentDiffersSoon, type Identity, type NewItem } from './content.ts';
 import { ServiceFailure } from './errors.ts';
 import { expiredItemAt, itemAt } from './item.ts';
 import { formatItemId, type ItemPosition } from './log-id.ts';
@@ -118,6 +118,8 @@ export class PendingSave {
         // The time since `sentMs` does not count, because this process may have been paused.
         this.#busySinceMs ??= sentMs;
         return sentMs - this.#busySinceMs < maxBusyMs ? this.#pause('busy', nowMs) : this.#giveUp();
+      case 'postponed':
+        return this.expire(nowMs) ? null : 'queue';
       case 'unknown':
         this.#unknown = result;
         return this.#pause('retry', nowMs);
@@ -158,7 +160,8 @@ export class PendingSave {
     for (const one of this.#waiting.splice(0)) {
       const outcome = this.#outcomeOf(one.request, decision);
       if (outcome === 'undecided') this.#waiting.push(one);
-      else this.#respond(one, outcome);
+      else if (!(outcome instanceof Promise)) this.#respond(one, outcome);
+      else void outcome.catch((error: Error) => error).then((compared) => this.#respond(one, compared));
     }
     return this.#rest();
   }
@@ -195,8 +198,8 @@ export class PendingSave {
     if (!this.#onAnswer(request, result, waiter)) waiter(result);
   }
 
-  /** `undecided`: the request needs another commit. */
-  #outcomeOf(request: SaveRequest, decision: Decision): SaveOutcome | Error | 'undecided' {
+  /** `undecided`: the request needs another commit. A promise: large contents are being compared. */
+  #outcomeOf(request: SaveRequest, decision: Decision): SaveOutcome | Promise<SaveOutcome> | Error | 'undecided' {
     const { token, formerToken, tokenKind, item: sent } = request;
     // A request without an idempotency key needs no claim: if another request saved the item, this one is a duplicate.
     const needsClaim = tokenKind === 'key' || decision.kind === 'key_reused';
@@ -206,15 +209,28 @@ export class PendingSave {
     if (decision.item === null) return { kind: 'duplicate', item: expiredItemAt(decision.position) };
     const item = itemAt(decision.position, decision.item, decision.source);
     if (token !== decision.token && formerToken !== decision.token) {
-      return { kind: 'duplicate', item, contentDiffers: contentDiffers(sent, item) };
+      return whenCompared(sent, item, (contentDiffers) => ({ kind: 'duplicate', item, contentDiffers }));
     }
     // An idempotency key may match an earlier request. Other tokens belong to this one.
     const isOurs = decision.kind === 'saved' || (this.#unknown !== null && !isRepeatable(tokenKind));
     const isNew = isOurs && !this.#isAnsweredAsSaved;
     this.#isAnsweredAsSaved ||= isNew;
     if (isNew) return { kind: 'saved', item };
-    return { kind: 'replayed', item, ...(contentDiffers(sent, item) === true && { contentDiffers: true }) };
+    return whenCompared(sent, item, (differs) => ({
+      kind: 'replayed',
+      item,
+      ...(differs && { contentDiffers: true }),
+    }));
   }
+}
+
+function whenCompared(
+  sent: NewItem,
+  saved: NewItem,
+  outcomeOf: (contentDiffers: boolean | undefined) => SaveOutcome,
+): SaveOutcome | Promise<SaveOutcome> {
+  const differs = contentDiffersSoon(sent, saved);
+  return differs instanceof Promise ? differs.then(outcomeOf) : outcomeOf(differs);
 }
 
 /** Whether two items with the same identity are also stored alike. */

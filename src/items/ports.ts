@@ -58,6 +58,8 @@ export type Verdict =
   | { readonly kind: 'erased'; readonly position: ItemPosition }
   /** Another instance is saving the item. Nothing was saved. */
   | { readonly kind: 'busy' }
+  /** The reply had no room for its original. The next commit can decide it. */
+  | { readonly kind: 'postponed' }
   /** The index refers to a missing log entry, because the data was changed by hand. */
   | { readonly kind: 'damaged'; readonly position: ItemPosition }
   /** A new item, and the store is full. Nothing was saved. */

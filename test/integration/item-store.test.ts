@@ -18,12 +18,12 @@ const idOf = (verdict: Verdict | undefined): string => {
 const large = (n: number, text: string) => command(text, { dedupKey: `large ${n}` });
 
 describe('a commit', () => {
-  test('returns at most 32 MiB of originals, and leaves other duplicates for the next commit', async () => {
-    const numbers = Array.from({ length: 36 }, (_, n) => n);
+  test('returns about 16 MiB of originals, and leaves other duplicates for the next commit', async () => {
+    const numbers = Array.from({ length: 20 }, (_, n) => n);
     for (const n of numbers) await decide(large(n, String(n).padEnd(1_048_576, 'x')));
     const verdicts = await decide(...numbers.map((n) => large(n, 'another content')));
-    expect(verdicts.map(({ kind }) => kind)).toEqual(numbers.map((n) => (n < 32 ? 'duplicate' : 'busy')));
-    expect(await decide(...numbers.slice(32).map((n) => large(n, 'another content')))).toMatchObject(
+    expect(verdicts.map(({ kind }) => kind)).toEqual(numbers.map((n) => (n < 16 ? 'duplicate' : 'postponed')));
+    expect(await decide(...numbers.slice(16).map((n) => large(n, 'another content')))).toMatchObject(
       Array.from({ length: 4 }, () => ({ kind: 'duplicate' })),
     );
   });

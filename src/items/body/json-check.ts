@@ -1,4 +1,5 @@
 // Checks JSON in UTF-8 and finds its parts, in one pass over the bytes and without building its values.
+import { atOnce, type Steps } from '../../slices.ts';
 
 /** A member or element. `nameStart` and `nameEnd` include the quotes; both are -1 for an element. */
 export type Span = { readonly nameStart: number; readonly nameEnd: number; readonly start: number; end: number };
@@ -8,8 +9,10 @@ export type Outline = {
   readonly levels: number;
   /** One more than the number of commas, objects and arrays. */
   readonly values: number;
-  /** The parts of the outermost value; null if it has more than were asked for. */
-  readonly parts: readonly Span[] | null;
+  /** The first parts of the outermost value, as many as were asked for. */
+  readonly parts: readonly Span[];
+  /** Of all its parts. */
+  readonly partCount: number;
 };
 
 const codeOf = (char: string): number => char.charCodeAt(0);
@@ -68,17 +71,19 @@ function skipPlain(bytes: Buffer, view: DataView, from: number): number {
   return skip(PLAIN, bytes, at);
 }
 
-function afterString(bytes: Buffer, view: DataView, start: number): number {
-  let at = start + 1;
-  for (;;) {
+/** Stops at the closing quote, at what no string can have, or at the first escape from `limit` on. */
+function skipCharacters(bytes: Buffer, view: DataView, from: number, limit: number): number {
+  for (let at = from; ; at += 2) {
     at = skipPlain(bytes, view, at);
-    const byte = byteAt(bytes, at);
-    if (byte === QUOTE) return at + 1;
-    if (byte !== BACKSLASH) return invalidAt(at);
+    if (byteAt(bytes, at) !== BACKSLASH || at >= limit) return at;
     const escaped = byteAt(bytes, at + 1);
-    at += 2;
-    if (escaped === LOWER_U ? skip(HEX_DIGIT, bytes, at) < at + 4 : ESCAPED[escaped] !== 1) return invalidAt(at - 2);
+    if (escaped === LOWER_U ? !hasFourHexDigits(bytes, at + 2) : ESCAPED[escaped] !== 1) return at;
   }
+}
+
+function hasFourHexDigits(bytes: Buffer, start: number): boolean {
+  for (let at = start; at < start + 4; at++) if (HEX_DIGIT[byteAt(bytes, at)] !== 1) return false;
+  return true;
 }
 
 function afterDigits(bytes: Buffer, start: number): number {
@@ -104,75 +109,138 @@ function afterWord(bytes: Buffer, start: number): number {
   return invalidAt(start);
 }
 
-function afterScalar(bytes: Buffer, view: DataView, start: number): number {
-  const first = byteAt(bytes, start);
-  if (first === QUOTE) return afterString(bytes, view, start);
-  return first === MINUS || DIGIT[first] === 1 ? afterNumber(bytes, start) : afterWord(bytes, start);
-}
-
 /** Accepts the same texts as `JSON.parse`, and returns null for others. Iterative, so nesting has no limit. */
 export function checkJson(bytes: Buffer, maxParts: number): Outline | null {
-  const found = outlineOrError(bytes, maxParts);
+  const found = atOnce(checkJsonSteps(bytes, maxParts));
   return typeof found === 'number' ? null : found;
 }
 
 /** Where the bytes stop being JSON: their length if they end too early, and null if they are JSON. */
 export function jsonErrorOffset(bytes: Buffer): number | null {
-  const found = outlineOrError(bytes, 0);
+  const found = atOnce(checkJsonSteps(bytes, 0));
   return typeof found === 'number' ? found : null;
 }
 
-function outlineOrError(bytes: Buffer, maxParts: number): Outline | number {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  /** The closing bracket of each object and array around the present value, but the innermost. */
-  const outer: number[] = [];
-  let closer = END;
-  let parts: Span[] | null = [];
-  let part: Span | null = null;
-  let levels = 0;
-  let values = 1;
-  let at = skipSpace(bytes, 0);
+/** What is checked without a pause. */
+const STEP_BYTES = 131_072;
+
+/** The same as `checkJson`, with the offset of an error in place of null. */
+export function* checkJsonSteps(bytes: Buffer, maxParts: number, stepBytes = STEP_BYTES): Steps<Outline | number> {
+  const scan = new Scan(bytes, maxParts);
   for (;;) {
-    // In an object, a name comes first.
-    let nameStart = -1;
-    let nameEnd = -1;
-    if (closer === CLOSE_OBJECT) {
-      nameStart = at;
-      nameEnd = byteAt(bytes, at) === QUOTE ? afterString(bytes, view, at) : invalidAt(at);
-      if (nameEnd < 0) return invalidAt(nameEnd);
-      at = skipSpace(bytes, nameEnd);
-      if (byteAt(bytes, at) !== COLON) return at;
-      at = skipSpace(bytes, at + 1);
-    }
-    if (outer.length === 1) {
-      part = { nameStart, nameEnd, start: at, end: at };
-      if (parts !== null && parts.push(part) > maxParts) parts = null;
-    }
+    const found = scan.goOn(stepBytes);
+    if (found !== null) return found;
+    yield;
+  }
+}
 
-    // The value, or its beginning.
-    const first = byteAt(bytes, at);
-    if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
-      levels = Math.max(levels, outer.push(closer));
-      closer = first === OPEN_OBJECT ? CLOSE_OBJECT : CLOSE_ARRAY;
-      values++;
-      at = skipSpace(bytes, at + 1);
-      if (byteAt(bytes, at) !== closer) continue;
-    } else {
-      at = afterScalar(bytes, view, at);
-      if (at < 0) return invalidAt(at);
-    }
+/** Enough for usual texts. A scan that pauses, or goes deeper, gets its own. */
+const sharedClosers = new Uint8Array(256);
 
-    // Closing brackets, up to the next comma or the end.
-    for (;;) {
-      if (outer.length === 1 && part !== null) part.end = at;
-      at = skipSpace(bytes, at);
-      if (outer.length === 0) return at === bytes.length ? { levels, values, parts } : at;
-      const next = byteAt(bytes, at++);
-      if (next === COMMA) break;
-      if (next !== closer) return at - 1;
-      closer = outer.pop() as number;
+/** Not a generator itself, whose loop would be slower. */
+class Scan {
+  readonly #bytes: Buffer;
+  readonly #view: DataView;
+  readonly #maxParts: number;
+  readonly #parts: Span[] = [];
+  /** The closing bracket for each depth, from 1. */
+  #closers = sharedClosers;
+  #partCount = 0;
+  #levels = 0;
+  #values = 1;
+  #depth = 0;
+  #at = 0;
+  /** Whether it has paused within a value that is a string. Otherwise it pauses before a member or element. */
+  #isInString = false;
+
+  constructor(bytes: Buffer, maxParts: number) {
+    this.#bytes = bytes;
+    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#maxParts = maxParts;
+  }
+
+  /** Null if it pauses after about so many bytes. */
+  goOn(stepBytes: number): Outline | number | null {
+    const bytes = this.#bytes;
+    const view = this.#view;
+    const limit = this.#at + stepBytes;
+    let at = this.#at;
+    let depth = this.#depth;
+    let closer = this.#closers[depth] as number;
+    for (let isInString = this.#isInString; ; isInString = false) {
+      if (!isInString) {
+        at = skipSpace(bytes, at);
+        if (at >= limit) return this.#pause(at, depth, false);
+        // In an object, a name comes first.
+        let nameStart = -1;
+        let nameEnd = -1;
+        if (closer === CLOSE_OBJECT) {
+          nameStart = at;
+          if (byteAt(bytes, at) !== QUOTE) return at;
+          at = skipCharacters(bytes, view, at + 1, bytes.length);
+          if (byteAt(bytes, at) !== QUOTE) return at;
+          nameEnd = at + 1;
+          at = skipSpace(bytes, nameEnd);
+          if (byteAt(bytes, at) !== COLON) return at;
+          at = skipSpace(bytes, at + 1);
+        }
+        if (depth === 1 && this.#partCount++ < this.#maxParts)
+          this.#parts.push({ nameStart, nameEnd, start: at, end: at });
+      }
+
+      // The value, or its beginning.
+      const first = isInString ? QUOTE : byteAt(bytes, at);
+      if (first === QUOTE) {
+        at = skipCharacters(bytes, view, isInString ? at : at + 1, limit);
+        if (byteAt(bytes, at) !== QUOTE) return at >= limit ? this.#pause(at, depth, true) : at;
+        at++;
+      } else if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
+        closer = first === OPEN_OBJECT ? CLOSE_OBJECT : CLOSE_ARRAY;
+        if (++depth > this.#levels) this.#deepen(depth);
+        this.#closers[depth] = closer;
+        this.#values++;
+        at = skipSpace(bytes, at + 1);
+        if (byteAt(bytes, at) !== closer) continue;
+      } else {
+        at = first === MINUS || DIGIT[first] === 1 ? afterNumber(bytes, at) : afterWord(bytes, at);
+        if (at < 0) return invalidAt(at);
+      }
+
+      // Closing brackets, up to the next comma or the end.
+      for (;;) {
+        if (depth === 1) this.#endPart(at);
+        at = skipSpace(bytes, at);
+        if (depth === 0) return at === bytes.length ? this.#outline : at;
+        const next = byteAt(bytes, at++);
+        if (next === COMMA) break;
+        if (next !== closer) return at - 1;
+        closer = this.#closers[--depth] as number;
+      }
+      this.#values++;
     }
-    values++;
-    at = skipSpace(bytes, at);
+  }
+
+  get #outline(): Outline {
+    return { levels: this.#levels, values: this.#values, parts: this.#parts, partCount: this.#partCount };
+  }
+
+  #endPart(at: number): void {
+    if (this.#partCount > 0 && this.#partCount <= this.#maxParts) (this.#parts[this.#partCount - 1] as Span).end = at;
+  }
+
+  #deepen(levels: number): void {
+    this.#levels = levels;
+    if (levels < this.#closers.length) return;
+    const more = new Uint8Array(2 * levels);
+    more.set(this.#closers);
+    this.#closers = more;
+  }
+
+  #pause(at: number, depth: number, isInString: boolean): null {
+    if (this.#closers === sharedClosers) this.#closers = sharedClosers.slice();
+    this.#at = at;
+    this.#depth = depth;
+    this.#isInString = isInString;
+    return null;
   }
 }

@@ -12,7 +12,7 @@ export type JsonLine = Decoded & { readonly json: JsonValue | null };
 
 const LINE_FEED = 0x0a;
 const RETURN = 0x0d;
-/** Such a first line begins a document of many lines, which may be cut off. Its lines mean nothing by themselves. */
+/** Unless the type says lines, such a first line begins a document that may be cut off. Its lines mean nothing by themselves. */
 const OPENING = /^[[{][ \t]*$/;
 
 /**
@@ -22,11 +22,12 @@ const OPENING = /^[[{][ \t]*$/;
 export function jsonLinesIn(body: Decoded, type: string): JsonLine[] {
   const lines: JsonLine[] = [];
   const { utf8 } = body;
+  const isDeclared = isJsonLinesType(type);
   for (let start = skipSpace(utf8, 0); start < utf8.length && lines.length <= MAX_WEBHOOK_ITEMS;) {
     const found = utf8.indexOf(LINE_FEED, start);
     const end = found === -1 ? utf8.length : found;
     const text = utf8.subarray(start, utf8[end - 1] === RETURN ? end - 1 : end);
-    if (lines.length === 0 && OPENING.test(text.toString('latin1', 0, 80))) return [];
+    if (!isDeclared && lines.length === 0 && OPENING.test(text.toString('latin1', 0, 80))) return [];
     // A wrong byte in one line must not change the letters, and so the identity, of the others.
     const line = body.hasRawBytes
       ? decodeWhole(Buffer.from(text.toString(), 'latin1'), type)
@@ -34,8 +35,5 @@ export function jsonLinesIn(body: Decoded, type: string): JsonLine[] {
     lines.push({ ...line, json: JsonValue.in(line.utf8) });
     start = skipSpace(utf8, end);
   }
-  const areJson = isJsonLinesType(type)
-    ? lines.length === 1 || lines.some(({ json }) => json !== null)
-    : 2 * lines.filter(({ json }) => json?.isContainer === true).length >= lines.length;
-  return areJson ? lines : [];
+  return isDeclared || 2 * lines.filter(({ json }) => json?.isContainer === true).length >= lines.length ? lines : [];
 }

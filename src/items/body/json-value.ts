@@ -123,7 +123,8 @@ export class JsonValue {
   }
 
   #allSpans(): readonly Span[] {
-    return (this.#spans ??= this.outline.parts ?? checkJson(this.bytes, Infinity)?.parts ?? []);
+    const { parts, partCount } = this.outline;
+    return (this.#spans ??= parts.length === partCount ? parts : (checkJson(this.bytes, Infinity)?.parts ?? []));
   }
 
   #partAt(index: number): JsonValue {

@@ -1,5 +1,6 @@
 // Creates the canonical form of JSON (RFC 8785), to compare values. It works on UTF-8 and decodes only the rare tokens that
 // change, because decoding a whole event and encoding it again took longer than all the rest.
+import { atOnce, type Steps } from '../../slices.ts';
 import { canonicalNumber } from './canonical-number.ts';
 import {
   END,
@@ -10,10 +11,12 @@ import {
   NAME_END,
   NAME_MAY_CHANGE,
   NEXT,
+  ownRows,
   PARENT,
   ROOT,
   sortedValues,
   START,
+  STEP_VALUES,
 } from './sorted-values.ts';
 
 const COMMA = ','.charCodeAt(0);
@@ -22,6 +25,8 @@ const COLON = ':'.charCodeAt(0);
 const TO_CLOSING = 2;
 /** Bytes are copied in fours, so a copy can write this far beyond its end. */
 const SLACK_BYTES = 3;
+/** In a step, a token that must be decoded counts as so many values. */
+const COST_OF_CHANGE = 8;
 
 const viewOf = (bytes: Buffer): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
@@ -32,27 +37,42 @@ export const canonicalJson = (text: string): string | null => canonicalBytes(Buf
  * Returns the canonical form of valid JSON; null for repeated names and lone surrogates. Numbers that a double cannot
  * represent keep their digits, see `canonicalNumber`. Iterative, so nesting has no limit.
  */
-export function canonicalBytes(json: Buffer): Buffer | null {
+export const canonicalBytes = (json: Buffer): Buffer | null => atOnce(canonicalSteps(json));
+
+/** The same in steps. It takes up to 16 times the size of the text meanwhile. */
+export function* canonicalSteps(json: Buffer): Steps<Buffer | null> {
   const view = viewOf(json);
-  const rows = sortedValues(json, view);
+  let rows = yield* sortedValues(json, view);
   if (rows === null) return null;
   const output = new Output(json, view);
-  for (let row = ROOT; ; row = rows[row + NEXT] as number) {
-    // Down to the first value that has no parts.
-    for (;;) {
-      if (!output.beginning(rows, row)) return null;
-      if (((rows[row + FLAGS] as number) & IS_CONTAINER) === 0) break;
-      if (rows[row + END] === 0) {
-        output.closing(rows, row);
-        break;
-      }
-      row = rows[row + END] as number;
-    }
-    // Up to the first one that has a successor.
-    while (row !== ROOT && rows[row + NEXT] === 0) output.closing(rows, (row = rows[row + PARENT] as number));
-    if (row === ROOT) return output.bytes;
-    output.byte(COMMA);
+  for (let next: number | null = ROOT; ; yield) {
+    next = writeValues(output, rows, next);
+    if (next === null) return null;
+    if (next === 0) return output.bytes;
+    rows = ownRows(rows);
   }
+}
+
+/** Writes the values of one step. Returns the next row, 0 after the last one, and null if a value has no canonical form. */
+function writeValues(output: Output, rows: Int32Array, first: number): number | null {
+  let row = first;
+  for (let count = 0; count < STEP_VALUES;) {
+    count += ((rows[row + FLAGS] as number) & (MAY_CHANGE | NAME_MAY_CHANGE)) === 0 ? 1 : COST_OF_CHANGE;
+    if (!output.beginning(rows, row)) return null;
+    if (((rows[row + FLAGS] as number) & IS_CONTAINER) !== 0) {
+      if (rows[row + END] !== 0) {
+        row = rows[row + END] as number;
+        continue;
+      }
+      output.closing(rows, row);
+    }
+    // Up to the first value that has a successor.
+    while (row !== ROOT && rows[row + NEXT] === 0) output.closing(rows, (row = rows[row + PARENT] as number));
+    if (row === ROOT) return 0;
+    output.byte(COMMA);
+    row = rows[row + NEXT] as number;
+  }
+  return row;
 }
 
 function canonicalScalar(written: string): string | null {

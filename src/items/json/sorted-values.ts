@@ -1,5 +1,6 @@
 // Finds all values of valid JSON in one pass over its UTF-8, and links the members of each object in the order of their names.
 // The values are rows of numbers in one array, because an object for each took most of the time.
+import type { Steps } from '../../slices.ts';
 
 // The columns of a row. A row is named by its offset, and 0 stands for none.
 /** The name of a member with its quotes. Both are 0 for other values. */
@@ -40,59 +41,115 @@ const CLOSE_OBJECT = codeOf('}');
 const OPEN_ARRAY = codeOf('[');
 const CLOSE_ARRAY = codeOf(']');
 
-/** Enough for usual events. A larger text gets its own, which is not kept. */
-const sharedRows = new Int32Array(4_096 * COLUMNS);
+/** Values that are read, sorted or written without a pause. */
+export const STEP_VALUES = 4_096;
+const STEP_COLUMNS = STEP_VALUES * COLUMNS;
+/** Enough for usual events. A text with more values gets its own, which is not kept. */
+const sharedRows = new Int32Array(STEP_COLUMNS);
 
-/** The rows, which are valid until the next call. Null if an object has a name twice. */
-export function sortedValues(json: Buffer, view: DataView): Int32Array | null {
-  const { length } = json;
-  let rows = sharedRows;
-  let free = ROOT;
-  let parent = 0;
-  let previous = 0;
-  let isInObject = false;
-  for (let at = 0; at < length;) {
-    let byte = json[at] as number;
-    if (byte <= SPACE || byte === COMMA) {
-      at++;
-      continue;
-    }
-    if (byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) {
-      if (isInObject && !sortMembers(json, rows, parent)) return null;
-      previous = parent;
-      parent = rows[parent + PARENT] as number;
-      isInObject = parent !== 0 && json[rows[parent + START] as number] === OPEN_OBJECT;
-      at++;
-      continue;
-    }
+/** Rows that stay valid during a pause. */
+export const ownRows = (rows: Int32Array): Int32Array => (rows === sharedRows ? rows.slice() : rows);
 
-    if (free === rows.length) rows = doubled(rows);
-    const row = free;
-    free += COLUMNS;
-    rows[previous === 0 ? parent + END : previous + NEXT] = row;
-    rows[row + PARENT] = parent;
-    rows[row + NEXT] = rows[row + FLAGS] = rows[row + NAME] = rows[row + NAME_END] = 0;
-    if (isInObject) {
-      at = afterName(json, view, rows, row, at);
-      while ((byte = json[at] as number) <= SPACE || byte === COLON) at++;
-    }
-    rows[row + START] = at;
-    if (byte === OPEN_OBJECT || byte === OPEN_ARRAY) {
-      rows[row + FLAGS]! |= IS_CONTAINER;
-      rows[row + END] = previous = 0;
-      parent = row;
-      isInObject = byte === OPEN_OBJECT;
-      at++;
-    } else {
-      rows[row + END] = at = byte === QUOTE ? afterString(json, view, rows, row, at) : afterWord(json, rows, row, at);
-      previous = row;
-    }
+/** The rows, which are valid until the next call, see `ownRows`. Null if an object has a name twice. */
+export function* sortedValues(json: Buffer, view: DataView): Steps<Int32Array | null> {
+  const reader = new RowReader(json, view);
+  for (let stop = reader.goOn(); stop !== 'end'; stop = reader.goOn()) {
+    if (stop === 'repeated') return null;
+    if (stop === 'unsorted' && !(yield* sortAnyMembers(json, reader.rows, reader.closed))) return null;
+    if (reader.rows !== sharedRows) yield;
   }
-  return rows;
+  return reader.rows;
 }
 
-function doubled(rows: Int32Array): Int32Array<ArrayBuffer> {
-  const more = new Int32Array(2 * rows.length);
+/** Not a generator itself, whose loop would be slower. */
+class RowReader {
+  rows = sharedRows;
+  /** The last value that was read to its end. */
+  closed = 0;
+  readonly #json: Buffer;
+  readonly #view: DataView;
+  #at = 0;
+  #free = ROOT;
+  #parent = 0;
+  #stepEnd = STEP_COLUMNS;
+
+  constructor(json: Buffer, view: DataView) {
+    this.#json = json;
+    this.#view = view;
+  }
+
+  /** `unsorted`: the caller must sort the members of `closed`. */
+  goOn(): 'end' | 'step' | 'unsorted' | 'repeated' {
+    const json = this.#json;
+    const view = this.#view;
+    const stepEnd = this.#stepEnd;
+    const { length } = json;
+    const { rows } = this;
+    let free = this.#free;
+    let parent = this.#parent;
+    let previous = this.closed;
+    let isInObject = isObject(json, rows, parent);
+    for (let at = this.#at; at < length;) {
+      let byte = json[at] as number;
+      if (byte <= SPACE || byte === COMMA) {
+        at++;
+        continue;
+      }
+      if (byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) {
+        const order = isInObject ? sortFewMembers(json, rows, parent) : 'sorted';
+        previous = parent;
+        parent = rows[parent + PARENT] as number;
+        isInObject = isObject(json, rows, parent);
+        at++;
+        if (order === 'sorted') continue;
+        this.#stopAt(at, free, parent, previous);
+        return order;
+      }
+      if (free === stepEnd) {
+        this.#stopAt(at, free, parent, previous);
+        this.#stepEnd += STEP_COLUMNS;
+        if (rows === sharedRows) this.rows = withRoomFor(rows, length - at);
+        return 'step';
+      }
+
+      const row = free;
+      free += COLUMNS;
+      rows[previous === 0 ? parent + END : previous + NEXT] = row;
+      rows[row + PARENT] = parent;
+      rows[row + NEXT] = rows[row + FLAGS] = rows[row + NAME] = rows[row + NAME_END] = 0;
+      if (isInObject) {
+        at = afterName(json, view, rows, row, at);
+        while ((byte = json[at] as number) <= SPACE || byte === COLON) at++;
+      }
+      rows[row + START] = at;
+      if (byte === OPEN_OBJECT || byte === OPEN_ARRAY) {
+        rows[row + FLAGS]! |= IS_CONTAINER;
+        rows[row + END] = previous = 0;
+        parent = row;
+        isInObject = byte === OPEN_OBJECT;
+        at++;
+      } else {
+        rows[row + END] = at = byte === QUOTE ? afterString(json, view, rows, row, at) : afterWord(json, rows, row, at);
+        previous = row;
+      }
+    }
+    return 'end';
+  }
+
+  #stopAt(at: number, free: number, parent: number, previous: number): void {
+    this.#at = at;
+    this.#free = free;
+    this.#parent = parent;
+    this.closed = previous;
+  }
+}
+
+const isObject = (json: Buffer, rows: Int32Array, row: number): boolean =>
+  row !== 0 && json[rows[row + START] as number] === OPEN_OBJECT;
+
+/** A value takes at least two bytes, with its comma or closing bracket. Rows that stay unused take no memory. */
+function withRoomFor(rows: Int32Array, bytes: number): Int32Array<ArrayBuffer> {
+  const more = new Int32Array(rows.length + Math.ceil(bytes / 2) * COLUMNS);
   more.set(rows);
   return more;
 }
@@ -153,13 +210,12 @@ function afterWord(json: Buffer, rows: Int32Array, row: number, start: number): 
 const FEW_MEMBERS = 128;
 const few = new Int32Array(FEW_MEMBERS);
 
-/** Sorts by the UTF-16 code units of the names (RFC 8785, section 3.2.3). Returns false if one is repeated. */
-function sortMembers(json: Buffer, rows: Int32Array, object: number): boolean {
+/** Sorts by the UTF-16 code units of the names (RFC 8785, section 3.2.3). It leaves many names, and those with escapes. */
+function sortFewMembers(json: Buffer, rows: Int32Array, object: number): 'sorted' | 'unsorted' | 'repeated' {
   let count = 0;
   for (let row = rows[object + END] as number; row !== 0; row = rows[row + NEXT] as number) {
     const prefix = rows[row + PREFIX] as number;
-    if (count === FEW_MEMBERS || ((rows[row + FLAGS] as number) & NAME_HAS_ESCAPE) !== 0)
-      return sortAnyMembers(json, rows, object);
+    if (count === FEW_MEMBERS || ((rows[row + FLAGS] as number) & NAME_HAS_ESCAPE) !== 0) return 'unsorted';
     // By halving, because names with a long common beginning make each comparison slow.
     let low = 0;
     for (let high = count; low < high;) {
@@ -168,7 +224,7 @@ function sortMembers(json: Buffer, rows: Int32Array, object: number): boolean {
       const ofOther = rows[other + PREFIX] as number;
       const order =
         ofOther === prefix || (ofOther | prefix) < 0 ? compareBytes(json, rows, other, row) : ofOther - prefix;
-      if (order === 0) return false;
+      if (order === 0) return 'repeated';
       if (order < 0) low = middle + 1;
       else high = middle;
     }
@@ -176,21 +232,42 @@ function sortMembers(json: Buffer, rows: Int32Array, object: number): boolean {
     few[low] = row;
   }
   link(rows, object, few, count);
+  return 'sorted';
+}
+
+type Member = { readonly row: number; readonly name: string };
+
+/** Returns false if a name is repeated. */
+function* sortAnyMembers(json: Buffer, rows: Int32Array, object: number): Steps<boolean> {
+  const members: Member[] = [];
+  for (let row = rows[object + END] as number; row !== 0; row = rows[row + NEXT] as number)
+    if (members.push({ row, name: nameOf(json, rows, row) }) % STEP_VALUES === 0) yield;
+  const sorted = yield* byName(members);
+  const order = new Int32Array(sorted.length);
+  for (let i = 0; i < sorted.length; i++) {
+    const { row, name } = sorted[i] as Member;
+    if (name === sorted[i + 1]?.name) return false;
+    order[i] = row;
+    if ((i + 1) % STEP_VALUES === 0) yield;
+  }
+  link(rows, object, order, order.length);
   return true;
 }
 
-function sortAnyMembers(json: Buffer, rows: Int32Array, object: number): boolean {
-  const members: { readonly row: number; readonly name: string }[] = [];
-  for (let row = rows[object + END] as number; row !== 0; row = rows[row + NEXT] as number)
-    members.push({ row, name: nameOf(json, rows, row) });
-  members.sort((a, b) => (a.name < b.name ? -1 : Number(a.name > b.name)));
-  link(
-    rows,
-    object,
-    Int32Array.from(members, ({ row }) => row),
-    members.length,
-  );
-  return members.every(({ name }, i) => name !== members[i + 1]?.name);
+/** A merge sort, because `sort` cannot pause. */
+function* byName(members: Member[]): Steps<Member[]> {
+  if (members.length <= STEP_VALUES)
+    return members.toSorted((a, b) => (a.name < b.name ? -1 : Number(a.name > b.name)));
+  const half = members.length >> 1;
+  const left = yield* byName(members.slice(0, half));
+  yield;
+  const right = yield* byName(members.slice(half));
+  for (let i = 0, j = 0; i + j < members.length;) {
+    const isLeft = j === right.length || (i < left.length && (left[i] as Member).name <= (right[j] as Member).name);
+    members[i + j] = (isLeft ? left[i++] : right[j++]) as Member;
+    if ((i + j) % STEP_VALUES === 0) yield;
+  }
+  return members;
 }
 
 function link(rows: Int32Array, object: number, members: Int32Array, count: number): void {

@@ -19,12 +19,16 @@ export type StoredEntry = readonly [id: Buffer, fields: readonly Buffer[]];
 export type StreamEntry = [id: string, fields: EntryFields];
 /** The same with fields that may still be bytes, so that a content can go out without being decoded. */
 export type RawEntry = readonly [id: string, fields: RawFields];
-type RawFields = readonly (string | Buffer)[];
+export type RawFields = readonly (string | Buffer)[];
 
 const plainFields = (stored: StoredEntry[1]): Buffer[] =>
   stored.map((field, i) => (i === 1 ? decompressed(field) : field));
 
 export const textFields = (stored: StoredEntry[1]): EntryFields => plainFields(stored).map((field) => field.toString());
+/** Decoding a longer field would keep others waiting, and the caller may not need its text. */
+const MAX_DECODED_BYTES = 65_536;
+export const lazyFields = (stored: StoredEntry[1]): RawFields =>
+  plainFields(stored).map((field) => (field.length > MAX_DECODED_BYTES ? field : field.toString()));
 export const textEntry = ([id, fields]: StoredEntry): StreamEntry => [id.toString(), textFields(fields)];
 export const rawEntry = ([id, fields]: StoredEntry): RawEntry => [id.toString(), plainFields(fields)];
 
@@ -65,7 +69,7 @@ export function savedItem(fields: RawFields): NewItem {
 }
 
 /** Whether save-items.lua returned these fields because the content has expired. */
-export const hasExpired = (fields: EntryFields): boolean => fields[3] === 'x  ';
+export const hasExpired = (fields: RawFields): boolean => fields[3] === 'x  ';
 
 export const sourceIn = (fields: RawFields): string => (fields[3] ?? '').toString().split(' ', 2)[1] ?? '';
 

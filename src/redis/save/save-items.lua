@@ -69,8 +69,8 @@ local CLAIM = '>Bc0 Bc0 Bc0'
 local META = '^(%w) (%S*) (.*)$'
 -- Replaces an entry that has left the log: its own kind, no source and no token.
 local EXPIRED = { 'c', '', 'm', 'x  ' }
--- Bytes of stored contents in one reply, because Redis closes a connection at 256 MB. The next call decides the rest.
-local MAX_RETURNED = 33554432
+-- Bytes of stored contents after which a reply takes no more, because the caller decodes them in one go. The next call decides the rest.
+local MAX_RETURNED = 16777216
 
 local keyTtlSeconds, partitions, clock, batch = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 -- The arguments before it come in pairs.
@@ -191,6 +191,7 @@ local function decideNext(content, request)
   end
   local creator, source, original
   if id then
+    if returned >= MAX_RETURNED then return undecided(claims, 'postponed') end
     local entry = redis.call('XRANGE', items, id, id)[1]
     if not entry and hasLeft(id, counts) then entry = { id, EXPIRED } end
     if not entry then return undecided(claims, 'damaged', id) end
@@ -200,9 +201,7 @@ local function decideNext(content, request)
     if fields == EXPIRED and other then source = expiredSourceOf(id, counts, sources) or '' end
     if savedKind ~= kind or fields[2] ~= content or (fields[6] or '') ~= details or (fields[8] or '') ~= request then
       original = fields
-      local bytes = sizeOf(fields[2]) + #(fields[8] or '')
-      returned = returned + bytes
-      if returned > MAX_RETURNED and returned > bytes then return undecided(claims, 'postponed') end
+      returned = returned + sizeOf(fields[2]) + #(fields[8] or '')
     end
   elseif isFull then
     return undecided(claims, 'full')

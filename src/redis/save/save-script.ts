@@ -17,7 +17,7 @@ import {
   setLockKey,
 } from '../data/keys.ts';
 import type { Shards } from '../data/shards.ts';
-import { detailsText, type EntryFields, hasExpired, kindCode, savedItem, textFields } from '../data/stream-entry.ts';
+import { detailsText, hasExpired, kindCode, lazyFields, type RawFields, savedItem } from '../data/stream-entry.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { erasedKeyStart } from './erased-note.ts';
 
@@ -112,7 +112,7 @@ export function decisionIn(reply: SaveReply, { claims, item }: SaveCommand, part
       return {
         kind,
         position: positionOf(id.toString(), partition),
-        item: fields === undefined ? item : itemIn(textFields(fields)),
+        item: fields === undefined ? item : itemIn(lazyFields(fields)),
         source: source.toString(),
         token: token.toString(),
         reused: reused.map(String),
@@ -122,9 +122,8 @@ export function decisionIn(reply: SaveReply, { claims, item }: SaveCommand, part
     case 'unlocked':
     case 'key_reused':
     case 'full':
-      return { kind };
     case 'postponed':
-      return { kind: 'busy' };
+      return { kind };
     case 'erased':
     case 'damaged':
       return { kind, position: positionOf(String(values[0]), partition) };
@@ -135,4 +134,4 @@ export function decisionIn(reply: SaveReply, { claims, item }: SaveCommand, part
   }
 }
 
-const itemIn = (fields: EntryFields): NewItem | null => (hasExpired(fields) ? null : savedItem(fields));
+const itemIn = (fields: RawFields): NewItem | null => (hasExpired(fields) ? null : savedItem(fields));

@@ -109,7 +109,7 @@ describe('JSON', () => {
 
   test('keeps the places of at most 1,000 elements, so that a check of a huge list needs little memory', () => {
     const lists = [1_000, 1_001].map((length) => JsonValue.in(Buffer.from(`[${'0,'.repeat(length - 1)}0]`)));
-    expect(lists.map((list) => list?.outline.parts?.length)).toEqual([1_000, undefined]);
+    expect(lists.map((list) => list?.outline.parts.length)).toEqual([1_000, 1_000]);
   });
 
   test('has an element only at its number, written in the usual way', () => {

@@ -111,15 +111,32 @@ test.each<[string, string, string[], string?, string?]>([
 });
 
 test.each([
-  ['a document that is cut off', '[\n{"a":1},\n{"a":2}\n', NDJSON],
-  ['indented documents', '{\n "a": [\n  1\n ]\n}\n{\n "a": 2\n}', NDJSON],
-  ['lines without any JSON', 'a\nb\n', NDJSON],
+  ['a document that is cut off', '[\n{"a":1}\n{"a":2}\n', 'application/json'],
+  ['indented documents', '{\n "a": [\n  1\n ]\n}\n{\n "a": 2\n}', 'application/json'],
   ['a text that quotes JSON', 'Dear all,\n{"a":1}\nis wrong.', 'text/plain'],
   ['one value without a sign of lines', '{"a":1}', 'text/plain'],
   ['numbers without a fitting type', '1\n2\n', 'text/plain'],
   ['one indented document', '{"a":[\n{"b":1}\n]}', NDJSON],
 ])('%s stays one text', (_name, body, type) => {
   expect(split(body, type)).toEqual([`<${body}>`]);
+});
+
+test('with a declared type, the items of a log are the same wherever its batches begin', () => {
+  const line = fc.constantFrom('{', '[', '  "debug": true', '{"a":1}', '[2,3]', 'text', '7', '{"a":', ' ');
+  fc.assert(
+    fc.property(
+      fc.array(
+        fc
+          .array(line)
+          .map((batch) => batch.join('\n'))
+          .filter((batch) => batch.trim() !== ''),
+        { minLength: 1 },
+      ),
+      (batches) => {
+        expect(batches.flatMap((batch) => split(batch))).toEqual(split(batches.join('\n')));
+      },
+    ),
+  );
 });
 
 test('a source without items does not split', () => {
