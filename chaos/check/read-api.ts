@@ -1,5 +1,6 @@
 // Reads all items as programs do: in pages, and from the feed.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { createParser } from 'eventsource-parser';
 import { type ItemJson, itemsShownIn, type ShownItem } from '../journal/shown-items.ts';
 import { digestOfBody, isWebhook } from '../journal/webhooks.ts';
 import type { Listing } from './copy.ts';
@@ -39,13 +40,14 @@ export async function readFeed(url: string, count: number): Promise<ShownItem[]>
   const response = await fetch(`${url}/v1/items/feed`, { signal });
   if (!response.ok || response.body === null) throw new Error(`The feed answered ${response.status}.`);
   const items: ShownItem[] = [];
-  let rest = '';
+  const comments = new Set<string>();
+  const parser = createParser({
+    onEvent: ({ data }) => items.push(...itemsShownIn(data, [JSON.parse(data) as ItemJson], inOneLine)),
+    onComment: (comment) => comments.add(comment),
+  });
   for await (const chunk of response.body.pipeThrough(new TextDecoderStream())) {
-    const lines = (rest + chunk).split('\n');
-    rest = lines.pop() ?? '';
-    for (const line of lines.filter((one) => one.startsWith('data: {"id"')))
-      items.push(...itemsShownIn(line, [JSON.parse(line.slice('data: '.length)) as ItemJson], inOneLine));
-    if (items.length >= count || lines.includes(': nothing new')) return items;
+    parser.feed(chunk);
+    if (items.length >= count || comments.has('nothing new')) return items;
   }
   throw new Error(`The feed ended after ${items.length} of ${count} items.`);
 }

@@ -1,14 +1,7 @@
 // The bytes of an import as UTF-8 text: decompressed, decoded, without a byte order mark.
 import { UsageError } from './command.ts';
 import type { CsvRow } from './csv-rows.ts';
-import {
-  decoderFor,
-  encodingOf,
-  refuseControls,
-  refuseUnreadable,
-  sampleOf,
-  type TextSample,
-} from './text-encoding.ts';
+import { decode, encodingOf, type TextSample } from './text-encoding.ts';
 import { packingOf, unpack } from './unpack.ts';
 import type { SheetTable, WorkbookOptions } from './workbook/workbook.ts';
 
@@ -19,7 +12,7 @@ export type TextSource = TextSample & {
   readonly encodedAs: string;
   /** Of a workbook. The text is then its CSV. */
   readonly table?: SheetTable;
-  /** The text as UTF-8. */
+  /** The text as valid UTF-8. It ends with a `UsageError` at a line that is not in the encoding of the file. */
   readonly chunks: Bytes;
 };
 
@@ -29,8 +22,19 @@ const WORKBOOK = '504b0304';
 /** A pipe that is silent for this time after a complete line gets no larger sample. */
 const PAUSE_MS = 300;
 
+/** The first bytes of files that cannot be imported as they are. */
+const UNREADABLE: readonly (readonly [string, string])[] = [
+  ['d0cf11e0', 'an old or encrypted Excel workbook. Save it as .xlsx without a password, or as "CSV UTF-8"'],
+  ['25504446', 'a PDF. Ask for the data as CSV or JSON'],
+  ['fd377a58', 'compressed with xz. Use: xz -dc FILE | items import -'],
+  ['425a68', 'compressed with bzip2. Use: bzip2 -dc FILE | items import -'],
+  ['50415231', 'a Parquet file. Export it as CSV or JSON'],
+  ['fffe0000', 'UTF-32. Convert it to UTF-8'],
+  ['0000feff', 'UTF-32. Convert it to UTF-8'],
+];
+
 export type SourceOptions = WorkbookOptions & {
-  /** Such as `windows-1252`. By default the text is UTF-8, or UTF-16 if it looks like it. */
+  /** Such as `windows-1252`. A byte order mark overrides it. By default the text is UTF-8. */
   readonly encoding?: string | undefined;
   /** The bytes come from a pipe that may pause. */
   readonly isLive?: boolean;
@@ -42,7 +46,6 @@ export async function openText(
   { encoding, sheet, asShown, isLive = false }: SourceOptions = {},
 ): Promise<TextSource> {
   const packed = await peek(bytes, 4, isLive);
-  refuseUnreadable(packed.head);
   if (packed.head.toString('hex').startsWith(WORKBOOK)) {
     const { readWorkbook } = await import('./workbook/workbook.ts');
     const table = await readWorkbook(packed.all, { sheet, asShown });
@@ -53,10 +56,17 @@ export async function openText(
   if (asShown === true) throw new UsageError('--as-shown is for Excel workbooks (.xlsx).');
   const packing = packingOf(packed.head);
   const { head, isWhole, all } = await peek(unpack(packed.all, packing), SAMPLE_BYTES, isLive);
-  const { name, markBytes } = encodingOf(head, encoding);
-  const text = skip(all, markBytes);
-  const utf8 = name === 'utf-8' ? text : decode(text, name);
-  const sample = sampleOf(head.subarray(markBytes), name, encoding !== undefined);
+  const unreadable = UNREADABLE.find(([magic]) => head.toString('hex', 0, 4).startsWith(magic));
+  if (unreadable !== undefined) throw new UsageError(`This is ${unreadable[1]}.`);
+  const name = encodingOf(head, encoding);
+  if (name === 'utf-8' && encoding === undefined && head.includes(0)) {
+    throw new UsageError(
+      'This is not text, because it has zero bytes. If it is, name its encoding, such as --encoding utf-16le.',
+    );
+  }
+  let sample = '';
+  for await (const text of decode([head], name, isWhole)) sample += text;
+  const utf8 = asUtf8(decode(all, name));
   // Lines can end with a carriage return only, as on old Macs. Line feeds are then within cells.
   const hasReturns = isMostly('\r', sample.match(/\r+\n?|\n/g) ?? []);
   return {
@@ -81,38 +91,8 @@ async function* csvChunks(rows: readonly CsvRow[]): AsyncGenerator<Uint8Array, v
   }
 }
 
-/** All bytes after the first `count`. */
-async function* skip(chunks: Bytes, count: number): AsyncGenerator<Uint8Array, void, undefined> {
-  let left = count;
-  for await (const chunk of chunks) {
-    if (left < chunk.length) yield chunk.subarray(left);
-    left = Math.max(0, left - chunk.length);
-  }
-}
-
-/** Converts any encoding to UTF-8. Throws a `UsageError` for invalid bytes. */
-async function* decode(chunks: Bytes, name: string): AsyncGenerator<Uint8Array, void, undefined> {
-  const decoder = decoderFor(name, true);
-  const encoder = new TextEncoder();
-  let position = 0;
-  let line = 1;
-  const textOf = (chunk?: Uint8Array): string => {
-    try {
-      return decoder(chunk);
-    } catch {
-      throw new UsageError(
-        `The text is not ${name.toUpperCase()} after byte ${position}. Name its encoding, such as --encoding windows-1252.`,
-      );
-    }
-  };
-  for await (const chunk of chunks) {
-    const text = textOf(chunk);
-    refuseControls(text, name, line);
-    yield encoder.encode(text);
-    line += text.split('\n').length - 1;
-    position += chunk.length;
-  }
-  yield encoder.encode(textOf());
+async function* asUtf8(texts: AsyncIterable<string>): AsyncGenerator<Uint8Array, void, undefined> {
+  for await (const text of texts) yield Buffer.from(text);
 }
 
 async function* withLineFeeds(chunks: Bytes): AsyncGenerator<Uint8Array, void, undefined> {

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { Agent as HttpAgent } from 'node:http';
 import { Agent as HttpsAgent } from 'node:https';
+import { decodeText } from '../../src/config/decode-text.ts';
 import { type Destination, keyIn } from '../../src/outgoing/outgoing-request.ts';
 import { readPulled } from '../../src/outgoing/pulled-items.ts';
 import { AGENT_OPTIONS, Connection } from '../../src/push/connection.ts';
@@ -88,9 +89,10 @@ function secretOf(values: Values): string | undefined {
 
 function readSecretFile(path: string): string {
   try {
-    return readFileSync(path, 'utf8').trim();
+    return decodeText(readFileSync(path)).trim();
   } catch (error) {
-    throw new UsageError(`--secret-file ${path} cannot be read: ${(error as NodeJS.ErrnoException).code}.`);
+    const { code, message } = error as NodeJS.ErrnoException;
+    throw new UsageError(`--secret-file ${path} cannot be read: ${code ?? message}.`);
   }
 }
 

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { decodeText, EncodingError } from '../../src/config/decode-text.ts';
 import { childrenOf, syntaxOf, valueOf } from '../../src/config/json-syntax.ts';
 import { onlyLineIn, secretLinesIn } from '../../src/config/secret-file.ts';
 import type { EntryDefinition, NewSecrets, SecretsState, SetupEntry, SetupKind } from '../setup.ts';
@@ -21,14 +22,13 @@ const partName = (kind: SetupKind): string => (kind === 'sources' ? 'verify' : '
 export const partOf = (kind: SetupKind, entry: EntryDefinition | undefined): EntryDefinition =>
   objectIn(entry?.[partName(kind)]) ?? {};
 
-/** Also as Windows tools write it. Null if there is no such file. */
+/** Null if there is no such file. Throws `UsageError` if it is no text. */
 export function textAt(path: string): string | null {
-  if (!existsSync(path)) return null;
-  const bytes = readFileSync(path);
-  const isBigEndian = bytes[0] === 0xfe || bytes[0] === 0;
-  return new TextDecoder(bytes[0] === 0xff || bytes[1] === 0 ? 'utf-16le' : isBigEndian ? 'utf-16be' : 'utf-8').decode(
-    bytes,
-  );
+  try {
+    return existsSync(path) ? decodeText(readFileSync(path)) : null;
+  } catch (error) {
+    throw error instanceof EncodingError ? new UsageError(`${path}: ${error.message}.`) : error;
+  }
 }
 
 export const pathOf = (folder: string, kind: SetupKind): string => join(folder, `${kind}.json`);

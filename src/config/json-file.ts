@@ -2,6 +2,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { z } from 'zod';
+import { decodeText, EncodingError } from './decode-text.ts';
 import { type Syntax, syntaxOf, valueOf } from './json-syntax.ts';
 import { messageOf } from './schema-messages.ts';
 import { secretLinesIn } from './secret-file.ts';
@@ -52,25 +53,18 @@ const MAX_FILE_BYTES = 8_388_608;
 /** What to do about a missing file. */
 export const noFile = (path: string): string => `there is no file ${path}; create or restore it`;
 
-/** Reads a text file of at most 8 MiB, also as Windows tools write it: with a byte order mark, or in UTF-16. Throws `FileError`. */
+/** Reads a text file of at most 8 MiB, in UTF-8 or with a byte order mark. Throws `FileError`. */
 export function readTextFile(path: string): string {
   try {
-    const bytes = readFileSync(path);
-    // It removes the byte order mark.
-    const text = new TextDecoder(encodingOf(bytes)).decode(bytes);
+    const text = decodeText(readFileSync(path));
     if (text.length <= MAX_FILE_BYTES) return text;
   } catch (error) {
+    if (error instanceof EncodingError) throw new FileError(error.message);
     const { code = 'unknown error' } = error as NodeJS.ErrnoException;
     if (code === 'EACCES') throw new AccessDenied(path);
     throw new FileError(code === 'ENOENT' ? noFile(path) : `it cannot be read: ${code}`);
   }
   throw new FileError(`it is larger than ${MAX_FILE_BYTES} bytes`);
-}
-
-/** Without a byte order mark, UTF-16 has a zero byte in its first character. */
-function encodingOf([first, second]: Buffer): string {
-  if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le';
-  return (first === 0xfe && second === 0xff) || first === 0 ? 'utf-16be' : 'utf-8';
 }
 
 const syntaxLines = ({ mistakes }: Syntax): string[] => mistakes.map(({ line, message }) => `line ${line}: ${message}`);

@@ -1,4 +1,5 @@
 // `./items status`: one snapshot of the status page as text.
+import { EventSourceParserStream } from 'eventsource-parser/stream';
 import { counted, durationText, SILENT_AFTER_MS } from '../status/problems.ts';
 import { missingText, roleTitle } from '../status/processes.ts';
 import type { BackupReport, SetReport, Snapshot } from '../status/report.ts';
@@ -21,14 +22,13 @@ export async function readSnapshot(url: string): Promise<Snapshot> {
     },
   );
   if (!response.ok || response.body === null) throw new Error(`status ${response.status}`);
-  let text = '';
-  for await (const chunk of response.body.pipeThrough(new TextDecoderStream())) {
-    text += chunk;
-    const all = [...text.matchAll(/^data: (.*)\n/gm)];
-    if (all.length < SNAPSHOTS) continue;
-    const snapshot = JSON.parse(all.at(-1)?.[1] ?? '') as Snapshot;
+  const events = response.body.pipeThrough(new TextDecoderStream()).pipeThrough(new EventSourceParserStream());
+  let count = 0;
+  for await (const { data } of events) {
+    if (++count < SNAPSHOTS) continue;
+    const snapshot = JSON.parse(data) as Snapshot;
     if (snapshot.isReadingSources === true) continue;
-    if (!isUnchecked(snapshot) || all.length >= MAX_SNAPSHOTS) return snapshot;
+    if (!isUnchecked(snapshot) || count >= MAX_SNAPSHOTS) return snapshot;
   }
   throw new Error('the instance is shutting down');
 }

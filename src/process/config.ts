@@ -1,6 +1,7 @@
 // Reads the settings from an environment, and checks what the schema cannot express.
 import { isDeepStrictEqual } from 'node:util';
 import type { z } from 'zod';
+import { EncodingError } from '../config/decode-text.ts';
 import { noFile } from '../config/json-file.ts';
 import { trustedProxies } from '../http/access/trusted-proxy.ts';
 import type { StoreAccess, StoreTarget } from '../redis/connection/connection-options.ts';
@@ -66,6 +67,7 @@ function readSecret(name: string, path: string, readFile: (path: string) => stri
     // Ignore the line feed that editors and `echo` add.
     return readFile(path).replace(/\r?\n$/, '');
   } catch (error) {
+    if (error instanceof EncodingError) throw new ConfigError(`${name}_FILE: ${error.message}`);
     const { code = 'unknown error' } = error as NodeJS.ErrnoException;
     throw new ConfigError(`${name}_FILE${code === 'ENOENT' ? `: ${noFile(path)}` : ` cannot be read: ${code}`}`);
   }

@@ -1,6 +1,7 @@
 // Runs a program as a process. Only this file reads the environment, handles signals and exits.
 import { readFileSync } from 'node:fs';
 import closeWithGrace from 'close-with-grace';
+import { decodeText } from '../config/decode-text.ts';
 import { ConfigError, type Environment } from './config.ts';
 import { nodeWarning } from '../node-version.ts';
 import { createLogger, type Logger } from '../observability/logger.ts';
@@ -70,7 +71,7 @@ export async function runAsProcess<C extends ProcessSettings>(
 /** Reads the settings of this process. An invalid one ends it with one line. */
 export function readProcessConfig<C>(readConfig: (env: Environment, readFile: (path: string) => string) => C): C {
   try {
-    return readConfig(process.env, (path) => readFileSync(path, 'utf8'));
+    return readConfig(process.env, (path) => decodeText(readFileSync(path)));
   } catch (error) {
     return exitWithError(error as Error);
   }

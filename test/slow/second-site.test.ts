@@ -8,6 +8,7 @@ import { Ports } from '../../stack/ports.ts';
 import { ROOT } from '../../stack/root.ts';
 import { Hopeless, waitFor } from '../../stack/wait.ts';
 import { atEnd, opened, spawnForTest } from '../support/ending.ts';
+import { EventStream } from '../support/event-stream.ts';
 import { HAS_GARAGE, openGarage } from '../support/garage.ts';
 import { commandsOf } from '../support/operator.ts';
 import { postJson } from '../support/steady-senders.ts';
@@ -85,11 +86,10 @@ const roleAt = async (url: string): Promise<unknown> =>
 
 /** From the status page, because without API keys, a site that has not been active since its start opens no console. */
 async function siteProblemsAt(url: string): Promise<string> {
-  let events = '';
-  for await (const chunk of (await fetch(`${url}/status/events`)).body?.pipeThrough(new TextDecoderStream()) ?? [])
-    if (/^data: .*\n/m.test((events += chunk))) break;
-  const snapshot = /^data: (.*)/m.exec(events)?.[1] ?? events;
-  const { openProblems } = JSON.parse(snapshot) as { openProblems: { kind: string; text: string }[] };
+  await using stream = await EventStream.open(`${url}/status/events`);
+  const snapshot = await stream.nextItem<{ openProblems: { kind: string; text: string }[] }>();
+  if (snapshot === null) throw new Error(`The status page answered ${stream.response.statusCode}.`);
+  const { openProblems } = snapshot;
   return openProblems.flatMap(({ kind, text }) => (['site', 'standby-lag'].includes(kind) ? text : [])).join('\n');
 }
 

@@ -1,6 +1,7 @@
 // Reads server-sent events over its own socket, one block at a time.
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
+import { createParser } from 'eventsource-parser';
 
 export type Block = { readonly id?: string; readonly event?: string; readonly data?: string; readonly retry?: string };
 
@@ -9,7 +10,13 @@ export class EventStream implements AsyncDisposable {
   /** The last id that came, as a browser keeps it. */
   lastId = '';
   readonly #chunks: AsyncIterator<string>;
-  #text = '';
+  readonly #blocks: Block[] = [];
+  /** It reports the fields of a block one by one, in this order. */
+  readonly #parser = createParser({
+    onRetry: (ms) => this.#blocks.push({ retry: String(ms) }),
+    onId: (id) => this.#add({ id }, this.#blocks.at(-1)?.retry !== undefined && this.#blocks.at(-1)?.id === undefined),
+    onEvent: ({ id, event, data }) => this.#add({ data, ...(event !== undefined && { event }) }, id !== undefined),
+  });
 
   private constructor(response: IncomingMessage) {
     this.response = response;
@@ -26,22 +33,18 @@ export class EventStream implements AsyncDisposable {
 
   /** The next block without comments; null at the end. Throws if the connection breaks. */
   async next(): Promise<Block | null> {
-    for (;;) {
-      const end = this.#text.indexOf('\n\n');
-      if (end === -1) {
-        const { done, value } = await this.#chunks.next();
-        if (done === true) return null;
-        this.#text += value;
-        continue;
-      }
-      const lines = this.#text.slice(0, end).split('\n');
-      this.#text = this.#text.slice(end + 2);
-      const fields = lines.filter((line) => !line.startsWith(':')).map((line) => line.split(/: (.*)/s, 2));
-      if (fields.length === 0) continue;
-      const block = Object.fromEntries(fields) as Block;
-      if (block.id !== undefined) this.lastId = block.id;
-      return block;
+    while (this.#blocks.length === 0) {
+      const { done, value } = await this.#chunks.next();
+      if (done === true) return null;
+      this.#parser.feed(value);
     }
+    const block = this.#blocks.shift() ?? null;
+    this.lastId = block?.id ?? this.lastId;
+    return block;
+  }
+
+  #add(fields: Block, isSameBlock: boolean): void {
+    this.#blocks.push({ ...(isSameBlock && this.#blocks.pop()), ...fields });
   }
 
   /** The item of the next block that has one; null at the end. */

@@ -17,7 +17,6 @@ const { parseExactly, stringifyExactly } = await import('../../client/cli/exact-
 const { partAt } = await import('../../client/cli/json-parts.ts');
 const { csvForm } = await import('../../client/cli/csv-form.ts');
 const { importLines } = await import('../../client/cli/import-lines.ts');
-const { SseParser } = await import('../../client/sse-parser.ts');
 
 /** A text for each size. Only built-in functions may repeat, or their blocks count as those of the parser. */
 type Shape = (times: number) => string;
@@ -163,14 +162,6 @@ const PARSERS: readonly [string, readonly [string, Shape][], (text: string) => u
     [...JSON_SHAPES, ...mixed(['a=', '&', '%'])],
     (body) =>
       BODY_SIGNERS.map((source) => secretOf(source, webhook({ body, headers: { 'x-twilio-signature': 'a' } }), 0)),
-  ],
-  [
-    'events in the client',
-    mixed(['data: a', '\n', '\r', ':', 'id']),
-    (text) => {
-      const parser = new SseParser();
-      inPieces(text, (piece) => parser.push(piece));
-    },
   ],
   [
     'a page in the client',

@@ -60,10 +60,10 @@ const SHARED = [
   ...['connection', 'result'].map((name) => `../../src/push/${name}.ts`),
   ...['outgoing-request', 'pulled-items'].map((name) => `../../src/outgoing/${name}.ts`),
   '../../src/http/request/zstd-frames.ts',
-  ...['json-syntax', 'secret-file'].map((name) => `../../src/config/${name}.ts`),
+  ...['decode-text', 'json-syntax', 'secret-file'].map((name) => `../../src/config/${name}.ts`),
 ];
 
-test('what the command line shares with the service brings no package with it but the parser of its files', () => {
+test('what the command line shares with the service brings no package with it but those that read its files', () => {
   const reached = new Set(SHARED.map((name) => join(import.meta.dirname, name)));
   const packages: string[] = [];
   for (const path of reached) {
@@ -73,7 +73,7 @@ test('what the command line shares with the service brings no package with it bu
     }
   }
   expect(reached.size).toBeGreaterThan(SHARED.length);
-  expect(packages).toEqual(['jsonc-parser']);
+  expect(packages.toSorted()).toEqual(['@exodus/bytes/encoding-lite.js', 'jsonc-parser']);
 });
 
 test('the client imports nothing else of the service, and only its command line uses Node', () => {
@@ -82,8 +82,8 @@ test('the client imports nothing else of the service, and only its command line 
     [...readFileSync(join(client, path), 'utf8').matchAll(/from '([^']+)'/g)].map(([, name = '']) => ({ path, name })),
   );
   expect(imports.length).toBeGreaterThan(10);
-  const ours = /^\.\/[a-z-]+\.ts$/;
-  const oursOrNode = /^(\.\.?\/[a-z/-]+\.ts|node:.*|fflate|fzstd|iconv-lite|numfmt|saxen)$/;
+  const ours = /^(\.\/[a-z-]+\.ts|eventsource-parser)$/;
+  const oursOrNode = /^(\.\.?\/[a-z/-]+\.ts|node:.*|@exodus\/bytes\/.*|@zip\.js\/.*|fzstd|iconv-lite|numfmt|saxen)$/;
   const foreign = imports.filter(({ path, name }) => !(path.startsWith('cli') ? oursOrNode : ours).test(name));
   expect(foreign.filter(({ path, name }) => !(path.startsWith('cli') && SHARED.includes(name)))).toEqual([]);
 });

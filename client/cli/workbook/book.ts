@@ -1,5 +1,6 @@
 // What all sheets of a workbook share: their list, texts, number formats and the date system.
 import { UsageError } from '../command.ts';
+import { checkLimit, limited } from './limits.ts';
 import { builtInPattern, NumberFormat } from './number-format.ts';
 import { isOn, Parts, wordOf } from './parts.ts';
 
@@ -27,20 +28,21 @@ export type Book = {
 };
 
 /** Throws a `UsageError` for another kind of ZIP archive. */
-export function openBook(file: Uint8Array): Book {
-  const parts = new Parts(file);
-  const path = workbookPath(parts);
-  const links = parts.linksOf(path);
+export async function openBook(file: Uint8Array): Promise<Book> {
+  const parts = await Parts.open(file);
+  const path = await workbookPath(parts);
+  const links = await parts.linksOf(path);
   const sheets: SheetEntry[] = [];
   let date1904: string | undefined;
   let isOfLibreOffice = false;
   let needsCalculation = false;
-  parts.read(path, {
+  await parts.readList(path, {
     open(tag, attributes) {
       if (tag === 'workbookPr') date1904 ??= attributes()['date1904'];
       if (tag === 'fileVersion') isOfLibreOffice = attributes()['appName'] === 'Calc';
       if (tag === 'calcPr') needsCalculation = isOn(attributes()['fullCalcOnLoad']);
       if (tag !== 'sheet') return;
+      checkLimit('sheets', sheets.length + 1);
       const { name = '', id, state } = attributes();
       const link = links.find((one) => one.id === id);
       sheets.push({
@@ -56,15 +58,15 @@ export function openBook(file: Uint8Array): Book {
   return {
     parts,
     sheets,
-    texts: sharedTexts(parts, pathOf('sharedStrings')),
-    formats: cellFormats(parts, pathOf('styles')),
+    texts: await sharedTexts(parts, pathOf('sharedStrings')),
+    formats: await cellFormats(parts, pathOf('styles')),
     dateSystem: isOn(date1904) ? '1904' : isOfLibreOffice ? '1899' : '1900',
     needsCalculation,
   };
 }
 
-function workbookPath(parts: Parts): string {
-  const path = parts.linksOf('').find(({ type }) => type === 'officedocument')?.path ?? 'xl/workbook.xml';
+async function workbookPath(parts: Parts): Promise<string> {
+  const path = (await parts.linksOf('')).find(({ type }) => type === 'officedocument')?.path ?? 'xl/workbook.xml';
   const cure = 'Save it as .xlsx, or as "CSV UTF-8".';
   if (path.endsWith('.bin')) throw new UsageError(`This is a binary Excel workbook (.xlsb). ${cure}`);
   if (parts.has(path) && !/^(word|ppt)\//.test(path)) return path;
@@ -78,6 +80,9 @@ export const unescaped = (text: string): string =>
   text.includes('_x')
     ? text.replaceAll(/_x([\dA-Fa-f]{4})_/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
     : text;
+
+/** A copy. V8 keeps a long text in memory as long as any slice of it, and here that would be all the XML. */
+export const detached = (text: string): string => ` ${text}`.slice(1);
 
 /** Joins the pieces of a text with several fonts. Leaves out the reading aids (`rPh`) of Japanese text. */
 export class RichText {
@@ -96,39 +101,44 @@ export class RichText {
   }
 
   add(text: string): void {
-    if (this.#isInText) this.#text += text;
+    if (this.#isInText) checkLimit('cellLength', (this.#text += text).length);
   }
 
   /** The text since the last call. */
   take(): string {
-    const text = unescaped(this.#text);
+    const text = detached(unescaped(this.#text));
     this.#text = '';
     return text;
   }
 }
 
-function sharedTexts(parts: Parts, path: string): string[] {
+async function sharedTexts(parts: Parts, path: string): Promise<string[]> {
   const texts: string[] = [];
   if (!parts.has(path)) return texts;
   const rich = new RichText();
-  parts.read(path, {
+  const addCharacters = limited('characters');
+  await parts.checkSize(path, ['si'], 'sharedTexts');
+  await parts.read(path, {
     open: (tag) => rich.open(tag),
     text: (text) => rich.add(text),
     close(tag) {
       rich.close(tag);
-      if (tag === 'si') texts.push(rich.take());
+      if (tag !== 'si') return;
+      const text = rich.take();
+      addCharacters(text.length);
+      checkLimit('sharedTexts', texts.push(text));
     },
   });
   return texts;
 }
 
-function cellFormats(parts: Parts, path: string): NumberFormat[] {
+async function cellFormats(parts: Parts, path: string): Promise<NumberFormat[]> {
   if (!parts.has(path)) return [];
   const patterns = new Map<number, string>();
   const ids: number[] = [];
   // Other lists, such as that of conditional formats, have elements with the same names.
   let list = '';
-  parts.read(path, {
+  await parts.readList(path, {
     open(tag, attributes) {
       if (tag === 'numFmts' || tag === 'cellXfs') list = tag;
       if (list === '') return;
@@ -140,8 +150,12 @@ function cellFormats(parts: Parts, path: string): NumberFormat[] {
       if (tag === list) list = '';
     },
   });
-  const formats = new Map(
-    [...new Set(ids)].map((id) => [id, new NumberFormat(patterns.get(id) ?? builtInPattern(id))]),
-  );
-  return ids.flatMap((id) => formats.get(id) ?? []);
+  const formats = new Map<string, NumberFormat>();
+  return ids.map((id) => {
+    const pattern = patterns.get(id) ?? builtInPattern(id);
+    checkLimit('formatLength', pattern.length);
+    const format = formats.get(pattern) ?? new NumberFormat(pattern);
+    checkLimit('numberFormats', formats.set(pattern, format).size);
+    return format;
+  });
 }

@@ -1,12 +1,12 @@
 // Reads the cells of one sheet.
-import { type Book, RichText, unescaped } from './book.ts';
+import { type Book, detached, RichText, unescaped } from './book.ts';
 import { type Cell, isoCell, numberCell, textCell, textOf } from './cell-value.ts';
+import { checkLimit, limited } from './limits.ts';
 import { NumberFormat } from './number-format.ts';
-import { type Attributes, damaged, isOn, tooLarge, wordOf } from './parts.ts';
+import { damaged, isOn, wordOf } from './parts.ts';
 import { nameOf, type CellAddress, type Range, type Rows, type Sheet } from './sheet.ts';
+import type { Attributes } from './xml.ts';
 
-/** All cells are in memory, because a sheet says only at its end which are merged. */
-const MAX_CELLS = 20_000_000;
 /** Excel has 1,048,576 rows, LibreOffice can have 16 times as many. */
 const MAX_ROWS = 16_777_216;
 const MAX_COLUMNS = 16_384;
@@ -33,16 +33,21 @@ function rangeOf(name: string): Range {
 /** A cell as the file has it. `formula` is the range that its formula fills. */
 type Stored = { place: CellAddress; type: string; style: number; value: string | undefined; formula?: Range };
 
-/** With `enoughRows`, it may stop after so many rows that have cells. Throws a `UsageError`. */
-export function readSheet(book: Book, path: string, enoughRows = Infinity): Sheet {
+/**
+ * All cells are in memory, because a sheet says only at its end which are merged. With `enoughRows`, it may stop after so
+ * many rows that have cells. Throws a `UsageError`.
+ */
+export async function readSheet(book: Book, path: string, enoughRows = Infinity): Promise<Sheet> {
   const reader = new SheetReader(book);
-  book.parts.read(path, {
+  if (enoughRows === Infinity) await book.parts.checkSize(path, ['v', 'is'], 'cells');
+  await book.parts.read(path, {
     open: (tag, attributes) => reader.open(tag, attributes),
     close: (tag) => reader.close(tag),
     text: (text) => reader.add(text),
     hasEnough: () => reader.usedRows >= enoughRows,
   });
-  return reader.end();
+  if (enoughRows === Infinity) reader.complete();
+  return reader.sheet;
 }
 
 class SheetReader {
@@ -58,7 +63,10 @@ class SheetReader {
   #place: CellAddress = { row: -1, column: -1 };
   #cell: Stored | null = null;
   #isInValue = false;
-  #cellCount = 0;
+  readonly #addCell = limited('cells');
+  readonly #addSpan = limited('span');
+  readonly #addCharacters = limited('characters');
+  readonly #addRange = limited('ranges');
   usedRows = 0;
 
   constructor(book: Book) {
@@ -87,18 +95,20 @@ class SheetReader {
     } else if (tag === 'row') {
       const { r: number, hidden } = attributes();
       this.#place = { row: number === undefined ? this.#place.row + 1 : Number(number) - 1, column: -1 };
-      if (isOn(hidden)) this.#hiddenRows.push(this.#place.row);
+      if (isOn(hidden)) checkLimit('rows', this.#hiddenRows.push(this.#place.row));
     } else if (tag === 'col') {
       const { min, max, hidden } = attributes();
+      if (isOn(hidden)) this.#addRange();
       if (isOn(hidden)) this.#hiddenColumns.push([Number(min) - 1, Number(max) - 1]);
     } else if (tag === 'mergeCell') {
+      this.#addRange();
       this.#merged.push(rangeOf(attributes()['ref'] ?? ''));
     }
   }
 
   add(text: string): void {
     if (this.#cell === null) return;
-    if (this.#isInValue) this.#cell.value += text;
+    if (this.#isInValue) checkLimit('cellLength', (this.#cell.value += text).length);
     else this.#inlineText.add(text);
   }
 
@@ -113,31 +123,54 @@ class SheetReader {
     const cell = this.#cellOf(stored);
     if (cell !== '') this.#put(stored.place, cell);
     if (stored.formula === undefined) return;
+    if (cell === '') this.#addCell();
     if (['', '0'].includes(stored.value ?? '')) this.#placeholders?.push(stored.formula);
     else this.#placeholders = null;
   }
 
-  end(): Sheet {
+  get sheet(): Sheet {
+    return { rows: this.#rows, merged: this.#merged, hiddenRows: this.#hiddenRows, hiddenColumns: this.#hiddenColumns };
+  }
+
+  /** Does what needs the whole sheet. */
+  complete(): void {
     for (const { first, last } of this.#placeholders ?? []) {
       for (let row = first.row; row <= Math.min(last.row, this.#rows.length - 1); row++) {
         const place = { row, column: first.column };
         this.#put(place, { text: textOf(this.#rows[row]?.[place.column]) || '=', fault: NO_RESULT });
       }
     }
-    return { rows: this.#rows, merged: this.#merged, hiddenRows: this.#hiddenRows, hiddenColumns: this.#hiddenColumns };
+    this.#checkMerged();
+  }
+
+  /** Ranges can overlap, and each row of a range gets its value. */
+  #checkMerged(): void {
+    const addMerged = limited('mergedCells');
+    for (const { first, last } of this.#merged) {
+      const { length } = textOf(this.#rows[first.row]?.[first.column]);
+      for (let row = first.row; row <= Math.min(last.row, this.#rows.length - 1); row++) {
+        const width = this.#rows[row]?.length ?? 0;
+        addMerged(width === 0 ? 1 : Math.max(1, Math.min(last.column + 1, width) - first.column, first.column - width));
+        if (width > 0 && row > first.row) this.#addCharacters(length);
+      }
+    }
   }
 
   #put({ row, column }: CellAddress, cell: Cell): void {
-    if (++this.#cellCount > MAX_CELLS) throw tooLarge('20 million cells in one sheet');
+    checkLimit('rows', row + 1);
     if (this.#rows[row] === undefined) this.usedRows++;
-    (this.#rows[row] ??= [])[column] = cell;
+    const cells = (this.#rows[row] ??= []);
+    this.#addCell();
+    this.#addSpan(Math.max(0, column + 1 - cells.length));
+    this.#addCharacters(textOf(cell).length);
+    cells[column] = cell;
   }
 
   #cellOf({ type, style, value, formula }: Stored): Cell {
     const format = this.#book.formats[style] ?? GENERAL;
     const isText = type === 'str' || type === 'inlinestr';
-    if (isText && value !== undefined) return textCell(type === 'str' ? unescaped(value) : value, format);
-    const stored = value?.trim() ?? '';
+    if (isText && value !== undefined) return textCell(type === 'str' ? detached(unescaped(value)) : value, format);
+    const stored = detached(value?.trim() ?? '');
     if (stored === '') return formula === undefined ? '' : { text: '=', fault: NO_RESULT };
     switch (type) {
       case 's': {

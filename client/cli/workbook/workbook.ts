@@ -1,7 +1,8 @@
 // Chooses a sheet of an Excel workbook, and reads its table.
 import { UsageError } from '../command.ts';
 import { type Book, openBook, type SheetEntry } from './book.ts';
-import { damaged, tooLarge } from './parts.ts';
+import { limited } from './limits.ts';
+import { damaged } from './parts.ts';
 import { readSheet } from './read-sheet.ts';
 import { type Table, tableOf } from './sheet-table.ts';
 
@@ -15,7 +16,6 @@ export type WorkbookOptions = {
 /** `name`: the sheet, and others that are not read. */
 export type SheetTable = Table & { readonly name: string };
 
-const MAX_FILE_BYTES = 1_000_000_000;
 /** A first sheet with one column and fewer rows may be a cover or notes. */
 const NOTES_ROWS = 20;
 
@@ -24,33 +24,34 @@ type Glimpse = SheetEntry & { readonly rowCount: number; readonly width: number 
 
 /** Throws a `UsageError` for other files. */
 export async function readWorkbook(bytes: AsyncIterable<Uint8Array>, options: WorkbookOptions): Promise<SheetTable> {
-  const book = openBook(await wholeFile(bytes));
-  const sheets = book.sheets.map((sheet) => glimpse(book, sheet));
+  const book = await openBook(await wholeFile(bytes));
+  const sheets: Glimpse[] = [];
+  for (const sheet of book.sheets) sheets.push(await glimpse(book, sheet));
   const found = options.sheet === undefined ? defaultSheet(sheets) : namedSheet(sheets, options.sheet);
   if (found?.path === undefined || found.path === null || found.rowCount === 0) {
     throw new UsageError(found === undefined ? 'The workbook is empty.' : `The sheet "${found.name}" has no cells.`);
   }
   const others = sheets.filter((sheet) => sheet !== found && sheet.rowCount > 0);
   return {
-    ...tableOf(readSheet(book, found.path), options.asShown === true),
+    ...tableOf(await readSheet(book, found.path), options.asShown === true),
     name: `the sheet "${found.name}" of an Excel workbook${others.length === 0 ? '' : ` without ${namesOf(others)}`}`,
   };
 }
 
 async function wholeFile(bytes: AsyncIterable<Uint8Array>): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
-  let sizeBytes = 0;
+  const addBytes = limited('fileBytes');
   for await (const chunk of bytes) {
-    sizeBytes += chunk.length;
-    if (sizeBytes > MAX_FILE_BYTES) throw tooLarge('1 GB');
+    addBytes(chunk.length);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks);
 }
 
-function glimpse(book: Book, sheet: SheetEntry): Glimpse {
-  const rows = sheet.path === null ? [] : readSheet(book, sheet.path, NOTES_ROWS).rows.filter(Boolean);
-  const width = rows.reduce((widest, cells = []) => Math.max(widest, cells.filter(Boolean).length), 0);
+async function glimpse(book: Book, sheet: SheetEntry): Promise<Glimpse> {
+  // `Object.values` skips the holes before a far cell at once.
+  const rows = Object.values(sheet.path === null ? [] : (await readSheet(book, sheet.path, NOTES_ROWS)).rows);
+  const width = rows.reduce((widest, cells = []) => Math.max(widest, Object.values(cells).length), 0);
   return { ...sheet, rowCount: rows.length, width };
 }
 

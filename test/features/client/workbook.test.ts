@@ -1,10 +1,10 @@
 // The sheets and tables of a workbook in `items import`.
-import { randomBytes } from 'node:crypto';
+import { unzipSync, zipSync } from 'fflate';
 import { describe, expect, test } from 'vitest';
 import { openText } from '../../../client/cli/import-source.ts';
 import { newState, obstacle } from '../../../client/cli/import-state.ts';
 import { contents, type Options, read, readRows } from '../../support/import-reading.ts';
-import { archive, type TestBook, type TestSheet, workbook } from '../../support/workbook.ts';
+import { archive, type TestBook, type TestCell, type TestSheet, workbook } from '../../support/workbook.ts';
 
 const ORDERS: TestSheet = { name: 'Orders', rows: [['order', 'total'], ['A-17', 9.5], ['A-18']] };
 const ROWS = [
@@ -50,6 +50,26 @@ test.each<[string, NonNullable<TestBook['edit']>]>([
 ])('a workbook with %s opens', async (_name, edit) => {
   expect((await readRows(workbook([ORDERS], { edit }))).rows).toEqual(ROWS);
 });
+
+const ORDERS_FILE = workbook([ORDERS]);
+
+test('a workbook opens with the text that a script has printed after it', async () => {
+  expect((await readRows(Buffer.concat([ORDERS_FILE, Buffer.from('\n<html></html>')]))).rows).toEqual(ROWS);
+});
+
+/** The directory at the end of a ZIP archive has the size of a file 22 bytes before its name. */
+function withSize(file: Buffer, sizeBytes: number): Buffer {
+  const changed = Buffer.from(file);
+  changed.writeUInt32LE(sizeBytes, changed.lastIndexOf('xl/sheets/0.xml') - 22);
+  return changed;
+}
+
+function withLatin1(file: Buffer): Buffer {
+  const parts = Object.entries(unzipSync(file));
+  return Buffer.from(
+    zipSync(Object.fromEntries(parts.map(([path, xml]) => [path, Buffer.from(Buffer.from(xml).toString(), 'latin1')]))),
+  );
+}
 
 const cutSheet = (xml: string): string => xml.replace(/<row r="3".*/, '');
 const edited = (from: string, to: string): Buffer => workbook([ORDERS], { edit: (xml) => xml.replace(from, to) });
@@ -102,36 +122,57 @@ test.each<[string, Uint8Array, RegExp, Options?]>([
   ['merged cells without an end', workbook([{ ...ORDERS, merged: ['A2:x'] }]), /no cells "A2:x"/],
   ['merged cells without a beginning', workbook([{ ...ORDERS, merged: ['x:A2'] }]), /no cells "x:A2"/],
   ['an empty sheet', workbook([{ name: 'Empty', rows: [] }, ORDERS]), /"Empty" has no cells/, { sheet: 'Empty' }],
+  ['a sheet that is larger than it claims', withSize(ORDERS_FILE, 20), /damaged.*size/],
+  ['bytes that are not UTF-8', withLatin1(workbook([{ rows: [['name'], ['Zoë']] }])), /damaged.*sharedStrings.*utf-8/],
   ['another archive', archive({ 'a.csv': 'a' }), /no Excel workbook.*CSV/],
 ])('rejects %s, and says what to do', async (_name, file, message, options) => {
   await expect(read(file, options)).rejects.toThrow(message);
 });
 
+const times = (count: number, xml: (n: number) => string): string =>
+  Array.from({ length: count }, (_, n) => xml(n)).join('');
+const inSheet = (xml: string): Buffer => edited('</sheetData>', `${xml}$&`);
+const withLongText = (sheet: TestSheet): Buffer =>
+  workbook([sheet], { edit: (xml) => xml.replace('>long<', `>${'x'.repeat(1_000_000)}<`) });
+const column = (count: number, cell: TestCell): TestCell[][] => Array.from({ length: count }, () => [cell, 1]);
+
 describe('a workbook is too large, and CSV is recommended,', () => {
-  test('with more than 1 GB, and the rest of it is not read', async () => {
+  test('with more than 250 MB, and the rest of it is not read', async () => {
     const megabyte = Buffer.alloc(1_000_000);
     workbook([ORDERS]).copy(megabyte);
     async function* file(): AsyncGenerator<Uint8Array> {
-      for (let n = 0; n < 1_000; n++) yield megabyte;
+      for (let n = 0; n < 250; n++) yield megabyte;
       yield Buffer.alloc(1);
       throw new Error('the rest was read');
     }
-    await expect(openText(file())).rejects.toThrow(/more than 1 GB\..*CSV/);
+    await expect(openText(file())).rejects.toThrow(/more than 250,000,000 bytes\..*CSV/);
   });
 
-  test('with a sheet that would unpack to more than 2 GB', async () => {
-    // Nothing packs to much less than a thousandth, so a smaller file would count as damaged.
-    const file = edited('<sheetData>', `<!--${randomBytes(2_000_000).toString('base64')}-->$&`);
-    // The directory at the end of a ZIP archive has the size of a file 22 bytes before its name.
-    file.writeUInt32LE(2_000_000_001, file.lastIndexOf('xl/sheets/0.xml') - 22);
-    await expect(read(file)).rejects.toThrow(/^The workbook has more than 2 GB in one sheet\..*CSV/);
+  test.each<[string, () => Buffer]>([
+    ['1,000,000,000 bytes when it is unpacked', () => withSize(workbook([{ rows: column(5_000, 1) }]), 1_000_000_001)],
+    ['20,000,000 bytes in its list', () => edited('<cellXfs>', `$&${'<xf/>'.repeat(4_000_000)}`)],
+    ['1,000 sheets', () => edited('<sheets>', `$&${'<sheet r:id="r0"/>'.repeat(1_000)}`)],
+    ['20,000 parts', () => edited('<Relationships>', `$&${'<Relationship/>'.repeat(20_000)}`)],
+    ['1,000 characters in a number format', () => workbook([{ rows: [[{ value: 1, format: '['.repeat(1_001) }]] }])],
+    ['100 levels', () => inSheet('<a>'.repeat(100))],
+    ['4,000,000 characters in one cell', () => inSheet(' '.repeat(9_000_000))],
+    [
+      '4,000,000 characters in one cell',
+      () => inSheet(`<c><is>${`<t>${'x'.repeat(1_000)}</t>`.repeat(4_001)}</is></c>`),
+    ],
+    ['200,000,000 characters', () => withLongText({ rows: [['long'], ...column(200, { type: 's', value: 0 })] })],
+    ['200,000,000 characters', () => withLongText({ rows: [['long'], ...column(200, null)], merged: ['A1:A201'] })],
+    ['1,048,576 rows', () => inSheet('<c r="A1048577"><v>1</v></c>')],
+    ['25,000,000 cells', () => inSheet(times(1_600, (n) => `<c r="XFD${n + 9}"><v>1</v></c>`))],
+    ['25,000,000 merged cells', () => inSheet(`<c r="XFD9"><v>1</v></c>${'<mergeCell ref="A9:XFD9"/>'.repeat(1_600)}`)],
+  ])('with more than %s', async (limit, file) => {
+    await expect(read(file())).rejects.toThrow(new RegExp(`^The workbook has more than ${limit}.*CSV`));
   });
 
-  test('with more than 20 million cells, also if a few formulas fill them', async () => {
-    const formula = { xml: '<f t="array" ref="A1:A4500"/><v>0</v>' };
-    const rows = Array.from({ length: 4_500 }, () => [formula]);
-    const file = workbook([{ rows }], { settings: '<calcPr fullCalcOnLoad="1"/>' });
-    await expect(read(file)).rejects.toThrow(/more than 20 million cells in one sheet\..*CSV/);
+  test('with more than 10 million cells, also if a few formulas fill them', async () => {
+    const formula = { xml: '<f t="array" ref="A1:A3200"/><v>0</v>' };
+    const file = workbook([{ rows: column(3_200, formula) }], { settings: '<calcPr fullCalcOnLoad="1"/>' });
+    await expect(read(file)).rejects.toThrow(/more than 10,000,000 cells with a value.*CSV/);
   });
 });
 

@@ -203,11 +203,6 @@ test('an empty CSV file is accepted if its format is named', async () => {
   await expectRead('', /text/, [], { named: 'csv', isFile: true, format: 'csv' });
 });
 
-test('a row that is not UTF-8 fails alone, and keeps its place', async () => {
-  const bytes = Buffer.from('a,b\n1,2\n5,"open\nZo\xeb,7\n3,4\n', 'latin1');
-  await expectRead(bytes, /^CSV/, [AB[0]!, ...bad(3, 4), AB[1]!], { encoding: 'utf-8', named: 'csv' });
-});
-
 test('a cell can have hundreds of lines', async () => {
   const text = 'line\n'.repeat(900);
   expect((await read(`a,b\n1,2\n3,"${text}"\n`, { named: 'csv' })).sent).toEqual(table('a|b', '1|2', `3|${text}`));

@@ -4,6 +4,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { ProblemError, UnreachableError } from '../../../client/errors.ts';
 import type { FeedOptions } from '../../../client/feed.ts';
 import { ItemsClient } from '../../../client/items-client.ts';
+import { MAX_EVENT_LENGTH } from '../../../client/limits.ts';
 import { DEFAULT_RETRY, pauseMs } from '../../../client/retry.ts';
 import { collect, scriptedClient } from '../../support/scripted-service.ts';
 
@@ -315,6 +316,25 @@ describe('the feed', () => {
     expect(cursors).toEqual(['c1', 'c2', 'c3', 'c4']);
     expect(service.requests.map(({ headers }) => headers['last-event-id'])).toEqual([undefined, 'c2', 'c2', 'c3']);
     expect(service.requests[0]?.line).toBe('GET /v1/items/feed?after=start');
+  });
+
+  test('has the same items with a byte order mark, the line ends of Windows and unknown fields', async () => {
+    const { service, client } = await scriptedClient();
+    const text = `\u{feff}${event(1)}age: 7\ndata: other\n\n${event(2)}`.replaceAll('\n', '\r\n');
+    service.feed = (_request, response) =>
+      void response.writeHead(200, { 'content-type': 'text/event-stream' }).write(text);
+    expect(await follow(client, 2)).toEqual(['c1', 'c2']);
+  });
+
+  test('ends at an endless event, and at bytes that are not UTF-8', async () => {
+    const { service, client } = await scriptedClient();
+    service.feed = (_request, response) => begin(response, 'data: '.padEnd(MAX_EVENT_LENGTH + 1));
+    await expect(follow(client, 1)).rejects.toThrow('an event is too long');
+    service.feed = (_request, response) => {
+      begin(response, '');
+      response.write('id: c1\nevent: item\ndata: {"id":"ë"}\n\n', 'latin1');
+    };
+    await expect(follow(client, 1)).rejects.toThrow('not valid for encoding utf-8');
   });
 
   test('closes a silent connection', async () => {

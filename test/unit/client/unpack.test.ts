@@ -48,5 +48,5 @@ test('a changed byte is found by the checksum of a workbook', async () => {
   ];
   const stored = zipSync(unzipSync(workbook([{ rows }])), { level: 0 });
   expect((await readRows(stored)).rows).toEqual([{ order: 'A-17', total: '9.5' }]);
-  await expect(read(changed(stored, '9.5', '7.5'))).rejects.toThrow(/damaged.*wrong checksum/);
+  await expect(read(changed(stored, '9.5', '7.5'))).rejects.toThrow(/damaged.*CRC/);
 });

@@ -94,11 +94,19 @@ test('the first 20 mistakes of the syntax are listed', () => {
 test.each([
   ['UTF-16LE', Buffer.from('\uFEFF{"ä":1}', 'utf16le')],
   ['UTF-16BE', Buffer.from('\uFEFF{"ä":1}', 'utf16le').swap16()],
-  ['UTF-16BE without a byte order mark', Buffer.from('{"ä":1}', 'utf16le').swap16()],
-  ['UTF-16LE without a byte order mark', Buffer.from('{"ä":1}', 'utf16le')],
+  ['UTF-8 with a byte order mark', Buffer.from('\uFEFF{"ä":1}')],
 ])('a file can be %s', (_name, bytes) => {
   writeFileSync(join(dir, 'file'), bytes);
   expect(readTextFile(join(dir, 'file'))).toBe('{"ä":1}');
+});
+
+test.each([
+  ['Windows-1252', Buffer.from('{\n"ä":1}', 'latin1'), 'line 2: is not UTF-8'],
+  ['UTF-16 without a byte order mark', Buffer.from('{"a":1}', 'utf16le'), 'line 1: is not UTF-8'],
+  ['UTF-16 that was cut', Buffer.from('\uFEFF{\n}', 'utf16le').subarray(0, -1), 'line 2: is not UTF-16LE'],
+])('no byte is replaced in %s', (_name, bytes, message) => {
+  writeFileSync(join(dir, 'file'), bytes);
+  expect(() => readTextFile(join(dir, 'file'))).toThrow(message);
 });
 
 describe('a file of secrets', () => {
