@@ -111,26 +111,52 @@ if [ -n "${HOSTS:-}" ]; then kind=hosts; else kind=shards; fi
 case ${SHARDS:-} in managed | small) SHARDS=1-$SHARDS ;; esac
 files="$files ops/compose/$kind-${SHARDS:-1}.yml"
 
-# Compose ignores the byte order mark and the line ends of Windows. It also reads "NAME: value".
-env_lines() { sed "1s/^$(printf '\357\273\277')//" .env | tr -d '\r'; }
+# Prints "NAME VALUE" for each setting, as Compose reads .env: "NAME=value", "NAME: value" or a name alone, also after
+# "export". A value in quotes can have several lines, and the next setting can follow its last quote.
+env_settings() {
+  # Without a byte order mark, the line ends of Windows, and the spaces that come with text from a web page.
+  LC_ALL=C sed -e "1s/^$(printf '\357\273\277')//" -e "s/$(printf '\302[\205\240]')/ /g" .env | tr -d '\r' | tr '\t\v\f' '   ' |
+    LC_ALL=C awk '{
+      rest = $0
+      while (quote != "" || rest !~ /^ *(#|$)/) {
+        if (quote == "") {
+          sub(/^ *(export +)?/, "", rest)
+          name = rest
+          sub(/ *([=:].*)?$/, "", name)
+          sub(/^[^=:]*[=:]? */, "", rest)
+          value = ""
+          if (rest !~ /^["\047]/) { sub(/ #.*/, "", rest); print name, rest; break }
+          quote = substr(rest, 1, 1)
+          rest = substr(rest, 2)
+        }
+        if (!match(rest, "^([^\\\\" quote "]|\\\\.)*" quote)) { value = value rest " "; break }
+        print name, value substr(rest, 1, RLENGTH - 1)
+        rest = substr(rest, RLENGTH + 1)
+        quote = ""
+      }
+    }'
+}
 
-# Ignore variables of Compose and Docker.
-unread=$(env_lines | sed -nE 's/^[[:space:]]*(export[[:space:]]+)?([A-Za-z_][A-Za-z0-9_]*)[[:space:]]*[=:].*/\2/p' | grep -vE '^(COMPOSE|DOCKER)_' |
-  while read -r name; do
-    # shellcheck disable=SC2086 # one word per file, here and below
-    cat $files | grep -qE "\\\$(\{${name}[^A-Za-z0-9_]|$name([^A-Za-z0-9_]|\$))" || printf '%s ' "$name"
-  done)
+unread=$(env_settings | while read -r name _; do
+  # shellcheck disable=SC2086 # one word per file, here and below
+  case $name in
+    # Compose accepts such names in .env, but no compose file can use them.
+    *[!A-Za-z0-9_]*) false ;;
+    COMPOSE_* | DOCKER_*) ;;
+    *) cat $files | grep -qE "\\\$(\{${name}[^A-Za-z0-9_]|$name([^A-Za-z0-9_]|\$))" ;;
+  esac || printf '%s ' "$name"
+done)
 [ -z "$unread" ] || refuse ".env sets what no compose file reads: $unread(.env.example lists the settings)"
 
 # As "profiles: [one, two]", or one in each line.
 # shellcheck disable=SC2086
 known=$(cat $files |
   sed -nE 's/^[[:space:]]*(profiles:[[:space:]]*\[(.*)\]|-[[:space:]]+([^[:space:]]+)).*/\2\3/p' | tr -d "'\" \r" | tr ',' '\n')
-wanted=$(env_lines | sed -nE 's/^[[:space:]]*(export[[:space:]]+)?COMPOSE_PROFILES[[:space:]]*[=:]([^#]*).*/\2/p' | tail -n 1 | tr -d "'\"" | tr ',' ' ')
+wanted=$(env_settings | sed -n 's/^COMPOSE_PROFILES //p' | tail -n 1 | tr ',' ' ')
 set -f
 for profile in $wanted; do
   # The previous release needs "push", also after a rollback.
-  case $profile in '*' | push | "\$HOST_ADDRESS") continue ;; esac
+  case $profile in '*' | push | "\$HOST_ADDRESS" | "\${HOST_ADDRESS}") continue ;; esac
   printf '%s\n' "$known" | grep -qxF -e "$profile" ||
     refuse "COMPOSE_PROFILES in .env names \"$profile\", which no compose file has (.env.example lists them)"
 done

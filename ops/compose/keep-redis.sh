@@ -99,7 +99,7 @@ fi
 definitions=$(config) || exit 0
 before=$(printf '%s\n' "$definitions" | node_image)
 kept=$(sed -n "s|^$IMAGE_SETTING\$|\1|p" .env 2>/dev/null | newest)
-own=$(grep -svF "REDIS_IMAGE=$kept$MARK" .env | sed -nE "s/^ *(export +)?REDIS_IMAGE *[=:] *[\"']?([^\"'[:space:]]*).*/\2/p" | tail -n 1)
+own=$(grep -svF "REDIS_IMAGE=$kept$MARK" .env | sed -nE "s/^($(printf '\357\273\277'))?[[:space:]]*(export[[:space:]]+)?REDIS_IMAGE[[:space:]]*[=:][[:space:]]*[\"']?([^\"'[:space:]]*).*/\3/p" | tail -n 1)
 needed=$({ echo "$kept" && if [ $# -gt 0 ]; then of_backup "$1"; else of_installation; fi; } | newest)
 
 if [ -n "$is_print" ]; then

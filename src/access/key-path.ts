@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { parseEnv } from 'node:util';
 import { FileError, readTextFile } from '../config/json-file.ts';
 
 /** Where a command runs. */
@@ -10,14 +9,22 @@ export type Shell = { readonly cwd: string; readonly env: Readonly<Record<string
 
 const NAME = 'api-keys.json';
 
-/** Compose also reads `NAME: value`, and Node does not. */
-const settingsIn = (dotEnv: string) =>
-  parseEnv(readTextFile(dotEnv).replaceAll(/^([ \t]*(?:export[ \t]+)?\w+)[ \t]*:/gm, '$1='));
+/** A comment, or a setting with its name and its value in double quotes, in single quotes or without any. */
+const SETTING =
+  /#.*|(?:export\s+)?([^\s=:#]+)[^\S\n]*(?:[=:][^\S\n]*(?:"((?:\\[^]|[^"\\])*)"|'((?:\\[^]|[^'\\])*)'|(.*)))?/g;
+
+/** As Compose reads .env. Node's `parseEnv` knows neither `NAME: value` nor a # within a value. */
+function settingIn(dotEnv: string, wanted: string): string | undefined {
+  const [, , double, single, plain] =
+    [...readTextFile(dotEnv).matchAll(SETTING)].findLast(([whole, name]) => name === wanted && /[=:]/.test(whole)) ??
+    [];
+  return double?.replaceAll(/\\(["\\])/g, '$1') ?? single?.replaceAll("\\'", "'") ?? plain?.split(' #')[0]?.trim();
+}
 
 /** The folder of keys, sources and subscriptions, as Docker Compose finds it. Throws `FileError`. */
 export function keysFolder({ cwd, env }: Shell): string {
   const dotEnv = join(cwd, '.env');
-  const given = env['KEYS_DIR'] ?? (existsSync(dotEnv) ? settingsIn(dotEnv)['KEYS_DIR'] : undefined);
+  const given = env['KEYS_DIR'] ?? (existsSync(dotEnv) ? settingIn(dotEnv, 'KEYS_DIR') : undefined);
   if (given === undefined || given === '') return resolve(cwd, 'keys');
   const folder = given.replace(/^~(?=\/|$)/, homedir()).replaceAll(/\$\{(\w+)\}|\$(\w+)/g, (variable, a, b) => {
     return env[String(a ?? b)] ?? variable;

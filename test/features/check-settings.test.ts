@@ -36,6 +36,10 @@ test.each([
   'COMPOSE_PROFILES=*',
   'INSTANCES: 3\nCOMPOSE_PROFILES: push # note: both',
   '\ufeffCOMPOSE_PROFILES=push\r\nINSTANCES=3\r',
+  'INSTANCES',
+  'export\tINSTANCES\u00a0= 3',
+  'DURABILITY="line 1\nno_setting=\\"\nnor: this" INSTANCES=\'3\' # note=1',
+  "DURABILITY=it's\nINSTANCES=3",
 ])('%s is accepted', (env) => {
   expect(check(env)).toBe('');
 });
@@ -47,6 +51,18 @@ test.each([
   ['\ufeffINSTANCE=3\r', 'INSTANCE '],
   ['INSTANCE: 3', 'INSTANCE '],
   ['export COMPOSE_PROFILES : replicas', '"replicas"'],
+  ['INSTANCE', 'INSTANCE '],
+  ['\u00a0INSTANCE=3', 'INSTANCE '],
+  ['REDIS-MAXMEMORY=1gb', 'REDIS-MAXMEMORY '],
+  ['REDIS.MAXMEMORY: 1gb', 'REDIS.MAXMEMORY '],
+  ['COMPOSE-PROFILES=replica', 'COMPOSE-PROFILES '],
+  ['INSTANCES[0]=3', 'INSTANCES[0] '],
+  ['3INSTANCES=3', '3INSTANCES '],
+  ['INSTÄNCES=3', 'INSTÄNCES '],
+  ['DURABILITY="disk" INSTANCE=3', 'INSTANCE '],
+  ["DURABILITY='a\n\\\\'\nINSTANCE=3", 'INSTANCE '],
+  ['COMPOSE_PROFILES="replica,\nreplcia"', '"replcia"'],
+  ['COMPOSE_PROFILES=replica#1', '"replica#1"'],
   ['HOST_1=10.0.0.1', 'HOST_1 '],
 ])('%s is rejected with its mistake', (env, named) => {
   expect(check(env)).toContain(named);

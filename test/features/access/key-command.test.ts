@@ -190,6 +190,7 @@ describe('without --file', () => {
     ['keys/api-keys.json', '', {}],
     ['keys/api-keys.json', 'KEYS_DIR=\n', {}],
     ['own/api-keys.json', 'PUBLIC_URL=https://a.example\nKEYS_DIR: own\n', {}],
+    ['own#1/api-keys.json', 'INSTANCES\nA="b" KEYS_DIR=own#1\nC="\nKEYS_DIR: other"\n', {}],
     ['own keys/api-keys.json', '# KEYS_DIR=old\nexport KEYS_DIR="./own keys" # ours\n', {}],
     ['shell/api-keys.json', 'KEYS_DIR=file\n', { KEYS_DIR: 'shell' }],
     ['base/keys/api-keys.json', 'KEYS_DIR=${BASE}/keys\n', { BASE: 'base' }],
