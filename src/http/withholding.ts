@@ -3,6 +3,7 @@ import type { Note } from '../evidence/store.ts';
 import type { ExpiredItem, Item } from '../items/item.ts';
 import type { ItemPosition } from '../items/log-id.ts';
 import type { FeedReader } from '../items/ports.ts';
+import { giveTurn } from '../slices.ts';
 import { changesWithoutSecrets } from '../sources/item-secrets.ts';
 import type { AppDeps } from './app-deps.ts';
 import { shownItem, sourceOfItem } from './webhooks/shown-item.ts';
@@ -15,7 +16,10 @@ export function withholdingSecrets(deps: AppDeps): AppDeps {
   const readerOf = (reader: FeedReader): FeedReader => ({
     start: reader.start,
     isAtEnd: (sinceMs) => reader.isAtEnd(sinceMs),
-    next: async (waitMs) => (await reader.next(waitMs))?.map((one) => ({ ...one, item: shown(one.item) })) ?? null,
+    async next(waitMs) {
+      const next = await reader.next(waitMs);
+      return next && eachShown(next, (one) => ({ ...one, item: shown(one.item) }));
+    },
     close: () => reader.close(),
   });
   async function shownNotes(position: ItemPosition, notes: readonly Note[]): Promise<Note[]> {
@@ -36,7 +40,7 @@ export function withholdingSecrets(deps: AppDeps): AppDeps {
       lookup: async (...asked) => found(await store.lookup(...asked)),
       async list(...asked) {
         const page = await store.list(...asked);
-        return { ...page, items: page.items.map(shown) };
+        return { ...page, items: await eachShown(page.items, shown) };
       },
     },
     feed: {
@@ -66,4 +70,15 @@ export function withholdingSecrets(deps: AppDeps): AppDeps {
       },
     },
   };
+}
+
+/** A small item can have a compressed request of megabytes, which is searched, too. */
+async function eachShown<One>(all: readonly One[], show: (one: One) => One): Promise<One[]> {
+  const shownOnes: One[] = [];
+  for (const one of all) {
+    const turn = shownOnes.length === 0 ? undefined : giveTurn();
+    if (turn !== undefined) await turn;
+    shownOnes.push(show(one));
+  }
+  return shownOnes;
 }

@@ -37,8 +37,15 @@ export function isCredentialName(name: string): boolean {
 /** `query` is the whole one. A header with one of the short names is a signature, which the handler may check. */
 export function isCredentialParameter(name: string, value: string, query = ''): boolean {
   if (!PARAMETERS.test(name)) return isCredentialName(name);
-  const isSignature = /^sig$/i.test(name) && OF_ONE_REQUEST.test(query) && !OF_AZURE.test(query);
-  return value.length > MAX_PLAIN_CODE_LENGTH && !isSignature;
+  return value.length > MAX_PLAIN_CODE_LENGTH && !(/^sig$/i.test(name) && signsOneRequest(query));
+}
+
+/** A query can have thousands of parameters with that name, and each asks. */
+let last = { query: '', signsOneRequest: false };
+
+function signsOneRequest(query: string): boolean {
+  if (last.query !== query) last = { query, signsOneRequest: OF_ONE_REQUEST.test(query) && !OF_AZURE.test(query) };
+  return last.signsOneRequest;
 }
 
 /** Proxies repeat the URL in these headers, with the tokens of its query. */

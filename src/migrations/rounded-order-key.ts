@@ -1,6 +1,7 @@
 // The order key of release 0.3.0.
 import type { NewItem } from '../items/content.ts';
-import { DECIMAL, digestOf } from '../subscriptions/item-filter.ts';
+import { DECIMAL } from '../subscriptions/condition.ts';
+import { digestOf } from '../subscriptions/item-filter.ts';
 import { jsonAt, placeIn } from '../subscriptions/item-places.ts';
 
 /**

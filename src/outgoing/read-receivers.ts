@@ -5,7 +5,7 @@ import { nameIn, SERVICE_SPACE, spaceOf } from '../items/space.ts';
 import { NOTICES } from '../notices/notice.ts';
 import type { Signer } from '../sources/signing/sign-anew.ts';
 import { needsOrder } from '../subscriptions/deliveries.ts';
-import type { Condition } from '../subscriptions/item-filter.ts';
+import type { Condition } from '../subscriptions/condition.ts';
 import type { PushTarget } from '../subscriptions/push-target.ts';
 import type { AddressRules } from '../subscriptions/receiver-address.ts';
 import { addressWithLoginIn, clientSecretIn, headerIn, signingSecretsIn } from '../subscriptions/receiver-secrets.ts';

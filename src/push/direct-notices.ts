@@ -7,7 +7,8 @@ import { itemOf, type Notice, NOTICES, noticeOf, type Outage, type Subject } fro
 import type { PulledItem } from '../outgoing/pulled-items.ts';
 import { PollLoop } from '../poll-loop.ts';
 import { durationText, problem } from '../status/problems.ts';
-import { type Condition, meets } from '../subscriptions/item-filter.ts';
+import type { Condition } from '../subscriptions/condition.ts';
+import { meets } from '../subscriptions/item-filter.ts';
 
 const INTERVAL_MS = 10_000;
 /** Longer than a failover or a restart. */

@@ -3,7 +3,7 @@ import type { Item } from '../items/item.ts';
 import { idOf, type ItemPosition, type StreamPosition } from '../items/log-id.ts';
 import type { ItemStore } from '../items/ports.ts';
 import type { Deliveries, ItemState, Subscription, Trouble } from '../subscriptions/deliveries.ts';
-import { wants } from '../subscriptions/selection.ts';
+import { decideSoon } from '../subscriptions/selection.ts';
 import { compareInPartition, type Scan, type Slice } from './event-log.ts';
 import { hasStatus, type LastAttempts, lastAttemptsOf } from './last-attempts.ts';
 
@@ -40,13 +40,17 @@ export const isUndecided = ({ state, outcome }: ItemState): boolean => state ===
 export async function statesOf(visible: VisibleSubscriptions | null, items: readonly Item[]): Promise<ItemState[][]> {
   if (visible === null || visible.names.length === 0 || items.length === 0) return items.map(() => []);
   const states = await visible.deliveries.statesOf(visible.names, items);
-  return items.map((item, i) =>
-    (states[i] ?? []).map((one) => {
-      const subscription = visible.inFile.get(one.subscription);
-      const isUnwanted = isUndecided(one) && subscription !== undefined && !wants(subscription, item);
-      return isUnwanted ? { ...one, outcome: 'filtered' } : one;
-    }),
-  );
+  const all: ItemState[][] = [];
+  for (const [i, item] of items.entries()) {
+    const own: ItemState[] = [];
+    for (const one of states[i] ?? []) {
+      const subscription = isUndecided(one) ? visible.inFile.get(one.subscription) : undefined;
+      const isUnwanted = subscription !== undefined && (await decideSoon(subscription, item)) === null;
+      own.push(isUnwanted ? { ...one, outcome: 'filtered' } : one);
+    }
+    all.push(own);
+  }
+  return all;
 }
 
 /** Without a state: whether the subscription wants the event. `troubled` is failing or parked. */

@@ -24,10 +24,10 @@ export type TermLists = readonly (readonly number[])[];
 /** A longer text is cut into parts, because a pattern takes longer for each character of the content the longer it is. */
 const MAX_NEEDLE_LENGTH = 200;
 /** Of a larger text, only the beginning is compared. */
-const MAX_NEEDLES = 2_000;
+export const MAX_NEEDLES = 2_000;
 /** Each costs a small read in each file that it does not rule out. */
 const MAX_TERMS = 12;
-const MAX_LENGTH = MAX_NEEDLES * MAX_NEEDLE_LENGTH;
+export const MAX_LENGTH = MAX_NEEDLES * MAX_NEEDLE_LENGTH;
 const SNIPPET_SIDE = 60;
 
 type Part = Ends & { readonly text: string; readonly isWord?: true };

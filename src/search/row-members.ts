@@ -25,7 +25,7 @@ export function* membersOf(item: NewItem): Work<JsonValue | null> {
   const json = text.length <= MAX_LENGTH ? start.json : yield* shortJson(text);
   const members = json?.isContainer === true ? json : yield* shortForm(text, start);
   yield;
-  const isHuge = members !== null && !members.isList && (members.outline.parts?.length ?? Infinity) > MAX_MEMBERS;
+  const isHuge = members !== null && !members.isList && members.outline.partCount > MAX_MEMBERS;
   return isHuge ? null : members;
 }
 

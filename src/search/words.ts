@@ -4,7 +4,7 @@ import { DASHES, QUOTES } from './letters.ts';
 
 /** A longer text was pasted, and is one text. */
 export const MAX_WORDS_LENGTH = 1_000;
-const MAX_WORDS = 32;
+export const MAX_WORDS = 32;
 
 const WORD = new RegExp(String.raw`["${QUOTES}](.*?)["${QUOTES}](?=[,;]?(?:\s|$))[,;]?|\S+`, 'gs');
 const DIGITS = new RegExp(String.raw`^\p{Sc}?[\d+()/.,'’${DASHES}-]+\p{Sc}?$`, 'u');

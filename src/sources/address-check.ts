@@ -1,4 +1,5 @@
 // Recognises a check of the address that a source describes.
+import type { Body } from '../items/body/body.ts';
 import type { JsonValue } from '../items/body/json-value.ts';
 import { isCredentialName } from '../items/credentials.ts';
 import type { FieldSelector } from '../items/field-selector.ts';
@@ -27,6 +28,12 @@ export type EventPlaces = {
 
 /** No sender's check has more members. */
 export const MAX_MEMBERS = 16;
+/** A larger body is an event, unless the check allows any body. */
+export const MAX_CHECK_BYTES = 65_536;
+
+/** The members of a body that is small enough for a check. */
+export const membersOfCheck = (body: Body): JsonValue | null =>
+  body.utf8.length > MAX_CHECK_BYTES ? null : membersOf(body);
 
 export const meetsConditions = ({ when }: AddressCheck, webhook: Webhook): boolean =>
   when.every(({ at, text }) => {
@@ -50,7 +57,7 @@ export function hasMoreInBody({ body }: Webhook, { fields, allow }: Named): bool
   if (body.utf8.length < MAX_BLANK_BYTES && body.text.trim() === '') return false;
   const allowed = pathsOf(allow);
   if (allowed.some(({ length }) => length === 0)) return false;
-  const members = membersOf(body);
+  const members = membersOfCheck(body);
   return members === null || hasOtherParts(members, pathsOf(fields), allowed);
 }
 

@@ -28,9 +28,14 @@ export function keyPlace(text: string): KeyPlace | null {
 }
 
 /** Not those of a multipart form with U+FFFD, which stands for invalid bytes and would make different values equal. */
-export function comparedMembers({ members, json, kind }: Body): JsonValue | null {
-  return kind === 'multipart' && members !== json && members?.bytes.includes('\ufffd') === true ? null : members;
+export function hasComparedMembers(body: Body): boolean {
+  if (body.json?.isContainer === true) return true;
+  if (body.fields === null || body.kind !== 'multipart') return body.fields !== null;
+  const texts = [...body.fields].flat(2).flatMap((one) => (typeof one === 'string' ? one : Object.values(one)));
+  return !texts.some((text) => text.includes('\ufffd'));
 }
+
+export const comparedMembers = (body: Body): JsonValue | null => (hasComparedMembers(body) ? body.members : null);
 
 /**
  * The key from these parts. Null if one is missing, empty, null, an object or an array. `index` is the place of an element
@@ -52,7 +57,7 @@ export function keyAt(places: readonly KeyPlace[], head: Head, body: Body, index
 }
 
 function partAt(at: KeyPlace, head: Head, body: Body): string | undefined {
-  if (at.place === 'body') return comparedMembers(body)?.scalarAt(at.path);
+  if (at.place === 'body') return hasComparedMembers(body) ? body.membersFor(at.path)?.scalarAt(at.path) : undefined;
   if (at.place === 'header') return headerOf(head, at.name);
   if (at.place === 'query') return parameterOf(head, at.name);
   if (at.place === 'path') return head.path ?? '/';
@@ -113,14 +118,14 @@ function removalsOf(paths: readonly (readonly string[])[]): Removals {
 function without(json: string, removals: Removals): string {
   if (!/^\s*[[{]/.test(json)) return json;
   const ofEach = removals.get('*');
-  const parts = partsOf(json).flatMap(({ name, start, end }, index) => {
-    const meant = [removals.get(name ?? String(index)), name === null ? ofEach : undefined];
-    if (meant.includes(null)) return [];
-    const kept = meant.reduce<string>(
-      (value, inner) => (inner ? without(value, inner) : value),
-      json.slice(start, end),
-    );
-    return name === null ? kept : `${JSON.stringify(name)}:${kept}`;
-  });
+  const parts: string[] = [];
+  for (const [index, { name, start, end }] of partsOf(json).entries()) {
+    const own = removals.get(name ?? String(index));
+    if (own === null || (name === null && ofEach === null)) continue;
+    let kept = json.slice(start, end);
+    if (own) kept = without(kept, own);
+    if (name === null && ofEach) kept = without(kept, ofEach);
+    parts.push(name === null ? kept : `${JSON.stringify(name)}:${kept}`);
+  }
   return json.trimStart().startsWith('{') ? `{${parts.join()}}` : `[${parts.join()}]`;
 }

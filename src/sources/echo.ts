@@ -7,10 +7,11 @@ import {
   hasMoreInHead,
   MAX_MEMBERS,
   meetsConditions,
+  membersOfCheck,
 } from './address-check.ts';
 import { addressCheck, textResponse } from './response-schema.ts';
 import { type Answer, type Filling, fillResponse } from './response-template.ts';
-import { isPresent, membersOf, textAt } from './signing/signed-text.ts';
+import { isPresent, readsFields, textAt } from './signing/signed-text.ts';
 import type { Source } from './source.ts';
 import { filteredQuery, parameterOf, type Webhook } from './webhook.ts';
 
@@ -26,6 +27,12 @@ const FIREHOSE = addressCheck.parse({
   type: 'application/json',
   body: { requestId: '{header:x-amz-firehose-request-id}', timestamp: '{nowMs}' },
 });
+
+/** Whether single members of a body are read before it is known who has sent it. */
+export const readsFieldsEarly = ({ signer, checks, echo }: Source): boolean =>
+  signer?.ways.some(readsFields) === true ||
+  echo?.from.place === 'body' ||
+  checks.some(({ fields }) => fields.some(({ place }) => place === 'body'));
 
 /**
  * The response to a request that is a check and nothing else; undefined for all others. `secret` is null before the webhook
@@ -95,7 +102,7 @@ function isEchoCheck(source: Source, webhook: Webhook, isProven: boolean): boole
 /** Whether a member of the body has the challenge, too. */
 function repeats(webhook: Webhook, from: FieldSelector): boolean {
   const text = textAt(webhook, from);
-  const members = from.place === 'body' ? [] : (membersOf(webhook.body)?.firstMembers(MAX_MEMBERS) ?? []);
+  const members = from.place === 'body' ? [] : (membersOfCheck(webhook.body)?.firstMembers(MAX_MEMBERS) ?? []);
   return members.some(([, value]) => value.scalar === text);
 }
 

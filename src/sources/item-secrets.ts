@@ -5,9 +5,11 @@ import { JsonValue } from '../items/body/json-value.ts';
 import { type Content, EncodedContent, type NewItem, type Original } from '../items/content.ts';
 import { selectorText } from '../items/field-selector.ts';
 import { headOfCut, MIN_SEARCHED_LENGTH } from './original.ts';
+import { probedIn } from './probes.ts';
 import { IN_BODY, inBytes, markOf, MARKS, type Spellings, spellingsOfSecret, withSecrets } from './secret-marks.ts';
 import { type AuthScheme, isSignature, nameOf, type Signature } from './signing/auth-scheme.ts';
 import { UndecodableBody, unpack } from './signing/outgoing.ts';
+import { MAX_SIGNATURE_FIELD_LENGTH } from './signing/signed-text.ts';
 import { hasSlot } from './signing/template.ts';
 import type { Source } from './source.ts';
 import { verificationTokenIn } from './verification-token.ts';
@@ -15,9 +17,13 @@ import { filteredQuery } from './webhook.ts';
 
 /** What `pattern` finds is replaced by `mark`. */
 type Rule = Spellings & { readonly mark: (found: string) => string };
+/** Those of the source are the same list for all its items, so that `probedIn` prepares it once. */
+type Rules = { readonly ofSource: readonly Rule[]; readonly ofItem: readonly Rule[] };
 type Text = string | Buffer;
 
 const MAX_SPANS = 16;
+/** Of a value that an item marks as a secret. Each becomes a regular expression, whose size is limited. */
+const MAX_VALUE_LENGTH = 1_024;
 
 const textOf = ({ content }: NewItem): Text => content.bytes ?? content.text;
 const ruleFor = (secret: string, index = -1): Rule => ({ ...spellingsOfSecret(secret), mark: () => markOf(index) });
@@ -46,13 +52,16 @@ function presentRules(source: Source | undefined): readonly Rule[] {
 
 const CLIENT_STATE = /(?<="clientState"\s{0,99}:\s{0,99}")(?:[^"\\]|\\.)+/g;
 const TOKEN_IN_QUERY = 'token query:';
+const OWN_URL = /(?:\/sources\\?\/|"webhookUrlInfo"\s{0,99}:\s{0,99}\{[^{}]{0,999}"url"\s{0,99}:\s{0,99}")[^\s"'<>]*/g;
 const literally = (text: string): string => text.replaceAll(/\W/g, String.raw`\$&`);
 
 /** Acrobat Sign and others repeat the URL of the webhook. The tokens of other URLs are data. */
-function tokenInOwnUrl(name: string): RegExp {
-  const url = String.raw`(?:/sources\\?/|"webhookUrlInfo"\s{0,99}:\s{0,99}\{[^{}]{0,999}"url"\s{0,99}:\s{0,99}")[^\s"'<>]{0,999}`;
-  const parameter = String.raw`(?:[?&;]|\\u0026)${literally(name)}(?:=|\\u003[dD])`;
-  return new RegExp(String.raw`(?<=${url}${parameter})(?!\(withheld)(?:[^\s"'<>&#\\]|\\/|\\u(?!0026)\w{4})+`, 'g');
+function tokenInOwnUrl(name: string, mark: Rule['mark']): Rule {
+  const token = new RegExp(
+    String.raw`(?<=(?:[?&;]|\\u0026)${literally(name)}(?:=|\\u003[dD]))(?!\(withheld)(?:[^&#\\]|\\/|\\u(?!0026)\w{4})+`,
+    'g',
+  );
+  return { probe: name, pattern: OWN_URL, mark: (url) => url.replaceAll(token, mark) };
 }
 
 /** For the places where a scheme has its secret. They also find a short one, a former one, and that of a deleted source. */
@@ -63,8 +72,7 @@ function schemeRules({ original }: NewItem, source: Source | undefined): Rule[] 
   return [...names].flatMap((way) => {
     if (way.startsWith('client-state')) return { probe: 'clientState', pattern: CLIENT_STATE, mark };
     if (!way.startsWith(TOKEN_IN_QUERY)) return [];
-    const name = way.slice(TOKEN_IN_QUERY.length);
-    return { probe: name, pattern: tokenInOwnUrl(name), mark };
+    return tokenInOwnUrl(way.slice(TOKEN_IN_QUERY.length), mark);
   });
 }
 
@@ -88,25 +96,32 @@ function ownRules(item: NewItem, source: Source | undefined): Rule[] {
   const token = verificationTokenIn(textOf(item));
   if (token === null && secretSpans.length === 0 && signatures.length === 0) return [];
   const body = plainBodyOf(item);
-  const members = signatures.length === 0 ? null : (JsonValue.in(body) ?? Body.ofItem(item).members);
+  const json = signatures.length === 0 ? null : JsonValue.in(body);
+  const form = signatures.length === 0 || json !== null ? null : Body.ofItem(item);
+  // The signature does not cover its own field, so that can have anything around it.
+  const signaturesAt = (path: readonly string[]): string[] => {
+    const text = (json ?? form?.membersFor(path))?.scalarAt(path) ?? '';
+    if (text.length <= MAX_VALUE_LENGTH) return [text];
+    const parts = text.slice(0, MAX_SIGNATURE_FIELD_LENGTH).split(/[,;\s]+/, MAX_SPANS);
+    return parts.map((part) => part.slice(0, MAX_VALUE_LENGTH));
+  };
   return [
     token ?? '',
     ...secretSpans.map(([start, end]) => body.toString('utf8', start, end)),
-    ...signatures.map(({ in: at }) => (at.place === 'body' ? (members?.scalarAt(at.path) ?? '') : '')),
+    ...signatures.flatMap(({ in: at }) => (at.place === 'body' ? signaturesAt(at.path) : [])),
   ]
     .filter(({ length }) => length >= MIN_SEARCHED_LENGTH)
     .map((value) => ruleFor(value));
 }
 
-const rulesFor = (item: NewItem, source: Source | undefined): Rule[] => [
-  ...presentRules(source),
-  ...ownRules(item, source),
-  ...schemeRules(item, source),
-];
+const rulesFor = (item: NewItem, source: Source | undefined): Rules => ({
+  ofSource: presentRules(source),
+  ofItem: [...ownRules(item, source), ...schemeRules(item, source)],
+});
 
 /** The same text if it has no secret. */
-function marked<Given extends Text>(text: Given, rules: readonly Rule[]): Given | Buffer {
-  const fitting = rules.filter(({ probe }) => text.includes(probe));
+function marked<Given extends Text>(text: Given, { ofSource, ofItem }: Rules): Given | Buffer {
+  const fitting = [...probedIn(text, ofSource), ...ofItem.filter(({ probe }) => text.includes(probe))];
   if (fitting.length === 0) return text;
   const before = inBytes(text);
   const after = fitting.reduce((rest, { pattern, mark }) => rest.replaceAll(pattern, mark), before);
@@ -121,7 +136,7 @@ const contentFrom = ({ kind }: Content, bytes: Buffer): Content =>
 export function withoutSecrets<Stored extends NewItem>(item: Stored, source: Source | undefined): Stored {
   if (source === undefined && item.original === undefined) return item;
   const [rules, signatures] = [rulesFor(item, source), signaturesOf(source)];
-  if (rules.length === 0 && signatures.length === 0) return item;
+  if (rules.ofSource.length + rules.ofItem.length + signatures.length === 0) return item;
 
   const withheld = new Set<string>();
   const places = new Set(signatures.map((way) => selectorText(way.in)));
@@ -185,13 +200,14 @@ function withBodyOf(head: Original, body: Buffer, inBody: (bytes: Buffer) => Buf
 export function withSecretSpans<Sent extends NewItem>(item: Sent, source: Source): Sent {
   const { original } = item;
   const texts = [textOf(item), ...(original?.around ?? [])];
-  const rules = presentRules(source).filter(({ probe }) => texts.some((text) => text.includes(probe)));
-  if (original === undefined || rules.length === 0) return item;
+  const found = texts.flatMap((text) => probedIn(text, presentRules(source)));
+  if (original === undefined || found.length === 0) return item;
+  const rules = presentRules(source).filter((rule) => found.includes(rule));
   const body = inBytes(plainBodyOf(item));
   const bySpelling = new Map(rules.flatMap(({ pattern }) => [...body.matchAll(pattern)].map((one) => [one[0], one])));
   const secretSpans = [...bySpelling.values()]
     .slice(0, MAX_SPANS)
-    .map(({ 0: found, index }) => [index, index + found.length] as const);
+    .map(({ 0: spelling, index }) => [index, index + spelling.length] as const);
   return secretSpans.length === 0 ? item : { ...item, original: { ...original, secretSpans } };
 }
 
@@ -227,7 +243,7 @@ export function changesWithoutSecrets<Given extends Change>(
   item: NewItem | null,
   source: Source | undefined,
 ): Given[] {
-  const rules = item === null ? [] : rulesFor(item, source);
+  const rules = item === null ? { ofSource: [], ofItem: [] } : rulesFor(item, source);
   const hasSecret = item !== null && withoutSecrets(item, source) !== item;
   // No rule finds a secret that is cut off.
   const mayHaveOne = (value: string | null, isPart: boolean): boolean =>

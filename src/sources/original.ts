@@ -101,10 +101,24 @@ export function withoutCredentials<Stored extends NewItem>(item: Stored, source:
   return { ...item, original: { ...original, query, headers: Object.fromEntries(headers), withheld } };
 }
 
+/** A search for a longer text can take the product of both lengths. */
+const SEARCHED_BYTES = 200;
+const MAX_CANDIDATES = 8;
+
+/** -1 also if the body has many other texts that begin like the content. */
+function indexOfContent(body: Buffer, content: Buffer): number {
+  const start = content.subarray(0, SEARCHED_BYTES);
+  for (let at = body.indexOf(start), tries = 1; at !== -1; at = body.indexOf(start, at + 1), tries++) {
+    if (content.equals(body.subarray(at, at + content.length))) return at;
+    if (tries === MAX_CANDIDATES) break;
+  }
+  return -1;
+}
+
 /** Adds only what the content lacks of the body. */
 export function withBody(head: Original, body: Buffer, content: Buffer): Original {
   if (body === content) return head;
-  const at = body.indexOf(content);
+  const at = indexOfContent(body, content);
   if (at === -1 || !isUtf8(body)) return { ...head, body };
   if (body.length === content.length) return head;
   return { ...head, around: [body.toString('utf8', 0, at), body.toString('utf8', at + content.length)] };

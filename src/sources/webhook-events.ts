@@ -2,6 +2,7 @@
 import { isAscii } from 'node:buffer';
 import { Body } from '../items/body/body.ts';
 import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type NewItem } from '../items/content.ts';
+import { atOnce, type Steps } from '../slices.ts';
 import { comparedMembers, hasAddress, type Head, keyAt, keyOfParts, keyOfRest, keyWithAddress } from './dedup-key.ts';
 import { type Element, elementsOf, elementsOfLines } from './elements.ts';
 import type { Comparison } from './source.ts';
@@ -16,7 +17,7 @@ export type WebhookEvent = NewItem & {
 };
 
 /** Each one has the whole envelope. The senders that need this send fewer; a longer list stays one item. */
-const MAX_EVENTS_IN_ENVELOPES = 100;
+export const MAX_EVENTS_IN_ENVELOPES = 100;
 /** Each webhook is another event. */
 const EACH = [{ place: 'delivery' }] as const;
 const WHOLE = [{ place: 'whole' }] as const;
@@ -27,16 +28,24 @@ const CLOUD_EVENT = [
 ] as const;
 
 /** The elements that become items. None if the whole body is one. */
-export function listedIn(rules: Comparison, body: Body): readonly Element[] {
-  if (rules.items === null || rules.keepsEnvelope) return listedInDocument(rules, body);
-  // Lines that are declared as a form are none, even if one of them has `&name=` in a string.
-  const elements = body.json === null && body.lines.length > 0 ? [] : listedInDocument(rules, body);
-  return elements.length > 0 ? elements : elementsOfLines(body, rules.items);
+export const listedIn = (rules: Comparison, body: Body): readonly Element[] => atOnce(findListed(rules, body));
+
+/** The same as `listedIn`. */
+export function* findListed(rules: Comparison, body: Body): Steps<readonly Element[]> {
+  if (rules.items === null || rules.keepsEnvelope) return yield* findInDocument(rules, body);
+  const elements = isLines(body) ? [] : yield* findInDocument(rules, body);
+  return elements.length > 0 ? elements : yield* elementsOfLines(body, rules.items);
 }
 
-/** The same without JSON lines. */
-export function listedInDocument({ items, keepsEnvelope }: Comparison, body: Body): readonly Element[] {
-  const elements = items === null ? [] : elementsOf(body, items);
+/** Lines that are declared as a form are none, even if one of them has `&name=` in a string. */
+export const isLines = (body: Body): boolean => body.json === null && body.lines.length > 0;
+
+/** The same as `listedIn`, without JSON lines. */
+export const listedInDocument = (rules: Comparison, body: Body): readonly Element[] =>
+  atOnce(findInDocument(rules, body));
+
+function* findInDocument({ items, keepsEnvelope }: Comparison, body: Body): Steps<readonly Element[]> {
+  const elements = items === null ? [] : yield* elementsOf(body, items);
   return keepsEnvelope && elements.length > MAX_EVENTS_IN_ENVELOPES ? [] : elements;
 }
 

@@ -32,7 +32,7 @@ export type OldForms = {
 };
 
 /** Of the envelopes and headers that the elements of one webhook repeat. Later elements are stored without them. */
-const MAX_REPEATED_BYTES = 33_554_432;
+export const MAX_REPEATED_BYTES = 33_554_432;
 
 export const itemsOf = (...of: Parameters<typeof eachItemOf>): WebhookItem[] => [...eachItemOf(...of)];
 

@@ -26,11 +26,14 @@ export type Webhook = {
   readonly body: Body;
 };
 
+export const bodyOf = (unpacked: Buffer, headers: Webhook['headers']): Body =>
+  Body.ofRequest(unpacked, typeOfBody(unpacked, headers));
+
 /** A charset in Content-Encoding counts only if the bytes are not plain UTF-8, because such labels are often wrong. */
-export function bodyOf(unpacked: Buffer, headers: Webhook['headers']): Body {
+export function typeOfBody(unpacked: Buffer, headers: Webhook['headers']): string {
   const { 'content-type': type = '', 'content-encoding': coding } = headers;
   const isPlain = coding === undefined || (isUtf8(unpacked) && !unpacked.includes(0));
-  return Body.ofRequest(unpacked, isPlain ? String(type) : withCharsetOfCoding(String(type), String(coding)));
+  return isPlain ? String(type) : withCharsetOfCoding(String(type), String(coding));
 }
 
 /** The prefix of the headers of Standard Webhooks. Svix, which sends for many others, has its own names. */
@@ -50,9 +53,15 @@ export function headerOf({ headers }: Pick<Webhook, 'headers'>, name: string): s
 export const parameterOf = ({ query }: Pick<Webhook, 'query'>, name: string): string | undefined =>
   query === '' ? undefined : (new URLSearchParams(query).get(name) ?? undefined);
 
+function nameAndValue(field: string): readonly [name: string, value: string] {
+  if (/[%+?]/.test(field)) return [...new URLSearchParams(field)][0] ?? ['', ''];
+  const equals = field.indexOf('=');
+  return equals === -1 ? [field, ''] : [field.slice(0, equals), field.slice(equals + 1)];
+}
+
 /** The query with only the parameters that `isKept` accepts. They stay as they were written. */
 export const filteredQuery = (query: string, isKept: (name: string, value: string) => boolean): string =>
   query
     .split('&')
-    .filter((field) => [...new URLSearchParams(field)].every(([name, value]) => isKept(name, value)))
+    .filter((field) => field === '' || field === '?' || isKept(...nameAndValue(field)))
     .join('&');

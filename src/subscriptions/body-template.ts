@@ -2,9 +2,9 @@
 import { z } from 'zod';
 import { mistakesIn, namesIn } from './placeholders.ts';
 
-const MAX_TEMPLATE_LENGTH = 20_000;
-const MAX_PLACEHOLDERS = 200;
-const MAX_LEVELS = 32;
+export const MAX_TEMPLATE_LENGTH = 20_000;
+export const MAX_PLACEHOLDERS = 200;
+export const MAX_LEVELS = 32;
 export type Encoding = 'json' | 'form' | 'xml' | 'text';
 
 export const bodyFields = {

@@ -9,7 +9,7 @@ import { piecesOf } from './placeholders.ts';
 import type { RequestTemplate } from './request-template.ts';
 
 /** Of all values of one body together. */
-const MAX_VALUES_LENGTH = 8_388_608;
+export const MAX_VALUES_LENGTH = 8_388_608;
 
 /** An error quotes nothing of the item, because it stays after an erasure. */
 export type Written = { readonly body: string; readonly error: null } | { readonly body: null; readonly error: string };

@@ -1,7 +1,7 @@
 // What subscriptions need from the store. `src/redis/deliver` implements it.
 import type { ExpiredItem, Item } from '../items/item.ts';
 import type { ItemPosition } from '../items/log-id.ts';
-import type { Condition } from './item-filter.ts';
+import type { Condition } from './condition.ts';
 import type { OutdatedRule } from './outdated-rule.ts';
 import type { Share } from './partition-share.ts';
 

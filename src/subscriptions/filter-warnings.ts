@@ -3,9 +3,10 @@ import { isCredentialName } from '../items/credentials.ts';
 import type { ItemSelector } from '../items/field-selector.ts';
 import type { Item } from '../items/item.ts';
 import { nameIn, SERVICE_SPACE, spaceOf } from '../items/space.ts';
+import { type Choice, comparisonsIn, type Condition, difference, type Operators } from './condition.ts';
 import { typeWarningsOf } from './content-type.ts';
-import { type Choice, type Condition, difference, meets, type Operators } from './item-filter.ts';
-import { placeIn, valuesAt } from './item-places.ts';
+import { meets } from './item-filter.ts';
+import { placeIn, type Value, valuesAt } from './item-places.ts';
 import type { OutdatedRule } from './outdated-rule.ts';
 import type { RequestTemplate } from './request-template.ts';
 import { MAX_VERSION_DIGITS, stepOf, versionAt } from './versions.ts';
@@ -26,10 +27,11 @@ type Selection = {
  */
 export function warningsOf(selection: Selection, senders: readonly string[], recent: readonly Item[] = []): string[] {
   const { space = '', sources, where, orderKey, outdated } = selection;
-  const items = recent.filter(({ source }) => sources?.includes(source) ?? spaceOf(source) === space);
+  const own = recent.filter(({ source }) => sources?.includes(source) ?? spaceOf(source) === space);
+  const items = affordable(own, where);
   const orderPlace = orderKey === undefined ? null : placeIn(orderKey);
   const wanted = orderKey === undefined ? [] : items.filter((item) => meets(where, item));
-  const isKnown = (source: string): boolean => senders.includes(source) || items.some((item) => item.source === source);
+  const isKnown = (source: string): boolean => senders.includes(source) || own.some((item) => item.source === source);
   return [
     ...(sources ?? [])
       .filter((source) => space !== SERVICE_SPACE && !isKnown(source))
@@ -39,6 +41,20 @@ export function warningsOf(selection: Selection, senders: readonly string[], rec
     ...(outdated === undefined ? [] : ofOutdated(outdated, wanted)),
     ...typeWarningsOf(selection.push),
   ];
+}
+
+/** Warnings are only hints, and are made without a pause. So they read no more than this, counted once for each condition. */
+export const MAX_BYTES_FOR_WARNINGS = 524_288;
+/** So many take about as long as reading a value. */
+const COMPARISONS_OF_READ = 50;
+
+function affordable(items: readonly Item[], where: readonly Condition[]): readonly Item[] {
+  const reads = where.reduce((sum, condition) => sum + 1 + comparisonsIn(condition) / COMPARISONS_OF_READ, 0);
+  let bytes = 0;
+  const end = items.findIndex(
+    ({ content }) => (bytes += (content.bytes ?? content.text).length * Math.max(1, reads)) > MAX_BYTES_FOR_WARNINGS,
+  );
+  return end === -1 ? items : items.slice(0, end);
 }
 
 function ofCondition({ place, choices }: Condition, items: readonly Item[]): string[] {
@@ -57,7 +73,7 @@ function ofOrderKey(place: ItemSelector, items: readonly Item[]): string[] {
   const missing = whyMissing(place, items) ?? (isAlwaysObject(place, items) ? ONLY_OBJECTS : null);
   if (missing !== null) return [`${missing}. Items without an order key have no order`];
   const hasSeveral =
-    ('path' in place && place.path.includes('*')) || items.some((item) => valuesAt(place, item).length > 1);
+    ('path' in place && place.path.includes('*')) || items.some((item) => valuesAt(place, item, 2).length > 1);
   return hasSeveral ? ['an item can have several values there, and only the first one counts'] : [];
 }
 
@@ -86,7 +102,7 @@ function ofOutdated(rule: OutdatedRule, items: readonly Item[]): string[] {
 }
 
 function whyMissing(place: ItemSelector, items: readonly Item[]): string | null {
-  if (items.some((item) => valuesAt(place, item).length > 0)) return null;
+  if (items.some((item) => valuesAt(place, item, 1).length > 0)) return null;
   const name = 'name' in place ? place.name : null;
   if (name !== null && isCredentialName(name)) return 'this looks like a credential, and those are not stored';
   if (items.length === 0) return null;
@@ -94,9 +110,11 @@ function whyMissing(place: ItemSelector, items: readonly Item[]): string | null 
   return `${which} value there`;
 }
 
+const isObject = ({ scalar }: Value): boolean => scalar === undefined;
+
 function isAlwaysObject(place: ItemSelector, items: readonly Item[]): boolean {
-  const values = items.flatMap((item) => valuesAt(place, item));
-  return values.length > 0 && values.every(({ scalar }) => scalar === undefined);
+  const first = items.flatMap((item) => valuesAt(place, item, 1));
+  return first.length > 0 && first.every(isObject) && items.every((item) => valuesAt(place, item).every(isObject));
 }
 
 function ofChoice(choice: Choice): string[] {

@@ -2,28 +2,28 @@
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { writtenAs } from '../config/json-file.ts';
-import { isLongNumber } from '../config/json-syntax.ts';
 import { messageOf } from '../config/schema-messages.ts';
-import { JsonValue } from '../items/body/json-value.ts';
 import type { NewItem } from '../items/content.ts';
-import type { ItemSelector } from '../items/field-selector.ts';
-import { compareNumbers } from '../items/json/canonical-number.ts';
-import { A_PLACE, jsonAt, placeIn, type Value, valuesAt } from './item-places.ts';
+import { atOnce, type Steps } from '../slices.ts';
+import { type Condition, DECIMAL, meetsCondition } from './condition.ts';
+import { A_PLACE, eachValueAt, placeIn } from './item-places.ts';
 
-export const DECIMAL = /^-?\d+(?:\.\d+)?(?:e[-+]?\d+)?$/i;
+/** Of each list in a filter, and of each text. */
+export const MAX_CHOICES = 100;
+export const MAX_VALUE_LENGTH = 1_000;
 
 const A_VALUE = 'must be a text, a number, true or false';
-export const value = z.union([z.string().max(1_000), z.number(), z.boolean()], A_VALUE);
+export const value = z.union([z.string().max(MAX_VALUE_LENGTH), z.number(), z.boolean()], A_VALUE);
 const A_NUMBER = 'must be a number';
 const limit = z.union([z.number(), z.string().max(100).regex(DECIMAL, A_NUMBER)], A_NUMBER).optional();
 const oneOrMore = <T extends z.ZodType>(one: T) =>
   writtenAs(
     z.union([one, z.array(one).min(1)]),
-    z.preprocess((given) => [given].flat(), z.array(one).min(1).max(100)),
+    z.preprocess((given) => [given].flat(), z.array(one).min(1).max(MAX_CHOICES)),
   );
 
 const operators = {
-  prefix: oneOrMore(z.string().min(1).max(1_000))
+  prefix: oneOrMore(z.string().min(1).max(MAX_VALUE_LENGTH))
     .optional()
     .describe('The value begins with this string, or with one in this list.'),
   contains: oneOrMore(value.refine((given) => given !== '', 'must not be empty'))
@@ -64,13 +64,6 @@ const choice = valueOr(
   }),
 );
 
-/** A value that must be there, or operators that must all hold. */
-export type Choice = z.output<typeof choice>;
-export type Operators = Extract<Choice, object>;
-
-/** The place must meet one of the choices. `text` is the place as it was written. */
-export type Condition = { readonly place: ItemSelector; readonly text: string; readonly choices: readonly Choice[] };
-
 export const placeText = z.string().refine((text) => placeIn(text) !== null, `must be ${A_PLACE}`);
 
 /** A field path, or this word. */
@@ -92,63 +85,36 @@ export const where = z.record(placeText, oneOrMore(choice)).transform((entries) 
 export const orderKey = placeOr(BY_SOURCE);
 
 /** Whether an item meets all conditions. */
-export const meets = (conditions: readonly Condition[], item: NewItem): boolean =>
-  conditions.every(({ place, choices }) => {
-    const values = valuesAt(place, item);
-    const texts = textsOf(values);
-    const outsideLists = (): readonly string[] => (place.place === 'body' ? textsOf(jsonAt(place.path, item)) : texts);
-    const found = { texts, isPresent: values.length > 0, outsideLists };
-    return choices.some((one) => holds(one, found));
-  });
+export const meets = (conditions: readonly Condition[], item: NewItem): boolean => atOnce(meetsAll(conditions, item));
 
-const textsOf = (values: readonly Value[]): string[] => values.flatMap(({ scalar }) => scalar ?? []);
-
-/** `outsideLists` has those of the texts that are no element of a list. A `*` can find both kinds. */
-type Found = {
-  readonly texts: readonly string[];
-  readonly isPresent: boolean;
-  readonly outsideLists: () => readonly string[];
-};
-
-/** Of several values one is enough, but `not` must hold for all. */
-function holds(wanted: Choice, found: Found): boolean {
-  const { texts, isPresent } = found;
-  if (typeof wanted !== 'object') return texts.includes(String(wanted)) || texts.includes(asInItems(wanted));
-  const { exists, not = [], ...tests } = wanted;
-  if (exists !== undefined && exists !== isPresent) return false;
-  if (not.some((unwanted) => holds(unwanted, found))) return false;
-  const outside = tests.contains && new Set(found.outsideLists());
-  return Object.keys(tests).length === 0 || texts.some((text) => passes(text, tests, outside?.has(text) === false));
+/** The same as `meets`. It pauses only for a large item or filter. */
+export function* meetsAll(conditions: readonly Condition[], item: NewItem): Steps<boolean> {
+  for (const [index, condition] of conditions.entries()) {
+    if (index >= FEW_CONDITIONS) yield;
+    if (!(yield* meetsCondition(condition, item))) return false;
+  }
+  return true;
 }
 
-const passes = (text: string, { prefix, contains, gt, gte, lt, lte }: Operators, isElement: boolean): boolean =>
-  (contains === undefined ||
-    contains.some((part) => (isElement ? text === asInItems(part) : text.includes(String(part))))) &&
-  (prefix === undefined || prefix.some((start) => text.startsWith(start))) &&
-  (gt === undefined || difference(text, gt) > 0) &&
-  (gte === undefined || difference(text, gte) >= 0) &&
-  (lt === undefined || difference(text, lt) < 0) &&
-  (lte === undefined || difference(text, lte) <= 0);
-
-/** A long number is a text in the file. In an item, it has its canonical form. */
-export function asInItems(given: string | number | boolean): string {
-  const isLong = typeof given === 'string' && isLongNumber(given);
-  return (isLong ? JsonValue.in(Buffer.from(given))?.scalar : undefined) ?? String(given);
-}
-
-/** NaN unless both are numbers. They count with all their digits. */
-export function difference(one: string | number | undefined, other: string | number | undefined): number {
-  const [a = '', b = ''] = [one, other].map((given) => asInItems(given ?? ''));
-  return DECIMAL.test(a) && DECIMAL.test(b) ? compareNumbers(a, b) : Number.NaN;
-}
+const FEW_CONDITIONS = 16;
+const ELEMENTS_PER_STEP = 1_000;
 
 /** A digest, because a key can be long or personal data. */
 export const digestOf = (key: string): string => hash('sha1', key).slice(0, 16);
 
 /** The order key of an item; empty if it has none. Of several values, the first one counts. */
-export function orderKeyOf(key: string, item: NewItem & { readonly source?: string }): string {
+export const orderKeyOf = (key: string, item: SourcedItem): string => atOnce(findOrderKey(key, item));
+
+type SourcedItem = NewItem & { readonly source?: string };
+
+/** The same as `orderKeyOf`. */
+export function* findOrderKey(key: string, item: SourcedItem): Steps<string> {
   if (key === BY_SOURCE) return digestOf(item.source ?? '');
   const place = placeIn(key);
-  const text = place === null ? undefined : valuesAt(place, item)[0]?.scalar;
-  return text === undefined ? '' : digestOf(text);
+  let passed = 0;
+  for (const found of place === null ? [] : eachValueAt(place, item)) {
+    if (found) return found.scalar === undefined ? '' : digestOf(found.scalar);
+    if (found === undefined || ++passed % ELEMENTS_PER_STEP === 0) yield;
+  }
+  return '';
 }

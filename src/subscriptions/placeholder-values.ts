@@ -4,11 +4,15 @@ import { isCredentialParameter } from '../items/credentials.ts';
 import type { Item } from '../items/item.ts';
 import { nameIn, SERVICE_SPACE, spaceOf } from '../items/space.ts';
 import { amountWriter } from './amounts.ts';
-import { jsonAt, valuesAt } from './item-places.ts';
+import { eachJsonAt, jsonAt, valuesAt } from './item-places.ts';
 import { type Placeholder, SECRET_IN_BODY, withoutFormat } from './placeholders.ts';
 import { type Format, timeText } from './value-formats.ts';
 
 const MAX_NAMED = 5;
+/** Of the elements that all placeholders with `*` pass in one item. They are read without a pause. */
+export const MAX_LISTED_VALUES = 50_000;
+/** Writing an amount or a time takes about as long as so many other values. */
+export const FORMAT_COST = 5;
 
 /** `link` leads to the item in the console. `nowMs` is the time of day. */
 export type Filling = {
@@ -46,9 +50,13 @@ export function valuesFor(uses: readonly Use[], filling: Filling, rules: Rules):
   const values = new Map<string, Value>();
   const missing = new Set<string>();
   let length = 0;
+  if (passesTooMany(uses, filling.item))
+    return { error: `Not sent: the placeholders with * in push.${field} read more than ${MAX_LISTED_VALUES} values.` };
+  const read = new Map<string, Value | NotSent | null>();
   for (const { at, takesNull } of uses) {
     const hasDefault = Object.hasOwn(defaults, at.key);
-    const found = values.get(at.key) ?? (at.format ? formattedAt(at, at.format, filling) : valueAt(at, filling));
+    if (!read.has(at.key)) read.set(at.key, at.format ? formattedAt(at, at.format, filling) : valueAt(at, filling));
+    const found = values.get(at.key) ?? read.get(at.key) ?? null;
     if (found !== null && 'error' in found) return found;
     const text = found?.text ?? null;
     const value = hasDefault && (text === null || isEmpty?.(text)) ? ownValue(defaults[at.key]) : found;
@@ -59,6 +67,16 @@ export function valuesFor(uses: readonly Use[], filling: Filling, rules: Rules):
       return { error: `Not sent: the values for push.${field} have more than ${maxLength} characters.` };
   }
   return missing.size > 0 ? lackOf([...missing], field) : values;
+}
+
+function passesTooMany(uses: readonly Use[], item: Item): boolean {
+  let passed = 0;
+  for (const at of new Map(uses.map((use) => [use.at.key, use.at])).values()) {
+    if (at.place !== 'body' || !at.path.includes('*')) continue;
+    for (const found of eachJsonAt(at.path, item))
+      if (found === null && (passed += at.format ? FORMAT_COST : 1) > MAX_LISTED_VALUES) return true;
+  }
+  return false;
 }
 
 export function lackOf(names: readonly string[], field: string): NotSent {

@@ -2,16 +2,22 @@
 import { hash } from 'node:crypto';
 import type { ExpiredItem, Item } from '../items/item.ts';
 import { spaceOf } from '../items/space.ts';
+import { atOnce, inSlices, type Steps } from '../slices.ts';
 import type { Outcome, ResendOptions, ResendOutcome, Subscription } from './deliveries.ts';
-import { meets, orderKeyOf, where as whereSchema } from './item-filter.ts';
+import { findOrderKey, meets, meetsAll, orderKeyOf, where as whereSchema } from './item-filter.ts';
 
 type Filter = Pick<Subscription, 'space' | 'sources' | 'where'>;
 
 /** The digest of the order key of a wanted item, or empty. */
 export type Wanted = { readonly key: string };
 
-export const passesFilter = ({ space = '', sources, where = [] }: Filter, item: Item): boolean =>
-  spaceOf(item.source) === space && sources?.includes(item.source) !== false && meets(where, item);
+export type Decision = Wanted | null | Promise<Wanted | null>;
+
+const isOfSources = ({ space = '', sources }: Filter, item: Item): boolean =>
+  spaceOf(item.source) === space && sources?.includes(item.source) !== false;
+
+export const passesFilter = (filter: Filter, item: Item): boolean =>
+  isOfSources(filter, item) && meets(filter.where ?? [], item);
 
 export const wants = (filter: Filter, item: Item): boolean =>
   item.details.noDelivery !== true && passesFilter(filter, item);
@@ -20,10 +26,20 @@ export const wants = (filter: Filter, item: Item): boolean =>
 export const isSelective = ({ sources, where = [] }: Filter): boolean => sources !== undefined || where.length > 0;
 
 /** Null if the subscription does not want the item. */
-export function decide(subscription: Subscription, item: Item): Wanted | null {
-  if (!wants(subscription, item)) return null;
-  const { orderKey } = subscription;
-  return { key: orderKey === undefined ? '' : orderKeyOf(orderKey, item) };
+export const decide = (subscription: Subscription, item: Item): Wanted | null => atOnce(deciding(subscription, item));
+
+/** The same as `decide`, but a promise if it takes long. Other work goes on meanwhile. */
+export function decideSoon(subscription: Subscription, item: Item): Decision {
+  const steps = deciding(subscription, item);
+  const first = steps.next();
+  return first.done === true ? first.value : inSlices(steps);
+}
+
+function* deciding(subscription: Subscription, item: Item): Steps<Wanted | null> {
+  const { where = [], orderKey } = subscription;
+  if (item.details.noDelivery === true || !isOfSources(subscription, item)) return null;
+  if (where.length > 0 && !(yield* meetsAll(where, item))) return null;
+  return { key: orderKey === undefined ? '' : yield* findOrderKey(orderKey, item) };
 }
 
 /** The filter as it is stored, once for each change. That costs less than a note about each item. */

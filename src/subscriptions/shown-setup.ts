@@ -1,6 +1,6 @@
 // The entry of a subscription as everybody may see it who can use the subscription: without anything that can be a secret.
 import { firstSecretSegment } from '../items/credentials.ts';
-import type { Choice, Condition } from './item-filter.ts';
+import type { Choice, Condition } from './condition.ts';
 import type { Consumer } from './subscription-file.ts';
 import { asWritten, withoutPlaceholders } from './url-template.ts';
 

@@ -2,7 +2,8 @@
 import { hash } from 'node:crypto';
 import type { Item } from '../items/item.ts';
 import { parseItemId } from '../items/log-id.ts';
-import { asInItems, BY_SOURCE } from './item-filter.ts';
+import { asInItems } from './condition.ts';
+import { BY_SOURCE } from './item-filter.ts';
 import { placeIn, valuesAt } from './item-places.ts';
 import { BY_ARRIVAL, OTHER_STEP, type OutdatedRule } from './outdated-rule.ts';
 
@@ -36,7 +37,7 @@ export function versionedOf(orderKey: string, rule: OutdatedRule, item: Item): V
 function textAt(place: string, item: Item): string | null | undefined {
   if (place === BY_SOURCE) return item.source;
   const at = placeIn(place);
-  const [first, ...more] = at === null ? [] : valuesAt(at, item);
+  const [first, ...more] = at === null ? [] : valuesAt(at, item, 2);
   if (first === undefined) return undefined;
   // A form has an empty field where JSON has null.
   return first.scalar === undefined || more.length > 0 ? null : first.scalar || undefined;

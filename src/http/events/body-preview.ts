@@ -1,5 +1,6 @@
 // What a push with placeholders would send for recent events. Nothing is sent.
 import type { Item } from '../../items/item.ts';
+import { giveTurn } from '../../slices.ts';
 import { typeWarningsOf } from '../../subscriptions/content-type.ts';
 import { linkTo } from '../../subscriptions/placeholder-values.ts';
 import { placeholderNamesOf, type RequestTemplate } from '../../subscriptions/request-template.ts';
@@ -15,13 +16,13 @@ const NO_PUBLIC_URL = 'push.body: without the setting PUBLIC_URL, {link} can hav
 
 type Deps = Pick<AppDeps, 'publicUrl' | 'notices' | 'sources'>;
 
-export function previewOf(push: RequestTemplate, items: readonly Item[], deps: Deps) {
+export async function previewOf(push: RequestTemplate, items: readonly Item[], deps: Deps) {
   const { type, write, warnings: ofChat } = templateWriter(push, push.url ?? new URL('https://unknown.invalid'));
   const lacksUrl = deps.publicUrl === null && placeholderNamesOf(push).includes('link');
   const warnings = new Set([...(lacksUrl ? [NO_PUBLIC_URL] : []), ...ofChat, ...typeWarningsOf(push)]);
   const onDoubt = (warning: string): void => void warnings.add(warning);
   const consoleOrigin = deps.publicUrl ?? deps.notices?.outage().consoleOrigin ?? null;
-  const bodies = items.slice(0, MAX_PREVIEWS).map((item) => {
+  const bodyOf = (item: Item) => {
     const sender = sourceOfItem(item, deps.sources)?.senderName ?? undefined;
     const filled = write({ item, sender, onDoubt, link: linkTo(item, consoleOrigin), nowMs: Date.now() });
     const common = { id: item.id, type: type ?? '' };
@@ -35,6 +36,11 @@ export function previewOf(push: RequestTemplate, items: readonly Item[], deps: D
       isCut: body.length > MAX_PREVIEW_LENGTH,
       error: null,
     };
-  });
+  };
+  const bodies = [];
+  for (const item of items.slice(0, MAX_PREVIEWS)) {
+    await giveTurn();
+    bodies.push(bodyOf(item));
+  }
   return { bodies, warnings: [...warnings] };
 }

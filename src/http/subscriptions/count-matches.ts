@@ -1,8 +1,9 @@
 // Finds past items that a subscription would get, to try a changed filter before `seek`, and to replay a span of time.
 import { type ItemPosition, parseItemId } from '../../items/log-id.ts';
 import type { ItemStore, ListCursor } from '../../items/ports.ts';
+import { giveTurn } from '../../slices.ts';
 import type { Replayed } from '../../subscriptions/deliveries.ts';
-import { decide } from '../../subscriptions/selection.ts';
+import { decideSoon } from '../../subscriptions/selection.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
 
 const PAGE_ITEMS = 1_000;
@@ -44,17 +45,19 @@ export async function countMatches(
     matching += last.items.length;
     for (const item of last.items) onMatch?.(item);
   };
+  const isLate = (): boolean => performance.now() - startedMs > MAX_COUNT_MS;
   while (from !== null && last.ms < endMs && isWanted()) {
-    const isLate = performance.now() - startedMs > MAX_COUNT_MS || matching >= most;
-    if (isLate && last.ms > sinceMs) return { matching, untilMs: last.ms };
+    if ((isLate() || matching >= most) && last.ms > sinceMs) return { matching, untilMs: last.ms };
     const page = await store.list(from, PAGE_ITEMS, { space: consumer.space ?? '', isWanted });
     for (const item of page.items) {
       const position = parseItemId(item.id) as ItemPosition;
       if (position.ms !== last.ms) {
         countLast();
         last = { ms: position.ms, items: [] };
+        if (last.ms < endMs && isLate()) return { matching, untilMs: last.ms };
       }
-      const wanted = position.ms < endMs ? decide(consumer, item) : null;
+      await giveTurn();
+      const wanted = position.ms < endMs ? await decideSoon(consumer, item) : null;
       if (wanted !== null) last.items.push({ position, key: wanted.key });
     }
     from = page.next;

@@ -5,16 +5,18 @@ import { setMark } from '../../evidence/marks.ts';
 import type { LateWebhook } from '../../items/late-webhook.ts';
 import { requestToken } from '../../items/request-token.ts';
 import { inSpace } from '../../items/space.ts';
+import { giveTurn, inSlices, type Steps } from '../../slices.ts';
 import { answerToCheck } from '../../sources/echo.ts';
 import { type KeptWebhook, unpackWebhook } from '../../sources/kept-webhook.ts';
-import { verify } from '../../sources/signing/verify.ts';
+import { verifySteps } from '../../sources/signing/verify.ts';
 import { isSignature } from '../../sources/signing/auth-scheme.ts';
 import type { Source } from '../../sources/source.ts';
-import { itemsOf, type OldForms, type WebhookItem } from '../../sources/webhook-items.ts';
+import { eachItemOf, type OldForms, type WebhookItem } from '../../sources/webhook-items.ts';
 import type { Webhook } from '../../sources/webhook.ts';
 import { verificationTokenIn } from '../../sources/verification-token.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
+import { isLarge, readEarly } from './large-webhooks.ts';
 import { saveLater } from './late-save.ts';
 import { isNotion } from './verification-tokens.ts';
 import { checkedElements } from './webhook-body.ts';
@@ -25,7 +27,7 @@ const WORK_MS = 1_500;
 const HOUR_MS = 3_600_000;
 
 /** `items` is empty for a sender's check of the address. */
-type Valid = KeptWebhook & { readonly items: (oldForms?: OldForms) => readonly WebhookItem[] };
+type Valid = KeptWebhook & { readonly items: (oldForms?: OldForms) => Iterable<WebhookItem> };
 
 export type KeptDeps = Pick<AppDeps, 'maxContentBytes' | 'publicUrl'>;
 
@@ -37,23 +39,29 @@ function withPublicUrl(webhook: Webhook, publicUrl: string | null): Webhook {
 }
 
 /** As of its arrival, because a signed time is old by now. */
-export function verifyKept(
+export function* verifyKept(
   { record }: Kept,
   source: Source,
   { maxContentBytes, publicUrl }: KeptDeps,
-): Valid | 'invalid' | 'tooLarge' {
+): Steps<Valid | 'invalid' | 'tooLarge'> {
+  yield;
   const kept = record && unpackWebhook(record);
   if (kept === null || source.signer === null) return 'invalid';
   const { receivedMs } = kept;
   const webhook = withPublicUrl(kept.webhook, publicUrl);
-  const proof = verify({ ...source.signer, ways: source.signer.ways.filter(isSignature) }, webhook, receivedMs);
+  if (isLarge(webhook.unpacked)) yield* readEarly(webhook.body, source);
+  const proof = yield* verifySteps(
+    { ...source.signer, ways: source.signer.ways.filter(isSignature) },
+    webhook,
+    receivedMs,
+  );
   if (typeof proof === 'string') return 'invalid';
   const isCheck = answerToCheck(source, webhook, source.signer.secrets[proof.secret ?? 0] ?? '') !== undefined;
   if (isCheck || verificationTokenIn(webhook.unpacked, isNotion(source)) !== null) return { ...kept, items: () => [] };
   const event = withEventInQuery(webhook, source);
   try {
-    const elements = checkedElements(source, event, maxContentBytes);
-    return { ...kept, items: (oldForms) => itemsOf(source, event, proof, elements, oldForms) };
+    const elements = yield* checkedElements(source, event, maxContentBytes);
+    return { ...kept, items: (oldForms) => eachItemOf(source, event, proof, elements, oldForms) };
   } catch (error) {
     if (error instanceof ProblemError) return 'tooLarge';
     throw error;
@@ -74,7 +82,7 @@ export async function acceptKept(source: Source, { after, isDryRun, by }: Wanted
     const { webhooks, newest } = await deps.kept.store.read(inSpace(source.space, source.name), last);
     for (const kept of webhooks) {
       if (last !== after && deps.nowMs() > endMs) return { ...counts, next: last };
-      const verified = verifyKept(kept, source, deps);
+      const verified = await inSlices(verifyKept(kept, source, deps));
       counts[typeof verified === 'string' ? verified : 'valid']++;
       if (typeof verified !== 'string' && !isDryRun) counts[await acceptOne(verified, kept, source, by, deps)]++;
       last = kept.position;
@@ -92,10 +100,12 @@ async function acceptOne(
   deps: AppDeps,
 ): Promise<Outcome> {
   const source = inSpace(space, name);
-  const late = items(oldFormsIn(deps.store)).map(({ item, earlier, whole }, index) => {
-    const { token } = requestToken({ source, attemptId: `${webhook.id} ${index}` });
-    return { item, earlier, whole, token };
-  });
+  const late: LateWebhook['items'][number][] = [];
+  for (const { item, earlier, whole } of items(oldFormsIn(deps.store))) {
+    const { token } = requestToken({ source, attemptId: `${webhook.id} ${late.length}` });
+    late.push({ item, earlier, whole, token });
+    await giveTurn();
+  }
   const stored = late.length === 0 ? [] : await saveLater({ source, receivedMs, request, items: late }, deps);
   // Of two requests that accept it at once, both find their token in the item.
   const isFirst = await deps.kept.store.remove(source, position);

@@ -1,6 +1,7 @@
 // How many kept webhooks of a source are valid now. Consoles ask every few seconds, so each is verified only once.
 import type { KeptState } from '../../evidence/kept-store.ts';
 import { inSpace } from '../../items/space.ts';
+import { inSlices } from '../../slices.ts';
 import type { Source } from '../../sources/source.ts';
 import { waitAtMost } from '../../timeout.ts';
 import type { AppDeps } from '../app-deps.ts';
@@ -45,7 +46,7 @@ export class KeptStates {
       const { webhooks, ...state } = await kept.store.read(inSpace(source.space, source.name), after);
       progress.state = state;
       for (const one of webhooks) {
-        const isValid = typeof verifyKept(one, source, this.#deps) !== 'string';
+        const isValid = typeof (await inSlices(verifyKept(one, source, this.#deps))) !== 'string';
         progress.verified.push({ position: one.position, isValid });
       }
       if ((state.newest ?? 0) > (webhooks.at(-1)?.position ?? after)) continue;

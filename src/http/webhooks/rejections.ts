@@ -2,10 +2,11 @@
 import type { FastifyRequest } from 'fastify';
 import { correctionsOf, whyUnusable } from '../../config/secret-file.ts';
 import { cut } from '../../evidence/store.ts';
+import { STEP_BYTES } from '../../items/body/charsets.ts';
 import { inSpace } from '../../items/space.ts';
 import { LOST_KEY } from '../../setup/open-entry.ts';
 import { isSignature, timesOf, type AuthScheme } from '../../sources/signing/auth-scheme.ts';
-import { isPresent, slotText } from '../../sources/signing/signed-text.ts';
+import { exceededLimit, isPresent, slotText } from '../../sources/signing/signed-text.ts';
 import { hasSlot } from '../../sources/signing/template.ts';
 import { type Refusal, timeMs, verify } from '../../sources/signing/verify.ts';
 import type { Source } from '../../sources/source.ts';
@@ -20,7 +21,7 @@ const MAX_HEADER_NAMES = 30;
 const MAX_NAME_LENGTH = 40;
 const MAX_VALUE_LENGTH = 120;
 export const MAX_DETAIL_LENGTH = 400;
-/** Each costs another check of the signature. */
+/** Each costs another check of the signature, without a pause. So a large body gets none. */
 const MAX_CORRECTIONS = 4;
 
 export type Described = Pick<FastifyRequest, 'id' | 'method' | 'ip' | 'headers'>;
@@ -128,6 +129,11 @@ export function describeWith(request: Described, shown: typeof cut, secretPlaces
 function reasonFor(refusal: Refusal, ways: readonly AuthScheme[], webhook: Webhook): Reason {
   if (refusal === 'stale') return { reason: 'signature-stale', detail: () => staleDetail(ways, webhook) };
   const present = ways.find((way) => !isOutdated(way) && isPresent(way, webhook));
+  const limit = exceededLimit(ways, webhook.body);
+  if (limit !== null) {
+    const reason = present === undefined ? 'signature-missing' : 'signature-wrong';
+    return { reason, detail: () => `the signature cannot be checked: ${limit}` };
+  }
   if (present === undefined) return { reason: 'signature-missing', detail: () => missingDetail(ways, webhook) };
   const cause = isSignature(present)
     ? 'the sender has another secret, or something on the way has changed the request'
@@ -162,7 +168,7 @@ function slipIn({ signer }: Source, webhook: Webhook): string | undefined {
   if (signer === null) return undefined;
   const fitting = signer.secrets
     .flatMap(correctionsOf)
-    .slice(0, MAX_CORRECTIONS)
+    .slice(0, webhook.unpacked.length > STEP_BYTES ? 0 : MAX_CORRECTIONS)
     .find(({ secret }) => verify({ ...signer, secrets: [secret] }, webhook, Date.now()) !== 'wrong');
   if (fitting !== undefined) return `would be right, but in the secret file ${fitting.cure}`;
   const unusable = signer.secrets.map(whyUnusable).find((why) => why !== undefined);

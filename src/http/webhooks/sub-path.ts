@@ -11,7 +11,7 @@ const BELOW_SOURCE = /^(\/+v1\/+sources\/+[^/?#]+)\/+([^/?][^?]*)(\?.*)?$/s;
 const KEPT_ROUTES = /^kept(?:\/+accept)?\/*$/;
 const READING_ROUTES = /^(?:rejections|checks|traffic)\/*$/;
 export const SENDING = ['POST', 'PUT', 'PATCH'];
-const MAX_LENGTH = 1_000;
+export const MAX_LENGTH = 1_000;
 
 /**
  * The address that decides the route. Webhooks with any sub-path share the route and the metrics of their source, and the

@@ -4,8 +4,10 @@ import { SETUP_SCOPE } from '../../access/key-file.ts';
 import { PUSH_HEADER } from '../../access/keyring.ts';
 import type { Proof } from '../../items/content.ts';
 import { nameIn } from '../../items/space.ts';
+import type { Steps } from '../../slices.ts';
 import { answerToCheck } from '../../sources/echo.ts';
-import { type Refusal, verify } from '../../sources/signing/verify.ts';
+import { exceededLimit } from '../../sources/signing/signed-text.ts';
+import { type Refusal, verifySteps } from '../../sources/signing/verify.ts';
 import { mayPost, type Source } from '../../sources/source.ts';
 import type { Webhook } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
@@ -14,6 +16,7 @@ import { ProblemError } from '../response/problems.ts';
 import { forbidden } from '../setup/setup-access.ts';
 import { recordCheck } from './checks.ts';
 import { keepRejected } from './keep-rejected.ts';
+import { isLarge } from './large-webhooks.ts';
 import { noteAddress, noteRefusal } from './rejections.ts';
 
 export const noSource = (): ProblemError => new ProblemError('not-found', 'there is no source with this name');
@@ -65,12 +68,18 @@ const isForeign = ({ headers }: FastifyRequest, origins: AppDeps['corsOrigins'])
   headers['sec-fetch-site'] === 'cross-site' && origins !== '*' && origins?.includes(headers.origin ?? '') !== true;
 
 /** How the webhook proves who sent it; undefined if its source asks for no proof. Throws an `unauthorized` problem. */
-export function proofOf(webhook: Webhook, source: Source, request: FastifyRequest, deps: AppDeps): Proof | undefined {
+export function* proofOf(
+  webhook: Webhook,
+  source: Source,
+  request: FastifyRequest,
+  deps: AppDeps,
+): Steps<Proof | undefined> {
   const { signer, name } = source;
   if (signer === null) return undefined;
   const nowMs = Date.now();
-  const result = verify(signer, webhook, nowMs);
+  const result = yield* verifySteps(signer, webhook, nowMs);
   if (typeof result !== 'string') return result;
+  if (isLarge(webhook.unpacked)) yield;
   if (result === 'wrong' && isSignatureTest(webhook, source)) {
     recordCheck('signature-test', 401, source, request, deps);
   } else {
@@ -82,11 +91,10 @@ export function proofOf(webhook: Webhook, source: Source, request: FastifyReques
   if (source.lacksSecret === 'locked') throw new ProblemError('secrets-locked', REFUSALS.locked);
   // RFC 9110, section 11.3.
   const headers = { 'www-authenticate': `${signer.ways[0]?.kind === 'basic' ? 'Basic' : 'Bearer'} realm="items"` };
-  throw request.server.failedLogin(
-    request,
-    new ProblemError('unauthorized', REFUSALS[source.lacksSecret ?? result], { headers }),
-    name,
-  );
+  const limit =
+    result === 'wrong' && source.lacksSecret === undefined ? exceededLimit(signer.ways, webhook.body) : null;
+  const detail = limit === null ? REFUSALS[source.lacksSecret ?? result] : `the signature cannot be checked: ${limit}`;
+  throw request.server.failedLogin(request, new ProblemError('unauthorized', detail, { headers }), name);
 }
 
 const isSignatureTest = (webhook: Webhook, source: Source): boolean =>

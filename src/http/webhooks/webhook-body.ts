@@ -1,11 +1,15 @@
 // The body of a webhook, and its limits.
 import type { FastifyRequest } from 'fastify';
+import type { Body } from '../../items/body/body.ts';
+import { hasMoreFields } from '../../items/body/form.ts';
+import { STEP_BYTES } from '../../items/body/charsets.ts';
 import { MAX_WEBHOOK_ITEMS } from '../../items/body/json-lines.ts';
+import type { Steps } from '../../slices.ts';
 import type { Element } from '../../sources/elements.ts';
 import type { Source } from '../../sources/source.ts';
-import { listedIn } from '../../sources/webhook-events.ts';
-import type { Webhook } from '../../sources/webhook.ts';
-import { MAX_BATCH_VALUES } from '../items/item-body.ts';
+import { findListed, isLines } from '../../sources/webhook-events.ts';
+import { MAX_REPEATED_BYTES } from '../../sources/webhook-items.ts';
+import { headerOf, type Webhook } from '../../sources/webhook.ts';
 import { ProblemError } from '../response/problems.ts';
 
 /** The received bytes, and the decompressed ones. */
@@ -18,26 +22,54 @@ export const receivedIn = (request: FastifyRequest): Received => (request.body a
 
 const tooLarge = (detail: string): ProblemError => new ProblemError('payload-too-large', detail);
 
-/** See `listedIn`. Throws a `payload-too-large` problem if there are too many, or if an item would be too large. */
-export function checkedElements(
-  source: Source,
-  { body, unpacked }: Webhook,
-  maxContentBytes: number,
-): readonly Element[] {
+/** Of a form whose fields the source reads. PHP takes 1,000 by default. */
+export const MAX_FORM_FIELDS = 50_000;
+
+/** See `listedIn`. Throws a `payload-too-large` problem for a webhook that is over a limit. */
+export function* checkedElements(source: Source, webhook: Webhook, maxContentBytes: number): Steps<readonly Element[]> {
+  const { body, unpacked } = webhook;
   const maxItemBytes = source.maxBytes ?? maxContentBytes;
   // Decoding can make a text longer, and that is not the fault of its sender.
   const bodyBytes = Math.min(unpacked.length || Infinity, body.utf8.length);
   const isLarge = bodyBytes > maxItemBytes;
   const tooLargeItem = `an item must have at most ${maxItemBytes} bytes`;
   if (isLarge && (source.items === null || source.keepsEnvelope)) throw tooLarge(tooLargeItem);
-  if (source.items === null) return [];
+  if (body.utf8.length > STEP_BYTES) yield* body.readJson();
+  if (hasTooManyFields(source, body)) throw tooLarge(`a form must have at most ${MAX_FORM_FIELDS} fields`);
+  if (source.items === null) {
+    if (body.utf8.length > STEP_BYTES && readsFields(source)) yield* body.readFields();
+    return [];
+  }
 
-  const values =
-    body.json?.outline.values ?? body.lines.reduce((sum, { json }) => sum + (json?.outline.values ?? 1), 0);
-  if (values > MAX_BATCH_VALUES) throw tooLarge(`the body must have at most ${MAX_BATCH_VALUES} values`);
-  const elements = listedIn(source, body);
+  const elements = yield* findListed(source, body);
   if (elements.length > MAX_WEBHOOK_ITEMS) throw tooLarge(`a delivery must have at most ${MAX_WEBHOOK_ITEMS} items`);
   if (isLarge && (elements.length === 0 || elements.some(({ bytes }) => bytes.length > maxItemBytes)))
     throw tooLarge(tooLargeItem);
+  if (elements.length * sharedBytes(source, webhook, elements) > MAX_REPEATED_BYTES)
+    throw tooLarge(`what all items of a delivery repeat must add up to at most ${MAX_REPEATED_BYTES} bytes`);
   return elements;
+}
+
+const readsFields = ({ items, ignored, key, isNotice }: Source): boolean =>
+  items !== null || ignored.length > 0 || isNotice !== undefined || key?.some(({ place }) => place === 'body') === true;
+
+const hasTooManyFields = (source: Source, body: Body): boolean =>
+  body.kind === 'form' &&
+  body.utf8.length >= MAX_FORM_FIELDS &&
+  readsFields(source) &&
+  body.json?.isContainer !== true &&
+  hasMoreFields(body.text, MAX_FORM_FIELDS) &&
+  (source.items === null || !isLines(body));
+
+/** What the body has besides an event, if the others are left out. */
+export const envelopeBytesOf = ([first]: readonly Element[]): number =>
+  first === undefined ? 0 : Math.max(0, Buffer.byteLength(first.alone()) - first.bytes.length);
+
+/** What each event needs of the request, in its deduplication key, its headers or its content. */
+function sharedBytes(source: Source, webhook: Webhook, elements: readonly Element[]): number {
+  if (elements.length < 2) return 0;
+  const inKey = source.key?.flatMap((at) => (at.place === 'header' ? at.name : [])) ?? [];
+  const names = [...source.headers, ...inKey, 'webhook-id', 'svix-id', 'ce-source', 'ce-id'];
+  const texts = [webhook.query, webhook.path, ...names.map((name) => headerOf(webhook, name))];
+  return texts.join('').length + (source.keepsEnvelope ? envelopeBytesOf(elements) : 0);
 }

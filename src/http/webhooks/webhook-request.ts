@@ -5,7 +5,7 @@ import { Body, FORM_TYPE } from '../../items/body/body.ts';
 import { isSignature } from '../../sources/signing/auth-scheme.ts';
 import { isPresent } from '../../sources/signing/signed-text.ts';
 import type { Source } from '../../sources/source.ts';
-import { bodyOf, filteredQuery, type Webhook } from '../../sources/webhook.ts';
+import { filteredQuery, type Webhook } from '../../sources/webhook.ts';
 import { firstOf, reachedAt } from '../access/forwarded.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { proxyAttemptOf } from '../items/save-request.ts';
@@ -13,7 +13,7 @@ import { ProblemError } from '../response/problems.ts';
 import { checkedSubPath, sentUrlOf, subPathOf } from './sub-path.ts';
 import { receivedIn } from './webhook-body.ts';
 
-export function webhookOf(request: FastifyRequest, deps: AppDeps): Webhook {
+export function webhookOf(request: FastifyRequest, body: Body, deps: AppDeps): Webhook {
   const { sent, unpacked } = receivedIn(request);
   return {
     id: proxyAttemptOf(request, deps) ?? randomUUID(),
@@ -25,7 +25,7 @@ export function webhookOf(request: FastifyRequest, deps: AppDeps): Webhook {
     urls: () => urlsOf(request, deps),
     bytes: sent,
     unpacked,
-    body: bodyOf(unpacked, request.headers),
+    body,
   };
 }
 

@@ -1,12 +1,15 @@
 // /v1/sources/{source}: webhooks of senders that cannot be changed.
 import { oldFormsIn } from '../../old-digests/forms.ts';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify';
+import { Body } from '../../items/body/body.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import { withPoster } from '../../items/original.ts';
+import { inSlices } from '../../slices.ts';
 import { answerToCheck, answerToEvent } from '../../sources/echo.ts';
 import type { Answer } from '../../sources/response-template.ts';
 import type { Source } from '../../sources/source.ts';
 import { eachItemOf, type WebhookItem } from '../../sources/webhook-items.ts';
+import { typeOfBody } from '../../sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { visibleTo } from '../items/save-request.ts';
 import { MemoryShare } from '../limits/memory-share.ts';
@@ -18,6 +21,7 @@ import { addBodyParser } from '../request/body-parser.ts';
 import { ProblemError } from '../response/problems.ts';
 import { LATE_BODY } from '../response/protocol-errors.ts';
 import { recordCheck, wasCheck } from './checks.ts';
+import { type Budgets, createBudgets, isLarge, readLarge, Reservation } from './large-webhooks.ts';
 import { wasPassedOn, watchProxy } from './passed-on.ts';
 import { recordRejection } from './rejections.ts';
 import { retriedProblem } from './retried-problem.ts';
@@ -25,7 +29,7 @@ import { SOURCE_ROUTE } from './sub-path.ts';
 import { UnknownSources } from './unknown-sources.ts';
 import { takeVerificationToken } from './verification-tokens.ts';
 import { checkClient, checkOrigin, findSource, proofOf, visibleSource } from './webhook-access.ts';
-import { checkedElements, type Received } from './webhook-body.ts';
+import { checkedElements, type Received, receivedIn } from './webhook-body.ts';
 import { recordFailed, recordRejected } from './webhook-records.ts';
 import {
   hasNoEvent,
@@ -39,7 +43,7 @@ import { NO_EVENT, sendAnswer, sendConsent, sendHeld, sendSaved, sendText } from
 import { canHold, saveWebhook } from './webhook-save.ts';
 
 /** Eight of the largest, and half of what all requests share. So one source leaves memory for the others. */
-const MAX_BODIES_BYTES_OF_SOURCE = 67_108_864;
+export const MAX_BODIES_BYTES_OF_SOURCE = 67_108_864;
 
 const OK: Answer = { headers: {}, body: 'OK' };
 
@@ -56,6 +60,7 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
 
   const unknownSources = new UnknownSources(deps.evidence.recorder, deps.nowMs);
   const limits = new SourceLimits();
+  const budgets = createBudgets();
   const bodies = new Map<string, MemoryShare>();
   const isSigned = (request: FastifyRequest): boolean => findSource(request, deps)?.asksFor === 'signature';
   const options: RouteShorthandOptions = {
@@ -91,7 +96,7 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
     },
   };
   for (const method of ['get', 'post', 'put', 'patch'] as const)
-    app[method](SOURCE_ROUTE, options, (request, reply) => receive(request, reply, limits, deps));
+    app[method](SOURCE_ROUTE, options, (request, reply) => receive(request, reply, limits, budgets, deps));
   app.options(SOURCE_ROUTE, { config: { isSigned } }, async (request, reply) => {
     const source = findSource(request, deps);
     if (source !== undefined) recordCheck('options', 204, source, request, deps);
@@ -109,10 +114,16 @@ async function receive(
   request: FastifyRequest,
   reply: FastifyReply,
   limits: SourceLimits,
+  budgets: Budgets,
   deps: AppDeps,
 ): Promise<FastifyReply> {
   const source = visibleSource(request, deps);
-  const webhook = webhookOf(request, deps);
+  const { unpacked } = receivedIn(request);
+  const type = typeOfBody(unpacked, request.headers);
+  using memory = new Reservation(budgets, source);
+  await memory.forBody(unpacked, type);
+  const body = isLarge(unpacked) ? await inSlices(readLarge(unpacked, type, source)) : Body.ofRequest(unpacked, type);
+  const webhook = webhookOf(request, body, deps);
   const sendCheck = (reason: Parameters<typeof recordCheck>[0], answer: Answer): FastifyReply => {
     recordCheck(reason, answer.status ?? 200, source, request, deps);
     return sendAnswer(reply, answer);
@@ -129,7 +140,7 @@ async function receive(
   checkClient(request, source);
   if (await takeVerificationToken(webhook, source, request, deps)) return sendCheck('challenge', OK);
 
-  const proof = proofOf(webhook, source, request, deps);
+  const proof = await inSlices(proofOf(webhook, source, request, deps));
   const secret = source.signer?.secrets[proof?.secret ?? 0] ?? '';
   const provenAnswer = answerToCheck(source, webhook, secret);
   if (provenAnswer !== undefined) return sendCheck('challenge', provenAnswer);
@@ -143,7 +154,8 @@ async function receive(
   await awaitTurn(deps.turns, sender, webhook.unpacked.length, reply);
 
   const event = withEventInQuery(webhook, source);
-  const elements = checkedElements(source, event, deps.maxContentBytes);
+  const elements = await inSlices(checkedElements(source, event, deps.maxContentBytes));
+  await memory.forEvents(elements, event.body);
   const items = eachItemOf(source, event, proof, elements, oldFormsIn(deps.store));
   const stored = await saveWebhook(postedBy(request, items), source, request, deps, arrivedMs);
   const expected = answerToEvent(source, { webhook, secret, nowMs: Date.now() });

@@ -1,11 +1,13 @@
 // Saves the items of one webhook, or holds them on disk: all of them are acknowledged, or none.
 import type { FastifyRequest } from 'fastify';
 import type { Hold } from '../../holding/ports.ts';
-import { identityOfEvent } from '../../items/content.ts';
+import { STEP_BYTES } from '../../items/body/charsets.ts';
+import { identityOfEvent, lengthOf, type NewItem, prepareIdentity } from '../../items/content.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import { type RequestToken, requestToken } from '../../items/request-token.ts';
 import type { StoredOutcome } from '../../items/save.ts';
 import { inSpace } from '../../items/space.ts';
+import { giveTurn } from '../../slices.ts';
 import { insteadOf } from '../../sources/same-event.ts';
 import type { Source } from '../../sources/source.ts';
 import type { WebhookItem } from '../../sources/webhook-items.ts';
@@ -61,7 +63,13 @@ export async function saveWebhook(
 ): Promise<Stored | 'held'> {
   const sender = senderOfSource(source, { canHold: canHold(source, deps) });
   const events: Saving['events'][number][] = [];
+  let bytes = 0;
   for (const event of withTokens(items, source, request, deps)) {
+    // Here, and not in its save, which would then fall behind the later events of its list.
+    const prepared = prepareIdentity(event.item, inSpace(source.space, source.name));
+    if (prepared !== undefined) await prepared;
+    // A hundred events can be megabytes, also if only their envelope is large.
+    if ((bytes += bytesOf(event.item)) > STEP_BYTES) await giveTurn();
     // Before the sender's other lists, because only a whole list can be held.
     if (events.push(event) % PART_EVENTS === 0) await deps.turns.goOn(sender, PART_EVENTS / 2, { isFirst: true });
   }
@@ -85,6 +93,11 @@ export async function saveWebhook(
     throw error;
   }
 }
+
+const bytesOf = ({ content, original }: NewItem): number =>
+  lengthOf(content) +
+  (original?.body?.length ?? 0) +
+  (original?.around?.reduce((sum, { length }) => sum + length, 0) ?? 0);
 
 async function saveEvents(saving: Saving): Promise<Stored> {
   const { events, source, sender, request, deps } = saving;

@@ -1,11 +1,15 @@
 // The body of a webhook, or the content of an item, with its members. Each step runs once, and only if somebody needs it.
+import { atOnce, type Steps } from '../../slices.ts';
 import type { NewItem } from '../content.ts';
-import { type Decoded, decodeByLabels, decodeWhole } from './charsets.ts';
-import { charsetOfForm, fieldsOf, withField } from './form.ts';
+import { type Decoded, decodeByLabels, decodeByType } from './charsets.ts';
+import { asObject, charsetOfForm, textAround, valuesByName } from './form.ts';
 import { type JsonLine, jsonLinesIn } from './json-lines.ts';
 import { JsonValue } from './json-value.ts';
-import { type BodyKind, charsetOf, kindOf, parameterOf } from './media-type.ts';
+import { type BodyKind, boundaryOf, charsetOf, kindOf } from './media-type.ts';
 import { type Part, partsOf } from './multipart.ts';
+
+/** The values of each name in a form. */
+export type Fields = ReadonlyMap<string, readonly Part['value'][]>;
 
 export const FORM_TYPE = 'application/x-www-form-urlencoded';
 
@@ -22,7 +26,12 @@ export class Body {
   readonly #whole: Decoded | null;
   #text: string | undefined;
   #json: JsonValue | null | undefined;
-  #fields: JsonValue | null | undefined;
+  #fields: Fields | null | undefined;
+  #parts: readonly Part[] | string | null = null;
+  /** The fields as JSON: all together, and each by itself. */
+  #members: JsonValue | null | undefined;
+  #singleMembers: Map<string, JsonValue> | undefined;
+  #around: { readonly name: string; readonly texts: readonly string[] } | undefined;
   #lines: readonly JsonLine[] | undefined;
 
   private constructor(type: string, { utf8, hasRawBytes }: Decoded, whole: Decoded | null = null) {
@@ -35,8 +44,13 @@ export class Body {
 
   /** `bytes` are not compressed. */
   static ofRequest(bytes: Buffer, type: string): Body {
-    const whole = decodeWhole(bytes, type);
-    const labelled = decodeByLabels(bytes, type, whole);
+    return atOnce(Body.decode(bytes, type));
+  }
+
+  /** The same as `ofRequest`. */
+  static *decode(bytes: Buffer, type: string): Steps<Body> {
+    const whole = yield* decodeByType(bytes, type);
+    const labelled = yield* decodeByLabels(bytes, type, whole);
     return labelled === null ? new Body(type, whole) : new Body(type, labelled, whole);
   }
 
@@ -60,12 +74,18 @@ export class Body {
 
   /** Null unless it is a multipart form. */
   get boundary(): string | null {
-    return this.kind === 'multipart' ? parameterOf(this.type, 'boundary') : null;
+    return boundaryOf(this.type);
   }
 
   /** Null unless the text is JSON. The type does not matter: many senders declare JSON as a form or as text/plain. */
   get json(): JsonValue | null {
     if (this.#json === undefined) this.#json = JsonValue.in(this.utf8);
+    return this.#json;
+  }
+
+  /** The same as `json`. */
+  *readJson(): Steps<JsonValue | null> {
+    if (this.#json === undefined) this.#json = yield* JsonValue.read(this.utf8);
     return this.#json;
   }
 
@@ -77,11 +97,43 @@ export class Body {
     return (this.#lines = lines.length > 1 && this.json !== null ? [] : lines);
   }
 
+  /** Null unless the body is a form or a multipart form that can be read, and no JSON object or list. */
+  get fields(): Fields | null {
+    return this.#fields === undefined ? atOnce(this.readFields()) : this.#fields;
+  }
+
+  /** The same as `fields`. Afterwards, `json` costs nothing either. */
+  *readFields(): Steps<Fields | null> {
+    if (this.#fields !== undefined) return this.#fields;
+    if ((yield* this.readJson())?.isContainer === true) return (this.#fields = null);
+    if (this.kind === 'form') return (this.#fields = yield* valuesByName(this.text, charsetOf(this.type)));
+    const { boundary } = this;
+    this.#parts = boundary === null ? null : yield* partsOf(this.text, boundary);
+    if (this.#parts === null || typeof this.#parts === 'string') return (this.#fields = null);
+    const fields = new Map<string, Part['value'][]>();
+    for (const { name, value } of this.#parts) fields.set(name, [...(fields.get(name) ?? []), value]);
+    return (this.#fields = fields);
+  }
+
+  /** The limit because of which a multipart form has no fields; otherwise null. */
+  get exceededLimit(): string | null {
+    return this.kind === 'multipart' && this.fields === null && typeof this.#parts === 'string' ? this.#parts : null;
+  }
+
   /** What paths are applied to: a JSON object or list, or the fields of a form. Null for other bodies. */
   get members(): JsonValue | null {
     if (this.json?.isContainer === true) return this.json;
-    if (this.#fields === undefined) this.#fields = this.#readFields();
-    return this.#fields;
+    if (this.#members === undefined) this.#members = this.fields && JsonValue.of(asObject(this.fields));
+    return this.#members;
+  }
+
+  /** The same for one path. The other fields of a form are left out, because they can be many or large. */
+  membersFor([name]: readonly string[]): JsonValue | null {
+    if (name === undefined || this.json?.isContainer === true || this.fields === null) return this.members;
+    const values = this.fields.get(name);
+    const members = this.#singleMembers?.get(name) ?? JsonValue.of(asObject(values ? [[name, values]] : []));
+    (this.#singleMembers ??= new Map()).set(name, members);
+    return members;
   }
 
   /**
@@ -93,30 +145,26 @@ export class Body {
     return this.kind === 'form' && charsetOf(this.type) !== null ? new Body(FORM_TYPE, this) : null;
   }
 
+  /** The same text, read as a form whatever its type is. */
+  asForm(): Body {
+    if (this.kind === 'form') return this;
+    const form = Body.ofText(this.utf8, FORM_TYPE);
+    [form.#text, form.#json] = [this.text, this.json];
+    return form;
+  }
+
   /** The text of this form with another value in one field. */
   withField(name: string, value: string): string {
+    if (this.#around?.name !== name) this.#around = { name, texts: this.#textAround(name) };
+    return this.#around.texts.join(this.kind === 'multipart' ? value : encodeURIComponent(value));
+  }
+
+  #textAround(name: string): string[] {
     const { text } = this;
-    if (this.kind !== 'multipart') return withField(text, name, value);
-    const part = this.#parts()?.find((one) => one.name === name);
-    return part === undefined ? text : text.slice(0, part.start) + value + text.slice(part.end);
-  }
-
-  #readFields(): JsonValue | null {
-    if (this.kind === 'form') return JsonValue.of(fieldsOf(this.text, charsetOf(this.type)));
-    const parts = this.#parts();
-    if (parts === null) return null;
-    const byName = new Map<string, Part['value'][]>();
-    for (const { name, value } of parts) {
-      if (!byName.has(name)) byName.set(name, []);
-      byName.get(name)?.push(value);
-    }
-    const fields = [...byName].map(([name, values]) => [name, values.length === 1 ? values[0] : values] as const);
-    return JsonValue.of(Object.fromEntries(fields));
-  }
-
-  #parts(): Part[] | null {
-    const { boundary } = this;
-    return boundary === null ? null : partsOf(this.text, boundary);
+    if (this.kind !== 'multipart') return textAround(text, name);
+    const parts = this.fields === null || typeof this.#parts === 'string' ? null : this.#parts;
+    const part = parts?.find((one) => one.name === name);
+    return part === undefined ? [text] : [text.slice(0, part.start), text.slice(part.end)];
   }
 }
 

@@ -1,8 +1,11 @@
 // Finds the fields of a multipart form (RFC 7578). They are those of `Response.formData` in Node, because stored keys were made
 // with that. It cannot be used here, because it waits and filters do not.
+import type { Steps } from '../../slices.ts';
 
-/** A form with more has no fields. */
+/** Of the pieces between boundaries, with those before the first and after the last part. A form with more has no fields. */
 export const MAX_PARTS = 1_000;
+/** Of the headers of all parts together, which cost much more to read than values. A part with a file has about 150. */
+export const MAX_HEADS_LENGTH = 262_144;
 
 type Head = { name: string; filename?: string; type?: string; encoding?: string };
 type Upload = { readonly filename: string; readonly type: string; readonly text: string };
@@ -18,16 +21,23 @@ const HEADER = /^[ \t]*([\w!#$%&'*+.^`|~-]+)[ \t]*:(.*)$/s;
 const ATTRIBUTE = /;?[ \t]*([\w!#$%&'+.^`{|}~-]+)(?:\*=[ \t]*([^ ;]*)|=[ \t]*(?:"([^"]*)"|([\w!#$%&'*+.^`{|}~-]*)))/y;
 const NO_FURTHER_ATTRIBUTE = /;?[ \t]*(?:[\w!#$%&'+.^`{|}~-]+\*?)?$/y;
 
-/** Null if the form is invalid or has too many parts. */
-export function partsOf(text: string, boundary: string): Part[] | null {
-  if (`\n${text}`.split(`\n--${boundary}`, MAX_PARTS + 1).length > MAX_PARTS) return null;
+const TOO_MANY_PARTS = `a multipart form must have at most ${MAX_PARTS - 2} parts`;
+const TOO_LONG_HEADS = `the headers of all parts of a multipart form must have at most ${MAX_HEADS_LENGTH} characters`;
+
+/** Null if the form is invalid, and a sentence if it is over a limit. */
+export function* partsOf(text: string, boundary: string): Steps<Part[] | string | null> {
+  const delimiters = text.split(`\n--${boundary}`, MAX_PARTS + 1).length - (text.startsWith(`--${boundary}`) ? 0 : 1);
+  if (delimiters >= MAX_PARTS) return TOO_MANY_PARTS;
   const first = text.indexOf(`--${boundary}`);
   if (first === -1) return null;
   const parts: Part[] = [];
   const delimiter = `\r\n--${boundary}`;
+  let headsLength = 0;
   for (let at = first + `--${boundary}`.length; !text.startsWith('--', at);) {
     const emptyLine = text.indexOf('\r\n\r\n', at);
     if (!text.startsWith('\r\n', at) || emptyLine === -1) return null;
+    if ((headsLength += emptyLine - at) > MAX_HEADS_LENGTH) return TOO_LONG_HEADS;
+    if (text.length > MAX_HEADS_LENGTH) yield;
     const head = headOf(text.slice(at + 2, emptyLine).split('\r\n'));
     const start = emptyLine + 4;
     const end = text.indexOf(boundary, start) - '\r\n--'.length;

@@ -1,6 +1,6 @@
 // Reads the next entries of all logs in the order of their ids, and judges them. The script gets the result as an offer.
 import { comparePositions, isBefore, type ItemPosition, type LogPosition, positionOf } from '../../items/log-id.ts';
-import type { Wanted } from '../../subscriptions/selection.ts';
+import type { Decision, Wanted } from '../../subscriptions/selection.ts';
 import type { OfferedLog, OfferStep } from './delivery-calls.ts';
 import type { Entry, LogCache, Omitted, Page } from './log-cache.ts';
 import type { ReadTurn } from './read-turn.ts';
@@ -28,7 +28,7 @@ export type CandidateBatch = {
 
 type Request = {
   readonly positions: readonly LogPosition[];
-  readonly decide: (entry: Entry) => Wanted | null;
+  readonly decide: (entry: Entry) => Decision;
   /** How many items can be handed out. */
   readonly needed: number;
   /** With so many, no log is read for more. By default `needed`. */
@@ -179,7 +179,8 @@ export async function readCandidates(cache: LogCache, request: Request): Promise
         entry = steps.independent < least && (await turn.take()) ? await cache.whole(entry) : null;
         if (entry === null) break;
       }
-      steps.add(earliest, entry, decide(entry));
+      const decision = decide(entry);
+      steps.add(earliest, entry, decision instanceof Promise ? await decision : decision);
       earliest.advance(earliest.next, cache);
     }
   }

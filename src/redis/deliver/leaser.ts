@@ -4,7 +4,7 @@ import { ServiceFailure } from '../../items/errors.ts';
 import { gathersBursts } from '../../subscriptions/delay.ts';
 import { type Delivery, needsOrder, type Subscription, type TakeOptions } from '../../subscriptions/deliveries.ts';
 import { partitionsIn } from '../../subscriptions/partition-share.ts';
-import { decide, filterText, type Wanted } from '../../subscriptions/selection.ts';
+import { type Decision, decideSoon, filterText } from '../../subscriptions/selection.ts';
 import type { Shards } from '../data/shards.ts';
 import { readCandidates, nameOf, type CandidateBatch } from './candidates.ts';
 import { type LogState, logsIn, type TakeArgs, takenIn } from './delivery-calls.ts';
@@ -43,7 +43,7 @@ type Definition = {
   readonly subscription: Subscription;
   readonly filterText: string;
   readonly filter: string;
-  readonly decideOnce: (entry: Entry) => Wanted | null;
+  readonly decideOnce: (entry: Entry) => Decision;
 };
 
 type Limits = Pick<TakeArgs, 'leased' | 'leasedRetries' | 'perSecond' | 'hasTurn'>;
@@ -157,10 +157,19 @@ export class Leaser {
       const text = filterText(subscription);
       const filter = hash('sha1', text);
       this.#needsFilter ||= filter !== this.#definition?.filter;
-      const decisions = new WeakMap<Entry, Wanted | null>();
-      const decideOnce = (entry: Entry): Wanted | null => {
-        if (!decisions.has(entry)) decisions.set(entry, decide(subscription, entry.item));
-        return decisions.get(entry) ?? null;
+      const decisions = new WeakMap<Entry, Decision>();
+      const decideOnce = (entry: Entry): Decision => {
+        const known = decisions.get(entry);
+        if (known !== undefined) return known;
+        const decision = decideSoon(subscription, entry.item);
+        decisions.set(entry, decision);
+        // A watch does not wait for it. The round that it wakes gets the error.
+        if (decision instanceof Promise)
+          decision.then(
+            (wanted) => decisions.set(entry, wanted),
+            () => {},
+          );
+        return decision;
       };
       this.#definition = { subscription, filterText: text, filter, decideOnce };
       this.#passed = new Passed();

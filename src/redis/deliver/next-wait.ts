@@ -1,7 +1,7 @@
 // Decides from the reply of a round what its pulls wait for, and for how long. No I/O.
 import { isBefore, positionOf } from '../../items/log-id.ts';
 import { isLongPoll, needsOrder, type Subscription, type TakeOptions } from '../../subscriptions/deliveries.ts';
-import type { Wanted } from '../../subscriptions/selection.ts';
+import type { Decision } from '../../subscriptions/selection.ts';
 import type { CandidateBatch } from './candidates.ts';
 import type { LogState, TakeLimit } from './delivery-calls.ts';
 import type { Entry } from './log-cache.ts';
@@ -32,7 +32,7 @@ type Take = {
   readonly only: number | undefined;
 };
 
-type Selection = { readonly subscription: Subscription; readonly decideOnce: (entry: Entry) => Wanted | null };
+type Selection = { readonly subscription: Subscription; readonly decideOnce: (entry: Entry) => Decision };
 
 type Watching = {
   /** The limit of leased items at this master. */
@@ -81,7 +81,7 @@ export function waitAfter(
   return isHeldUp ? { awaited: { name, logs, newAfter: [], open }, forMs: RECHECK_MS } : null;
 }
 
-/** After a change of the subscription, any entry ends the wait, so that the new filter decides. */
+/** After a change of the subscription, any entry ends the wait, so that the new filter decides. So does a slow decision. */
 const wakingEntries =
   ({ subscription, decideOnce }: Selection, current: TakeOptions['current']) =>
   (entry: Entry): boolean => {

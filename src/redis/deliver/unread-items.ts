@@ -3,7 +3,7 @@
 import { idOf, isBefore, positionOf } from '../../items/log-id.ts';
 import { SERVICE_SPACE, spaceOf } from '../../items/space.ts';
 import type { Subscription } from '../../subscriptions/deliveries.ts';
-import { wants } from '../../subscriptions/selection.ts';
+import { decideSoon } from '../../subscriptions/selection.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';
 import type { Entry, LogCounts, Omitted } from './log-cache.ts';
 import { MAX_PASSED } from './work-watch.ts';
@@ -73,7 +73,7 @@ export class UnreadItems {
           if ((size += listed.size) > MAX_SIZE) return judged;
           const entry = await this.#masters.of(part.partition).cache.whole(listed);
           if (entry === null) return judged;
-          if (wants(subscription, entry.item)) {
+          if ((await decideSoon(subscription, entry.item)) !== null) {
             one.wanted++;
             one.oldestMs = Math.min(one.oldestMs, entry.position.ms);
           } else if (spaceOf(entry.item.source) !== SERVICE_SPACE) one.unwanted++;

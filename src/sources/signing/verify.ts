@@ -1,15 +1,27 @@
 // Checks signatures, passwords and tokens of webhooks, in constant time.
 import { hash, type KeyObject, timingSafeEqual } from 'node:crypto';
 import { stringify, parse } from 'node:querystring';
+import { STEP_BYTES } from '../../items/body/charsets.ts';
 import type { Proof } from '../../items/content.ts';
+import { atOnce, type Steps } from '../../slices.ts';
 import { headerOf, parameterOf, type Webhook } from '../webhook.ts';
-import { isSignedBy } from './public-keys.ts';
-import { digestOf, membersOf, type Pieces, signaturesOf, signedPieces, slotText, textAt } from './signed-text.ts';
+import { Attempts } from './attempts.ts';
+import {
+  concatenated,
+  lengthOf,
+  listAt,
+  type Pieces,
+  piecesFor,
+  signatureField,
+  signaturesOf,
+  signedForm,
+  slotText,
+} from './signed-text.ts';
 import { hasSlot } from './template.ts';
 import { appliesTo, isSignature, nameOf, type Signature, timesOf, type AuthScheme } from './auth-scheme.ts';
 
 /** A sender signs with two keys while it replaces one. */
-const MAX_SIGNATURES = 8;
+export const MAX_SIGNATURES = 8;
 const DIGEST_BYTES = { sha1: 20, sha256: 32, sha512: 64 };
 /** Those of Ed25519 and of ECDSA with P-256 are the shortest. */
 const MIN_PUBLIC_SIGNATURE_BYTES = 64;
@@ -28,17 +40,22 @@ const MAX_CHALLENGE_LENGTH = 512;
 export const CHALLENGE_TEXT = new RegExp(`^[\\w+/=.-]{1,${MAX_CHALLENGE_LENGTH}}$`);
 
 const isChallenge = (pieces: Pieces): boolean =>
-  pieces.reduce((length, piece) => length + piece.length, 0) <= MAX_CHALLENGE_LENGTH &&
-  CHALLENGE_TEXT.test(pieces.map(String).join(''));
+  lengthOf(pieces) <= MAX_CHALLENGE_LENGTH && CHALLENGE_TEXT.test(pieces.map(String).join(''));
 
 /** `stale`: the signature is right, but its time is not recent. */
 export type Refusal = 'wrong' | 'stale';
 
 /** How the webhook proves that it comes from the sender. `nowMs` is the time of day. */
-export function verify(verifier: Verifier, webhook: Webhook, nowMs: number): Proof | Refusal {
+export const verify = (verifier: Verifier, webhook: Webhook, nowMs: number): Proof | Refusal =>
+  atOnce(verifySteps(verifier, webhook, nowMs));
+
+/** The same as `verify`. It pauses only for a large body. */
+export function* verifySteps(verifier: Verifier, webhook: Webhook, nowMs: number): Steps<Proof | Refusal> {
+  const check = { verifier, webhook, attempts: new Attempts(webhook.unpacked.length) };
   let refusal: Refusal = 'wrong';
   for (const way of verifier.ways) {
-    const result = appliesTo(way, webhook) ? verifyScheme(way, verifier, webhook, nowMs) : 'wrong';
+    if (!appliesTo(way, webhook)) continue;
+    const result = isSignature(way) ? yield* verifySignature(way, check, nowMs) : verifySecret(way, verifier, webhook);
     if (typeof result !== 'string') return { way: nameOf(way), ...result };
     if (result === 'stale') refusal = result;
   }
@@ -46,16 +63,13 @@ export function verify(verifier: Verifier, webhook: Webhook, nowMs: number): Pro
 }
 
 type Signed = Omit<Proof, 'way'>;
+type Check = { readonly verifier: Verifier; readonly webhook: Webhook; readonly attempts: Attempts };
 type Result = Signed | Refusal;
 
 const resultFor = (secret: number, more?: Partial<Proof>): Result => (secret === -1 ? 'wrong' : { secret, ...more });
 
-function verifyScheme(way: AuthScheme, verifier: Verifier, webhook: Webhook, nowMs: number): Result {
-  const { secrets } = verifier;
+function verifySecret(way: Exclude<AuthScheme, Signature>, { secrets }: Verifier, webhook: Webhook): Result {
   switch (way.kind) {
-    case 'hmac':
-    case 'public-key':
-      return way.isOutdated === true ? 'wrong' : verifySignature(way, verifier, webhook, nowMs);
     case 'basic': {
       const credentials = /^basic +(\S+)$/i.exec(headerOf(webhook, 'authorization') ?? '')?.[1] ?? '';
       return resultFor(indexAmong(secrets, Buffer.from(credentials, 'base64')));
@@ -84,23 +98,28 @@ function verifyToken(header: string, secrets: readonly string[]): Result {
   return resultFor(indexAmong(secrets, header.replace(/^bearer +/i, '')), { isBearer: true });
 }
 
+/** Hashes, so that the time of a lookup reveals nothing about a secret. A source can have a thousand. */
+const hashesOfSecrets = new WeakMap<readonly string[], ReadonlySet<string>>();
+
 function verifyClientStates({ body }: Webhook, secrets: readonly string[]): Result {
-  const notices = membersOf(body)?.at(['value'])[0]?.elements ?? [];
-  // Hashes, so that the time of a lookup reveals nothing about a secret.
-  const hashes = new Set(secrets.map((secret) => hash('sha256', secret)));
-  const isGenuine = notices.every((notice) => hashes.has(hash('sha256', notice.scalarAt(['clientState']) ?? '')));
-  return notices.length > 0 && isGenuine ? { secret: 0 } : 'wrong';
+  const hashes = hashesOfSecrets.get(secrets) ?? new Set(secrets.map((secret) => hash('sha256', secret)));
+  hashesOfSecrets.set(secrets, hashes);
+  let result: Result = 'wrong';
+  for (const notice of listAt(body, ['value'])?.eachElement() ?? []) {
+    if (!hashes.has(hash('sha256', notice.scalarAt(['clientState']) ?? ''))) return 'wrong';
+    result = { secret: 0 };
+  }
+  return result;
 }
 
-function verifySignature(way: Signature, verifier: Verifier, webhook: Webhook, nowMs: number): Result {
+function* verifySignature(way: Signature, check: Check, nowMs: number): Steps<Result> {
+  if (way.isOutdated === true) return 'wrong';
+  const { webhook } = check;
   const signatures = signaturesOf(way, webhook);
-  const proofOf = (bytes: Buffer): Signed | null => {
-    const proofs = signatures.map((one) => signedBy(one, verifier, webhook, bytes));
-    return proofs.includes(null) ? null : (proofs[0] ?? null);
-  };
-  const ofSent = proofOf(webhook.bytes);
+  const ofSent = yield* allSigned(signatures, check, webhook.bytes);
   // Some senders sign the body before they compress it.
-  const proof = ofSent ?? (webhook.unpacked === webhook.bytes ? null : proofOf(webhook.unpacked));
+  const proof =
+    ofSent ?? (webhook.unpacked === webhook.bytes ? null : yield* allSigned(signatures, check, webhook.unpacked));
   if (proof === null) return 'wrong';
   if (!isRecent(way, webhook, nowMs)) return 'stale';
   return ofSent ?? { ...proof, isOfUnpacked: true };
@@ -112,7 +131,7 @@ const isRecent = (way: Signature, webhook: Webhook, nowMs: number): boolean =>
 /** Whether the webhook has a signature that another secret or key could have made just now. */
 export function looksSigned({ ways }: Verifier, webhook: Webhook, nowMs: number): boolean {
   const isWellFormed = (way: Signature): boolean =>
-    signaturesIn(way, textAt(webhook, way.in) ?? '').some(({ bytes: { length } }) =>
+    signaturesIn(way, signatureField(way, webhook)).some(({ bytes: { length } }) =>
       way.kind === 'hmac' ? length === DIGEST_BYTES[way.algorithm] : length >= MIN_PUBLIC_SIGNATURE_BYTES,
     );
   return ways.filter(isSignature).some((way) => {
@@ -122,40 +141,54 @@ export function looksSigned({ ways }: Verifier, webhook: Webhook, nowMs: number)
   });
 }
 
-/** Which secret made one of the signatures in the field, for one of the addresses that the sender may have used. */
-function signedBy(way: Signature, verifier: Verifier, webhook: Webhook, bytes: Buffer): Signed | null {
-  const { secrets, publicKeys, signsChallenges = false } = verifier;
-  const given = signaturesIn(way, textAt(webhook, way.in) ?? '');
-  if (given.length === 0) return null;
-  const urls = hasSlot(way.signs, 'url') ? urlsOf(way, webhook) : [''];
-  const isSignedWith = (secret: string, isRight: (pieces: Pieces) => boolean): boolean =>
-    urls.some((url) => {
-      const pieces = signedPieces(way, webhook, { bytes, url, secret });
-      return pieces !== null && isRight(pieces);
-    });
-
-  if (way.kind === 'public-key') {
-    const secret = publicKeys.findIndex((key) =>
-      isSignedWith('', (pieces) => {
-        const text = Buffer.concat(pieces.map((piece) => Buffer.from(piece)));
-        return given.some((one) => isSignedBy(key, way.algorithm, text, one.bytes));
-      }),
-    );
-    return secret === -1 ? null : { secret };
+/** The proof of the first signature, if all are right. */
+function* allSigned(signatures: readonly Signature[], check: Check, bytes: Buffer): Steps<Signed | null> {
+  let first: Signed | null = null;
+  for (const signature of signatures) {
+    const proof = yield* signedBy(signature, check, bytes);
+    if (proof === null) return null;
+    first ??= proof;
   }
-  const digests = given.filter((one) => one.bytes.length === DIGEST_BYTES[way.algorithm]);
-  let position = -1;
-  const secret = secrets.findIndex((one) =>
-    isSignedWith(one, (pieces) => {
-      if (signsChallenges && isChallenge(pieces)) return false;
-      const expected = digestOf(way, one, pieces);
-      position = digests.findIndex((digest) => expected !== null && timingSafeEqual(digest.bytes, expected));
-      return position !== -1;
-    }),
+  return first;
+}
+
+/** Which secret made one of the signatures in the field, for one of the addresses that the sender may have used. */
+function* signedBy(way: Signature, { verifier, webhook, attempts }: Check, bytes: Buffer): Steps<Signed | null> {
+  const { secrets, publicKeys, signsChallenges = false } = verifier;
+  const isLarge = webhook.unpacked.length > STEP_BYTES;
+  const given = signaturesIn(way, signatureField(way, webhook)).filter(
+    (one) => way.kind === 'public-key' || one.bytes.length === DIGEST_BYTES[way.algorithm],
   );
-  if (secret === -1) return null;
-  const separator = digests[1]?.before;
-  return separator === undefined ? { secret } : { secret, several: { isFirst: position === 0, separator } };
+  if (given.length === 0) return null;
+  if (isLarge && hasSlot(way.signs, 'form')) yield* signedForm(way, webhook.body);
+  if (isLarge) yield;
+  const piecesWith = piecesFor(way, webhook, bytes);
+  if (piecesWith === null) return null;
+
+  for (const [nthUrl, url] of (hasSlot(way.signs, 'url') ? urlsOf(way, webhook) : ['']).entries()) {
+    if (nthUrl > 0 && attempts.areUsedUp) break;
+    if (way.kind === 'public-key') {
+      const text = concatenated(piecesWith(url, ''));
+      for (const [nth, signature] of given.entries()) {
+        if (nth > 0 && attempts.areUsedUp) break;
+        for (const [secret, key] of publicKeys.entries()) {
+          if (isLarge) yield;
+          if (attempts.isSignedBy(key, way, text, signature.bytes)) return { secret };
+        }
+      }
+      continue;
+    }
+    for (const [secret, line] of secrets.entries()) {
+      if (isLarge) yield;
+      const pieces = piecesWith(url, line);
+      const expected = signsChallenges && isChallenge(pieces) ? null : attempts.digestOf(way, line, pieces);
+      const position = given.findIndex((one) => expected !== null && timingSafeEqual(one.bytes, expected));
+      if (position === -1) continue;
+      const separator = given[1]?.before;
+      return separator === undefined ? { secret } : { secret, several: { isFirst: position === 0, separator } };
+    }
+  }
+  return null;
 }
 
 /** `before` is the text between it and the part before it. */
@@ -177,16 +210,15 @@ function signaturesIn({ prefix, encoding, in: at }: Signature, written: string):
   return given;
 }
 
-/** Senders sign with or without the port, and some escape the query anew. */
+/** Senders sign with or without the port, and some escape the query anew. The likeliest come first. */
 function urlsOf({ url, bodyHashIn }: Signature, webhook: Webhook): string[] {
   const { query, path = '' } = webhook;
   const [given = ''] = url?.split('?', 1) ?? [];
   const hasOtherPath = !given.endsWith(path);
   const addresses = url === undefined ? webhook.urls() : [hasOtherPath ? given.replace(/\/$/, '') + path : given];
-  const withPorts = addresses.flatMap((address) => {
-    const bare = address.replace(/^(https?:\/\/[^/]*?):\d+(?=\/|$)/, '$1');
-    return [address, bare, bare.replace(/^https?:\/\/[^/]*/, bare.startsWith('https') ? '$&:443' : '$&:80')];
-  });
+  const bare = addresses.map((address) => address.replace(/^(https?:\/\/[^/]*?):\d+(?=\/|$)/, '$1'));
+  const usual = bare.map((one) => one.replace(/^https?:\/\/[^/]*/, one.startsWith('https') ? '$&:443' : '$&:80'));
+  const withPorts = [...addresses, ...bare, ...usual];
   const queries =
     query === ''
       ? ['']

@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { Body } from '../../../src/items/body/body.ts';
 import { JsonValue } from '../../../src/items/body/json-value.ts';
 import { pathOf } from '../../../src/items/json/json-pointer.ts';
-import { anyBodies, damaged, jsonTexts, multipartBodies } from '../../support/bodies.ts';
+import { anyBodies, damaged, jsonTexts } from '../../support/bodies.ts';
 
 /** Counts the brackets outside of strings, because parsing would drop the first of two members with one name. */
 function levelsOf(text: string): number {
@@ -137,34 +137,6 @@ describe('JSON', () => {
     expect(JsonValue.in(Buffer.from(JSON.stringify(numbers)))?.scalarAt(['4999'])).toBe('4999');
     expect(JsonValue.in(Buffer.from('['.repeat(200_000) + ']'.repeat(200_000)))?.outline.levels).toBe(200_000);
   });
-});
-
-/** The fields as Node finds them; undefined if it rejects the form. */
-async function fieldsByNode(text: string, type: string): Promise<unknown> {
-  try {
-    const form = await new Response(text, { headers: { 'content-type': type } }).formData();
-    const fields: Record<string, unknown[]> = Object.create(null) as never;
-    for (const [name, value] of form) {
-      const field =
-        typeof value === 'string' ? value : { filename: value.name, type: value.type, text: await value.text() };
-      (fields[name] ??= []).push(field);
-    }
-    return Object.fromEntries(Object.entries(fields).map(([name, all]) => [name, all.length === 1 ? all[0] : all]));
-  } catch {
-    return undefined;
-  }
-}
-
-test('a multipart form has the fields that Node finds', async () => {
-  await fc.assert(
-    fc.asyncProperty(multipartBodies, async ({ bytes, type }) => {
-      const body = Body.ofRequest(bytes, type);
-      // Node overlooks half a line break in the headers of a part, in some places.
-      fc.pre(!/\r(?!\n)|(?<!\r)\n/.test(body.text));
-      expect(parsed(body.members?.text ?? '')).toEqual(await fieldsByNode(body.text, type));
-    }),
-    RUNS,
-  );
 });
 
 test('no body and no type makes the reader throw, and its text is always valid', () => {

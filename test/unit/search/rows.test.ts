@@ -129,7 +129,7 @@ test('an event has the same row if it is too large to be read at once', () => {
 
 test('the preview of a huge object opens only its first members', () => {
   const object = JsonValue.of(Object.fromEntries(Array.from({ length: 5_000 }, (_, i) => [`m${i}`, i])));
-  const open = vi.spyOn(object.bytes, 'subarray');
+  const open = vi.spyOn(object, 'firstMembers');
   expect(previewOf(object.text, object, null)).toBe('m0: 0 · m1: 1 · m2: 2');
-  expect(open).toHaveBeenCalledTimes(400);
+  expect(open.mock.results).toMatchObject([{ value: { length: 400 } }]);
 });

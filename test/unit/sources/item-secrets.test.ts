@@ -1,7 +1,10 @@
 // Items that an earlier release has stored note no secrets, and their source can have another one by now.
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { NewItem } from '../../../src/items/content.ts';
 import { changesWithoutSecrets, withoutSecrets } from '../../../src/sources/item-secrets.ts';
+import { probedIn } from '../../../src/sources/probes.ts';
+import { sourceWith } from '../../support/sources.ts';
 
 const stored = (text: string, way?: string): NewItem => ({
   content: { kind: 'json', text },
@@ -41,4 +44,21 @@ test('a difference shows no part of a secret', () => {
     other,
     { ...part, saved: '(withheld)', repeated: '(withheld)' },
   ]);
+});
+
+test('one pass finds the same among many secrets as a search for each', () => {
+  const texts = fc.string({ unit: fc.constantFrom('a', 'b', 'aaaaaaa'), maxLength: 6 });
+  fc.assert(
+    fc.property(fc.array(texts, { minLength: 20 }), fc.array(texts), (probes, pieces) => {
+      const [all, text] = [probes.map((probe) => ({ probe })), pieces.join('ä')];
+      expect(probedIn(text, all)).toEqual(all.filter(({ probe }) => text.includes(probe)));
+    }),
+  );
+});
+
+test('a signature is withheld from a field that is too long for a regular expression', () => {
+  const signature = 'ab'.repeat(32);
+  const item = stored(JSON.stringify({ signature: { signature: `${signature} ${'-'.repeat(200_000)}` } }));
+  const source = sourceWith({ verify: { scheme: 'mailgun', secretFile: 'secret' } });
+  expect(withoutSecrets(item, source).content.text.includes(signature)).toBe(false);
 });

@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { doubtsAbout } from '../../../src/config/file-findings.ts';
+import { MAX_LISTED_VALUES } from '../../../src/subscriptions/placeholder-values.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
 import { anyCharacter } from '../../support/any-character.ts';
 import { bodyOf, itemWith, writtenFor } from '../../support/own-body.ts';
@@ -180,4 +181,10 @@ test('line breaks, spaces and other braces in a body are meant', () => {
   const text = fileWith({ body: { text: 'a\n{body:/a} ', query: '{ id }' }, defaults: { 'body:/a': ' ' } });
   expect(readSubscriptions(text).size).toBe(1);
   expect(doubtsAbout({ path: '', texts: new Map([['', text]]) })).toEqual([]);
+});
+
+test('the placeholders with * share a limit, which also counts the elements without their field', () => {
+  const push = { body: '{body:/a/*/x} {body:/a/*/y}', defaults: { 'body:/a/*/x': 1, 'body:/a/*/y': 2 } };
+  const errors = [0, 1].map((more) => writtenFor(push, { a: Array(MAX_LISTED_VALUES / 2 + more).fill(0) }).error);
+  expect(errors).toEqual([null, expect.stringContaining(`more than ${MAX_LISTED_VALUES} values`)]);
 });

@@ -8,7 +8,7 @@ import type { ItemStore } from '../../../src/items/ports.ts';
 import { spaceOf } from '../../../src/items/space.ts';
 import { warningsOf } from '../../../src/subscriptions/filter-warnings.ts';
 import { meets, orderKeyOf } from '../../../src/subscriptions/item-filter.ts';
-import { decide, filterText, outcomeUnder, refusalToResend } from '../../../src/subscriptions/selection.ts';
+import { decide, decideSoon, filterText, outcomeUnder, refusalToResend } from '../../../src/subscriptions/selection.ts';
 import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
 import { SubscriptionWarnings } from '../../../src/subscriptions/subscription-warnings.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
@@ -397,4 +397,15 @@ test('a subscription wants only the items of its space', () => {
     [true, false],
     [false, true],
   ]);
+});
+
+const order = (length: number) =>
+  json(JSON.stringify({ lines: Array.from({ length }, (_, n) => ({ price: n + 0.5 })) }));
+
+test('a usual item is decided at once, and a long list with pauses', async () => {
+  const ranges = Array.from({ length: 100 }, (_, n) => ({ gt: 4_998 + n, lt: 4_999 + n }));
+  const subscription = subscriptionWith({ where: { '/lines/*/price': ranges } });
+  expect(decideSoon(subscription, order(50))).toBeNull();
+  await expect(decideSoon(subscription, order(2_000))).resolves.toBeNull();
+  await expect(decideSoon(subscription, order(5_000))).resolves.toEqual({ key: '' });
 });

@@ -78,10 +78,12 @@ test.for<readonly [string | null, string, object, string, string?]>([
   ...[0, -1, 3600, 253402300799, '639185382000000000', '0001-01-01T00:00:00Z', '0000-00-00 00:00:00'].map(
     (a) => [null, '/a|time', { a }, String(a), 'not look like a real time'] as const,
   ),
-])('from %s, the preview of {body:%s} of %j is %s', ([senderName, name, event, text, warning]) => {
+])('from %s, the preview of {body:%s} of %j is %s', async ([senderName, name, event, text, warning]) => {
   const sources = new Map([['shop', { space: 'acme', senderName } as Source]]);
   const deps = { sources, notices: null, publicUrl: 'https://items.example' };
-  expect(previewOf({ as: 'item', body: `{body:${name}}` }, [itemWith(event), itemWith(event)], deps)).toMatchObject({
+  expect(
+    await previewOf({ as: 'item', body: `{body:${name}}` }, [itemWith(event), itemWith(event)], deps),
+  ).toMatchObject({
     bodies: [{ body: text }, { body: text }],
     warnings: [warning ?? []].flat().map((part) => expect.stringContaining(part)),
   });

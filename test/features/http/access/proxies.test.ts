@@ -5,6 +5,7 @@ import { Recorder } from '../../../../src/evidence/recorder.ts';
 import { ProxyWatch } from '../../../../src/http/access/proxy-watch.ts';
 import type { AppDeps } from '../../../../src/http/app-deps.ts';
 import { verifyKept } from '../../../../src/http/webhooks/accept-kept.ts';
+import { atOnce } from '../../../../src/slices.ts';
 import { allowedHostsOf } from '../../../../src/process/config.ts';
 import { packWebhook } from '../../../../src/sources/kept-webhook.ts';
 import { load, SENTINELS } from '../../../support/load-config.ts';
@@ -116,7 +117,7 @@ describe('a signature that covers the URL', () => {
       source,
     );
     const verified = (publicUrl: string | null) =>
-      verifyKept({ record, position: 1 }, source, { publicUrl, maxContentBytes: 1_024 });
+      atOnce(verifyKept({ record, position: 1 }, source, { publicUrl, maxContentBytes: 1_024 }));
     expect([verified(null), verified('https://example.com/hooks')]).toMatchObject(['invalid', { receivedMs: 1 }]);
   });
 });

@@ -168,9 +168,6 @@ test('the limits are those of a list', async () => {
     status: 413,
     detail: expect.stringContaining(`${MAX_WEBHOOK_ITEMS} items`),
   });
-  expect((await send('plain', lines(...Array(600).fill(Array(1_000).fill(0))))).json()).toMatchObject({
-    detail: expect.stringContaining('values'),
-  });
   expect((await send('plain', lines({}, { text: 'x'.repeat(MAX_CONTENT_BYTES) }))).statusCode).toBe(413);
   expect(service.items.saves).toEqual([]);
   expect((await send('plain', lines(large(1), large(2)))).statusCode).toBe(201);

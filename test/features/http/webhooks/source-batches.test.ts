@@ -3,9 +3,9 @@ import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { BatchAdmission } from '../../../../src/http/items/batch-admission.ts';
-import { MAX_BATCH_VALUES } from '../../../../src/http/items/item-body.ts';
 import { checkedElements } from '../../../../src/http/webhooks/webhook-body.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
+import { atOnce } from '../../../../src/slices.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createSourceApp, sources } from '../../../support/source-app.ts';
 import { sourcesIn, webhook } from '../../../support/sources.ts';
@@ -113,7 +113,7 @@ test.each([{ 'ce-source': '/shop', 'ce-id': '1' }, { 'webhook-id': 'msg_1' }])(
 
 test('a delivery can have 10,000 items', () => {
   const sent = webhook({ body: JSON.stringify(Array(10_000).fill(1)) });
-  expect(checkedElements(sources.get('batches')!, sent, MAX_CONTENT_BYTES)).toHaveLength(10_000);
+  expect(atOnce(checkedElements(sources.get('batches')!, sent, MAX_CONTENT_BYTES))).toHaveLength(10_000);
 });
 
 test('too many items, or one that is too large, are a 413', async () => {
@@ -185,16 +185,12 @@ test('keys with different halves of a character are different', async () => {
   expect(await deliverAll('batches', body)).toEqual([201, [false, false]]);
 });
 
-test('a delivery can be larger than an item, but can have no more values than a batch', async () => {
+test('a delivery can be larger than an item, and can have any number of values', async () => {
   const events = [1, 2].map((n) => ({ ...event(n), note: 'x'.repeat(MAX_CONTENT_BYTES - 100) }));
   expect(await deliverAll('batches', events)).toEqual([201, [false, false]]);
 
-  const lists = Array.from({ length: 20 }, () =>
-    Array<number>(MAX_BATCH_VALUES / 16)
-      .fill(1)
-      .slice(10),
-  );
-  problemOf(await deliver('batches', JSON.stringify(lists)), 413, 'payload-too-large');
+  const lists = Array.from({ length: 20 }, (_, n) => Array<number>(30_000).fill(n % 10));
+  expect((await deliver('batches', JSON.stringify(lists))).statusCode).toBe(201);
 });
 
 test('a delivery whose first item fails begins no further ones', async () => {
