@@ -34,6 +34,7 @@ import { parseJsonBodies } from './request/body-parser.ts';
 import { checkParameters } from './request/known-parameters.ts';
 import { prepare, serverOptions } from './server/base-app.ts';
 import { leaveToNextInstance } from './server/next-instance.ts';
+import { offerStreamAddress } from './server/stream-address.ts';
 import { lookAgainForNames } from './setup/look-again.ts';
 import { setupRoutes } from './setup/setup-routes.ts';
 import { subscriptionRoutes } from './subscriptions/subscription-routes.ts';
@@ -109,6 +110,7 @@ export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
  */
 export async function buildStreamApp(deps: AppDeps): Promise<FastifyInstance> {
   const app = fastify({ ...serverOptions(deps, routedUrl), http2: true } as FastifyServerOptions);
+  offerStreamAddress(app, deps);
   const addAllowedMethods = await prepareForClients(app, deps);
   await app.register(batchRoute, deps);
   addAllowedMethods();

@@ -22,7 +22,7 @@ import { latestSnapshots } from '../status/snapshots.ts';
 import { allowedHostsOf, type Config, ConfigError } from './config.ts';
 import type { Running } from './entry.ts';
 import { readErasureStatus } from './erasure-status.ts';
-import { shutDown } from './shutdown.ts';
+import { drainMsOf, shutDown } from './shutdown.ts';
 import { type Start, type StartedFiles, startFiles } from './start-files.ts';
 import { type StartedStore, startStore } from './start-store.ts';
 import { watchStore } from './store-watch.ts';
@@ -86,8 +86,9 @@ export async function start(
     localPull: app.localPull,
     async close() {
       readiness.drain();
-      // nginx can repeat only a short stream, but gives each to another instance if this port is closed.
-      if (streams !== null) void stopListening(streams.server);
+      // Not at once, because the streams for which this instance has offered itself are still on their way.
+      if (streams !== null)
+        setTimeout(() => void stopListening(streams.server), drainMsOf(config.SHUTDOWN_GRACE_MS) / 2);
       // Feeds and status pages do not end by themselves. Their clients reconnect to another instance.
       started.store.feed.close();
       started.status.drain();

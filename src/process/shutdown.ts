@@ -11,6 +11,8 @@ const DRAIN_MS = 2_000;
 /** Reserved for the last step. The rest of the default grace time covers SAVE_DEADLINE_MS and the drain. */
 const LAST_STEP_MS = 1_500;
 
+export const drainMsOf = (graceMs: number): number => Math.min(DRAIN_MS, graceMs / 4);
+
 type Step = readonly [name: string, work: () => Promise<unknown>];
 
 /**
@@ -20,7 +22,7 @@ type Step = readonly [name: string, work: () => Promise<unknown>];
 export async function shutDown(steps: readonly Step[], graceMs: number, logger: Logger): Promise<void> {
   const endMs = performance.now() + graceMs;
   logger.info({ graceMs }, 'draining');
-  await setTimeout(Math.min(DRAIN_MS, graceMs / 4));
+  await setTimeout(drainMsOf(graceMs));
   for (const [i, [name, work]] of steps.entries()) {
     const reservedMs = i === steps.length - 1 ? 0 : Math.min(LAST_STEP_MS, graceMs / 8);
     const limitMs = endMs - reservedMs - performance.now();

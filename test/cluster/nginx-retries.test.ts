@@ -2,7 +2,7 @@
 // of instances follows DNS, and each change ends all waiting attempts. Here one instance stands for a changed list.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { createServer, type RequestListener } from 'node:http';
+import { createServer, request as httpRequest, type IncomingMessage, type RequestListener } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import { connect, createServer as createTcpServer, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -57,11 +57,30 @@ async function listen(respond: RequestListener): Promise<void> {
   await once(server.listen(instance.port, HOST), 'listening');
 }
 
-async function listenForStreams(respond: Parameters<typeof createHttp2Server>[1]): Promise<void> {
-  const server = createHttp2Server(respond);
+/** `offer` is its status when nginx asks who takes a stream. Returns the number of connections that it has got. */
+async function listenForStreams(
+  respond: NonNullable<Parameters<typeof createHttp2Server>[1]>,
+  { offer = 204, port = instance.streamPort } = {},
+): Promise<() => number> {
+  let connections = 0;
+  const server = createHttp2Server((request, response) => {
+    if (request.url !== '/stream-address') return respond(request, response);
+    response.writeHead(offer, offer === 204 ? { 'x-stream-address': `${HOST}:${port}` } : {}).end();
+  }).on('connection', () => connections++);
   atEnd(() => void server.close());
-  await once(server.listen(instance.streamPort, HOST), 'listening');
+  await once(server.listen(port, HOST), 'listening');
+  return () => connections;
 }
+
+const LONG = '{"content":"a"}\n'.repeat(5_000);
+
+async function sendStream(body: string): Promise<[status: number, text: string]> {
+  const answer = await fetch(`${nginx.url}/v1/items/batch`, { method: 'POST', headers: LINES, body });
+  return [answer.status, await answer.text()];
+}
+
+const echoAtEnd: Parameters<typeof listenForStreams>[0] = (request, response) =>
+  void text(request).then((body) => response.end(body));
 
 /** Closes the connection of this many requests before it responds. Records the attempt id and URL of each. */
 async function instanceThatDies(times: number): Promise<string[]> {
@@ -189,6 +208,17 @@ describe('one instance', () => {
     await expect.poll(() => reports).toEqual(['502 POST /v1/items/batch HTTP/1.1']);
   });
 
+  test('each stream has a connection of its own, because a kept one would lead to an instance that is stopping', async () => {
+    const connections = await listenForStreams(echoAtEnd);
+    for (let i = 0; i < 10; i++) await sendStream('a\n');
+    expect(connections()).toBe(10);
+  });
+
+  test.each([401, 404, 503])('gets a long stream although it has responded to the question with %i', async (offer) => {
+    await listenForStreams(echoAtEnd, { offer });
+    expect(await sendStream(LONG)).toEqual([200, LONG]);
+  });
+
   test('headers with an underscore reach the service, because webhook senders choose their names', async () => {
     await listen((request, response) => response.end(request.headers['api_key']));
     const answer = await fetch(`${nginx.url}/v1/sources/demo`, { method: 'POST', headers: { api_key: 'secret' } });
@@ -227,31 +257,32 @@ describe('beside an instance that resets its streams, as the system does when th
     await startNginx(closing);
   });
 
-  /** Sends a stream in one piece until it meets that instance, and returns the response. */
-  async function sendUntilReset(body: string): Promise<string> {
-    const head = `POST /v1/items/batch HTTP/1.0\r\ncontent-type: ${LINES['content-type']}\r\ncontent-length: ${body.length}`;
+  /** Sends a stream, whose body follows its headers, until it meets that instance. Returns the response. */
+  async function sendUntilReset(body: string): Promise<[status: number | undefined, text: string]> {
+    const headers = { ...LINES, 'content-length': body.length, expect: '100-continue' };
     for (;;) {
       attempts = [];
-      const socket = connect(nginx.port, HOST);
-      socket.write(`${head}\r\n\r\n${body}`);
-      const response = await text(socket);
-      if (resets > 0) return response;
+      const sending = httpRequest(`${nginx.url}/v1/items/batch`, { method: 'POST', headers, agent: false });
+      sending.once('continue', () => sending.end(body));
+      const [response] = (await once(sending, 'response')) as [IncomingMessage];
+      const echo = await text(response);
+      if (resets > 0) return [response.statusCode, echo];
     }
   }
 
-  test.each([16, 20_000])('a stream of %i bytes goes to the next instance', async (bytes) => {
+  test.each([16, 20_000, 59_984, 60_000, 400_000])('a stream of %i bytes goes to the other instance', async (bytes) => {
     const body = '{"content":"a"}\n'.repeat(bytes / 16);
-    const [head, echo] = (await sendUntilReset(body)).split('\r\n\r\n');
-    expect([head, echo]).toEqual([expect.stringMatching(/^HTTP\/1.1 200/), body]);
+    expect(await sendUntilReset(body)).toEqual([200, body]);
     expect(attempts).toEqual([expect.stringMatching(/^[0-9a-f]{32}$/)]);
   });
+});
 
-  test('a stream of 60,000 bytes is not sent again', async () => {
-    expect([await sendUntilReset('\n'.repeat(60_000)), attempts]).toEqual([
-      expect.stringMatching(/^HTTP\/1.1 502/),
-      [],
-    ]);
-  });
+test('an instance that is stopping gets no long stream, although its port is still open', async () => {
+  const stopping = await upstream('stopping');
+  await listenForStreams(({ stream }) => stream.session?.destroy(), { offer: 503, port: stopping.streamPort });
+  await listenForStreams(echoAtEnd);
+  await startNginx(stopping);
+  for (let i = 0; i < 10; i++) expect(await sendStream(LONG)).toEqual([200, LONG]);
 });
 
 test('beside an instance that is not ready, the ready one gets all requests and streams, and without it they get 503', async () => {

@@ -205,12 +205,17 @@ describe('the port for streams, which nginx cannot repeat elsewhere,', () => {
     expect(addresses).toMatchObject(Array.from({ length: 3 }, () => ({ address: '127.0.0.1' })));
   });
 
-  test('closes when the drain begins, and a connection that is open by then still gets its stream saved', async () => {
+  test('is offered until the drain begins, closes later, and a connection that is open by then gets its stream saved', async () => {
     const { app, streams, close } = await ready();
-    const session = connect(apps.urlOf(streams)).on('error', () => {});
+    const url = apps.urlOf(streams);
+    const session = connect(url).on('error', () => {});
     atEnd(() => session.destroy());
-    await once(session, 'remoteSettings');
+    const offer = async (): Promise<unknown> =>
+      (await once(session.request({ ':path': '/stream-address' }).resume(), 'response'))[0];
+    expect(await offer()).toMatchObject({ ':status': 204, 'x-stream-address': new URL(url).host });
     void close();
+    expect([await offer(), streams.server.listening]).toMatchObject([{ ':status': 503 }, true]);
+    await pass(DRAIN_MS / 2);
     for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => setImmediate(resolve));
     expect([app.server.listening, streams.server.listening]).toEqual([true, false]);
     const headers = { ':method': 'POST', ':path': '/v1/items/batch', 'content-type': 'application/x-ndjson' };

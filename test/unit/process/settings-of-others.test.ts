@@ -21,7 +21,9 @@ const bytesOf = (size: string | undefined) =>
 
 const [LARGE_WEBHOOK = ''] = /location @large_webhook \{[^}]*\}/.exec(NGINX) ?? [];
 const REPORTS = /location = \/problem\/(?:refused-webhook|failed-request) \{[^}]*\}/g;
-const ELSEWHERE = NGINX.replace(LARGE_WEBHOOK, '').replaceAll(REPORTS, '');
+const ELSEWHERE = NGINX.replace(LARGE_WEBHOOK, '')
+  .replaceAll(REPORTS, '')
+  .replace(/location = \/stream-address \{[^}]*\}/, '');
 const headerNamesIn = (text: string) => directives(text, 'proxy_set_header').map((header) => header?.split(' ')[0]);
 
 describe('nginx', () => {
@@ -34,7 +36,7 @@ describe('nginx', () => {
   });
 
   test('sends the same headers with a stream, and a Host that HTTP/2 accepts', () => {
-    const ofStreams = directives(NGINX, 'grpc_set_header').filter(
+    const ofStreams = directives(ELSEWHERE, 'grpc_set_header').filter(
       (header) => !/^(Proxy-Connection|Content-Length) /.test(header ?? ''),
     );
     expect(ofStreams.map((header) => header?.replace('$stream_host', '$upstream_host'))).toEqual(
@@ -48,7 +50,7 @@ describe('nginx', () => {
     const lines = NGINX.split('\n').filter((line) => !/^ *#/.test(line));
     expect(lines.filter((line) => /\brewrite\b/.test(line))).toEqual([]);
     const expressions = lines.filter((line) => /(^|["\s])~/.test(line));
-    expect(expressions).toHaveLength(27);
+    expect(expressions).toHaveLength(28);
     expect(expressions.filter((line) => line.includes('('))).toEqual([]);
     // Otherwise nginx and the service would use different ids.
     const [, ids] = /^const REQUEST_ID = \/(.*)\/;$/m.exec(read('src/http/request/request-headers.ts')) ?? [];
