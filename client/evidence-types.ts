@@ -223,7 +223,13 @@ export type SourceState = {
 export type ClientState = Pick<
   SourceState,
   'name' | 'lastEventAt' | 'expectEverySeconds' | 'savedPerMinute' | 'lastRejection' | 'problems'
-> & { readonly lastHour: SourceState['lastHour'] & FailedPosts };
+> & {
+  readonly lastHour: SourceState['lastHour'] & FailedPosts;
+  /** Items whose deduplication key was saved with another content. Since 2.0. */
+  readonly differingLastDay?: number;
+  /** Items that look like a placeholder for its data. Since 2.0. */
+  readonly placeholdersLastDay?: number;
+};
 
 /** `isComplete` is false if the space has more than 200 clients. */
 export type ClientList = { readonly clients: readonly ClientState[]; readonly isComplete: boolean };

@@ -12,7 +12,7 @@
 #   --bench      also PostgreSQL and NATS for npm run bench
 #   --archive    also the S3 server Garage and DuckDB, for tests of the archive
 #   --proxies    also Caddy and Traefik, for the test of docs/proxy.md
-#   --shipper    also syslog-ng, for the test of docs/import.md
+#   --shipper    also syslog-ng and PowerShell, for the tests of docs/import.md and docs/api.md
 #
 # If one of the last six cannot be installed, the tests or benchmarks that need it are reported as not run.
 set -eu
@@ -242,6 +242,7 @@ for option in "$@"; do
         packages='syslog-ng-mod-http'
       fi
       optionally 'no log shipper is tested'
+      from_conda pwsh powershell=7.6.6 'its example is not tested'
       ;;
     --programs | --short | --core | --or-build) ;;
     *) fail "bootstrap.sh does not know $option." ;;

@@ -128,6 +128,8 @@ const CLIENT = {
   lastEventAt: AT,
   expectEverySeconds: null,
   lastHour: { ...WEBHOOKS, failed: 0 },
+  differingLastDay: 0,
+  placeholdersLastDay: 0,
   savedPerMinute: SOURCE.savedPerMinute,
   lastRejection: INVALID_POST,
   problems: [],

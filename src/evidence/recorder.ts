@@ -72,7 +72,7 @@ export class Recorder {
 
   /** For a duplicate that differs. The comparison runs later, so that the response does not wait for it. */
   repeated(saved: Item, sent: NewItem): void {
-    // A client learns it from its response. The sender of a webhook does not.
+    // `ClientWatch` counts those of clients.
     if (sent.original !== undefined) this.count({ kind: 'source', name: saved.source }, ONE_DIFFERING);
     const position = parseItemId(saved.id);
     const nowMs = performance.now();

@@ -133,6 +133,10 @@ function endingOfClient({ kind, name, sinceMs }: Gone, client: ClientFacts | nul
   if (name === UNKNOWN_CLIENT)
     return closed('Posts without a known API key have stopped or become rare. The rejected items were not saved.');
   if (client === null) return closed(`Client ${name} has no API key any more. If it still posts, it gets 401.`);
+  if (kind === 'client-loses-items')
+    return closed(
+      `Client ${name} has lost few or no items in the last hour, but may only have stopped posting. The lost ones are saved only if it sends them again.`,
+    );
   const acceptedMs = client.lastEventMs ?? 0;
   if (kind === 'client-quiet')
     return acceptedMs > sinceMs

@@ -25,6 +25,7 @@ const TOLD_AFTER_MS: Partial<Record<ProblemKind, number>> = {
   'source-erasure-undelivered': 25_000,
   'source-erasure-late': 2 * MINUTE_MS,
   'client-rejected': 25_000,
+  'client-loses-items': 25_000,
   'client-quiet': 25_000,
   'webhooks-held': 25_000,
   'subscription-behind': 25_000,

@@ -86,6 +86,11 @@ export function createMetrics(labels: MetricLabels) {
       'Posted items whose content was not saved, because their deduplication key was saved with another one.',
       { client: [] },
     ),
+    clientPlaceholders: set.counter(
+      'client_placeholder_items_total',
+      'Posted items that look like a placeholder for the data of their client, such as `System.Collections.Hashtable`.',
+      { client: [] },
+    ),
     // Their series come and go with the sources in the file, see `openSources`.
     sourceWebhooks: set.counter('source_deliveries_total', 'Webhook deliveries, by source and outcome.', {
       source: [],

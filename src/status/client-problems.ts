@@ -12,6 +12,9 @@ const MIN_INVALID_SHARE = 0.01;
 /** Longer than between two runs of a nightly job. */
 export const REJECTED_FOR_MS = 2 * 86_400_000;
 
+/** The alert ClientLosesItems has the same number. */
+const MIN_LOST = 5;
+
 /** A whole fleet can be quiet. Each problem is in every status, and in the ledger of notices. */
 const MAX_QUIET_PROBLEMS = 200;
 
@@ -26,6 +29,8 @@ type Rejected = {
   readonly count: number;
 };
 
+type Losses = { readonly differing: number; readonly placeholders: number };
+
 /** `name` includes the space. Times are in ms since 1970. */
 export type ClientFacts = {
   readonly name: string;
@@ -36,6 +41,7 @@ export type ClientFacts = {
   readonly rejections: readonly Rejected[];
   /** Its items of the last minutes. */
   readonly recent: { readonly all: number; readonly invalid: number };
+  readonly losses: { readonly hour: Losses; readonly day: Losses };
 };
 
 /** Whether the same request would be rejected again. */
@@ -47,7 +53,28 @@ const pathOf = (name: string): string => `/console/clients/${encodeURIComponent(
 export function problemsOfClient(facts: ClientFacts, nowMs: number): Problem[] {
   const { name, expected } = facts;
   const quiet = expected === null ? [] : quietProblems([{ name, ...expected }], nowMs);
-  return [...rejectionProblems(facts, nowMs), ...quiet];
+  return [...rejectionProblems(facts, nowMs), ...lossProblems(facts), ...quiet];
+}
+
+const isMuch = ({ differing, placeholders }: Losses): boolean => Math.max(differing, placeholders) >= MIN_LOST;
+
+/** As for a source, a notice ends after an hour, and the console still shows in the morning what a nightly job has lost. */
+export function lossProblems({ name, losses: { hour, day } }: ClientFacts): Problem[] {
+  const isOngoing = isMuch(hour);
+  if (!isOngoing && !isMuch(day)) return [];
+  const { differing, placeholders } = isOngoing ? hour : day;
+  const [what, cure] =
+    differing >= placeholders
+      ? [
+          `${counted(differing, 'item')} with a known "dedupKey" and another content`,
+          'These contents were not saved. If they are different items, give each its own "dedupKey", and post them again.',
+        ]
+      : [
+          `${counted(placeholders, 'placeholder')}, such as an empty value, the name of a type or one item many times in a row,`,
+          'Its real data is probably not saved. Check how it makes its JSON (in PowerShell, with -Depth), and post the items again.',
+        ];
+  const summary = `Client ${name} has posted ${what} in the last ${isOngoing ? 'hour' : 'day'}.`;
+  return [problem(isOngoing ? 'client-loses-items' : 'client-repeats', name, pathOf(name), summary, cure)];
 }
 
 /** Names those that were due first, so that no later one ends the problem of an earlier one. */

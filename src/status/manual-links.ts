@@ -35,6 +35,8 @@ const SECTIONS: Readonly<Partial<Record<ProblemKind, string>>> = {
   'source-too-large': 'docs/webhooks.md#large-webhooks',
   'source-refusals': 'docs/webhooks.md#fill-gaps',
   'client-rejected': 'docs/runbook.md#clientrejected',
+  'client-loses-items': 'docs/runbook.md#clientlosesitems',
+  'client-repeats': 'docs/runbook.md#clientlosesitems',
   'client-quiet': 'docs/api.md#monitor-your-clients',
   'source-quiet': 'docs/webhooks.md#fill-gaps',
   'source-loses-events': 'docs/webhooks.md#duplicates',

@@ -98,6 +98,8 @@ export const PROBLEM_KINDS = [
   'webhooks-kept',
   'client-rejected',
   'client-quiet',
+  'client-loses-items',
+  'client-repeats',
   'subscription-stopped',
   'subscription-behind',
   'subscription-paused',

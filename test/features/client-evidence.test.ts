@@ -155,3 +155,40 @@ test('items that the service cannot take are counted apart from invalid ones', a
   for (const points of [await postsFor('admin'), (await admin.client('shop').traffic()).points])
     expect(points.reduce((sum, { failed = 0 }) => sum + failed, 0)).toBe(2);
 });
+
+const times = (count: number, item: (n: number) => object): object[] =>
+  Array.from({ length: count }, (_, n) => item(n));
+const countsOf = async () =>
+  (await admin.clients()).clients.flatMap(({ name, differingLastDay = 0, placeholdersLastDay = 0 }) =>
+    differingLastDay + placeholdersLastDay > 0 ? [[name, differingLastDay, placeholdersLastDay]] : [],
+  );
+const losing = async () => (await admin.status()).openProblems.filter(({ kind }) => kind === 'client-loses-items');
+
+test('a client is reported if it reuses one deduplication key or posts placeholders, and not for retries', async () => {
+  const batch = (name: string, items: object[]) => post(name, JSON.stringify({ items }), '/batch');
+  for (const item of times(8, () => ({ content: { order: 1 } }))) await post('shop', JSON.stringify(item));
+  for (const _ of [1, 2])
+    await batch(
+      'shop',
+      times(20, (n) => ({ dedupKey: `seen ${n}`, content: null })),
+    );
+  await batch(
+    'buggy',
+    times(10, (order) => ({ dedupKey: '00000000-0000-0000-0000-000000000000', content: { order } })),
+  );
+  await batch(
+    'nightly',
+    times(6, (n) => ({ dedupKey: `${n}`, content: 'System.Collections.Hashtable' })),
+  );
+  for (const item of times(4, () => ({ content: false }))) await post('nightly', JSON.stringify(item));
+  await post('nightly', '{"content":"the same"}\n'.repeat(8), '/batch', 'x-ndjson');
+
+  await expect.poll(countsOf).toEqual([
+    ['buggy', 9, 0],
+    ['nightly', 0, 6 + 3 + 2],
+  ]);
+  await expect.poll(losing).toMatchObject([
+    { name: 'buggy', text: expect.stringContaining('9 items with a known "dedupKey"') },
+    { name: 'nightly', text: expect.stringContaining('placeholders') },
+  ]);
+});

@@ -9,6 +9,8 @@ import { expect, test } from 'vitest';
 import { NotInstalled } from '../../bench/not-installed.ts';
 import { startPostgres } from '../../bench/postgres-server.ts';
 import { Workshop } from '../../bench/workshop.ts';
+import { ItemsClient } from '../../client/index.ts';
+import { optionalProgram } from '../../stack/optional-program.ts';
 import { ROOT } from '../../stack/root.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { atEnd, opened } from '../support/ending.ts';
@@ -64,6 +66,24 @@ test('the consumer in Python takes and confirms items', async ({ skip }) => {
   const { id } = await send('evt_python', '2');
   await expect.poll(output).toContain(`${id} payments charge.succeeded`);
   await expect.poll(stateOfReports).toMatchObject({ unread: 0, leased: 0, waiting: 0 });
+});
+
+test('the example for PowerShell in docs/api.md saves whole orders, and fails if they are rejected', async ({
+  skip,
+}) => {
+  const pwsh = optionalProgram('pwsh') ?? skip('there is no PowerShell; sh stack/bootstrap.sh --shipper installs it');
+  const [, example = ''] = /```powershell\n([^]*?)```/.exec(readFileSync(join(ROOT, 'docs/api.md'), 'utf8')) ?? [];
+  const runExample = (script: string) => {
+    const path = join(workshop.dir, 'example.ps1');
+    writeFileSync(path, script.replace('http://127.0.0.1:8080', stack.url));
+    const env = { POWERSHELL_TELEMETRY_OPTOUT: '1', POWERSHELL_UPDATECHECK: 'Off', HOME: workshop.dir };
+    return run(pwsh, ['-NoProfile', '-NonInteractive', '-File', path], options(env));
+  };
+  expect((await runExample(example)).stdout).toContain('saved 50, duplicates 0');
+  expect((await runExample(example)).stdout).toContain('saved 0, duplicates 50');
+  const { item } = await new ItemsClient({ baseUrl: stack.url }).lookup(undefined, { dedupKey: 'order 7' });
+  expect(item).toMatchObject({ content: { id: 7, lines: [{ name: 'Käse', count: 2 }] } });
+  await expect(runExample(example.replace('"order $($_.id)"', '$_.id'))).rejects.toThrow('validation-failed');
 });
 
 test('the worker books each order once, and a failed one after its cause is mended', async ({ skip }) => {

@@ -30,6 +30,7 @@ const WARNINGS: ReadonlySet<string> = new Set([
   'source-repeats',
   'source-quiet',
   'client-quiet',
+  'client-repeats',
   'source-erasure-announced',
   'unknown-source',
   'webhooks-kept',

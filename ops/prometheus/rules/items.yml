@@ -121,12 +121,15 @@ groups:
           summary: Locks expire before their save is complete. Saves are slow.
           description: Look for a machine that swaps, is paused for snapshots, or has no CPU left.
           runbook_url: docs/runbook.md#lockslost
+      # The problem client-loses-items has the same numbers.
       - alert: ClientLosesItems
-        expr: sum by (client) (increase(client_differing_items_total{job="items"}[1h])) > 5
+        expr: |
+          sum by (client) (increase(client_differing_items_total{job="items"}[1h])) >= 5
+          or sum by (client) (increase(client_placeholder_items_total{job="items"}[1h])) >= 5
         labels: { severity: ticket }
         annotations:
-          summary: A client posts new contents under deduplication keys that it has used before. They are not saved.
-          description: The console shows the differences at /console/events?repeat=differs. The client needs a `dedupKey` that changes whenever its content does.
+          summary: A client posts new contents under deduplication keys that it has used before, or placeholders instead of its data. That data is not saved.
+          description: The page of the client in the console says which. It needs a `dedupKey` that changes whenever its content does, or a correct conversion to JSON.
           runbook_url: docs/runbook.md#clientlosesitems
       - alert: ConsumerBehind
         expr: max by (subscription) (last_over_time(subscription_behind_seconds{job="items"}[20s])) > 3600

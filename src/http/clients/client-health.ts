@@ -1,6 +1,8 @@
 // Reads what Redis has kept about a client, for its state and for the list of problems. All methods throw `ServiceFailure`.
+import { type Counts, DIFFERING } from '../../evidence/store.ts';
 import {
   type ClientFacts,
+  lossProblems,
   problemsOfClient,
   quietProblems,
   RECENT_MINUTES,
@@ -11,15 +13,18 @@ import type { Problem } from '../../status/report.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { MAX_CLOCK_DIFFERENCE_MS, QuietSince } from '../evidence/quiet-since.ts';
 import { sumAt } from '../evidence/source-health.ts';
-import { type Client, LATELY_REJECTED, seriesOfClient } from './known-clients.ts';
+import { type Client, LATELY_LOSING, LATELY_REJECTED, PLACEHOLDERS, seriesOfClient } from './known-clients.ts';
 
 type Deps = Pick<AppDeps, 'evidence' | 'clients'>;
 
-async function rejectedClients({ evidence, clients }: Deps): Promise<Client[]> {
-  const rejected = (await evidence.store.rejectionsOf(LATELY_REJECTED))
+/** Those that were rejected or have lost items. */
+async function troubledClients({ evidence, clients }: Deps): Promise<Client[]> {
+  const lists = await Promise.all([LATELY_REJECTED, LATELY_LOSING].map((list) => evidence.store.rejectionsOf(list)));
+  const troubled = lists
+    .flat()
     .filter(({ atMs }) => Date.now() - atMs <= REJECTED_FOR_MS)
     .flatMap(({ reason: name }) => clients.known.get(name) ?? []);
-  return [...new Set(rejected)];
+  return [...new Set(troubled)];
 }
 
 const expectedClients = ({ clients }: Deps): Client[] =>
@@ -27,8 +32,13 @@ const expectedClients = ({ clients }: Deps): Client[] =>
 
 /** The clients that can have a problem. */
 export const watchedClients = async (deps: Deps): Promise<Client[]> => [
-  ...new Set([...(await rejectedClients(deps)), ...expectedClients(deps)]),
+  ...new Set([...(await troubledClients(deps)), ...expectedClients(deps)]),
 ];
+
+const lossesIn = (points: readonly { readonly counts: Counts }[]) => ({
+  differing: sumAt(DIFFERING, points),
+  placeholders: sumAt(PLACEHOLDERS, points),
+});
 
 export class ClientHealth {
   readonly #deps: Deps;
@@ -40,8 +50,8 @@ export class ClientHealth {
   }
 
   async problems(): Promise<Problem[]> {
-    const rejected = (await rejectedClients(this.#deps)).toSorted((a, b) => a.name.localeCompare(b.name));
-    const read = await Promise.all(rejected.map((client) => this.read(client)));
+    const troubled = (await troubledClients(this.#deps)).toSorted((a, b) => a.name.localeCompare(b.name));
+    const read = await Promise.all(troubled.map((client) => this.read(client)));
     const times = await this.#quiet.readAllMs(expectedClients(this.#deps), ({ name }) => seriesOfClient(name));
     const expected = [...times].map(([{ name, expectEveryMs }, sinceMs]) => ({
       name,
@@ -49,7 +59,8 @@ export class ClientHealth {
       everyMs: expectEveryMs ?? Infinity,
     }));
     const nowMs = Date.now();
-    return [...read.flatMap(({ facts }) => rejectionProblems(facts, nowMs)), ...quietProblems(expected, nowMs)];
+    const found = read.flatMap(({ facts }) => [...rejectionProblems(facts, nowMs), ...lossProblems(facts)]);
+    return [...found, ...quietProblems(expected, nowMs)];
   }
 
   /** Null if there is no such client. */
@@ -63,8 +74,9 @@ export class ClientHealth {
     const { name, expectEveryMs: everyMs } = client;
     const series = seriesOfClient(name);
     const nowMs = Date.now();
-    const [{ points, lastEventMs: storedMs }, rejections] = await Promise.all([
+    const [{ points, lastEventMs: storedMs }, day, rejections] = await Promise.all([
       store.read(series, 'hour', nowMs),
+      store.read(series, 'day', nowMs),
       store.rejectionsOf(series.name),
     ]);
     // A time from a clock that was ahead would hide later rejections and silence, or keep a problem open.
@@ -77,6 +89,7 @@ export class ClientHealth {
       expected: everyMs === null ? null : { everyMs, sinceMs: await this.#quiet.readMs(client, series, lastEventMs) },
       rejections: rejections.filter(({ atMs }) => isPast(atMs)),
       recent: { all: sumAt(0, recent) + sumAt(1, recent) + sumAt(2, recent), invalid: sumAt(3, recent) },
+      losses: { hour: lossesIn(points), day: lossesIn(day.points) },
     };
     return { points, rejections, facts, problems: problemsOfClient(facts, nowMs) };
   }

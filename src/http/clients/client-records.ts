@@ -1,5 +1,7 @@
 // What the routes report about the posts of clients. `ClientWatch` implements it.
 import type { FastifyRequest } from 'fastify';
+import type { NewItem } from '../../items/content.ts';
+import type { StoredOutcome } from '../../items/save.ts';
 import type { ProblemCode, ProblemDetail } from '../response/problems.ts';
 import type { KnownClients } from './known-clients.ts';
 
@@ -19,6 +21,8 @@ export interface ClientRecords {
   readonly known: KnownClients;
   /** A replay counts as a duplicate, because it saves nothing. `differing` of the duplicates had another content. */
   accepted(request: FastifyRequest, saved: number, duplicates: number, differing?: number): void;
+  /** Counts an item that looks like a placeholder for the client's data. Call it for each item that is saved or found. */
+  examine(request: FastifyRequest, sent: NewItem, outcome: StoredOutcome): void;
   /** For some items of a batch or stream. */
   answered(request: FastifyRequest, results: readonly PostResult[]): void;
   /** For a whole request, which counts as one item. */

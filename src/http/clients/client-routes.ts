@@ -79,6 +79,8 @@ async function stateOf(health: ClientHealth, client: Client, request: FastifyReq
     lastEventAt: timeOf(facts.lastEventMs),
     expectEverySeconds: client.expectEveryMs && client.expectEveryMs / 1_000,
     lastHour: postCounts(points.map(({ counts }) => counts).reduce(sumOf, [])),
+    differingLastDay: facts.losses.day.differing,
+    placeholdersLastDay: facts.losses.day.placeholders,
     savedPerMinute: ratesOf(points, Date.now()),
     lastRejection: lastRejection === undefined ? null : rejectionJson(lastRejection, client, request),
     problems,

@@ -2,19 +2,37 @@
 import type { FastifyRequest } from 'fastify';
 import { ANONYMOUS, keyIdIn, type KeyRecord } from '../../access/key-file.ts';
 import type { Recorder } from '../../evidence/recorder.ts';
-import { cut } from '../../evidence/store.ts';
+import { cut, DIFFERING } from '../../evidence/store.ts';
+import type { NewItem } from '../../items/content.ts';
+import { isEmptyValue, isTypeName } from '../../items/placeholder.ts';
+import type { StoredOutcome } from '../../items/save.ts';
 import { type Metrics, SOURCE_OUTCOMES } from '../../observability/metrics.ts';
 import { isFaultOfClient, UNKNOWN_CLIENT } from '../../status/client-problems.ts';
 import { failureResult } from '../items/batch-result.ts';
 import { toProblem } from '../response/error-handler.ts';
 import { describeWith, MAX_DETAIL_LENGTH } from '../webhooks/rejections.ts';
 import type { ClientRecords, Post, PostResult } from './client-records.ts';
-import { KnownClients, LATELY_REJECTED, seriesOfClient } from './known-clients.ts';
+import { KnownClients, LATELY_LOSING, LATELY_REJECTED, PLACEHOLDERS, seriesOfClient } from './known-clients.ts';
 
 /** Clients with series of their own: the first of the key file, and further ones once they are rejected. */
 const MAX_LABELS = { atStart: 100, inAll: 200 };
 const OTHER_CLIENTS = '_other';
 const MAX_NAMED_ERRORS = 3;
+/** No program has a reason to put one item into a request more often in a row. Separate requests can be retries. */
+const MAX_IN_ROW = 5;
+
+/** The list of clients that lose items needs only their names. */
+const NO_DETAILS = {
+  status: 200,
+  detail: '',
+  requestId: '',
+  method: 'POST',
+  address: '',
+  userAgent: null,
+  contentType: null,
+  bodyBytes: null,
+  headerNames: [],
+};
 
 type Outcome = (typeof SOURCE_OUTCOMES)[number];
 
@@ -22,15 +40,19 @@ export class ClientWatch implements ClientRecords {
   readonly known = new KnownClients();
   readonly #saves: Metrics['clientSaves'];
   readonly #differing: Metrics['clientDiffering'];
+  readonly #placeholders: Metrics['clientPlaceholders'];
+  /** The last item of each batch or stream, and how often in a row it was found. */
+  readonly #rows = new WeakMap<FastifyRequest, { readonly id: string; count: number }>();
   readonly #recorder: Pick<Recorder, 'count' | 'rejected'>;
   readonly #labels = new Set<string>();
 
   constructor(
-    metrics: Pick<Metrics, 'clientSaves' | 'clientDiffering'>,
+    metrics: Pick<Metrics, 'clientSaves' | 'clientDiffering' | 'clientPlaceholders'>,
     recorder: Pick<Recorder, 'count' | 'rejected'>,
   ) {
     this.#saves = metrics.clientSaves;
     this.#differing = metrics.clientDiffering;
+    this.#placeholders = metrics.clientPlaceholders;
     this.#recorder = recorder;
     this.useKeys(null);
   }
@@ -42,18 +64,30 @@ export class ClientWatch implements ClientRecords {
       if (this.known.get(client) !== undefined) continue;
       this.#labels.delete(client);
       this.#differing.remove({ client });
+      this.#placeholders.remove({ client });
       for (const outcome of SOURCE_OUTCOMES) this.#saves.remove({ client, outcome });
     }
     for (const { name } of this.known.all) this.#labelOf(name, MAX_LABELS.atStart);
   }
 
-  accepted({ caller }: FastifyRequest, saved: number, duplicates: number, differing = 0): void {
+  accepted(request: FastifyRequest, saved: number, duplicates: number, differing = 0): void {
     if (saved + duplicates === 0) return;
-    const client = caller?.client ?? ANONYMOUS;
+    const client = request.caller?.client ?? ANONYMOUS;
     this.#measure(client, 'saved', saved);
     this.#measure(client, 'duplicate', duplicates);
-    if (differing > 0) this.#differing.inc({ client: this.#labelOf(client, MAX_LABELS.inAll) }, differing);
+    if (differing > 0) this.#countLoss(request, this.#differing, DIFFERING, differing);
     this.#recorder.count(seriesOfClient(client), [saved, duplicates], true, Date.now());
+  }
+
+  examine(request: FastifyRequest, sent: NewItem, { kind, item, contentDiffers }: StoredOutcome): void {
+    // Those of a source were imported, and the others are counted already.
+    if ('isEvent' in sent || sent.original !== undefined || kind === 'replayed' || contentDiffers === true) return;
+    // With a deduplication key, an empty content can be meant. And a single one is saved as it came.
+    const isFlood =
+      kind === 'duplicate' &&
+      (this.#timesInRow(request, item.id) > MAX_IN_ROW ||
+        (sent.details.dedupKey === undefined && isEmptyValue(sent.content)));
+    if (isFlood || isTypeName(sent.content)) this.#countLoss(request, this.#placeholders, PLACEHOLDERS, 1);
   }
 
   answered(request: FastifyRequest, results: readonly PostResult[]): void {
@@ -73,6 +107,20 @@ export class ClientWatch implements ClientRecords {
     // Many wrong API keys get 429 instead of 401.
     const isOfKey = result.code === 'unauthorized' || result.code === 'rate-limited';
     this.#reject(request, isOfKey ? { status: result.status, code: 'unauthorized', detail: why } : result, client);
+  }
+
+  #timesInRow(request: FastifyRequest, id: string): number {
+    const row = this.#rows.get(request);
+    if (row?.id === id) return ++row.count;
+    this.#rows.set(request, { id, count: 1 });
+    return 1;
+  }
+
+  #countLoss(request: FastifyRequest, metric: Metrics['clientDiffering'], index: number, count: number): void {
+    const client = request.caller?.client ?? ANONYMOUS;
+    metric.inc({ client: this.#labelOf(client, MAX_LABELS.inAll) }, count);
+    this.#recorder.count(seriesOfClient(client), [...Array<number>(index).fill(0), count]);
+    this.#recorder.rejected(LATELY_LOSING, client, () => NO_DETAILS);
   }
 
   #ownerOfKey({ headers }: Post): ReturnType<KnownClients['explain']> {
@@ -106,6 +154,7 @@ export class ClientWatch implements ClientRecords {
     if (this.#labels.size >= maxLabels) return OTHER_CLIENTS;
     this.#labels.add(client);
     this.#differing.inc({ client }, 0);
+    this.#placeholders.inc({ client }, 0);
     for (const outcome of SOURCE_OUTCOMES) this.#saves.inc({ client, outcome }, 0);
     return client;
   }

@@ -1,14 +1,16 @@
 // The clients of the key file. No other name gets into Redis or a metric, so no request can make either grow.
 import { ANONYMOUS, fullNameOf, isLiveAt, type KeyRecord } from '../../access/key-file.ts';
 import { durationMs } from '../../config/duration.ts';
-import type { Counts, Series } from '../../evidence/store.ts';
+import { type Counts, DIFFERING, type Series } from '../../evidence/store.ts';
 import { UNKNOWN_CLIENT } from '../../status/client-problems.ts';
 
 /** `name` includes the space. */
 export type Client = { readonly name: string; readonly mayWrite: boolean; readonly expectEveryMs: number | null };
 
-/** It counts saved, duplicate and rejected items, and the invalid ones among those. No webhook source has a colon in its name. */
+/** It counts saved, duplicate and rejected items, and the invalid ones among those; then `DIFFERING` and `PLACEHOLDERS`. No webhook source has a colon in its name. */
 export const seriesOfClient = (name: string): Series => ({ kind: 'source', name: `${name}:client` });
+
+export const PLACEHOLDERS = DIFFERING + 1;
 
 /** From the counts of that series. `failed` are the rejected items that are not invalid. */
 export const postCounts = ([saved = 0, duplicate = 0, rejected = 0, invalid = 0]: Counts) => ({
@@ -20,6 +22,8 @@ export const postCounts = ([saved = 0, duplicate = 0, rejected = 0, invalid = 0]
 
 /** A list of rejections whose reasons are the names of clients. So finding problems does not read thousands of clients. */
 export const LATELY_REJECTED = ':clients';
+/** The same for clients with differing items or placeholders. */
+export const LATELY_LOSING = ':losing-clients';
 
 const MAX_REVOKED_KEYS = 1_000;
 

@@ -122,6 +122,8 @@ export const clientList = z.strictObject({
         lastEventAt: time.nullable().meta({ description: 'Its last new item or duplicate.' }),
         expectEverySeconds: z.number().nullable(),
         lastHour: z.strictObject(posts),
+        differingLastDay: count('Its items of the last day whose deduplication key was saved with another content.'),
+        placeholdersLastDay: count('Its items of the last day that look like a placeholder for its data.'),
         savedPerMinute: source.shape.savedPerMinute,
         lastRejection: rejection.nullable(),
         problems: openProblems,

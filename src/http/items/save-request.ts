@@ -104,6 +104,7 @@ export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: Ap
       metrics.itemSaves.inc({ outcome, mode });
       metrics.itemSaveDuration.observe({ outcome }, (nowMs() - startedMs) / 1_000);
       if (outcome === 'duplicate' || outcome === 'replayed') noteDifferences(result, item, deps);
+      if (mode !== 'source' && 'item' in result) deps.clients.examine(request, item, result);
       waiter(result);
     },
   );

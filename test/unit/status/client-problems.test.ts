@@ -5,12 +5,14 @@ import { type ClientFacts, problemsOfClient } from '../../../src/status/client-p
 
 const hour = (n: number): number => 1_800_000_000_000 + 3_600_000 * n;
 const INVALID = { atMs: hour(-8), status: 422, reason: 'validation-failed', detail: '/content is missing', count: 3 };
+const NONE = { differing: 0, placeholders: 0 };
 const FACTS: ClientFacts = {
   name: 'job',
   lastEventMs: hour(-1),
   expected: null,
   rejections: [INVALID],
   recent: { all: 0, invalid: 0 },
+  losses: { hour: NONE, day: NONE },
 };
 const only = (rejection: object) => ({ lastEventMs: null, rejections: [{ ...INVALID, ...rejection }] });
 
@@ -24,6 +26,9 @@ test.each<[string, Partial<ClientFacts>, string[]]>([
   ['that was a stranger', { ...only({}), name: '_unknown' }, []],
   ['Redis was down', only({ status: 503, reason: 'store-unavailable' }), []],
   ['it was asked to slow down', only({ status: 429, reason: 'rate-limited' }), []],
+  ['it loses items', { losses: { hour: { ...NONE, differing: 5 }, day: NONE } }, ['client-loses-items']],
+  ['it did last night', { losses: { hour: NONE, day: { ...NONE, placeholders: 5 } } }, ['client-repeats']],
+  ['a few differ', { losses: { hour: { ...NONE, differing: 4 }, day: { ...NONE, differing: 4 } } }, []],
   ['it is late', { expected: { sinceMs: hour(-1), everyMs: 3_599_000 } }, ['client-quiet']],
   ['it is in time', { expected: { sinceMs: hour(-1), everyMs: 3_600_000 } }, []],
 ])('%s', (_what, facts, kinds) => {
@@ -34,6 +39,7 @@ test.each([
   ['client-rejected', 'resolved', 'later items were accepted', FACTS],
   ['client-rejected', 'closed', 'only the rest of that run was', { ...FACTS, lastEventMs: hour(-8) + 5 }],
   ['client-rejected', 'closed', 'its API keys were revoked', null],
+  ['client-loses-items', 'closed', 'an hour has passed', FACTS],
   ['client-quiet', 'resolved', 'an item came', FACTS],
   ['client-quiet', 'closed', 'none came', { ...FACTS, lastEventMs: hour(-30) }],
 ] as const)('%s is %s if %s', async (kind, state, _why, facts) => {

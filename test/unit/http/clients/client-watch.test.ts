@@ -17,7 +17,8 @@ function watching(keys: readonly KeyRecord[], store = NO_EVIDENCE) {
   useFakeTime();
   const clientSaves = new MetricSet().counter('saves', 'Saves.', { client: [], outcome: [] });
   const clientDiffering = new MetricSet().counter('differing', 'Differing.', { client: [] });
-  const watch = new ClientWatch({ clientSaves, clientDiffering }, new Recorder(store, Date.now));
+  const clientPlaceholders = new MetricSet().counter('placeholders', 'Placeholders.', { client: [] });
+  const watch = new ClientWatch({ clientSaves, clientDiffering, clientPlaceholders }, new Recorder(store, Date.now));
   watch.useKeys(keys);
   return { watch, clientDiffering, series: async () => (await clientSaves.get()).values };
 }
