@@ -1,6 +1,6 @@
 // Reads the result of one item of a batch or stream.
 import type { BatchResult, ExpiredItem, Item, ProblemDetail } from './contract.ts';
-import { UnreachableError } from './errors.ts';
+import { ProblemError, UnreachableError } from './errors.ts';
 import type { ImportOptions, ImportReport } from './moving.ts';
 
 type Wire = {
@@ -15,6 +15,15 @@ type Wire = {
   readonly detail?: unknown;
   readonly errors?: unknown;
 };
+
+export const isItemId = (id: unknown): id is string => typeof id === 'string' && /^\d+-\d+-\d+$/.test(id);
+
+/** The results of a request that got an error because nothing was saved. Null after a 503, which is about the service. */
+export function resultsOfRefusal(error: unknown): unknown[] | null {
+  if (!(error instanceof ProblemError) || error.status === 503) return null;
+  const { results, failed } = error.body;
+  return Array.isArray(results) && failed === results.length ? results : null;
+}
 
 /** Throws an `UnreachableError` for anything else: a proxy has changed or cut the response. */
 export function readResult(wire: unknown): BatchResult {
@@ -34,7 +43,7 @@ export function readResult(wire: unknown): BatchResult {
   if (number !== undefined) throw new UnreachableError('the results were too large for one response');
   const isDuplicate = status === 200 || (status === 409 && code === 'duplicate-item');
   if (isDuplicate || status === 201) {
-    if (typeof id !== 'string') throw new UnreachableError('invalid response: a result without an id');
+    if (id !== '' && !isItemId(id)) throw new UnreachableError('invalid response: a result without an id');
     const kind = isDuplicate ? 'duplicate' : replayed === true ? 'replayed' : 'saved';
     return {
       kind,
@@ -44,7 +53,8 @@ export function readResult(wire: unknown): BatchResult {
       ...(uncompared && { uncompared }),
     };
   }
-  if (typeof status !== 'number') throw new UnreachableError('invalid response: a result without a status');
+  if (typeof status !== 'number' || status < 400)
+    throw new UnreachableError('invalid response: a result without a status');
   return {
     kind: 'failed',
     status,
@@ -76,10 +86,11 @@ export function readResultLine(
   } catch {
     throw new UnreachableError('invalid response: a result line is not JSON');
   }
-  return importing === undefined ? readResult(wire) : readReported(wire, importing);
+  return readReported(wire, importing);
 }
 
-function readReported(wire: unknown, importing: ImportOptions): ReportedResult {
+export function readReported(wire: unknown, importing: ImportOptions | undefined): ReportedResult {
+  if (importing === undefined) return readResult(wire);
   const { space, lacksHeader, subscriptions, filteredBy, events } = (wire ?? {}) as ImportReport & { events?: unknown };
   const result = readResult({ ...(importing.dryRun && { id: '' }), ...(wire as object) });
   return {

@@ -1,5 +1,5 @@
 // The status of an erasure: which locations still have what was erased.
-import { type Connection, read } from './exchange.ts';
+import { type Connection, has, read } from './exchange.ts';
 
 export type ErasureLocation = {
   /** Such as `archive`, `redis-node` or `backups`. Later versions can add kinds. */
@@ -35,7 +35,12 @@ export type ErasureCall = {
 };
 
 export const readErasure = (connection: Connection, { at, signal }: ErasureCall): Promise<ErasureStatus> =>
-  read(connection, at === undefined ? '/v1/erasure' : `/v1/erasure?at=${encodeURIComponent(at)}`, signal);
+  read(
+    connection,
+    at === undefined ? '/v1/erasure' : `/v1/erasure?at=${encodeURIComponent(at)}`,
+    has('isComplete', 'locations'),
+    signal,
+  );
 
 const TITLES: Readonly<Record<string, string>> = {
   index: 'API and console',

@@ -28,19 +28,27 @@ export class ProblemError extends Error {
   }
 }
 
-/** No complete response arrived: network error, timeout, proxy. A save may or may not have happened. */
+/** No complete response of the service arrived: network error, timeout, proxy. A save may or may not have happened. */
 export class UnreachableError extends Error {
   override readonly name = 'UnreachableError';
 }
 
 /** Converts an error of fetch to an `UnreachableError` with its cause, because fetch only says "fetch failed". */
-export function unreachable(error: unknown): UnreachableError {
-  if (error instanceof UnreachableError) return error;
+export function unreachable(error: unknown): UnreachableError | ProblemError {
+  if (error instanceof UnreachableError || error instanceof ProblemError) return error;
   const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
   // A name with several addresses gives one error for each.
   const first: unknown = cause instanceof AggregateError ? cause.errors[0] : cause;
   const reason = first instanceof Error ? first.message || first.name : String(first);
   return new UnreachableError(`no response: ${reason}`, { cause: error });
+}
+
+/** For the response of a proxy, a captive portal or another server. The target of a redirect can have a token in its query. */
+export function foreignResponse({ status, headers }: Response): UnreachableError {
+  const what = headers.get('location')?.split('?', 1)[0] ?? headers.get('content-type') ?? 'no type';
+  return new UnreachableError(
+    `invalid response (${status}, ${what}): it is not what the service sends; check the URL, and any proxy in between`,
+  );
 }
 
 /** Reads an error response of the service, or of a proxy without problem details. */

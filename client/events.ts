@@ -1,5 +1,5 @@
 // Lists and searches events: items with their type and what became of them, newest first.
-import { type Connection, exchange } from './exchange.ts';
+import { type Connection, exchange, has } from './exchange.ts';
 
 /** Why an event is failing or parked in a subscription, and what comes next. */
 export type EventFailure = {
@@ -210,14 +210,26 @@ export type BodyPreview = {
 
 export async function tryFilter(connection: Connection, { signal, ...call }: FilterCall): Promise<FilterMatches> {
   const [headers, body] = [{ 'content-type': 'application/json' }, JSON.stringify(call)];
-  const asked = { method: 'POST', path: '/v1/events/matches', headers, body, expected: [200] } as const;
+  const asked = {
+    method: 'POST',
+    path: '/v1/events/matches',
+    headers,
+    body,
+    expected: [200],
+    isAnswer: has('matching'),
+  } as const;
   return (await exchange(connection, asked, signal)).body as FilterMatches;
 }
 
 export async function listEvents(connection: Connection, { signal, ...call }: EventsCall): Promise<EventPage> {
   const query = new URLSearchParams();
   for (const [name, value] of Object.entries(call)) if (value !== undefined) query.set(name, String(value));
-  const asked = { method: 'GET', path: `/v1/events?${query.toString()}`, expected: [200] } as const;
+  const asked = {
+    method: 'GET',
+    path: `/v1/events?${query.toString()}`,
+    expected: [200],
+    isAnswer: has('events', 'nextCursor'),
+  } as const;
   const page = (await exchange(connection, asked, signal)).body as EventPage;
   // After a filter that was ignored, somebody could drop the wrong events.
   const { filteredBy = [] } = page as Partial<EventPage>;
@@ -234,7 +246,14 @@ export async function* searchEvents(
   const headers = { 'content-type': 'application/json' };
   for (let cursor: string | null | undefined = call.cursor; cursor !== null;) {
     const body = JSON.stringify({ ...call, text, cursor });
-    const asked = { method: 'POST', path: '/v1/events/search', headers, body, expected: [200] } as const;
+    const asked = {
+      method: 'POST',
+      path: '/v1/events/search',
+      headers,
+      body,
+      expected: [200],
+      isAnswer: has('events', 'nextCursor'),
+    } as const;
     const page = (await exchange(connection, asked, signal)).body as SearchPage;
     yield page;
     cursor = page.nextCursor;

@@ -1,17 +1,18 @@
-// Sends a request, with retries.
-import { problemFrom, unreachable, UnreachableError } from './errors.ts';
-import { type RetryOptions, withRetry } from './retry.ts';
+// Sends a request, with retries, and accepts only a response of the service to this request.
+import type { Connection } from './connection.ts';
+import { foreignResponse, problemFrom, unreachable, UnreachableError } from './errors.ts';
+import { withRetry } from './retry.ts';
+import { type Request, send } from './send.ts';
 
-/** The connection to the service. */
-export type Connection = {
-  /** Without a slash at the end. */
-  readonly baseUrl: string;
-  readonly fetch: typeof globalThis.fetch;
-  readonly headers: Readonly<Record<string, string>>;
-  readonly parse: (text: string) => unknown;
-  /** Null turns retries off. */
-  readonly retry: RetryOptions | null;
-};
+export type { Connection };
+
+export type Fields = Readonly<Record<string, unknown>>;
+type Test = (body: Fields) => boolean;
+
+export const has =
+  (...names: readonly string[]): Test =>
+  (body) =>
+    names.every((name) => name in body);
 
 export type Exchange = {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
@@ -21,8 +22,8 @@ export type Exchange = {
   readonly body?: string;
   /** Statuses that are expected outcomes. All others become a `ProblemError`. */
   readonly expected: readonly number[];
-  /** The body of the response is returned as bytes. */
-  readonly isBinary?: boolean;
+  /** Tells the JSON of the service from that of a proxy. With null, the body is returned as bytes. */
+  readonly isAnswer: Test | null;
 };
 
 export type Answer = { readonly status: number; readonly headers: Headers; readonly body: unknown };
@@ -32,40 +33,40 @@ export type Answer = { readonly status: number; readonly headers: Headers; reado
  * signal's reason.
  */
 export async function exchange(connection: Connection, asked: Exchange, signal?: AbortSignal): Promise<Answer> {
-  const { method, path, body, expected } = asked;
+  const { method, path, body, expected, isAnswer } = asked;
+  const request = { method, headers: { ...asked.headers }, ...(body !== undefined && { body }) };
   return await withRetry(connection.retry, signal, async (timeoutMs) => {
-    const { status, headers, bytes } = await attempt(connection, signal, timeoutMs, path, {
-      method,
-      headers: { ...connection.headers, ...asked.headers },
-      ...(body === undefined ? {} : { body }),
-    });
-    if (asked.isBinary === true && expected.includes(status)) return { status, headers, body: bytes };
-    const text = new TextDecoder().decode(bytes);
-    if (!expected.includes(status)) throw problemFrom(status, headers, text);
-    return { status, headers, body: status === 204 ? null : parsed(connection, text) };
+    const { response, bytes } = await attempt(connection, signal, timeoutMs, path, request);
+    const { status, headers } = response;
+    if (status >= 300) throw problemFrom(status, headers, new TextDecoder().decode(bytes));
+    if (!expected.includes(status)) throw foreignResponse(response);
+    // Without JSON, only this header shows that the request has reached the service.
+    const answer = isAnswer === null ? headers.has('x-request-id') && bytes : parsed(connection, bytes, isAnswer);
+    if (answer === false) throw foreignResponse(response);
+    return { status, headers, body: answer };
   });
 }
 
 /** The body of a GET that must succeed. */
-export async function read<T>(connection: Connection, path: string, signal?: AbortSignal): Promise<T> {
-  return (await exchange(connection, { method: 'GET', path, expected: [200] }, signal)).body as T;
+export async function read<T>(connection: Connection, path: string, isAnswer: Test, signal?: AbortSignal): Promise<T> {
+  return (await exchange(connection, { method: 'GET', path, expected: [200], isAnswer }, signal)).body as T;
 }
 
 async function attempt(
-  { fetch, baseUrl }: Connection,
+  connection: Connection,
   signal: AbortSignal | undefined,
   timeoutMs: number,
   path: string,
-  init: RequestInit,
-): Promise<{ status: number; headers: Headers; bytes: Uint8Array }> {
+  request: Request,
+): Promise<{ response: Response; bytes: Uint8Array }> {
   signal?.throwIfAborted();
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(new UnreachableError(`no response within ${timeoutMs} ms`)), timeoutMs);
   const stop = (): void => timeout.abort(signal?.reason);
   signal?.addEventListener('abort', stop, { once: true });
   try {
-    const response = await fetch(`${baseUrl}${path}`, { ...init, signal: timeout.signal });
-    return { status: response.status, headers: response.headers, bytes: new Uint8Array(await response.arrayBuffer()) };
+    const response = await send(connection, path, { ...request, signal: timeout.signal });
+    return { response, bytes: new Uint8Array(await response.arrayBuffer()) };
   } catch (error) {
     signal?.throwIfAborted();
     throw unreachable(error);
@@ -75,16 +76,14 @@ async function attempt(
   }
 }
 
-function parsed({ parse }: Connection, text: string): unknown {
+/** False if the body is incomplete, or not the answer. */
+function parsed({ parse }: Connection, bytes: Uint8Array, isAnswer: Test): unknown {
+  const text = new TextDecoder().decode(bytes);
   try {
-    return parse(text);
+    const body = parse(text);
+    // A parser can leave the text as it is.
+    return isAnswer((body === text ? JSON.parse(text) : body) as Fields) && body;
   } catch {
-    // An incomplete response, or one from a proxy.
-    throw new UnreachableError('invalid response: it is not JSON');
+    return false;
   }
-}
-
-/** A new idempotency key. `crypto.randomUUID` does not exist on pages that were loaded over plain http. */
-export function randomKey(): string {
-  return Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(16).padStart(8, '0')).join('');
 }

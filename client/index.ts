@@ -1,4 +1,5 @@
 // The exports of the package.
+export type { ItemsClientOptions } from './connection.ts';
 export type * from './contract.ts';
 export type { Delivery } from './delivery.ts';
 export type { ErasureCall, ErasureLocation, ErasureStatus } from './erasure.ts';
@@ -23,15 +24,8 @@ export type {
 export type * from './evidence-types.ts';
 export type { FeedOptions } from './feed.ts';
 export type { SentRequest } from './sent-request.ts';
-export {
-  type BatchCall,
-  ItemsClient,
-  type ItemsClientOptions,
-  type ListCall,
-  type LookupCall,
-  type SaveCall,
-  type StreamCall,
-} from './items-client.ts';
+export { ItemsClient, type ListCall, type LookupCall } from './items-client.ts';
+export type { BatchCall, SaveCall, StreamCall } from './saving.ts';
 export type { PostingClient } from './posting-client.ts';
 export { RECORDS_TABLE, recordOnce } from './record-once.ts';
 export type { RetryOptions } from './retry.ts';

@@ -153,7 +153,9 @@ export class Leases<I> {
   }
 
   async #settle(reported: readonly Reported[], timeoutMs?: number): Promise<void> {
-    await this.#channel.send('settle', settlementOf(reported), timeoutMs === undefined ? {} : { timeoutMs });
+    const call = timeoutMs === undefined ? {} : { timeoutMs };
+    const settled = (await this.#channel.send('settle', settlementOf(reported), call)) as { results?: unknown } | null;
+    if (!Array.isArray(settled?.results)) throw new UnreachableError('invalid response: it has no results');
     for (const one of reported) this.#unconfirmed.delete(one);
   }
 

@@ -1,5 +1,5 @@
 // Sends any number of lines, one request at a time, each with the lines that were read during the previous one.
-import { readResultLine, type ReportedResult } from './batch-results.ts';
+import { readReported, readResultLine, type ReportedResult, resultsOfRefusal } from './batch-results.ts';
 import { UnreachableError } from './errors.ts';
 import type { Connection } from './exchange.ts';
 import { MAX_MESSAGE_BYTES } from './limits.ts';
@@ -111,18 +111,19 @@ async function send(
     ) as Uint8Array<ArrayBuffer>,
   };
   const { attemptTimeoutMs } = connection.retry ?? DEFAULT_RETRY;
+  const count = sent.length / 2;
   const splitter = new LineSplitter(MAX_MESSAGE_BYTES);
   try {
     for await (const chunk of streamed(connection, path, request, attemptTimeoutMs, signal)) {
       for (const { bytes } of splitter.push(chunk)) results.push(readResultLine(bytes, connection.parse, importing));
     }
-    const isComplete = results.length === sent.length / 2;
-    return {
-      results,
-      error: isComplete ? null : new UnreachableError('invalid response: not one result for each line'),
-    };
+    if (results.length === count) return { results, error: null };
+    // The service breaks off a response that is incomplete. Here, nothing says which result belongs to which line.
+    return { results: [], error: new UnreachableError('invalid response: not one result for each line') };
   } catch (error) {
     signal?.throwIfAborted();
-    return { results, error: error as Error };
+    const refused = resultsOfRefusal(error);
+    if (refused?.length === count) return { results: refused.map((one) => readReported(one, importing)), error: null };
+    return { results: results.length > count ? [] : results, error: error as Error };
   }
 }

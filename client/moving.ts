@@ -1,6 +1,6 @@
 // The requests with which the command line exports and imports items.
 import type { Page } from './contract.ts';
-import { type Connection, read } from './exchange.ts';
+import { type Connection, has, read } from './exchange.ts';
 
 export type ExportCall = {
   /** With the space and the request of each item. */
@@ -57,7 +57,12 @@ export async function* exportPages(
 ): AsyncGenerator<ExportPage, void, undefined> {
   for (let cursor: string | null | undefined = first; cursor !== null;) {
     const query = queryOf({ limit: 1_000, ...selection, cursor });
-    const page: ExportPage = await read<ExportPage>(connection, `/v1/items/export?${query}`, signal);
+    const page: ExportPage = await read<ExportPage>(
+      connection,
+      `/v1/items/export?${query}`,
+      has('items', 'nextCursor'),
+      signal,
+    );
     yield page;
     cursor = page.nextCursor;
   }

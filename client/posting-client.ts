@@ -1,6 +1,6 @@
 // An API client of the service: what it has posted, and what was rejected.
 import type { Rejection, SourceTraffic, TrafficRange } from './evidence-types.ts';
-import { type Connection, read } from './exchange.ts';
+import { type Connection, has, read } from './exchange.ts';
 
 type Call = { readonly signal?: AbortSignal };
 
@@ -16,11 +16,13 @@ export class PostingClient {
 
   /** Its recent rejected items and requests, newest first. */
   async rejections({ signal }: Call = {}): Promise<Rejection[]> {
-    return (await read<{ rejections: Rejection[] }>(this.#connection, `${this.#path}/rejections`, signal)).rejections;
+    return (
+      await read<{ rejections: Rejection[] }>(this.#connection, `${this.#path}/rejections`, has('rejections'), signal)
+    ).rejections;
   }
 
   /** Its items over time. */
   async traffic(range: TrafficRange = 'hour', { signal }: Call = {}): Promise<SourceTraffic> {
-    return await read(this.#connection, `${this.#path}/traffic?range=${range}`, signal);
+    return await read(this.#connection, `${this.#path}/traffic?range=${range}`, has('points'), signal);
   }
 }

@@ -1,5 +1,6 @@
 // Creates, changes and deletes the sources and subscriptions that the service stores.
-import { type Connection, type Exchange, exchange, randomKey, read } from './exchange.ts';
+import { type Connection, type Exchange, exchange, has, read } from './exchange.ts';
+import { randomKey } from './send.ts';
 
 export type SetupKind = 'sources' | 'subscriptions';
 
@@ -133,12 +134,12 @@ export class Setup {
 
   /** All entries, also those of files, and whether they can be changed from here. */
   async list({ signal }: Call = {}): Promise<SetupList> {
-    return await read(this.#connection, '/v1/setup', signal);
+    return await read(this.#connection, '/v1/setup', has('sources', 'subscriptions'), signal);
   }
 
   /** Rejects with `not-found` if there is none. */
   async get(kind: SetupKind, name: string, { signal }: Call = {}): Promise<SetupEntry> {
-    return await read(this.#connection, pathOf(kind, name), signal);
+    return await read(this.#connection, pathOf(kind, name), has('entry', 'etag'), signal);
   }
 
   /** Creates or replaces an entry. Its secrets stay, unless a warning says otherwise. */
@@ -159,7 +160,7 @@ export class Setup {
   async history({ signal, ...filter }: SetupHistoryCall = {}): Promise<SetupHistory> {
     const query = new URLSearchParams();
     for (const [name, value] of Object.entries(filter)) if (value !== undefined) query.set(name, `${value}`);
-    return await read(this.#connection, `/v1/setup/history?${query.toString()}`, signal);
+    return await read(this.#connection, `/v1/setup/history?${query.toString()}`, has('changes'), signal);
   }
 
   /**
@@ -168,13 +169,19 @@ export class Setup {
    */
   async sendTestEvent(source: string, { signal }: Call = {}): Promise<TestEvent> {
     const headers = { 'idempotency-key': randomKey() };
-    const asked = { method: 'POST', path: `${pathOf('sources', source)}/test`, headers, expected: [200, 201] } as const;
+    const asked = {
+      method: 'POST',
+      path: `${pathOf('sources', source)}/test`,
+      headers,
+      expected: [200, 201],
+      isAnswer: has('id', 'type'),
+    } as const;
     return (await exchange(this.#connection, asked, signal)).body as TestEvent;
   }
 
   /** Encrypts all secrets with the last key of the service's key file. */
   async rekey({ signal }: Call = {}): Promise<Rekeying> {
-    const asked = { method: 'POST', path: '/v1/setup/rekey', expected: [200] } as const;
+    const asked = { method: 'POST', path: '/v1/setup/rekey', expected: [200], isAnswer: has('rekeyed') } as const;
     return (await exchange(this.#connection, asked, signal)).body as Rekeying;
   }
 
@@ -199,6 +206,7 @@ export class Setup {
       },
       ...(body !== undefined && { body: JSON.stringify(body) }),
       expected: [200, 201],
+      isAnswer: has('outcome', 'warnings'),
     };
     return (await exchange(this.#connection, asked, signal)).body as SetupResult;
   }

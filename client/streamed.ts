@@ -1,15 +1,18 @@
 // Reads a response while it arrives.
-import { problemFrom, unreachable, UnreachableError } from './errors.ts';
-import type { Connection } from './exchange.ts';
+import type { Connection } from './connection.ts';
+import { foreignResponse, problemFrom, unreachable, UnreachableError } from './errors.ts';
+import { type Request, send } from './send.ts';
+
+const STREAM_TYPES = /^(?:application\/x-ndjson|text\/event-stream)/i;
 
 /**
- * Sends a request and yields its response. Throws a `ProblemError` for any status but 200, an `UnreachableError` if the
+ * Sends a request and yields its response. Throws a `ProblemError` for an error status, an `UnreachableError` if the
  * connection breaks or is silent for `silenceMs`, and the signal's reason. Time in which nobody reads does not count.
  */
 export async function* streamed(
-  { baseUrl, fetch, headers }: Connection,
+  connection: Connection,
   path: string,
-  init: Omit<RequestInit, 'headers'> & { readonly headers: Readonly<Record<string, string>> },
+  request: Request,
   silenceMs: number,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Uint8Array, void, undefined> {
@@ -30,11 +33,10 @@ export async function* streamed(
     }
   };
   try {
-    const request = { ...init, headers: { ...headers, ...init.headers }, signal: ending.signal };
-    const response = await limit(fetch(`${baseUrl}${path}`, request));
-    if (response.status !== 200) {
-      throw problemFrom(response.status, response.headers, await limit(response.text()));
-    }
+    const response = await limit(send(connection, path, { ...request, signal: ending.signal }));
+    const { status, headers } = response;
+    if (status >= 300) throw problemFrom(status, headers, await limit(response.text()));
+    if (status !== 200 || !STREAM_TYPES.test(headers.get('content-type') ?? '')) throw foreignResponse(response);
     const reader = (response.body ?? new ReadableStream<Uint8Array>()).getReader();
     for (;;) {
       const { done, value } = await limit(reader.read());

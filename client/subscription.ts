@@ -2,14 +2,17 @@
 import type { Item, ItemHistory, ParkedPage, ResendResult, SubscriptionState } from './contract.ts';
 import type { Delivery } from './delivery.ts';
 import type { ActionResult, ErrorGroup, ErrorGroups, SubscriptionTraffic, TrafficRange } from './evidence-types.ts';
-import { type Connection, type Exchange, exchange, randomKey } from './exchange.ts';
+import { type Connection, type Exchange, exchange, type Fields, has } from './exchange.ts';
 import { type Channel, Leases } from './leases.ts';
 import { DEFAULT_RETRY } from './retry.ts';
+import { randomKey } from './send.ts';
 import type { SentRequest } from './sent-request.ts';
 import { Worker } from './worker.ts';
 
 /** The service takes no more ids in one request. */
 const MAX_IDS = 100;
+
+const isState = has('name', 'unread');
 
 type ResendOptions = Call & {
   /** If you repeat the call with the same key and ids within a day, no item is sent twice. By default a new one. */
@@ -103,14 +106,20 @@ export class Subscription implements AsyncIterable<Delivery> {
 
   /** How far it is. */
   async state({ signal }: Call = {}): Promise<SubscriptionState> {
-    return (await this.#ask({ method: 'GET', path: '', expected: [200] }, signal)) as SubscriptionState;
+    return (await this.#ask(
+      { method: 'GET', path: '', expected: [200], isAnswer: isState },
+      signal,
+    )) as SubscriptionState;
   }
 
   /** Yields the pages of parked items, oldest first. */
   async *parked({ signal }: Call = {}): AsyncGenerator<ParkedPage, void, undefined> {
     for (let next: string | null = ''; next !== null;) {
       const path: string = `/parked${next === '' ? '' : `?after=${next}`}`;
-      const page = (await this.#ask({ method: 'GET', path, expected: [200] }, signal)) as ParkedPage;
+      const page = (await this.#ask(
+        { method: 'GET', path, expected: [200], isAnswer: has('parked', 'next') },
+        signal,
+      )) as ParkedPage;
       yield page;
       ({ next } = page);
     }
@@ -119,7 +128,10 @@ export class Subscription implements AsyncIterable<Delivery> {
   /** Delivers parked items again. Returns how many. */
   async retryParked(which: readonly string[] | 'all', { signal }: Call = {}): Promise<number> {
     const body = which === 'all' ? { all: true } : { ids: which };
-    const answer = await this.#ask({ ...postOf('/parked/retry', body), expected: [200] }, signal);
+    const answer = await this.#ask(
+      { ...postOf('/parked/retry', body), expected: [200], isAnswer: has('retried') },
+      signal,
+    );
     return (answer as { readonly retried: number }).retried;
   }
 
@@ -139,7 +151,9 @@ export class Subscription implements AsyncIterable<Delivery> {
     let total = 0;
     for (let from = 0; from < ids.length; from += MAX_IDS) {
       const asked = postOf('/resend', { unfinished: ids.slice(from, from + MAX_IDS) }, idempotencyKey);
-      total += ((await this.#ask({ ...asked, expected: [200] }, signal)) as { readonly resent: number }).resent;
+      total += (
+        (await this.#ask({ ...asked, expected: [200], isAnswer: has('resent') }, signal)) as { readonly resent: number }
+      ).resent;
     }
     return total;
   }
@@ -156,42 +170,62 @@ export class Subscription implements AsyncIterable<Delivery> {
 
   /** Its failing and parked items, grouped by their last error. */
   async errors({ signal }: Call = {}): Promise<ErrorGroups> {
-    return (await this.#ask({ method: 'GET', path: '/errors', expected: [200] }, signal)) as ErrorGroups;
+    return (await this.#ask(
+      { method: 'GET', path: '/errors', expected: [200], isAnswer: has('groups') },
+      signal,
+    )) as ErrorGroups;
   }
 
   /** All items of a group of `errors`, newest first. */
   async itemsOfGroup(id: string, { signal }: Call = {}): Promise<ErrorGroup['items']> {
-    const asked = { method: 'GET', path: `/errors/${encodeURIComponent(id)}`, expected: [200] } as const;
+    const asked = {
+      method: 'GET',
+      path: `/errors/${encodeURIComponent(id)}`,
+      expected: [200],
+      isAnswer: has('items'),
+    } as const;
     return ((await this.#ask(asked, signal)) as Pick<ErrorGroup, 'items'>).items;
   }
 
   /** Delivers all items of a group of `errors` now. Returns how many. */
   async resendGroup(id: string, { signal }: Call = {}): Promise<number> {
-    const answer = await this.#ask({ ...postOf('/resend', { group: id }), expected: [200] }, signal);
+    const answer = await this.#ask(
+      { ...postOf('/resend', { group: id }), expected: [200], isAnswer: has('resent') },
+      signal,
+    );
     return (answer as { readonly resent: number }).resent;
   }
 
   /** What this push has sent for an item, with secrets hidden. Rejects with `not-found` if there is no such attempt. */
   async sentRequest(id: string, { at, signal }: AttemptOptions = {}): Promise<SentRequest> {
     const path = `/requests/${encodeURIComponent(id)}${at === undefined ? '' : `?at=${encodeURIComponent(at)}`}`;
-    return (await this.#ask({ method: 'GET', path, expected: [200] }, signal)) as SentRequest;
+    return (await this.#ask({ method: 'GET', path, expected: [200], isAnswer: has('request') }, signal)) as SentRequest;
   }
 
   /** Its successful and failed attempts over time. */
   async traffic(range: TrafficRange = 'hour', { signal }: Call = {}): Promise<SubscriptionTraffic> {
     const path = `/traffic?range=${range}`;
-    return (await this.#ask({ method: 'GET', path, expected: [200] }, signal)) as SubscriptionTraffic;
+    return (await this.#ask(
+      { method: 'GET', path, expected: [200], isAnswer: has('points') },
+      signal,
+    )) as SubscriptionTraffic;
   }
 
   /** Delivers all items now that wait for a retry, and ends the pause of a worker. Returns how many. Parked items stay parked. */
   async resendWaiting({ signal }: Call = {}): Promise<number> {
-    const answer = await this.#ask({ ...postOf('/resend', { all: true }), expected: [200] }, signal);
+    const answer = await this.#ask(
+      { ...postOf('/resend', { all: true }), expected: [200], isAnswer: has('resent') },
+      signal,
+    );
     return (answer as { readonly resent: number }).resent;
   }
 
   /** Drops a parked item: it is never delivered. Rejects with `item-not-found` if it is not parked. */
   async dropParked(id: string, { signal }: Call = {}): Promise<void> {
-    await this.#ask({ method: 'DELETE', path: `/parked/${encodeURIComponent(id)}`, expected: [204] }, signal);
+    await this.#ask(
+      { method: 'DELETE', path: `/parked/${encodeURIComponent(id)}`, expected: [204], isAnswer: null },
+      signal,
+    );
   }
 
   /** How many past items meet the filter, from a time such as `2027-01-31T00:00:00Z` or from the first one, and before `until`. */
@@ -200,7 +234,10 @@ export class Subscription implements AsyncIterable<Delivery> {
     let total = 0;
     for (let next: string | null = since; next !== null;) {
       const path = `/matches?since=${encodeURIComponent(next)}${end}`;
-      const answer = await this.#ask({ method: 'GET', path, expected: [200] }, signal);
+      const answer = await this.#ask(
+        { method: 'GET', path, expected: [200], isAnswer: has('matching', 'countedUntil') },
+        signal,
+      );
       const { matching, countedUntil } = answer as { readonly matching: number; readonly countedUntil: string | null };
       total += matching;
       next = countedUntil;
@@ -217,7 +254,7 @@ export class Subscription implements AsyncIterable<Delivery> {
     { acceptLoss, signal }: Call & { readonly acceptLoss?: boolean } = {},
   ): Promise<SubscriptionState> {
     return (await this.#ask(
-      { ...postOf('/seek', { to, ...(acceptLoss === true && { acceptLoss }) }), expected: [200] },
+      { ...postOf('/seek', { to, ...(acceptLoss === true && { acceptLoss }) }), expected: [200], isAnswer: isState },
       signal,
     )) as SubscriptionState;
   }
@@ -226,7 +263,10 @@ export class Subscription implements AsyncIterable<Delivery> {
   async replay(since: string, until: string, { onProgress, signal }: ReplayOptions = {}): Promise<number> {
     let total = 0;
     for (let next: string | null = since; next !== null;) {
-      const answer = await this.#ask({ ...postOf('/seek', { to: next, until }), expected: [200] }, signal);
+      const answer = await this.#ask(
+        { ...postOf('/seek', { to: next, until }), expected: [200], isAnswer: has('replayed', 'replayedUntil') },
+        signal,
+      );
       const { replayed, replayedUntil } = answer as {
         readonly replayed: number;
         readonly replayedUntil: string | null;
@@ -241,29 +281,32 @@ export class Subscription implements AsyncIterable<Delivery> {
   /** Hands out no item until the end or `resume`. Items wait meanwhile, and workers finish those that they have. */
   async pause({ signal, for: duration, until }: PauseOptions = {}): Promise<SubscriptionState> {
     return (await this.#ask(
-      { ...postOf('/pause', { for: duration, until }), expected: [200] },
+      { ...postOf('/pause', { for: duration, until }), expected: [200], isAnswer: isState },
       signal,
     )) as SubscriptionState;
   }
 
   /** Continues where `pause` has stopped it. */
   async resume({ signal }: Call = {}): Promise<SubscriptionState> {
-    return (await this.#ask({ ...postOf('/resume', {}), expected: [200] }, signal)) as SubscriptionState;
+    return (await this.#ask(
+      { ...postOf('/resume', {}), expected: [200], isAnswer: isState },
+      signal,
+    )) as SubscriptionState;
   }
 
   /** Forgets which versions were confirmed, so that no item is outdated by them. `seek` then delivers the whole history. */
   async forgetVersions({ signal }: Call = {}): Promise<void> {
-    await this.#ask({ method: 'DELETE', path: '/versions', expected: [204] }, signal);
+    await this.#ask({ method: 'DELETE', path: '/versions', expected: [204], isAnswer: null }, signal);
   }
 
   /** Ends the problem `items-missed` until it misses another item. The count `missed` stays. */
   async dismissMissed({ signal }: Call = {}): Promise<void> {
-    await this.#ask({ method: 'DELETE', path: '/missed', expected: [204] }, signal);
+    await this.#ask({ method: 'DELETE', path: '/missed', expected: [204], isAnswer: null }, signal);
   }
 
   /** Deletes its position and parked items, after it was removed from the subscriptions file. */
   async delete({ signal }: Call = {}): Promise<void> {
-    await this.#ask({ method: 'DELETE', path: '', expected: [204] }, signal);
+    await this.#ask({ method: 'DELETE', path: '', expected: [204], isAnswer: null }, signal);
   }
 
   /**
@@ -279,7 +322,13 @@ export class Subscription implements AsyncIterable<Delivery> {
         const retry = timeoutMs === undefined ? null : { ...DEFAULT_RETRY, deadlineMs: timeoutMs };
         const connection = { ...this.#connection, retry, ...(isPull && { parse }) };
         const asked = postOf(this.#path(`/${action}`), isPull ? { ...request, ...members } : request);
-        return (await exchange(connection, { ...asked, expected: [200] }, signal)).body;
+        return (
+          await exchange(
+            connection,
+            { ...asked, expected: [200], isAnswer: has(isPull ? 'deliveries' : 'results') },
+            signal,
+          )
+        ).body;
       },
     };
   }
@@ -295,7 +344,9 @@ export class Subscription implements AsyncIterable<Delivery> {
     // Dropping the oldest first would let the next one with its order key be delivered.
     for (const part of path === '/drop' ? partsOf(all).toReversed() : partsOf(all)) {
       const asked = postOf(path, { ids: part, keepOrder }, idempotencyKey);
-      const answer = await this.#ask({ ...asked, expected: [200] }, signal);
+      const isAnswer = (body: Fields): boolean =>
+        part.every((id) => (body['results'] as ActionResult[]).some((result) => result.id === id));
+      const answer = await this.#ask({ ...asked, expected: [200], isAnswer }, signal);
       results.push(...(answer as { readonly results: ActionResult[] }).results);
     }
     const places = new Map([...new Set(all)].map((id, place) => [id, place]));
@@ -354,14 +405,14 @@ const postOf = (path: string, body: object, idempotencyKey?: string) =>
 
 /** All subscriptions that the API key can use. */
 export async function listSubscriptions(connection: Connection, { signal }: Call): Promise<SubscriptionState[]> {
-  const asked = { method: 'GET', path: '/v1/subscriptions', expected: [200] } as const;
+  const asked = { method: 'GET', path: '/v1/subscriptions', expected: [200], isAnswer: has('subscriptions') } as const;
   const { body } = await exchange(connection, asked, signal);
   return (body as { readonly subscriptions: SubscriptionState[] }).subscriptions;
 }
 
 /** The history of each item with this id, deduplication key or content. */
 export async function searchItems(connection: Connection, text: string, { signal }: Call): Promise<ItemHistory[]> {
-  const asked = { ...postOf('', { text }), path: '/v1/items/search', expected: [200] };
+  const asked = { ...postOf('', { text }), path: '/v1/items/search', expected: [200], isAnswer: has('items') };
   const { body } = await exchange(connection, asked, signal);
   return (body as { readonly items: ItemHistory[] }).items;
 }

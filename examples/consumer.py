@@ -16,16 +16,23 @@ if "ITEMS_API_KEY" in os.environ:
     HEADERS["authorization"] = f"Bearer {os.environ['ITEMS_API_KEY']}"
 
 
+class NoRedirects(urllib.request.HTTPRedirectHandler):
+    """urllib would follow with a GET, and send the API key to the other server."""
+
+    def redirect_request(self, *args):
+        return None
+
+
 def post(path, body):
     """Repeats the request until the service answers it. That is always safe."""
     request = urllib.request.Request(f"{URL}/{path}", json.dumps(body).encode(), HEADERS)
     while True:
         try:
-            with urllib.request.urlopen(request, timeout=60) as response:
+            with urllib.request.build_opener(NoRedirects).open(request, timeout=60) as response:
                 return json.load(response)
         except urllib.error.HTTPError as error:
             if error.code < 500 and error.code != 429:
-                sys.exit(error.read().decode())
+                sys.exit(f"{error.code} {error.read().decode()}")
         except (OSError, http.client.HTTPException):
             pass
         time.sleep(1)

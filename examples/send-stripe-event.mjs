@@ -11,6 +11,7 @@ const charge = { object: 'charge', amount: 4990, currency, metadata: { order_num
 const payload = JSON.stringify({ id, object: 'event', type: 'charge.succeeded', data: { object: charge } }, null, 2);
 const response = await fetch(`${ITEMS_URL}/v1/sources/payments`, {
   method: 'POST',
+  redirect: 'error',
   headers: {
     'content-type': 'application/json',
     'stripe-signature': Stripe.webhooks.generateTestHeaderString({ payload, secret }),

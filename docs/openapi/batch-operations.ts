@@ -33,7 +33,7 @@ export const batchOperations: ZodOpenApiPathsObject = {
       summary: 'Save many items',
       description: [
         'Each item has its own result. The results are in the order of the request.',
-        'The status is 503 or 507 if a retry could save an item that is not saved, and 422 if no item has `content`. That problem has the `results`.',
+        'The status is 503 or 507 if a retry could save an item that is not saved, and 422 if every item is rejected. That problem has the `results`.',
         'As `application/json`: up to 1,000 items.',
         'As `application/x-ndjson`: any number of items, one `NewItem` per line. The response has one `BatchResult` per line. ' +
           'An invalid line fails alone. If the connection breaks, retry the request with the same `Idempotency-Key`, or send only the rest.',
@@ -73,14 +73,12 @@ export const batchOperations: ZodOpenApiPathsObject = {
           },
         },
         207: {
-          description:
-            'At least one item is invalid. A stream gets this only if all its lines are invalid, and it has not asked for `results=each`, `status=per-item` or `respond=while-sending`.',
+          description: 'Some items of a JSON batch have failed, and at least one is saved, replayed or a duplicate.',
           headers: headersOf([], ['Preference-Applied']),
           content: {
             ...jsonOf(batchAnswer, {
               failed: { results: [SAVED, FAILED], saved: 1, replayed: 0, duplicates: 0, failed: 1 },
             }),
-            ...bodyOf('application/x-ndjson', NDJSON, { failed: lines(FAILED) }),
           },
         },
         ...BATCH_PROBLEMS,

@@ -113,5 +113,5 @@ export const RANDOM_KEY =
 export const MINIMAL =
   'return=minimal: results have the id instead of the item, and a stream lists only failed, differing and uncompared lines, and totals. With results=each as well, a stream lists every id';
 export const PER_ITEM =
-  'status=per-item: you read every result, so the status is 2xx unless all items got 503. A stream gets its 200 after 15 seconds at the latest, and white space until its results come';
+  'status=per-item: you read every result, so the status is 2xx if any item is saved or a duplicate. A stream gets its 200 after 15 seconds at the latest, and white space until its results come';
 export const WHILE_SENDING = 'respond=while-sending: a stream gets 200 at once, and its results while you send';

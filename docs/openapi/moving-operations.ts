@@ -5,7 +5,7 @@ import { exportPage, importResult } from '../../src/http/contract/moving-schemas
 import { exportQuery } from '../../src/http/items/export-route.ts';
 import { importedEvent, importQuery } from '../../src/http/items/import-request.ts';
 import { MAX_EXPORTED_LINE_BYTES } from '../../src/http/limits/limits.ts';
-import { FAILED, lines, NDJSON, SENT_NDJSON } from './batch-operations.ts';
+import { lines, NDJSON, SENT_NDJSON } from './batch-operations.ts';
 import { BATCH_PROBLEMS } from './batch-problems.ts';
 import { bodyOf, ITEM, jsonOf } from './examples.ts';
 import { headersOf, PER_ITEM, prefer, REQUEST_HEADERS, WHILE_SENDING } from './headers.ts';
@@ -84,11 +84,6 @@ export const movingOperations: ZodOpenApiPathsObject = {
           content: bodyOf('application/x-ndjson', NDJSON, {
             saved: lines({ status: 201, id: ITEM.id, subscriptions: ['reviews'], filteredBy: [] }),
           }),
-        },
-        207: {
-          description: 'All lines were invalid before the response began.',
-          headers: headersOf([]),
-          content: bodyOf('application/x-ndjson', NDJSON, { failed: lines(FAILED) }),
         },
         ...BATCH_PROBLEMS,
       },

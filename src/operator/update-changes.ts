@@ -97,6 +97,11 @@ export const CHANGES: readonly Change[] = [
   },
   {
     since: '2.0.0',
+    toCheck:
+      'A batch or stream in which every item is rejected now gets 422. If a proxy redirects your programs, give them the final URL: our client no longer follows a redirect that would drop a body or pass on an API key.',
+  },
+  {
+    since: '2.0.0',
     find({ keys }) {
       const names = keys
         .filter(isLiveAt(Date.now()))

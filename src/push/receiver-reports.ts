@@ -115,7 +115,7 @@ export class ReceiverReports {
     };
     const signal = AbortSignal.any([this.#end.signal, AbortSignal.timeout(TIMEOUT_MS)]);
     const url = `${this.#baseUrl.replace(/\/$/, '')}/v1/${path}`;
-    const report = { method: 'PUT', headers, body: JSON.stringify(body), signal };
+    const report = { method: 'PUT', headers, body: JSON.stringify(body), signal, redirect: 'manual' } as const;
     const response = await fetch(url, report).catch(() => null);
     await response?.body?.cancel().catch(() => {});
     return response?.status ?? null;

@@ -17,7 +17,7 @@ export type Fault = {
   /** Fails the line at this place (from 0) with `lineStatus`. */
   readonly failAt?: number;
   readonly lineStatus?: number;
-  /** Ends the response before the result of this line as if it were complete. */
+  /** Ends the response with the page of a proxy, in place of the result of this line. */
   readonly endAt?: number;
   /** Sends nothing and keeps the connection open. */
   readonly hangs?: boolean;
@@ -120,7 +120,10 @@ export class ScriptedService implements AsyncDisposable {
     let n = 0;
     for await (const line of linesOf(request)) {
       this.linesRead++;
-      if (fault.endAt === n) break;
+      if (fault.endAt === n) {
+        response.write('<html>\n');
+        break;
+      }
       const isLost = fault.cutAt !== undefined && n >= fault.cutAt;
       const isFailing = fault.failAt === n;
       const result = isFailing
@@ -207,7 +210,7 @@ export class ScriptedService implements AsyncDisposable {
     if (found === undefined) return this.#send(response, 404, { code: 'item-not-found' });
     if (method !== 'DELETE') return this.#send(response, 200, found[1].item);
     this.stored.delete(found[0]);
-    response.writeHead(204).end();
+    response.writeHead(204, { 'x-request-id': id }).end();
   }
 
   #send(response: ServerResponse, status: number, body: unknown): void {

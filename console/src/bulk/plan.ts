@@ -1,5 +1,5 @@
 // Which deliveries of the selected events can be sent again or dropped, and the requests that do it.
-import { randomKey } from '../../../client/exchange.ts';
+import { randomKey } from '../../../client/send.ts';
 import type { EventFilter, ItemsClient } from '../../../client/index.ts';
 import type { DeliveryStatus } from '../ui/delivery-status.ts';
 import type { SelectedDelivery, SelectedEvent } from './selection.ts';

@@ -25,10 +25,10 @@ function setbackOf(problem: ProblemError): ProblemError | null {
 export class BatchStatus {
   /** Why an item is not saved that a retry could save. */
   setback: ProblemError | null = null;
-  /** Whether the client has said so by name. It would lose them with an error status, so it gets one only if all are 503. */
+  /** Whether the client has promised to read every result. It then gets an error status only if nothing is saved. */
   readonly readsResults: boolean;
   #first: ProblemError | null = null;
-  #areAll503 = true;
+  #hasSaved = false;
   #lackAllContent = true;
 
   constructor({ perItem, whileSending }: Preferences) {
@@ -40,10 +40,10 @@ export class BatchStatus {
     return this.setback !== null && !this.readsResults;
   }
 
-  /** Notes the problem of an item, or null for one that is saved. */
+  /** Notes the problem of an item, or null for one that is saved or a duplicate. */
   add(problem: ProblemError | null): void {
     this.#first ??= problem;
-    this.#areAll503 &&= problem !== null && PROBLEMS[problem.code].status === 503;
+    this.#hasSaved ||= problem === null;
     this.#lackAllContent &&= problem instanceof NoContent;
     if (problem === null) return;
     // A bug goes first, because only a 500 is logged with its stack.
@@ -53,11 +53,13 @@ export class BatchStatus {
   /** Why the request gets no 2xx, or null. `unread` is why the rest of a stream was not read. */
   refusal(unread: ProblemError | null = null): ProblemError | null {
     const first = this.#first;
-    if (this.readsResults) return this.#areAll503 ? first : null;
+    if (this.readsResults && this.#hasSaved) return null;
     if (this.setback !== null || unread !== null) return this.setback ?? unread;
-    if (first === null || !this.#lackAllContent) return null;
+    if (first === null || this.#hasSaved) return null;
     const errors = first.extras.errors ?? [{ pointer: '', detail: first.message }];
-    const detail = `no item has the field content, so nothing was saved; ${RECORDS_HINT}`;
+    const detail = this.#lackAllContent
+      ? `no item has the field content, so nothing was saved; ${RECORDS_HINT}`
+      : 'every item was rejected, so nothing was saved; errors describes the first item, and results all of them';
     return new ProblemError('validation-failed', detail, { errors });
   }
 }
@@ -67,6 +69,7 @@ export const REFUSAL_CODES: readonly ProblemCode[] = [
   'bad-request',
   'unauthorized',
   'request-timeout',
+  'payload-too-large',
   'validation-failed',
   'internal-error',
   'store-unavailable',

@@ -24,6 +24,9 @@ import { readLookup } from './item-body.ts';
 
 const CONTENT_EXPIRED = 'the content of this item has expired';
 
+const REDIRECTED_POST =
+  'nothing was saved: this GET has an Idempotency-Key, so a redirect has probably replaced a POST; post to the final URL, or leave out that header to list items';
+
 export function itemRoutes(app: FastifyInstance, deps: AppDeps): void {
   lookupRoute(app, deps);
   readRoutes(app, deps);
@@ -42,6 +45,9 @@ function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret, his
   });
 
   app.get('/v1/items', { config: { scope: READ_OWN } }, async (request, reply) => {
+    // After a 301, 302 or 303, HTTP libraries repeat a post as a GET. Its program would take the list for a success.
+    if (request.headers['idempotency-key'] !== undefined && !request.url.includes('?'))
+      throw new ProblemError('bad-request', REDIRECTED_POST);
     const { limit, cursor, order, source } = parseQuery(listQuery, request.query);
     app.responseShare.rejectWhenFull();
     // Skip pages of disconnected clients. Over HTTP/2, one client could cancel thousands of requests a second.

@@ -9,7 +9,6 @@ import { readPreferences } from '../request/prefer.ts';
 import { ProblemError, PROBLEMS } from '../response/problems.ts';
 import { UNBUFFERED } from '../response/responses.ts';
 import { recordRequest } from '../server/request-log.ts';
-import type { BatchCounts } from './batch-result.ts';
 import type { BatchSave, BatchSaveOptions } from './batch-save.ts';
 import { refusalHeaders, refusalJson } from './batch-status.ts';
 import { NdjsonResults } from './ndjson-results.ts';
@@ -20,7 +19,7 @@ export const NDJSON = 'application/x-ndjson';
 /** Why later lines were not read. */
 const UNREAD: Partial<Record<StreamEnd, ProblemError>> = {
   stopped: new ProblemError('draining', 'this instance is shutting down; retry the request'),
-  idle: new ProblemError('request-timeout', `the stream sent nothing for ${STREAM_IDLE_MS / 1_000} s, and was ended`),
+  idle: new ProblemError('request-timeout', `the stream sent no whole line and too few bytes for ${STREAM_IDLE_MS / 1_000} s, and was ended`),
 };
 
 const ABANDONED = new ProblemError(
@@ -111,16 +110,13 @@ export class StreamResponse {
     const [request, { raw }, { counts }] = [this.#request, this.#reply, this.#items];
     if (fault !== null) this.#deps.clients.rejected(request, fault);
     const { status } = this.#options;
-    // Such clients continue after the last result of a response that breaks off.
-    if (status.readsResults && !raw.headersSent && !isWhole(end)) raw.flushHeaders();
-    if (raw.headersSent) return null;
-    const problem = status.refusal(UNREAD[end] ?? fault);
+    const problem = raw.headersSent ? null : status.refusal(UNREAD[end] ?? fault);
     if (problem === null) {
-      // A 207 says only that the results are worth reading, and some who ask for each of them take it for an error.
-      const readsEach = status.readsResults || readPreferences(request.headers).each;
-      if (hasOnlyFailed(counts) && !readsEach) raw.statusCode = 207;
+      // Clients that read each result continue after the last one of a response that breaks off.
+      if (!raw.headersSent && !isWhole(end)) raw.flushHeaders();
       return null;
     }
+    if (problem.code === 'validation-failed' && fault === null && isPartWithResults(request)) return null;
     this.#refusal = problem;
     const results = unsent + this.#results.failures(fault);
     raw.statusCode = PROBLEMS[problem.code].status;
@@ -134,8 +130,11 @@ export class StreamResponse {
   }
 }
 
-const hasOnlyFailed = ({ failed, ...others }: BatchCounts): boolean =>
-  failed > 0 && Object.values(others).every((count) => count === 0);
+/** `items import` of 1.3.1 sends a file in such parts, and would give up all later lines after a 422 for one part. */
+function isPartWithResults({ headers, query }: FastifyRequest): boolean {
+  const { each, perItem } = readPreferences(headers);
+  return each && !perItem && 'first' in (query as object);
+}
 
 /** Over HTTP/1.1, nginx, Caddy and Traefik stop forwarding a request when its response begins. Our own nginx uses HTTP/2. */
 const isThroughOtherProxy = ({ headers, raw }: FastifyRequest): boolean =>

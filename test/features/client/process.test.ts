@@ -13,6 +13,7 @@ async function tailing(content: string) {
   const disconnected = Promise.withResolvers<void>();
   service.feed = (_request, response) => {
     response.once('close', () => disconnected.resolve());
+    response.writeHead(200, { 'content-type': 'text/event-stream' });
     response.write(`id: c7\nevent: item\ndata: ${JSON.stringify({ content })}\n\n`);
   };
   const running = startItems(service.url, ['tail']);

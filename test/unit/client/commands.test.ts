@@ -18,8 +18,9 @@ async function run(line: string, ...answers: object[]) {
 }
 
 const problem = (status: number, body: object = {}, headers = {}) => Response.json(body, { status, headers });
-const noContent = () => new Response(null, { status: 204 });
+const noContent = () => new Response(null, { status: 204, headers: { 'x-request-id': 'r1' } });
 const lines = (...values: object[]): string => values.map((value) => `${JSON.stringify(value)}\n`).join('');
+const STATS = { saved: 1, duplicates: 0 };
 const AT = '2027-01-31T12:00:00.000Z';
 
 test.each([
@@ -65,7 +66,7 @@ test('a pause is made within --deadline, and a limit beyond it counts as an outa
 });
 
 test.each(['stats --deadline 1', 'stats --deadline 86400'])('"items %s" is within the limits', async (line) => {
-  expect((await run(line, { saved: 1 })).code).toBe(0);
+  expect((await run(line, STATS)).code).toBe(0);
 });
 
 test.each([
@@ -99,7 +100,7 @@ test('a rejection names each mistake and the id of its request', async () => {
 });
 
 describe('a single item', () => {
-  const expired = { id: '1-0-0', contentExpired: true };
+  const expired = { id: '1-0-0', createdAt: AT, contentExpired: true };
 
   test('whose content has expired is a duplicate for post, and not found for get', async () => {
     expect(await run('post a', expired)).toMatchObject({ code: 0, stderr: 'duplicate, and its content has expired\n' });
@@ -108,7 +109,7 @@ describe('a single item', () => {
   });
 
   test('has its outcome with --json', async () => {
-    const item = { id: '1-0-0', content: 'a' };
+    const item = { id: '1-0-0', content: 'a', createdAt: AT };
     expect((await run('post b --dedup-key k --json', { ...item, contentDiffers: true })).stdout).toBe(
       lines({ outcome: 'duplicate', contentDiffers: true, item }),
     );
@@ -116,7 +117,7 @@ describe('a single item', () => {
     const missing = problem(404, { code: 'item-not-found', ...compared });
     expect(await run('find b --json', missing)).toMatchObject({ code: 4, stdout: lines({ item: null, ...compared }) });
     expect((await run('delete 1-0-0 --yes --json', noContent())).stdout).toBe(lines({ id: '1-0-0', deleted: true }));
-    expect((await run('stats --json', { saved: 1 })).stdout).toBe(lines({ saved: 1 }));
+    expect((await run('stats --json', STATS)).stdout).toBe(lines(STATS));
   });
 
   test('is not needed to find an item by its deduplication key', async () => {
@@ -150,7 +151,9 @@ test('tail begins after its cursor, and prints items with all their digits', asy
   const item = '{"id":"8","content":12345678901234567891}';
   const { asked, stdout } = await run(
     'tail --after c7',
-    new Response(`retry: 0\nid: c8\nevent: item\ndata: ${item}\n\n`),
+    new Response(`retry: 0\nid: c8\nevent: item\ndata: ${item}\n\n`, {
+      headers: { 'content-type': 'text/event-stream' },
+    }),
   );
   expect([asked[0], stdout]).toEqual(['GET /items/feed?after=c7', `${item}\n`]);
 });
@@ -266,6 +269,7 @@ describe('search', () => {
 const stateOf = (name: string, more = {}) => ({
   name,
   state: 'active',
+  unread: null,
   problem: null,
   oldestUnfinishedAt: null,
   lastFailure: null,

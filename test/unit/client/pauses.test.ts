@@ -4,7 +4,7 @@ import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { Delivery } from '../../../client/delivery.ts';
 import { readRetryAfterMs } from '../../../client/retry-after.ts';
 import { problemFrom, UnreachableError } from '../../../client/errors.ts';
-import { ItemsClient, type ItemsClientOptions } from '../../../client/items-client.ts';
+import { ItemsClient, type ItemsClientOptions } from '../../../client/index.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { collect } from '../../support/scripted-service.ts';
 
@@ -43,10 +43,11 @@ const problem =
   (status: number, code = 'any'): Answer =>
   () =>
     Response.json({ code }, { status });
+const STREAM = { headers: { 'content-type': 'application/x-ndjson' } };
 const text =
   (body: string): Answer =>
   () =>
-    new Response(body);
+    new Response(body, STREAM);
 const SOON = { retry: { deadlineMs: 1_000 } };
 
 const CALLS: [string, Answer, (client: ItemsClient, call?: { signal: AbortSignal }) => Promise<unknown>][] = [
@@ -66,7 +67,7 @@ test.each([
   [[400, 401, 403, 404, 409, 410, 413, 415, 422, 501], 1],
 ])('a request that gets one of %j is sent %i times', async (statuses, count) => {
   for (const status of statuses) {
-    const { client, requests } = clientWith([problem(status), text('{}')]);
+    const { client, requests } = clientWith([problem(status), text('{"saved":1,"duplicates":0}')]);
     await outcomeOf(client.stats());
     expect(requests, `${status}`).toHaveLength(count);
   }
@@ -102,8 +103,10 @@ test('an attempt has its own time limit, and the last one ends at the deadline',
 });
 
 test('a stream that makes progress has no deadline, and skips no line that fails for the moment', async () => {
-  const answers = Array.from({ length: 19 }, () => text('{"status":201,"id":"1"}\n{"status":500}\n'));
-  const { client } = clientWith([...answers, text('{"status":201,"id":"1"}\n')], SOON);
+  const answers = Array.from({ length: 19 }, (_, n) =>
+    text(`{"status":201,"id":"1-0-0"}\n${'{"status":500}\n'.repeat(19 - n)}`),
+  );
+  const { client } = clientWith([...answers, text('{"status":201,"id":"1-0-0"}\n')], SOON);
   const onInterruption = vi.fn<() => void>();
   const results = collect(
     client.saveStream(
@@ -111,7 +114,7 @@ test('a stream that makes progress has no deadline, and skips no line that fails
       { onInterruption },
     ),
   );
-  expect(await outcomeOf(results)).toEqual(Array.from({ length: 20 }, () => ({ kind: 'saved', id: '1' })));
+  expect(await outcomeOf(results)).toEqual(Array.from({ length: 20 }, () => ({ kind: 'saved', id: '1-0-0' })));
   expect(onInterruption).toHaveBeenCalledTimes(19);
 });
 
@@ -137,7 +140,7 @@ test('the feed waits as long as the service asks, longer after failures, and res
 test('a character of the feed can be divided between chunks, and leaving ends the connection', async () => {
   const bytes = Buffer.from('id: c1\nevent: item\ndata: {"content":"😀"}\n\n');
   const chunks = [bytes.subarray(0, -6), bytes.subarray(-6)];
-  const { client, requests } = clientWith([() => new Response(ReadableStream.from(chunks))]);
+  const { client, requests } = clientWith([() => new Response(ReadableStream.from(chunks), STREAM)]);
   const feed = client.feed();
   expect((await feed.next()).value.item.content).toBe('😀');
   await feed.return(undefined as never);
@@ -208,9 +211,9 @@ test('a missing item is a value, and any other problem an error', async () => {
 
 test('only a duplicate counts as one in a batch', async () => {
   const results = [
-    { status: 200, id: '1' },
-    { status: 409, code: 'duplicate-item', id: '1' },
-    { status: 409, code: 'save-in-progress', id: '1' },
+    { status: 200, id: '1-0-0' },
+    { status: 409, code: 'duplicate-item', id: '1-0-0' },
+    { status: 409, code: 'save-in-progress', id: '1-0-0' },
   ];
   const { client, requests } = clientWith([() => Response.json({ results })], { retry: false });
   const outcome = await client.saveBatch([1, 2, 3], { minimal: true });
@@ -241,10 +244,10 @@ test.each(CALLS)('%s has the idempotency key that it is given, or else a new one
 });
 
 test('a page of a proxy with the status 200 is no result, so the request is repeated', async () => {
-  const single = clientWith([text('<html>'), text('{"saved":1}')]).client;
-  expect(await outcomeOf(single.stats())).toEqual({ saved: 1 });
-  const stream = clientWith([text('<html>\n'), text('{"status":201,"id":"1"}\n')]).client;
-  expect(await outcomeOf(collect(stream.saveStream([1])))).toEqual([{ kind: 'saved', id: '1' }]);
+  const single = clientWith([text('<html>'), text('{"saved":1,"duplicates":0}')]).client;
+  expect(await outcomeOf(single.stats())).toMatchObject({ saved: 1 });
+  const stream = clientWith([text('<html>\n'), text('{"status":201,"id":"1-0-0"}\n')]).client;
+  expect(await outcomeOf(collect(stream.saveStream([1])))).toEqual([{ kind: 'saved', id: '1-0-0' }]);
 });
 
 test('the repetitions of a batch share one deadline', async () => {
@@ -352,9 +355,9 @@ test('a batch that is rejected at first, or aborted during a repetition, has no 
 });
 
 test('a batch without an API key and without options has no headers for them', async () => {
-  const { client, requests } = clientWith([text('{"results":[]}')]);
+  const { client, requests } = clientWith([text('{"results":[{"status":422}]}')]);
   await client.saveBatch([1]);
-  expect([...requests[0]!.headers.keys()]).toEqual(['content-type', 'idempotency-key', 'prefer']);
+  expect([...requests[0]!.headers.keys()]).toEqual(['content-type', 'idempotency-key', 'prefer', 'x-request-id']);
 });
 
 test('the feed throws the reason of its signal, also if that could pass for an outage', async () => {

@@ -8,6 +8,9 @@ import { MAX_EVENT_LENGTH } from '../../../client/limits.ts';
 import { DEFAULT_RETRY, pauseMs } from '../../../client/retry.ts';
 import { collect, scriptedClient } from '../../support/scripted-service.ts';
 
+const LINES = { headers: { 'content-type': 'application/x-ndjson' } };
+const OURS = { headers: { 'x-request-id': 'r1' } };
+
 describe('a save', () => {
   test('has an outcome: saved, duplicate, replayed', async () => {
     const { client } = await scriptedClient();
@@ -168,15 +171,16 @@ test('an id with the characters of an address cannot name another item', async (
 test('an original has its bytes, and never those of a problem', async () => {
   const bodies = [
     Response.json({ code: 'overloaded' }, { status: 503 }),
-    new Response(Uint8Array.of(0xff, 0)),
+    new Response(Uint8Array.of(0xff, 0), OURS),
     Response.json({ code: 'content-expired' }, { status: 410 }),
   ];
   const client = new ItemsClient({
     baseUrl: 'http://items.example',
     retry: { baseMs: 0, capMs: 0 },
-    fetch: async (url) => ((url as string).endsWith('/request') ? Response.json({ method: 'PUT' }) : bodies.shift()!),
+    fetch: async (url) =>
+      (url as string).endsWith('/request') ? Response.json({ method: 'PUT', headers: [] }) : bodies.shift()!,
   });
-  expect(await client.original('1-0-0')).toEqual({ method: 'PUT', body: Uint8Array.of(0xff, 0) });
+  expect(await client.original('1-0-0')).toEqual({ method: 'PUT', headers: [], body: Uint8Array.of(0xff, 0) });
   expect(await client.original('1-0-0')).toBeNull();
 });
 
@@ -184,7 +188,7 @@ test('an item that expires between its two requests has no original', async () =
   const expired = Response.json({ code: 'content-expired' }, { status: 410 });
   const client = new ItemsClient({
     baseUrl: 'http://items.example',
-    fetch: async (url) => ((url as string).endsWith('/request') ? expired : new Response('body')),
+    fetch: async (url) => ((url as string).endsWith('/request') ? expired : new Response('body', OURS)),
   });
   expect(await client.original('1-0-0')).toBeNull();
 });
@@ -197,7 +201,7 @@ test.each([
   const sent: unknown[] = [];
   const fetch: typeof globalThis.fetch = async (url, init) => {
     sent.push(url, init?.headers);
-    return Response.json({});
+    return Response.json({ needsKey: true });
   };
   await new ItemsClient({ baseUrl, apiKey: 'key', fetch, ...options }).access();
   expect(sent).toEqual(['http://items.example/hooks/v1/access', headers]);
@@ -209,7 +213,7 @@ test('a stream names its webhook source and the number of its first line', async
     baseUrl: 'http://items.example',
     fetch: async (url) => {
       urls.push(url);
-      return new Response('{"status":201,"id":"1-0-0"}\n');
+      return new Response('{"status":201,"id":"1-0-0"}\n', LINES);
     },
   });
   await collect(client.saveStream(['a'], { source: 'shop', first: 7 }));
@@ -257,11 +261,16 @@ describe('a call that takes several requests', () => {
   });
 
   test('begins without a cursor, and sends no empty request after exactly 100 ids', async () => {
-    const { client, asked } = answering({ nextCursor: null }, { next: null }, { results: [] });
+    const ids = Array.from({ length: 100 }, (_, n) => `${n}-0-0`);
+    const { client, asked } = answering(
+      { items: [], nextCursor: null },
+      { parked: [], next: null },
+      { results: ids.map((id) => ({ id })) },
+    );
     const shop = client.subscription('shop');
     await collect(client.list());
     await collect(shop.parked());
-    await shop.resend(Array.from({ length: 100 }, (_, n) => `${n}-0-0`));
+    await shop.resend(ids);
     expect(asked.map(({ url }) => url)).toEqual([
       '/v1/items?limit=1000&order=asc',
       '/v1/subscriptions/shop/parked',
@@ -374,14 +383,14 @@ test.each<[string, (client: ItemsClient, key: string | number | bigint) => Promi
   ['a batch', (client, key) => client.saveBatch(['a'], { dedupKey: () => key })],
   ['a stream', (client, key) => collect(client.saveStream(['a'], { dedupKey: () => key }))],
 ])('%s sends a deduplication key as its text, with all digits, also 0 and an empty one', async (_name, call) => {
-  const result = { status: 201, id: '1-0-0' };
+  const result = { status: 201, id: '1-0-0', createdAt: '', item: { id: '1-0-0' } };
   const bodies: unknown[] = [];
   const client = new ItemsClient({
     baseUrl: 'http://items.test',
     retry: false,
     fetch: async (_url, init) => {
       bodies.push(await new Response(init?.body).text());
-      return new Response(`${JSON.stringify({ ...result, results: [result] })}\n`);
+      return new Response(`${JSON.stringify({ ...result, results: [result] })}\n`, LINES);
     },
   });
   for (const key of [0, 12_345_678_901_234_567_891n, '']) await call(client, key);
@@ -391,7 +400,10 @@ test.each<[string, (client: ItemsClient, key: string | number | bigint) => Promi
 });
 
 test('a list of events and the traffic ask for what is given, and for nothing else', async () => {
-  const { client, asked } = answering({}, {}, {}, {});
+  const { client, asked } = answering(
+    { events: [], nextCursor: null },
+    ...Array.from({ length: 3 }, () => ({ points: [] })),
+  );
   await client.events({ source: 'shop', since: '2027-01-01T00:00:00+01:00', cursor: undefined, signal: undefined });
   await client.source('shop').traffic('week');
   await client.subscription('crm').traffic('day');
@@ -405,7 +417,7 @@ test('a list of events and the traffic ask for what is given, and for nothing el
 });
 
 test.each(['resend', 'park', 'drop'] as const)('%s takes one id without a list', async (action) => {
-  const { client, asked } = answering({ results: [] });
+  const { client, asked } = answering({ results: [{ id: '1-0-0' }] });
   await client.subscription('shop')[action]('1-0-0');
   expect(asked.map(({ body }) => body)).toEqual([{ ids: ['1-0-0'] }]);
 });
@@ -421,7 +433,7 @@ test('a loop asks for its batch and its lease, and says why it pauses', async ()
   const { client, asked } = answering(
     {},
     { deliveries: [{ receipt: 'r', attempt: 1, item: {} }], leaseSeconds: 90 },
-    {},
+    { results: [] },
   );
   const onInterruption = vi.fn<(error: Error, pauseMs: number) => void>();
   for await (const _ of client.subscription('shop').deliveries({ batch: 7, leaseSeconds: 90, onInterruption })) break;

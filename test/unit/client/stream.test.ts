@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { BatchResult, Content } from '../../../client/contract.ts';
-import type { StreamCall } from '../../../client/items-client.ts';
+import type { StreamCall } from '../../../client/saving.ts';
 import { collect, type Fault, scriptedClient } from '../../support/scripted-service.ts';
 
 const kinds = (results: BatchResult[]): string[] =>
@@ -137,7 +137,7 @@ test('no progress until the deadline is an error', async () => {
 test('a response that ends early is a broken connection, and several in a row are no progress', async () => {
   expect(kinds((await stream(['a', 'b', 'c'], [{ endAt: 1 }])).results)).toEqual(['saved', 'saved', 'saved']);
   const faults = Array.from({ length: 10_000 }, () => ({ endAt: 0 }));
-  await expect(stream(['a'], faults, {}, { deadlineMs: 500 })).rejects.toThrow('not one result for each line');
+  await expect(stream(['a'], faults, {}, { deadlineMs: 500 })).rejects.toThrow('invalid response');
 });
 
 test('silence while a result is missing is a broken connection', async () => {

@@ -135,9 +135,12 @@ test('a rare status is found among many parked events, also if only their reason
 });
 
 test('the client refuses a page for which the service has ignored a filter', async () => {
-  const client = new ItemsClient({ baseUrl: 'http://localhost', fetch: async () => Response.json({ events: [] }) });
+  const client = new ItemsClient({
+    baseUrl: 'http://localhost',
+    fetch: async () => Response.json({ events: [], nextCursor: null }),
+  });
   await expect(client.events({ status: '5xx' })).rejects.toThrow('cannot filter by status');
-  expect(await client.events({ state: 'parked' })).toEqual({ events: [] });
+  expect(await client.events({ state: 'parked' })).toMatchObject({ events: [] });
 });
 
 test('many parked events are all listed, once each, also those of several subscriptions', async () => {

@@ -65,7 +65,7 @@ test.each([
 
 test.each([
   ['that another instance is saving', 409, 'save-in-progress', 'busy', 503],
-  ['whose Idempotency-Key was used for another one', 422, 'idempotency-key-reused', 'key_reused', 207],
+  ['whose Idempotency-Key was used for another one', 422, 'idempotency-key-reused', 'key_reused', 422],
 ] as const)('an item %s gets %i %s, and counts as failed', async (_name, status, code, kind, ofAll) => {
   service.items.onSave = async () => ({ kind });
   const answer = await batch(['a']);

@@ -81,7 +81,7 @@ test('each line has a result, in order: saved, duplicate or invalid', async () =
 });
 
 test('several values on one line, as curl -d sends them, get a hint', async () => {
-  const [result] = results((await send('{"content":"a"}{"content":"b"}')).body);
+  const [result] = (await send('{"content":"a"}{"content":"b"}')).json<{ results: unknown[] }>().results;
   expect(result).toMatchObject({ status: 400, detail: expect.stringContaining('--data-binary') as string });
 });
 
@@ -287,7 +287,6 @@ test('an error in one line is logged with its stack, in the only log line of the
 });
 
 describe('a stream that saves nothing', () => {
-  const INVALID = '{"content":1,"x":1}\n';
   const TWO = '{"content":"a"}\n{"content":"b"}\n';
 
   test('gets 503 if all its lines did, and its results wait for the end', async () => {
@@ -302,12 +301,6 @@ describe('a stream that saves nothing', () => {
       expect(answer.headers['retry-after']).toBeDefined();
     }
     expect(service.lines().at(-1)).toMatchObject({ status: 503, failed: 2 });
-  });
-
-  test.each(['status=per-item', 'results=each'])('gets 207 for invalid lines, except with %s', async (prefer) => {
-    const [plain, asked] = [await send(INVALID), await send(INVALID, { prefer })];
-    expect([plain.statusCode, asked.statusCode]).toEqual([207, 200]);
-    expect(plain.body).toBe(asked.body);
   });
 
   test('gets 422 if it has neither a line nor a length', async () => {

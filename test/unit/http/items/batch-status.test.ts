@@ -72,22 +72,39 @@ describe.each(Object.entries(FORMS))('%s', (_form, post) => {
     expect(answer.json()).toMatchObject({ failed: 4, results: { length: 4 } });
   });
 
-  test('invalid items keep their 207 if one has content', async () => {
-    expect((await post([{ host: 'till-2' }, { content: 1, x: 1 }])).statusCode).toBe(207);
+  test.each([
+    ['a number as the deduplication key', [{ content: 1, dedupKey: 1 }]],
+    ['a misspelt field', [{ content: 1, dedup_key: 'a' }]],
+    ['a content that is too large', [{ content: 'x'.repeat(1_100_000) }]],
+    ['a used Idempotency-Key', [{ content: 'reused' }]],
+    ['several causes', [{ host: 'till-2' }, { content: 1, x: 1 }, { content: 'reused' }]],
+  ])('gets 422 with the results if every item is rejected for %s, whatever it prefers', async (_cause, items) => {
+    service.items.onSave = async () => ({ kind: 'key_reused' });
+    for (const prefer of ['', 'return=minimal', 'return=minimal, results=each', 'status=per-item']) {
+      const answer = await post(items, { prefer });
+      problemOf(answer, 422, 'validation-failed');
+      expect(answer.json()).toMatchObject({ saved: 0, failed: items.length, results: { length: items.length } });
+    }
   });
 
-  test('a client that asks for status=per-item gets an error status only if all of them got 503', async () => {
-    failWith(new ServiceFailure('not-replicated', 'x'));
-    for (const items of [MIXED, [{}]]) expect((await perItem(items)).statusCode).toBe(post === FORMS.batch ? 207 : 200);
-    problemOf(await perItem([{ content: 'bad' }]), 503, 'not-replicated');
+  test('a client that asks for status=per-item gets a 2xx only if an item is saved or a duplicate', async () => {
+    failWith(FULL);
+    for (const _ of ['saved', 'duplicate'])
+      expect((await perItem(MIXED)).statusCode).toBe(post === FORMS.batch ? 207 : 200);
+    problemOf(await perItem(MIXED.slice(1)), 507, 'storage-full');
   });
+});
+
+test('a part of an import by the client of 1.3.1 gets the results of its invalid lines with 200', async () => {
+  const answer = await FORMS.stream([{}], { prefer: 'return=minimal, results=each' }, '?first=7');
+  expect([answer.statusCode, answer.json()]).toMatchObject([200, { status: 422 }]);
 });
 
 test('lines of plain text, and a list in place of a batch, get that 422, too', async () => {
   const list = await send('[{"host":"till-2"}]', { 'content-type': 'application/json' });
   for (const answer of [await send('order paid\n\norder sent\n', NDJSON), list])
     expect(problemOf(answer, 422, 'validation-failed').detail).toContain('docs/import.md#log-shippers');
-  expect((await send('{"content":NaN}\n', NDJSON)).statusCode).toBe(207);
+  expect((await send('{"content":NaN}\n', NDJSON)).statusCode).toBe(422);
 });
 
 test('compressed lines that are cut off get 400, although some are saved', async () => {
@@ -101,6 +118,16 @@ test('saveBatch returns the results of a full Redis', async () => {
   failWith(FULL);
   const client = new ItemsClient({ baseUrl: url, retry: false });
   expect(await client.saveBatch(['a', 'bad'], { idempotencyKey: 'night' })).toMatchObject({ saved: 1, failed: 1 });
+});
+
+test('our client returns the results although nothing is saved', async () => {
+  failWith(FULL);
+  const client = new ItemsClient({ baseUrl: url, retry: false });
+  const invalid = { dedupKey: () => '' };
+  const failed = { kind: 'failed', status: 422 };
+  expect(await client.saveBatch(['a', 'b'], invalid)).toMatchObject({ saved: 0, failed: 2, results: [failed, failed] });
+  expect(await Array.fromAsync(client.saveStream(['a', 'b'], invalid))).toMatchObject([failed, failed]);
+  expect((await client.saveBatch(['bad'])).results).toMatchObject([{ kind: 'failed', status: 507 }]);
 });
 
 test('a fetch with first, and an MD5 as its Idempotency-Key, gets the error like any other program', async () => {

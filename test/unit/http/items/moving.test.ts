@@ -30,7 +30,8 @@ const LINE = { space: null, source: 'erp', content: 1, request: REQUEST };
 async function send(authorization: string, query: string, line: object) {
   const headers = { authorization, 'content-type': 'application/x-ndjson' };
   const response = await service.post(`${JSON.stringify(line)}\n`, headers, `/v1/items/batch/import?${query}`);
-  return response.json<{ status: number }>();
+  const body = response.json<{ status: number; results?: { status: number }[] }>();
+  return body.results?.[0] ?? body;
 }
 
 test.each([

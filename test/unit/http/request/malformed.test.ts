@@ -35,10 +35,9 @@ test('a batch and the lines of a stream have it, too', async () => {
   expect(problemOf(await send('/v1/items/batch', '{"items":[{"content":NaN}]}'), 400).detail).toContain('column 22');
   expect(problemOf(await send('/v1/items', latin1), 400).detail).toContain('UTF-8 at column 15 (byte offset 14)');
   const lines = await send('/v1/items/batch', Buffer.concat([Buffer.from('{"content":NaN}\n'), latin1]), 'x-ndjson');
-  expect(lines.body.split('\n')).toEqual([
+  expect(lines.json<{ results: { detail: string }[] }>().results.map(({ detail }) => detail)).toEqual([
     expect.stringContaining(`the line is not valid JSON at column 12${NO_NUMBER}`),
     expect.stringContaining('the line is not valid UTF-8 at column 15'),
-    '',
   ]);
 });
 
