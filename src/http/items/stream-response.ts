@@ -19,7 +19,10 @@ export const NDJSON = 'application/x-ndjson';
 /** Why later lines were not read. */
 const UNREAD: Partial<Record<StreamEnd, ProblemError>> = {
   stopped: new ProblemError('draining', 'this instance is shutting down; retry the request'),
-  idle: new ProblemError('request-timeout', `the stream sent no whole line and too few bytes for ${STREAM_IDLE_MS / 1_000} s, and was ended`),
+  idle: new ProblemError(
+    'request-timeout',
+    `the stream sent no whole line and too few bytes for ${STREAM_IDLE_MS / 1_000} s, and was ended`,
+  ),
 };
 
 const ABANDONED = new ProblemError(

@@ -31,6 +31,12 @@ const CHANGES: Readonly<Record<string, readonly string[]>> = {
   ].map((field) => `GET /v1/status 200.problems${field}`),
   '`DuplicatesJump`': ['DuplicatesJump ticket', 'items:duplicates:ratio_rate15m'],
   '`?source=`': ['batch with an unknown source/status: 200 → 422'],
+  'every item is rejected gets 422': [
+    'POST /v1/items/batch 207 application/x-ndjson',
+    ...['x-request-id', 'ratelimit-policy', 'ratelimit', 'traceparent', 'application/x-ndjson'].map(
+      (part) => `POST /v1/items/batch/import 207 ${part}`,
+    ),
+  ],
   '`contentOmitted`': ['GET /v1/items/feed header prefer'],
 };
 
