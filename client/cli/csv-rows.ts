@@ -1,13 +1,20 @@
-// Divides CSV into rows, line by line, so that a stray quote costs no other row. csv-parse would reject the file or join rows.
+// Divides CSV into rows with csv-parse, and says what to do about its errors.
+import { pipeline, Readable } from 'node:stream';
+import { CsvError, type Options, parse } from 'csv-parse';
+import { parse as parseText } from 'csv-parse/sync';
+import { MAX_MESSAGE_BYTES } from '../limits.ts';
+import { UsageError } from './command.ts';
+
+/** How a quote is written inside a quoted cell. With `none`, a quote is a character like any other. */
+export const QUOTES = ['double', 'backslash', 'none'] as const;
 
 export type CsvSyntax = {
-  readonly delimiter: string;
-  /** Cells may begin with spaces. */
+  /** Null for a single column. */
+  readonly separator: string | null;
+  /** Spaces at the beginning of a cell are not a part of it. */
   readonly hasSpaces: boolean;
-  /** In front of a quote inside a quoted cell. */
-  readonly escape: '"' | '\\';
-  /** Databases write their tables without quotes, and a backslash before tabs and line breaks within cells. */
-  readonly isDump?: boolean;
+  /** By default `double`. */
+  readonly quotes?: (typeof QUOTES)[number] | undefined;
 };
 
 export type CsvRow = {
@@ -16,146 +23,95 @@ export type CsvRow = {
   readonly fault?: string | undefined;
   /** The kind of the fault, if it is not `malformed-csv`. */
   readonly code?: 'unreadable-cell' | undefined;
+  /** The text ends without a line break after this row. */
+  readonly isUnterminated?: boolean;
 };
 
-/** A quoted cell with more lines has probably lost its closing quote. */
-const MAX_LINES = 1_000;
-const NOT_CLOSED = 'a " is not closed or not doubled; correct it';
+/** A row with its text in the file. */
+type Parsed = { readonly record: string[]; readonly raw: string };
 
-type Split = { readonly cells: string[]; readonly isOpen: boolean; readonly hasStray: boolean };
+/** As many as a sheet of Excel has. */
+export const MAX_CSV_COLUMNS = 16_384;
 
-/** Also what chats and databases write around a table, and the mark at the end of a file of DOS. */
-export const isEmptyCell = (cell: string): boolean =>
-  cell === '' || cell === '\u001a' || /^\s*(```\w*|:?--[-+]*:?|\(\d+ rows?( affected)?\))?\s*$/.test(cell);
+const optionsFor = ({ separator, hasSpaces, quotes }: CsvSyntax): Options => ({
+  // No text has a zero byte.
+  delimiter: separator ?? '\0',
+  // Python on Windows writes the first of these.
+  record_delimiter: ['\r\r\n', '\r\n', '\n'],
+  quote: quotes === 'none' ? null : '"',
+  escape: quotes === 'backslash' ? '\\' : '"',
+  ltrim: hasSpaces,
+  relax_column_count: true,
+  max_record_size: MAX_MESSAGE_BYTES,
+  // Empty cells do not count towards the size. After this many, the rest of the row is one cell, which does.
+  ignore_last_delimiters: MAX_CSV_COLUMNS + 1,
+});
 
-/** Python writes two of them on Windows. */
-function withoutReturn(line: string): string {
-  let end = line.length;
-  while (line[end - 1] === '\r') end--;
-  return line.slice(0, end);
+/** All rows, also empty ones. Throws a `UsageError` for a text that is not CSV. */
+export async function* csvRows(chunks: AsyncIterable<Uint8Array>, syntax: CsvSyntax): AsyncGenerator<CsvRow> {
+  let isTerminated = true;
+  async function* terminated(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) {
+      if (chunk.length > 0) isTerminated = chunk.at(-1) === 10;
+      yield chunk;
+    }
+    if (!isTerminated) yield Buffer.from('\n');
+  }
+  const parser = parse({ ...optionsFor(syntax), raw: syntax.quotes === 'backslash' });
+  // The loop below gets every error of the pipeline.
+  pipeline(Readable.from(terminated(), { objectMode: false }), parser, () => {});
+  let cells: string[] | undefined;
+  let number = 0;
+  try {
+    for await (const parsed of parser as AsyncIterable<string[] | Parsed>) {
+      if (cells !== undefined) yield { cells };
+      number++;
+      cells = Array.isArray(parsed) ? parsed : withBackslashes(parsed, number);
+      if (cells.length > MAX_CSV_COLUMNS) throw new UsageError(`Row ${number} has more than ${MAX_CSV_COLUMNS} cells.`);
+    }
+  } catch (error) {
+    throw error instanceof CsvError ? explained(error) : error;
+  }
+  if (cells !== undefined) yield { cells, isUnterminated: !isTerminated };
 }
 
-const ESCAPED: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', 0: '\0', b: '\b', Z: '\u001a' };
-
-const cellsOfDump = (row: string): string[] =>
-  Array.from(`\t${row}`.matchAll(/\t((?:[^\t\\]|\\[^])*)/g), ([, cell = '']) =>
-    cell === '\\N' ? '' : cell.replace(/\\([^])/g, (_, character: string) => ESCAPED[character] ?? character),
+/** The library removes every backslash in a quoted cell, also those of `"C:\temp"`. */
+function withBackslashes({ record, raw }: Parsed, number: number): string[] {
+  const parts = raw.replaceAll(/\\["\\]/g, '').split('"');
+  if (!parts.some((part, at) => at % 2 === 1 && part.includes('\\'))) return record;
+  throw new UsageError(
+    `Row ${number} has a backslash that escapes no quote, and --quotes backslash would remove it. ` +
+      `Write the file with doubled quotes; in PHP, give fputcsv the argument escape: ''.`,
   );
+}
 
-export class CsvRows {
-  readonly #syntax: CsvSyntax;
-  readonly #width: number;
-  readonly #quoted: RegExp;
-  readonly #open: RegExp;
-  /** The first line of a row, and the lines that were read to find its end. */
-  #lines: string[] = [];
-  /** After a cell without an end, until a whole row: the lines can be the rest of its text. */
-  #isLost = false;
+export type FirstRows = { readonly rows: readonly Parsed[]; readonly error: UsageError | null };
 
-  /** Rows have up to `width` cells. */
-  constructor(syntax: CsvSyntax, width = Infinity) {
-    const text = syntax.escape === '"' ? '[^"]*(?:""[^"]*)*' : '[^"\\\\]*(?:\\\\[^][^"\\\\]*)*';
-    const delimiter = syntax.delimiter === '|' ? '\\|' : syntax.delimiter;
-    this.#syntax = syntax;
-    this.#width = width;
-    this.#quoted = new RegExp(`"(${text})" *(?=${delimiter}|$)`, 'y');
-    this.#open = new RegExp(`"${text}$`, 'y');
+/** Up to `count` rows of the beginning of a file. `error`: why there are fewer, unless the beginning just ends there. */
+export function firstRows(text: string, isWhole: boolean, syntax: CsvSyntax, count: number): FirstRows {
+  const rows: Parsed[] = [];
+  const keep = (row: unknown): null => (rows.push(row as Parsed), null);
+  try {
+    const lines = isWhole ? `${text}\n` : text.slice(0, text.lastIndexOf('\n') + 1);
+    parseText(lines, { ...optionsFor(syntax), raw: true, to: count, on_record: keep });
+  } catch (error) {
+    if (!(error instanceof CsvError)) throw error;
+    if (isWhole || error.code !== 'CSV_QUOTE_NOT_CLOSED') return { rows, error: explained(error) };
   }
+  return { rows, error: null };
+}
 
-  /** The rows that end with this line. */
-  push(line: string): CsvRow[] {
-    this.#lines.push(line);
-    if (this.#syntax.isDump === true) return /^(?:[^\\]|\\[^])*$/.test(line) ? this.end() : [];
-    // Only a quote can end an open cell.
-    if (this.#lines.length > 1 && this.#lines.length < MAX_LINES && !line.includes('"')) return [];
-    return this.#take(false);
+function explained({ code, records }: CsvError): UsageError {
+  const row = `Row ${Number(records) + 1}`;
+  if (code === 'CSV_MAX_RECORD_SIZE') {
+    return new UsageError(`${row} has more than ${MAX_MESSAGE_BYTES} bytes, or a quote that is not closed.`);
   }
-
-  /** The rows after the last line. */
-  end(): CsvRow[] {
-    if (this.#syntax.isDump === true) {
-      const lines = this.#lines.splice(0);
-      return lines.length === 0 ? [] : [{ cells: cellsOfDump(withoutReturn(lines.join('\n'))) }];
-    }
-    return this.#take(true);
-  }
-
-  #take(isEnd: boolean): CsvRow[] {
-    const rows: CsvRow[] = [];
-    while (this.#lines.length > 0) {
-      const row = this.#next(isEnd);
-      if (row === null) break;
-      rows.push(row);
-    }
-    return rows;
-  }
-
-  /** Null if the row needs more lines. */
-  #next(isEnd: boolean): CsvRow | null {
-    const [first = '', second] = this.#lines;
-    const alone = this.#split(first);
-    if (!alone.isOpen) {
-      const cells = withoutReturn(first).split(this.#syntax.delimiter);
-      // Two names with a quote each, and not a cell with a tab.
-      const isLiteral =
-        this.#syntax.delimiter === '\t' && alone.cells.length < this.#width && cells.length === this.#width;
-      return this.#whole(1, isLiteral ? cells : alone.cells);
-    }
-    for (let count = 2; count <= this.#lines.length; count++) {
-      if (this.#lines[count - 1]?.includes('"') !== true) continue;
-      const { cells, isOpen, hasStray } = this.#split(this.#lines.slice(0, count).join('\n'));
-      if (isOpen) continue;
-      // Cells of a spreadsheet contain no tabs.
-      const hasTabs = this.#syntax.delimiter === '\t' && cells.some((cell) => cell.includes('\t'));
-      if (!hasStray && !hasTabs && cells.length <= this.#width) return this.#whole(count, cells);
-      return this.#literal(first, second);
-    }
-    return isEnd || this.#lines.length >= MAX_LINES ? this.#literal(first, second) : null;
-  }
-
-  /** A quote that nothing closes is a character like others, if the next line is a row of its own. */
-  #literal(first: string, next: string | undefined): CsvRow {
-    this.#lines.shift();
-    const cells = withoutReturn(first).split(this.#syntax.delimiter);
-    if (next?.split(this.#syntax.delimiter).length === cells.length) return { cells };
-    this.#isLost = true;
-    return { cells, fault: NOT_CLOSED };
-  }
-
-  #whole(lineCount: number, cells: string[]): CsvRow {
-    this.#lines.splice(0, lineCount);
-    if (this.#isLost && cells.length < this.#width) return { cells, fault: NOT_CLOSED };
-    this.#isLost = false;
-    return { cells };
-  }
-
-  #split(lines: string): Split {
-    const text = withoutReturn(lines);
-    const { delimiter, hasSpaces, escape } = this.#syntax;
-    if (!text.includes('"')) {
-      const cells = text.split(delimiter);
-      return { cells: hasSpaces ? cells.map((cell) => cell.trimStart()) : cells, isOpen: false, hasStray: false };
-    }
-    const cells: string[] = [];
-    let hasStray = false;
-    for (let at = 0; ;) {
-      if (hasSpaces) while (text[at] === ' ') at++;
-      this.#quoted.lastIndex = at;
-      const [whole, inner = ''] = this.#quoted.exec(text) ?? [];
-      let end: number;
-      if (whole !== undefined) {
-        end = at + whole.length;
-        cells.push(escape === '"' ? inner.replaceAll('""', '"') : inner.replace(/\\([^])/g, '$1'));
-      } else {
-        this.#open.lastIndex = at;
-        if (this.#open.test(text)) return { cells, isOpen: true, hasStray };
-        hasStray ||= text[at] === '"';
-        end = text.indexOf(delimiter, at);
-        if (end === -1) end = text.length;
-        cells.push(text.slice(at, end));
-      }
-      if (end === text.length) return { cells, isOpen: false, hasStray };
-      at = end + 1;
-    }
-  }
+  const fault =
+    code === 'CSV_QUOTE_NOT_CLOSED'
+      ? 'a quote that is not closed; the file may be incomplete'
+      : 'a quote in the middle of a cell';
+  return new UsageError(
+    `${row} has ${fault}. If the quotes of this file are ordinary characters, use --quotes none. If it writes \\" for a quote, ` +
+      'use --quotes backslash. Otherwise correct the cell: put it in quotes, and double each quote in it.',
+  );
 }

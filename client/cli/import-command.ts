@@ -51,11 +51,19 @@ export const importItems: Command = {
                       csv    each row is a content, an object with the names of the header
                       text   each line is a content
                       items  {"content": …} each, or what "items export" writes
+  --separator SIGN    of a CSV file: comma, semicolon, tab, bar, another character, or none for a single column
+  --quotes STYLE      how a CSV file writes a quote in a cell: double (""), backslash (\\"), or none if its quotes are
+                      ordinary characters
+  --header ROW        the number of the row with the names of the columns; the rows above it are left out. With none,
+                      the fields are "column 1", "column 2" and so on
+  --footer COUNT      leave out the last COUNT rows of a table that are not empty, such as sums
+  --all-rows          every row below the header is a record, also one that looks like a sum, a remark or a header
+  --key-as KIND       for ids in a table such as 4711.0: number makes the deduplication key 4711, text keeps it
   --sheet NAME        of an Excel workbook; by default the first one with cells that is not hidden
   --as-shown          save the amounts and dates of a workbook as its sheet shows them ($1,234.50), and not as plain
                       values (1234.5)
   --keep-equal-rows   save each of several equal rows, such as two equal payments; by default they are one item
-  --encoding NAME     of the text, such as windows-1252; UTF-8 and UTF-16 are detected
+  --encoding NAME     of the text, such as windows-1252; by default UTF-8, or what its byte order mark says
   --raw-lines         the same as --format text
   --state FILE        how far the import has come (FILE.items-import.json)
   --failed FILE       the lines that could not be saved, and why (FILE.failed.ndjson)
@@ -71,6 +79,12 @@ export const importItems: Command = {
     'no-delivery': { type: 'boolean', default: false },
     items: { type: 'string' },
     format: { type: 'string' },
+    separator: { type: 'string' },
+    quotes: { type: 'string' },
+    header: { type: 'string' },
+    footer: { type: 'string' },
+    'all-rows': { type: 'boolean', default: false },
+    'key-as': { type: 'string' },
     sheet: { type: 'string' },
     'as-shown': { type: 'boolean', default: false },
     'keep-equal-rows': { type: 'boolean', default: false },
@@ -102,7 +116,7 @@ async function importFile(context: Context, path: string): Promise<number> {
   await using _ = await lockImport(`${statePath}.lock`);
   const mark = await markOf(file);
   const position = { bytes: 0, sizeBytes: mark.sizeBytes };
-  const opened = await openImport(context, bytesOf(file, mark, position), path);
+  const opened = await openImport(context, () => bytesOf(file, mark, position), path);
   if (values['dry-run'] === true) return await previewImport(context, opened);
   const state = await stateFor(context, statePath, { url, form: opened.name, file: mark });
   try {
@@ -122,6 +136,7 @@ async function abandon(statePath: string, state: ImportState): Promise<void> {
 
 /** Throws at the end if the file has changed, because the import is then incomplete. */
 async function* bytesOf(file: FileHandle, mark: FileMark, position: FilePosition): AsyncGenerator<Uint8Array> {
+  position.bytes = 0;
   while (position.bytes < mark.sizeBytes) {
     const length = Math.min(CHUNK_BYTES, mark.sizeBytes - position.bytes);
     const { bytesRead, buffer } = await file.read(Buffer.allocUnsafeSlow(length), 0, length, position.bytes);
@@ -137,7 +152,7 @@ async function importStdin(context: Context): Promise<number> {
   const { values, url } = context;
   if (textOf(values, 'state') !== undefined) throw new UsageError('An import from "-" cannot be resumed: no --state.');
   const position = { bytes: 0, sizeBytes: null };
-  const opened = await openImport(context, stdin(position, context.signal), null);
+  const opened = await openImport(context, () => stdin(position, context.signal), null);
   if (values['dry-run'] === true) return await previewImport(context, opened);
   const state = newState({ url, form: opened.name, file: null, idempotencyKey: randomUUID() });
   const failedPath = textOf(values, 'failed') ?? 'stdin.failed.ndjson';

@@ -1,12 +1,11 @@
 // Detects the format of an import from its first lines.
 import { POSTED_MEMBERS } from '../contract.ts';
 import { UsageError } from './command.ts';
-import { csvForm, type CsvForm, DELIMITERS, isFirstRecord } from './csv-form.ts';
+import { csvForm, type CsvForm, type CsvOptions, SEPARATORS } from './csv-form.ts';
 import type { TextSource } from './import-source.ts';
 import { type ItemsPath, itemsPathOf } from './items-path.ts';
 import { JsonSplitter } from './json-splitter.ts';
 import { isObject, parse, refuseAnswer, refuseOther, refuseWrapper } from './not-items.ts';
-import type { SheetTable } from './workbook/workbook.ts';
 
 export const FORMATS = ['items', 'json', 'csv', 'text'] as const;
 export type Format = (typeof FORMATS)[number];
@@ -28,19 +27,7 @@ const SAMPLE_LINES = 100;
 /** As text for the user. */
 export function describeForm(form: Form): string {
   if (form.format === 'text') return 'text, each line is an item';
-  if (form.format === 'csv') {
-    const name = DELIMITERS.find(([delimiter]) => delimiter === form.delimiter)?.[1];
-    const syntax = form.rows === undefined ? `CSV separated by ${name}, ` : '';
-    const above = form.headerRow === 1 ? '' : `, without the ${form.headerRow - 1} above the header`;
-    const named = form.header.filter(Boolean).join(', ');
-    const names =
-      form.rowNames !== undefined
-        ? `column 1, ${named}`
-        : form.header[0] === ''
-          ? `${named}, without the first column`
-          : named;
-    return `${syntax}each row is an item with ${names}${above}`;
-  }
+  if (form.format === 'csv') return describeTable(form);
   const where = {
     lines: 'each line',
     array: 'each element of the array',
@@ -53,7 +40,24 @@ export function describeForm(form: Form): string {
   return form.format === 'json' ? `JSON, ${where} is an item` : `items, ${where} has a "content"`;
 }
 
-export type Hints = {
+function describeTable({ rows, separator, quotes, header, headerRow, rowNames, footer = 0, allRows }: CsvForm): string {
+  const name = SEPARATORS.find(([one]) => one === separator)?.[2] ?? JSON.stringify(separator);
+  const hasRowNames = rowNames === 'each' || rowNames === 'groups';
+  const names = [...(hasRowNames ? ['column 1'] : []), ...header.filter(Boolean)].join(', ');
+  return [
+    rows === undefined && (separator === null ? 'CSV with one column' : `CSV separated by ${name}`),
+    quotes !== undefined && `quotes: ${quotes}`,
+    headerRow === 0 ? 'without a header, each row is an item' : `each row is an item with ${names}`,
+    header[0] === '' && !hasRowNames && 'without the first column',
+    headerRow > 1 && `without the ${headerRow - 1} above the header`,
+    footer > 0 && `without the last ${footer}`,
+    allRows === true && 'also sums and remarks',
+  ]
+    .filter(Boolean)
+    .join(', ');
+}
+
+export type Hints = CsvOptions & {
   readonly format?: Format | undefined;
   /** What the name of the file says. */
   readonly named?: 'csv' | 'json' | undefined;
@@ -64,9 +68,10 @@ export type Hints = {
 };
 
 /** The format of a text, from its first lines. Throws a `UsageError` for what can only be saved by mistake. */
-export function findForm(source: TextSource, { format, named, items, isFile = false }: Hints = {}): Form {
+export function findForm(source: TextSource, hints: Hints = {}): Form {
+  const { format, named, items, isFile = false } = hints;
   const lines = sampleLines(source);
-  if (source.table !== undefined && (format ?? 'csv') === 'csv' && !items) return tableForm(source.table, format);
+  if (source.table !== undefined && (format ?? 'csv') === 'csv' && !items) return source.table.form;
   if (items !== undefined && items !== '') return { format: 'json', layout: 'list', ...itemsPathOf(items, source) };
   if (lines.length === 0 && source.isWhole && format !== undefined) return { format: 'text' };
   if (lines.length === 0 && named === 'csv')
@@ -77,14 +82,13 @@ export function findForm(source: TextSource, { format, named, items, isFile = fa
     );
   }
   if (format === 'text' || lines.length === 0) return { format: 'text' };
-  if (format === 'csv') return csvForm(source, 'certain');
+  if (format === 'csv') return csvForm(source, 'certain', hints);
   if (format === undefined) refuseOther(source.sample);
+  const isTable = named === 'csv' || hasTableOptions(hints);
   const isJson = looksLikeJson(source.sample);
-  if (format === undefined && named === 'csv') {
-    if (!isJson) return csvForm(source, 'likely');
-    throw new UsageError(
-      'The file has the name of a CSV file, but contains JSON. If that is right, use --format json.',
-    );
+  if (format === undefined && isTable) {
+    if (!isJson) return csvForm(source, 'likely', hints);
+    throw new UsageError('The file should be CSV, but contains JSON. If that is right, use --format json.');
   }
   const layout = format === 'json' ? undefined : wrappedLayout(source);
   if (layout !== undefined) return { format: 'items', layout };
@@ -102,14 +106,8 @@ export function findForm(source: TextSource, { format, named, items, isFile = fa
   throw new UsageError('The file has the name of a JSON file, but contains text. If that is right, use --format text.');
 }
 
-function tableForm({ form }: SheetTable, format: Format | undefined): CsvForm {
-  const next = form.rows[form.headerRow]?.cells ?? [];
-  if (format === 'csv' || !isFirstRecord(form.header, next)) return form;
-  throw new UsageError(
-    `Row ${form.headerRow} of the sheet has data where the names of the columns should be. Add a row with the names. ` +
-      'If these are the names, use --format csv.',
-  );
-}
+export const hasTableOptions = ({ separator, quotes, header, footer, allRows }: CsvOptions): boolean =>
+  [separator, quotes, header, footer, allRows].some((option) => option !== undefined);
 
 /** Also broken JSON, such as with NaN or comments. Its lines must not be saved as texts. */
 const looksLikeJson = (sample: string): boolean =>

@@ -6,7 +6,6 @@ import type { OutLine } from '../read-ahead.ts';
 import { MAX_EXPORTED_LINE_BYTES, MAX_MESSAGE_BYTES } from '../limits.ts';
 import { UsageError } from './command.ts';
 import type { CsvForm } from './csv-form.ts';
-import { type CsvRow, CsvRows, isEmptyCell } from './csv-rows.ts';
 import type { EqualRows } from './equal-rows.ts';
 import { type Form, isExported } from './import-form.ts';
 import type { Bytes } from './import-source.ts';
@@ -14,6 +13,8 @@ import { foundIn, type ItemsPath, opened } from './items-path.ts';
 import { partAt, partsOf, tokensOf } from './json-parts.ts';
 import { type Listed, ListInDocument } from './json-list.ts';
 import { JsonSplitter } from './json-splitter.ts';
+import { contentOf, type KeyAs, keyIn } from './table/contents.ts';
+import { recordsIn } from './table/records.ts';
 
 export type LocalFailure = { readonly code: string; readonly detail: string };
 
@@ -25,10 +26,9 @@ export type LineTag = {
   readonly failure: LocalFailure | null;
 };
 
-/** A record of the file. `content` is the JSON of a row, or the reason why there is none. `isLast`: no line feed follows. */
+/** A record of the file. `content` is the reason why it has none. */
 type Read = Line & {
-  readonly content?: string | LocalFailure;
-  readonly isLast?: true;
+  readonly content?: LocalFailure;
   /** The JSON values around it, the innermost first. */
   readonly envelopes?: readonly string[];
 };
@@ -37,6 +37,8 @@ export type LineOptions = {
   readonly skippedLines?: number;
   /** JSON pointers into the content. Each `../` before one leads a level up, into the envelope. */
   readonly dedupKey?: readonly string[];
+  /** For a table. */
+  readonly keyAs?: KeyAs | undefined;
   /** Such a pointer, or the type itself. */
   readonly type?: string | undefined;
   /** Such a pointer. */
@@ -49,13 +51,13 @@ export type LineOptions = {
 export async function* importLines(
   chunks: Bytes,
   form: Form,
-  { skippedLines = 0, dedupKey = [], type, headers, equalRows = null }: LineOptions = {},
+  { skippedLines = 0, dedupKey = [], keyAs, type, headers, equalRows = null }: LineOptions = {},
 ): AsyncGenerator<OutLine<LineTag>, void, undefined> {
   let line = 0;
   for await (const read of recordsOf(chunks, form)) {
     // Later rows can equal those that an earlier run has saved.
     if (++line <= skippedLines && equalRows === null) continue;
-    let body = bodyOf(read, form, dedupKey);
+    let body = bodyOf(read, form, dedupKey, keyAs);
     if (typeof body === 'string' && equalRows !== null) body = equalRows.requestFor(body, line);
     if (line <= skippedLines) continue;
     if ((type ?? headers) !== undefined && (typeof body === 'string' || body instanceof Uint8Array))
@@ -78,7 +80,7 @@ async function* recordsOf(chunks: Bytes, form: Form): AsyncGenerator<Read, void,
     const splitter = new LineSplitter(maxBytesOf(form));
     for await (const chunk of chunks) yield* splitter.push(chunk);
     const last = splitter.end();
-    if (last !== null) yield { ...last, isLast: true };
+    if (last !== null) yield last;
     return;
   }
   const path = 'pointer' in form ? form : null;
@@ -123,110 +125,39 @@ function unwrapped(part: Line): Line[] {
 
 const BLANK = { bytes: new Uint8Array(), isTooLong: false };
 
+/** A row that is left out, such as the header, is blank, so that each row keeps its number. */
 async function* rowsOf(chunks: Bytes, form: CsvForm): AsyncGenerator<Read> {
-  const rows = new CsvRows(form, form.header.length);
-  const width = form.header.findLastIndex(Boolean) + 1;
   let count = 0;
-  let isLast = false;
-  /** After an empty row, until one of the table. */
-  let isApart = false;
-  const groups: string[] = [];
-  const readRow = (row: CsvRow): Read => {
-    if (++count <= form.headerRow || isHeader(row.cells, form.header)) return BLANK;
-    const isBlankRow = row.cells.every(isEmptyCell);
-    const isBelow = !isBlankRow && isBelowTable(row.cells, form.header, isApart);
-    isApart = isBlankRow || (isApart && isBelow);
-    if (isBlankRow || (form.rowNames === 'groups' && !isBelow && isAboutGroup(row.cells, groups))) return BLANK;
-    const fault =
-      row.fault ??
-      (isBelow ? 'the row seems to be a sum or remark below the table' : undefined) ??
-      (isLast && row.cells.length < width ? 'the file ends within this row; it may be incomplete' : undefined);
-    const [name, ...cells] = row.cells;
-    return rowOf({ cells: [name || groups.join(':'), ...cells], fault, code: row.code }, form);
-  };
-  if (form.rows !== undefined) {
-    for (const row of form.rows) yield readRow(row);
-    return;
+  for await (const { number, cells, fault, code = 'malformed-csv' } of recordsIn(chunks, form)) {
+    while (++count < number) yield BLANK;
+    if (cells.length === 0) yield BLANK;
+    else if (fault === undefined) {
+      const bytes = Buffer.from(contentOf(cells, form));
+      yield { bytes, isTooLong: bytes.length > MAX_MESSAGE_BYTES };
+    } else yield { bytes: Buffer.from(JSON.stringify(cells)), isTooLong: false, content: { code, detail: fault } };
   }
-  for await (const line of recordsOf(chunks, { format: 'text' })) {
-    isLast = line.isLast === true;
-    if (isUtf8(line.bytes) && !line.isTooLong) {
-      yield* rows.push(textOf(line.bytes)).map(readRow);
-    } else {
-      yield* rows.end().map(readRow);
-      yield readRow({
-        cells: [textOf(line.bytes)],
-        fault: line.isTooLong ? 'the row is too long' : 'the row is not UTF-8',
-      });
-    }
-  }
-  yield* rows.end().map(readRow);
-}
-
-/** Files that were joined have a header each. */
-const isHeader = (cells: readonly string[], header: readonly string[]): boolean =>
-  header.every((name, at) => name === (cells[at] ?? '').trim());
-
-const SUM =
-  /^((grand|sub)?[- ]?totals?|totale?|totaal|sum|summe|gesamt(summe|betrag)?|saldo|kontostand|(opening|closing|beginning|ending) balance)(:.*|[^a-z]*)$/i;
-
-/** Whether banks, shops and reports write such a row below a table: the sum of a column, or one or two remarks. */
-function isBelowTable(cells: readonly string[], header: readonly string[], isApart: boolean): boolean {
-  const used = cells.filter((cell) => !isEmptyCell(cell));
-  const columns = header.filter(Boolean).length;
-  if (isApart && used.length <= 2 && used.length * 3 <= columns) return true;
-  return SUM.test(used[0]?.trim() ?? '') && (isApart || used.length < columns) && /\d/.test(used.slice(1).join());
-}
-
-/**
- * Whether the row is the heading or the sum of a group, as QuickBooks writes them in a column without a name. `groups`: the
- * open ones. Their rows get their names.
- */
-function isAboutGroup([name = '', ...cells]: readonly string[], groups: string[]): boolean {
-  const [, ended] = /^total (?:for )?(.+)/i.exec(name) ?? [];
-  const at = ended === undefined ? -1 : groups.lastIndexOf(ended);
-  if (at !== -1) groups.length = at;
-  else if (/\D/.test(name) && !cells.some(Boolean)) groups.push(name);
-  else return false;
-  return true;
-}
-
-function rowOf({ cells, fault, code }: CsvRow, { header, delimiter, hasSpaces, rows }: CsvForm): Read {
-  // A sheet has no separators that could be wrong, so its cells without a name are kept.
-  if (fault !== undefined || (rows === undefined && cells.slice(header.length).some(Boolean))) {
-    const named = header.filter((name) => name !== '').length;
-    const detail = fault ?? `the row has ${cells.length} columns, the header ${named}`;
-    const content = { code: code ?? 'malformed-csv', detail };
-    return { bytes: Buffer.from(JSON.stringify(cells)), isTooLong: false, content };
-  }
-  const names = cells.length > header.length ? cells.map((_, at) => header[at] ?? '') : header;
-  const members = names.flatMap((name, at): [string, string][] => {
-    // Spreadsheets leave out empty cells at the end of a row.
-    const whole = cells[at] ?? '';
-    const cell = hasSpaces && delimiter === '|' ? whole.trimEnd() : whole;
-    if (name !== '') return [[name, cell]];
-    // The first column can have the number of the row.
-    return cell === '' || (at === 0 && /^\d+$/.test(cell)) ? [] : [[`column ${at + 1}`, cell]];
-  });
-  const content = JSON.stringify(Object.fromEntries(members));
-  const bytes = Buffer.from(content);
-  return { bytes, isTooLong: bytes.length > MAX_MESSAGE_BYTES, content };
 }
 
 /** The request line of a record; null for a blank one. */
-function bodyOf(read: Read, form: Form, dedupKey: readonly string[]): Uint8Array | string | LocalFailure | null {
+function bodyOf(
+  read: Read,
+  form: Form,
+  dedupKey: readonly string[],
+  keyAs: KeyAs | undefined,
+): Uint8Array | string | LocalFailure | null {
   const { bytes, isTooLong } = read;
   if (isBlank(bytes)) return null;
   if (isTooLong) return { code: 'payload-too-large', detail: `a line can have at most ${maxBytesOf(form)} bytes` };
   if (!isUtf8(bytes)) return { code: 'malformed-json', detail: 'the line is not UTF-8' };
-  if (typeof read.content === 'object') return read.content;
+  if (read.content !== undefined) return read.content;
   if (form.format === 'export' && form.layout === 'lines') return bytes;
   const text = textOf(bytes);
+  if (form.format === 'csv') return keyedBody(text, dedupKey, [], (cell) => keyIn(cell, keyAs));
   if (form.format === 'text') return JSON.stringify({ content: text.endsWith('\r') ? text.slice(0, -1) : text });
   if (form.format === 'items' && form.layout === 'lines' && dedupKey.length === 0 && !text.includes('"createdAt"'))
     return bytes;
   if (!isJson(text)) {
-    if (form.format !== 'csv' && form.layout !== 'lines') refuseUnbalanced(text);
+    if (form.layout !== 'lines') refuseUnbalanced(text);
     return { code: 'malformed-json', detail: 'the line is not valid JSON' };
   }
   if (form.format === 'export') return onOneLine(text);
@@ -257,11 +188,17 @@ function keyedBody(
   content: string,
   pointers: readonly string[],
   envelopes: readonly string[] = [],
+  keyOf: (text: string) => string | LocalFailure = (text) => text,
 ): string | LocalFailure {
   const keys: string[] = [];
   for (const pointer of pointers) {
     const found = valueAt(pointer, content, envelopes);
-    const key = found.startsWith('"') ? (JSON.parse(found) as string) : /^-?\d/.test(found) ? plainNumber(found) : '';
+    const key = found.startsWith('"')
+      ? keyOf(JSON.parse(found) as string)
+      : /^-?\d/.test(found)
+        ? plainNumber(found)
+        : '';
+    if (typeof key !== 'string') return key;
     if (key === '') return { code: 'no-dedup-key', detail: `there is no text or number at ${pointer}` };
     keys.push(key);
   }

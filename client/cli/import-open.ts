@@ -2,10 +2,14 @@
 import { ProblemError } from '../errors.ts';
 import type { ImportOptions } from '../moving.ts';
 import { type Context, listOf, textOf, UsageError, type Values } from './command.ts';
+import type { CsvForm } from './csv-form.ts';
 import { EqualRows } from './equal-rows.ts';
-import { describeForm, findForm, type Form, type Format, FORMATS } from './import-form.ts';
+import { describeForm, findForm, type Form, type Format, FORMATS, hasTableOptions, type Hints } from './import-form.ts';
 import { isPointer } from './import-lines.ts';
-import { type Bytes, openText } from './import-source.ts';
+import { type Bytes, openText, type SourceOptions, type TextSource } from './import-source.ts';
+import { checkTable, type KeyAs } from './table/contents.ts';
+import { tableOptionsIn } from './table/options.ts';
+import { bytesIn, spooled, thenClose } from './table/spool.ts';
 
 /** Where the lines go. Without `importing`, they are items of the API key. */
 export type Target = { readonly source: string | undefined; readonly importing: ImportOptions | undefined };
@@ -16,8 +20,9 @@ export type Opened = {
   readonly form: Form;
   /** All of this in words. An import continues only with the same. */
   readonly name: string;
-  /** These three are as in `LineOptions`. */
+  /** These four are as in `LineOptions`. */
   readonly dedupKey: readonly string[];
+  readonly keyAs: KeyAs | undefined;
   readonly type: string | undefined;
   readonly headers: string | undefined;
   readonly target: Target;
@@ -27,8 +32,8 @@ export type Opened = {
 
 const NAMED_EQUAL_ROWS = { import: 10, dryRun: 1_000_000 } as const;
 
-/** `path` is null for standard input. Throws a `UsageError`. */
-export async function openImport(context: Context, bytes: Bytes, path: string | null): Promise<Opened> {
+/** `read` begins at the first byte. `path` is null for standard input, which is read once. Throws a `UsageError`. */
+export async function openImport(context: Context, read: () => Bytes, path: string | null): Promise<Opened> {
   const { values, output } = context;
   const format = formatOf(values);
   const dedupKey = listOf(values, 'dedup-key');
@@ -39,13 +44,23 @@ export async function openImport(context: Context, bytes: Bytes, path: string | 
   if (events === undefined && (type ?? headers) !== undefined)
     throw new UsageError('--type and --headers need --source.');
   const asShown = values['as-shown'] === true;
-  const source = await openText(bytes, {
+  const { keyAs, ...table } = tableOptionsIn(values);
+  if (hasTableOptions(table) && ((format ?? 'csv') !== 'csv' || items !== undefined))
+    throw new UsageError('--separator, --quotes, --header, --footer and --all-rows are for CSV files and workbooks.');
+  const options = {
     encoding: textOf(values, 'encoding'),
     sheet: textOf(values, 'sheet'),
     asShown,
+    // The lines of a sheet include its header.
+    table: format === 'text' ? ({ header: 'none' } as const) : table,
     isLive: path === null,
-  });
-  const form = findForm(source, { format, named: namedBy(path), items, isFile: path !== null });
+  };
+  const hints = { ...table, format, named: namedBy(path), items, isFile: path !== null };
+  const { source, form, chunks, warnings } = await openChecked(read, options, hints, (text, csv) =>
+    checkTable(text, csv, { dedupKey, keyAs, signal: context.signal }),
+  );
+  if (source.table !== undefined && (table.separator !== undefined || table.quotes !== undefined))
+    throw new UsageError('A workbook has no --separator or --quotes.');
   if (form.format === 'text' && dedupKey.length > 0) throw new UsageError('Lines of text have no --dedup-key.');
   const equalRows = equalRowsFor(values, form);
   const exported = form.format === 'export' || undefined;
@@ -63,6 +78,7 @@ export async function openImport(context: Context, bytes: Bytes, path: string | 
     asShown && 'as shown',
     describeForm(form),
     dedupKey.length > 0 && `identified by ${dedupKey.join(' and ')}`,
+    keyAs !== undefined && `as ${keyAs}`,
     events !== undefined && `events of the source ${events}`,
     type !== undefined && `with the type ${isPointer(type) ? 'at ' : ''}${type}`,
     headers !== undefined && `with the headers at ${headers}`,
@@ -73,17 +89,55 @@ export async function openImport(context: Context, bytes: Bytes, path: string | 
     .join(', ');
   if (values['quiet'] !== true) {
     output.say(`Reading ${path === null ? 'standard input' : 'the file'} as ${name}.`);
-    for (const note of source.table?.notes ?? []) output.say(note);
+    for (const note of [...(source.table?.notes ?? []), ...warnings]) output.say(note);
   }
   return {
-    chunks: source.chunks,
+    chunks,
     form,
     name,
     dedupKey,
+    keyAs,
     type,
     headers,
     equalRows,
     target: { source: events, importing },
+  };
+}
+
+type Checked = {
+  readonly source: TextSource;
+  readonly form: Form;
+  readonly chunks: Bytes;
+  readonly warnings: string[];
+};
+
+/** A table is read to its end before the import begins, so that a doubt in its last row stops it, too. */
+async function openChecked(
+  read: () => Bytes,
+  options: SourceOptions,
+  hints: Hints,
+  check: (chunks: Bytes, form: CsvForm) => Promise<string[]>,
+): Promise<Checked> {
+  const source = await openText(read(), options);
+  const isPipe = options.isLive === true && source.table === undefined;
+  if (isPipe && (hints.format === 'csv' || hasTableOptions(hints) || findForm(source, hints).format === 'csv')) {
+    const file = await spooled(source.chunks);
+    try {
+      const checked = await openChecked(() => bytesIn(file), {}, hints, check);
+      return { ...checked, source, chunks: thenClose(checked.chunks, file) };
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
+  }
+  const form = findForm(source, hints);
+  if (form.format !== 'csv') return { source, form, chunks: source.chunks, warnings: [] };
+  const warnings = await check(source.chunks, form);
+  return {
+    source,
+    form,
+    warnings,
+    chunks: form.rows === undefined ? (await openText(read(), options)).chunks : source.chunks,
   };
 }
 

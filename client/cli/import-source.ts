@@ -43,12 +43,12 @@ export type SourceOptions = WorkbookOptions & {
 /** Opens the text. Throws a `UsageError` for what is not text. */
 export async function openText(
   bytes: Bytes,
-  { encoding, sheet, asShown, isLive = false }: SourceOptions = {},
+  { encoding, sheet, asShown, table: shape, isLive = false }: SourceOptions = {},
 ): Promise<TextSource> {
   const packed = await peek(bytes, 4, isLive);
   if (packed.head.toString('hex').startsWith(WORKBOOK)) {
     const { readWorkbook } = await import('./workbook/workbook.ts');
-    const table = await readWorkbook(packed.all, { sheet, asShown });
+    const table = await readWorkbook(packed.all, { sheet, asShown, table: shape });
     const { rows } = table.form;
     return { encodedAs: table.name, table, sample: csvOf(rows.slice(0, 100)), isWhole: true, chunks: csvChunks(rows) };
   }

@@ -199,6 +199,8 @@ pass_on() {
     *)
       find_url
       set -- -- node /app/client/dist/cli.js "$verb" "$@"
+      # The container cannot write to /tmp, and a table from standard input needs a temporary file.
+      [ "$verb" != import ] || set -- --env TMPDIR=. "$@"
       [ ! -r "$tls_dir/ca.crt" ] || set -- --volume "$tls_dir/ca.crt:/ca.crt:ro" --env NODE_EXTRA_CA_CERTS=/ca.crt "$@"
       [ ! -r /etc/localtime ] || set -- --env "TZ=${TZ:-$(readlink /etc/localtime | sed 's|.*/zoneinfo/||')}" "$@"
       if [ -t 0 ] && [ -t 1 ]; then set -- --tty "$@"; fi

@@ -1,10 +1,13 @@
 // Reads files as `items import` does, without a service.
 import { expect } from 'vitest';
+import type { CsvOptions } from '../../client/cli/csv-form.ts';
+import type { KeyAs } from '../../client/cli/table/contents.ts';
 import { describeForm, findForm, type Format } from '../../client/cli/import-form.ts';
 import { importLines } from '../../client/cli/import-lines.ts';
 import { openText } from '../../client/cli/import-source.ts';
 
-export type Options = {
+export type Options = CsvOptions & {
+  readonly keyAs?: KeyAs;
   readonly format?: Format;
   readonly encoding?: string;
   readonly dedupKey?: readonly string[];
@@ -26,10 +29,10 @@ export async function read(
   options: Options = {},
 ): Promise<{ form: string; sent: string[] }> {
   const { dedupKey = [], chunkBytes = 1_000, ...hints } = options;
-  const source = await openText(inChunks(Buffer.from(bytes), chunkBytes), options);
+  const source = await openText(inChunks(Buffer.from(bytes), chunkBytes), { ...options, table: options });
   const form = findForm(source, hints);
   const sent: string[] = [];
-  for await (const { bytes: body, tag } of importLines(source.chunks, form, { dedupKey })) {
+  for await (const { bytes: body, tag } of importLines(source.chunks, form, { dedupKey, keyAs: options.keyAs })) {
     if (body !== null) sent.push(Buffer.from(body).toString());
     else if (tag.failure !== null) sent.push(`line ${tag.line}: ${tag.failure.code}`);
   }
@@ -41,7 +44,7 @@ export async function readRows(
   bytes: Uint8Array,
   options: Options = {},
 ): Promise<{ rows: (Record<string, string> | string)[]; notes: string }> {
-  const source = await openText(inChunks(bytes, 1_000), options);
+  const source = await openText(inChunks(bytes, 1_000), { ...options, table: options });
   const rows: (Record<string, string> | string)[] = [];
   for await (const { bytes: body, tag } of importLines(source.chunks, findForm(source, options))) {
     if (body !== null)

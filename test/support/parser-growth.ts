@@ -70,8 +70,8 @@ const BODY_SIGNERS = ['twilio', 'mailgun', 'adyen', 'microsoft-graph'].map(signe
 const readAll = async (text: string, form: object): Promise<void> => {
   for await (const _ of importLines([Buffer.from(text)] as never, form as never));
 };
-const csv = { format: 'csv', delimiter: ',', hasSpaces: false, escape: '"', headerRow: 1, header: ['a', 'b'] };
 const sample = (text: string) => ({ sample: text, isWhole: true }) as never;
+const csv = csvForm(sample('a,b\n1,2\n'), 'certain');
 
 /** Calls `push` with pieces of the text. */
 const inPieces = (text: string, push: (piece: string) => void): void => {
@@ -170,8 +170,12 @@ const PARSERS: readonly [string, readonly [string, Shape][], (text: string) => u
   ],
   ['a member in the client', JSON_SHAPES, (text) => partAt(text, `/${deepPath.join('/')}`)],
   ['an imported JSON file', JSON_SHAPES, (text) => readAll(`[${text}]`, { format: 'json', layout: 'array' })],
-  ['an imported CSV file', mixed(['a', ',', '"', '\n', '""']), (text) => readAll(`a,b\n${text}`, csv)],
-  ['the columns of a CSV file', mixed(['a', ',', ';', '"', '\n']), (text) => csvForm(sample(text), 'possible')],
+  ['an imported CSV file', mixed(['a', ',', '"', '\n', '""']), (text) => readAll(`a,b\n${text}`, csv).catch(() => {})],
+  [
+    'the columns of a CSV file',
+    mixed(['a', ',', ';', '"', '\n']),
+    (text) => ignoreErrors(() => csvForm(sample(text), 'possible')),
+  ],
 ];
 
 /** Less than this is the noise of the runtime. */

@@ -1,7 +1,9 @@
 // Makes a table of the cells of a sheet: its header, its rows as texts, and what the user should know about them.
 import type { CsvForm } from '../csv-form.ts';
 import type { CsvRow } from '../csv-rows.ts';
+import type { TableOptions } from '../table/table.ts';
 import { type Cell, textOf, type Value, valueOf } from './cell-value.ts';
+import { checkLimit } from './limits.ts';
 import {
   columnName,
   nameOf,
@@ -25,11 +27,13 @@ export type Table = {
 const EMPTY_ROW: CsvRow = { cells: [] };
 
 /** Changes `sheet`. With `asShown`, amounts and dates are the texts that the sheet shows. Throws a `UsageError`. */
-export function tableOf(sheet: Sheet, asShown: boolean): Table {
+export function tableOf(sheet: Sheet, asShown: boolean, options: TableOptions = {}): Table {
   const { rows, merged } = sheet;
   for (const range of merged) clearCovered(rows, range);
   if (asShown) replaceCells(rows, 0, shownCell);
-  const form = headerOf(sheet);
+  const form = headerOf(sheet, options);
+  // Each item has a field for each name, also for cells that its row lacks.
+  checkLimit('span', form.header.length * rows.filter(Boolean).length);
   const start = form.headerRow;
   const notes = [
     fillMerged(rows, merged, start),

@@ -1,5 +1,6 @@
 // Chooses a sheet of an Excel workbook, and reads its table.
 import { UsageError } from '../command.ts';
+import type { TableOptions } from '../table/table.ts';
 import { type Book, openBook, type SheetEntry } from './book.ts';
 import { limited } from './limits.ts';
 import { damaged } from './parts.ts';
@@ -11,6 +12,7 @@ export type WorkbookOptions = {
   readonly sheet?: string | undefined;
   /** Amounts and dates as the texts that the sheet shows. */
   readonly asShown?: boolean | undefined;
+  readonly table?: TableOptions | undefined;
 };
 
 /** `name`: the sheet, and others that are not read. */
@@ -33,7 +35,7 @@ export async function readWorkbook(bytes: AsyncIterable<Uint8Array>, options: Wo
   }
   const others = sheets.filter((sheet) => sheet !== found && sheet.rowCount > 0);
   return {
-    ...tableOf(await readSheet(book, found.path), options.asShown === true),
+    ...tableOf(await readSheet(book, found.path), options.asShown === true, options.table),
     name: `the sheet "${found.name}" of an Excel workbook${others.length === 0 ? '' : ` without ${namesOf(others)}`}`,
   };
 }

@@ -51,6 +51,9 @@ test.each<[string, string | Buffer, unknown]>([
   ['orders --raw-lines', '{"id":1}', '{"id":1}'],
   ['orders --sheet Second', BOOK, { c: 'y', d: 'z' }],
   ['orders --as-shown', BOOK, { a: 'x', b: '50%' }],
+  ['orders --separator ^ --quotes none --header 2 --footer 1', 'x^y\na^b\n1^"\n2^3\n', { a: '1', b: '"' }],
+  ['orders --separator tab --header none --all-rows', 'Total\t1,5\n', { 'column 1': 'Total', 'column 2': '1,5' }],
+  ['orders --header none --footer 1', BOOK, { 'column 1': 'a', 'column 2': 'b' }],
   ['orders.TSV', 'name\nAnn\n', { name: 'Ann' }],
   ['orders.csv.gz', gzipSync('name\nAnn\n'), { name: 'Ann' }],
 ])('"import %s" reads the file as it is told', async (line, bytes, content) => {
@@ -112,6 +115,57 @@ function importPipe(text: string, ...options: string[]) {
   const stdin = vi.spyOn(process, 'stdin', 'get').mockReturnValue(input as typeof process.stdin);
   return run('import', '-', '--failed', join(dir, 'failed'), ...options).finally(() => stdin.mockRestore());
 }
+
+const dryRun = (text: string, ...options: string[]) => run('import', fileOf(text), '--dry-run', ...options);
+
+describe('a table', () => {
+  /** More than the beginning that shows the shape. */
+  const ROWS = `order,net,gross\n${'A-1,10.00,11.90\n'.repeat(6_000)}`;
+
+  test.each([
+    ['order,gross,net\nA-2,35.70,30.00\n', 'Row 6002 (order, gross, net) looks like another header'],
+    ['A-2,5" pipe,1\n', 'Row 6002 has a quote'],
+  ])('that ends with %j is refused before anything is sent', async (end, message) => {
+    const refusal = { code: 2, stderr: saying(message) };
+    expect(await run('import', fileOf(gzipSync(ROWS + end)))).toMatchObject(refusal);
+    expect(await importPipe(ROWS + end)).toMatchObject(refusal);
+    expect(service.requests).toEqual([]);
+  });
+
+  test('from standard input is saved, and leaves no temporary file', async () => {
+    vi.stubEnv('TMPDIR', dir);
+    const { stdout } = await importPipe('Orders\na,b\n1,2\n3,4\n\n', '--json').finally(() => vi.unstubAllEnvs());
+    expect(JSON.parse(stdout)).toMatchObject({ lines: 5, saved: 2, blank: 3 });
+    expect(readdirSync(dir)).toEqual([]);
+  });
+
+  test('with ids that pandas has given a decimal point needs --key-as', async () => {
+    const text = 'id,total\n4711.0,10\n';
+    const keyed = (...options: string[]) => dryRun(text, '--dedup-key', '/id', ...options);
+    expect(await keyed()).toMatchObject({ code: 2, stderr: saying('--key-as number') });
+    expect((await keyed('--key-as', 'number')).stdout).toBe(
+      '{"content":{"id":"4711.0","total":"10"},"dedupKey":"4711"}\n',
+    );
+    expect((await keyed('--key-as', 'text')).stdout).toContain('"dedupKey":"4711.0"');
+    expect((await dryRun(`${text}1.5,3\n`, '--dedup-key', '/id')).code).toBe(0);
+  });
+
+  test('with ids that a spreadsheet has rounded gets a warning, and they are no deduplication keys', async () => {
+    const text = 'id,status\n9.400111899223E+021,delivered\n';
+    expect(await dryRun(text)).toMatchObject({ code: 0, stderr: saying('Row 2 has 9.400111899223E+021') });
+    expect(await dryRun(text, '--dedup-key', '/id')).toMatchObject({ code: 1, stdout: '' });
+    expect((await dryRun(text, '--dedup-key', '/id', '--key-as', 'text')).code).toBe(0);
+  });
+
+  test.each([
+    '--header 0',
+    '--header 9',
+    '--footer 1001',
+    '--separator x',
+    '--quotes single',
+    '--all-rows --format text',
+  ])('is not read with %s', async (line) => expect((await dryRun('a,b\n1,2\n', ...line.split(' '))).code).toBe(2));
+});
 
 test('a second import of standard input is not taken for a repetition of the first', async () => {
   await importPipe('a\n');

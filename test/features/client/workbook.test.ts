@@ -96,7 +96,7 @@ test.each<[string, Uint8Array, RegExp, Options?]>([
         ],
       },
     ]),
-    /Row 1 of the sheet has data.*--format csv/,
+    /Row 1 .* looks like a record.*--header none.*--header 1/,
   ],
   [
     'an error in the header',
@@ -110,7 +110,7 @@ test.each<[string, Uint8Array, RegExp, Options?]>([
     ]),
     /header.*B1.*#REF!/,
   ],
-  ['scattered cells', workbook([{ rows: [['a'], [null, null, 'b']] }]), /The sheet has no header/],
+  ['scattered cells', workbook([{ rows: [['a'], [null, null, 'b']] }]), /too few names for a header/],
   ['a file of LibreOffice', archive({ 'content.xml': '' }), /OpenDocument.*Save it as \.xlsx/],
   ['a file of Apple Numbers', archive({ 'Index/Document.iwa': '' }), /Apple Numbers/],
   ['a binary workbook', officeFile('xl/workbook.bin'), /binary Excel workbook/],
@@ -184,13 +184,26 @@ test('years and months can be the names of columns', async () => {
   expect(await rowsOf({ rows })).toEqual([{ shop: 'a', 2026: '7', '2026-12-01': '8' }]);
 });
 
-test('numbers that count up are names of columns, and others only with --format csv', async () => {
-  const row = ['a', 7, 8, 9];
-  const counting = { rows: [['shop', 1, 2, 3], row] };
-  const other = { rows: [['shop', 1, 2, 5], row] };
-  expect(await rowsOf(counting)).toEqual([{ shop: 'a', 1: '7', 2: '8', 3: '9' }]);
-  await expect(rowsOf(other)).rejects.toThrow('Row 1 of the sheet has data');
-  expect(await rowsOf(other, { format: 'csv' })).toEqual([{ shop: 'a', 1: '7', 2: '8', 5: '9' }]);
+test('a first row with numbers is the header or a record, as --header says', async () => {
+  const rows = [
+    ['shop', 1],
+    ['a', 7],
+  ];
+  await expect(rowsOf({ rows })).rejects.toThrow('Row 1 (shop, 1) looks like a record');
+  expect(await rowsOf({ rows }, { header: 1 })).toEqual([{ shop: 'a', 1: '7' }]);
+  expect(await rowsOf({ rows }, { header: 'none', footer: 1 })).toEqual([{ 'column 1': 'shop', 'column 2': '1' }]);
+});
+
+test('a title in two cells is left out, and a table above the header is not', async () => {
+  const table = [
+    ['order', 'customer', 'total'],
+    ['A-1', 'Ada', 10],
+  ];
+  const items = [{ order: 'A-1', customer: 'Ada', total: '10' }];
+  expect(await rowsOf({ rows: [['Order list', 'January'], ...table] })).toEqual(items);
+  const rows = [['order', 'total'], ['A-7', 5], [], ...table];
+  await expect(rowsOf({ rows })).rejects.toThrow(/--header 1 .*--header 4 /);
+  expect(await rowsOf({ rows }, { header: 4 })).toEqual(items);
 });
 
 test('a single column can have the numbers of its rows beside it, as pandas writes them', async () => {
@@ -334,7 +347,7 @@ test('column AA comes after Z, and a failed cell there has that name', async () 
   const names = Array.from({ length: 27 }, (_, n) => `c${n}`);
   const rows = [names, names.map((_, n) => n), [...names.slice(1), { type: 'e', value: '#N/A' }]];
   const file = workbook([{ rows }], { edit: (xml) => xml.replaceAll('r="[', 'r="AA') });
-  expect((await readRows(file)).rows).toEqual([
+  expect((await readRows(file, { header: 1 })).rows).toEqual([
     Object.fromEntries(names.map((name, n) => [name, `${n}`])),
     expect.stringContaining('the cell AA3 '),
   ]);

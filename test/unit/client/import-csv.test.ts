@@ -1,7 +1,13 @@
 // Delimiters, headers and rows of CSV files in `items import`.
-import { expect, test } from 'vitest';
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { UsageError } from '../../../client/cli/command.ts';
+import { MAX_CSV_COLUMNS } from '../../../client/cli/csv-rows.ts';
 import { MAX_MESSAGE_BYTES } from '../../../client/limits.ts';
-import { contents, expectRead, read, utf16 } from '../../support/import-reading.ts';
+import { type GeneratedTable, generatedTable, type TablePlan, tablePlans } from '../../support/generated-tables.ts';
+import { contents, expectRead, type Options, read, readRows, utf16 } from '../../support/import-reading.ts';
+import { workbook } from '../../support/workbook.ts';
+import RECORDED from './import-csv-recorded.json' with { type: 'json' };
 
 /** The contents of a table whose cells are separated by bars. */
 const table = (header: string, ...rows: string[]): string[] => {
@@ -34,48 +40,20 @@ test.each<[string, Uint8Array | string, string[]]>([
   ['a column without a name', 'a,b,\n1,2,3\n3,4,\n', [...table('a|b|column 3', '1|2|3'), ...table('a|b', '3|4')]],
   ['numbers of rows by pandas', ',a,b\n0,1,2\n1,3,4\n', AB],
   ['an empty first column', ',a,b\n,1,2\n,3,4\n', AB],
-  ['inches', 'id,size\n7,5" pipe\n8,6" pipe\n', table('id|size', '7|5" pipe', '8|6" pipe')],
-  ['backslashes before quotes', 'id,say\n1,"a \\"b\\", c"\n2,"d"\n', table('id|say', '1|a "b", c', '2|d')],
   ['folders of Windows', 'id,folder\n1,"C:\\a, b\\"\n2,"d"\n', table('id|folder', '1|C:\\a, b\\', '2|d')],
-  ['JSON and doubled quotes', 'j;say\n{"a":"x\\"y"};"""hi"" there"\n', table('j|say', '{"a":"x\\"y"}|"hi" there')],
-  ['lines and inches in a row', 'id,text,size\n1,"a ""b""\nc",5" x\n', table('id|text|size', '1|a "b"\nc|5" x')],
-  [
-    'a quote that nothing closes',
-    'id,size\n1,"5 inch\n2,a\n3,"6 inch"\n4,"Best" cup\n',
-    table('id|size', '1|"5 inch', '2|a', '3|6 inch', '4|"Best" cup'),
-  ],
-  [
-    'a cell with several lines that was cut',
-    'id,text\n1,x\n2,"first\nsecond\nthird',
-    [...table('id|text', '1|x'), ...bad(3, 4, 5)],
-  ],
-  ['tabs and quotes of no meaning', 'a\tb\n1\t"Quote\n2\tfoo\n3\tbar"\n', table('a|b', '1|"Quote', '2|foo', '3|bar"')],
-  ['tabs and two odd quotes in a row', 'a\tb\tc\n1\t"Bob\t10"\n2\tAnn\tx\n', table('a|b|c', '1|"Bob|10"', '2|Ann|x')],
-  [
-    'a dump of MySQL with line breaks, tabs and missing values',
-    'id\ttext\tnote\n1\ttwo\\\nlines\ta\\\tb\n2\t"\\\\"\t\\N\n',
-    table('id|text|note', '1|two\nlines|a\tb', '2|"\\"|'),
-  ],
-  ['a dump with escaped letters', 'a\tb\r\nx\\ny\\rz\\t!\ttwo\\\nlines\r\n', table('a|b', 'x\ny\rz\t!|two\nlines')],
   ['the marks of a chat around it', '```csv\na,b\n1,2\n3,4\n```\n', AB],
-  ['spaces after a quoted cell', 'a,b\n"1" ,2\n3,4\n', AB],
   ['three columns of one name', 'a,a,a (2),a\n1,2,3,4\n', table('a|a (2)|a (2) (2)|a (3)', '1|2|3|4')],
   ['spaces around the names', 'a ,b \n1,2\na ,b \n3,4\n', AB],
   ['a row that has only one of the names', 'a,b\na,2\n', table('a|b', 'a|2')],
   ['a column with the name __proto__', '__proto__,b\n1,2\n', ['{"content":{"__proto__":"1","b":"2"}}']],
   [
     'a customer with the name of a sum',
-    'a,b,c\nTotal,1,2\nSaldo,x,\nSumatra,1,\n',
-    table('a|b|c', 'Total|1|2', 'Saldo|x|', 'Sumatra|1|'),
+    'a,b,c\nAnn,1,x\nTotal,2,\nBob,3,y\nSumatra,1,\n',
+    table('a|b|c', 'Ann|1|x', 'Total|2|', 'Bob|3|y', 'Sumatra|1|'),
   ],
   ['a sum that fills all columns, after an empty row', 'a,b\n1,2\n3,4\n\nTotal,6\n', [...AB, ...bad(5)]],
   ['a sum right below the rows', 'a,b,c\n1,2,3\nGrand total:,,3\n', [...table('a|b|c', '1|2|3'), ...bad(3)]],
   ['a short row long after an empty one', 'a,b,c\n1,2,3\n\n4,5,6\n7,,\n', table('a|b|c', '1|2|3', '4|5|6', '7||')],
-  [
-    'a short row long after a cell without an end',
-    'a,b\n1,2\n5,"x\ny\n3,4\n6\n',
-    [...table('a|b', '1|2'), ...bad(3, 4), ...table('a|b', '3|4', '6|')],
-  ],
   ['tabs and folders of Windows', 'a\tb\n1\tC:\\new\\\n2\tC:\\temp\\\n', table('a|b', '1|C:\\new\\', '2|C:\\temp\\')],
   ['a last row without its line end', 'a,b\n1,2\n3,4', AB],
   ['a last row that lacks only a column without a name', 'a,b,\n1,2,\n3,4', AB],
@@ -87,10 +65,20 @@ test.each<[string, Uint8Array | string, string[]]>([
     [...table('a|b|c', '1|2|3', '4|5|6'), ...bad(5, 6)],
   ],
   [
-    'three cells after an empty row of a wide table',
+    'a short last row after an empty one',
     'a,b,c,d,e,f,g,h,i\n,,,,,,,,\n1,2,3,,,,,,\n\n4,5,,,,,,,\n',
-    [...table('a|b|c|d|e|f|g|h|i', '1|2|3||||||'), ...bad(5)],
+    table('a|b|c|d|e|f|g|h|i', '1|2|3||||||', '4|5|||||||'),
   ],
+  ['a short row after an empty one', 'a,b,c\n1,2,3\n\n4\n5,6,7\n', table('a|b|c', '1|2|3', '4||', '5|6|7')],
+  ['a word in place of an amount', 'a,b\nx,1\ny,open\nz,2\n', table('a|b', 'x|1', 'y|open', 'z|2')],
+  [
+    'the sum of a group',
+    'a,b,c\nN,x,1\nN Total,,1\nS,y,2\n',
+    [...table('a|b|c', 'N|x|1'), ...bad(3), ...table('a|b|c', 'S|y|2')],
+  ],
+  ['a heading between rows', 'a,b\n1,2\nFebruary,\n3,4\n', [AB[0]!, ...bad(3), AB[1]!]],
+  ['joined files with marks and titles', '\u{feff}T\na,b\n1,2\n\u{feff}T\na,b\n3,4\n', [AB[0]!, ...bad(4), AB[1]!]],
+  ['a separator that has moved an empty cell', 'a,b\n1,2\nx,5,\n3,4\n', [AB[0]!, ...bad(3), AB[1]!]],
   ['a header without rows is text', 'a,b\n', contents('a,b')],
   ['long sentences are text', `${'a'.repeat(65)},b\nc,d\n`, contents(`${'a'.repeat(65)},b`, 'c,d')],
   ['a log with commas is text', '2026-12-01 10:00:00,123 - INFO - A\n', contents('2026-12-01 10:00:00,123 - INFO - A')],
@@ -102,6 +90,11 @@ const NUMBERS = Array.from({ length: 120 }, (_, n) => `${n}`);
 // These could also be text.
 test.each<[string, string, string[]]>([
   ['spaces', 'id, name\n7, "x, y"\n', table('id|name', '7|x, y')],
+  ['titles with commas', 'Acme, Inc\nOrders, May\nid;price\n1;2,50\n', table('id|price', '1|2,50')],
+  ['a title above one column', 'Newsletter\n\nmail\na@b\nc@d\n', table('mail', 'a@b', 'c@d')],
+  ["Excel's separator above one column", 'sep=;\nname\nLee, Ann\n', table('name', 'Lee, Ann')],
+  ["PowerShell's type above one column", '#TYPE User\r\n"Name"\r\n"Ann"\r\n', table('Name', 'Ann')],
+  ['quoted cells after spaces', '"a", "b"\n"1", "x, y"\n', table('a|b', '1|x, y')],
   ['one column', 'mail\na@b\n', table('mail', 'a@b')],
   ['decimal commas in one column', 'Preis\r\n1,5\r\n1.002,75\r\n', table('Preis', '1,5', '1.002,75')],
   ['decimal commas', 'tag;soll;haben\n1.12.2026;9,99;0,50\n', table('tag|soll|haben', '1.12.2026|9,99|0,50')],
@@ -117,14 +110,8 @@ test.each<[string, string, string[]]>([
   ['a colon in each cell of the first column', 'a:b,c\nx:y,z\n', table('a:b|c', 'x:y|z')],
   ['a header and no rows', 'a,b\n', []],
   ['a named row among groups', ',a,b\nShop,,\n,1,2\nBank,3,4\n', table('column 1|a|b', 'Shop|1|2', 'Bank|3|4')],
-  ['names of rows by R', '"a","b"\n"1",5,6\n', bad(2)],
   ['names of rows and of all columns', '"","mpg"\n"Mazda RX4",21\n', table('column 1|mpg', 'Mazda RX4|21')],
   ['dates of rows', ',a,b\n2026-12-01,1,2\n2026-12-02,,\n', table('column 1|a|b', '2026-12-01|1|2', '2026-12-02||')],
-  [
-    'facts about the file above the header, by DATEV',
-    '"EXTF";700;21;"Buchungsstapel";13;20260105101500000;;"RE";"EUR"\r\nUmsatz;Konto;Belegfeld 1\r\n119,00;10001;"RE-1"\r\n',
-    table('Umsatz|Konto|Belegfeld 1', '119,00|10001|RE-1'),
-  ],
   [
     'facts above and a sum below, by a bank',
     'Konto;DE12;\nVon;01.11.2026;\nSaldo;9,99;\nInhaber;Ann;\n\nTag;Zweck;Betrag;Saldo\n30.11.2026;Miete;-5,00;1,00\n\nSumme;;-5,00;\n',
@@ -159,8 +146,91 @@ test.each<[string, string, string[]]>([
   expectRead(text, /^CSV/, sent, { named: 'csv' }),
 );
 
-test('the names of columns may be numbers if the format is given', async () => {
-  await expectRead('a,17\n1,2\n', /with a, 17$/, contents({ 17: '2', a: '1' }), { format: 'csv' });
+const numbered = (...rows: string[]): string[] => table('column 1|column 2', ...rows);
+
+// Each file stops the import, whose message has the option for each reading.
+test.each<[string, string, ...[option: string, Options, string[]][]]>([
+  [
+    'numbers as names',
+    'a,17\n1,2\n',
+    ['--header 1', { header: 1 }, table('a|17', '1|2')],
+    ['--header none', { header: 'none' }, numbered('a|17', '1|2')],
+  ],
+  [
+    'two separators',
+    'a;b,c\nx;y,z\n',
+    ['--separator comma', { separator: ',' }, table('a;b|c', 'x;y|z')],
+    ['--separator semicolon', { separator: ';' }, table('a|b,c', 'x|y,z')],
+  ],
+  ['a table above a wider one', 'a,b\n1,2\n\nc,d,e\n3,4,5\n', ['--header 4', { header: 4 }, table('c|d|e', '3|4|5')]],
+  [
+    'a title as wide as the table',
+    'Orders,May\na,b\n1,2\n3,4\n',
+    ['--header 2', { header: 2 }, AB],
+    ['--header 1', { header: 1, allRows: true }, table('Orders|May', 'a|b', '1|2', '3|4')],
+  ],
+  [
+    'one column with commas',
+    'who\nLee,Ann\nKim,Bo\n',
+    ['--header 1', { header: 1, separator: null }, table('who', 'Lee,Ann', 'Kim,Bo')],
+  ],
+  [
+    'a second header with swapped columns',
+    'a,b\n1,2\nb,a\n4,3\n',
+    ['--header 3', { header: 3 }, table('b|a', '4|3')],
+    ['--all-rows', { allRows: true }, table('a|b', '1|2', 'b|a', '4|3')],
+  ],
+  ['inches', 'id,size\n7,5" pipe\n', ['--quotes none', { quotes: 'none' }, table('id|size', '7|5" pipe')]],
+  ['a quote that nothing closes', 'a,b\n1,"x\n', ['--quotes none', { quotes: 'none' }, table('a|b', '1|"x')]],
+  [
+    'backslashes before quotes',
+    'id,say\n1,"a \\"b\\", \\\\c"\n2,C:\\d\n',
+    ['--quotes backslash', { quotes: 'backslash' }, table('id|say', '1|a "b", \\c', '2|C:\\d')],
+  ],
+  [
+    'rows between two quotes',
+    'a,b\n1,"x\n2,y"\n',
+    ['--quotes none', { quotes: 'none' }, table('a|b', '1|"x', '2|y"')],
+    ['--quotes double', { quotes: 'double' }, table('a|b', '1|x\n2,y')],
+  ],
+  [
+    'tabs between two quotes',
+    'a\tb\tc\n1\t"x\t10"\n',
+    ['--quotes none', { quotes: 'none' }, table('a|b|c', '1|"x|10"')],
+  ],
+  [
+    'a line break in a cell without quotes',
+    'a,b,c\n1,x,2\n3,one\ntwo,4\n5,y,6\n',
+    ['--all-rows', { allRows: true }, table('a|b|c', '1|x|2', '3|one|', 'two|4|', '5|y|6')],
+  ],
+  ['a dump of MySQL', 'a\tb\n1\tone\\\ntwo\n', ['--all-rows', { allRows: true }, table('a|b', '1|one\\', 'two|')]],
+  ['ids without a name', ',a\n7,x\n9,y\n', ['--header 1', { header: 1 }, table('column 1|a', '7|x', '9|y')]],
+  ['another separator', 'a^b\n1^2\n3^4\n', ['--separator', { separator: '^' }, AB]],
+])('a file with %s has several readings', async (_name, text, ...readings) => {
+  for (const [option, options, sent] of readings) {
+    await expect(read(text, { named: 'csv' })).rejects.toThrow(option);
+    await expectRead(text, /^CSV/, sent, { named: 'csv', ...options });
+  }
+});
+
+test('a table without the name of a CSV file does not become text because its header is in doubt', async () => {
+  await expect(read('shop,25%\nA,7\n')).rejects.toThrow(/--header 1.*--format text/);
+});
+
+test.each(['Transactions Total,8', '***END OF FILE***,', 'Total,8'])(
+  'the last row %s fails, unless an option says what it is',
+  async (row) => {
+    const text = `a,b\n1,2\n3,4\n${row}\n`;
+    expect((await readRows(Buffer.from(text))).rows.at(-1)).toMatch(/^line 4: .*--footer 1\b.*--all-rows/);
+    await expectRead(text, /without the last 1/, AB, { footer: 1 });
+    await expectRead(text, /^CSV/, [...AB, ...table('a|b', row.replace(',', '|'))], { allRows: true });
+  },
+);
+
+test('a backslash that escapes nothing is not removed, as PHP writes it', async () => {
+  const text = 'id,model\n1,"App\\Order"\n2,"27\\" black"\n';
+  await expect(read(text)).rejects.toThrow('Row 3 has a quote');
+  await expect(read(text, { quotes: 'backslash' })).rejects.toThrow(/Row 2 has a backslash.*fputcsv/);
 });
 
 test.each([
@@ -184,16 +254,20 @@ test.each<[string, string, RegExp]>([
     '1b4e28ba-2fa1-11d2-883f-0016d3cca427,Ann\n6fa459ea-ee8a-3ca4-894e-db77e160355e,Bob\n',
     'Ann,ann@example.com\nBob,bob@example.com\n',
     'Ann\t\\N\nBob\t\\N\n',
-  ].map((rows): [string, string, RegExp] => ['rows without a header', rows, /Row 1 .* has data.*--format csv/]),
-  ['a year in the first column', '2026,name\nAnn,Bob\n', /Row 1 .* has data/],
+    '2027-01-04T10:00:00Z,Ann\n2027-01-05T11:00:00Z,Bob\n',
+    'Ann,04-Jan-2027\nBob,05-Feb-2027\n',
+    'Ann,$3.10\nBob,$500.00\n',
+    'ch_3Nf8Ax,Ann\nch_9Zk2By,Bob\n',
+    'Ann,paid\nBob,open\nCy,paid\n',
+  ].map((rows): [string, string, RegExp] => ['rows without a header', rows, /--header none/]),
+  ['a year in the first column', '2026,name\nAnn,Bob\n', /Row 1 .* looks like a record/],
   ['rows in quotes', '"id,name"\n"1,Ann"\n"2,Bob"\n', /one column, "id,name", that seems/],
-  ['cells between spaces', '"id" "name"\n"1" 21\n', /one column.* seems to be several/],
+  ['names of rows by R', '"a","b"\n"1",5,6\n', /Most rows have more cells than row 1/],
   ['cells between other marks', 'id^name\n1^Ann\n', /one column.* seems to be several/],
   ['single quotes', "'id','name'\n'1','Ann'\n", /single quotes/],
   ['an error', 'Internal Server Error\nPlease try again.\n', /no table, but the text/],
   ['a word', 'Expired', /no table, but the text "Expired"/],
   ['nothing', '\r\n', /CSV file is empty/],
-  ['ids without a name', ',name\n7,Ann\n9,Bob\n', /first column .* no name/],
 ])('rejects %s as CSV, and says what to do: %j', async (_name, text, message) => {
   await expect(read(text, { named: 'csv' })).rejects.toThrow(message);
 });
@@ -203,18 +277,71 @@ test('an empty CSV file is accepted if its format is named', async () => {
   await expectRead('', /text/, [], { named: 'csv', isFile: true, format: 'csv' });
 });
 
-test('a cell can have hundreds of lines', async () => {
-  const text = 'line\n'.repeat(900);
-  expect((await read(`a,b\n1,2\n3,"${text}"\n`, { named: 'csv' })).sent).toEqual(table('a|b', '1|2', `3|${text}`));
+test('a cell can have thousands of lines with separators and quotes', async () => {
+  const text = 'step, "done"\n'.repeat(6_000);
+  const { sent } = await read(`a,b\n1,2\n3,"${text.replaceAll('"', '""')}"\n`, { named: 'csv' });
+  expect(sent).toEqual(table('a|b', '1|2', `3|${text}`));
 });
 
-test('a quote that is open for a thousand lines does not swallow them', async () => {
-  const { sent } = await read(`a,b\n1,"x\n${'3,4\n'.repeat(1_000)}5,y"\n`, { named: 'csv' });
-  expect([sent.length, sent[0], sent.at(-1)]).toEqual([1_002, ...table('a|b', '1|"x', '5|y"')]);
+test.each([
+  ['bytes', 'x'.repeat(MAX_MESSAGE_BYTES + 1)],
+  ['cells', ','.repeat(MAX_CSV_COLUMNS)],
+])('a row with too many %s stops the import', async (unit, row) => {
+  const text = `a,b\n${'1,2\n'.repeat(200)}5,${row}\n3,4\n`;
+  await expect(read(text, { named: 'csv', chunkBytes: 65_536 })).rejects.toThrow(
+    new RegExp(`^Row 202 has more than \\d+ ${unit}`),
+  );
 });
 
-test('a row that is too long fails, and is not saved in part', async () => {
-  const text = `a,b\n${'1,2\n'.repeat(100)}5,${'x'.repeat(MAX_MESSAGE_BYTES)}\n3,4\n`;
-  const { sent } = await read(text, { named: 'csv', chunkBytes: 65_536 });
-  expect(sent.slice(100)).toEqual([expect.stringMatching(/^line 102: /), AB[1]]);
+// The contents are those that the command of 1.3.1 has sent. With others, an import of the same file would save them again.
+test.each(Object.entries(RECORDED))('%s gives the same contents as in 1.3.1', async (_name, { text, sent }) => {
+  expect((await read(text, { named: 'csv' })).sent).toEqual(contents(...sent));
+});
+
+const itemsIn = async (bytes: Uint8Array, options: Options): Promise<unknown[] | null> => {
+  try {
+    return (await readRows(bytes, { named: 'csv', ...options })).rows.filter((row) => typeof row !== 'string');
+  } catch (error) {
+    if (error instanceof UsageError) return null;
+    throw error;
+  }
+};
+/** A title needs a wider header to stand out, and a backslash before a line break may be that of a dump. */
+const isOrdinary = ({ title, amounts, texts, separator }: TablePlan): boolean =>
+  (title === 'none' || amounts.length + texts.length > 1) && !(separator === '\t' && texts.includes('model'));
+
+describe('a generated table', () => {
+  test.each([
+    ['a CSV file', 400, ({ text }: GeneratedTable) => Buffer.from(text)],
+    [
+      'a workbook',
+      60,
+      ({ rows }: GeneratedTable) => workbook([{ rows: rows.map((cells) => cells.map((cell) => cell || null)) }]),
+    ],
+  ])('in %s gives its records or a refusal, and its records if it is ordinary', async (_name, numRuns, fileOf) => {
+    await fc.assert(
+      fc.asyncProperty(tablePlans, async (plan) => {
+        const generated = generatedTable(plan);
+        const allowed = isOrdinary(plan) ? [generated.records] : [generated.records, null];
+        expect(allowed).toContainEqual(await itemsIn(fileOf(generated), {}));
+      }),
+      { numRuns },
+    );
+  });
+
+  test('gives its records with options that say its shape', async () => {
+    await fc.assert(
+      fc.asyncProperty(tablePlans, async (plan) => {
+        const { text, records, headerRow, footerCount } = generatedTable({ ...plan, header: 'header', joined: 'none' });
+        const options = {
+          separator: plan.separator,
+          quotes: 'double',
+          header: headerRow,
+          footer: footerCount,
+          allRows: true,
+        } as const;
+        expect(await itemsIn(Buffer.from(text), options)).toEqual(records);
+      }),
+    );
+  });
 });
