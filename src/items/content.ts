@@ -182,12 +182,12 @@ export function prepareIdentity({ content, details }: NewItem, source: string): 
   return identityInSlices(content, space).then((identity) => void prepared.set(content, { space, identity }));
 }
 
-/** Runs work that makes the canonical form of this content. */
-export const formInSlices = <Result>(content: Content, steps: Steps<Result>): Promise<Result> =>
-  (content.kind === 'json' && lengthOf(content) > MAX_LIGHT_LENGTH ? aloneInSlices : inSlices)(steps);
+/** Runs work that makes the canonical form of a text of this length. */
+export const formInSlices = <Result>(length: number, steps: Steps<Result>): Promise<Result> =>
+  (length > MAX_LIGHT_LENGTH ? aloneInSlices : inSlices)(steps);
 
 const identityInSlices = (content: Content, space: string): Promise<Identity> =>
-  formInSlices(content, identitySteps(content, space));
+  formInSlices(content.kind === 'json' ? lengthOf(content) : 0, identitySteps(content, space));
 
 function contentIdentity(content: Content, space: string): Identity {
   const known = prepared.get(content);

@@ -87,7 +87,9 @@ export const onOneLine = (json: string): string =>
   /[\r\n\u0085\u2028\u2029]/.test(json)
     ? json
         .replaceAll(/[\r\n]+/g, ' ')
-        .replaceAll(/[\u0085\u2028\u2029]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
+        .replaceAll('\u0085', '\\u0085')
+        .replaceAll('\u2028', '\\u2028')
+        .replaceAll('\u2029', '\\u2029')
     : json;
 
 const timeText = (ms: number): string => new Date(ms).toISOString();

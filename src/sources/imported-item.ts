@@ -2,11 +2,12 @@
 import { Body, typeOfText } from '../items/body/body.ts';
 import { IMPORTED, type NewItem, type Original } from '../items/content.ts';
 import { TYPE_HEADER } from '../items/type-header.ts';
+import type { Steps } from '../slices.ts';
 import { keyAt } from './dedup-key.ts';
 import { requestHeadOf } from './original.ts';
 import type { Source } from './source.ts';
-import { eventsOf, listedIn } from './webhook-events.ts';
-import { itemsOf, type OldForms, shownHeaders, type WebhookItem } from './webhook-items.ts';
+import { eventsOf, findListed, listedIn } from './webhook-events.ts';
+import { eachItemOf, type OldForms, shownHeaders, type WebhookItem } from './webhook-items.ts';
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -47,13 +48,18 @@ export function importedItem(
 }
 
 /** The events of a whole request, as another gateway has stored it. Null if the item is a single event. */
-export function importedList(source: Source, item: NewItem, sentHeaders: Headers = {}, oldForms?: OldForms) {
+export function* importedList(
+  source: Source,
+  item: NewItem,
+  sentHeaders: Headers = {},
+  oldForms?: OldForms,
+): Steps<{ readonly length: number; readonly events: IteratorObject<WebhookItem, undefined> } | null> {
   const {
     content,
     details: { dedupKey },
   } = item;
   const body = Body.ofItem(item);
-  const elements = listedIn(source, body);
+  const elements = yield* findListed(source, body);
   if (elements.length <= (source.keepsEnvelope ? 1 : 0)) return null;
   // A single event can have a field with the name of the list. It has its own key then, and no request around it.
   const mayBeSingle = !source.keepsEnvelope && Object.keys(sentHeaders).every((name) => name === typeHeaderOf(source));
@@ -71,12 +77,14 @@ export function importedList(source: Source, item: NewItem, sentHeaders: Headers
     const key = keyAt([{ place: 'delivery' }], { ...webhook, id: dedupKey }, body, index) ?? dedupKey;
     return { item: { ...event.item, details: { ...event.item.details, dedupKey: key } }, lacksKey: false, earlier: [] };
   };
-  const events = (): WebhookItem[] =>
-    itemsOf(source, webhook, { way: IMPORTED }, elements, oldForms).map(({ whole, ...event }, index) => ({
+  // One by one, because each can have the whole envelope.
+  const events = eachItemOf(source, webhook, { way: IMPORTED }, elements, oldForms).map(
+    ({ whole, ...event }, index) => ({
       ...withKey(event, index),
-      // Old data has these lines from a webhook, or from an import.
-      ...(whole && { whole: [...whole, importedItem(source, item, sentHeaders).item] }),
-    }));
+      // Old data has these lines from a webhook, or from an import. Only the first event is asked for them.
+      ...(whole && index === 0 && { whole: [...whole, importedItem(source, item, sentHeaders).item] }),
+    }),
+  );
   return { length: elements.length, events };
 }
 

@@ -6,6 +6,7 @@ const { canonicalJson } = await import('../../src/items/json/canonical-json.ts')
 const { hasMoreValues, partsOf } = await import('../../src/items/json/json-scan.ts');
 const { decodeCursor } = await import('../../src/items/list-cursor.ts');
 const { readBatch, readItem } = await import('../../src/http/items/item-body.ts');
+const { atOnce } = await import('../../src/slices.ts');
 const { NdjsonLines } = await import('../../src/http/items/ndjson-lines.ts');
 const { idempotencyKeyOf } = await import('../../src/http/request/request-headers.ts');
 const { readPreferences } = await import('../../src/http/request/prefer.ts');
@@ -89,12 +90,12 @@ const PARSERS: readonly [string, readonly [string, Shape][], (text: string) => u
   ['the canonical form', JSON_SHAPES, canonicalJson],
   ['the parts of a JSON text', JSON_SHAPES, partsOf],
   ['the number of values', mixed(['[', '"', '\\', ',']), (text) => hasMoreValues(text, Infinity)],
-  ['a posted item', JSON_SHAPES, (text) => readItem(Buffer.from(`{"content":${text}}`), NO_LIMITS)],
+  ['a posted item', JSON_SHAPES, (text) => atOnce(readItem(Buffer.from(`{"content":${text}}`), NO_LIMITS))],
   [
     'a posted batch',
     JSON_SHAPES,
     (text) =>
-      readBatch(Buffer.from(`{"items":[{"content":${text}},{"content":${text}}]}`), NO_LIMITS).map((read) => read()),
+      atOnce(readBatch(Buffer.from(`{"items":[{"content":${text}},{"content":${text}}]}`), NO_LIMITS)).map(atOnce),
   ],
   ['ignored members', JSON_SHAPES, (text) => keyOfRest(text, paths)],
   ['nested ignored members', JSON_SHAPES, (text) => keyOfRest(text, [deepPath])],
@@ -132,7 +133,7 @@ const PARSERS: readonly [string, readonly [string, Shape][], (text: string) => u
     mixed(['a', '\n', '\r']),
     (text) => {
       const lines = new NdjsonLines();
-      inPieces(text, (piece) => void lines.push(Buffer.from(piece)));
+      inPieces(text, (piece) => void Array.from(lines.push(Buffer.from(piece))));
     },
   ],
   ['a cursor', mixed(['~', '.', '1', 'a']), (text) => decodeCursor(Buffer.from(`a${text}`).toString('base64url'), 12)],

@@ -15,7 +15,7 @@ const uncompared = z.literal(true).optional().meta({
   description: 'The item with this deduplication key has expired, so nobody knows whether it had the same content.',
 });
 
-/** A result has the item, or with `Prefer: return=minimal` its id. A listed one has the number of its line. */
+/** A result has the item, or its id: with `Prefer: return=minimal`, and see shown-originals.ts. A listed one has the number of its line. */
 const naming = <S extends z.core.$ZodShape>(shape: S, named: z.ZodType = item) => [
   z.strictObject({ ...shape, item: named }),
   z.strictObject({ ...shape, id: itemId }),

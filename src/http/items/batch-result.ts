@@ -1,6 +1,7 @@
 // Results and counts of batches and streams.
-import { type ExpiredItem, type Item, itemJson, withMember } from '../../items/item.ts';
+import { type ExpiredItem, type Item, itemJson, itemPieces, joinPieces, withMember } from '../../items/item.ts';
 import type { SaveOutcome } from '../../items/save.ts';
+import type { Steps } from '../../slices.ts';
 import type { Preferences } from '../request/prefer.ts';
 import { type ProblemCode, type ProblemDetail, type ProblemError, PROBLEMS } from '../response/problems.ts';
 import { unsavedProblem } from './save-request.ts';
@@ -26,7 +27,7 @@ export type BatchResult = ImportReport & {
   /** A duplicate by its deduplication key, whose original has no content any more to compare it with. */
   readonly uncompared?: true;
   readonly item?: Item | ExpiredItem;
-  /** Replaces the item with `Prefer: return=minimal`. */
+  /** Replaces the item with `Prefer: return=minimal`, and beyond the limit of shown-originals.ts. */
   readonly id?: string;
   readonly detail?: string;
   readonly errors?: readonly ProblemDetail[];
@@ -34,9 +35,11 @@ export type BatchResult = ImportReport & {
   readonly events?: readonly BatchResult[];
 };
 
-export type ItemOutcome = SaveOutcome & Pick<BatchResult, 'uncompared'>;
+export type ItemOutcome = SaveOutcome & Pick<BatchResult, 'uncompared'> & { readonly showsOnlyId?: true };
 
-export function resultOf(outcome: ItemOutcome, { lenient, minimal }: Preferences): BatchResult {
+export function resultOf(outcome: ItemOutcome, form: Preferences): BatchResult {
+  const { lenient } = form;
+  const minimal = form.minimal || outcome.showsOnlyId === true;
   switch (outcome.kind) {
     case 'saved':
       return { status: 201, ...shown(outcome.item, minimal) };
@@ -77,6 +80,19 @@ const shown = (item: Item | ExpiredItem, minimal: boolean) => (minimal ? { id: i
 export function resultJson({ item, ...rest }: BatchResult): string {
   const json = JSON.stringify(rest);
   return item === undefined ? json : withMember(json, 'item', itemJson(item));
+}
+
+/** The results as JSON, with commas between them. */
+export function* joinedResults(results: readonly BatchResult[], before = '', after = ''): Steps<Buffer> {
+  const pieces: (string | Buffer)[] = [before];
+  for (const [index, { item, ...rest }] of results.entries()) {
+    const json = (index === 0 ? '' : ',') + JSON.stringify(rest);
+    if (item === undefined) pieces.push(json);
+    else pieces.push(`${json.slice(0, -1)},"item":`, ...itemPieces(item), '}');
+    yield;
+  }
+  pieces.push(after);
+  return joinPieces(pieces);
 }
 
 /** Each item counts once. */

@@ -2,6 +2,7 @@
 import { Readable } from 'node:stream';
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify';
 import { ServiceFailure } from '../../items/errors.ts';
+import { inSlices } from '../../slices.ts';
 import type { Source } from '../../sources/source-file.ts';
 import { waitAtMost } from '../../timeout.ts';
 import { spaceIn } from '../access/authentication.ts';
@@ -13,7 +14,8 @@ import { MemoryShare } from '../limits/memory-share.ts';
 import { clientOf } from '../limits/rate-limit.ts';
 import { awaitTurn, senderOfClient } from '../overload/senders.ts';
 import { rejectOtherCharsets } from '../request/body-parser.ts';
-import { contentCodingOf, unpack } from '../request/content-coding.ts';
+import { contentCodingOf } from '../request/content-coding.ts';
+import { unpackedLines } from '../request/packed-stream.ts';
 import { preferenceApplied, readPreferences } from '../request/prefer.ts';
 import { batchQuery } from '../request/queries.ts';
 import { parseQuery } from '../request/validation.ts';
@@ -21,7 +23,7 @@ import { isFailureOfService } from '../response/error-handler.ts';
 import { ProblemError, PROBLEMS } from '../response/problems.ts';
 import { JSON_TYPE } from '../response/responses.ts';
 import { checkClient } from '../webhooks/webhook-access.ts';
-import { type BatchResult, resultJson } from './batch-result.ts';
+import { type BatchResult, joinedResults } from './batch-result.ts';
 import { BatchSave } from './batch-save.ts';
 import { BatchStatus, refusalHeaders, refusalJson } from './batch-status.ts';
 import { importingFor } from './import-request.ts';
@@ -30,7 +32,7 @@ import type { NdjsonStream } from './ndjson-stream.ts';
 import { NDJSON, StreamResponse } from './stream-response.ts';
 
 /** The total size of concurrent JSON batches. Parsing takes several times their size. */
-const MAX_BATCH_BODIES_BYTES = 67_108_864;
+export const MAX_BATCH_BODIES_BYTES = 67_108_864;
 
 /** All common names of NDJSON. nginx.conf has the same ones. */
 const NDJSON_TYPES =
@@ -49,7 +51,7 @@ export async function batchRoute(app: FastifyInstance, deps: AppDeps): Promise<v
   app.addContentTypeParser(NDJSON_TYPES, (request, body: Readable, done) => {
     rejectOtherCharsets(request);
     const coding = contentCodingOf(request);
-    done(null, coding === null ? body : Readable.from(unpack(body, coding), { objectMode: false }));
+    done(null, coding === null ? body : unpackedLines(body, coding));
   });
   let isClosed = false;
   const untilNone = async (): Promise<void> => {
@@ -70,7 +72,7 @@ export async function batchRoute(app: FastifyInstance, deps: AppDeps): Promise<v
     errorHandler(error, request, reply) {
       const problem = batchProblem(error);
       deps.clients.rejected(request, problem);
-      if (!isFailureOfService(error)) {
+      if (!isFailureOfService(error) && error.code !== 'overloaded') {
         request.saveLog = { outcome: 'invalid' };
         deps.metrics.itemSaves.inc({ outcome: 'invalid', mode: isNdjson(request) ? 'stream' : 'batch' });
       }
@@ -104,11 +106,11 @@ export async function batchRoute(app: FastifyInstance, deps: AppDeps): Promise<v
       const results: BatchResult[] = [];
       const sender = senderOfClient(request);
       await awaitTurn(deps.turns, sender, body?.length ?? 0, reply);
-      const reads = readBatch(body, deps);
+      const reads = await inSlices(readBatch(body, deps));
       while (results.length < reads.length) {
         const part = reads.slice(results.length, results.length + admission.batchWindow);
         await deps.turns.goOn(sender, part.length, { isFirst: true });
-        results.push(...(await items.save(part, (read) => read())));
+        results.push(...(await items.save(part, inSlices)));
       }
       return respond(request, reply, results, items, status.refusal());
     }
@@ -126,26 +128,29 @@ export async function batchRoute(app: FastifyInstance, deps: AppDeps): Promise<v
   }
 }
 
-function respond(
+async function respond(
   request: FastifyRequest,
   reply: FastifyReply,
   results: readonly BatchResult[],
   { counts, bug }: BatchSave,
   refusal: ProblemError | null,
-): FastifyReply {
+): Promise<FastifyReply> {
   request.saveLog = { mode: 'batch', ...counts };
   request.failure = bug ?? refusal;
-  if (refusal !== null)
+  if (refusal !== null) {
+    const joined = await inSlices(joinedResults(results));
     return reply
       .code(PROBLEMS[refusal.code].status)
       .removeHeader('preference-applied')
       .headers(refusalHeaders(refusal))
-      .send(refusalJson(request, refusal, results.map(resultJson), counts));
+      .send(refusalJson(request, refusal, [joined.toString()], counts));
+  }
   const totals = JSON.stringify(counts satisfies RestOf<typeof schemas.batchAnswer, 'results'>);
+  const body = await inSlices(joinedResults(results, '{"results":[', `],${totals.slice(1)}`));
   return reply
     .code(counts.failed === 0 ? 200 : 207)
     .type(JSON_TYPE)
-    .send(`{"results":[${results.map(resultJson).join()}],${totals.slice(1)}`);
+    .send(body);
 }
 
 /** The webhook source that a client fills, or null. Throws if the client may not do that. */

@@ -1,8 +1,16 @@
 // Saves the items of one batch or stream independently.
 import { oldFormsIn } from '../../old-digests/forms.ts';
 import type { FastifyRequest } from 'fastify';
+import pLimit from 'p-limit';
 import { MAX_WEBHOOK_ITEMS } from '../../items/body/json-lines.ts';
-import { contentDiffers, type Identity, identityOf, identityOfEvent, type NewItem } from '../../items/content.ts';
+import {
+  contentDiffersSoon,
+  type Identity,
+  identityOf,
+  identityOfEvent,
+  type NewItem,
+  prepareIdentity,
+} from '../../items/content.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import type { Item } from '../../items/item.ts';
 import { withPoster } from '../../items/original.ts';
@@ -10,6 +18,7 @@ import { itemTokens } from '../../items/request-token.ts';
 import type { SaveOutcome, SaveRequest, Waiter } from '../../items/save.ts';
 import { inSpace } from '../../items/space.ts';
 import type { SaveMetricOutcome } from '../../observability/metrics.ts';
+import { giveTurn, inSlices } from '../../slices.ts';
 import { importedItem, importedList } from '../../sources/imported-item.ts';
 import { insteadOf } from '../../sources/same-event.ts';
 import type { Source } from '../../sources/source-file.ts';
@@ -34,6 +43,7 @@ import {
 import type { BatchStatus } from './batch-status.ts';
 import type { LineFormat, SentItem } from './item-body.ts';
 import { readRequestIds, rejectIfNew, submitItem, unsavedProblem, visibleTo } from './save-request.ts';
+import { keptLengthOf, ShownOriginals } from './shown-originals.ts';
 import { shownOutcome } from '../webhooks/shown-item.ts';
 
 /** What an import adds to a stream. */
@@ -64,9 +74,13 @@ const COUNTED_AS: Partial<Record<SaveMetricOutcome, keyof BatchCounts>> = {
 /** Keeps the tokens of the events of a list apart from those of other lines. */
 const NUMBERS_PER_EVENT = 2 ** 32;
 
+const LARGE_EVENT_LENGTH = 65_536;
+
 type Outcome = ItemOutcome | Error;
-/** Gets several outcomes for an imported list. */
-type LineWaiter = (outcome: Outcome | Outcome[]) => void;
+type Read<T> = (one: T) => Promise<SentItem>;
+
+/** Lookups in place of saves, of all requests. Each can bring a large original. */
+const lookups = pLimit(64);
 
 export class BatchSave {
   readonly counts: { -readonly [Name in keyof BatchCounts]: BatchCounts[Name] } = {
@@ -86,9 +100,11 @@ export class BatchSave {
   readonly #sender: string;
   readonly #tokenOf: ReturnType<typeof itemTokens>;
   #nextNumber: number;
-  /** Lines that can be lists take turns, so that their events keep their order and do not flood the save queue. */
-  #turn: Promise<void> = Promise.resolve();
-  readonly #unsaved: Promise<Outcome>[] = [];
+  /** Items are read one after the other, so that they keep their order although each can pause. */
+  readonly #unread: (() => Promise<void>)[] = [];
+  /** The events of lists, which must not flood the save queue. */
+  readonly #unsaved: Promise<BatchResult>[] = [];
+  readonly #originals = new ShownOriginals();
   /** The number of occurrences of each item in a batch. */
   readonly #times = new Map<string, number>();
 
@@ -107,7 +123,7 @@ export class BatchSave {
   }
 
   /** Saves the next items, and resolves with their results. `read` returns an item or throws its problem. */
-  save<T>(sent: Iterable<T>, read: (one: T) => SentItem): Promise<readonly BatchResult[]> {
+  save<T>(sent: Iterable<T>, read: Read<T>): Promise<readonly BatchResult[]> {
     const { rateLimit, clients } = this.#deps;
     const { events, importing } = this.#options;
     const { promise, resolve } = Promise.withResolvers<readonly BatchResult[]>();
@@ -123,38 +139,48 @@ export class BatchSave {
     for (const one of sent) {
       running++;
       const number = this.#nextNumber++;
-      const waiter: LineWaiter = (result) => {
-        results[number - first] = Array.isArray(result)
-          ? listResult(result.map((each) => this.#resultOf(each)))
-          : this.#resultOf(result);
+      const answer = (result: BatchResult): void => {
+        results[number - first] = result;
         finish();
       };
+      const begin = (): void => this.#inOrder(() => this.#begin(one, read, number, answer));
       const waitMs = rateLimit?.charge(this.#request) ?? 0;
       // Slow down streams. A batch is charged afterwards.
       this.isDelayed = waitMs > 0 && this.#options.mode === 'stream';
-      if (this.isDelayed) void rateLimit?.pause(waitMs).then(() => this.#begin(one, read, number, waiter));
-      else this.#begin(one, read, number, waiter);
+      if (this.isDelayed) void rateLimit?.pause(waitMs).then(begin);
+      else begin();
     }
     finish();
     return promise;
   }
 
-  #begin<T>(one: T, read: (one: T) => SentItem, number: number, waiter: LineWaiter): void {
+  #inOrder(begin: () => Promise<void>): void {
+    if (this.#unread.push(begin) === 1) void this.#beginAll();
+  }
+
+  async #beginAll(): Promise<void> {
+    for (let begin; (begin = this.#unread[0]) !== undefined; this.#unread.shift()) {
+      const turn = giveTurn();
+      if (turn !== undefined) await turn;
+      await begin();
+    }
+  }
+
+  /** Resolves when the item is submitted. Never rejects. */
+  async #begin<T>(one: T, read: Read<T>, number: number, answer: (result: BatchResult) => void): Promise<void> {
     const { events, importing } = this.#options;
+    const waiter = (outcome: Outcome): void => answer(this.#resultOf(outcome));
     try {
       if (this.#deps.keys?.isStillValid(this.#request.caller) === false)
         throw new ProblemError('unauthorized', 'this API key is no longer valid');
-      const item = read(one);
+      const item = await read(one);
       if (events !== null && item.problem !== undefined) throw item.problem;
-      if (events?.items && importing !== undefined) {
-        this.#turn = this.#turn
-          .then(() => this.#split(item, events, number, waiter))
-          .catch((error: Error) => this.#reject(error, waiter));
-        return;
-      }
-      if (events !== null) return this.#submitEvent(this.#imported(events, item), number, waiter);
+      if (events?.items && importing !== undefined) return await this.#split(item, events, number, answer);
+      if (events !== null) return await this.#submitEvent(this.#imported(events, item), number, waiter);
+      const { source = this.#source } = item;
+      await prepareIdentity(item, source);
       if (item.problem === undefined) return this.#submit(item, number, waiter);
-      rejectIfNew(item, item.source ?? this.#source, this.#deps)
+      this.#lookUp(() => rejectIfNew(item, source, this.#deps))
         .then(() => this.#submit(item, number, waiter))
         .catch((error: Error) => this.#reject(error, waiter));
     } catch (error) {
@@ -162,36 +188,53 @@ export class BatchSave {
     }
   }
 
+  /** One that has waited for as long as a save may take is not begun. */
+  #lookUp<Result>(lookUp: () => Promise<Result>): Promise<Result> {
+    const { nowMs, saveDeadlineMs } = this.#deps;
+    const deadlineMs = nowMs() + saveDeadlineMs;
+    return lookups(() => {
+      if (nowMs() > deadlineMs) throw new ServiceFailure('overloaded', 'too many lookups wait');
+      return lookUp();
+    });
+  }
+
   /** Resolves when all events of the line are submitted. */
-  async #split(item: SentItem, source: Source, number: number, waiter: LineWaiter): Promise<void> {
-    const list = importedList(source, item, item.sentHeaders, oldFormsIn(this.#deps.store));
+  async #split(item: SentItem, source: Source, number: number, answer: (result: BatchResult) => void): Promise<void> {
+    const list = await inSlices(importedList(source, item, item.sentHeaders, oldFormsIn(this.#deps.store)));
     if (list !== null && list.length > MAX_WEBHOOK_ITEMS)
       throw new ProblemError(
         'validation-failed',
         `the list has more than ${MAX_WEBHOOK_ITEMS} events; import its elements as items`,
       );
-    const outcomes: Promise<Outcome>[] = [];
-    const events = list?.events() ?? [this.#imported(source, item)];
-    for (const [index, event] of (await eventsToSave(events, this.#source, this.#deps)).entries()) {
+    const results: Promise<BatchResult>[] = [];
+    const first = list?.events.next().value ?? this.#imported(source, item);
+    let [event] = await eventsToSave([first], this.#source, this.#deps);
+    // Another event stands for the whole list, which an earlier release has saved as one text.
+    const further = event === first ? list?.events : undefined;
+    for (let index = 0; event !== undefined; event = further?.next().value, index++) {
       if (this.#unsaved.length >= Math.min(PART_EVENTS, this.#deps.admission.batchWindow)) await this.#unsaved.shift();
       if (index > 0) this.#deps.rateLimit?.charge(this.#request);
-      const { promise, resolve } = Promise.withResolvers<Outcome>();
-      this.#submitEvent(event, number + index * NUMBERS_PER_EVENT, resolve);
-      outcomes.push(promise);
+      await giveTurn();
+      const { promise, resolve } = Promise.withResolvers<BatchResult>();
+      await this.#submitEvent(event, number + index * NUMBERS_PER_EVENT, (outcome) => resolve(this.#resultOf(outcome)));
+      results.push(promise);
       this.#unsaved.push(promise);
+      // An event with a large envelope takes as much memory as all others in the queue.
+      if (keptLengthOf(event.item) > LARGE_EVENT_LENGTH && list !== null) await promise;
     }
-    void Promise.all(outcomes).then((all) => waiter(list === null ? all[0]! : all));
+    void Promise.all(results).then((all) => answer(list === null ? all[0]! : listResult(all)));
   }
 
   #imported(source: Source, item: SentItem): WebhookItem {
     return importedItem(source, item, item.sentHeaders, oldFormsIn(this.#deps.store));
   }
 
-  #submitEvent(event: WebhookItem, number: number, waiter: Waiter): void {
+  async #submitEvent(event: WebhookItem, number: number, waiter: Waiter): Promise<void> {
     if (event.lacksKey) {
       const detail = 'the item lacks what the dedupKey of the source needs; give it a dedupKey of its own';
       return this.#reject(new ProblemError('validation-failed', detail), waiter);
     }
+    await prepareIdentity(event.item, this.#source);
     const { caller } = this.#request;
     // An old form has no request, which would mark it as an event.
     const submit = (item: NewItem): void =>
@@ -216,8 +259,8 @@ export class BatchSave {
   }
 
   /** `present` is the event of which `sent` is a form. */
-  #submit(sent: SentItem, number: number, respond: Waiter, present?: NewItem): void {
-    const { mode, importing, events } = this.#options;
+  #submit(sent: SentItem, number: number, respond: (outcome: Outcome) => void, present?: NewItem): void {
+    const { mode, form, importing, events } = this.#options;
     const { source = this.#source } = sent;
     const item = importing?.noDelivery === true ? withoutDelivery(sent) : sent;
     const isEvent = item.original !== undefined || sent.isEvent === true;
@@ -226,11 +269,12 @@ export class BatchSave {
         result instanceof Error
           ? result
           : visibleTo(this.#request.caller, shownOutcome(result, this.#deps.sources), isEvent ? undefined : item);
-      respond(sent.details.dedupKey === undefined ? shown : ofKeyed(shown));
+      const outcome = sent.details.dedupKey === undefined ? shown : ofKeyed(shown);
+      respond(outcome instanceof Error || form.minimal ? outcome : this.#originals.within(outcome, item));
     };
     const instead = present && insteadOf(events ?? undefined, item, present);
     if (importing?.isDryRun === true)
-      return void foreseen({ item, instead }, source, isEvent, this.#deps).then(waiter, waiter);
+      return void this.#lookUp(() => foreseen({ item, instead }, source, isEvent, this.#deps)).then(waiter, waiter);
     const identity = isEvent ? identityOfEvent(item, source) : identityOf(item, source);
     // In a stream, the token depends on the number of the line. In a batch, it depends on how often the item occurred
     // before, so a retry may change the order.
@@ -286,7 +330,7 @@ async function foreseen(
   const duplicate = {
     kind: 'duplicate',
     item: found,
-    contentDiffers: 'contentExpired' in found ? undefined : contentDiffers(item, found),
+    contentDiffers: 'contentExpired' in found ? undefined : await contentDiffersSoon(item, found),
   } as const;
   const other = instead?.(duplicate) ?? null;
   return other === null ? duplicate : foreseen(other, source, isEvent, deps);

@@ -1,22 +1,27 @@
 // An item with its space and its request, as a line of a complete export. Reading the line gives the same bytes again.
 import { isUtf8 } from 'node:buffer';
+import { StringDecoder } from 'node:string_decoder';
 import { z } from 'zod';
 import { clientName } from '../../access/key-file.ts';
-import { JsonValue } from '../../items/body/json-value.ts';
+import { checkJsonSteps } from '../../items/body/json-check.ts';
 import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type Original } from '../../items/content.ts';
 import { contentJson, type Item, onOneLine } from '../../items/item.ts';
-import { canonicalBytes } from '../../items/json/canonical-json.ts';
+import { canonicalSteps } from '../../items/json/canonical-json.ts';
 import { requestOf } from '../../items/original.ts';
 import { inSpace, nameIn, spaceOf } from '../../items/space.ts';
+import { atOnce, type Steps } from '../../slices.ts';
 import { withSecretsOf } from '../../sources/item-secrets.ts';
 import { OF_CONNECTION, withBody } from '../../sources/original.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { MAX_BODY_BYTES, MAX_HEADER_BYTES } from '../limits/limits.ts';
 import { faultOfSubPath } from '../webhooks/sub-path.ts';
 import { checkedItem, contentOf, invalid, itemFields, readFields, type SentItem } from './item-body.ts';
+import type { SentJson } from './sent-json.ts';
 
 /** UTF-8 can take three bytes for one of another charset. */
 const MAX_GROWTH_BY_DECODING = 3;
+/** No webhook has more, see `Outline`: `[],` counts twice. The canonical form takes memory for each. */
+const MAX_VALUES = Math.ceil((2 / 3) * MAX_BODY_BYTES);
 
 // A push sends these texts, so they can have only what a real request can have.
 const A_NAME = 'must be the name of a header';
@@ -112,7 +117,7 @@ export function exportedJson(item: Item): string {
   const { id, source, content, details, createdAt, original } = item;
   const sent = original === undefined ? null : requestJson(item, original);
   const shown = onOneLine(contentJson(content)).trim();
-  const isExact = content.kind === 'string' || (spellingIn(sent?.body, shown) ?? shown) === content.text;
+  const isExact = content.kind === 'string' || (atOnce(spellingIn(sent?.body, shown)) ?? shown) === content.text;
   const before = { id, space: spaceOf(source) || null, source: nameIn(source), ...details, createdAt };
   const after = { contentText: isExact ? undefined : content.text, request: sent };
   return onOneLine(`${JSON.stringify(before).slice(0, -1)},"content":${shown},${JSON.stringify(after).slice(1)}`);
@@ -131,43 +136,67 @@ function requestJson(item: Item, { firstReceivedMs, receivedMs, postedBy }: Orig
 }
 
 /** `text` if it is the same JSON as `shown`. So it is also found after a tool such as jq has rewritten the line. */
-function spellingIn(text: string | undefined, shown: string): string | undefined {
+function* spellingIn(text: string | undefined, shown: string): Steps<string | undefined> {
   if (text === undefined || text === shown) return text;
+  if (!text.isWellFormed()) return undefined;
   const bytes = Buffer.from(text);
-  if (!text.isWellFormed() || JsonValue.in(bytes) === null) return undefined;
-  if (onOneLine(text).trim() === shown) return text;
-  const [one, other] = [canonicalBytes(bytes), canonicalBytes(Buffer.from(shown))];
+  const outline = yield* checkJsonSteps(bytes, 0);
+  if (typeof outline === 'number' || outline.values > MAX_VALUES) return undefined;
+  if ((yield* onOneLineSteps(text)).trim() === shown) return text;
+  const one = yield* canonicalSteps(bytes);
+  const other = one && (yield* canonicalSteps(Buffer.from(shown)));
   return one !== null && other !== null && one.equals(other) ? text : undefined;
+}
+
+const STEP_LENGTH = 65_536;
+const LINE_BREAKS = /[\r\n]*/y;
+
+function* onOneLineSteps(text: string): Steps<string> {
+  let result = '';
+  for (let start = 0; start < text.length; yield) {
+    // A run of line breaks becomes one space, so it stays in one piece.
+    LINE_BREAKS.lastIndex = Math.min(start + STEP_LENGTH, text.length);
+    LINE_BREAKS.test(text);
+    result += onOneLine(text.slice(start, (start = LINE_BREAKS.lastIndex)));
+  }
+  return result;
 }
 
 type Limits = Pick<AppDeps, 'maxContentBytes' | 'maxContentLevels' | 'sources'>;
 
+const LONG_TEXTS = ['/contentText', '/request/body', '/request/bodyBase64'];
+
 /** Reads a line. Throws a `malformed-json` or `validation-failed` problem. */
-export function readExported(line: Buffer, limits: Limits): SentItem & { readonly source: string } {
-  const { fields, content: shown, levels } = readFields(exportedItem, line);
+export function* readExported(line: Buffer, limits: Limits): Steps<SentItem & { readonly source: string }> {
+  const { fields, content: shown } = yield* readFields(exportedItem, line, LONG_TEXTS);
   const { space, source: name, dedupKey, hasRawBytes, headers, noDelivery, contentText, request: sent } = fields;
   // A source can include any header in its items. A push sends those only if the item has no request.
   if (sent === null) rejectOfConnection(headers ?? {}, '/headers');
   else rejectOfConnection(sent.headers, '/request/headers');
-  const content = exactContent(shown, contentText, sent?.body);
   const details = withoutUndefined({ dedupKey, hasRawBytes, headers, noDelivery });
   const source = inSpace(space ?? '', name);
   const configured = limits.sources.get(name);
+  const isOfSource = configured !== undefined && inSpace(configured.space, name) === source;
   if (sent === null) {
-    const isEvent = configured !== undefined && inSpace(configured.space, name) === source;
-    return { ...checkedItem({ content, details }, levels, limits), source, isEvent };
+    const content = yield* exactContent(shown, contentText, undefined, limits.maxContentBytes);
+    return { ...checkedItem({ content, details }, shown.levels, limits), source, isEvent: isOfSource };
   }
 
   const { receivedAt, body: _text, bodyBase64: _base64, ...head } = sent;
-  const body = bodyIn(sent);
-  const firstReceivedMs = receivedAt === undefined ? undefined : Date.parse(receivedAt);
-  const known = withoutUndefined({ ...head, firstReceivedMs }) as Original;
-  const original = withBody(known, body, content.bytes ?? Buffer.from(content.text));
+  const body = yield* bodyIn(sent);
   // A source that is not configured yet may allow any size.
   const maxBytes = configured === undefined ? MAX_BODY_BYTES : (configured.maxBytes ?? limits.maxContentBytes);
   const maxContentBytes = body.length > maxBytes ? maxBytes : MAX_GROWTH_BY_DECODING * maxBytes;
-  const item = checkedItem({ content, details }, levels, { maxContentBytes, maxContentLevels: MAX_CONTENT_LEVELS });
-  const isOfSource = configured !== undefined && inSpace(configured.space, name) === source;
+  const content = yield* exactContent(shown, contentText, sent.body, maxContentBytes);
+  const item = checkedItem({ content, details }, shown.levels, {
+    maxContentBytes,
+    maxContentLevels: MAX_CONTENT_LEVELS,
+  });
+  const firstReceivedMs = receivedAt === undefined ? undefined : Date.parse(receivedAt);
+  const known = withoutUndefined({ ...head, firstReceivedMs }) as Original;
+  yield;
+  const original = withBody(known, body, content.bytes ?? Buffer.from(content.text));
+  yield;
   return withSecretsOf({ ...item, original, source }, isOfSource ? configured : undefined);
 }
 
@@ -177,17 +206,40 @@ function rejectOfConnection(headers: Readonly<Record<string, string>>, at: strin
     throw invalid({ pointer: `${at}/${name}`, detail: 'belongs to the connection, and is not stored' });
 }
 
-function exactContent(shown: JsonValue, contentText: string | undefined, body: string | undefined): Content {
-  const content = contentOf(shown);
-  const text = content.kind === 'json' ? spellingIn(contentText ?? body, content.text) : undefined;
+/** U+0085 becomes an escape. */
+const MAX_GROWTH_ON_ONE_LINE = 3;
+
+function* textOf(bytes: Buffer): Steps<string> {
+  const decoder = new StringDecoder();
+  let text = '';
+  for (let at = 0; at < bytes.length; at += STEP_LENGTH, yield)
+    text += decoder.write(bytes.subarray(at, at + STEP_LENGTH));
+  return text;
+}
+
+/** It compares no content that is too large anyway. */
+function* exactContent(
+  shown: SentJson,
+  contentText: string | undefined,
+  body: string | undefined,
+  maxBytes: number,
+): Steps<Content> {
+  if (shown.values > MAX_VALUES)
+    throw invalid({ pointer: '/content', detail: `must have at most ${MAX_VALUES} values` });
+  const content = yield* contentOf(shown.bytes, maxBytes);
+  const written = contentText ?? body;
+  if (written === undefined || (content.kind === 'json' && shown.bytes.length > MAX_GROWTH_ON_ONE_LINE * maxBytes))
+    return content;
+  const text = content.kind === 'json' ? yield* spellingIn(written, yield* textOf(shown.bytes)) : undefined;
   if (text !== undefined) return new EncodedContent('json', Buffer.from(text));
   if (contentText === undefined) return content;
   throw invalid({ pointer: '/contentText', detail: 'is not the same JSON as the content; remove it, or change both' });
 }
 
-function bodyIn({ body, bodyBase64 = '' }: z.output<typeof request>): Buffer {
+function* bodyIn({ body, bodyBase64 = '' }: z.output<typeof request>): Steps<Buffer> {
   const pointer = body === undefined ? '/request/bodyBase64' : '/request/body';
   const bytes = body === undefined ? Buffer.from(bodyBase64, 'base64') : Buffer.from(body);
+  yield;
   // Node skips what is not base64.
   if (body === undefined ? bytes.toString('base64') !== bodyBase64 : !body.isWellFormed())
     throw invalid({ pointer, detail: body === undefined ? 'must be base64' : 'must have no lone surrogate' });

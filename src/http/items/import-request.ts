@@ -2,9 +2,11 @@
 import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { SETUP_SCOPE } from '../../access/key-file.ts';
+import { formInSlices } from '../../items/content.ts';
 import type { Item } from '../../items/item.ts';
 import { withPoster } from '../../items/original.ts';
 import { nameIn, spaceOf } from '../../items/space.ts';
+import { inSlices, type Steps } from '../../slices.ts';
 import { typeHeaderOf } from '../../sources/imported-item.ts';
 import type { Source } from '../../sources/source.ts';
 import { passesFilter, wants } from '../../subscriptions/selection.ts';
@@ -69,11 +71,10 @@ export async function importingFor(request: FastifyRequest, events: Source | nul
   // Otherwise a client could keep from the consumers what another one is about to post.
   if ((exported || noDelivery) && request.caller?.scopes.has('items:delete') === false)
     throw forbidden('to import an export, or without delivery, an API key needs the scope items:delete');
-  const read = (line: Buffer): SentItem => {
-    if (exported) return permitted(readExported(line, deps), request, deps);
-    return events === null
-      ? readItem(line, deps)
-      : withType(readEvent(line, events, deps), noDelivery ? undefined : typeHeaderOf(events));
+  const read = async (line: Buffer): Promise<SentItem> => {
+    if (exported) return permitted(await formInSlices(line.length, readExported(line, deps)), request, deps);
+    if (events === null) return inSlices(readItem(line, deps));
+    return withType(await inSlices(readEvent(line, events, deps)), noDelivery ? undefined : typeHeaderOf(events));
   };
   return {
     isDryRun: dryRun,
@@ -105,8 +106,8 @@ function withType(event: SentItem, header: string | undefined): SentItem {
   });
 }
 
-function readEvent(line: Buffer, source: Source, { maxContentBytes, maxContentLevels }: AppDeps): SentItem {
-  const { fields, content, levels } = readFields(importedEvent, line);
+function* readEvent(line: Buffer, source: Source, { maxContentBytes, maxContentLevels }: AppDeps): Steps<SentItem> {
+  const { fields, content } = yield* readFields(importedEvent, line);
   const { dedupKey, type, headers = {} } = fields;
   const entries = Object.entries(headers)
     .filter(([, value]) => value !== null)
@@ -122,9 +123,10 @@ function readEvent(line: Buffer, source: Source, { maxContentBytes, maxContentLe
   const sentHeaders = Object.fromEntries(inBytes);
   if (!fitsRequest(sentHeaders))
     throw invalid({ pointer: '/headers', detail: `must have at most ${MAX_HEADER_BYTES} bytes` });
-  const item = { content: contentOf(content), details: dedupKey === undefined ? {} : { dedupKey } };
   const limits = { maxContentBytes: source.maxBytes ?? maxContentBytes, maxContentLevels };
-  return { ...checkedItem(item, levels, limits), sentHeaders };
+  const details = dedupKey === undefined ? {} : { dedupKey };
+  const item = { content: yield* contentOf(content.bytes, limits.maxContentBytes), details };
+  return { ...checkedItem(item, content.levels, limits), sentHeaders };
 }
 
 function reportOn(item: Item, events: Source | null, request: FastifyRequest, deps: AppDeps): ImportReport {

@@ -2,17 +2,31 @@
 import { z } from 'zod';
 import { JsonValue } from '../../items/body/json-value.ts';
 import { type Content, EncodedContent, type NewItem, NO_DETAILS } from '../../items/content.ts';
-import { hasMoreValues } from '../../items/json/json-scan.ts';
+import { atOnce, type Steps } from '../../slices.ts';
 import { MAX_BATCH_ITEMS } from '../limits/limits.ts';
-import { notJson } from '../request/malformed.ts';
-import { parseBody } from '../request/validation.ts';
+import { isBlank, notJson } from '../request/malformed.ts';
+import { parseBody, pointerTo } from '../request/validation.ts';
 import { type ProblemDetail, ProblemError } from '../response/problems.ts';
+import {
+  charactersOf,
+  checkedJson,
+  isList,
+  isNull,
+  isObject,
+  isString,
+  type Member,
+  membersOf,
+  partsOf,
+  type SentJson,
+} from './sent-json.ts';
 
-/**
- * The largest number of members, elements, objects and arrays in a JSON batch. 8 MB of `[],[],…` blocked the process
- * for 2.5 s.
- */
-export const MAX_BATCH_VALUES = 524_288;
+/** Of a batch, an item or a line, whatever their content has. Further ones are not looked at. */
+export const MAX_FIELDS = 32;
+/** Of each field beside a content, such as headers, because it is parsed at once. */
+export const MAX_FIELD_VALUES = 10_000;
+export const MAX_FIELD_BYTES = 262_144;
+/** In characters. */
+export const MAX_KEY_LENGTH = 255;
 
 const sentContent = z
   .unknown()
@@ -25,14 +39,19 @@ const sentContent = z
   });
 
 /** Counts characters like `maxLength` of JSON Schema, not UTF-16 units. */
-const KEY = /^.{1,255}$/su;
+const KEY = new RegExp(`^.{1,${MAX_KEY_LENGTH}}$`, 'su');
+/** In JSON, with each character as two escapes. */
+const MAX_KEY_BYTES = 12 * MAX_KEY_LENGTH + 2;
 
 export const dedupKey = z
   .string('must be a string')
-  .refine((key) => KEY.test(key) && key.isWellFormed(), 'must have 1 to 255 characters and no lone surrogate')
+  .refine(
+    (key) => KEY.test(key) && key.isWellFormed(),
+    `must have 1 to ${MAX_KEY_LENGTH} characters and no lone surrogate`,
+  )
   .meta({
     minLength: 1,
-    maxLength: 255,
+    maxLength: MAX_KEY_LENGTH,
     description:
       'The deduplication key. Items of one source with the same key are duplicates, whatever their contents. Without a key, the contents are compared.',
   });
@@ -59,7 +78,7 @@ export type SentItem = NewItem & {
 };
 
 /** `read` gets valid UTF-8, and throws the problem of a line. */
-export type LineFormat = { readonly maxBytes: number; readonly read: (line: Buffer) => SentItem };
+export type LineFormat = { readonly maxBytes: number; readonly read: (line: Buffer) => Promise<SentItem> };
 
 export type ContentLimits = { readonly maxContentBytes: number; readonly maxContentLevels: number };
 
@@ -69,41 +88,45 @@ export class NoContent extends ProblemError {}
 export const RECORDS_HINT =
   'send each record as {"content": …}, or post the records as they are to a source with items (docs/import.md#log-shippers)';
 
-/** Room for the other parts of a body, in bytes and in JSON values. */
-const AROUND_CONTENT = { bytes: 4_096, values: 16 };
-
-/**
- * Reads the item in a body of valid UTF-8. Throws a `malformed-json` or `validation-failed` problem.
- */
-export function readItem(body: Buffer | undefined, limits: ContentLimits): SentItem {
-  const { maxContentBytes } = limits;
-  // A body this long is valid only if its content is a string with escapes, and then it has few values. Others are rejected
-  // first, because validating 8 MB of member names would block the process for a second.
-  const isLong = body !== undefined && body.length > maxContentBytes + AROUND_CONTENT.bytes;
-  if (isLong && hasMoreValues(body.toString('latin1'), AROUND_CONTENT.values)) throw tooLarge('', maxContentBytes);
-  return itemFrom(readJson(body), limits);
+/** Reads the item in a body of valid UTF-8. Throws a `malformed-json` or `validation-failed` problem. */
+export function* readItem(body: Buffer | undefined, limits: ContentLimits, at = ''): Steps<SentItem> {
+  const json = yield* checkedJson(body, MAX_FIELDS);
+  const members = membersOf(json);
+  const sent = shallow(members, (name, value) => (name === 'dedupKey' ? keyIn(value) : value));
+  const { content: value, dedupKey: key } = parseItem(newItem, sent, at);
+  rejectRepeated(json, members, at);
+  const details = key == null ? NO_DETAILS : { dedupKey: key };
+  const content = yield* contentOf(value as Buffer, limits.maxContentBytes);
+  // The item itself is the first level.
+  return checkedItem({ content, details }, json.levels - 1, limits, at);
 }
 
 /** Like `readItem`. The item of a body with only a deduplication key gets an empty content. */
-export function readLookup(
+export function* readLookupSteps(
   body: Buffer | undefined,
   limits: ContentLimits,
-): { readonly wanted: NewItem; readonly hasContent: boolean } {
+): Steps<{ readonly wanted: NewItem; readonly hasContent: boolean }> {
   try {
-    return { wanted: readItem(body, limits), hasContent: true };
+    return { wanted: yield* readItem(body, limits), hasContent: true };
   } catch (error) {
     if (!(error instanceof NoContent)) throw error;
-    const { members } = readJson(body);
-    if (!members.some(([name]) => name === 'dedupKey')) throw error;
-    const details = parseBody(keyOnly, Object.fromEntries(members.map(([name, value]) => [name, keyIn(value)])));
-    rejectRepeated(members);
+    const json = yield* checkedJson(body, MAX_FIELDS);
+    const members = membersOf(json);
+    if (members?.some(([name]) => name === 'dedupKey') !== true) throw error;
+    const details = parseBody(
+      keyOnly,
+      shallow(members, (_name, value) => keyIn(value)),
+    );
+    rejectRepeated(json, members);
     return { wanted: { content: { kind: 'string', text: '' }, details }, hasContent: false };
   }
 }
 
+export const readLookup = (body: Buffer | undefined, limits: ContentLimits) => atOnce(readLookupSteps(body, limits));
+
 const NO_BATCH = 'must be an object with the field items';
 
-/** The body of a batch. Items are validated one by one, see `itemFrom`. */
+/** The body of a batch. Items are validated one by one, see `readItem`. */
 const batchBody = z.strictObject(
   {
     items: z
@@ -115,28 +138,24 @@ const batchBody = z.strictObject(
 );
 
 /**
- * Returns a function for each item, which returns the item or throws a `validation-failed` problem with pointers into
- * the body. Throws at once if the body is not a batch.
+ * Returns the work for each item, which throws a `validation-failed` problem with pointers into the body. Throws at once if
+ * the body is not a batch.
  */
-export function readBatch(body: Buffer | undefined, limits: ContentLimits): (() => SentItem)[] {
-  const json = readJson(body);
-  if (json.outline.values > MAX_BATCH_VALUES) {
-    throw new ProblemError(
-      'payload-too-large',
-      `the items must have at most ${MAX_BATCH_VALUES} values in all; more can be sent as application/x-ndjson`,
-    );
-  }
-  if (json.isList)
+export function* readBatch(body: Buffer | undefined, limits: ContentLimits): Steps<Steps<SentItem>[]> {
+  const json = yield* checkedJson(body, MAX_FIELDS);
+  if (isList(json.bytes))
     throw new ProblemError('validation-failed', `a batch is {"items": […]}; ${RECORDS_HINT}`, {
       errors: [{ pointer: '', detail: NO_BATCH }],
     });
-  const { members } = json;
+  const members = membersOf(json);
+  const list = members?.findLast(([name]) => name === 'items')?.[1];
+  const elements = list !== undefined && isList(list) ? partsOf(yield* checkedJson(list, MAX_BATCH_ITEMS + 1)) : null;
   const { items } = parseBody(
     batchBody,
-    shallow(json, members, (_name, value) => (value.isList ? value.firstElements(MAX_BATCH_ITEMS + 1) : null)),
+    shallow(members, (name, value) => (name === 'items' ? elements : value)),
   );
-  rejectRepeated(members);
-  return items.map((item, index) => () => itemFrom(item as JsonValue, limits, `/items/${index}`));
+  rejectRepeated(json, members);
+  return items.map((item, index) => readItem(item as Buffer, limits, `/items/${index}`));
 }
 
 /** Checks a body without building its values. Throws a `malformed-json` problem. */
@@ -144,31 +163,12 @@ export function readJson(body: Buffer | undefined): JsonValue {
   if (body === undefined) throw new ProblemError('malformed-json', 'the request has no body');
   const json = JsonValue.in(body);
   if (json !== null) return json;
-  throw body.toString().trim() === '' ? new ProblemError('malformed-json', 'the body is empty') : notJson(body);
+  throw isBlank(body) ? new ProblemError('malformed-json', 'the body is empty') : notJson(body);
 }
-
-type Members = JsonValue['members'];
 
 /** What a schema gets to validate: the object with a value of our choice for each member, so that no content is parsed. */
-const shallow = (
-  json: JsonValue,
-  members: Members,
-  valueOf: (name: string, value: JsonValue) => unknown,
-): object | null =>
-  json.isContainer && !json.isList
-    ? Object.fromEntries(members.map(([name, value]) => [name, valueOf(name, value)]))
-    : null;
-
-/** The content is taken as it is written. `at` is the pointer to the item in the body. Throws a `validation-failed` problem. */
-function itemFrom(json: JsonValue, limits: ContentLimits, at = ''): SentItem {
-  const { members } = json;
-  const sent = shallow(json, members, (name, value) => (name === 'dedupKey' ? keyIn(value) : value));
-  const { content: value, dedupKey: key } = parseItem(newItem, sent, at);
-  rejectRepeated(members, at);
-  const details = key == null ? NO_DETAILS : { dedupKey: key };
-  // The item itself is the first level.
-  return checkedItem({ content: contentOf(value as JsonValue), details }, json.outline.levels - 1, limits, at);
-}
+const shallow = (members: readonly Member[] | null, valueOf: (name: string, value: Buffer) => unknown): object | null =>
+  members && Object.fromEntries(members.map(([name, value]) => [name, valueOf(name, value)]));
 
 function parseItem<T extends z.ZodType>(schema: T, sent: object | null, at = ''): z.output<T> {
   try {
@@ -179,28 +179,50 @@ function parseItem<T extends z.ZodType>(schema: T, sent: object | null, at = '')
   }
 }
 
-function keyIn(value: JsonValue): unknown {
-  if (value.isString) return value.scalar;
-  return !value.isContainer && value.text === 'null' ? null : value;
+function keyIn(value: Buffer): unknown {
+  // The empty text gets the same problem as a long one.
+  if (isString(value)) return value.length > MAX_KEY_BYTES ? '' : JSON.parse(value.toString());
+  return isNull(value) ? null : value;
 }
 
-/** Of the fields beside a content, such as headers. They are parsed, so they must be few. */
-const MAX_FIELDS = 32;
-const MAX_FIELD_VALUES = 10_000;
+/**
+ * Reads a line with a content and further fields. `longTexts` are the pointers of strings that can be as long as the line.
+ * Throws a `malformed-json` or `validation-failed` problem.
+ */
+export function* readFields<T extends z.ZodType<{ content: unknown }>>(
+  schema: T,
+  line: Buffer,
+  longTexts: readonly string[] = [],
+): Steps<{ readonly fields: z.output<T>; readonly content: SentJson }> {
+  const json = yield* checkedJson(line, MAX_FIELDS);
+  const members = membersOf(json);
+  const fields = parseItem(schema, members && (yield* valuesOf(members, '', longTexts)));
+  rejectRepeated(json, members);
+  return { fields, content: yield* checkedJson(fields.content as Buffer, 0) };
+}
 
-/** Reads a line with a content and further fields. Throws a `malformed-json` or `validation-failed` problem. */
-export function readFields<T extends z.ZodType<{ content: unknown }>>(schema: T, line: Buffer) {
-  const json = readJson(line);
-  const members = json.firstMembers(MAX_FIELDS);
-  const sent = shallow(json, members, (name, value) => {
-    if (name === 'content') return value;
-    if (value.outline.values <= MAX_FIELD_VALUES) return JSON.parse(value.text) as unknown;
+function* valuesOf(members: readonly Member[], at: string, longTexts: readonly string[]): Steps<object> {
+  const entries: [string, unknown][] = [];
+  for (const [name, value] of members)
+    entries.push([
+      name,
+      at === '' && name === 'content' ? value : yield* fieldIn(value, at + pointerTo([name]), longTexts),
+    ]);
+  return Object.fromEntries(entries);
+}
+
+function* fieldIn(value: Buffer, pointer: string, longTexts: readonly string[]): Steps<unknown> {
+  if (isString(value) && longTexts.includes(pointer)) return yield* charactersOf(value);
+  // A shorter one cannot have too many values.
+  const json = value.length < MAX_FIELD_VALUES ? null : yield* checkedJson(value, MAX_FIELDS);
+  if (json !== null && json.values > MAX_FIELD_VALUES)
     throw invalid({ pointer: '', detail: `has a field with more than ${MAX_FIELD_VALUES} values beside the content` });
-  });
-  const fields = parseItem(schema, sent);
-  rejectRepeated(members);
-  const content = fields.content as JsonValue;
-  return { fields, content, levels: content.outline.levels };
+  if (json === null || value.length <= MAX_FIELD_BYTES) return JSON.parse(value.toString());
+  if (!isObject(value) || !longTexts.some((text) => text.startsWith(`${pointer}/`)))
+    throw invalid({ pointer, detail: `must have at most ${MAX_FIELD_BYTES} bytes as JSON` });
+  const members = membersOf(json) ?? [];
+  rejectRepeated(json, members, pointer);
+  return yield* valuesOf(members, pointer, longTexts);
 }
 
 /** `levels` are those of its content. Throws a `validation-failed` problem if it is too large. */
@@ -213,19 +235,19 @@ export function checkedItem(item: NewItem, levels: number, limits: ContentLimits
   return { ...item, problem: invalid({ pointer: `${at}/content`, detail }) };
 }
 
-export function contentOf(value: JsonValue): Content {
-  const text = value.isString ? value.scalar : undefined;
+/** A string of over `maxBytes` can be cut, and is then still too large. */
+export function* contentOf(value: Buffer, maxBytes = Infinity): Steps<Content> {
+  const text = isString(value) ? yield* charactersOf(value, maxBytes) : undefined;
   // A lone surrogate has no UTF-8 form, so the content keeps its JSON notation.
-  return text?.isWellFormed() === true ? { kind: 'string', text } : new EncodedContent('json', value.bytes);
+  return text?.isWellFormed() === true ? { kind: 'string', text } : new EncodedContent('json', value);
 }
 
-/**
- * Throws a `validation-failed` problem if a member occurs twice: parsers differ in which one counts. Call it after the names
- * are validated, so that there are few different ones.
- */
-function rejectRepeated(members: Members, at = ''): void {
-  const repeated = members.find(([name], i) => members.findIndex(([other]) => other === name) < i);
-  if (repeated !== undefined) throw invalid({ pointer: `${at}/${repeated[0]}`, detail: 'occurs more than once' });
+/** Throws a `validation-failed` problem if a member occurs twice, because parsers differ in which one counts, or was not read. */
+function rejectRepeated({ partCount }: SentJson, members: readonly Member[] | null, at = ''): void {
+  const repeated = members?.find(([name], i) => members.findIndex(([other]) => other === name) < i);
+  if (repeated !== undefined)
+    throw invalid({ pointer: at + pointerTo([repeated[0]]), detail: 'occurs more than once' });
+  if (partCount > MAX_FIELDS) throw invalid({ pointer: at, detail: `must have at most ${MAX_FIELDS} fields` });
 }
 
 const tooLarge = (at: string, maxContentBytes: number): ProblemError =>

@@ -8,61 +8,62 @@ export type Line = Buffer | ProblemError;
 export const tooLong = (maxBytes: number): ProblemError =>
   new ProblemError('payload-too-large', `a line may have at most ${maxBytes} bytes`);
 const LINE_FEED = 0x0a;
+const CARRIAGE_RETURN = 0x0d;
 /** Chunks of an incomplete line that are joined, because thousands of tiny ones would take much memory. */
 const MAX_CHUNKS = 1_024;
 
 export class NdjsonLines {
   /** The incomplete line; empty if it is too long. */
   #chunks: Buffer[] = [];
+  /** How many of them are joined already. */
+  #joined = 0;
   #bytes = 0;
   /** An empty line if it was the last one. At the end of the body, it does not count. */
-  #held: Line[] = [];
+  #held: Line | null = null;
   readonly #maxBytes: number;
 
   constructor(maxBytes = MAX_BODY_BYTES) {
     this.#maxBytes = maxBytes;
   }
 
-  /** The lines that end in this chunk. */
-  push(chunk: Buffer): Line[] {
-    const end = chunk.lastIndexOf(LINE_FEED) + 1;
-    const lines = end === 0 ? [] : this.#held.concat(this.#complete(chunk.subarray(0, end)));
-    if (end > 0) this.#held = isEmpty(lines.at(-1)) ? lines.splice(-1) : [];
-    if (end < chunk.length) this.#keep(chunk.subarray(end));
-    return lines;
+  /** The memory that the incomplete line takes. */
+  get keptBytes(): number {
+    return this.#bytes > this.#maxBytes ? 0 : this.#bytes;
+  }
+
+  /** The lines that end in this chunk, one at a time, because there can be thousands. Take all before the next call. */
+  *push(chunk: Buffer): Generator<Line, void> {
+    let start = 0;
+    for (let end; (end = chunk.indexOf(LINE_FEED, start)) !== -1; start = end + 1) {
+      const line = this.#complete(chunk.subarray(start, end));
+      if (this.#held !== null) yield this.#held;
+      this.#held = isEmpty(line) ? line : null;
+      if (this.#held === null) yield line;
+    }
+    if (start < chunk.length) this.#keep(chunk.subarray(start));
   }
 
   /** The last line, if it has no line feed. */
-  end(): Line[] {
-    return this.#bytes === 0 ? [] : this.push(Buffer.of(LINE_FEED));
+  *end(): Generator<Line, void> {
+    if (this.#bytes > 0) yield* this.push(Buffer.of(LINE_FEED));
   }
 
-  #complete(chunk: Buffer): Line[] {
-    const lines = linesIn(this.#chunks.length === 0 ? chunk : Buffer.concat([...this.#chunks, chunk]));
-    if (this.#bytes > this.#maxBytes) lines[0] = tooLong(this.#maxBytes);
+  #complete(rest: Buffer): Line {
+    if (this.#bytes === 0 && rest.length <= this.#maxBytes) return rest;
+    this.#keep(rest);
+    const line = this.#bytes > this.#maxBytes ? tooLong(this.#maxBytes) : Buffer.concat(this.#chunks);
     this.#chunks = [];
-    this.#bytes = 0;
-    return lines;
+    this.#joined = this.#bytes = 0;
+    return line;
   }
 
   #keep(chunk: Buffer): void {
     this.#bytes += chunk.length;
     if (this.#bytes > this.#maxBytes) this.#chunks = [];
-    else if (this.#chunks.push(chunk) === MAX_CHUNKS) this.#chunks = [Buffer.concat(this.#chunks)];
+    else if (this.#chunks.push(chunk) === this.#joined + MAX_CHUNKS)
+      this.#joined = this.#chunks.push(Buffer.concat(this.#chunks.splice(this.#joined)));
   }
 }
 
-const CARRIAGE_RETURN = 0x0d;
-
-const isEmpty = (line: Line | undefined): boolean =>
+const isEmpty = (line: Line): boolean =>
   Buffer.isBuffer(line) && (line.length === 0 || (line.length === 1 && line[0] === CARRIAGE_RETURN));
-
-/** `bytes` ends with a line feed. */
-function linesIn(bytes: Buffer): Line[] {
-  const lines: Line[] = [];
-  for (let start = 0, end = 0; start < bytes.length; start = end + 1) {
-    end = bytes.indexOf(LINE_FEED, start);
-    lines.push(bytes.subarray(start, end));
-  }
-  return lines;
-}

@@ -4,7 +4,7 @@ import type { ProblemError } from '../response/problems.ts';
 import { type BatchCounts, type BatchResult, doubtOf, failureResult, resultJson } from './batch-result.ts';
 
 /** The size limit of listed results, over 5,000 of them. Each kind has its own, so that none crowds out another. */
-const MAX_LISTED_BYTES = 1_048_576;
+export const MAX_LISTED_BYTES = 1_048_576;
 
 export class NdjsonResults {
   #number: number;

@@ -1,16 +1,14 @@
 // Saves lines while they arrive, and sends a result for each: in order, in bounded memory, at the pace of the slower end.
-import { isUtf8 } from 'node:buffer';
 import type { Readable, Writable } from 'node:stream';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { giveTurn, inSlices } from '../../slices.ts';
 import { MAX_BODY_BYTES, STREAM_IDLE_MS, STREAM_UNREAD_MS } from '../limits/limits.ts';
-import { withoutByteOrderMark } from '../request/body-parser.ts';
-import { notUtf8 } from '../request/malformed.ts';
 import { ProblemError } from '../response/problems.ts';
-import { type BatchAdmission, MIN_LINE_BYTES } from './batch-admission.ts';
+import { type BatchAdmission, type LineRoom, LONG_LINE_BYTES, MIN_LINE_BYTES } from './batch-admission.ts';
 import type { BatchSave } from './batch-save.ts';
-import { type ContentLimits, type LineFormat, NoContent, readItem, type SentItem } from './item-body.ts';
-import { type Line, NdjsonLines, tooLong } from './ndjson-lines.ts';
+import { type ContentLimits, type LineFormat, readItem } from './item-body.ts';
+import { type Line, NdjsonLines } from './ndjson-lines.ts';
 import type { NdjsonResults } from './ndjson-results.ts';
+import { readLine } from './read-line.ts';
 
 type NdjsonStreamOptions = {
   readonly items: Pick<BatchSave, 'save' | 'counts' | 'isDelayed'>;
@@ -21,7 +19,7 @@ type NdjsonStreamOptions = {
   readonly hasHeartbeat?: boolean;
   /** Whether a proxy would stop forwarding the input at the first byte of the output. */
   readonly isHalfDuplex?: boolean;
-  readonly admission: Pick<BatchAdmission, 'windowBytes'>;
+  readonly admission: Pick<BatchAdmission, 'windowBytes' | 'roomForLine'>;
   readonly limits: ContentLimits;
   /** By default, each line is a posted item. */
   readonly format?: LineFormat | undefined;
@@ -54,17 +52,13 @@ export const isWhole = (end: StreamEnd): boolean => end === 'complete' || end ==
 const HEARTBEAT_MS = 15_000;
 /** The size of a write. With larger ones, a slow reader would look idle. */
 const WRITE_BYTES = 65_536;
-/**
- * Invalid lines in one turn of the event loop. Without a limit, 16 streams of empty lines, packed into 135 bytes each,
- * delayed all other requests by 0.3 s.
- */
-const MAX_INVALID_AT_ONCE = 10;
+/** A stream that sends no whole line and less than this is idle. While others can wait for its room, it must send `LONG_LINE_BYTES`. */
+export const MIN_PROGRESS_BYTES = 1_024;
 
 const UNREAD =
   'the results were not read in time: read them while you send, or leave out Prefer: respond=while-sending; later lines were not saved';
 const NO_LINES =
   'the stream has no lines, so nothing was saved; a retry must send its body again, and a stream that is empty on purpose can have Content-Length: 0';
-const SEVERAL_VALUES = 'a line must have one value, and with curl, --data-binary keeps the line feeds that -d removes';
 
 export class NdjsonStream {
   readonly #input: Readable;
@@ -72,7 +66,11 @@ export class NdjsonStream {
   readonly #options: NdjsonStreamOptions;
   readonly #format: LineFormat;
   readonly #lines: NdjsonLines;
-  #arrived = [].values() as ArrayIterator<Line>;
+  #arrived: Iterator<Line, void> = [].values();
+  /** Only while a long line is read or saved. */
+  #room: LineRoom | null = null;
+  /** What was read since the stream last made progress. */
+  #newBytes = 0;
   /** Results that are not sent yet. */
   #unsent = '';
   /** The size of unanswered lines. */
@@ -94,10 +92,13 @@ export class NdjsonStream {
     this.#input = input;
     this.#output = output;
     this.#options = options;
-    this.#format = options.format ?? { maxBytes: MAX_BODY_BYTES, read: (line) => readItem(line, options.limits) };
+    this.#format = options.format ?? {
+      maxBytes: MAX_BODY_BYTES,
+      read: (line) => inSlices(readItem(line, options.limits)),
+    };
     this.#lines = new NdjsonLines(this.#format.maxBytes);
     this.#idle = setTimeout(() => this.#idled(), STREAM_IDLE_MS).unref();
-    input.on('readable', () => this.#happened());
+    input.on('readable', () => this.#wake());
     input.on('end', () => this.#happened());
     // The output also closes when the connection is lost.
     input.on('error', (error) => (error instanceof ProblemError ? this.#reject(error) : this.#finish('gone')));
@@ -132,16 +133,14 @@ export class NdjsonStream {
       const line = mayGoOn && hasRoom ? this.#next() : undefined;
       if (line !== undefined) {
         lacksLine = false;
-        const { failed } = items.counts;
         answered = this.#savePart(line, answered);
-        // Invalid lines do not wait for the store, but other requests must get their turn.
-        if (items.counts.failed > failed) await nextTurn();
       } else if (!mayGoOn) this.#finish('failed');
       else if (hasRoom && this.#input.readableEnded) this.#finish('complete');
       else await this.#event.promise;
     }
     clearInterval(heartbeat);
     await answered;
+    this.#freeRoom();
     if (this.#end === 'complete' && lacksLine)
       this.#fault = new ProblemError('validation-failed', NO_LINES, {
         errors: [{ pointer: '', detail: 'has no lines' }],
@@ -169,7 +168,10 @@ export class NdjsonStream {
     const saved = items.save(this.#linesOf(part, first), (line) => readLine(line, this.#format));
     this.#openBytes += part.bytes;
     await previous;
-    this.#unsent += results.add(await saved);
+    const ofPart = await saved;
+    if (part.bytes > LONG_LINE_BYTES && this.#lines.keptBytes <= LONG_LINE_BYTES) this.#freeRoom();
+    await giveTurn();
+    this.#unsent += results.add(ofPart);
     if (!respondsAtEnd) await this.#send();
     this.#openBytes -= part.bytes;
     this.#happened();
@@ -179,11 +181,10 @@ export class NdjsonStream {
   *#linesOf(part: { bytes: number }, first: Line): Generator<Line, void> {
     const { items, admission } = this.#options;
     const maxBytes = admission.windowBytes / 2;
-    const maxFailed = items.counts.failed + MAX_INVALID_AT_ONCE;
     for (let line: Line | undefined = first; line !== undefined; line = this.#next()) {
       yield line;
       part.bytes += line instanceof ProblemError ? MIN_LINE_BYTES : Math.max(MIN_LINE_BYTES, line.length);
-      if (part.bytes >= maxBytes || items.counts.failed >= maxFailed || items.isDelayed) return;
+      if (part.bytes >= maxBytes || items.isDelayed) return;
     }
   }
 
@@ -192,12 +193,29 @@ export class NdjsonStream {
     for (;;) {
       const { value } = this.#arrived.next();
       if (value !== undefined) return value;
-      const chunk = this.#input.read() as Buffer | null;
-      this.#hasRead ||= chunk !== null;
-      const lines = chunk !== null ? this.#lines.push(chunk) : this.#input.readableEnded ? this.#lines.end() : [];
-      if (chunk === null && lines.length === 0) return undefined;
-      this.#arrived = lines.values();
+      if (this.#input.readableEnded) return (this.#arrived = this.#lines.end()).next().value ?? undefined;
+      const chunk = this.#mayRead() ? (this.#input.read() as Buffer | null) : null;
+      if (chunk === null) return undefined;
+      this.#hasRead = true;
+      this.#newBytes += chunk.length;
+      const isProgress = this.#newBytes >= (this.#room === null ? MIN_PROGRESS_BYTES : LONG_LINE_BYTES);
+      if (isProgress || chunk.includes('\n')) this.#madeProgress();
+      this.#arrived = this.#lines.push(chunk);
     }
+  }
+
+  /** A long line goes on when it has room. Its client is slowed down meanwhile. */
+  #mayRead(): boolean {
+    if (this.#lines.keptBytes > LONG_LINE_BYTES)
+      return (this.#room ??= this.#options.admission.roomForLine(this.#format.maxBytes, () => this.#happened()))
+        .isGranted;
+    this.#freeRoom();
+    return true;
+  }
+
+  #freeRoom(): void {
+    this.#room?.free();
+    this.#room = null;
   }
 
   async #send(): Promise<void> {
@@ -230,7 +248,16 @@ export class NdjsonStream {
   }
 
   #happened(): void {
+    this.#madeProgress();
+    this.#wake();
+  }
+
+  #madeProgress(): void {
+    this.#newBytes = 0;
     this.#idle.refresh();
+  }
+
+  #wake(): void {
     this.#event.resolve();
     this.#event = Promise.withResolvers();
   }
@@ -238,25 +265,7 @@ export class NdjsonStream {
   #idled(): void {
     if (this.#isFull) this.#finish('gone');
     // With unanswered lines, we wait for the store, which has its own deadline.
-    else if (this.#openBytes === 0) this.#finish('idle');
+    else if (this.#openBytes === 0 && this.#room?.isGranted !== false) this.#finish('idle');
     else this.#idle.refresh();
-  }
-}
-
-function readLine(line: Line, { maxBytes, read }: LineFormat): SentItem {
-  if (line instanceof ProblemError) throw line;
-  if (line.length > maxBytes) throw tooLong(maxBytes);
-  // Files that were joined can each begin with a byte order mark.
-  let json = line;
-  while (withoutByteOrderMark(json) !== json) json = withoutByteOrderMark(json);
-  try {
-    if (!isUtf8(line)) throw notUtf8(line);
-    return read(json);
-  } catch (error) {
-    if (!(error instanceof ProblemError) || error.code !== 'malformed-json') throw error;
-    if (json.toString().trim() === '') throw new NoContent('malformed-json', 'the line is empty');
-    const where = error.message.replace('the body', 'the line');
-    const detail = line.includes('}{') && isUtf8(line) ? `${where}; ${SEVERAL_VALUES}` : where;
-    throw new (line.includes('"content"') ? ProblemError : NoContent)('malformed-json', detail);
   }
 }

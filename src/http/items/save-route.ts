@@ -1,9 +1,10 @@
 // POST /v1/items: saves one item. `saveItem` queues it, and redis/save/save-store.ts then takes its lock and runs the script.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { identityOf } from '../../items/content.ts';
+import { identityOf, prepareIdentity } from '../../items/content.ts';
 import { type ExpiredItem, type Item, itemBytes, itemJson, withMember } from '../../items/item.ts';
 import { requestToken } from '../../items/request-token.ts';
 import type { SaveOutcome } from '../../items/save.ts';
+import { inSlices } from '../../slices.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { awaitTurn, senderOfClient } from '../overload/senders.ts';
 import { hasRandomKey, preferenceApplied, readPreferences } from '../request/prefer.ts';
@@ -35,7 +36,8 @@ export function saveRoute(app: FastifyInstance, deps: AppDeps): void {
       const { source } = ids;
       const sender = senderOfClient(request);
       await awaitTurn(deps.turns, sender, request.body?.length ?? 0, reply);
-      const item = readItem(request.body, deps);
+      const item = await inSlices(readItem(request.body, deps));
+      await prepareIdentity(item, source);
       // A content with too many levels still gets its 409 if it is saved already.
       await rejectIfNew(item, source, deps);
       const identity = identityOf(item, source);

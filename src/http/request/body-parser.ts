@@ -91,11 +91,18 @@ export function isCalledUtf8(contentType: string): boolean {
 
 const turns = pLimit(MAX_UNPACKING);
 
+/** Others get their turn after each, because the frames of zstd are followed on the event loop. */
+const PIECE_BYTES = 262_144;
+
+function* piecesOf(body: Buffer): Generator<Buffer, void> {
+  for (let at = 0; at < body.length; at += PIECE_BYTES) yield body.subarray(at, at + PIECE_BYTES);
+}
+
 function unpackWhole(body: Buffer, coding: string, request: FastifyRequest): Promise<Buffer> {
   return turns(async () => {
     const pieces: Buffer[] = [];
     let bytes = 0;
-    for await (const piece of unpack(Readable.from([body]), coding, body)) {
+    for await (const piece of unpack(Readable.from(piecesOf(body)), coding, { whole: body })) {
       bytes += piece.length;
       if (bytes > request.routeOptions.bodyLimit) throw new errorCodes.FST_ERR_CTP_BODY_TOO_LARGE();
       pieces.push(piece);

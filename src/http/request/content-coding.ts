@@ -1,5 +1,5 @@
 // Unpacks compressed request bodies in bounded memory (RFC 9110, section 8.4).
-import { finished, type Readable } from 'node:stream';
+import { finished, type Readable, Transform } from 'node:stream';
 import zlib from 'node:zlib';
 import type { FastifyRequest } from 'fastify';
 import { isCharsetLabel } from '../../items/body/media-type.ts';
@@ -47,37 +47,73 @@ export function contentCodingOf({ headers }: Pick<FastifyRequest, 'headers'>, ta
   });
 }
 
+/** Each frame is a call of the thread pool, also an empty one. A stream of lines needs an API key, and can have any number. */
+export const MAX_ZSTD_FRAMES = 256;
+
+type UnpackOptions = {
+  /** The whole body, unless it is a stream of any length. */
+  readonly whole?: Buffer;
+  /** Gets each piece before the caller, with the size of the packed data so far. It can throw a problem. */
+  readonly check?: (piece: Buffer, packedBytes: number) => void;
+};
+
 /**
- * Unpacks a stream. `head` is its beginning, if known. Throws a `bad-request` problem for invalid data, and the errors
- * of `packed`. Does not destroy `packed`, because the response may still need it.
+ * Unpacks a stream. Throws a `bad-request` problem for invalid data, and the errors of `packed`. Does not destroy `packed`,
+ * because the response may still need it.
  */
-export async function* unpack(packed: Readable, coding: string, head?: Buffer): AsyncGenerator<Buffer, void> {
-  const decoder = (DECODERS[coding] as (typeof DECODERS)[string])(head);
+export async function* unpack(
+  packed: Readable,
+  coding: string,
+  { whole, check }: UnpackOptions = {},
+): AsyncGenerator<Buffer, void> {
+  const decoder = (DECODERS[coding] as (typeof DECODERS)[string])(whole);
   let arrived = 0;
-  const frames = coding === 'zstd' ? new ZstdFrames() : null;
-  packed.on('data', (piece: Buffer) => {
-    arrived += piece.length;
-    frames?.add(piece);
-  });
+  packed.on('data', (piece: Buffer) => (arrived += piece.length));
   let cut: Error | null | undefined;
   finished(packed, { writable: false }, (error) => {
     cut = error;
     if (error != null) decoder.destroy(error);
   });
-  packed.pipe(decoder);
+  const frames = coding === 'zstd' ? new ZstdFrames() : null;
+  const splitter = frames && splitAtFrames(frames, whole === undefined ? Infinity : MAX_ZSTD_FRAMES);
+  splitter?.on('error', (error) => decoder.destroy(error)).pipe(decoder);
+  packed.pipe(splitter ?? decoder);
   try {
-    yield* decoder as AsyncIterable<Buffer>;
+    for await (const piece of decoder as AsyncIterable<Buffer>) {
+      check?.(piece, decoder.bytesWritten);
+      yield piece;
+    }
   } catch (error) {
     if (cut != null) throw cut;
+    if (error instanceof ProblemError) throw error;
     throw new ProblemError('bad-request', `the body is not valid ${coding}`, {}, { cause: error });
   } finally {
-    packed.unpipe(decoder);
+    packed.unpipe(splitter ?? decoder);
   }
-  // zlib stops silently after the first of several zstd frames.
+  // zlib stops silently at what follows its data.
   if (decoder.bytesWritten < arrived) {
     throw new ProblemError('bad-request', `the body continues after the end of its ${coding} data`);
   }
   if (frames?.isWhole === false) throw new ProblemError('bad-request', 'the body is not valid zstd: it is cut off');
+}
+
+/** Node's decoder ends after a frame if more follows in the same piece, and otherwise goes on with the next frame. */
+function splitAtFrames(frames: ZstdFrames, maxFrames: number): Transform {
+  let count = 0;
+  return new Transform({
+    // Pieces must not be joined again.
+    readableObjectMode: true,
+    readableHighWaterMark: 1,
+    transform(piece: Buffer, _encoding, done) {
+      let start = 0;
+      frames.add(piece, (end) => {
+        if (++count <= maxFrames) this.push(piece.subarray(start, (start = end)));
+      });
+      if (count > maxFrames)
+        return done(new ProblemError('payload-too-large', `the body must have at most ${maxFrames} zstd frames`));
+      return done(null, start < piece.length ? piece.subarray(start) : undefined);
+    },
+  });
 }
 
 /** Some clients send `deflate` without its zlib header. */

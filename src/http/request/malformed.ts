@@ -1,6 +1,6 @@
 // Says where a body or line stops being JSON or UTF-8. It quotes nothing, because problems are logged.
 import { isUtf8 } from 'node:buffer';
-import { jsonErrorOffset } from '../../items/body/json-check.ts';
+import { jsonErrorOffset, skipSpace } from '../../items/body/json-check.ts';
 import { ProblemError } from '../response/problems.ts';
 
 const LINE_FEED = 0x0a;
@@ -8,9 +8,10 @@ const CHUNK_BYTES = 4_096;
 
 const isContinuation = (byte = 0): boolean => (byte & 0xc0) === 0x80;
 
-/** `bytes` must be valid UTF-8, and no JSON. */
-export function notJson(bytes: Buffer): ProblemError {
-  const offset = jsonErrorOffset(bytes) ?? 0;
+export const isBlank = (bytes: Buffer): boolean => skipSpace(bytes, 0) === bytes.length;
+
+/** `bytes` must be valid UTF-8, and no JSON from `offset` on. */
+export function notJson(bytes: Buffer, offset = jsonErrorOffset(bytes) ?? 0): ProblemError {
   const isNumber = /^(?:NaN|Infinity)/.test(bytes.toString('latin1', offset, offset + 'Infinity'.length));
   let hint = '';
   if (isNumber) hint = ': JSON has no NaN or Infinity; send null or a string instead';

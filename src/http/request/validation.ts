@@ -22,7 +22,7 @@ export const MAX_ERRORS = 20;
 export const MAX_NAME_LENGTH = 100;
 
 /** A JSON pointer (RFC 6901, section 3). Shortens and repairs names, because clients can send anything. */
-const pointerTo = (path: readonly PropertyKey[]): string =>
+export const pointerTo = (path: readonly PropertyKey[]): string =>
   path
     .map((step) => String(step).slice(0, MAX_NAME_LENGTH).toWellFormed())
     .map((name) => `/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`)

@@ -31,7 +31,7 @@ export class ZstdFrames {
       this.#skipBytes -= skipped;
       at += skipped;
       if (skipped === 0 && this.#next !== 'end') {
-        this.#field += (piece[at++] as number) * 256 ** this.#fieldBytes++;
+        this.#field = (this.#field | ((piece[at++] as number) << (8 * this.#fieldBytes++))) >>> 0;
         if (this.#fieldBytes === FIELD_BYTES[this.#next]) this.#useField();
       }
       this.#isWhole = this.#next === 'end' && this.#skipBytes === 0;

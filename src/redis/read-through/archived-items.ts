@@ -7,6 +7,7 @@ import type { Segment } from '../../archive/names.ts';
 import type { SegmentCache } from '../../archive/segment-cache.ts';
 import { ArchiveFailure } from '../../items/errors.ts';
 import type { ListOrder } from '../../items/ports.ts';
+import { giveTurn } from '../../slices.ts';
 import type { Keyspace } from '../data/keys.ts';
 import type { LogEntry } from '../data/log-reader.ts';
 import { entryOf } from './archived-entry.ts';
@@ -24,6 +25,9 @@ export type ArchiveRead = {
   /** The first item may exceed it. */
   readonly maxBytes: number;
 };
+
+/** Parsing hundreds of these, as the duplicates of one batch need, would keep others waiting. */
+const LARGE_LINE_BYTES = 32_768;
 
 const NOT_SET = 'items are in the archive, and ARCHIVE_URL is not set';
 
@@ -61,6 +65,8 @@ export class ArchivedItems {
         for await (const lines of cache.lines(segment, range, order)) {
           while (lines.length > 0) {
             const next = lines.splice(0, countWithin(lines, count, maxBytes));
+            const turn = next.some(({ bytes }) => bytes.length > LARGE_LINE_BYTES) ? giveTurn() : undefined;
+            if (turn !== undefined) await turn;
             const items = await existing(redis, this.#keyspace, next.map(parse));
             if (items.length > 0) return items;
           }

@@ -133,3 +133,21 @@ test('the size of a content that came as bytes is their number', () => {
   const content = new EncodedContent('string', Buffer.from('日本'));
   expect(saveOf({ item: { ...ITEM, content } }).pending.contentLength).toBe(6);
 });
+
+test('a save whose original had no room in the reply goes on at once, for as long as its request waits', () => {
+  const { commit, answers } = saveOf({});
+  const steps = [0, 2 * MAX_BUSY_MS, 12_000].map((atMs) => commit({ kind: 'postponed' }, atMs));
+  expect([steps, answers]).toEqual([['queue', 'queue', null], ['store-unavailable']]);
+});
+
+const withList = (unit: string): NewItem => ({
+  ...ITEM,
+  content: { kind: 'json', text: `[${unit.repeat(1_000)}0]` },
+});
+
+test('large contents are compared after the commit, so that its other saves do not wait', async () => {
+  const { commit, answers } = saveOf({ item: withList('1.0,') }, { item: withList('') });
+  expect(commit({ ...KNOWN, item: withList('1,') })).toBeNull();
+  expect([...answers]).toEqual([undefined, 'duplicate']);
+  await expect.poll(() => answers).toEqual(['duplicate', 'duplicate']);
+});

@@ -1,9 +1,10 @@
 // The scan of JSON text: positions of members, and limits.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { MAX_BATCH_VALUES, readBatch } from '../../../../src/http/items/item-body.ts';
+import { readBatch } from '../../../../src/http/items/item-body.ts';
 import { MAX_BODY_BYTES } from '../../../../src/http/limits/limits.ts';
 import { partsOf } from '../../../../src/items/json/json-scan.ts';
+import { atOnce } from '../../../../src/slices.ts';
 import { anyCharacter } from '../../../support/any-character.ts';
 import { choices, jsonValues, spell } from '../../../support/json-spelling.ts';
 
@@ -23,17 +24,8 @@ test('the parts of an object or array are its members with their original text',
   );
 });
 
-test.each(['[]', '0', '{}'])('a batch full of %s is rejected before it is parsed', (unit) => {
-  const times = Math.floor((MAX_BODY_BYTES - 100) / (unit.length + 1));
-  const body = `{"items":[{"content":[${Array.from({ length: times }, () => unit).join(',')}]}]}`;
-  expect(() => readBatch(Buffer.from(body), NO_LIMITS)).toThrow(
-    `the items must have at most ${MAX_BATCH_VALUES} values in all`,
-  );
-});
-
-test('a batch of 1,000 items of 8 KB with a value for every 17 bytes is accepted', () => {
-  const item = `{"content":[${Array.from({ length: 480 }, () => '"0123456789ab"').join(',')}]}`;
+test('a batch within its limits of size and items can have any number of values', () => {
+  const item = `{"content":[${'0,'.repeat(Math.floor(MAX_BODY_BYTES / 2_000) - 10)}0]}`;
   const body = `{"items":[${Array.from({ length: 1_000 }, () => item).join(',')}]}`;
-  expect(body.length).toBeGreaterThan(7_000_000);
-  expect(readBatch(Buffer.from(body), NO_LIMITS)).toHaveLength(1_000);
+  expect(atOnce(readBatch(Buffer.from(body), NO_LIMITS)).map(atOnce)).toHaveLength(1_000);
 });

@@ -140,9 +140,9 @@ describe('sizes', () => {
     expect(service.items.saves).toEqual([]);
   });
 
-  test('422 for a body with too many values, before it is parsed', async () => {
+  test('422 for a content that its many fields make too large', async () => {
     const names = Array.from({ length: 10_000 }, (_, i) => `"name ${i}":1`).join(',');
-    const { errors } = problemOf(await service.post(`{"content":{${names},nonsense`), 422, 'validation-failed');
+    const { errors } = problemOf(await service.post(`{"content":{${names}}}`), 422, 'validation-failed');
     expect(errors).toEqual([{ pointer: '/content', detail: 'must have at most 65536 bytes in UTF-8' }]);
   });
 });

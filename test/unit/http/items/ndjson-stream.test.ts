@@ -2,11 +2,11 @@
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { BatchAdmission, MIN_LINE_BYTES } from '../../../../src/http/items/batch-admission.ts';
+import { BatchAdmission, LONG_LINE_BYTES, MIN_LINE_BYTES } from '../../../../src/http/items/batch-admission.ts';
 import type { BatchResult } from '../../../../src/http/items/batch-result.ts';
 import { NdjsonLines, tooLong } from '../../../../src/http/items/ndjson-lines.ts';
 import { NdjsonResults } from '../../../../src/http/items/ndjson-results.ts';
-import { NdjsonStream } from '../../../../src/http/items/ndjson-stream.ts';
+import { MIN_PROGRESS_BYTES, NdjsonStream } from '../../../../src/http/items/ndjson-stream.ts';
 import { MAX_BODY_BYTES, STREAM_IDLE_MS, STREAM_UNREAD_MS } from '../../../../src/http/limits/limits.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { settle } from '../../../support/virtual-clock.ts';
@@ -15,24 +15,22 @@ const RESULT: BatchResult = { status: 201, id: 'x'.repeat(50_000) };
 
 afterEach(() => vi.useRealTimers());
 
-/** Answers each line at once. `begun` is called for each. */
+/** Answers each line at once. */
 function streamOf(
   input: PassThrough,
   output: PassThrough,
   maxResultBytes: number,
-  begun: () => void = () => {},
-  isHalfDuplex = false,
+  { isHalfDuplex = false, admission = new BatchAdmission(20) } = {},
 ) {
   const counts = { saved: 0, replayed: 0, duplicates: 0, failed: 0 };
   const items = {
     counts,
     isDelayed: false,
-    async save<T>(sent: Iterable<T>, read: (one: T) => unknown) {
+    async save<T>(sent: Iterable<T>, read: (one: T) => Promise<unknown>) {
       const results: BatchResult[] = [];
-      for (const one of sent) {
-        begun();
+      for (const one of Array.from(sent)) {
         try {
-          read(one);
+          await read(one);
           counts.saved++;
         } catch {
           counts.failed++;
@@ -48,7 +46,7 @@ function streamOf(
     respondsAtEnd: maxResultBytes === 0,
     hasHeartbeat: maxResultBytes === 0,
     isHalfDuplex,
-    admission: { windowBytes: 40_000 },
+    admission,
     limits: { maxContentBytes: 1_000, maxContentLevels: 96 },
   });
   return { stream, counts };
@@ -138,43 +136,84 @@ test('a stream that has ended leaves no timer, which would write into its respon
   expect([await stream.over, vi.getTimerCount()]).toEqual(['complete', 0]);
 });
 
-test('a stream of invalid lines lets other requests have their turn', async () => {
-  const [input, output] = [new PassThrough(), new PassThrough().resume()];
-  let inThisTurn = 0;
-  const turns: number[] = [];
-  const { stream } = streamOf(input, output, 0, () => {
-    if (inThisTurn++ > 0) return;
-    setImmediate(() => {
-      turns.push(inThisTurn);
-      inThisTurn = 0;
+test.each([
+  [1, 'idle'],
+  [MIN_PROGRESS_BYTES, 'complete'],
+])('a stream that sends %i bytes of a line every 5 s ends as %s', async (bytes, end) => {
+  useFakeTime();
+  const input = new PassThrough();
+  const { stream } = streamOf(input, new PassThrough().resume(), 0);
+  for (let ms = 0; ms <= STREAM_IDLE_MS; ms += 5_000) {
+    input.write(' '.repeat(bytes));
+    await pass(5_000);
+  }
+  input.end('{"content":1}');
+  expect(await stream.over).toBe(end);
+});
+
+describe('a long line', () => {
+  const START = ' '.repeat(LONG_LINE_BYTES + 1);
+
+  /** Four streams that have all room for long lines, and a fifth that needs it. */
+  async function crowd() {
+    useFakeTime();
+    const admission = new BatchAdmission(20);
+    const all = Array.from({ length: 5 }, () => {
+      const input = new PassThrough();
+      input.write(START);
+      return { input, ...streamOf(input, new PassThrough().resume(), 0, { admission }) };
     });
+    await pass(0);
+    all[4]!.input.end('{"content":1}');
+    await pass(0);
+    expect(all[4]!.counts.saved).toBe(0);
+    return { admission, holder: all[0]!, waiting: all[4]! };
+  }
+
+  test('waits until that of another stream is saved', async () => {
+    const { holder, waiting } = await crowd();
+    holder.input.write('{"content":1}\n');
+    expect([await waiting.stream.over, waiting.counts.saved]).toEqual(['complete', 1]);
   });
-  input.end('\n'.repeat(5_001));
-  expect(await stream.over).toBe('complete');
-  await new Promise((resolve) => setImmediate(resolve));
-  expect(turns.reduce((sum, lines) => sum + lines, 0)).toBe(5_000);
-  expect(Math.max(...turns)).toBeLessThanOrEqual(20);
+
+  test('is not idle while it waits, and gets the room of a line that arrives too slowly', async () => {
+    const { holder, waiting } = await crowd();
+    await pass(STREAM_IDLE_MS / 2);
+    holder.input.write(' '.repeat(10 * MIN_PROGRESS_BYTES));
+    await pass(STREAM_IDLE_MS / 2);
+    expect([await holder.stream.over, await waiting.stream.over, waiting.counts.saved]).toEqual([
+      'idle',
+      'complete',
+      1,
+    ]);
+  });
+
+  test('keeps no short line of another stream waiting', async () => {
+    const { admission } = await crowd();
+    const { stream } = streamOf(new PassThrough().end('{"content":1}'), new PassThrough().resume(), 0, { admission });
+    expect(await stream.over).toBe('complete');
+  });
 });
 
 test('lines can arrive in any pieces', () => {
   const lines = new NdjsonLines();
   const pieces = [...Buffer.from('"ä"\r\n\n"b"\n\n\n"c"')].map((byte) => Buffer.from([byte]));
-  expect(pieces.flatMap((piece) => lines.push(piece)).map(String)).toEqual(['"ä"\r', '', '"b"', '']);
-  expect(lines.end().map(String)).toEqual(['', '"c"']);
+  expect(pieces.flatMap((piece) => [...lines.push(piece)]).map(String)).toEqual(['"ä"\r', '', '"b"', '']);
+  expect(Array.from(lines.end(), String)).toEqual(['', '"c"']);
 });
 
 test('a line that arrives in thousands of pieces is kept whole', () => {
   const lines = new NdjsonLines();
   const pieces = Array.from({ length: 5_000 }, (_, n) => `${n},`);
-  for (const piece of pieces) lines.push(Buffer.from(piece));
-  expect(lines.end().map(String)).toEqual([pieces.join('')]);
+  for (const piece of pieces) expect(lines.push(Buffer.from(piece)).next().done).toBe(true);
+  expect(Array.from(lines.end(), String)).toEqual([pieces.join('')]);
 });
 
 test('a line that is too long is not kept in memory, and the next one is read', () => {
   const lines = new NdjsonLines();
   const piece = Buffer.alloc(MAX_BODY_BYTES / 8, 'x');
-  for (let i = 0; i < 9; i++) expect(lines.push(piece)).toEqual([]);
-  expect(lines.push(Buffer.from('x\n"next"\n'))).toEqual([tooLong(MAX_BODY_BYTES), Buffer.from('"next"')]);
+  for (let i = 0; i < 9; i++) expect([...lines.push(piece)]).toEqual([]);
+  expect([...lines.push(Buffer.from('x\n"next"\n'))]).toEqual([tooLong(MAX_BODY_BYTES), Buffer.from('"next"')]);
 });
 
 test.each(['\n', ''])('a line of the largest size is whole and a longer one is rejected, before %j', (end) => {
@@ -209,7 +248,7 @@ test('a line that waits for the rate limit ends its part, so that results do not
     items: { counts: { saved: 0, replayed: 0, duplicates: 0, failed: 0 }, isDelayed: true, save },
     results: new NdjsonResults(1, 0),
     respondsAtEnd: true,
-    admission: { windowBytes: 40_000 },
+    admission: new BatchAdmission(20),
     limits: { maxContentBytes: 1_000, maxContentLevels: 96 },
   });
   await stream.over;
@@ -232,7 +271,7 @@ test.each([
     items: { counts: { saved: 0, replayed: 0, duplicates: 0, failed: 0 }, isDelayed: false, save },
     results: new NdjsonResults(1, Infinity),
     respondsAtEnd: false,
-    admission: { windowBytes: 40_000 },
+    admission: new BatchAdmission(20),
     limits: { maxContentBytes: 1_000, maxContentLevels: 96 },
   });
   await settle();
@@ -265,7 +304,7 @@ test.each([
 test('behind a proxy that stops sending at the first byte of the response, a long upload gets no heartbeat', async () => {
   useFakeTime();
   const [input, output] = [new PassThrough(), new PassThrough()];
-  const { stream, counts } = streamOf(input, output, 0, () => {}, true);
+  const { stream, counts } = streamOf(input, output, 0, { isHalfDuplex: true });
   for (let i = 0; i < 4; i++) {
     input.write('{"content":1}\n');
     await settle();

@@ -1,9 +1,11 @@
 // Bodies with a Content-Encoding: accepted ones, and limits for hostile ones.
-import { PassThrough } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
+import { finished } from 'node:stream/promises';
 import zlib from 'node:zlib';
 import { expect, test, vi } from 'vitest';
 import { MemoryShare } from '../../../../src/http/limits/memory-share.ts';
-import { unpack } from '../../../../src/http/request/content-coding.ts';
+import { MAX_ZSTD_FRAMES, unpack } from '../../../../src/http/request/content-coding.ts';
+import { MAX_UNPACKED_BYTES, MAX_UNPACKED_LINES, unpackedLines } from '../../../../src/http/request/packed-stream.ts';
 import { decodable } from '../../../support/node-version.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';
@@ -26,6 +28,11 @@ test.each(
     ['deflate without its header', 'deflate', zlib.deflateRawSync(BODY)],
     ['Brotli', 'br', brotli],
     ['Zstandard', 'zstd', zstd],
+    [
+      'Zstandard in two frames',
+      'zstd',
+      and(zlib.zstdCompressSync(BODY.slice(0, 9)), zlib.zstdCompressSync(BODY.slice(9))),
+    ],
   ]),
 )('%s is decompressed', async (_name, encoding, body) => {
   const answer = await service.post(body, { 'content-encoding': encoding });
@@ -44,7 +51,7 @@ test.each(
     ['gzip with something behind it', 'gzip', and(gzip, 'x')],
     ['Brotli that is cut off', 'br', half(brotli)],
     ['Brotli with something behind it', 'br', and(brotli, 'x')],
-    ['a second Zstandard frame', 'zstd', and(zstd, zlib.zstdCompressSync(' '))],
+    ['Zstandard with something behind it', 'zstd', and(zstd, 'x')],
     ['a Zstandard window of 16 MB', 'zstd', zlib.zstdCompressSync(Buffer.alloc(2 ** 25), WIDE_WINDOW)],
   ]),
 )('%s is a 400', async (_name, encoding, body) => {
@@ -115,4 +122,29 @@ test('a lost connection ends the decompression with its own error, and not as in
   const unpacked = Array.fromAsync(unpack(packed, 'gzip'));
   packed.write(gzip.subarray(0, 10), () => packed.destroy(lost));
   await expect(unpacked).rejects.toBe(lost);
+});
+
+const framesOf = (count: number) => and(...Array<Buffer>(count - 1).fill(zlib.zstdCompressSync(' ')), zstd);
+
+test('a body can have a limited number of zstd frames, and a stream any number', async () => {
+  const headers = { 'content-encoding': 'zstd' };
+  expect((await service.post(framesOf(MAX_ZSTD_FRAMES), headers)).statusCode).toBe(201);
+  const tooMany = framesOf(MAX_ZSTD_FRAMES + 1);
+  expect(problemOf(await service.post(tooMany, headers), 413).detail).toContain(`${MAX_ZSTD_FRAMES} zstd frames`);
+  const stream = await service.post(tooMany, { ...headers, 'content-type': 'application/x-ndjson' }, '/v1/items/batch');
+  expect(stream.json()).toMatchObject({ code: 'duplicate-item' });
+});
+
+test.each([
+  ['lines', '\n', MAX_UNPACKED_LINES],
+  ['bytes', ' ', MAX_UNPACKED_BYTES],
+])('a compressed stream ends when it unpacks to too many %s for its size', async (unit, fill, { always }) => {
+  const frame = zlib.zstdCompressSync(Buffer.alloc(always / 8, fill));
+  const unpackAll = (frames: number) =>
+    finished(unpackedLines(Readable.from(Array<Buffer>(frames).fill(frame)), 'zstd').resume());
+  await unpackAll(8);
+  await expect(unpackAll(1_000)).rejects.toMatchObject({
+    code: 'payload-too-large',
+    message: expect.stringContaining(`${always} ${unit}`) as string,
+  });
 });

@@ -1,10 +1,15 @@
 // Stored identities depend on the canonical form, so it is byte for byte that of earlier releases.
 import { hash } from 'node:crypto';
+import canonicalize from 'canonicalize';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { canonicalBytes } from '../../../src/items/json/canonical-json.ts';
+import { contentDiffersSoon, EncodedContent } from '../../../src/items/content.ts';
+import { canonicalBytes, canonicalSteps } from '../../../src/items/json/canonical-json.ts';
+import { needsMoreThan } from '../../../src/items/json/least-length.ts';
+import { STEP_VALUES } from '../../../src/items/json/sorted-values.ts';
 import { keyOfRest, withoutPaths } from '../../../src/sources/dedup-key.ts';
 import { anyCharacter } from '../../support/any-character.ts';
+import { expectLinearTime, fuzzRuns } from '../../support/fuzz.ts';
 import { choices, jsonValues, spell } from '../../support/json-spelling.ts';
 import { referenceBytes } from '../../support/reference-canonical-json.ts';
 
@@ -74,13 +79,16 @@ test('any JSON text has the form of the reference, or none like it', () => {
       expectReferenceForm(text);
       seen[referenceBytes(Buffer.from(text)) === null ? 'without' : 'withForm']++;
     }),
-    { numRuns: 2_000 },
+    fuzzRuns(2_000),
   );
   expect(Math.min(seen.withForm, seen.without)).toBeGreaterThan(100);
 });
 
 test('so has any spelling of any value', () => {
-  fc.assert(fc.property(jsonValues, choices, (value, choose) => expectReferenceForm(spell(value, choose))));
+  fc.assert(
+    fc.property(jsonValues, choices, (value, choose) => expectReferenceForm(spell(value, choose))),
+    fuzzRuns(100),
+  );
 });
 
 // Objects with over 128 members are sorted in another way.
@@ -91,7 +99,7 @@ test.each([2, 30, 127, 128, 129, 300])('so has an object with %i names, also if 
       for (const list of [unique, unique.toSpliced(place, 0, unique[repeated]!)])
         expectReferenceForm(objectOf(list.map((one, i) => [one, `${i}`])));
     }),
-    { numRuns: 20 },
+    fuzzRuns(20),
   );
 });
 
@@ -102,7 +110,7 @@ test('so have long and deep texts', () => {
     fc.property(jsonText, around, fc.integer({ min: 1_000, max: 9_000 }), (text, [before, after], times) =>
       expectReferenceForm(`[${before.repeat(times)}${text}${after.repeat(times)}]`),
     ),
-    { numRuns: 20 },
+    fuzzRuns(20),
   );
 });
 
@@ -114,6 +122,79 @@ test('a body without its ignored fields has the deduplication key of the referen
       const rest = referenceBytes(Buffer.from(withoutPaths(text, ignored)));
       expect(keyOfRest(text, ignored)).toBe(rest && `sha256:${hash('sha256', `rest\n${rest.toString()}`)}`);
     }),
-    { numRuns: 300 },
+    fuzzRuns(300),
   );
+});
+
+test('any value has the form that another implementation of RFC 8785 gives it', () => {
+  fc.assert(
+    fc.property(fc.jsonValue({ stringUnit: 'binary' }), (value) => {
+      expect(canonicalBytes(Buffer.from(JSON.stringify(value)))?.toString()).toBe(canonicalize(value));
+    }),
+    fuzzRuns(200),
+  );
+});
+
+test('texts whose steps take turns have the forms of the reference', () => {
+  const count = fc.constantFrom(1, 600, STEP_VALUES - 2, STEP_VALUES - 1, STEP_VALUES, 2 * STEP_VALUES + 1);
+  const large = fc.tuple(count, fc.boolean(), fc.boolean(), jsonText).map(([length, isList, repeats, text]) => {
+    const members = Array.from({ length }, (_, i) => [`"${(i * 7_919) % (repeats ? STEP_VALUES : 1e5)}"`, `${i}.50`]);
+    return Buffer.from(
+      isList ? `[${members.map(([, value]) => value).join()},${text}]` : objectOf([...members, ['"z"', text]]),
+    );
+  });
+  fc.assert(
+    fc.property(large, large, (...texts) => {
+      const works = texts.map((text, n) => ({ n, steps: canonicalSteps(text) }));
+      const forms: (string | undefined)[] = [];
+      for (let work; (work = works.shift()) !== undefined;) {
+        const step = work.steps.next();
+        if (step.done === true) forms[work.n] = step.value?.toString();
+        else works.push(work);
+      }
+      expect(forms).toEqual(texts.map((text) => referenceBytes(text)?.toString()));
+    }),
+    fuzzRuns(10),
+  );
+});
+
+const keyed = (text: string) => ({
+  content: new EncodedContent('json', Buffer.from(text)),
+  details: { dedupKey: 'k' },
+});
+/** With each character of its strings as an escape, and with much white space. */
+const longWinded = (text: string): string =>
+  text.replaceAll(/"(?:[^"\\]|\\.)*"|,/gs, (token) =>
+    token === ','
+      ? `,${' '.repeat(100)}`
+      : `"${(JSON.parse(token) as string).replaceAll(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)}"`,
+  );
+
+const formOf = (text: string): string => referenceBytes(Buffer.from(text))?.toString() ?? text;
+
+test('two contents differ if their forms do, however long their spellings are', async () => {
+  await fc.assert(
+    fc.asyncProperty(jsonText, jsonText, async (one, other) => {
+      for (const saved of [other, longWinded(one), `[${Array(20).fill(other).join()}]`])
+        expect(await contentDiffersSoon(keyed(formOf(one)), keyed(saved))).toBe(formOf(one) !== formOf(saved));
+    }),
+    fuzzRuns(200),
+  );
+});
+
+test.each(['0,', '0.1234567890123456,', '"a",', '{"a":[]},'])(
+  'a long list of %s is told from a short text by its beginning',
+  (unit) => {
+    expect(needsMoreThan(`[${unit.repeat(1_000)}0]`, 10)).toBe(true);
+  },
+);
+
+test('the time of the canonical form grows like the text', async () => {
+  const values = ['0,', '1.50,', '1e20,', '"\\u0061",', '{"b":0,"\\n":[]},', '[[]],', ' '];
+  await expectLinearTime(values, (text) => canonicalBytes(Buffer.from(`[${text}0]`)));
+  await expectLinearTime(['0', '1', '9'], (text) => canonicalBytes(Buffer.from(`[1${text},0.${text}0,1e${text}0]`)));
+  await expectLinearTime(['a', 'é', '\\n', '|', '😀'], (text) => {
+    const members = text.split('|').map((start, i) => [`"${start}${i}"`, '0']);
+    canonicalBytes(Buffer.from(objectOf(members)));
+  });
 });

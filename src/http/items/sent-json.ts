@@ -1,0 +1,77 @@
+// Reads the JSON of a request in steps, and only as far as somebody asks. The bytes must be valid UTF-8.
+import { checkJsonSteps, type Outline, skipSpace } from '../../items/body/json-check.ts';
+import type { Steps } from '../../slices.ts';
+import { isBlank, notJson } from '../request/malformed.ts';
+import { ProblemError } from '../response/problems.ts';
+
+export type SentJson = Outline & { readonly bytes: Buffer };
+export type Member = readonly [name: string, value: Buffer];
+
+/** Finds the first `maxParts` members or elements. Throws a `malformed-json` problem. */
+export function* checkedJson(bytes: Buffer | undefined, maxParts: number): Steps<SentJson> {
+  if (bytes === undefined) throw new ProblemError('malformed-json', 'the request has no body');
+  const found = yield* checkJsonSteps(bytes, maxParts);
+  if (typeof found === 'number')
+    throw isBlank(bytes) ? new ProblemError('malformed-json', 'the body is empty') : notJson(bytes, found);
+  const { levels, values, parts, partCount } = found;
+  return { bytes, levels, values, parts, partCount };
+}
+
+const beginsWith = (char: string) => {
+  const code = char.charCodeAt(0);
+  return (json: Buffer): boolean => json[skipSpace(json, 0)] === code;
+};
+export const isObject = beginsWith('{');
+export const isList = beginsWith('[');
+export const isString = beginsWith('"');
+export const isNull = beginsWith('n');
+
+export const partsOf = ({ bytes, parts }: SentJson): Buffer[] =>
+  parts.map(({ start, end }) => bytes.subarray(start, end));
+
+/** No field has such a name, and a problem shows only the beginning of an unknown one. */
+const MAX_NAME_BYTES = 1_024;
+
+/** In their order, also those whose name is repeated. Null for other values than objects. */
+export function membersOf({ bytes, parts }: SentJson): Member[] | null {
+  if (!isObject(bytes)) return null;
+  return parts.map(({ nameStart, nameEnd, start, end }) => {
+    const isCut = nameEnd - nameStart > MAX_NAME_BYTES;
+    const written = bytes.toString('utf8', nameStart + 1, isCut ? nameStart + MAX_NAME_BYTES : nameEnd - 1);
+    const name = !isCut && written.includes('\\') ? (JSON.parse(`"${written}"`) as string) : written;
+    return [name, bytes.subarray(start, end)];
+  });
+}
+
+const PIECE_BYTES = 262_144;
+const BACKSLASH = '\\'.charCodeAt(0);
+/** As in `\u0041`. */
+const MAX_ESCAPE_BYTES = 6;
+
+/** The characters of a JSON string. It stops early once they are more than `maxLength`. */
+export function* charactersOf(json: Buffer, maxLength = Infinity, pieceBytes = PIECE_BYTES): Steps<string> {
+  if (json.length <= pieceBytes) return JSON.parse(json.toString()) as string;
+  const last = json.length - 1;
+  let text = '';
+  for (let start = 1; start < last && text.length <= maxLength; yield) {
+    const end = start + pieceBytes >= last ? last : characterStart(json, start, start + pieceBytes);
+    text += JSON.parse(`"${json.toString('utf8', start, end)}"`) as string;
+    start = end;
+  }
+  return text;
+}
+
+/** The beginning of a character or escape at `near`, or shortly before it. Another one begins at `start`. */
+function characterStart(json: Buffer, start: number, near: number): number {
+  const backslash = json.subarray(near - MAX_ESCAPE_BYTES, near).lastIndexOf(BACKSLASH);
+  if (backslash === -1) {
+    let at = near;
+    while (((json[at] as number) & 0xc0) === 0x80) at--;
+    return at;
+  }
+  // In a run of backslashes, every second one begins an escape.
+  const at = near - MAX_ESCAPE_BYTES + backslash;
+  let first = at;
+  while (first > start && json[first - 1] === BACKSLASH) first--;
+  return at - ((at - first) % 2);
+}
