@@ -226,7 +226,7 @@ export type ClientState = Pick<
 > & {
   readonly lastHour: SourceState['lastHour'] & FailedPosts;
   /** Items whose deduplication key was saved with another content. Since 2.0. */
-  readonly differingLastDay?: number;
+  readonly differingLastDay?: number | null;
   /** Items that look like a placeholder for its data. Since 2.0. */
   readonly placeholdersLastDay?: number;
 };

@@ -3,6 +3,7 @@ import type { Item, ItemHistory, ParkedPage, ResendResult, SubscriptionState } f
 import type { Delivery } from './delivery.ts';
 import type { ActionResult, ErrorGroup, ErrorGroups, SubscriptionTraffic, TrafficRange } from './evidence-types.ts';
 import { type Connection, type Exchange, exchange, type Fields, has } from './exchange.ts';
+import { handOver } from './hand-over.ts';
 import { type Channel, Leases } from './leases.ts';
 import { DEFAULT_RETRY } from './retry.ts';
 import { randomKey } from './send.ts';
@@ -368,28 +369,6 @@ function partsOf(ids: readonly string[]): string[][] {
   const sorted = count > 1 ? ids.toSorted(new Intl.Collator('en', { numeric: true }).compare) : ids;
   const startOf = (part: number): number => Math.floor((part * ids.length) / count);
   return Array.from({ length: count }, (_, part) => sorted.slice(startOf(part), startOf(part + 1)));
-}
-
-/** Yields one item to a loop, and keeps its result. `waiting` is the rest of its batch. */
-function* handOver(
-  delivery: Delivery,
-  waiting: Delivery[],
-  leases: Leases<Item>,
-): Generator<Delivery, void, undefined> {
-  const stopLimit = leases.limitTime(delivery, () => {
-    // The loop is stuck, so other workers get the rest.
-    for (const other of waiting.splice(0)) leases.finish(other, { kind: 'release' });
-    leases.report().catch(() => {});
-  });
-  let isLeft = true;
-  try {
-    yield delivery;
-    isLeft = false;
-  } finally {
-    stopLimit();
-    if (isLeft && delivery.report.kind === 'done') delivery.retry({ error: 'the worker stopped before it was done' });
-    leases.finish(delivery);
-  }
 }
 
 const postOf = (path: string, body: object, idempotencyKey?: string) =>

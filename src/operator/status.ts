@@ -22,6 +22,8 @@ export async function readSnapshot(url: string): Promise<Snapshot> {
     },
   );
   if (!response.ok || response.body === null) throw new Error(`status ${response.status}`);
+  if (response.headers.get('content-type')?.startsWith('text/event-stream') !== true)
+    throw new Error('another server responds there');
   const events = response.body.pipeThrough(new TextDecoderStream()).pipeThrough(new EventSourceParserStream());
   let count = 0;
   for await (const { data } of events) {

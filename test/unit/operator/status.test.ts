@@ -21,7 +21,9 @@ const HEALTHY = {
 
 async function run(changes: object, step: string, ...options: string[]) {
   const events = `data: ${JSON.stringify({ ...HEALTHY, ...changes })}\n\n`.repeat(20);
-  await using server = createServer((_request, response) => response.setHeader('connection', 'close').end(events));
+  await using server = createServer((_request, response) =>
+    response.writeHead(200, { connection: 'close', 'content-type': 'text/event-stream' }).end(events),
+  );
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const lines: string[] = [];
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
