@@ -3,8 +3,9 @@ import { hash } from 'node:crypto';
 import type { Body } from '../items/body/body.ts';
 import type { JsonValue } from '../items/body/json-value.ts';
 import { type ItemSelector, parseSelector, SUB_PATH } from '../items/field-selector.ts';
-import { canonicalJson } from '../items/json/canonical-json.ts';
+import { canonicalSteps } from '../items/json/canonical-json.ts';
 import { partsOf } from '../items/json/json-scan.ts';
+import { atOnce, type Steps } from '../slices.ts';
 import { headerOf, parameterOf, type Webhook } from './webhook.ts';
 
 /** A part of the key: a member of the body, a header, a query parameter, the sub-path, the whole body, or the id of the webhook. */
@@ -62,7 +63,7 @@ function partAt(at: KeyPlace, head: Head, body: Body): string | undefined {
   if (at.place === 'query') return parameterOf(head, at.name);
   if (at.place === 'path') return head.path ?? '/';
   if (at.place === 'delivery') return head.id;
-  return keyOfParts(body) ?? (body.json && keyOfRest(body.text, [])) ?? digestOf('text', body.text);
+  return keyOfParts(body) ?? keyOfBody(body, NOTHING_IGNORED) ?? digestOf('text', body.text);
 }
 
 export const hasAddress = ({ path, comparedQuery = '' }: Head): boolean => path !== undefined || comparedQuery !== '';
@@ -89,13 +90,44 @@ export function keyOfParts(body: Body): string | null {
 }
 
 /** The key from a whole JSON body without these paths, where `*` is every element. Null if the body has no canonical form. */
-export function keyOfRest(json: string, ignored: readonly (readonly string[])[]): string | null {
-  const rest = canonicalJson(withoutPaths(json, ignored));
-  return rest === null ? null : digestOf('rest', rest);
+export const keyOfRest = (json: string, ignored: Paths): string | null => atOnce(findKeyOfRest(json, ignored));
+
+function* findKeyOfRest(json: string, ignored: Paths): Steps<string | null> {
+  const kept = ignored.length === 0 ? json : yield* without(json, removalsOf(ignored));
+  const rest = yield* canonicalSteps(Buffer.from(kept));
+  return rest === null ? null : digestOf('rest', rest.toString());
 }
 
-export const withoutPaths = (json: string, paths: readonly (readonly string[])[]): string =>
-  paths.length === 0 ? json : without(json, removalsOf(paths));
+type Paths = readonly (readonly string[])[];
+export const NOTHING_IGNORED: Paths = [];
+
+/** By the bytes, because the events of a list get their `Body` later. */
+const preparedKeys = new WeakMap<
+  Buffer,
+  { readonly type: string; readonly ignored: Paths; readonly key: string | null }
+>();
+
+/** `keyOfRest` of the members of a body, or without ignored paths of its JSON. Null if it has none. */
+export function keyOfBody(body: Body, ignored: Paths): string | null {
+  const prepared = preparedKeys.get(body.utf8);
+  return prepared?.type === body.type && prepared.ignored === ignored ? prepared.key : atOnce(findKey(body, ignored));
+}
+
+/** Afterwards, `keyOfBody` takes no time for a body with these bytes and this type. */
+export function* prepareKey(body: Body, ignored: Paths): Steps<void> {
+  yield* ignored.length === 0 ? body.readJson() : body.readFields();
+  yield;
+  preparedKeys.set(body.utf8, { type: body.type, ignored, key: yield* findKey(body, ignored) });
+}
+
+function* findKey(body: Body, ignored: Paths): Steps<string | null> {
+  const json = ignored.length === 0 ? body.json : comparedMembers(body);
+  yield;
+  return json && (yield* findKeyOfRest(json.text, ignored));
+}
+
+export const withoutPaths = (json: string, paths: Paths): string =>
+  paths.length === 0 ? json : atOnce(without(json, removalsOf(paths)));
 
 const digestOf = (kind: string, text: string): string => DIGEST + hash('sha256', `${kind}\n${text}`);
 
@@ -115,16 +147,20 @@ function removalsOf(paths: readonly (readonly string[])[]): Removals {
   return removals;
 }
 
-function without(json: string, removals: Removals): string {
-  if (!/^\s*[[{]/.test(json)) return json;
+const CONTAINER = /^\s*[[{]/;
+const PARTS_PER_STEP = 1_024;
+
+function* without(json: string, removals: Removals): Steps<string> {
+  if (!CONTAINER.test(json)) return json;
   const ofEach = removals.get('*');
   const parts: string[] = [];
   for (const [index, { name, start, end }] of partsOf(json).entries()) {
+    if (index % PARTS_PER_STEP === 0) yield;
     const own = removals.get(name ?? String(index));
     if (own === null || (name === null && ofEach === null)) continue;
     let kept = json.slice(start, end);
-    if (own) kept = without(kept, own);
-    if (name === null && ofEach) kept = without(kept, ofEach);
+    if (own) kept = yield* without(kept, own);
+    if (name === null && ofEach) kept = yield* without(kept, ofEach);
     parts.push(name === null ? kept : `${JSON.stringify(name)}:${kept}`);
   }
   return json.trimStart().startsWith('{') ? `{${parts.join()}}` : `[${parts.join()}]`;

@@ -3,7 +3,7 @@ import { isAscii } from 'node:buffer';
 import { Body } from '../items/body/body.ts';
 import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type NewItem } from '../items/content.ts';
 import { atOnce, type Steps } from '../slices.ts';
-import { comparedMembers, hasAddress, type Head, keyAt, keyOfParts, keyOfRest, keyWithAddress } from './dedup-key.ts';
+import { comparedMembers, hasAddress, type Head, keyAt, keyOfParts, keyOfBody, keyWithAddress } from './dedup-key.ts';
 import { type Element, elementsOf, elementsOfLines } from './elements.ts';
 import type { Comparison } from './source.ts';
 import { webhookPrefix } from './webhook.ts';
@@ -76,12 +76,12 @@ export function* eachEventOf(
 export function keyOf(rules: Comparison, head: Head, body: Body, index?: number) {
   const { ignored, isNotice, spareKey, keyFor } = rules;
   const key = keyFor === undefined ? rules.key : keyFor(rules.key, (at) => keyAt([at], head, body));
-  const members = isNotice === undefined && ignored.length === 0 ? null : comparedMembers(body);
+  const members = isNotice === undefined ? null : comparedMembers(body);
   const places = members !== null && isNotice?.(members, head) === true ? EACH : key;
   const ownKey = places && keyAt(places, head, body, index);
   const dedupKey =
     ownKey ??
-    (members === null || ignored.length === 0 ? null : keyWithAddress(head, keyOfRest(members.text, ignored))) ??
+    (ignored.length === 0 ? null : keyWithAddress(head, keyOfBody(body, ignored))) ??
     keyAt([{ place: 'header', name: `${webhookPrefix(head)}-id` }], head, body, index) ??
     keyAt(CLOUD_EVENT, head, body, index) ??
     (spareKey === undefined || index !== undefined ? null : keyAt(spareKey, head, body)) ??

@@ -10,9 +10,9 @@ import { type Format, timeText } from './value-formats.ts';
 
 const MAX_NAMED = 5;
 /** Of the elements that all placeholders with `*` pass in one item. They are read without a pause. */
-export const MAX_LISTED_VALUES = 50_000;
+export const MAX_LISTED_VALUES = 30_000;
 /** Writing an amount or a time takes about as long as so many other values. */
-export const FORMAT_COST = 5;
+export const FORMAT_COST = 10;
 
 /** `link` leads to the item in the console. `nowMs` is the time of day. */
 export type Filling = {
@@ -50,12 +50,18 @@ export function valuesFor(uses: readonly Use[], filling: Filling, rules: Rules):
   const values = new Map<string, Value>();
   const missing = new Set<string>();
   let length = 0;
-  if (passesTooMany(uses, filling.item))
+  const lists = listsFor(uses, filling.item);
+  if (lists === null)
     return { error: `Not sent: the placeholders with * in push.${field} read more than ${MAX_LISTED_VALUES} values.` };
   const read = new Map<string, Value | NotSent | null>();
   for (const { at, takesNull } of uses) {
     const hasDefault = Object.hasOwn(defaults, at.key);
-    if (!read.has(at.key)) read.set(at.key, at.format ? formattedAt(at, at.format, filling) : valueAt(at, filling));
+    const list = lists.get(at.key);
+    if (!read.has(at.key))
+      read.set(
+        at.key,
+        at.format ? formattedAt(at, at.format, filling, list) : list ? listOf(list) : valueAt(at, filling),
+      );
     const found = values.get(at.key) ?? read.get(at.key) ?? null;
     if (found !== null && 'error' in found) return found;
     const text = found?.text ?? null;
@@ -69,14 +75,20 @@ export function valuesFor(uses: readonly Use[], filling: Filling, rules: Rules):
   return missing.size > 0 ? lackOf([...missing], field) : values;
 }
 
-function passesTooMany(uses: readonly Use[], item: Item): boolean {
+/** The values of each placeholder with `*`, by its key. Null if they pass too many elements. */
+function listsFor(uses: readonly Use[], item: Item): ReadonlyMap<string, readonly Value[]> | null {
+  const lists = new Map<string, Value[]>();
   let passed = 0;
-  for (const at of new Map(uses.map((use) => [use.at.key, use.at])).values()) {
-    if (at.place !== 'body' || !at.path.includes('*')) continue;
-    for (const found of eachJsonAt(at.path, item))
-      if (found === null && (passed += at.format ? FORMAT_COST : 1) > MAX_LISTED_VALUES) return true;
+  for (const { at } of uses) {
+    if (at.place !== 'body' || !at.path.includes('*') || lists.has(at.key)) continue;
+    const list: Value[] = [];
+    for (const found of eachJsonAt(at.path, item)) {
+      if (found) list.push(foundValue(found));
+      else if (found === null && (passed += at.format ? FORMAT_COST : 1) > MAX_LISTED_VALUES) return null;
+    }
+    lists.set(at.key, list);
   }
-  return false;
+  return lists;
 }
 
 export function lackOf(names: readonly string[], field: string): NotSent {
@@ -97,7 +109,7 @@ const withoutSecret = (json: string): string => json.trim().replaceAll(SECRET_FI
 
 /** A number keeps the digits that its sender wrote. */
 function foundValue(value: JsonValue): Value {
-  const json = withoutSecret(value.text);
+  const json = value.isContainer ? withoutSecret(value.text) : value.text;
   return { json, text: value.isNull ? null : value.isString ? (value.scalar ?? '') : json };
 }
 
@@ -109,9 +121,13 @@ function listOf(values: readonly Value[]): Value | null {
 
 const FITS = { cents: 'a whole number with one currency code', time: 'a Unix time or a date with a time' };
 
-function formattedAt(at: Placeholder, format: Format, filling: Filling): Value | NotSent | null {
-  const isList = at.place === 'body' && at.path.includes('*');
-  const found = isList ? jsonAt(at.path, filling.item).map(foundValue) : [valueAt(at, filling)];
+function formattedAt(
+  at: Placeholder,
+  format: Format,
+  filling: Filling,
+  list?: readonly Value[],
+): Value | NotSent | null {
+  const found = list ?? [valueAt(at, filling)];
   // A form has an empty field where JSON has null.
   const texts = found.flatMap((value) => value?.text || []);
   const { item, sender, onDoubt } = filling;
@@ -126,7 +142,7 @@ function formattedAt(at: Placeholder, format: Format, filling: Filling): Value |
   }
   for (const { doubt } of written) if (doubt !== undefined) onDoubt?.(`push: {${at.key.slice(0, 100)}} ${doubt}`);
   const values = written.map(({ text }) => ownValue(text));
-  return isList ? listOf(values) : (values[0] ?? null);
+  return list ? listOf(values) : (values[0] ?? null);
 }
 
 function valueAt(at: Placeholder, { item, link, nowMs }: Filling): Value | null {
@@ -136,8 +152,8 @@ function valueAt(at: Placeholder, { item, link, nowMs }: Filling): Value | null 
       const json = kind === 'string' ? null : withoutSecret(text);
       return json === null ? ownValue(text) : { json, text: json };
     }
-    const found = jsonAt(at.path, item).map(foundValue);
-    return at.path.includes('*') ? listOf(found) : (found[0] ?? null);
+    const [found] = jsonAt(at.path, item);
+    return found === undefined ? null : foundValue(found);
   }
   if (at.place === 'header' || at.place === 'query') {
     const texts = valuesAt(at, item).map(({ scalar = '' }) => scalar);

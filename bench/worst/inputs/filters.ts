@@ -12,7 +12,7 @@ const storing = (content: (n: number) => unknown) => async (service: Service) =>
   for (let n = 0; n < 10; n++) await service.ask('POST', '/v1/items', { content: content(saved++) });
 };
 const NUMBERS = storing((n) => ({ n, a: times(SIZE / 2, () => 0) }));
-const LINES = storing((n) => ({ n, a: times(20_000, (i) => ({ price: i + 0.5, at: 1_800_000_000 + i })) }));
+const LINES = storing((n) => ({ n, a: times(15_000, (i) => ({ price: i + 0.5, at: 1_800_000_000 + i })) }));
 const TEXT = storing((n) => ({ n, a: 'a'.repeat(SIZE) }));
 const FORM = storing((n) => filled(SIZE, `n=${n}`, '&a=%e4', ''));
 
@@ -47,7 +47,7 @@ export const filters: readonly WorstInput[] = [
   tried(
     'template, times',
     200,
-    storing((n) => ({ n, a: times(9_000, (i) => 1_800_000_000 + i) })),
+    storing((n) => ({ n, a: times(3_000, (i) => 1_800_000_000 + i) })),
     () => placeholders(1, () => '{body:/a/*|time:Europe/Berlin}'),
   ),
   search('search, below the characters', 200, TEXT, () => ({ text: filled(MAX_TEXT_LENGTH, '', 'a', 'b') })),

@@ -4,7 +4,8 @@ import { isUtf8 } from 'node:buffer';
 import { Body } from '../../items/body/body.ts';
 import { STEP_BYTES } from '../../items/body/charsets.ts';
 import { charsetOf, kindOf } from '../../items/body/media-type.ts';
-import type { Steps } from '../../slices.ts';
+import { aloneInSlices, type Steps } from '../../slices.ts';
+import { NOTHING_IGNORED, prepareKey } from '../../sources/dedup-key.ts';
 import { readsFieldsEarly } from '../../sources/echo.ts';
 import type { Element } from '../../sources/elements.ts';
 import { readMembers, readsMembers } from '../../sources/signing/signed-text.ts';
@@ -37,6 +38,14 @@ const readsMembersEarly = (source: Source): boolean =>
 
 export function* readEarly(body: Body, source: Source): Steps<void> {
   if (readsMembersEarly(source)) yield* readMembers(body, readsFieldsEarly(source));
+}
+
+/** Makes the deduplication keys that need the canonical form of a large event. That takes many times its memory. */
+export async function prepareKeys({ key, ignored }: Source, body: Body, elements: readonly Element[]): Promise<void> {
+  const paths = key?.some(({ place }) => place === 'whole') === true ? NOTHING_IGNORED : ignored;
+  if (paths === ignored && ignored.length === 0) return;
+  const large = elements.filter(({ bytes }) => isLarge(bytes)).map(({ bytes }) => Body.ofText(bytes, ''));
+  for (const event of elements.length === 0 ? [body] : large) await aloneInSlices(prepareKey(event, paths));
 }
 
 /** Apart, so that a webhook that has the first never waits for one that needs it. Each has room for two of the largest. */

@@ -21,7 +21,7 @@ import { addBodyParser } from '../request/body-parser.ts';
 import { ProblemError } from '../response/problems.ts';
 import { LATE_BODY } from '../response/protocol-errors.ts';
 import { recordCheck, wasCheck } from './checks.ts';
-import { type Budgets, createBudgets, isLarge, readLarge, Reservation } from './large-webhooks.ts';
+import { type Budgets, createBudgets, isLarge, prepareKeys, readLarge, Reservation } from './large-webhooks.ts';
 import { wasPassedOn, watchProxy } from './passed-on.ts';
 import { recordRejection } from './rejections.ts';
 import { retriedProblem } from './retried-problem.ts';
@@ -156,6 +156,7 @@ async function receive(
   const event = withEventInQuery(webhook, source);
   const elements = await inSlices(checkedElements(source, event, deps.maxContentBytes));
   await memory.forEvents(elements, event.body);
+  if (isLarge(unpacked)) await prepareKeys(source, event.body, elements);
   const items = eachItemOf(source, event, proof, elements, oldFormsIn(deps.store));
   const stored = await saveWebhook(postedBy(request, items), source, request, deps, arrivedMs);
   const expected = answerToEvent(source, { webhook, secret, nowMs: Date.now() });

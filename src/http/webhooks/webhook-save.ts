@@ -96,6 +96,7 @@ export async function saveWebhook(
 
 const bytesOf = ({ content, original }: NewItem): number =>
   lengthOf(content) +
+  (original?.query.length ?? 0) +
   (original?.body?.length ?? 0) +
   (original?.around?.reduce((sum, { length }) => sum + length, 0) ?? 0);
 

@@ -1,4 +1,5 @@
 // The body of a webhook, or the content of an item, with its members. Each step runs once, and only if somebody needs it.
+import { isUtf8 } from 'node:buffer';
 import { atOnce, type Steps } from '../../slices.ts';
 import type { NewItem } from '../content.ts';
 import { type Decoded, decodeByLabels, decodeByType } from './charsets.ts';
@@ -10,6 +11,8 @@ import { type Part, partsOf } from './multipart.ts';
 
 /** The values of each name in a form. */
 export type Fields = ReadonlyMap<string, readonly Part['value'][]>;
+
+const OPEN_OBJECT = '{'.charCodeAt(0);
 
 export const FORM_TYPE = 'application/x-www-form-urlencoded';
 
@@ -44,7 +47,9 @@ export class Body {
 
   /** `bytes` are not compressed. */
   static ofRequest(bytes: Buffer, type: string): Body {
-    return atOnce(Body.decode(bytes, type));
+    // Nearly all webhooks are a JSON object in UTF-8, and need no steps.
+    const isPlain = bytes[0] === OPEN_OBJECT && kindOf(type) === 'json' && charsetOf(type) === null && isUtf8(bytes);
+    return isPlain ? Body.ofText(bytes, type) : atOnce(Body.decode(bytes, type));
   }
 
   /** The same as `ofRequest`. */

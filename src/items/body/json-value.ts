@@ -190,9 +190,11 @@ export class JsonValue {
       const takesAll = !this.isList && searched.size >= MAX_SEARCHES;
       // Apart until the end, because others can ask during a pause.
       const found = new Map<string, Span | undefined>([[name, undefined]]);
+      const written = Buffer.from(`"${name}"`);
       let index = 0;
       for (const span of spansIn(this.bytes)) {
-        const own = this.isList ? (index === number ? name : null) : this.#nameOf(span);
+        const mayBeIt = this.isList ? index === number : takesAll || mayBeWritten(written, this.bytes, span.nameStart);
+        const own = !mayBeIt ? null : this.isList ? name : this.#nameOf(span);
         if (own !== null && (takesAll || own === name)) found.set(own, span);
         if (index++ === number) break;
         if (index % MAX_REMEMBERED_PARTS === 0) yield;
@@ -233,6 +235,15 @@ export class JsonValue {
   #nameOf({ nameStart, nameEnd }: Span): string {
     return stringIn(this.bytes.toString('utf8', nameStart, nameEnd));
   }
+}
+
+const BACKSLASH = 0x5c;
+
+/** False if the bytes differ from the name before any escape. That is much quicker than decoding them. */
+function mayBeWritten(name: Buffer, bytes: Buffer, start: number): boolean {
+  for (let at = 0; at < name.length && bytes[start + at] !== BACKSLASH; at++)
+    if (bytes[start + at] !== name[at]) return false;
+  return true;
 }
 
 function firstOf(spans: Iterable<Span>, count: number): Span[] {

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { MAX_FORM_FIELDS } from '../../../../src/http/webhooks/webhook-body.ts';
 import { MAX_WEBHOOK_ITEMS } from '../../../../src/items/body/json-lines.ts';
 import { MAX_HEADS_LENGTH, MAX_PARTS } from '../../../../src/items/body/multipart.ts';
+import { keyOfRest } from '../../../../src/sources/dedup-key.ts';
 import { MAX_HASHED_BODIES } from '../../../../src/sources/signing/attempts.ts';
 import { MAX_UNVERIFIED_FIELDS, MAX_UNVERIFIED_VALUES } from '../../../../src/sources/signing/signed-text.ts';
 import { verifySteps } from '../../../../src/sources/signing/verify.ts';
@@ -20,6 +21,7 @@ const sources = sourcesIn(
     sources: {
       open: { maxBytes, verify: 'none' },
       list: { maxBytes, verify: 'none', items: 'body:/events' },
+      repeats: { maxBytes, verify: 'none', items: 'body:/events', ignore: ['/attempt'] },
       mailgun: { maxBytes, verify: { scheme: 'mailgun', secretFile } },
       mandrill: { maxBytes, verify: { scheme: 'mandrill', secretFile } },
     },
@@ -59,6 +61,15 @@ test('what each event of a list repeats is limited in its sum', async () => {
   const response = await send(`list?a=${'x'.repeat(4_000)}`, `{"events":${list(MAX_WEBHOOK_ITEMS)}}`);
   expect(response.json()).toMatchObject(refusal(413, MAX_REPEATED_BYTES));
   expect(service.items.saves).toEqual([]);
+});
+
+const largeEvent = (attempt: number, text = 'x'): string => JSON.stringify({ attempt, a: text.repeat(200_000) });
+
+test('a large event is compared without its ignored fields like a small one, alone and in a list', async () => {
+  await send('repeats', largeEvent(1));
+  await send('repeats', `{"events":[${largeEvent(2)},${largeEvent(3, 'y')}]}`);
+  const keys = ['x', 'x', 'y'].map((text) => keyOfRest(largeEvent(0, text), [['attempt']]));
+  expect(service.items.saves.map(({ item }) => item.details.dedupKey)).toEqual(keys);
 });
 
 function ofMailgun(): Record<string, string> {
