@@ -234,7 +234,7 @@ services:
       resources:
         limits: { memory: 512m, pids: 100, cpus: '1.5' }
 
-  # Marks which replicas may be promoted. One is enough; the second takes over when the first is down.
+  # Completes each failover, see docs/internals/fence.md. One is enough; the second takes over when the first is down.
   keeper:
     <<: [*service, *data-hosts, *image]
     command:

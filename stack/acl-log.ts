@@ -16,8 +16,10 @@ export async function refusals(nodes: readonly Named[]): Promise<string[]> {
       if ((log.reason as Error).name === 'ReplyError') throw log.reason;
       return [];
     }
-    return (log.value as unknown[]).map((entry) => {
+    return (log.value as unknown[]).flatMap((entry) => {
       const { username, reason, object, count, 'client-info': client = '' } = fields(entry);
+      // The fence works by such logins, and a node without it does not list its users.
+      if ((username === 'follower' && reason === 'auth') || object === 'acl|users') return [];
       return `${nodes[i]?.name}: ${username}, ${reason} ${object}, ${count} times (${/name=\S*/.exec(client)?.[0]})`;
     });
   });

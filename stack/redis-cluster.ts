@@ -46,7 +46,7 @@ export async function startRedisCluster(options: RedisClusterOptions): Promise<R
   const addresses = some.map(([name, port]) => `${hostOf(name)}:${port}`).join(',');
   const env = {
     REDIS_CLUSTER: addresses,
-    REPLICA_NO_FAILOVER: keepers === 0 ? 'no' : 'yes',
+    REPLICA_NO_FAILOVER: (options.hasFence ?? keepers > 0) ? 'yes' : 'no',
     REDIS_KEY_PREFIX: options.keyPrefix ?? '',
     ...(downAfterMs === undefined ? {} : { DOWN_AFTER_MS: `${downAfterMs}` }),
   };

@@ -22,8 +22,10 @@ export type RedisOptions = {
   readonly keyPrefix?: string | undefined;
   /** The number of replicas of each master, 2 by default. */
   readonly replicas?: number;
-  /** The number of keepers, 1 by default. Without any, all replicas are promotable from the start. */
+  /** The number of keepers, 1 by default. */
   readonly keepers?: number;
+  /** True by default, unless there is no keeper. Without the fence, all replicas are promotable from the start. */
+  readonly hasFence?: boolean;
   /** Further settings of the keepers. */
   readonly keeperEnv?: Readonly<Record<string, string>>;
   /** How long a node must be silent to count as down. Only used for a new directory. */

@@ -36,7 +36,7 @@ export async function startRedisSet(options: RedisSetOptions): Promise<RedisSet>
   };
   const nodeEnv = {
     SENTINELS: addresses,
-    REPLICA_PRIORITY: keepers === 0 ? '100' : '0',
+    REPLICA_PRIORITY: (options.hasFence ?? keepers > 0) ? '0' : '100',
     REDIS_KEY_PREFIX: options.keyPrefix ?? '',
   };
   const sentinelNodes = sentinelPorts.map(([name, port]) =>

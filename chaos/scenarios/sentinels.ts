@@ -63,28 +63,34 @@ export const SENTINELS: readonly Scenario[] = [
   },
   {
     name: 'keeper-kill',
-    what: 'the keeper killed, then the master; the keeper comes back',
+    what: 'all keepers killed, and saves go on; then the master killed, and saves wait until a keeper is back',
     mustSee: [failover, unconfirmed],
     async run(chaos) {
-      const { keepers } = chaos;
-      await chaos.kill(...keepers);
-      await killMaster(chaos);
-      await chaos.start(...keepers);
+      await chaos.kill(...chaos.keepers);
+      await killMasterWithoutKeepers(chaos, () => chaos.start(...chaos.keepers));
     },
   },
   {
     name: 'keeper-pause',
-    what: 'the keeper paused during a failover and the return of the former master',
+    what: 'all keepers paused during a failover and the return of the former master',
     mustSee: [failover, unconfirmed],
     async run(chaos) {
-      const { keepers } = chaos;
-      chaos.pause(...keepers);
-      await killMaster(chaos);
-      await chaos.rest(5_000);
-      chaos.resume(...keepers);
+      chaos.pause(...chaos.keepers);
+      await killMasterWithoutKeepers(chaos, async () => chaos.resume(...chaos.keepers));
     },
   },
 ];
+
+async function killMasterWithoutKeepers(chaos: Chaos, bringBack: () => Promise<void>): Promise<void> {
+  await chaos.savedMore(200);
+  const master = await chaos.master();
+  await chaos.kill(master);
+  await chaos.failedOver(master);
+  await chaos.start(master);
+  await chaos.rest(5_000);
+  await bringBack();
+  await chaos.savedMore(200, 30_000, chaos.shard);
+}
 
 async function killMaster(chaos: Chaos): Promise<void> {
   const master = await chaos.master();

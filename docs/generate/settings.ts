@@ -116,7 +116,7 @@ export function settingsPage(): string {
     `Start them with \`node src/push/main.ts\`, best with the Node flags of \`npm start\`. They read ${sharedBy(pushSchema)}, \`HTTPS_PROXY\` and \`NO_PROXY\` as described above, and also:`,
     table(['Setting', 'Description'], ownRows(pushSchema)),
     '### Keeper',
-    `The keeper makes sure that a failover promotes only a replica that has every acknowledged item. Start it with \`node src/keeper/main.ts\`. It reads ${sharedBy(keeperSchema)}.`,
+    `The keeper lets only a Redis master save that has every acknowledged item. Start it with \`node src/keeper/main.ts\`. It reads ${sharedBy(keeperSchema)}.`,
     '### Archiver',
     'Start it with `node src/archiver/main.ts`. It reads the settings of an instance, and requires `ARCHIVE_URL`. See [archive.md](../archive.md).',
     '### The small deployment',

@@ -64,10 +64,18 @@ check_data_again() {
   check_data || fail "the newer version continues${removed:+; \"docker compose up --wait\" starts what was removed}"
 }
 
+# The keepers of a release without the fence cannot open a level for a new master.
+lift_fence() {
+  [ -z "$is_managed$is_small" ] && [ ! -e ops/redis/lift-fence.sh ] || return 0
+  quietly 'the fence is off at some Redis nodes; run this again, or turn it on again with "./items apply"' \
+    docker compose run --rm -T --no-deps -e OPS_REDIS=/ops/redis operator sh -c "$(cat "$scripts/../redis/lift-fence.sh")"
+}
+
 replace_by_older() {
   check_older_version
   remove_newer_services
   check_data_again
+  lift_fence
   replace_instances
   replace_redis 'the instances run the older version; correct the cause and run this again'
   replace_others
@@ -103,7 +111,7 @@ go_back() {
 
   copy=$(mktemp -d)
   trap 'rm -rf "$copy"' EXIT
-  cp -R "$scripts" "$scripts/../items" "$copy"
+  cp -R "$scripts" "$scripts/../items" "$scripts/../redis" "$copy"
   scripts=$copy/compose
   head=$(git rev-parse HEAD)
   former_branch=$(git symbolic-ref --quiet --short HEAD || true)

@@ -102,7 +102,7 @@ update_from_image() {
   if [ "$direction" = back ]; then
     is_within_rollback "$version" || fail 'Nothing was changed.'
     # The steps of a rollback are those of the later version.
-    cp -R ops/compose ops/items "$scratch"
+    cp -R ops/compose ops/items ops/redis "$scratch"
     scripts=$scratch/compose
     set -- --back-unpacked "$version"
   else

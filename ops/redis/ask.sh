@@ -27,16 +27,16 @@ engine=${REDIS_SERVER:-$(command -v redis-server || command -v valkey-server || 
 engine_cli=${engine%-server}-cli
 [ -x "$engine_cli" ] || engine_cli=$(command -v redis-cli || command -v valkey-cli || echo redis-cli)
 
-# users RULES: the rules of this file with passwords, one user per line, in the format of "aclfile". Users without a
+# users RULES…: the rules of these files with passwords, one user per line, in the format of "aclfile". Users without a
 # password are off. Rules for commands that this version does not know are left out, because Redis would not start.
 users() {
   case $("$engine" --version) in *' v=7.0.'*) unknown='+client|setinfo +waitaof' ;; *) unknown='' ;; esac
   awk -v prefix="${REDIS_KEY_PREFIX:-}" -v unknown="$unknown" '
-    FNR == NR { hash[$1] = $2; next }
+    FNR == NR { hash[$1] = $2; if ($1 == "keeper") hash["fencer"] = $2; next }
     /^#/ || NF == 0 { next }
     /^user / { if (line != "") print line; line = "user " $2 (($2 in hash) ? " on " hash[$2] : " off"); next }
     { gsub(/%PREFIX%/, prefix); for (i = 1; i <= NF; i++) if (!index(" " unknown " ", " " $i " ")) line = line " " $i }
-    END { print line }' "$SECRETS/users" "$1"
+    END { print line }' "$SECRETS/users" "$@"
   printf 'user version-%s off\n' "$(sh "$(dirname "$1")/version.sh")"
 }
 

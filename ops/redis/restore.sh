@@ -26,8 +26,8 @@ missing=$(awk '$1 == "file" { print $2 }' "$manifest" | while read -r file; do
 done)
 [ -z "$missing" ] || refuse "the backup lacks these files:$missing"
 sh "$(dirname "$0")/check-format.sh" "$new"
-# It is about the former files, see rewrite.sh.
-rm -f "$dir/rewritten"
+# These are about the former files, see rewrite.sh and marks.sh.
+rm -f "$dir/rewritten" "$dir/users.acl"
 mv "$new/appendonlydir" "$dir/appendonlydir"
 # The new Sentinels cannot confirm that this node has the newest data; see start-redis.sh.
 : >"$dir/start-as-master"

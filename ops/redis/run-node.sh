@@ -8,10 +8,6 @@ dir=${REDIS_DIR:-/data}
 me=$ANNOUNCE:${ANNOUNCE_PORT:-$port}
 # redis-server creates an append-only file of about 90 bytes before the first write.
 EMPTY_BYTES=200
-# A replica that can take over has had so many seconds in which somebody could promote it. Longer than a failover.
-HELP_AFTER_SECONDS=15
-# Wait this long for replicas that do not respond, from when somebody else does.
-SILENT_SECONDS=30
 
 # A log that cannot be written must not keep the node from starting, or from stopping when its disk rejects data.
 say() { printf '%s: %s\n' "$(basename "$0" .sh)" "$*" || true; }
@@ -21,6 +17,8 @@ case ${REDIS_REWRITE:-on} in
   *) say "refused: REDIS_REWRITE must be on or off, not \"$REDIS_REWRITE\"" >&2 && exit 1 ;;
 esac
 sh "$here/check-format.sh" "$dir"
+# shellcheck source=/dev/null
+. "$here/marks.sh"
 
 has_data() {
   bytes=$(cat "$dir"/appendonlydir/*.aof "$dir"/appendonlydir/*.rdb 2>/dev/null | head -c $((EMPTY_BYTES + 1)) | wc -c)
@@ -38,41 +36,6 @@ everybody_is_empty() {
     [ "$node" = "$me" ] || [ "$(ask "$node" dbsize)" = 0 ] || return 1
   done
 }
-
-# When this node ran last, in seconds since 1970, see flush_while_alive. Before the first start with this script: unknown.
-last_ran=$(date -r "$dir/alive" +%s 2>/dev/null || echo $(($(date +%s) - SILENT_SECONDS)))
-
-# compare HOST:PORT…: a line "fresher NODE" for each of these replicas that can be promoted and may have newer data than our
-# disk, and "silent NODE" for each that does not respond.
-compare() {
-  for node in "$@"; do
-    info=$(ask "$node" info replication)
-    if [ -z "$info" ]; then printf 'silent %s\n' "$node"
-    elif printf '%s\n' "$info" | has_all_of_ours; then printf 'fresher %s\n' "$node"; fi
-  done
-}
-
-# has_all_of_ours: whether this INFO is of a replica of this node that can be promoted and was connected until this node
-# stopped, however long ago. It has all acknowledged items in memory, while our disk may lack the last ones after a power
-# cut. Replicas with priority 0 do not count, because they are never promoted. After a restart of the whole set, all have 0.
-has_all_of_ours() {
-  awk -F: -v me="$me" -v ran="$last_ran" -v now="$(date +%s)" -v by_keeper="${by_keeper:-}" '
-    { value[$1] = $2 }
-    END {
-      gone = value["master_link_down_since_seconds"]
-      # Both times are in whole seconds. A clock that is behind our last run is wrong. A negative time means that it was
-      # never connected, or that help_to_take_over was here.
-      lost_us = gone != "" && (gone < 0 ? by_keeper : now - gone + 2 >= ran || now < ran)
-      exit !(value["role"] == "slave" && value["master_host"] ":" value["master_port"] == me &&
-        value["slave_priority"] > 0 && (value["master_link_status"] == "up" || lost_us))
-    }'
-}
-
-# first_of fresher|silent: the first such node in $compared.
-first_of() { printf '%s\n' "$compared" | sed -n "s/^$1 //p" | head -n 1; }
-
-# has_passed SECONDS SINCE: whether so much time has passed since then.
-has_passed() { [ "$(date +%s)" -ge $(($2 + $1)) ]; }
 
 # Log the reason for the wait once, then every 10 s. On a busy machine, nodes need over a second to respond, so the
 # timeout grows by a second with each round, up to 5 s.
@@ -95,8 +58,8 @@ flush() {
   esac
 }
 
-# flush_while_alive PID: flushes every second. Also updates the file "alive", whose time shows the next start when this node
-# ran last. Ends with the server, which replaces the process of this shell. If the disk rejects the data, it is not clear
+# flush_while_alive PID: flushes every second. The file "alive" shows whether the disk
+# takes data. Ends with the server, which replaces the process of this shell. If the disk rejects the data, it is not clear
 # what is on it, and the next attempt would succeed without it. So it stops the server, and another node takes over.
 # An idle node starts no program for it: that took more CPU than Redis itself.
 flush_while_alive() {
@@ -129,7 +92,7 @@ is_unchanged() {
 }
 
 # run_node LINES [ARGUMENT…]: replaces this process with the server, with these lines in its configuration file. With
-# $syncs_itself, nothing flushes for it.
+# $syncs_itself, nothing flushes for it. With $has_fence, it takes part in the fence.
 run_node() {
   lines=$1
   shift
@@ -138,14 +101,22 @@ run_node() {
   # Create the configuration at every start. Otherwise the node would keep the master that Sentinel wrote into it with CONFIG
   # REWRITE, and its old priority, although it is not in sync any more. Not as arguments, because ps would show the password.
   umask 077
-  users "$here/users.acl" >"$dir/users.acl.new"
+  if [ -n "${has_fence:-}" ]; then
+    users "$here/users.acl" "$here/fence-users.acl"
+    marks_at_start
+  else
+    users "$here/users.acl"
+  fi >"$dir/users.acl.new"
+  # The marks must not be lost in a power cut.
+  [ -z "$(saved_marks /)" ] || sync "$dir/users.acl.new" 2>/dev/null || sync
   mv "$dir/users.acl.new" "$dir/users.acl"
+  [ -n "${syncs_itself:-}" ] || rm -f "$dir/start-as-master"
   {
     printf '%s\n' "include $(quoted "$here/redis.conf")" "bind ${REDIS_BIND:-* -::*}" "dir $(quoted "$dir")" \
       "replica-announce-ip $ANNOUNCE" "replica-announce-port ${me##*:}"
     listen_on "$port"
     # In a separate file, because CONFIG REWRITE would change the users here, and ACL LOAD can reload only a separate file.
-    printf '%s\n' "aclfile $(quoted "$dir/users.acl")" "masteruser $role" "masterauth $password" "$lines"
+    printf '%s\n' "aclfile $(quoted "$dir/users.acl")" "$(login_at_master)" "$lines"
     # Not "everysec", which delays writes by up to 2 s during an fsync, so that a kill of all nodes would lose them.
     if [ "${DURABILITY:-}" = memory ] && [ -z "${syncs_itself:-}" ]; then echo 'appendfsync no'; fi
     # rewrite.sh reads the comment, and makes the file.

@@ -1,16 +1,8 @@
 #!/bin/sh
-# Starts one node of a Redis Cluster as soon as this cannot lose data. Without this script, a quickly restarted master would
-# remain master, and its replicas would delete all items that are missing on its disk. So a node that was master of slots,
-# according to its nodes.conf, starts only in these cases:
-#
-#   another node has its slots now       it starts as a replica of that node
-#   no replica can have newer data       no replica that can be promoted was connected until this node stopped, and this
-#                                        node has data, or its replicas are empty, too
-#
-# Otherwise it waits and logs the reason. Meanwhile the cluster sees that the node is down, and promotes a replica. While most
-# masters wait here, nobody can vote, and each makes a replica its successor itself. A master that lost its disk waits, too,
-# because Redis does not replace a master while any node responds at its address. All other nodes start immediately.
-# join-cluster.sh joins new nodes to a cluster.
+# Starts one node of a Redis Cluster. The fence keeps it from overwriting newer data, and from being overwritten with older data
+# (docs/internals/fence.md). A node that was master of slots, according to its nodes.conf, starts as a replica if another node
+# has its slots now. If its data is gone, it waits until the cluster has promoted a replica, because Redis does not replace a
+# master while any node responds at its address. join-cluster.sh joins new nodes to a cluster.
 #
 #   ANNOUNCE            IP address under which the others reach this node          (required)
 #   REDIS_CLUSTER       some nodes of the cluster, host:port,…                     (required)
@@ -18,13 +10,11 @@
 #                       is for the other nodes of the cluster.                     (REDIS_PORT)
 #   REDIS_BUS_PORT      port for the other nodes of the cluster                    (REDIS_PORT + 10000)
 #   DOWN_AFTER_MS       a node that is silent for so long counts as down           (2000)
-#   REPLICA_NO_FAILOVER the initial value of cluster-replica-no-failover: "yes" until the keeper has seen the node in sync
-#                       and sets "no". Without a keeper, set "no" here, or there is never a failover.  (yes)
+#   REPLICA_NO_FAILOVER the initial value of cluster-replica-no-failover: "yes" until the keeper sets "no". Without a keeper,
+#                       set "no" here. That turns the fence off, and two faults can lose items.  (yes)
 #   REDIS_PORT, REDIS_BIND, REDIS_DIR, SECRETS, TLS, REDIS_KEY_PREFIX, DURABILITY, REDIS_REWRITE  as for start-redis.sh
 # Further arguments go to redis-server, and override the configuration files.
 set -eu
-
-BY_HAND='If CLUSTER NODES says nofailover of all its replicas, send CLUSTER FAILOVER FORCE to the one that has the newest data'
 
 here=$(cd "$(dirname "$0")" && pwd)
 # shellcheck disable=SC2034 # read by ask.sh
@@ -51,12 +41,11 @@ our_replicas() {
     "$dir/nodes.conf"
 }
 
-# What the other nodes report, a line for each that responds: its address; "replica" if it is a replica of this node and
-# can be promoted, "master" if it has slots, otherwise "other"; and the node that has replaced this one, if any.
-views() {
+# The node that has replaced this one, on a line for each other node that knows of it.
+successors() {
   for node in $(others); do
     {
-      view=$(ask "$node" cluster nodes | awk -v node="$node" '
+      view=$(ask "$node" cluster nodes | awk '
         # Calls the slots of a line slots[1] to slots[count].
         function read_slots(  i, n, range, slot) {
           count = 0
@@ -70,7 +59,6 @@ views() {
           if ($3 ~ /^myself/) { id = $1; epoch = $7; read_slots(); while (count) mine[slots[count--]] }
           next
         }
-        $3 ~ /^myself/ { is = $4 == id && $3 !~ /nofailover/ ? "replica" : $9 ~ /^[0-9]/ ? "master" : "other" }
         # If we still have slots in this view, a missing one was only moved.
         $1 == id { if ($9 ~ /^[0-9]/) ours = 1; next }
         $7 >= epoch {
@@ -80,7 +68,7 @@ views() {
             else if ($7 > epoch) owner = $2
           }
         }
-        END { if (is != "") print node, is, (successor ? successor : ours ? "" : owner) }' "$dir/nodes.conf" -)
+        END { print (successor ? successor : ours ? "" : owner) }' "$dir/nodes.conf" -)
       [ -z "$view" ] || printf '%s\n' "$view"
     } &
   done
@@ -105,58 +93,28 @@ is_missed() {
     awk -v me="$me" '{ sub(/@.*/, "", $2) } $2 == me && $9 ~ /^[0-9]/ { found = 1 } END { exit !found }'
 }
 
-# is_surely_ours: whether no other node can have replaced this one without our knowledge, because the masters that do not
-# respond are no majority. Reads $views.
-is_surely_ours() {
-  masters=$(awk '$9 ~ /^[0-9]/ { n++ } END { print n + 0 }' "$dir/nodes.conf")
-  answering=$(printf '%s\n' "$views" | awk '$2 == "master" { n++ } END { print n + 0 }')
-  [ $(((masters - 1 - answering) * 2)) -le "$masters" ]
-}
-
-# help_to_take_over HOST:PORT: makes the replica master without a vote. While several masters wait here, there is no majority
-# to vote. Safe only because the former master is this node, which is not running.
-help_to_take_over() {
-  answer=$(ask "$1" cluster failover takeover)
-  [ "$answer" = OK ] || say "$1 does not take over (${answer:-no answer}); send it CLUSTER FAILOVER TAKEOVER"
-}
-
 while [ ! -s "$dir/nodes.conf" ] && is_missed; do
-  wait_because "this node was master and its disk is empty; another one has to be promoted first. $BY_HAND"
+  wait_because "this node was master and its disk is empty; another one has to be promoted first"
 done
 starts_as='it was'
-fresher_since='' silent_since=''
 while was_master_of_slots; do
-  views=$(views)
-  owner=$(printf '%s\n' "$views" | awk 'NF == 3 { print $3; exit }')
+  # shellcheck disable=SC2034 # read by ask.sh
+  # Patiently, because as a master it would delete the keys of each slot that it loses.
+  owner=$(ask_seconds=5 && successors | sed -n 1p)
   if [ -n "$owner" ]; then follow "$owner"; starts_as="replica of $owner"; break; fi
-  silent=$(for node in $(our_replicas); do printf '%s\n' "$views" | cut -d ' ' -f 1 | grep -qxF "$node" || printf '%s ' "$node"; done)
-  # Without any answer, this node may be the one that is cut off.
-  if [ -z "$views" ]; then silent_since=; fi
   # shellcheck disable=SC2046 # one word per replica
-  compared=$(compare $(printf '%s\n' "$views" | awk '$2 == "replica" { print $1 }'))
-  fresher=$(first_of fresher)
-  # shellcheck disable=SC2046 # one word per replica
-  if [ -n "$fresher" ]; then
-    wait_because "this node was master, but $fresher is alive and as fresh or fresher; the cluster promotes it"
-    # It may be silent for a moment later.
-    silent_since=
-    if has_passed "$HELP_AFTER_SECONDS" "${fresher_since:=$(date +%s)}" && is_surely_ours; then
-      help_to_take_over "$fresher"
-      fresher_since=
-    fi
-  elif [ -n "$silent" ] && ! has_passed "$SILENT_SECONDS" "${silent_since:=$(date +%s)}"; then
-    wait_because "this node was master, and these replicas may have replaced it, but do not answer: $silent"
-  elif { has_data && ! is_stale; } || everybody_is_empty $(our_replicas); then
+  if { has_data && ! is_stale; } || everybody_is_empty $(our_replicas); then
     starts_as=master
     break
   else
-    wait_because "this node was master and its data is gone or old; another one has to be promoted first. $BY_HAND"
+    wait_because "this node was master and its data is gone or old; another one has to be promoted first"
   fi
 done
 say "$me starts as $starts_as"
 # With keepers, a replica that may be promoted has all data, however long its master is gone. Otherwise 10 keeps most old ones
 # from being promoted.
-if [ "${REPLICA_NO_FAILOVER:-yes}" = yes ]; then validity=0; else validity=10; fi
+# shellcheck disable=SC2034 # read by run_node
+if [ "${REPLICA_NO_FAILOVER:-yes}" = yes ]; then validity=0 has_fence=yes; else validity=10; fi
 
 # An IP address, because ROLE and CLUSTER NODES must show the same address of a node.
 run_node "cluster-enabled yes

@@ -42,15 +42,6 @@ find_master() {
   done
 }
 
-# later_master NODE: the master that any Sentinel names at a later epoch than all Sentinels that name NODE. The others will
-# learn it from this Sentinel. Reads $views.
-later_master() {
-  printf '%s\n' "$views" | awk -v node="$1" '
-    $3 == node && $2 > epoch { epoch = $2 }
-    { named[NR] = $3; at[NR] = $2 }
-    END { for (i = 1; i <= NR; i++) if (named[i] != node && at[i] > epoch) { print named[i]; exit } }'
-}
-
 # All replicas that any Sentinel knows. Reads $views.
 known_replicas() { printf '%s\n' "$views" | awk '{ for (i = 4; i <= NF; i++) print $i }' | sort -u; }
 

@@ -35,6 +35,14 @@ export function createKeeperMetrics(
       'Nodes marked as promotable (to="100") or not (to="0").',
       { to: ['0', '100'] },
     ),
+    levels: set.counter(
+      'keeper_levels_total',
+      'Levels of the fence that were opened: for a new master, or other replicas.',
+    ),
+    replacements: set.counter(
+      'keeper_replacements_total',
+      'Failovers that were requested, because a master may lack items.',
+    ),
     demotions: set.counter('keeper_demotions_total', 'Nodes that were redirected to the current master.'),
     failures: set.counter('keeper_action_failures_total', 'Changes that a node rejected or did not confirm.'),
   };

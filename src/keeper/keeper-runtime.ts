@@ -104,6 +104,15 @@ function observeKeeper(metrics: KeeperMetrics, logger: Logger): KeeperObserver {
         logger.warn({ node }, 'a replica becomes master, because most masters were on one host');
       } else if (action.kind === 'help') {
         logger.warn({ node }, 'a replica has all items, but the Sentinels did not promote it: they can now');
+      } else if (action.kind === 'open') {
+        metrics.levels.inc();
+        logger.info(
+          { node, number: action.level.number, members: action.level.members.join() },
+          'a master has a new level',
+        );
+      } else if (action.kind === 'replace') {
+        metrics.replacements.inc();
+        logger.warn({ node, best: action.best.join() }, 'a master may lack items, so a failover was requested');
       } else if (action.kind === 'follow') {
         metrics.demotions.inc();
         logger.warn({ node, master: action.master }, 'a node was redirected to the new master');

@@ -1,20 +1,21 @@
-// Reads the state of each node after every poll, and marks or demotes nodes.
-import type { Poll } from '../redis/masters/watched-shard.ts';
-import type { NodeState, SetNodes } from './set-nodes.ts';
+// Reads the state of each node after every poll, marks or demotes nodes, and hands the rest to the fence.
 import { MAX_MARKING_AGE_MS } from '../redis/masters/times.ts';
-import { LateFailover } from './late-failover.ts';
-import { type Action, PromotionPolicy } from './promotion-policy.ts';
+import type { Poll } from '../redis/masters/watched-shard.ts';
+import { type Standing, standingOf } from './fence-rules.ts';
+import { Fence, type FenceEvent, type FenceNodes, isPromotable } from './fence.ts';
+import { type Action, PROMOTABLE, PromotionPolicy } from './promotion-policy.ts';
+import type { NodeReading, SetNodes } from './set-nodes.ts';
 
 export const NODE_STATES = ['master', 'promotable', 'not_promotable', 'unreachable'] as const;
 
-export type Nodes = Pick<SetNodes, 'keepOnly' | 'read' | 'setPriority' | 'follow' | 'promote' | 'forgetLoss' | 'close'>;
+export type Nodes = FenceNodes & Pick<SetNodes, 'keepOnly' | 'read' | 'setPriority' | 'follow' | 'promote' | 'close'>;
 
 export type KeeperObserver = {
-  done(node: string, action: Action | { readonly kind: 'promote' } | { readonly kind: 'help' }): void;
-  failed(node: string, action: Action | { readonly kind: 'help' }, error: Error): void;
+  done(node: string, event: Action | FenceEvent | { readonly kind: 'promote' }): void;
+  failed(node: string, event: Pick<Action | FenceEvent, 'kind'>, error: Error): void;
 };
 
-/** Prevents the promotion of replicas that lag. Several keepers can run at once. */
+/** Looks after one master and its replicas. Several keepers can run at once. */
 export class Keeper {
   /** At the last poll. */
   readonly states = new Map<string, (typeof NODE_STATES)[number]>();
@@ -22,8 +23,11 @@ export class Keeper {
   readonly #observer: KeeperObserver;
   readonly #nowMs: () => number;
   readonly #marks = new PromotionPolicy();
-  readonly #lateFailover = new LateFailover();
-  /** Nodes whose last poll is not handled yet. */
+  readonly #fence: Fence;
+  /** Of the nodes that have answered the last question. */
+  readonly #readings = new Map<string, NodeReading>();
+  readonly #asking = new Map<string, Promise<void>>();
+  /** Nodes whose last changes are not done yet. */
   readonly #busy = new Set<string>();
   #latest: Poll | null = null;
 
@@ -31,6 +35,7 @@ export class Keeper {
     this.#nodes = nodes;
     this.#observer = observer;
     this.#nowMs = nowMs;
+    this.#fence = new Fence(nodes, observer);
   }
 
   /** Whether a replica could replace the master. */
@@ -47,13 +52,17 @@ export class Keeper {
   async update(poll: Poll): Promise<void> {
     this.#latest = poll;
     this.#marks.update(poll);
-    // Nothing is to be done for an idle set, but a late failover must know when the master responded last.
-    if (poll.isShort === true) return void this.#lateFailover.update(poll);
-    this.#nodes.keepOnly(poll.known);
-    for (const node of this.states.keys()) if (!poll.known.has(node)) this.states.delete(node);
-    // In parallel, so that a silent node does not delay the others.
-    await Promise.all([...poll.known].map((node) => this.#handle(node, poll)));
-    await this.#helpLateFailover(poll);
+    if (poll.isShort === true) return;
+    const { known, confirmed } = poll;
+    await this.#read(poll);
+    if (this.#latest.confirmed?.master !== confirmed?.master) return;
+    const master = confirmed !== null && this.#readings.has(confirmed.master) ? confirmed.master : null;
+    const standing = standingOf({ master, known, states: this.#readings });
+    const isFenced = standing.top !== null || standing.nodes.get(master ?? '')?.marks.isFenced === true;
+    // Sentinels find a node only through its master, so after the loss of their files they miss a former one.
+    const handled = poll.asked.length > 0 ? known.union(standing.nodes) : known;
+    const changes = [...handled].map((node) => this.#handle(node, poll, isFenced ? standing : null, master));
+    await Promise.all([...changes, this.#fence.update(poll, standing, master)]);
   }
 
   /** Makes this replica the master of its shard in a cluster. Never throws. */
@@ -66,54 +75,44 @@ export class Keeper {
     }
   }
 
-  async #helpLateFailover(poll: Poll): Promise<void> {
-    const late = this.#lateFailover.update(poll);
-    const replica = late?.replicas.find((node) => this.states.get(node) === 'promotable');
-    if (late === null || replica === undefined) return;
-    try {
-      await this.#nodes.forgetLoss(replica, late.master);
-      this.#observer.done(replica, { kind: 'help' });
-    } catch (error) {
-      this.#observer.failed(replica, { kind: 'help' }, error as Error);
-    }
-  }
-
   close(): Promise<void> {
     return this.#nodes.close();
   }
 
-  async #handle(node: string, poll: Poll): Promise<void> {
+  /** Also the voters that Sentinel has forgotten. Does not wait for a node that was silent, which would delay each failover. */
+  async #read({ known, confirmed }: Poll): Promise<void> {
+    const voters = this.#readings.values().flatMap(({ marks }) => marks?.holds?.voters ?? []);
+    const nodes = new Set([...known, ...voters]);
+    this.#nodes.keepOnly(nodes);
+    for (const node of this.#readings.keys()) if (!nodes.has(node)) this.#readings.delete(node);
+    for (const node of this.states.keys()) if (!known.has(node)) this.states.delete(node);
+    const awaited = [...nodes].filter((node) => this.states.get(node) !== 'unreachable' && known.has(node));
+    for (const node of nodes) if (!this.#asking.has(node)) this.#asking.set(node, this.#ask(node));
+    await Promise.all(awaited.map(async (node) => this.#asking.get(node)));
+    for (const node of known) this.states.set(node, stateOf(node, this.#readings.get(node), confirmed?.master));
+  }
+
+  async #ask(node: string): Promise<void> {
+    const reading = await this.#nodes.read(node);
+    if (reading === null) this.#readings.delete(node);
+    else this.#readings.set(node, reading);
+    this.#asking.delete(node);
+  }
+
+  /** With a `standing`, the fence decides who may be promoted. */
+  async #handle(node: string, poll: Poll, standing: Standing | null, master: string | null): Promise<void> {
     if (this.#busy.has(node)) return;
     this.#busy.add(node);
     try {
-      if (this.#marks.missed.has(node) && this.states.get(node) !== 'not_promotable') this.#sendAhead(node, poll);
-      const state = await this.#nodes.read(node);
-      this.states.set(node, stateOf(node, state, poll.confirmed?.master));
-      for (const action of this.#marks.decide(node, state, poll)) {
-        if (this.#isCurrent(poll)) await this.#act(node, action);
-      }
+      const reading = this.#readings.get(node) ?? null;
+      const actions = this.#marks.decide(node, reading, poll).filter(({ kind }) => kind === 'follow' || !standing);
+      const isAllowed = reading && standing ? isPromotable(node, standing, master) : undefined;
+      // Any priority but 0 stays: a planned switchover chooses the next master with it.
+      if (isAllowed === (reading?.priority === 0))
+        actions.unshift({ kind: 'set_priority', priority: isAllowed ? PROMOTABLE : 0 });
+      for (const action of actions) if (this.#isCurrent(poll)) await this.#act(node, action);
     } finally {
       this.#busy.delete(node);
-    }
-  }
-
-  /**
-   * Sends commands to a node that missed writes before reading it. A paused node finds them when it resumes, before Sentinel
-   * can promote it. Priority 0 is always safe, so it needs no master and no fresh view. It is not enough for a former master,
-   * because Sentinel does not read the priority of a master.
-   */
-  #sendAhead(node: string, poll: Poll): void {
-    void this.#bar(node);
-    if (this.states.get(node) !== 'unreachable' || !this.#marks.isFormerMaster(node, poll)) return;
-    this.#nodes.follow(node, poll.confirmed?.master ?? '').catch(() => {});
-  }
-
-  async #bar(node: string): Promise<void> {
-    try {
-      await this.#nodes.setPriority(node, 0);
-      this.#observer.done(node, { kind: 'set_priority', priority: 0 });
-    } catch {
-      // The node is probably down. The next poll tries again.
     }
   }
 
@@ -136,8 +135,8 @@ export class Keeper {
   }
 }
 
-function stateOf(node: string, state: NodeState | null, master?: string): (typeof NODE_STATES)[number] {
-  if (state === null) return 'unreachable';
+function stateOf(node: string, state: NodeReading | undefined, master?: string): (typeof NODE_STATES)[number] {
+  if (state === undefined) return 'unreachable';
   if (node === master) return 'master';
   return state.priority === 0 ? 'not_promotable' : 'promotable';
 }

@@ -1,19 +1,20 @@
-// Decides which replicas Sentinel may promote and which nodes must follow the new master. No I/O.
+// Decides which nodes must follow the new master, and in a set without the fence, which replicas Sentinel may promote. No I/O.
 import type { Poll } from '../redis/masters/watched-shard.ts';
 import { MAX_BEHIND_MS, SETTLED_AFTER_MS } from '../redis/masters/times.ts';
-import type { NodeState } from './set-nodes.ts';
+import type { NodeReading } from './set-nodes.ts';
 
 export type Action =
   /** 0 keeps Sentinel from promoting the node. */
   { readonly kind: 'set_priority'; readonly priority: number } | { readonly kind: 'follow'; readonly master: string };
 
 /** The default of Redis. It is equal on all replicas, so that Sentinel prefers the one with the most data. */
-const PROMOTABLE = 100;
+export const PROMOTABLE = 100;
 /** Demote a former master after so many polls, because one reading of a node can be older than the view of the Sentinels. */
 const DEMOTE_FORMER_AFTER_POLLS = 2;
 /** The same for an unknown master: a Sentinel that we cannot reach may have just promoted it. */
 const DEMOTE_UNKNOWN_AFTER_POLLS = 6;
 
+type NodeState = Pick<NodeReading, 'follows' | 'priority' | 'isRewriting'>;
 type View = Pick<Poll, 'askedAtMs' | 'confirmed' | 'known' | 'required' | 'answers' | 'inSync'>;
 
 /**
@@ -23,6 +24,7 @@ type View = Pick<Poll, 'askedAtMs' | 'confirmed' | 'known' | 'required' | 'answe
  */
 export class PromotionPolicy {
   readonly #formerMasters = new Set<string>();
+  /** Nodes that may have missed a save. */
   readonly #missed = new Set<string>();
   /** The number of polls in a row in which a node followed a wrong master or none. */
   readonly #wrongMasterPolls = new Map<string, number>();
@@ -30,11 +32,6 @@ export class PromotionPolicy {
   readonly #promotable = new Set<string>();
   readonly #behindSince = new Map<string, number>();
   #master: string | null = null;
-
-  /** Nodes that may have missed a save. They get 0 as soon as they respond, even if there is no master. */
-  get missed(): ReadonlySet<string> {
-    return this.#missed;
-  }
 
   /** Adds the reports of the Sentinels and the master. */
   update({ confirmed, known, required, inSync, askedAtMs }: View): void {
@@ -77,11 +74,6 @@ export class PromotionPolicy {
     const enough = this.#formerMasters.has(followed) ? DEMOTE_FORMER_AFTER_POLLS : DEMOTE_UNKNOWN_AFTER_POLLS;
     if (polls >= enough && !isHandledBySentinel(node, view)) actions.push({ kind: 'follow', master });
     return actions;
-  }
-
-  /** Whether the node was master, and Sentinel is not about to demote it. */
-  isFormerMaster(node: string, view: View): boolean {
-    return view.confirmed !== null && this.#formerMasters.has(node) && !isHandledBySentinel(node, view);
   }
 
   #priorityOf(node: string, state: NodeState, master: string, { askedAtMs, inSync }: View): number {

@@ -51,6 +51,11 @@ export const CHANGES: readonly Change[] = [
     toCheck:
       'If you run Redis yourself, or restrict its user, first allow what ops/redis/users.acl has. Instances and archivers no longer start without a permission of their role.',
   },
+  {
+    since: '2.0.0',
+    toCheck:
+      'If you start Redis or the keepers yourself: after a failover, saves now continue only with a keeper, so run two on different machines. Remove REPLICA_PRIORITY and REPLICA_NO_FAILOVER, which turn the fence off.',
+  },
   { since: '2.0.0', toCheck: 'GET /v1/status has no "problems" any more. Read "openProblems".' },
   {
     since: '2.0.0',
@@ -139,6 +144,10 @@ export const CHANGES: readonly Change[] = [
       'On Kubernetes, set settings.ARCHIVE_URL and settings.HOLD_URL to a location or to none, or the upgrade stops.',
   },
   { since: '2.0.0', toCheck: 'Finish interrupted imports before you update the "items" command.' },
+  {
+    since: '2.0.0',
+    toCheck: '"items import" stops at a table that it can read in two ways. Try scheduled imports with --dry-run.',
+  },
   {
     since: '2.0.0',
     toCheck:

@@ -31,9 +31,9 @@ const COMMAND =
   'command|count command|docs command|getkeys command|getkeysandflags command|help command|info command|list';
 
 /** `command`, or `command(kinds)` if it is not allowed for all names. */
-const AT_NODES: Partial<Record<Role, string>> = {
+const AT_NODES: Partial<Record<Role | 'fencer' | 'follower', string>> = {
   service:
-    `client|setinfo client|setname cluster|nodes del(lock,sub) eval(${OF_SCRIPTS}) evalsha(${OF_SCRIPTS}) exists(lock) ` +
+    `acl|users client|setinfo client|setname cluster|nodes del(lock,sub) eval(${OF_SCRIPTS}) evalsha(${OF_SCRIPTS}) exists(lock) ` +
     'get(lock,record,note,sub) hdel(index,sub) hget(index,counts,sub) hgetall(meta,formerMeta) hincrby(counts,sub) hkeys(index,sub) ' +
     'hmget(counts,sub) hset(index,counts,meta,sub) hsetnx(meta,formerMeta) hvals(index) info mget(lock) ping publish(status) role rpushx(new) ' +
     'sadd(sub,archive) script|load set(lock,record,note,mark,sub) smembers(sub) srem(sub) subscribe(status) time wait waitaof xadd(items,sub) ' +
@@ -41,16 +41,19 @@ const AT_NODES: Partial<Record<Role, string>> = {
     'zcount(sub) zrange(sub) zrangebylex(sub,archive) zrangebyscore(sub) zrem(sub) zremrangebylex(sub) zrevrangebyscore(sub) ' +
     'zscan(sub) zscore(sub)',
   archiver:
-    'client|setinfo client|setname cluster|nodes del(sub) eval(index) evalsha(index) exists(items,lock,meta) hdel(index,counts) ' +
+    'acl|users client|setinfo client|setname cluster|nodes del(sub) eval(index) evalsha(index) exists(items,lock,meta) hdel(index,counts) ' +
     'hget(index,counts,meta) hgetall(index,meta,sub) hincrby(counts) hmget(counts,sub) hset(counts,meta,sub) hsetnx(index,counts) info ' +
     'mget(lock) ping role sadd(sub,archive) scard(archive) script|load set(note) smembers(sub) smove(archive) srandmember(archive) ' +
     'srem(archive) time type(sub) wait waitaof xadd(items) xdel(items) xinfo|stream(items) xlen(items) xrange(items) xtrim(items) ' +
     'hlen(sub) hscan(sub) zadd(sub,archive) zcard(sub) zrange(sub,archive) zrangebylex(archive) zrem(archive) zscan(sub) zscore(archive)',
   keeper:
-    'client|setinfo client|setname cluster|failover cluster|nodes cluster|replicate config|get config|set exec info multi ping replicaof role',
+    'acl|users client|setinfo client|setname cluster|failover cluster|nodes cluster|replicate config|get config|set exec info multi ping replicaof role',
+  fencer:
+    'acl|deluser acl|save acl|setuser acl|users client|kill client|setname cluster|nodes cluster|replicate config|get config|set info replicaof',
+  follower: 'ping psync replconf',
   replication:
-    `bgrewriteaof cluster|failover cluster|nodes ${COMMAND} config|set dbsize eval(meta) exec hmget(counts,meta) hset(meta) ` +
-    'info multi ping psync readonly replconf replicaof time',
+    `bgrewriteaof cluster|nodes ${COMMAND} config|set dbsize eval(meta) hmget(counts,meta) hset(meta) ` +
+    'info ping psync readonly replconf time',
   sentinel:
     'client|kill client|pause client|setinfo client|setname client|unpause config|rewrite exec failover info multi ping publish(hello) role script|kill slaveof subscribe(hello)',
   exporter: 'client|setinfo client|setname info latency|histogram latency|latest ping slowlog|get slowlog|len',
@@ -59,7 +62,7 @@ const NAMED = 'sentinel|master sentinel|replicas';
 const AT_SENTINELS: Partial<Record<Role, string>> = {
   service: `client|setinfo client|setname info ping sentinel|flushconfig sentinel|get-master-addr-by-name ${NAMED} sentinel|myid sentinel|sentinels`,
   archiver: `client|setinfo client|setname info ping sentinel|flushconfig sentinel|get-master-addr-by-name ${NAMED} sentinel|myid sentinel|sentinels`,
-  keeper: `client|setinfo client|setname info ping sentinel|debug sentinel|flushconfig sentinel|get-master-addr-by-name ${NAMED} sentinel|myid sentinel|sentinels`,
+  keeper: `client|setinfo client|setname info ping sentinel|debug sentinel|failover sentinel|flushconfig sentinel|get-master-addr-by-name ${NAMED} sentinel|myid sentinel|sentinels`,
   replication: `${COMMAND} sentinel|get-master-addr-by-name sentinel|master sentinel|myid sentinel|replicas`,
   sentinel: 'client|setinfo client|setname ping publish(hello) sentinel|ckquorum sentinel|is-master-down-by-addr',
   exporter: `client|setinfo client|setname info ping sentinel|ckquorum ${NAMED.replace(' ', ' sentinel|masters ')} sentinel|sentinels sentinel|slaves`,

@@ -99,7 +99,7 @@ function grantedTo(role: RedisRole): string[] {
 }
 
 /** These have checks of their own, or the service works without them. */
-const UNCHECKED = /^(ping|role|info|wait|waitaof|cluster\|nodes|client\|set\w+|publish|subscribe)$/;
+const UNCHECKED = /^(ping|role|info|wait|waitaof|acl\|users|cluster\|nodes|client\|set\w+|publish|subscribe)$/;
 /** Only old data needs these: the keys without a partition, and the migration of its format. */
 const FOR_OLD_DATA = { service: / (meta|feed-mark)$|^hset meta:/, archiver: /^$/ };
 

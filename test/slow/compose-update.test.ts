@@ -51,10 +51,14 @@ test('from the last release and back', { timeout: 3_600_000 }, async ({ skip }) 
     await waitFor(() => new Set(consumer.ids).isSupersetOf(new Set(wanted)), { what: 'not all were delivered' });
   }
 
+  const fenceOf = () =>
+    run('docker compose run --rm -T --no-deps operator sh /ops/redis/cli.sh redis-1:6379 acl users');
+
   // The scripts of the older release begin it.
   const acknowledged = sender.ids.length;
   await step('./items update\n');
   await expectDelivered();
+  await expect.poll(fenceOf).toMatch(/^fence\/holds\//m);
   const drill = await run('./items restore backups --drill');
   const restored = Number(/brings back ([\d,]+) item/.exec(drill)?.[1]?.replaceAll(',', ''));
   expect(restored, drill).toBeGreaterThan(acknowledged);
@@ -71,6 +75,7 @@ test('from the last release and back', { timeout: 3_600_000 }, async ({ skip }) 
   await expectDelivered();
 
   await step(UPDATE);
+  await expect.poll(fenceOf).toMatch(/^fence\/holds\//m);
   await sender.stop();
   await expectDelivered();
   await consumer.stop();

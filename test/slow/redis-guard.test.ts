@@ -1,14 +1,17 @@
-// The start scripts of Redis nodes lose no write that all nodes had, in cases that the chaos suite does not cause.
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+// The fence and the start scripts lose no write that all nodes had, in cases that the chaos suite does not cause.
+import { execFile } from 'node:child_process';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { parseMarks } from '../../src/redis/masters/fence-marks.ts';
 import { askRedis, clientOptions } from '../../stack/ask-redis.ts';
 import { LocalLauncher } from '../../stack/local-launcher.ts';
 import { type RedisCluster, startRedisCluster } from '../../stack/redis-cluster.ts';
-import type { RedisNode } from '../../stack/redis-node.ts';
+import { OPS, type RedisNode } from '../../stack/redis-node.ts';
 import { type RedisSet, startRedisSet } from '../../stack/redis-set.ts';
-import { loginAs } from '../../stack/secrets.ts';
+import { loginAs, secretsOf } from '../../stack/secrets.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { opened } from '../support/ending.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -35,6 +38,9 @@ async function says(node: RedisNode, text: string): Promise<void> {
   await expect.poll(() => node.lastLogLines(50).join('\n')).toContain(text);
 }
 
+const membersAt = async (node: RedisNode) =>
+  parseMarks((await askRedis(node, ['ACL', 'USERS'])) as string[])?.open?.members;
+
 const memoryOf = ({ dir }: RedisNode) => join(dir, 'sentinel.conf');
 
 function options() {
@@ -58,6 +64,9 @@ describe('of a Sentinel set, when', () => {
     await master.kill();
     await waitFor(async () => (await set.masterNode()) !== master, { what: 'no failover' });
     const promoted = await set.masterNode();
+    await waitFor(async () => /^connected_slaves:1/m.test(String(await askRedis(promoted, ['INFO']))), {
+      what: 'no replica',
+    });
     await write(promoted, 'newer');
     return promoted;
   }
@@ -78,44 +87,66 @@ describe('of a Sentinel set, when', () => {
     await killAll(set.nodes);
     rmSync(master.dir, { recursive: true });
     await startAll(set.nodes);
-    // It is unknown which node has the newest data, so an operator must decide.
-    await says(master, 'replica-priority 0');
-    expect(await set.masterNode()).toBe(master);
-    const newest = set.nodes.find((node) => node !== master)!;
-    await expectAt([newest], 'yes');
-    await askRedis(newest, ['CONFIG', 'SET', 'replica-priority', '100']);
     await set.settled();
-    expect(await set.masterNode()).toBe(newest);
+    expect(await set.masterNode()).not.toBe(master);
     await expectAt(set.nodes, 'yes');
+  });
+
+  test('the master and a replica lose their disks', async () => {
+    const lost = [master, set.nodes.find((node) => node !== master)!];
+    await killAll(lost);
+    for (const { dir } of lost) rmSync(dir, { recursive: true });
+    await startAll(lost);
+    await set.settled();
+    await expectAt(set.nodes, 'yes');
+  });
+
+  test('the master returns at once with an older copy of its directory', async () => {
+    const copy = temporaryFolder('older');
+    cpSync(master.dir, copy, { recursive: true });
+    await write(master, 'newer');
+    await expectAt(set.nodes, 'newer');
+    await master.kill();
+    rmSync(master.dir, { recursive: true });
+    cpSync(copy, master.dir, { recursive: true });
+    await master.start();
+    await waitFor(async () => (await set.masterNode()) !== master, { what: 'no failover' });
+    await set.settled();
+    await expectAt(set.nodes, 'newer');
+  });
+
+  test('a replica drops out while Redis is full', async () => {
+    const [gone, left] = set.nodes.filter((node) => node !== master) as [RedisNode, RedisNode];
+    await askRedis(master, ['CONFIG', 'SET', 'maxmemory', '1']);
+    await gone.kill();
+    await expect.poll(() => membersAt(master)).toEqual([master.address, left.address].toSorted());
+  });
+
+  test('the fence is lifted, and the nodes restart one after the other', async () => {
+    const env = { ...process.env, SENTINELS: set.sentinels, SECRETS: secretsOf(set.secrets, 'operator') };
+    await promisify(execFile)('sh', [join(OPS, 'lift-fence.sh')], { env });
+    await failover();
+    await master.start();
+    await set.settled();
+    expect(await membersAt(await set.masterNode())).toBeUndefined();
+    for (const node of set.nodes.filter((one) => one !== master)) {
+      await node.stop();
+      await node.start();
+      await set.settled();
+    }
+    await expect.poll(async () => membersAt(await set.masterNode())).toHaveLength(3);
+    await expectAt(set.nodes, 'newer');
   });
 
   test('all are killed during a promotion that only one Sentinel knows', async () => {
     const files = set.sentinelNodes.slice(1).map(memoryOf);
     const memories = files.map((file) => readFileSync(file));
-    const promoted = await failover();
+    await failover();
     await killAll([...set.nodes, ...set.sentinelNodes]);
     files.forEach((file, i) => writeFileSync(file, memories[i]!));
     await startAll([...set.nodes, ...set.sentinelNodes]);
     await set.settled();
-    expect(await set.masterNode()).toBe(promoted);
     await expectAt(set.nodes, 'newer');
-  });
-
-  test('the master returns at once, and only one replica can be promoted', async () => {
-    await set.settled();
-    await Promise.all(set.keepers.map((keeper) => keeper.stop()));
-    const [successor, barred] = set.nodes.filter((node) => node !== master) as [RedisNode, RedisNode];
-    await askRedis(barred, ['CONFIG', 'SET', 'replica-priority', '0']);
-    await master.kill();
-    await master.start();
-    // As a second master, it would miss writes, and Sentinel could promote it all the same.
-    const starts = () =>
-      readFileSync(master.logPath, 'utf8')
-        .match(/starts as .*/g)
-        ?.slice(1);
-    await expect.poll(starts).toHaveLength(1);
-    expect(starts()).toEqual([`starts as replica of ${successor.address}`]);
-    await expectAt(set.nodes, 'yes');
   });
 
   test('all Sentinels lost their state, and a node with old data starts first', async () => {
@@ -123,8 +154,9 @@ describe('of a Sentinel set, when', () => {
     await killAll([...set.nodes, ...set.sentinelNodes]);
     for (const { dir } of set.sentinelNodes) rmSync(dir, { recursive: true });
     await startAll([...set.sentinelNodes, master]);
-    await says(master, 'start-as-master');
     await startAll(set.nodes.filter((node) => node !== master));
+    await says(newest, 'Unable to AUTH to');
+    await expectAt([newest], 'newer');
     // The operator decides.
     const { username, password } = loginAs(set.secrets, 'sentinel');
     for (const sentinel of set.sentinelNodes) {
@@ -133,10 +165,9 @@ describe('of a Sentinel set, when', () => {
       // Sentinel forgets its user and password together with the master.
       await askRedis(sentinel, ['SENTINEL', 'SET', set.masterName, 'auth-user', username, 'auth-pass', password]);
     }
-    writeFileSync(join(newest.dir, 'start-as-master'), '');
+    await askRedis(newest, ['REPLICAOF', 'NO', 'ONE']);
     await set.settled();
     await expectAt(set.nodes, 'newer');
-    expect(existsSync(join(newest.dir, 'start-as-master'))).toBe(false);
   });
 });
 
@@ -156,7 +187,7 @@ describe('of a Redis Cluster, when a master returns', () => {
   let cluster: RedisCluster;
   let master: RedisNode;
   beforeEach(async () => {
-    cluster = await opened(startRedisCluster({ ...options(), shards: 1, keepers: 0 }));
+    cluster = await opened(startRedisCluster({ ...options(), shards: 1 }));
     master = await cluster.masterNode(0);
     await write(master, 'x'.repeat(1_000), 'filling');
     await write(master, 'yes');

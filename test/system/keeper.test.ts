@@ -3,9 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { askRedis, fields } from '../../stack/ask-redis.ts';
 import type { Keeper } from '../../stack/keeper.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
-import { loginAs } from '../../stack/secrets.ts';
 import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
-import { SetNodes } from '../../src/keeper/set-nodes.ts';
 import { sampleOf } from '../support/metrics-text.ts';
 import { ownRedisSet, pauseAll, resumeAll } from '../support/own-redis-set.ts';
 
@@ -81,7 +79,7 @@ describe('the keeper', () => {
     await own.settled();
   });
 
-  test('unmarks a hung replica before it can be promoted, and marks it again', async () => {
+  test('unmarks a replica that has hung, and marks it again', async () => {
     const [replica] = await replicas();
     await pauseAll(replica);
     const isGone = async () => (await metric('keeper_nodes{state="unreachable"}')) === 1;
@@ -120,23 +118,5 @@ describe('the keeper', () => {
       await own.settled();
     } while ((await metric('keeper_demotions_total')) === before);
     await expectMarks();
-  });
-
-  // The last test, because it stops the keeper.
-  test('leaves its mark with a paused node, which finds it when it resumes', async () => {
-    await keeper.stop();
-    const [replica] = await replicas();
-    const { username, password } = loginAs(own.secrets, 'keeper');
-    const target = { kind: 'sentinel', sentinels: [], masterName: own.masterName } as const;
-    const nodes = new SetNodes({ target, username, password });
-    await pauseAll(replica);
-    const isSent = async (): Promise<boolean> => {
-      const error = await nodes.setPriority(replica.address, 7).catch((reason: Error) => reason);
-      return error instanceof Error && error.message === 'Command timed out';
-    };
-    await waitFor(isSent, { timeoutMs: 30_000, what: 'no command was sent to the paused node' });
-    await nodes.close();
-    await resumeAll(replica);
-    expect(await priorityOf(replica)).toBe(7);
   });
 });

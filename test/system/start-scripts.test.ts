@@ -1,7 +1,7 @@
 // The start scripts of Redis nodes, when others answer late or the disk fails.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { OPS } from '../../stack/redis-node.ts';
 import { runWith } from '../support/fake-programs.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -28,42 +28,34 @@ test('a node starts even if every Sentinel takes two seconds to answer', () => {
   expect(stdout).toContain('start-redis: 10.0.0.1:6379 starts as replica of 10.0.0.2:6379\n');
 });
 
-// A redis-cli for a replica that was just promoted, and for three Sentinels. Each query moves a Sentinel to the next state in
-// its file, until the last one. It names the "old" master, also while "promoting", or the "new" one, or is "silent".
-const CLI_IN_FAILOVER = `host=$5; shift 7 # --raw --user ROLE -h HOST -p PORT
-  case "$*" in 'info replication') echo role:master; exit ;; dbsize) echo 1; exit ;; esac
-  echo >>"$DIR/$host.queries"
-  state=$(head -n $(($(wc -l <"$DIR/$host.queries"))) "$DIR/$host" | tail -n 1)
-  case "$state:$*" in
-    'promoting:sentinel replicas items') printf '%s\\n' flags slave,promoted ;;
-    old: | promoting:) printf '%s\\n' "$host" 10.0.0.1 6379 name items config-epoch 1 name replica ip 10.0.0.2 port 6379 ;;
-    new:) printf '%s\\n' "$host" 10.0.0.2 6379 name items config-epoch 2 name replica ip 10.0.0.1 port 6379 ;;
-  esac`;
+describe('the marks of the fence', () => {
+  const KEPT = ['fence', 'fence/holds/s/9/a,b', 'fence/requires/s/10', 'fence/requires/s/9'];
+  const SAVED = [...KEPT, 'fence/copy/memory', 'fence/offers/s/9', 'fence/open/s/9/a,b'];
+  const DATA = { 'data/appendonlydir/appendonly.aof.manifest': '', 'data/appendonlydir/1.aof': 'x'.repeat(1_000) };
+  const MARKED = { 'data/users.acl': [...SAVED.map((mark) => `user ${mark} off`), 'user follower on #0'].join('\n') };
+  const programs = {
+    'redis-cli': `case "$*" in *dbsize) echo 1 ;; *) printf '${MASTER}' ;; esac`,
+    'redis-server': '[ "$1" = --version ] || cat "$DIR/data/users.acl" "$DIR/data/node.conf"',
+    timeout: 'shift 3; exec "$@"',
+  };
 
-/** Returns the log. Each Sentinel is asked for the master, then for a running promotion, then for the master again. */
-function startFormerMaster(statesBySentinel: string[]) {
-  const files = statesBySentinel.map((states, i) => [`10.0.0.${i + 1}`, states.replaceAll(' ', '\n')]);
-  // No time limit, so that a busy machine makes no Sentinel silent. No pauses, because queries move the states on.
-  const programs = { 'redis-cli': CLI_IN_FAILOVER, timeout: 'shift 3; exec "$@"', sleep: ':' };
-  const data = { 'data/appendonlydir/1.aof': 'x'.repeat(1_000) };
-  return start('start-redis.sh', '', programs, SENTINELS, { ...data, ...Object.fromEntries(files) }).stdout;
-}
-
-// test/slow/redis-guard.test.ts has this race with real Sentinels, where timing decides which of these cases occurs.
-test.each([
-  ['a Sentinel is promoting its replica', ['old promoting new', 'old old new', 'old old new']],
-  ['only one Sentinel names its successor yet', ['old old new', 'old old old new', 'old old old new']],
-  ['most Sentinels fall silent', ['old', 'old old silent new', 'old old silent new']],
-])('a former master waits if %s, and starts as a replica', (_when, states) => {
-  expect(startFormerMaster(states)).toMatch(/may be replacing it\n.* starts as replica of 10.0.0.2:6379\n$/);
-});
-
-test('a former master starts at once if the Sentinels have given up the promotion', () => {
-  expect(startFormerMaster(['old', 'old', 'old'])).toBe('start-redis: 10.0.0.1:6379 starts as master\n');
-});
-
-test('a former master starts in the end if the majority never learns of the successor that one Sentinel names', () => {
-  expect(startFormerMaster(['old', 'old', 'new'])).toMatch(/a Sentinel names 10.0.0.2:6379.*\n.* starts as master\n$/);
+  test.each<[string, object, string[], string]>([
+    ['a restart', { ...DATA, ...MARKED }, KEPT, 'secret/level/s/10'],
+    [
+      'a restart during the rewrite after a full copy',
+      { ...DATA, ...MARKED, 'data/appendonlydir/temp-appendonly.aof.incr': '' },
+      [...KEPT, 'fence/copy/stale'].toSorted(),
+      'secret/level/s/10',
+    ],
+    ['the loss of the data', MARKED, ['fence', 'fence/copy/stale'], 'secret'],
+    ['a restore', { ...DATA, 'data/start-as-master': '' }, ['fence'], 'secret'],
+    ['an update', DATA, [], 'secret'],
+  ])('after %s', (_what, files, marks, password) => {
+    const { stdout } = start('start-redis.sh', '', programs, SENTINELS, files);
+    expect((stdout.match(/(?<=^user )fence(\/\S+)?(?= )/gm) ?? []).toSorted()).toEqual(marks);
+    expect(stdout).toContain(`\nmasterauth ${password}\n`);
+    expect(stdout).toMatch(/^user follower off [^#]*$/m);
+  });
 });
 
 test('a node stops when the disk rejects its data', () => {
@@ -137,5 +129,5 @@ test('a former master of a cluster waits two seconds for an answer, and starts a
     },
   );
   expect(stderr).toBe('');
-  expect(stdout).toMatch(/\nstart-cluster-node: 10.0.0.1:6379 starts as replica of 10.0.0.2:6379\n$/);
+  expect(stdout).toMatch(/^start-cluster-node: 10.0.0.1:6379 starts as replica of 10.0.0.2:6379\n$/);
 });

@@ -12,6 +12,7 @@ const MANAGED = { REDIS_URL: 'rediss://redis.example.com' };
 /** Names the steps by their commands. The file "fails-at" has the name of a step that fails. */
 const DOCKER = `
 case "$*" in
+  *' OPS_REDIS=/ops/redis '*'acl deluser fencer'*) step='fence off' ;;
   'compose ps --services --status running') cat "$DIR/services"; exit ;;
   'compose config --services') grep -vx "$BEHIND_PROFILE" "$DIR/services"; exit ;;
   *' api find /holding '*) echo "$HELD"; exit ;;
@@ -104,7 +105,8 @@ function firstClone(): string {
   git('clone', '--quiet', '--template=', '--shared', '.', dir);
   for (const name of ['update.sh', 'go-back.sh', 'check-update.sh', 'check-running.sh'])
     cpSync(join(SCRIPTS, name), join(dir, 'ops/compose', name));
-  for (const path of ['items', 'ops/items']) cpSync(join(SCRIPTS, '../..', path), join(dir, path), { recursive: true });
+  for (const path of ['items', 'ops/items', 'ops/redis/lift-fence.sh'])
+    cpSync(join(SCRIPTS, '../..', path), join(dir, path), { recursive: true });
   return dir;
 }
 const FIRST_CLONE = firstClone();
@@ -404,6 +406,13 @@ describe('--back', () => {
     const replaced = ['instances ', 'keepers', 'Redis --changed', ...REST];
     expect(steps).toEqual([...OLDER_CHECKS, 'data for 7.2.0', ...replaced]);
     expect([status, version]).toEqual([0, '7.2.0']);
+  });
+
+  test('turns the fence off before the keepers of a release without it start', () => {
+    const clone = cloneWithReleases();
+    clone.git('add', 'ops/redis');
+    clone.git('commit', '--quiet', '--message', 'fence');
+    expect(update({ clone, args }).steps.join()).toContain('data for 7.2.0,fence off,instances ,keepers');
   });
 
   test.each([

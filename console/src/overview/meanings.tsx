@@ -15,7 +15,7 @@ const MEANINGS = {
     ],
     processes: [
       'Processes',
-      'How many of each role run, and how many should. Keepers decide which Redis replicas may be promoted, push workers post events to your handlers, and the archiver copies them to disk. One that is missing for a minute is a problem.',
+      'How many of each role run, and how many should. Keepers complete each failover of Redis, push workers post events to your handlers, and the archiver copies them to disk. One that is missing for a minute is a problem.',
     ],
     saved: [
       'Saved',

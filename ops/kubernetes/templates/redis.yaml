@@ -61,7 +61,7 @@ spec:
   template:
     metadata:
       {{ include "pod-labels" $part }}
-      annotations: { checksum/scripts: {{ ($.Files.Glob "files/redis/{*.acl,redis.conf,ask.sh,run-node.sh,rewrite*,start-*.sh}").AsConfig | sha256sum }} }
+      annotations: { checksum/scripts: {{ ($.Files.Glob "files/redis/{*.acl,redis.conf,ask.sh,run-node.sh,marks.sh,rewrite*,start-*.sh}").AsConfig | sha256sum }} }
     spec:
       {{- include "pod" (list $ $role 999) | nindent 6 }}
       {{- include "spread" $part | nindent 6 }}

@@ -389,7 +389,7 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: No keeper runs, so a failover could promote a replica that lacks acknowledged items.
+          summary: No keeper runs, so saves stop as soon as any Redis node fails.
           description: Start the keepers. **Do not restart a Redis node before one runs.**
           runbook_url: docs/runbook.md#keeperdown
       - alert: NoPromotableReplica

@@ -27,7 +27,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: No Redis node is master. Saves get 503; acknowledged items are safe.
-          description: 'Start all Redis nodes and Sentinels. If these log `-failover-abort-no-good-slave`, the old master must come back. **Never promote a node by hand**: it loses items.'
+          description: 'Start all Redis nodes and Sentinels. If these log `-failover-abort-no-good-slave`, the old master must come back.'
           runbook_url: docs/runbook.md#redisnomaster
       - alert: RedisTwoMasters
         # A Redis Cluster has several.
@@ -36,7 +36,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: Two Redis nodes are master. Saves use the right one.
-          description: 'Start the keepers, which correct it. **Never demote a node by hand**: the items that only it has would be lost.'
+          description: 'Start the keepers, which correct it.'
           runbook_url: docs/runbook.md#redistwomasters
       # Includes failed scrapes, which would restart `for`: a silent node can exceed the timeout of 4 s.
       - alert: RedisNodeDown

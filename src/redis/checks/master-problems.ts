@@ -35,7 +35,7 @@ const IN_SET: Cures = {
   noReplica: 'start a replica, or use REDIS_URL for a single node',
   unreachable: 'The Sentinels know the node by this address: correct its replica-announce-ip',
   unheard: 'correct replica-announce-ip there',
-  barred: 'replica-priority 0: start a keeper, or set 100 there',
+  barred: 'replica-priority 0: start a keeper',
 };
 const IN_CLUSTER: Cures = {
   voters: 'the other masters',
@@ -43,11 +43,11 @@ const IN_CLUSTER: Cures = {
   noReplica: 'add one with CLUSTER REPLICATE',
   unreachable: 'CLUSTER NODES lists the node with this address: correct its cluster-announce-ip',
   unheard: 'open the port of the cluster bus there (cluster-port)',
-  barred: 'cluster-replica-no-failover yes: start a keeper (src/keeper/main.ts), or set no there',
+  barred: 'cluster-replica-no-failover yes: start a keeper (src/keeper/main.ts)',
 };
 /** The check sees only that their work is not done, and not why. */
 const NO_KEEPER =
-  'no keeper is running, or the keepers are too slow or cut off from Redis, so a replica that lacks items can be promoted: start one (src/keeper/main.ts). If one runs, check its log and the CPU load of its machine';
+  'no keeper is running, or the keepers are too slow or cut off from Redis, so saves can stop at the next fault: start one (src/keeper/main.ts). If one runs, check its log and the CPU load of its machine';
 
 /** The reply of each node by the address that the voters use, or the reason for no reply. */
 type Infos = ReadonlyMap<string, NodeInfo | Error>;
@@ -191,7 +191,11 @@ function withoutMasters(infos: Infos, hasTls: TlsSetting): SetupProblem[] {
 /** Problems of a master and its replicas. */
 function shardProblems(poll: Poll, infos: Infos, hasTls: TlsSetting, cures: Cures): SetupProblem[] {
   const { confirmed, answers, inSync } = poll;
-  const problems = [...replicaProblems(poll, cures), ...unreachable(poll, infos, hasTls, cures)];
+  const problems = [
+    ...replicaProblems(poll, cures),
+    ...fenceProblems(poll),
+    ...unreachable(poll, infos, hasTls, cures),
+  ];
   const ready = answers
     .flatMap(({ nodes }) => [...nodes])
     .filter(([node, seen]) => node !== confirmed?.master && inSync.sinceMs(node) !== null && seen.infoAgeMs !== null);
@@ -200,6 +204,19 @@ function shardProblems(poll: Poll, infos: Infos, hasTls: TlsSetting, cures: Cure
     problems.push(uncertain('promotion', 'warns', text));
   }
   return problems;
+}
+
+function fenceProblems({ confirmed, known }: Poll): SetupProblem[] {
+  // A node of somebody else, or one that was started without the fence by name.
+  if (!confirmed?.marks || confirmed.marks === 'hidden' || known.size < 2) return [];
+  const { master, marks } = confirmed;
+  if (marks.open !== null) return [];
+  if (marks.isFenced) {
+    const text = `the master ${master} saves nothing until a keeper has found that it has all items: start the keepers and the other Redis nodes (docs/runbook.md#no-master-is-promoted)`;
+    return [uncertain('fence', 'prevents', text)];
+  }
+  const text = `the fence of ${master} is not on yet, so several faults at once can lose items: start the keepers and all Redis nodes with the current release`;
+  return [uncertain('fence', 'warns', text)];
 }
 
 /** The master and the voters must know a replica, and by the same address. */

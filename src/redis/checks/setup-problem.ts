@@ -17,6 +17,7 @@ export const SETUP_PROBLEMS = [
   'names',
   'promotion',
   'keeper',
+  'fence',
   'persistence',
   'memory',
   'version',

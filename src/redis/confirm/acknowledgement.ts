@@ -1,8 +1,10 @@
-// Decides whether a commit is on every replica that could become master. WAIT alone counts any replica.
+// Decides whether a commit is on every replica that counts. WAIT alone counts any replica.
 import type { Redis } from 'ioredis';
 import { peerOf } from '../connection/peers.ts';
 import type { UnconfirmedReason } from '../connection/faults.ts';
+import { isSameLevel, LIST_MARKS, parseMarks } from '../masters/fence-marks.ts';
 import { type MasterRole, parseRole } from '../masters/in-sync.ts';
+import { type FenceState, fenceStateOf } from '../masters/master-level.ts';
 import type { FreshView } from '../masters/watched-shard.ts';
 import { CONFIRM_MS } from '../masters/times.ts';
 
@@ -86,8 +88,8 @@ export function countRule(replicas: number, timeoutMs: number, isOnDisk = false)
 const ONE_MORE_MS = 10;
 
 /**
- * Requires every replica that Sentinel could promote. WAIT gives them time. The first ROLE shows the offset of the
- * script's write, the second one the offset of each replica.
+ * Requires every replica that counts. WAIT gives them time. The first ROLE shows the offset of the script's write, the second
+ * one the offset of each replica. The marks after it show that the level has been the same since before the script.
  */
 export function everyReplicaRule(
   view: () => FreshView | null,
@@ -98,18 +100,32 @@ export function everyReplicaRule(
   return (connection) => {
     const peer = peerOf(connection);
     const untilMs = nowMs() + CONFIRM_MS;
+    const first = view();
+    const level = first?.level;
+    const expected = level?.state ?? 'hidden';
+    const noteLevel = (users: unknown): FenceState => {
+      const state = fenceStateOf(parseMarks(users as string[]));
+      level?.note(state);
+      return state;
+    };
+    if (expected === 'closed') {
+      // For the next attempt, because a level usually opens long before the next poll.
+      connection.call(...LIST_MARKS).then(noteLevel, () => {});
+      return 'no_level';
+    }
     /** `written` is the first ROLE; null before its reply. `inVain` is the reply of the last WAIT, if a replica was behind. */
     const attempt = (
       written: { readonly role: MasterRole | null } | null,
       disks = 0,
       inVain = 0,
     ): AckAttempt | UnconfirmedReason => {
-      const sent = view();
+      const sent = written === null ? first : view();
       if (sent === null) return 'no_view';
       const replicas = Math.max(1, sent.required.size);
       const [count, waitMs] = inVain < replicas ? [replicas, timeoutMs] : [inVain + 1, ONE_MORE_MS];
       const wait: Command[] = [['WAIT', String(count), String(waitMs)], ['ROLE']];
       if (isOnDisk) wait.push(waitForDisks(Math.max(replicas, disks), timeoutMs));
+      if (expected !== 'hidden') wait.push(LIST_MARKS);
       let before = written;
       let [connected, countedInVain] = [0, 0];
       return {
@@ -120,7 +136,8 @@ export function everyReplicaRule(
           if (now === null) return 'no_view';
           const [counted, role, onDisk] = replies.slice(written === null ? 1 : 0);
           const after = parseRole(role);
-          const doubt = judge({ before: before.role, after, sent, now, peer });
+          const fence = { expected, found: expected === 'hidden' ? expected : noteLevel(replies.at(-2)) };
+          const doubt = judge({ before: before.role, after, sent, now, peer, fence });
           if (doubt === 'short_wait') countedInVain = Number(counted);
           if (doubt !== null || !isOnDisk) return doubt;
           // WAITAOF only counts, so all connected replicas must have it, also those that are not required.
@@ -140,18 +157,33 @@ export type Evidence = {
   readonly after: MasterRole | null;
   /** The view before the commands were sent, and after their replies. */
   readonly sent: Pick<FreshView, 'required'>;
-  readonly now: Pick<FreshView, 'required' | 'masterPeers'>;
+  readonly now: Pick<FreshView, 'required' | 'master' | 'masterPeers'>;
   /** The address of the node, as `ip:port`. */
   readonly peer: string;
+  /** What was known before the script was sent, and what the node has shown after the second ROLE. */
+  readonly fence?: { readonly expected: FenceState; readonly found: FenceState };
 };
 
 /** The decision. test/unit/redis/confirm/acknowledgement.test.ts tests each line. */
-export function judge({ before, after, sent, now, peer }: Evidence): UnconfirmedReason | null {
+export function judge({ before, after, sent, now, peer, fence }: Evidence): UnconfirmedReason | null {
   if (before === null || after === null) return 'not_master';
   if (!now.masterPeers.has(peer)) return 'other_master';
+  const required = replicasThatCount(fence, now.master, sent.required.union(now.required));
+  if (required === null) return 'no_level';
   const hasIt = (node: string): boolean => (after.replicas.get(node) ?? -1) >= before.offset;
   if (![...after.replicas.keys()].some(hasIt)) return 'short_wait';
-  const required = sent.required.union(now.required);
   for (const node of required) if (!hasIt(node)) return 'short_wait';
   return null;
+}
+
+/** Null if the master has no open level, or has had two, between which it may have replaced its data. */
+function replicasThatCount(
+  fence: Evidence['fence'],
+  master: string,
+  promotable: Iterable<string>,
+): Iterable<string> | null {
+  const { expected, found } = fence ?? { expected: 'hidden', found: 'hidden' };
+  if (found === 'hidden' || (found === 'off' && expected === 'off')) return promotable;
+  if (typeof found === 'string' || typeof expected === 'string' || !isSameLevel(expected, found)) return null;
+  return found.members.filter((node) => node !== master);
 }

@@ -4,13 +4,15 @@ import type { FailureCode } from '../../items/errors.ts';
 /**
  * All reasons for unconfirmed commits, used as metric labels. `short_wait` and `not_on_disk` are a replica or a disk that is
  * too late; `connection` includes a server that stopped responding;
- * `timeout` is one that responds, but too late; `setup` is a failed or missing setup check; `moved` is a partition of a
+ * `timeout` is one that responds, but too late; `no_level` is a master without an open level of the fence, or with a new one;
+ * `setup` is a failed or missing setup check; `moved` is a partition of a
  * cluster that is on another master, or on its way there.
  */
 export const UNCONFIRMED_REASONS = [
   'short_wait',
   'not_on_disk',
   'no_view',
+  'no_level',
   'setup',
   'not_master',
   'other_master',
@@ -80,6 +82,7 @@ export function failureOf(reason: UnconfirmedReason): FailureCode {
       return 'storage-full';
     case 'short_wait':
     case 'not_on_disk':
+    case 'no_level':
     case 'noreplicas':
       return 'not-replicated';
     default:

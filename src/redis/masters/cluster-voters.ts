@@ -4,9 +4,10 @@ import { connectOnly, connectToWatch, type ConnectionObserver } from '../connect
 import { peerOf } from '../connection/peers.ts';
 import type { ClusterTarget, StoreAccess } from '../connection/connection-options.ts';
 import { type ClusterNode, parseClusterNodes } from './cluster-nodes.ts';
-import { type MasterRole, parseRole } from './in-sync.ts';
+import { askMarks } from './fence-marks.ts';
+import { parseRole } from './in-sync.ts';
 import { ShardRoster } from './shard-roster.ts';
-import type { Election, Voters } from './watched-shard.ts';
+import type { Election, RoleReply, Voters } from './watched-shard.ts';
 
 export class ClusterVoters implements Voters {
   readonly kind = 'Masters';
@@ -39,13 +40,17 @@ export class ClusterVoters implements Voters {
   }
 }
 
-type Reply = { readonly peer: string; readonly role: MasterRole | null; readonly nodes: readonly ClusterNode[] };
+type Reply = NonNullable<RoleReply> & { readonly nodes: readonly ClusterNode[] };
 
 async function askNode(client: Redis): Promise<Reply | null> {
   try {
     const peer = peerOf(client);
-    const [nodes, role] = await Promise.all([client.call('CLUSTER', 'NODES'), client.call('ROLE')]);
-    return { peer, nodes: parseClusterNodes(String(nodes)), role: parseRole(role) };
+    const [nodes, role, marks] = await Promise.all([
+      client.call('CLUSTER', 'NODES'),
+      client.call('ROLE'),
+      askMarks(client),
+    ]);
+    return { peer, nodes: parseClusterNodes(String(nodes)), role: parseRole(role), marks };
   } catch {
     return null;
   }

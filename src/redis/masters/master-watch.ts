@@ -33,6 +33,7 @@ export class MasterWatch {
   readonly #access: StoreAccess;
   readonly #options: WatchOptions;
   readonly #shards = new Map<string, WatchedShard>();
+  readonly #lastMasters = new WeakMap<WatchedShard, string>();
   /** The name of the shard of each partition. */
   readonly #places: (string | null)[] = [];
   readonly #idle: IdleTracker;
@@ -89,16 +90,21 @@ export class MasterWatch {
     this.#placePartitions(ownerOf);
     const updates = [...shards].map(async ([name, answers]) => {
       const shard = this.#shards.get(name) as WatchedShard;
-      const before = shard.master;
       const poll = await shard.update({ ...replies, askedAtMs, answers });
       if (this.#polls?.isClosed) return;
       this.#idle.update(poll);
-      if (before !== null && shard.master !== null && shard.master !== before)
-        this.#options.onMasterChange?.(shard, shard.master);
+      this.#noteMaster(shard);
       this.#options.onPoll?.(shard, poll);
     });
     await Promise.all(updates);
     return this.#idle.intervalMs;
+  }
+
+  #noteMaster(shard: WatchedShard): void {
+    const { master } = shard;
+    if (master === null) return;
+    if ((this.#lastMasters.get(shard) ?? master) !== master) this.#options.onMasterChange?.(shard, master);
+    this.#lastMasters.set(shard, master);
   }
 
   /** Returns the time until the next poll. Unless the set is still idle, a full one follows at once. */

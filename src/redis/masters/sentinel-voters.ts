@@ -13,6 +13,7 @@ import {
 } from '../connection/connect.ts';
 import { peerOf } from '../connection/peers.ts';
 import type { SentinelTarget, StoreAccess } from '../connection/connection-options.ts';
+import { askMarks } from './fence-marks.ts';
 import { parseRole } from './in-sync.ts';
 import { SentinelRoster, type SentinelReply } from './sentinel-roster.ts';
 import { namedByMajority, type SeenNode } from './set-view.ts';
@@ -37,7 +38,7 @@ const MEETING_MS = 5_000;
 
 type Connections = {
   readonly sentinel: (address: string) => Redis;
-  /** For ROLE only, so that no other reply delays it. */
+  /** For its role and marks only, so that no other reply delays it. */
   readonly master: (address: () => string | null) => Redis;
 };
 
@@ -156,7 +157,11 @@ export class SentinelVoters implements Voters {
   async #askMaster(): Promise<RoleReply> {
     try {
       const peer = peerOf(this.#master);
-      return { peer, role: parseRole(await this.#master.call('ROLE')) };
+      holdWrites(this.#master);
+      const replies = Promise.all([this.#master.call('ROLE'), askMarks(this.#master)]);
+      sendHeld(this.#master);
+      const [role, marks] = await replies;
+      return { peer, role: parseRole(role), marks };
     } catch {
       return null;
     }

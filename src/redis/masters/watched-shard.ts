@@ -1,9 +1,12 @@
 // A master with its replicas, as those who elect the next master report it. Decides which replicas must confirm a save, and
 // for how long that is known.
+import { isDeepStrictEqual } from 'node:util';
 import type { DataNode, Failover, SetReport } from '../../status/report.ts';
 import { peersOf } from '../connection/peers.ts';
 import type { StoreAccess } from '../connection/connection-options.ts';
+import type { Marks } from './fence-marks.ts';
 import { InSyncTracker, type MasterRole } from './in-sync.ts';
+import { fenceStateOf, MasterLevel } from './master-level.ts';
 import type { Asked } from './sentinel-roster.ts';
 import { namedByMajority, SetViewTracker, type VoterAnswer, type VoterAnswers } from './set-view.ts';
 import { MAX_REPORT_AGE_MS, MAX_ROLE_AGE_MS, MAX_VIEW_AGE_MS, VOTER_TURN_MS } from './times.ts';
@@ -20,12 +23,17 @@ export type FreshView = {
   readonly master: string;
   /** The resolved addresses of the master, as `ip:port`. */
   readonly masterPeers: ReadonlySet<string>;
-  /** The replicas that could be promoted. Each must confirm a save. */
+  /** Each must confirm a save: the members of the open level, or without a fence, the replicas that could be promoted. */
   readonly required: ReadonlySet<string>;
+  readonly level?: Pick<MasterLevel, 'state' | 'note'>;
 };
 
 /** The node at our connection to the master; null without a reply. The role is null if the node is not a master. */
-export type RoleReply = { readonly peer: string; readonly role: MasterRole | null } | null;
+export type RoleReply = {
+  readonly peer: string;
+  readonly role: MasterRole | null;
+  readonly marks?: Marks | null | 'hidden';
+} | null;
 
 /** `hasDoubt`: the voter is silent, or sees a replica that is not well. */
 export type ShortReplies = { readonly ofMaster: RoleReply; readonly hasDoubt: boolean };
@@ -58,7 +66,7 @@ export type Election = Pick<PollReplies, 'asked' | 'roleOf'> & {
 };
 
 /** A master that confirms its role. */
-type MasterReply = { readonly master: string; readonly role: MasterRole };
+type MasterReply = { readonly master: string; readonly role: MasterRole; readonly marks?: Marks | null | 'hidden' };
 type FoundMaster = { readonly masterPeers: ReadonlySet<string>; readonly reply: MasterReply | null };
 
 export type Poll = {
@@ -99,7 +107,7 @@ export type ViewOptions = {
 };
 
 /**
- * Usually, the replicas that could be promoted must confirm a save. If too few Sentinels respond in time, as on a busy
+ * Without a fence, the replicas that could be promoted must confirm a save. If too few Sentinels respond in time, as on a busy
  * machine, that list may be outdated. Then every known node must confirm, even one that seems down, as long as the master
  * still reports its role and replicas.
  */
@@ -110,6 +118,8 @@ export class WatchedShard {
   readonly #nowMs: () => number;
   readonly #inSync: InSyncTracker;
   readonly #tracker: SetViewTracker;
+  readonly #level = new MasterLevel();
+  #elected: string | null = null;
   #master: string | null = null;
   #lastPoll: Poll | null = null;
   #lastConfirmed: ConfirmedPoll | null = null;
@@ -141,9 +151,14 @@ export class WatchedShard {
     return this.name === ONLY_SHARD ? undefined : this.name;
   }
 
-  /** The `host:port` of the master that a majority named last. */
+  /** The `host:port` of the master that a majority named last, unless it may lack items. Our connections lead there. */
   get master(): string | null {
     return this.#master;
+  }
+
+  /** False while the elected master may lack items. Until it has an open level, the one before it has all. */
+  get usesElected(): boolean {
+    return this.#master === this.#elected;
   }
 
   get lastPoll(): Poll | null {
@@ -161,9 +176,10 @@ export class WatchedShard {
   async update({ askedAtMs, answers, roleOf, asked = [] }: PollReplies): Promise<Poll> {
     const named = namedByMajority(answers);
     const { masterPeers, reply } =
-      named === null ? this.#withoutMajority(answers, roleOf) : await this.#withMajority(named, roleOf);
+      named === null ? this.#withoutMajority(answers, roleOf) : await this.#withMajority(named, answers, roleOf);
     if (reply !== null) this.#inSync.update(reply.master, reply.role, askedAtMs);
-    const required = this.#tracker.update(answers, askedAtMs);
+    if (reply !== null) this.#level.note(fenceStateOf(marksOf(reply)));
+    const required = this.#required(this.#tracker.update(answers, askedAtMs), named);
     const poll = {
       askedAtMs,
       confirmed: named === null ? null : reply,
@@ -189,7 +205,7 @@ export class WatchedShard {
   renew({ ofMaster, hasDoubt }: ShortReplies, askedAtMs: number, isUnchanged: (poll: Poll) => boolean): Poll | null {
     const last = this.#lastPoll;
     const confirmed = last?.confirmed && replyOf(last.confirmed.master, last.masterPeers, ofMaster);
-    if (!confirmed) return null;
+    if (!confirmed || !isDeepStrictEqual(confirmed.marks, last.confirmed?.marks)) return null;
     this.#inSync.update(confirmed.master, confirmed.role, askedAtMs);
     this.#masterSeenAtMs = askedAtMs;
     const poll = { ...last, askedAtMs, confirmed, isShort: true };
@@ -201,11 +217,23 @@ export class WatchedShard {
   }
 
   /** The majority decides who is master. Another one than before ends the last view, until it confirms its role. */
-  async #withMajority(master: string, roleOf: PollReplies['roleOf']): Promise<FoundMaster> {
-    this.#master = master;
+  async #withMajority(master: string, answers: VoterAnswers, roleOf: PollReplies['roleOf']): Promise<FoundMaster> {
+    this.#elected = master;
+    if (!this.#level.isFenced) this.#master = master;
     const masterPeers = await peersOf(master);
     this.#isDisputed ||= master !== this.#lastConfirmed?.confirmed.master;
-    return { masterPeers, reply: replyOf(master, masterPeers, roleOf(master, masterPeers)) };
+    const reply = replyOf(master, masterPeers, roleOf(master, masterPeers));
+    if (reply === null) return { masterPeers, reply };
+    const isOnly = answers.values().every((answer) => (answer?.nodes.size ?? 1) === 1);
+    if (this.#level.trusts(marksOf(reply), { isCurrent: master === this.#master, isOnly })) this.#master = master;
+    else if (master === this.#master) this.#master = null;
+    return { masterPeers, reply };
+  }
+
+  /** `withoutFence` are the replicas that could be promoted. */
+  #required(withoutFence: ReadonlySet<string>, master: string | null): ReadonlySet<string> {
+    const { state } = this.#level;
+    return typeof state === 'object' ? new Set(state.members.filter((node) => node !== master)) : withoutFence;
   }
 
   /** The last confirmed master remains, unless any voter names another one. */
@@ -214,7 +242,7 @@ export class WatchedShard {
     const named = [...answers.values()].flatMap((answer) => answer?.master ?? []);
     this.#isDisputed ||= named.some((master) => master !== last?.confirmed.master);
     const masterPeers = new Set<string>();
-    const answered = roleOf(this.#master, masterPeers);
+    const answered = roleOf(this.#elected, masterPeers);
     if (last === null || this.#isDisputed) return { masterPeers, reply: null };
     return { masterPeers, reply: replyOf(last.confirmed.master, last.masterPeers, answered) };
   }
@@ -241,21 +269,22 @@ export class WatchedShard {
   /** The current view, or null if it is outdated. */
   fresh(): FreshView | null {
     const last = this.#lastConfirmed;
-    if (last === null || this.#isDisputed) return null;
+    if (last === null || this.#isDisputed || last.confirmed.master !== this.#master) return null;
     const nowMs = this.#nowMs();
     const hasMajority = this.#lastPoll !== null && this.#lastPoll.masterPeers.size > 0;
     const isRecent = hasMajority && nowMs - last.askedAtMs <= MAX_VIEW_AGE_MS;
     if (!isRecent && nowMs - this.#roleAtMs > MAX_ROLE_AGE_MS) return null;
-    const required = isRecent ? last.required : this.#allRequired;
-    return { master: last.confirmed.master, masterPeers: last.masterPeers, required };
+    const { master } = last.confirmed;
+    const required = this.#required(isRecent ? last.required : this.#allRequired, master);
+    return { master, masterPeers: last.masterPeers, required, level: this.#level };
   }
 
   /** For the status page. As for saves, a master must have been confirmed within the last second. */
   report(kind: SetReport['voters']['kind']): SetReport {
     const poll = this.#lastPoll;
     const last = this.#lastConfirmed;
-    const master =
-      last !== null && this.#nowMs() - this.#masterSeenAtMs <= MAX_VIEW_AGE_MS ? last.confirmed.master : null;
+    const isSeen = last?.confirmed.master === this.#master && this.#nowMs() - this.#masterSeenAtMs <= MAX_VIEW_AGE_MS;
+    const master = isSeen ? this.#master : null;
     return {
       name: this.name,
       master,
@@ -270,8 +299,11 @@ export class WatchedShard {
 /** Null unless the answer is from one of the master's addresses, and says that it is master. */
 function replyOf(master: string, peers: ReadonlySet<string>, answered: RoleReply): MasterReply | null {
   if (answered === null || answered.role === null || !peers.has(answered.peer)) return null;
-  return { master, role: answered.role };
+  const { role, marks } = answered;
+  return { master, role, ...(marks !== undefined && { marks }) };
 }
+
+const marksOf = ({ marks = 'hidden' }: MasterReply): Marks | null | 'hidden' => marks;
 
 function nodeIn(poll: Poll, address: string, master: string | null): DataNode {
   const { confirmed, required, inSync } = poll;

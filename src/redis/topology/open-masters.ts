@@ -9,6 +9,7 @@ import {
   type ConnectionObserver,
   follow,
   leave,
+  reconnect,
 } from '../connection/connect.ts';
 import { type ConnectionName, nodeIn, type StoreAccess } from '../connection/connection-options.ts';
 import { countsKey, metaKey, statusChannel, type StoredKeyspace } from '../data/keys.ts';
@@ -19,7 +20,7 @@ import { watchMasters } from '../masters/master-watch.ts';
 import { REPLACED_AFTER_MS, VIEW_OF_INSTANCES } from '../masters/times.ts';
 import { canConfirm, UrlDisks } from '../masters/url-disks.ts';
 import { UrlWatch } from '../masters/url-watch.ts';
-import type { ViewOptions, WatchedShard } from '../masters/watched-shard.ts';
+import type { Poll, ViewOptions, WatchedShard } from '../masters/watched-shard.ts';
 import type { RedisRole } from '../checks/permissions.ts';
 import { SetupCheck } from '../checks/setup-check.ts';
 
@@ -75,7 +76,7 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
       return keyspace.possiblePartitions;
     },
     onMasterChange: (shard, master) => observer.masterChanged(master, shard.label),
-    onPoll: (shard, { masterPeers }) => opened.get(shard)?.follow(masterPeers),
+    onPoll: (shard, poll) => opened.get(shard)?.follow(poll),
     onShardRemoved(shard) {
       void opened.get(shard)?.close(ackTimeoutMs);
       opened.delete(shard);
@@ -183,7 +184,7 @@ type ShardDeps = {
 };
 
 type OpenShard = Shard & {
-  follow(masterPeers: ReadonlySet<string>): void;
+  follow(poll: Poll): void;
   /** Closes the connections after their replies, but after `graceMs` at the latest. */
   close(graceMs: number): Promise<void>;
 };
@@ -232,7 +233,10 @@ function openShard(settings: TopologySettings, watched: WatchedShard, deps: Shar
       return (waits ??= open('wait', COMMAND_SILENCE_MS));
     },
     ...(url !== null && { nodeOf: (connection: Redis) => url.connections.nodeIdOf(connection) }),
-    follow: (masterPeers) => follow(masterPeers, connections),
+    follow({ masterPeers }) {
+      if (watched.master === null) connections.forEach(reconnect);
+      else if (watched.usesElected) follow(masterPeers, connections);
+    },
     close(graceMs) {
       guard?.close();
       return leave(connections, graceMs);

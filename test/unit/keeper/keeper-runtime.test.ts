@@ -6,7 +6,7 @@ import { expect, test, vi } from 'vitest';
 import { loadKeeperConfig, startKeeper } from '../../../src/keeper/keeper-runtime.ts';
 import { createLogger } from '../../../src/observability/logger.ts';
 import * as connections from '../../../src/redis/connection/connect.ts';
-import { answerForRedis } from '../../support/answering-redis.ts';
+import { answerForRedis, infoText } from '../../support/answering-redis.ts';
 import { atEnd } from '../../support/ending.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { readSeries } from '../../support/metrics-text.ts';
@@ -44,7 +44,13 @@ async function start(env: Record<string, string> = {}, shards = SHARDS) {
     if (command === 'CLUSTER NODES') return clusterNodes(node, cluster.shards);
     if (command === 'ROLE') return node === master ? ['master', 1, []] : ['slave', ...master.split(':')];
     if (command.endsWith('no-failover')) return ['', node === master || cluster.barred.includes(node) ? 'yes' : 'no'];
-    if (/^(CONFIG GET|INFO)/.test(command)) return ['', '0'];
+    if (command.startsWith('CONFIG GET')) return ['', '0'];
+    if (command === 'ACL USERS') return ['default'];
+    if (command.startsWith('INFO')) {
+      const [host = '', port = ''] = master.split(':');
+      const role = node === master ? 'master' : 'slave';
+      return infoText(Object.entries({ loading: '0', role, master_host: host, master_port: port }));
+    }
     cluster.changes.add(`${node} ${command}`);
     return 'OK';
   });
@@ -102,7 +108,9 @@ test('counts and logs the nodes that it redirects, and the changes that fail', a
   }
   const marked: [string, unknown] = [`${A}:1 CONFIG GET cluster-replica-no-failover`, ['', 'no']];
   const refusal: [string, unknown] = [`${A}:1 CONFIG SET cluster-replica-no-failover yes`, new Error('NOPERM')];
-  expect(await countedAfter([`${B}:1 ROLE`, ['master', 1, []]])).toEqual(['keeper_demotions_total']);
+  expect(await countedAfter([`${B}:1 INFO replication persistence`, 'loading:0\r\nrole:master'])).toEqual([
+    'keeper_demotions_total',
+  ]);
   expect(await countedAfter(marked, refusal)).toEqual([failures]);
   expect(log).toContainEqual(lineOf('warn', `${B}:1`, 'redirected', { master: `${A}:1` }));
   expect(log).toContainEqual(lineOf('warn', `${A}:1`, 'rejected', { action: 'set_priority', reason: 'NOPERM' }));

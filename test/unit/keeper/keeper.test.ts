@@ -2,12 +2,23 @@
 import { describe, expect, test } from 'vitest';
 import { Keeper, type KeeperObserver, type Nodes } from '../../../src/keeper/keeper.ts';
 import type { Poll } from '../../../src/redis/masters/watched-shard.ts';
-import type { NodeState } from '../../../src/keeper/set-nodes.ts';
+import type { NodeReading } from '../../../src/keeper/set-nodes.ts';
+import type { Marks } from '../../../src/redis/masters/fence-marks.ts';
 
-const IN_SYNC = { follows: 'a', priority: 0, isRewriting: false };
+const IN_SYNC: NodeReading = {
+  follows: 'a',
+  priority: 0,
+  isLinked: true,
+  isCopying: false,
+  unlinkedSeconds: 0,
+  replicationId: 'one',
+  offset: 1,
+  isRewriting: false,
+  marks: null,
+};
 
 /** A keeper with two nodes, of which b is ready to be marked. `seen` collects its actions. */
-function keeperOver(read: (node: string) => Promise<NodeState | null>, setPriority?: Nodes['setPriority']) {
+function keeperOver(read: (node: string) => Promise<NodeReading | null>, setPriority?: Nodes['setPriority']) {
   const seen: string[] = [];
   const clock = { nowMs: 5_000 };
   const nodes: Nodes = {
@@ -16,7 +27,9 @@ function keeperOver(read: (node: string) => Promise<NodeState | null>, setPriori
     setPriority: setPriority ?? (async (node, priority) => void seen.push(`${node}=${priority}`)),
     follow: async (node, master) => void seen.push(`${node} follows ${master}`),
     promote: async (node) => void seen.push(`${node} takes over`),
-    forgetLoss: async (node) => void seen.push(`${node} forgets its loss`),
+    forgetLoss: async (node) => seen.push(`${node} forgets its loss`) > 0,
+    replaceMaster: async (node) => seen.push(`failover for ${node}`) > 0,
+    openSession: (node) => (seen.push(`session at ${node}`), Promise.reject(new Error('Connection is closed.'))),
     close: async () => {},
   };
   const observer: KeeperObserver = {
@@ -45,20 +58,12 @@ function poll(askedAtMs: number, look: Look = {}): Poll {
 }
 
 describe('the keeper', () => {
-  test('handles nodes independently, with one command at a time for each', async () => {
-    const asked: string[] = [];
-    const silent = Promise.withResolvers<null>();
-    const { keeper, seen } = keeperOver((node) => {
-      asked.push(node);
-      return node === 'a' ? silent.promise : Promise.resolve(IN_SYNC);
-    });
-    const first = keeper.update(poll(5_000));
-    await keeper.update(poll(5_000));
-    expect(seen).toContain('done b set_priority');
-    expect(asked.filter((node) => node === 'a')).toHaveLength(1);
-    silent.resolve(null);
-    await first;
-    expect(keeper.states.get('a')).toBe('unreachable');
+  test('does not wait for a node that was silent, and asks it one question at a time', async () => {
+    const answers = [Promise.resolve(null), Promise.withResolvers<null>().promise];
+    const { keeper, seen } = keeperOver(async (node) => (node === 'a' ? answers.shift()! : IN_SYNC));
+    for (let n = 0; n < 3; n++) await keeper.update(poll(5_000));
+    expect(seen.filter((line) => line === 'b=100')).toHaveLength(3);
+    expect([keeper.states.get('a'), answers]).toEqual(['unreachable', []]);
   });
 
   test('does nothing with an outdated view', async () => {
@@ -71,7 +76,7 @@ describe('the keeper', () => {
   });
 
   test('does nothing for a master that was replaced meanwhile', async () => {
-    const answer = Promise.withResolvers<NodeState>();
+    const answer = Promise.withResolvers<NodeReading>();
     const { keeper, seen } = keeperOver((node) => (node === 'b' ? answer.promise : Promise.resolve(null)));
     const first = keeper.update(poll(5_000));
     await keeper.update(poll(5_100, { master: 'c', known: ['c'] }));
@@ -80,116 +85,72 @@ describe('the keeper', () => {
     expect(seen.filter((line) => line.startsWith('b='))).toEqual([]);
   });
 
-  describe('unmarks a node that missed writes', () => {
-    const missing: Look = { known: ['a', 'b', 'c'], inSync: ['b'] };
-
-    test('even if it does not respond: it reads the command when it resumes', async () => {
-      const { keeper, seen } = keeperOver(async () => null);
-      await keeper.update(poll(5_000, missing));
-      expect(seen).toContain('c=0');
-    });
-
-    test('without a master', async () => {
-      let isReachable = false;
-      const { keeper, seen } = keeperOver(
-        async () => null,
-        async (node, priority) => {
-          if (!isReachable) throw new Error('closed');
-          seen.push(`${node}=${priority}`);
-        },
-      );
-      await keeper.update(poll(5_000, missing));
-      expect(seen.filter((line) => line.startsWith('failed'))).toEqual([]);
-      isReachable = true;
-      await keeper.update(poll(5_300, { ...missing, master: null }));
-      expect(seen).toContain('c=0');
-    });
-
-    test('once, until it is marked again', async () => {
-      const { keeper, seen } = keeperOver(async (node) => (node === 'c' ? IN_SYNC : null));
-      const lowered = () => seen.filter((line) => line === 'c=0').length;
-      await keeper.update(poll(5_000, missing));
-      await keeper.update(poll(5_000, missing));
-      expect(lowered()).toBe(1);
-      await keeper.update(poll(5_000, { ...missing, inSync: ['b', 'c'] }));
-      expect(seen).toContain('c=100');
-      await keeper.update(poll(5_000, missing));
-      expect(lowered()).toBe(2);
-    });
-
-    test('and makes a silent former master follow the new one', async () => {
-      const { keeper, seen } = keeperOver(async (node) => (node === 'a' ? null : IN_SYNC));
-      const known = ['a', 'b', 'c'];
-      await keeper.update(poll(5_000, { known }));
-      const after: Look = { known, master: 'b', inSync: ['c'], required: ['c'] };
-      await keeper.update(poll(5_000, after));
-      expect(seen).toContain('a follows b');
-    });
-
-    test('but reads a former master that responds before it redirects it', async () => {
-      const { keeper, seen } = keeperOver(async () => IN_SYNC);
-      const known = ['a', 'b', 'c'];
-      await keeper.update(poll(5_000, { known }));
-      await keeper.update(poll(5_000, { known, master: 'b', inSync: ['c'], required: ['c'] }));
-      expect(seen).toContain('a=0');
-      expect(seen).not.toContain('a follows b');
-    });
-
-    test('but does not redirect a replica that only hangs', async () => {
-      const { keeper, seen } = keeperOver(async () => null);
-      await keeper.update(poll(5_000, missing));
-      await keeper.update(poll(5_000, missing));
-      expect(seen.filter((line) => line.includes('follows'))).toEqual([]);
-    });
+  test('reads no node at a short poll', async () => {
+    let reads = 0;
+    const { keeper } = keeperOver(async () => (reads++, IN_SYNC));
+    await keeper.update({ ...poll(5_000), isShort: true });
+    expect(reads).toBe(0);
   });
 });
 
-test.each([
-  [100, true],
-  [0, false],
-])('a late failover is helped only with a promotable replica: priority %i', async (priority, isHelped) => {
-  const { keeper, seen, clock } = keeperOver(async (node) => (node === 'a' ? null : { ...IN_SYNC, priority }));
-  // So old that it marks nothing.
-  clock.nowMs = 100_000;
-  await keeper.update(poll(5_000));
-  const nodes = new Map([['a', { isDown: true, priority: null, infoAgeMs: 0 }]]);
-  for (const atMs of [6_000, 21_000]) {
-    const answer = { master: 'a', nodes, isFailingOver: false, isInTilt: false, masterSilentMs: atMs - 5_000 };
-    await keeper.update({ ...poll(atMs, { master: null }), answers: [answer, answer] });
-  }
-  expect([keeper.canFailOver, seen]).toEqual([isHelped, isHelped ? ['b forgets its loss', 'done b help'] : []]);
-});
+describe('with the fence, the keeper', () => {
+  const ALL = ['a', 'b', 'c'];
+  const holding = (number: number, more: Partial<NodeReading> = {}, marks: Partial<Marks> = {}): NodeReading => {
+    const level = { sequence: 's', number };
+    const held = { isFenced: true, requires: level, holds: { ...level, voters: ALL }, offers: null, open: null };
+    return { ...IN_SYNC, ...more, marks: { ...held, copy: 'memory', ...marks } };
+  };
+  const leading = (number: number, members: string[]): NodeReading => {
+    const level = { sequence: 's', number };
+    return holding(number, { follows: null }, { offers: level, open: { ...level, members } });
+  };
 
-test('a replica that rejects the help in a late failover is reported', async () => {
-  const { keeper, nodes, seen, clock } = keeperOver(async (node) =>
-    node === 'a' ? null : { ...IN_SYNC, priority: 100 },
-  );
-  nodes.forgetLoss = () => Promise.reject(new Error('NOPERM'));
-  clock.nowMs = 100_000;
-  await keeper.update(poll(5_000));
-  const down = new Map([['a', { isDown: true, priority: null, infoAgeMs: 0 }]]);
-  for (const atMs of [6_000, 21_000]) {
-    const answer = { master: 'a', nodes: down, isFailingOver: false, isInTilt: false, masterSilentMs: atMs - 5_000 };
-    await keeper.update({ ...poll(atMs, { master: null }), answers: [answer, answer] });
+  /** What it does in polls at these times. */
+  async function actions(
+    readings: Record<string, NodeReading>,
+    look: Look,
+    timesMs = [5_000, 5_300],
+  ): Promise<string[]> {
+    const { keeper, seen, clock } = keeperOver(async (node) => readings[node] ?? null);
+    const nodes = new Map(ALL.map((node) => [node, { isDown: false, priority: 100, infoAgeMs: 1 }]));
+    const answers = [{ master: 'a', nodes, isFailingOver: false, isInTilt: false }];
+    for (clock.nowMs of timesMs) await keeper.update({ ...poll(clock.nowMs, { known: ALL, ...look }), answers });
+    return [...new Set(seen)].filter((line) => !line.startsWith('done'));
   }
-  expect(seen).toEqual(['failed b: NOPERM']);
-});
 
-test('a short poll reads no node, and still counts as a sign of the master for a late failover', async () => {
-  let reads = 0;
-  const { keeper, seen, clock } = keeperOver(
-    async (node) => (reads++, node === 'a' ? null : { ...IN_SYNC, priority: 100 }),
-  );
-  clock.nowMs = 100_000;
-  await keeper.update(poll(5_000));
-  await keeper.update({ ...poll(9_500), isShort: true });
-  expect(reads).toBe(2);
-  const nodes = new Map([['a', { isDown: true, priority: null, infoAgeMs: 0 }]]);
-  for (const atMs of [12_000, 27_000]) {
-    const answer = { master: 'a', nodes, isFailingOver: false, isInTilt: false, masterSilentMs: atMs - 9_500 };
-    await keeper.update({ ...poll(atMs, { master: null }), answers: [answer, answer] });
-  }
-  expect(seen).toEqual(['b forgets its loss', 'done b help']);
+  test('allows the promotion of the members alone', async () => {
+    const readings = { a: leading(2, ['a', 'b']), b: holding(2), c: holding(1, { priority: 100, isLinked: false }) };
+    expect(await actions(readings, {})).toEqual(['b=100', 'c=0']);
+  });
+
+  test('allows the promotion of a restarted replica if the master is gone', async () => {
+    const readings = { b: holding(2, {}, { copy: 'disk' }), c: holding(1, {}, { copy: 'disk' }) };
+    expect(await actions(readings, { master: null })).toEqual(['b=100']);
+  });
+
+  test.each([
+    ['holds a lower level', holding(1, { follows: null })],
+    ['has restarted', holding(2, { follows: null }, { copy: 'disk' })],
+    ['is empty', holding(2, { follows: null }, { holds: null, requires: null, copy: 'stale' })],
+  ])('asks for a failover if the master %s, but not at the first poll', async (_name, a) => {
+    const readings = { a, b: holding(2, { priority: 100 }), c: holding(2, { priority: 100 }) };
+    expect([await actions(readings, {}, [5_000]), await actions(readings, {})]).toEqual([[], ['failover for b']]);
+  });
+
+  test('does not take a master for outdated because it could not read it', async () => {
+    expect(await actions({ b: holding(2, { priority: 100 }), c: holding(2, { priority: 100 }) }, {})).toEqual([]);
+  });
+
+  test('helps a replica that Sentinel would reject because it has long lost its master', async () => {
+    const readings = { b: holding(2, { priority: 100, unlinkedSeconds: 16 }), c: holding(1) };
+    expect(await actions(readings, { master: null })).toEqual(['b forgets its loss']);
+  });
+
+  test('waits for a silent voter before it trusts a restarted master, but not for ever', async () => {
+    const readings = { a: holding(2, { follows: null }, { copy: 'disk' }), b: holding(1) };
+    expect(await actions(readings, {}, [5_000, 34_000])).toEqual([]);
+    expect(await actions(readings, {}, [5_000, 35_000])).toEqual(['session at a', 'session at b']);
+  });
 });
 
 test('knows the state of each node, and forgets nodes that have left', async () => {
@@ -210,7 +171,7 @@ test('a replica that rejects its mark is reported, and cannot replace the master
 });
 
 test('a master that loses its mark does not count as its own replacement', async () => {
-  const { keeper, seen } = keeperOver(async () => ({ follows: null, priority: 100, isRewriting: false }));
+  const { keeper, seen } = keeperOver(async () => ({ ...IN_SYNC, follows: null, priority: 100 }));
   await keeper.update(poll(5_000, { known: ['a'] }));
   expect([seen, keeper.canFailOver]).toEqual([['a=0', 'done a set_priority'], false]);
 });

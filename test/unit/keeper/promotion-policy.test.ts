@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import { type Action, PromotionPolicy } from '../../../src/keeper/promotion-policy.ts';
 import type { VoterAnswer } from '../../../src/redis/masters/set-view.ts';
-import type { NodeState } from '../../../src/keeper/set-nodes.ts';
 
+type NodeState = ReturnType<typeof replica> | ReturnType<typeof master>;
 type PollReplies = {
   master?: string;
   /** In sync since then; others are not. */
@@ -23,12 +23,12 @@ const says = (master: string, isFailingOver: boolean): VoterAnswer => ({
   isFailingOver,
   isInTilt: false,
 });
-const replica = (priority: number, follows = 'a', isRewriting = false): NodeState => ({
+const replica = (priority: number, follows = 'a', isRewriting = false) => ({
   follows,
   priority,
   isRewriting,
 });
-const master = (priority: number): NodeState => ({ follows: null, priority, isRewriting: false });
+const master = (priority: number) => ({ follows: null, priority, isRewriting: false });
 const set = (priority: number): Action[] => [{ kind: 'set_priority', priority: priority === 0 ? 0 : 100 }];
 
 function seen(look: PollReplies) {
@@ -171,15 +171,11 @@ test('a replica that follows the master is never redirected, and neither is the 
   expect([afterLooks('b', replica(100), ...looks), afterLooks('a', replica(0, 'c'), ...looks)]).toEqual([[], []]);
 });
 
-test.each<[string, PollReplies[], boolean]>([
-  ['was replaced', [{}, { master: 'b' }], true],
-  ['is master again', [{}, { master: 'b' }, { named: [] }], false],
-  ['may be promoted just now', [{}, { master: 'b', isFailingOver: true }], false],
-])('whether a node that %s is a former master', (_name, looks, isFormer) => {
-  const marks = new PromotionPolicy();
-  for (const look of looks) marks.update(seen(look));
-  expect(marks.isFormerMaster('a', seen(looks.at(-1) ?? {}))).toBe(isFormer);
-});
+/** The replicas that would lose a priority of 100. */
+const missedIn = (marks: PromotionPolicy, look: PollReplies = {}): string[] =>
+  NODES.filter((node) => node !== (look.master ?? 'a')).filter((node) =>
+    marks.decide(node, replica(100), seen(look)).some(({ kind }) => kind === 'set_priority'),
+  );
 
 test.each<[string, PollReplies[], number[]]>([
   ['it caught up in between', [{ inSync: { c: 0 } }, {}, { inSync: { c: 0 } }], [100, 100, 100]],
@@ -196,7 +192,7 @@ test.each<[string, PollReplies[], number[]]>([
     marks.update(poll);
     marks.decide('c', replica(prioritiesOfC[second] ?? 0), poll);
   }
-  expect([...marks.missed]).toEqual([]);
+  expect(missedIn(marks)).toEqual([]);
 });
 
 test('without a confirmed master, nothing is decided or forgotten', () => {
@@ -204,16 +200,16 @@ test('without a confirmed master, nothing is decided or forgotten', () => {
   for (const look of [{}, { master: 'b', inSync: { a: 0 }, connected: ['a'] }]) marks.update(seen(look));
   const unconfirmed = { ...seen({ named: [] }), confirmed: null };
   marks.update(unconfirmed);
-  expect([marks.decide('c', replica(100), unconfirmed), marks.isFormerMaster('a', unconfirmed)]).toEqual([[], false]);
-  expect([...marks.missed]).toEqual(['c']);
+  expect(marks.decide('c', replica(100), unconfirmed)).toEqual([]);
+  expect(missedIn(marks, { master: 'b' })).toEqual(['c']);
 });
 
 test('a node that the Sentinels no longer list is forgotten', () => {
   const marks = new PromotionPolicy();
   marks.update(seen({ inSync: { b: 0 }, connected: ['b'] }));
-  expect([...marks.missed]).toEqual(['c']);
+  expect(missedIn(marks)).toEqual(['c']);
   marks.update({ ...seen({}), known: new Set(['a', 'b']) });
-  expect([...marks.missed]).toEqual([]);
+  expect(missedIn(marks)).toEqual([]);
 });
 
 test('a late replica loses its mark if one of several others can replace the master', () => {
@@ -223,12 +219,12 @@ test('a late replica loses its mark if one of several others can replace the mas
     marks.update(poll);
     marks.decide('c', replica(100), poll);
   }
-  expect([...marks.missed]).toEqual(['b']);
+  expect(missedIn(marks)).toEqual(['b']);
 });
 
 test('a node that becomes master no longer counts as one that missed writes', () => {
   const marks = new PromotionPolicy();
   marks.update(seen({ inSync: { b: 0 }, connected: ['b'] }));
   marks.update(seen({ master: 'c', inSync: {} }));
-  expect([...marks.missed]).toEqual([]);
+  expect(missedIn(marks)).toEqual([]);
 });

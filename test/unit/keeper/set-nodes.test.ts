@@ -1,7 +1,7 @@
 // What the keeper reads from a node, and the commands that it sends.
 import { expect, test } from 'vitest';
 import { SetNodes } from '../../../src/keeper/set-nodes.ts';
-import { answerForRedis, replyError } from '../../support/answering-redis.ts';
+import { answerForRedis, infoText, replyError } from '../../support/answering-redis.ts';
 import { atEnd } from '../../support/ending.ts';
 
 const [MASTER, REPLICA] = ['192.0.2.1:7001', '192.0.2.2:7002'];
@@ -15,11 +15,15 @@ const memory = (limitMiB: number, backlogMiB: number) => ({
   'CONFIG GET maxmemory': ['maxmemory', String(limitMiB * MIB)],
   'CONFIG GET repl-backlog-size': ['repl-backlog-size', String(backlogMiB * MIB)],
 });
+const FIELDS = { loading: '0', role: 'slave', master_host: '192.0.2.1', master_port: '7001' };
+const info = (fields: Record<string, string>) => ({
+  'INFO replication persistence': infoText(Object.entries({ ...FIELDS, ...fields })),
+});
 const REPLIES: Record<string, unknown> = {
-  ROLE: ['slave', '192.0.2.1', 7001, 'connected', 100],
+  ...info({}),
+  'ACL USERS': ['default'],
   'CONFIG GET replica-priority': ['replica-priority', '7'],
   'CONFIG GET cluster-replica-no-failover': ['cluster-replica-no-failover', 'no'],
-  'INFO persistence': 'aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\n',
   'CLUSTER NODES': `two ${REPLICA}@1 myself,master - 0 0 1 connected\none ${MASTER}@1 master - 0 0 2 connected 0-9\n`,
   ...memory(4_096, 64),
 };
@@ -40,22 +44,20 @@ const BARRED = { 'CONFIG GET cluster-replica-no-failover': ['cluster-replica-no-
 
 test.each<[string, keyof typeof TARGETS, Record<string, unknown>, object]>([
   ['a replica', 'set', {}, {}],
-  ['a master', 'set', { ROLE: ['master', 100, []] }, { follows: null }],
-  ['a replica that writes its file', 'set', { 'INFO persistence': 'aof_rewrite_in_progress:1' }, { isRewriting: true }],
-  ['a replica that will write it', 'set', { 'INFO persistence': 'aof_rewrite_scheduled:1' }, { isRewriting: true }],
+  ['a master', 'set', info({ role: 'master' }), { follows: null }],
+  ['a replica that writes its file', 'set', info({ aof_rewrite_in_progress: '1' }), { isRewriting: true }],
+  ['a replica that will write it', 'set', info({ aof_rewrite_scheduled: '1' }), { isRewriting: true }],
+  ['a replica of somebody else', 'set', { 'ACL USERS': replyError('NOPERM no permissions') }, { marks: null }],
   ['a replica in a cluster', 'cluster', {}, { priority: 100 }],
   ['a barred replica in a cluster', 'cluster', BARRED, { priority: 0 }],
 ])('the state of %s', async (_name, kind, replies, state) => {
   const { nodes, changes } = nodesOf(kind, replies);
-  expect(await nodes.read(REPLICA)).toEqual({ follows: MASTER, priority: 7, isRewriting: false, ...state });
+  expect(await nodes.read(REPLICA)).toMatchObject({ follows: MASTER, priority: 7, isRewriting: false, ...state });
   expect(changes).toEqual([]);
 });
 
-test.each([
-  ['loads its data', replyError('LOADING Redis is loading the dataset in memory')],
-  ['is a Sentinel', ['sentinel', ['items']]],
-])('a node that %s has no state', async (_name, ROLE) => {
-  expect(await nodesOf('set', { ROLE }).nodes.read(REPLICA)).toBeNull();
+test('a node that loads its data has no state', async () => {
+  expect(await nodesOf('set', info({ loading: '1' })).nodes.read(REPLICA)).toBeNull();
 });
 
 test('with DURABILITY=disk, each read makes the node write at once, because a restart resets that', async () => {
@@ -84,7 +86,7 @@ test('in a cluster, a replica is barred and allowed by its own setting', async (
 });
 
 test.each<['follow' | 'promote' | 'forgetLoss', keyof typeof TARGETS, string[]]>([
-  ['follow', 'set', ['REPLICAOF 192.0.2.1 7001']],
+  ['follow', 'set', ['REPLICAOF 192.0.2.1 0', 'REPLICAOF 192.0.2.1 7001']],
   ['follow', 'cluster', ['CLUSTER REPLICATE one']],
   // FORCE and TAKEOVER would not wait for the data.
   ['promote', 'cluster', ['CLUSTER FAILOVER']],
@@ -102,7 +104,7 @@ test('in a set, a replica gets the priority itself', async () => {
   expect(changes).toEqual(['CONFIG SET replica-priority 0', 'CONFIG SET replica-priority 100']);
 });
 
-test.each<[string, keyof typeof TARGETS, (nodes: SetNodes) => Promise<void>]>([
+test.each<[string, keyof typeof TARGETS, (nodes: SetNodes) => Promise<unknown>]>([
   ['CONFIG SET replica-priority 100', 'set', (nodes) => nodes.setPriority(REPLICA, 100)],
   ['REPLICAOF 192.0.2.1 7001', 'set', (nodes) => nodes.follow(REPLICA, MASTER)],
   ['EXEC', 'set', (nodes) => nodes.forgetLoss(REPLICA, MASTER)],

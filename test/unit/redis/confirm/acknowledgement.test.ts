@@ -23,7 +23,7 @@ const GOOD: Evidence = {
   before: role(100, { [B]: 90, [C]: 90 }),
   after: role(120, { [B]: 100, [C]: 110 }),
   sent: { required: new Set([B, C]) },
-  now: { required: new Set([B, C]), masterPeers: new Set([MASTER]) },
+  now: { master: MASTER, required: new Set([B, C]), masterPeers: new Set([MASTER]) },
   peer: MASTER,
 };
 
@@ -68,6 +68,27 @@ describe('a commit', () => {
     expect(
       judge({ ...GOOD, sent: without, now: { ...GOOD.now, ...without }, after: role(120, { [C]: 100 }) }),
     ).toBeNull();
+  });
+});
+
+const onlyAt = (replica: string) => ({ ...GOOD, after: role(120, { [replica]: 100 }) });
+
+describe('with the fence, a commit', () => {
+  const level = { sequence: 's', number: 2, members: [MASTER, C] };
+
+  test('counts when the members have it, whichever replicas Sentinel could promote', () => {
+    const fence = { expected: level, found: level };
+    expect([judge({ ...onlyAt(C), fence }), judge({ ...onlyAt(B), fence })]).toEqual([null, 'short_wait']);
+  });
+
+  test.each<[string, NonNullable<Evidence['fence']>]>([
+    ['was closed meanwhile', { expected: level, found: 'closed' }],
+    ['has changed meanwhile', { expected: level, found: { ...level, number: 3 } }],
+    ['is of another sequence', { expected: level, found: { ...level, sequence: 't' } }],
+    ['is the first after an update', { expected: 'off', found: level }],
+    ['was lifted meanwhile', { expected: level, found: 'off' }],
+  ])('does not count if the level %s', (_name, fence) => {
+    expect(judge({ ...GOOD, fence })).toBe('no_level');
   });
 });
 

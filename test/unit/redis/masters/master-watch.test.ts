@@ -66,11 +66,12 @@ class FakeSentinel extends EventEmitter {
 /** The connection to the master: its address, and the replies of the server. */
 class FakeMaster extends EventEmitter {
   status = 'ready';
-  stream = { remoteAddress: '10.0.0.1', remotePort: 6379 };
+  stream = { remoteAddress: '10.0.0.1', remotePort: 6379, cork() {}, uncork() {} };
   role: unknown = ['master', 100, [['10.0.0.2', '6379', '100']]];
   reconnects = 0;
 
-  async call(): Promise<unknown> {
+  async call(command: string): Promise<unknown> {
+    if (command === 'ACL') return ['default'];
     if (this.role instanceof Error) throw this.role;
     return this.role;
   }
@@ -177,7 +178,7 @@ describe('there is no view', () => {
   });
 
   test('when the reply is from a server that the majority does not name', async () => {
-    master.stream = { remoteAddress: '10.0.0.9', remotePort: 6379 };
+    master.stream.remoteAddress = '10.0.0.9';
     await pass(3_300);
     expect(fresh()).toBeNull();
     expect(master.reconnects).toBeGreaterThan(0);
@@ -187,7 +188,7 @@ describe('there is no view', () => {
     for (const sentinel of sentinels.slice(0, 2)) sentinel.master = B;
     await pass(301);
     expect([fresh(), changes]).toEqual([null, [B]]);
-    master.stream = { remoteAddress: '10.0.0.2', remotePort: 6379 };
+    master.stream.remoteAddress = '10.0.0.2';
     await pass(301);
     expect(fresh()).toMatchObject({ master: B });
   });

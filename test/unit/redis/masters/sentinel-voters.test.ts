@@ -99,7 +99,7 @@ test('while all is well, a poll asks half as much, except every three seconds an
     await vi.advanceTimersByTimeAsync(ms);
     sent.length = 0;
     await voters.ask(0);
-    return sent.filter((command) => command !== 'ROLE').length;
+    return sent.filter((command) => !/^(ROLE|ACL USERS)$/.test(command)).length;
   };
   expect([await questionsAfter(2_000), await questionsAfter(1_000), await questionsAfter(300)]).toEqual([3, 6, 3]);
   for (const client of open) client.emit('ready');

@@ -38,6 +38,39 @@ function poll(answers: readonly (VoterAnswer | null)[], peer: string | null, off
   });
 }
 
+/** A poll in which all name this master, and it shows this level. Without a number, none is open. */
+function pollLevel(master: string, number?: number, copy: 'memory' | 'disk' = 'memory') {
+  const open = number === undefined ? null : { sequence: 's', number, members: [master, C] };
+  const marks = { isFenced: true, requires: null, holds: null, copy, offers: null, open };
+  return shard.update({
+    askedAtMs: (nowMs += 300),
+    answers: new Map(thrice(naming(master)).map((answer, n) => [`s${n}`, answer])),
+    roleOf: () => ({ peer: master, role: { offset: 1, replicas: new Map() }, marks }),
+  });
+}
+
+test('a promoted node is used only once it has an open level, whose members are then required', async () => {
+  await pollLevel(A, 1);
+  await pollLevel(B);
+  expect([shard.master, shard.fresh(), shard.report('Sentinels').master]).toEqual([A, null, null]);
+  await pollLevel(B, 2);
+  expect([shard.master, shard.fresh()?.required]).toEqual([B, new Set([C])]);
+});
+
+test('a former master that still shows its last level is not used again', async () => {
+  await pollLevel(B, 2);
+  await pollLevel(A, 1);
+  expect([shard.master, shard.fresh()]).toEqual([B, null]);
+});
+
+test('a master is used between two levels, but not after a restart', async () => {
+  await pollLevel(A, 1);
+  await pollLevel(A);
+  expect(shard.master).toBe(A);
+  await pollLevel(A, undefined, 'disk');
+  expect(shard.master).toBeNull();
+});
+
 test('after one voter has named another master, only a majority brings the view back', async () => {
   await poll(thrice(naming(A)), A);
   await poll([naming(B), null, null], A);
