@@ -12,6 +12,7 @@ import { MASTERS } from './masters.ts';
 import { archiveNemesis, nemesis } from './nemesis.ts';
 import { PLANNED_STOPS } from './planned-stops.ts';
 import { POWER } from './power.ts';
+import { PROMOTIONS } from './promotions.ts';
 import { PUSHES } from './pushes.ts';
 import { REPLICAS } from './replicas.ts';
 import { ROLLING } from './rolling.ts';
@@ -29,6 +30,7 @@ export const SCENARIOS: readonly Scenario[] = [
   PLANNED_STOPS,
   ...CUTS,
   ...MASTERS,
+  ...PROMOTIONS,
   ...POWER,
   ...REPLICAS,
   ...SENTINELS,

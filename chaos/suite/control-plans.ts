@@ -33,32 +33,28 @@ export function planOf(control: Control): ControlPlan {
   switch (control) {
     case 'acks-0':
     case 'acks-1':
-      return { scenario: named('minority'), red: (result) => counted(result, 'lost', 'acknowledged contents lost') };
+      return losing('minority');
     case 'acks-0-deliveries':
       return {
         scenario: named('minority'),
         red: (result) => counted(result, 'redelivered', 'finished items came again'),
       };
     case 'acks-1-managed':
-      return {
-        scenario: named('managed-lagging'),
-        red: (result) => counted(result, 'lost', 'acknowledged contents lost'),
-      };
-    case 'no-marks':
-      return {
-        scenario: named('stale-survivor'),
-        red: (result) => counted(result, 'lost', 'acknowledged contents lost'),
-      };
-    case 'no-guard':
-      return {
-        scenario: named('master-back-older'),
-        red: (result) => counted(result, 'lost', 'acknowledged contents lost'),
-      };
+      return losing('managed-lagging');
+    case 'no-fence-paused':
+      return losing('promoted-after-pause');
+    case 'no-fence-cut':
+      return losing('promoted-after-cut');
+    case 'no-fence-replica':
+      return losing('promoted-replica');
+    case 'no-fence-empty':
+      return losing('promoted-empty');
+    case 'no-fence-by-hand':
+      return losing('promoted-by-hand');
+    case 'no-fence-older':
+      return losing('master-back-older');
     case 'no-disk':
-      return {
-        scenario: named('power-cut-everywhere'),
-        red: (result) => counted(result, 'lost', 'acknowledged contents lost'),
-      };
+      return losing('power-cut-everywhere');
     case 'no-index':
       return {
         scenario: quiet,
@@ -74,10 +70,7 @@ export function planOf(control: Control): ControlPlan {
             : null,
       };
     case 'archive-no-read-back':
-      return {
-        scenario: named('archive-cut-uploads'),
-        red: (result) => counted(result, 'lost', 'acknowledged contents lost'),
-      };
+      return losing('archive-cut-uploads');
     case 'archive-no-sync':
       return {
         scenario: ONE_POWER_CUT,
@@ -108,16 +101,17 @@ export function planOf(control: Control): ControlPlan {
         red: (result) => counted(result, 'suppressed', 'items outdated by no confirmed version'),
       };
     case 'small-no-sync':
-      return {
-        scenario: named('small-power-cut'),
-        red: (result) => counted(result, 'lost', 'acknowledged contents lost'),
-      };
+      return losing('small-power-cut');
     case 'no-replay':
       return {
         scenario: named('reply-lost'),
         red: (result) => counted(result, 'selfDuplicate', 'saves answered as duplicates of themselves'),
       };
   }
+}
+
+function losing(name: string): ControlPlan {
+  return { scenario: named(name), red: (result) => counted(result, 'lost', 'acknowledged contents lost') };
 }
 
 function counted({ findings }: TrialResult, kind: FindingKind, what: string): string | null {

@@ -7,7 +7,6 @@ import { startSmallStack } from '../../stack/small-stack.ts';
 import { startClusterStack, startManagedStack, type StackOptions, startStack } from '../../stack/stack.ts';
 import { LONGEST_MS } from '../../stack/wait.ts';
 import { type Control, OF_INSTANCES } from '../controls/controls.ts';
-import { UnguardedLauncher } from '../controls/unguarded.ts';
 import { ORDERED, PLAIN, PUSHED, subscriptionsOf } from '../journal/delivery-journal.ts';
 import { writeSources } from '../journal/webhooks.ts';
 import { IS_ORDER } from '../load/orders.ts';
@@ -117,7 +116,8 @@ export class System implements AsyncDisposable {
       instances: instances ?? 3,
       push: true,
       pushWorkers: instances ?? 1,
-      keepers: control === 'no-marks' ? 0 : 2,
+      keepers: 2,
+      hasFence: control?.startsWith('no-fence') !== true,
       downAfterMs: given.downAfterMs ?? (isLong ? PRODUCTION_DOWN_AFTER_MS : downAfterMs(control, shards)),
       // For the scenario that reloads the data of a node. "local" allows commands from 127.0.0.1.
       redisArgs: [
@@ -145,7 +145,6 @@ export class System implements AsyncDisposable {
       ...(control !== undefined && OF_INSTANCES.includes(control) ? { main: 'chaos/controls/instance.ts' } : {}),
       ...(holding === null ? {} : { main: 'chaos/system/holding-instance.ts' }),
       ...(isSmall ? { main: 'chaos/system/small-main.ts' } : {}),
-      ...(control === 'no-guard' ? { launcher: new UnguardedLauncher(dir) } : {}),
       ...(isolated ? { hostOf } : {}),
       say,
       signal,
@@ -213,7 +212,7 @@ function writeSubscriptions(
 
 function downAfterMs(control: Control | undefined, shards: number): number {
   // The master must be back before its failure is detected.
-  if (control === 'no-guard') return 10_000;
+  if (control === 'no-fence-older') return 10_000;
   // With 1 s, a busy machine makes a cluster fail over.
   return shards === 1 ? 1_000 : 2_000;
 }
