@@ -11,6 +11,8 @@ export const GATE_SCENARIOS = [
   'master-kill',
   'master-back-empty',
   'minority',
+  'promoted-after-pause',
+  'promoted-by-hand',
   'lagging-survivor',
   'power-cut',
   'out-of-memory',
@@ -27,7 +29,7 @@ export const GATE_SCENARIOS = [
   'small-power-cut',
   'site-kill',
 ];
-export const GATE_CONTROLS = ['acks-1', 'no-index', 'archive-no-sync', 'hold-answer-first'];
+export const GATE_CONTROLS = ['acks-1', 'no-fence-paused', 'no-index', 'archive-no-sync', 'hold-answer-first'];
 
 const chaos = (flag: '--only' | '--control', names: readonly string[], shards = 1): Part => {
   const nameOf = (name: string): string => nameOfRun(name, { shards, rate: DEFAULT_RATE });
@@ -60,8 +62,9 @@ export const GATE: readonly Part[] = [
   script('npm run simulate -- --control only-the-journal-is-a-source --from 1'),
   script('npm run simulate -- --control a-site-needs-no-lease --from 1'),
   script('npm run simulate -- --control a-silent-target-wins --from 1'),
+  script('node test/fence-model/main.ts --seeds 5000'),
   chaos('--only', GATE_SCENARIOS),
-  chaos('--only', ['master-kill'], 3),
+  chaos('--only', ['master-kill', 'promoted-replica'], 3),
   chaos('--control', GATE_CONTROLS),
   testFiles(['slow'], ['test/slow/migrations-beside.test.ts']),
   testFiles(['slow-alone'], ['test/slow/compose-update.test.ts']),
