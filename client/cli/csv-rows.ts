@@ -47,17 +47,23 @@ const optionsFor = ({ separator, hasSpaces, quotes }: CsvSyntax): Options => ({
   ignore_last_delimiters: MAX_CSV_COLUMNS + 1,
 });
 
-/** All rows, also empty ones. Throws a `UsageError` for a text that is not CSV. */
-export async function* csvRows(chunks: AsyncIterable<Uint8Array>, syntax: CsvSyntax): AsyncGenerator<CsvRow> {
+/** All rows, also empty ones. `width`: how many cells most of them have. Throws a `UsageError` for a text that is not CSV. */
+export async function* csvRows(
+  chunks: AsyncIterable<Uint8Array>,
+  syntax: CsvSyntax,
+  width: number,
+): AsyncGenerator<CsvRow> {
   let isTerminated = true;
   async function* terminated(): AsyncGenerator<Uint8Array> {
+    // The library is slow for each row whose width is not that of the first, which may be a title. So it skips this one first.
+    yield Buffer.from(`${Array.from({ length: width }).join(syntax.separator ?? '')}\n`);
     for await (const chunk of chunks) {
       if (chunk.length > 0) isTerminated = chunk.at(-1) === 10;
       yield chunk;
     }
     if (!isTerminated) yield Buffer.from('\n');
   }
-  const parser = parse({ ...optionsFor(syntax), raw: syntax.quotes === 'backslash' });
+  const parser = parse({ ...optionsFor(syntax), from: 2, raw: syntax.quotes === 'backslash' });
   // The loop below gets every error of the pipeline.
   pipeline(Readable.from(terminated(), { objectMode: false }), parser, () => {});
   let cells: string[] | undefined;
@@ -70,7 +76,7 @@ export async function* csvRows(chunks: AsyncIterable<Uint8Array>, syntax: CsvSyn
       if (cells.length > MAX_CSV_COLUMNS) throw new UsageError(`Row ${number} has more than ${MAX_CSV_COLUMNS} cells.`);
     }
   } catch (error) {
-    throw error instanceof CsvError ? explained(error) : error;
+    throw error instanceof CsvError ? explained(error, Number(error['records'])) : error;
   }
   if (cells !== undefined) yield { cells, isUnterminated: !isTerminated };
 }
@@ -96,13 +102,13 @@ export function firstRows(text: string, isWhole: boolean, syntax: CsvSyntax, cou
     parseText(lines, { ...optionsFor(syntax), raw: true, to: count, on_record: keep });
   } catch (error) {
     if (!(error instanceof CsvError)) throw error;
-    if (isWhole || error.code !== 'CSV_QUOTE_NOT_CLOSED') return { rows, error: explained(error) };
+    if (isWhole || error.code !== 'CSV_QUOTE_NOT_CLOSED') return { rows, error: explained(error, rows.length + 1) };
   }
   return { rows, error: null };
 }
 
-function explained({ code, records }: CsvError): UsageError {
-  const row = `Row ${Number(records) + 1}`;
+function explained({ code }: CsvError, number: number): UsageError {
+  const row = `Row ${number}`;
   if (code === 'CSV_MAX_RECORD_SIZE') {
     return new UsageError(`${row} has more than ${MAX_MESSAGE_BYTES} bytes, or a quote that is not closed.`);
   }

@@ -21,7 +21,7 @@ export async function* recordsIn(chunks: AsyncIterable<Uint8Array>, form: CsvFor
   const footer: Line[] = [];
   let number = 0;
   let last: TableRecord | undefined;
-  for await (const row of form.rows ?? csvRows(chunks, form)) {
+  for await (const row of form.rows ?? csvRows(chunks, form, form.columns.length)) {
     if (++number <= form.headerRow) continue;
     const cells = trimmed(row.cells);
     if (row.fault === undefined && (form.allRows === true ? !cells.some(Boolean) : isEmptyRow(cells))) continue;
