@@ -83,7 +83,8 @@ test('the client imports nothing else of the service, and only its command line 
   );
   expect(imports.length).toBeGreaterThan(10);
   const ours = /^(\.\/[a-z-]+\.ts|eventsource-parser)$/;
-  const oursOrNode = /^(\.\.?\/[a-z/-]+\.ts|node:.*|@exodus\/bytes\/.*|@zip\.js\/.*|fzstd|iconv-lite|numfmt|saxen)$/;
+  const oursOrNode =
+    /^(\.\.?\/[a-z/-]+\.ts|node:.*|@exodus\/bytes\/.*|@zip\.js\/.*|csv-parse(\/sync)?|fzstd|iconv-lite|numfmt|saxen)$/;
   const foreign = imports.filter(({ path, name }) => !(path.startsWith('cli') ? oursOrNode : ours).test(name));
   expect(foreign.filter(({ path, name }) => !(path.startsWith('cli') && SHARED.includes(name)))).toEqual([]);
 });

@@ -45,6 +45,9 @@ export class RowDoubts {
     const isName = (cell: string): boolean => this.#names.has(cell.toLowerCase());
     if (cells.some((cell) => isValue(cell) && !isName(cell))) return false;
     const filled = filledIn(cells);
+    // A file with another separator was joined to this one.
+    const parts = filled === 1 ? (cells[0] ?? '').split(/[,;\t|]/, 100) : [];
+    if (parts.length > 1 && parts.some(isName) && !parts.some(isValue)) return true;
     const known = new Set(cells.filter(isName)).size;
     if (known === this.#names.size ? known > 0 : known > 1 && known * 2 >= filled) return true;
     if (filled < 2 || cells.some((cell, at) => this.#table.columns[at]?.hasCodes === true && isId(cell))) return false;

@@ -264,6 +264,7 @@ test.each<[string, string, RegExp]>([
   ['rows in quotes', '"id,name"\n"1,Ann"\n"2,Bob"\n', /one column, "id,name", that seems/],
   ['names of rows by R', '"a","b"\n"1",5,6\n', /Most rows have more cells than row 1/],
   ['cells between other marks', 'id^name\n1^Ann\n', /one column.* seems to be several/],
+  ['a second header with another separator', 'a,b\nx,1\ny,2\nz,3\na;b\nw;4\n', /Row 5 .* another header/],
   ['single quotes', "'id','name'\n'1','Ann'\n", /single quotes/],
   ['an error', 'Internal Server Error\nPlease try again.\n', /no table, but the text/],
   ['a word', 'Expired', /no table, but the text "Expired"/],
