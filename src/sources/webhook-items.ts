@@ -34,6 +34,12 @@ export type OldForms = {
 /** Of the envelopes and headers that the elements of one webhook repeat. Later elements are stored without them. */
 export const MAX_REPEATED_BYTES = 33_554_432;
 
+/** The envelopes alone are limited by the size of their webhook, so that a small one cannot store megabytes many times. */
+export const ENVELOPES = { reserveBytes: 4_194_304, timesBody: 32 };
+
+export const maxEnvelopesBytes = ({ utf8 }: Body): number =>
+  Math.min(MAX_REPEATED_BYTES, ENVELOPES.reserveBytes + ENVELOPES.timesBody * utf8.length);
+
 export const itemsOf = (...of: Parameters<typeof eachItemOf>): WebhookItem[] => [...eachItemOf(...of)];
 
 /** One by one, so that a long list can pause. `elements` are those of `listedIn`. `proof` is missing if the source asks for none. */
@@ -77,10 +83,12 @@ function originalsOf(count: number, request: Original, { bytes, body }: Webhook)
   const headBytes = JSON.stringify(head).length;
   // The text of a multipart form with files does not have their bytes.
   let leftBytes = body.kind === 'multipart' && body.hasRawBytes ? 0 : MAX_REPEATED_BYTES;
+  let leftEnvelopeBytes = maxEnvelopesBytes(body);
   return ({ content, element }) => {
-    if (leftBytes <= 0 || element === null) return headOfPartial(request);
+    if (leftBytes <= 0 || leftEnvelopeBytes <= 0 || element === null) return headOfPartial(request);
     const alone = Buffer.from(element.alone());
     leftBytes -= headBytes + alone.length - element.bytes.length;
+    leftEnvelopeBytes -= alone.length - element.bytes.length;
     return withBody(head, alone, content.bytes);
   };
 }

@@ -10,7 +10,7 @@ import { readsFieldsEarly } from '../../sources/echo.ts';
 import type { Element } from '../../sources/elements.ts';
 import { readMembers, readsMembers } from '../../sources/signing/signed-text.ts';
 import type { Source } from '../../sources/source.ts';
-import { MAX_REPEATED_BYTES } from '../../sources/webhook-items.ts';
+import { MAX_REPEATED_BYTES, maxEnvelopesBytes } from '../../sources/webhook-items.ts';
 import { ByteBudget } from '../../subscriptions/byte-budget.ts';
 import { MAX_BODY_BYTES } from '../limits/limits.ts';
 import { TOO_MANY } from '../overload/refusals.ts';
@@ -77,7 +77,7 @@ export class Reservation implements Disposable {
   /** Each event of a list is stored with the rest of the body. */
   forEvents(elements: readonly Element[], body: Body): Promise<void> | undefined {
     if (elements.length * body.utf8.length < MIN_REPEATED_BYTES) return undefined;
-    const bytes = Math.min(MAX_REPEATED_BYTES, elements.length * envelopeBytesOf(elements));
+    const bytes = Math.min(maxEnvelopesBytes(body), elements.length * envelopeBytesOf(elements));
     return bytes < MIN_REPEATED_BYTES ? undefined : this.#reserve(this.#budgets.envelopes, bytes);
   }
 

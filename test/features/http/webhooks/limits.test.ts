@@ -63,6 +63,12 @@ test('what each event of a list repeats is limited in its sum', async () => {
   expect(service.items.saves).toEqual([]);
 });
 
+test('a small webhook stores its envelope only so often as its size allows, and all its events', async () => {
+  await send('list', `{"a":"${'x'.repeat(100_000)}","events":${list(100)}}`);
+  const whole = service.items.saves.filter(({ item }) => item.original?.isPartial !== true);
+  expect([service.items.saves.length, whole.length]).toEqual([100, 75]);
+});
+
 const largeEvent = (attempt: number, text = 'x'): string => JSON.stringify({ attempt, a: text.repeat(200_000) });
 
 test('a large event is compared without its ignored fields like a small one, alone and in a list', async () => {
