@@ -11,10 +11,12 @@ export type WorstRequest = {
   readonly encoding?: 'gzip' | 'zstd';
   /** For a body that is compressed already, and has its own `content-encoding`. */
   readonly unpackedBytes?: number;
+  /** For a response without an end: the sender leaves when it has read this text. */
+  readonly leavesAt?: string;
 };
 
 export type Service = {
-  /** Sends JSON with an API key that has all scopes, and returns the parsed response. Throws unless that is 2xx. */
+  /** Sends JSON, or a buffer as plain text, with an API key that has all scopes, and returns the parsed response. Throws unless that is 2xx. */
   ask<Reply = unknown>(method: string, path: string, body?: object): Promise<Reply>;
   /** Configures a source or subscription, with these secrets. Names must differ between inputs. */
   configure(kind: 'sources' | 'subscriptions', name: string, entry: object, secrets?: object): Promise<void>;
@@ -27,6 +29,8 @@ export type WorstInput = {
   readonly status: number;
   /** It has no valid credentials, so it gets no API key, and the target for CPU time applies. */
   readonly isStranger?: boolean;
+  /** Inputs that read all that is stored share a Redis only with neighbours that have the same name here. */
+  readonly storage?: string;
   /** Stores what it needs, which is not measured. To send different requests, return a function of their number. */
   readonly prepare: (service: Service) => Requests | Promise<Requests>;
 };
@@ -39,3 +43,13 @@ export const filled = (length: number, start: string, unit: string, end: string)
 
 export const times = <T>(count: number, make: (n: number) => T): T[] =>
   Array.from({ length: count }, (_, n) => make(n));
+
+/** Stores something only once in each Redis. */
+export function once<T>(store: (service: Service) => Promise<T>): (service: Service) => Promise<T> {
+  const results = new WeakMap<Service, Promise<T>>();
+  return (service) => {
+    const result = results.get(service) ?? store(service);
+    results.set(service, result);
+    return result;
+  };
+}

@@ -21,7 +21,7 @@ const NODE_IMAGE = `node:${/NODE_VERSION=(\S+)/.exec(readFileSync(join(ROOT, 'Do
 export type Instance = Service &
   AsyncDisposable & {
     readonly url: string;
-    /** Null if the instance has ended. */
+    /** Null if the instance has ended, or hangs for lack of memory. */
     read(): Promise<Reading | null>;
   };
 
@@ -38,7 +38,7 @@ function inContainer({ argv: [, ...args], env, ...command }: Command, workshop: 
   const name = `items-worst-${process.pid}`;
   workshop.use({ [Symbol.dispose]: () => void spawnSync('docker', ['rm', '--force', name]) });
   const options = [
-    ...`--name ${name} --network host --memory ${MEMORY_MB}m --memory-swap ${MEMORY_MB}m`.split(' '),
+    ...`--rm --name ${name} --network host --memory ${MEMORY_MB}m --memory-swap ${MEMORY_MB}m`.split(' '),
     ...[ROOT, workshop.dir].flatMap((path) => ['--volume', `${path}:${path}`]),
     ...Object.keys(env).flatMap((setting) => ['--env', setting]),
     `--user=${process.getuid?.()}`,
@@ -51,8 +51,9 @@ function serviceAt(url: string): Service {
   const ask = <Reply>(method: string, path: string, body?: object): Promise<Reply> =>
     waitFor(
       async () => {
-        const headers = { ...CREDENTIALS, ...(body && { 'content-type': 'application/json' }) };
-        const response = await fetch(url + path, { method, headers, ...(body && { body: JSON.stringify(body) }) });
+        const [type, sent] = Buffer.isBuffer(body) ? ['text/plain', body] : ['application/json', JSON.stringify(body)];
+        const headers = { ...CREDENTIALS, ...(body && { 'content-type': type }) };
+        const response = await fetch(url + path, { method, headers, ...(body && { body: sent }) });
         const text = await response.text();
         if (response.ok) return JSON.parse(text || '{}') as Reply;
         const failure = `${method} ${path} got ${response.status}: ${text.slice(0, 500)}`;
@@ -119,7 +120,10 @@ export async function startInstance(hasContainer: boolean): Promise<Instance> {
     ...serviceAt(url),
     url,
     read: () =>
-      fetch(`http://127.0.0.1:${meterPort}`, { headers: { connection: 'close' } }).then(
+      fetch(`http://127.0.0.1:${meterPort}`, {
+        headers: { connection: 'close' },
+        signal: AbortSignal.timeout(60_000),
+      }).then(
         (response) => response.json() as Promise<Reading>,
         () => null,
       ),

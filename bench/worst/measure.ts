@@ -6,19 +6,20 @@ import { CREDENTIALS, type Instance, MEMORY_MB } from './instance.ts';
 
 export const TARGETS = { stallMs: 100, strangerMsPerMb: 50, peakMb: MEMORY_MB };
 export const AT_ONCE = 20;
-/** The median of these counts. The first one also compiles. */
+/** The median of these counts. */
 const ALONE = 3;
 /** A smaller request counts as this size, because each has a fixed cost. */
 const MIN_MB = 0.2;
-const MAX_SILENCE_MS = 120_000;
+const MAX_SILENCE_MS = 60_000;
 
 const COMPRESS = { gzip: gzipSync, zstd: zstdCompressSync };
 
-function encoded({ method, path, headers, body, encoding, unpackedBytes }: WorstRequest, isStranger = false) {
+function encoded({ method, path, headers, body, encoding, unpackedBytes, leavesAt }: WorstRequest, isStranger = false) {
   const plain = typeof body === 'string' ? Buffer.from(body) : body;
   return {
     method: method ?? (plain === undefined ? 'GET' : 'POST'),
     path,
+    leavesAt,
     headers: {
       // Otherwise the instance closes at once after an early response, and the sender can miss it.
       connection: 'keep-alive',
@@ -35,12 +36,13 @@ function encoded({ method, path, headers, body, encoding, unpackedBytes }: Worst
 type Answer = { readonly status: number; readonly start: string };
 
 /** Reads the whole response. The status is 0 if there was none. */
-const send = (url: string, { body, ...options }: ReturnType<typeof encoded>): Promise<Answer> =>
+const send = (url: string, { body, leavesAt, ...options }: ReturnType<typeof encoded>): Promise<Answer> =>
   new Promise((resolve) => {
     const answer = { status: 0, start: '' };
     const sent = request(url, { ...options, agent: false, timeout: MAX_SILENCE_MS }, (response) => {
       answer.status = response.statusCode ?? 0;
       response.once('data', (data: Buffer) => (answer.start = data.toString('utf8', 0, 300)));
+      if (leavesAt !== undefined) response.on('data', (data: Buffer) => data.includes(leavesAt) && sent.destroy());
       response.on('error', () => {}).once('close', () => sent.destroy());
     });
     sent.on('timeout', () => sent.destroy()).on('error', (error) => (answer.start ||= error.message));
@@ -71,9 +73,10 @@ export async function measure(instance: Instance, { prepare, status, isStranger 
     return { answers, ...((await instance.read()) ?? { stallMs: NaN, cpuMs: NaN, peakMb: Infinity }) };
   };
 
+  // First, so that the other figures do not include the compilation.
+  const together = await run(times(AT_ONCE, (n) => nth(ALONE + n)));
   const alone = [];
   for (let n = 0; n < ALONE; n++) alone.push(await run([nth(n)]));
-  const together = await run(times(AT_ONCE, (n) => nth(ALONE + n)));
 
   const { mb } = nth(0);
   const [stallMs, cpuMs] = [median(alone.map((one) => one.stallMs)), median(alone.map((one) => one.cpuMs))];

@@ -28,7 +28,12 @@ function read(): Reading {
 
 if (isMainThread) {
   setInterval(tick, TICK_MS).unref();
-  createServer((_request, response) => response.end(JSON.stringify(read())))
+  // A container outlives a benchmark that was killed.
+  const abandoned = setTimeout(() => process.exit(1), 600_000).unref();
+  createServer((_request, response) => {
+    abandoned.refresh();
+    response.end(JSON.stringify(read()));
+  })
     .listen(Number(process.env['METER_PORT']), '127.0.0.1')
     .unref();
 }

@@ -1,12 +1,15 @@
 // npm run bench:worst: what the costliest request of each route costs an instance. Exits with code 1 if one misses a target.
 import { parseArgs } from 'node:util';
-import { others } from './inputs/others.ts';
+import { configuration } from './inputs/configuration.ts';
+import { deliveries } from './inputs/deliveries.ts';
 import { posts } from './inputs/posts.ts';
+import { reads } from './inputs/reads.ts';
+import { strangers } from './inputs/strangers.ts';
 import { webhooks } from './inputs/webhooks.ts';
 import { MEMORY_MB, startInstance } from './instance.ts';
 import { AT_ONCE, type Cost, measure, TARGETS } from './measure.ts';
 
-const GROUPS = { posts, webhooks, others };
+const GROUPS = { posts, webhooks, strangers, configuration, deliveries, reads };
 
 const HELP = `npm run bench:worst -- [options]
 
@@ -47,6 +50,7 @@ async function run(): Promise<void> {
       const cost = await measure(instance, input);
       console.log(`| ${[input.name, ...cellsOf(cost)].join(' | ')} |`);
       if (cost.misses.length > 0) missed++;
+      if (input.storage !== waiting[0]?.storage) break;
       if (((await instance.read())?.peakMb ?? Infinity) > MAX_KEPT_MB) break;
     }
   }

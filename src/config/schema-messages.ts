@@ -12,11 +12,17 @@ const KINDS: Readonly<Record<string, string>> = {
   record: 'an object in { }',
 };
 
+/** Of one object. Each is compared with all known names. */
+const MAX_UNKNOWN_MEMBERS = 20;
+
 /** For zod's option `error`. A schema's own message comes first. There is a line for each unknown member. */
 export function messageOf(issue: z.core.$ZodRawIssue): string | undefined {
   switch (issue.code) {
     case 'unrecognized_keys':
-      return issue.keys.map((name) => unknownMember(name, membersOf(issue.inst))).join('\n');
+      return issue.keys
+        .slice(0, MAX_UNKNOWN_MEMBERS)
+        .map((name) => unknownMember(name, membersOf(issue.inst)))
+        .join('\n');
     case 'invalid_type':
       if (issue.expected === 'number' && typeof issue.input === 'string' && isLongNumber(issue.input))
         return 'has too many digits';

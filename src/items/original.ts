@@ -1,6 +1,6 @@
 // The request that an item came with.
 import { typeOfText } from './body/body.ts';
-import type { NewItem, Original } from './content.ts';
+import { EncodedContent, type NewItem, type Original } from './content.ts';
 import { nameIn } from './space.ts';
 
 export type OriginalRequest = Omit<
@@ -28,6 +28,23 @@ export function requestOf({ content, details, original }: NewItem): OriginalRequ
   } = original;
   if (around === undefined) return { ...request, body: body ?? text() };
   return { ...request, body: Buffer.concat([Buffer.from(around[0]), text(), Buffer.from(around[1])]) };
+}
+
+/** About the memory that a stored item takes. Its request can be much larger than its content. */
+export function sizeOf({ content, original }: NewItem): number {
+  const { body, around = [], query = '', headers = {} } = original ?? {};
+  const texts = [content.bytes ?? content.text, body ?? '', query, ...around, ...Object.values(headers)];
+  return texts.reduce((sum, { length }) => sum + length, 0);
+}
+
+export const LARGE_CONTENT_BYTES = 1_048_576;
+
+/** For an item that a request keeps while it waits. As a string, a content can take twice its size, all of it in the heap. */
+export function compact<Found extends NewItem | { readonly contentExpired: true } | null>(item: Found): Found {
+  if (item === null || !('content' in item)) return item;
+  const { kind, bytes } = item.content;
+  if (bytes !== undefined || item.content.text.length <= LARGE_CONTENT_BYTES) return item;
+  return { ...item, content: new EncodedContent(kind, Buffer.from(item.content.text)) };
 }
 
 /** The event with the client that has posted it to its source. */

@@ -1,11 +1,12 @@
 // Merges the scans of all partitions into one page, newest first.
 import type { Item } from '../items/item.ts';
 import { comparePositions, type ItemPosition, parseItemId, type StreamPosition } from '../items/log-id.ts';
+import { sizeOf } from '../items/original.ts';
 import { BEGINNING, justAfter, type ScanRange, type Slice, type Unreadable } from './event-log.ts';
 
 /** A bucket takes tens of milliseconds for each read. */
 const PARTITIONS_AT_ONCE = 8;
-/** Of the contents on a page. */
+/** Of the items on a page, with their requests. */
 const MAX_PAGE_LENGTH = 16 * 1024 * 1024;
 
 export type PageLimits = {
@@ -76,7 +77,7 @@ export async function mergePage(
     const item = open[0]?.found.shift();
     if (item !== undefined) {
       page.items.push(item);
-      length += item.content.text.length;
+      length += sizeOf(item);
       continue;
     }
     if (isAdvanced && limits.isTimeUp(page.items.length)) break;

@@ -13,7 +13,7 @@ import type { KnownSetup } from './known-setup.ts';
 import type { OpenEntry } from './open-entry.ts';
 import { whyNotAllowed } from './push-targets.ts';
 import { invalid } from './refusal.ts';
-import { type Definition, type Kind, NO_SECRETS } from './stored-entry.ts';
+import { type Definition, fieldOf, type Kind, NO_SECRETS } from './stored-entry.ts';
 import { type Delivering, sourceWarnings, subscriptionWarnings } from './warnings.ts';
 
 export type Surroundings = {
@@ -33,6 +33,8 @@ export type Surroundings = {
 };
 
 const LIMITS = { sources: MAX_SOURCES, subscriptions: MAX_SUBSCRIPTIONS };
+/** Of all stored entries with their secrets. Every instance reads them all after each change. */
+export const MAX_STORED_LENGTH = 4_194_304;
 
 /** Returns the warnings. `former` is the last source under this name. Throws `SetupRefusal` and `ServiceFailure`. */
 export async function judge(next: OpenEntry, former: Source | undefined, around: Surroundings): Promise<string[]> {
@@ -61,6 +63,7 @@ async function applyRules(next: OpenEntry, former: Source | undefined, around: S
   const isNew = present === undefined && !around.inFile(kind).has(name);
   if (isNew && new Set([...stored, ...around.inFile(kind).keys()]).size >= LIMITS[kind])
     throw invalid('', `there can be at most ${LIMITS[kind]} ${kind}; delete one first`);
+  checkTotalLength(next, around);
   checkSharedSecrets(next, around);
   if (source !== undefined) {
     checkSource(source, around);
@@ -92,6 +95,18 @@ async function applyRules(next: OpenEntry, former: Source | undefined, around: S
     senders: around.senders(),
     nowMs: record.atMs,
   });
+}
+
+/** A change that takes no more room is always allowed. */
+function checkTotalLength({ record }: OpenEntry, { known }: Surroundings): void {
+  const lengthOf = (one: OpenEntry | undefined): number =>
+    (one && known.snapshot.records[fieldOf(one.record)]?.length) ?? 0;
+  const growth = JSON.stringify(record).length - lengthOf(known.find(record.kind, record.name));
+  if (growth > 0 && known.entries.reduce((sum, one) => sum + lengthOf(one), growth) > MAX_STORED_LENGTH)
+    throw invalid(
+      '',
+      `all stored sources and subscriptions can have at most ${MAX_STORED_LENGTH} characters together; shorten or delete one first`,
+    );
 }
 
 function checkSource(source: Source, { clients, sources }: Surroundings): void {

@@ -12,12 +12,13 @@ import { invalid } from './refusal.ts';
 import { type Definition, NO_SECRETS, type Secrets, type StoredEntry } from './stored-entry.ts';
 
 /** Microsoft Graph can have one for each of its subscriptions. */
-const MAX_SECRETS = 1_000;
+export const MAX_SECRETS = 1_000;
+export const MAX_SECRET_LENGTH = 8_192;
 const text = z
   .string('must be a text')
   .trim()
   .min(1, 'must not be empty')
-  .max(8_192, 'can have at most 8192 characters');
+  .max(MAX_SECRET_LENGTH, `can have at most ${MAX_SECRET_LENGTH} characters`);
 
 /** What is left out stays. */
 export const newSecrets = z.strictObject({

@@ -5,6 +5,7 @@ import { type Caller, PUSH_CALLER } from '../../access/keyring.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import type { ExpiredItem, Item } from '../../items/item.ts';
 import type { ItemPosition } from '../../items/log-id.ts';
+import { compact } from '../../items/original.ts';
 import { SERVICE_SPACE, spaceOf } from '../../items/space.ts';
 import type { AppDeps } from '../app-deps.ts';
 import type { Check } from '../checks.ts';
@@ -16,8 +17,9 @@ import { audit } from './audit.ts';
 import { unlessOfOthers } from './own-items.ts';
 
 /** Wrong keys, passwords and tokens from one address that get 401. Further ones get 429. */
-const FAILURES_PER_SECOND = 5;
-const FAILURES_BURST = 50;
+export const FAILURES_PER_SECOND = 5;
+export const FAILURES_BURST = 50;
+const TOO_MANY_FAILURES = `too many wrong API keys, passwords or tokens (over ${FAILURES_BURST} at once, or ${FAILURES_PER_SECOND} a second)`;
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -58,7 +60,7 @@ export function authenticate(
   app.decorate('failedLogin', (request, problem, client) => {
     const { waitMs } = failures.take(networkOf(request.ip), nowMs());
     // Not audited: an attacker could fill the disk.
-    if (waitMs > 0) return tooMany('too many wrong API keys, passwords or tokens', Math.ceil(waitMs / 1_000));
+    if (waitMs > 0) return tooMany(TOO_MANY_FAILURES, Math.ceil(waitMs / 1_000));
     audit(auditLog, request, { event: 'authentication', outcome: 'rejected', client });
     return problem;
   });
@@ -136,7 +138,7 @@ export async function findInSpace(
   store: AppDeps['store'],
   position: ItemPosition,
 ): Promise<Item | ExpiredItem | null> {
-  const item = await store.find(position, spaceIn(request));
+  const item = await store.find(position, spaceIn(request)).then(compact);
   return item === null && isOperator(request) ? store.find(position, SERVICE_SPACE) : item;
 }
 

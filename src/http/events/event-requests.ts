@@ -12,10 +12,10 @@ import { checkRequest, requestFields } from '../../subscriptions/request-templat
 import { NO_CURSOR } from '../request/cursors.ts';
 
 export const DEFAULT_EVENTS = 50;
-const MAX_EVENTS = 200;
+export const MAX_EVENTS = 200;
 /** Twice the largest content by default, because formatting makes a pasted one longer. */
-const MAX_TEXT_LENGTH = 2_097_152;
-const MAX_TEXTS = 20;
+export const MAX_TEXT_LENGTH = 2_097_152;
+export const MAX_TEXTS = 20;
 const MAX_TYPE_LENGTH = 300;
 const A_STATUS = 'must be a text like 503, 5xx or none';
 const A_LIMIT = `must be a whole number from 1 to ${MAX_EVENTS}`;

@@ -1,7 +1,7 @@
 // GET /v1/items/export: pages of items, oldest first, also with their requests and from all spaces.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { z } from 'zod';
-import { type Item, itemJson } from '../../items/item.ts';
+import type { Item } from '../../items/item.ts';
 import type { ListCursor } from '../../items/ports.ts';
 import { nameIn, SERVICE_SPACE, spaceOf } from '../../items/space.ts';
 import { spaceIn } from '../access/authentication.ts';
@@ -12,10 +12,11 @@ import type * as schemas from '../contract/moving-schemas.ts';
 import { acrossTakeovers, cursorsFor, invalidCursor, NO_CURSOR } from '../request/cursors.ts';
 import { flagParameter, listQuery, matchesQuery } from '../request/queries.ts';
 import { parseQuery } from '../request/validation.ts';
+import { bodyOf, jsonPieces, separated } from '../response/long-response.ts';
 import { JSON_TYPE } from '../response/responses.ts';
 import { forbidden, whyNotSetup } from '../setup/setup-access.ts';
 import { visibleNames } from '../subscriptions/subscription-access.ts';
-import { exportedJson } from './exported-item.ts';
+import { exportedPieces } from './exported-line.ts';
 
 /** The highest that the cursor of a space can hold. */
 const LAST_SEQ = 2 ** 48 - 1;
@@ -63,7 +64,6 @@ export function exportRoute(app: FastifyInstance, deps: AppDeps): void {
       .filter((item) => source === undefined || nameIn(item.source) === source);
     const items = all ? selected : selected.filter((item) => spaceOf(item.source) === space);
     const isComplete = all || requests;
-    const lines = items.map((item) => (isComplete ? exportedJson(item) : itemJson(item)));
     const nextCursor = page.next !== null && page.items.every(isInTime) ? cursors.encode(page.next) : null;
     const others = JSON.stringify({
       nextCursor,
@@ -73,8 +73,9 @@ export function exportRoute(app: FastifyInstance, deps: AppDeps): void {
       lacksSpaces: items.length < selected.length,
       lacksRequests: !isComplete && items.some(({ original }) => original !== undefined),
     } satisfies RestOf<typeof schemas.exportPage, 'items'>);
-    void reply.type(JSON_TYPE).header('cache-control', 'no-store');
-    return reply.send(`{"items":[${lines.join()}],${others.slice(1)}`);
+    const lines = separated(items.map(isComplete ? exportedPieces : jsonPieces));
+    const body = bodyOf(reply, ['{"items":[', ...lines, `],${others.slice(1)}`]);
+    return reply.type(JSON_TYPE).header('cache-control', 'no-store').send(body);
   });
 }
 

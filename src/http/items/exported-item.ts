@@ -1,15 +1,13 @@
 // An item with its space and its request, as a line of a complete export. Reading the line gives the same bytes again.
-import { isUtf8 } from 'node:buffer';
 import { StringDecoder } from 'node:string_decoder';
 import { z } from 'zod';
 import { clientName } from '../../access/key-file.ts';
 import { checkJsonSteps } from '../../items/body/json-check.ts';
 import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type Original } from '../../items/content.ts';
-import { contentJson, type Item, onOneLine } from '../../items/item.ts';
+import { onOneLine } from '../../items/item.ts';
 import { canonicalSteps } from '../../items/json/canonical-json.ts';
-import { requestOf } from '../../items/original.ts';
-import { inSpace, nameIn, spaceOf } from '../../items/space.ts';
-import { atOnce, type Steps } from '../../slices.ts';
+import { inSpace } from '../../items/space.ts';
+import type { Steps } from '../../slices.ts';
 import { withSecretsOf } from '../../sources/item-secrets.ts';
 import { OF_CONNECTION, withBody } from '../../sources/original.ts';
 import type { AppDeps } from '../app-deps.ts';
@@ -112,31 +110,8 @@ export const exportedItem = z
   )
   .meta({ id: 'ExportedItem', description: 'An item with all that another deployment needs to save the same one.' });
 
-/** On one line. */
-export function exportedJson(item: Item): string {
-  const { id, source, content, details, createdAt, original } = item;
-  const sent = original === undefined ? null : requestJson(item, original);
-  const shown = onOneLine(contentJson(content)).trim();
-  const isExact = content.kind === 'string' || (atOnce(spellingIn(sent?.body, shown)) ?? shown) === content.text;
-  const before = { id, space: spaceOf(source) || null, source: nameIn(source), ...details, createdAt };
-  const after = { contentText: isExact ? undefined : content.text, request: sent };
-  return onOneLine(`${JSON.stringify(before).slice(0, -1)},"content":${shown},${JSON.stringify(after).slice(1)}`);
-}
-
-function requestJson(item: Item, { firstReceivedMs, receivedMs, postedBy }: Original) {
-  const { method, path, query, headers, spelling, withheld, proof: proven, isPartial, body } = requestOf(item);
-  const receivedAt = new Date(firstReceivedMs ?? receivedMs ?? item.details.savedAt ?? item.createdAt).toISOString();
-  const head = { receivedAt, method, path, query, headers, spelling, withheld, proof: proven, postedBy, isPartial };
-  const isText = isUtf8(body);
-  return {
-    ...head,
-    body: isText ? body.toString() : undefined,
-    bodyBase64: isText ? undefined : body.toString('base64'),
-  };
-}
-
 /** `text` if it is the same JSON as `shown`. So it is also found after a tool such as jq has rewritten the line. */
-function* spellingIn(text: string | undefined, shown: string): Steps<string | undefined> {
+export function* spellingIn(text: string | undefined, shown: string): Steps<string | undefined> {
   if (text === undefined || text === shown) return text;
   if (!text.isWellFormed()) return undefined;
   const bytes = Buffer.from(text);

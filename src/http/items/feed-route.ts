@@ -1,10 +1,12 @@
 // GET /v1/items/feed: delivers every saved item once, as server-sent events.
 import { finished, Readable } from 'node:stream';
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
-import { isSavedBy, itemJson, onOneLine } from '../../items/item.ts';
+import { ServiceFailure } from '../../items/errors.ts';
+import { isSavedBy, type Item, onOneLine } from '../../items/item.ts';
 import type { FeedEvent, FeedReader, FeedStart, ListCursor } from '../../items/ports.ts';
 import { inSpace, spaceOf } from '../../items/space.ts';
+import { giveTurn } from '../../slices.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { onlyClientOf, READ_OWN, viewOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';
@@ -12,6 +14,7 @@ import { clientOf } from '../limits/rate-limit.ts';
 import { acrossTakeovers, type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../request/cursors.ts';
 import { feedQuery } from '../request/queries.ts';
 import { parseQuery } from '../request/validation.ts';
+import { escapedAtOnce, escapedWith, jsonPieces, lengthOf, type Piece, streamOf } from '../response/long-response.ts';
 import { ProblemError } from '../response/problems.ts';
 import { EVENT_HEADERS, sendEvents } from '../response/responses.ts';
 import { recordRequest } from '../server/request-log.ts';
@@ -19,6 +22,8 @@ import { FeedSlots } from './feed-slots.ts';
 
 /** Small events are sent together. One write for each took three times as long with 100 consumers. */
 const CHUNK_LENGTH = 65_536;
+/** A larger event counts as an unread response. */
+const MAX_SMALL_EVENT_LENGTH = 262_144;
 
 export function feedRoute(app: FastifyInstance, deps: AppDeps): void {
   const { feed, partitions, cursorSecret, logger, metrics, maxFeedConsumers, times } = deps;
@@ -56,7 +61,7 @@ export function feedRoute(app: FastifyInstance, deps: AppDeps): void {
     const isWanted = ({ item }: FeedEvent): boolean =>
       (query.source === undefined ? spaceOf(item.source) === space : item.source === inSpace(space, query.source)) &&
       (client === undefined || isSavedBy(item, client));
-    return sendEvents(reply, eventText(reader, isWanted, cursors, request, deps), times.stallMs);
+    return sendEvents(reply, eventText(reader, isWanted, cursors, reply, deps), times.stallMs);
   });
 }
 
@@ -80,9 +85,10 @@ async function* eventText(
   reader: FeedReader,
   isWanted: (event: FeedEvent) => boolean,
   { encode }: Cursors,
-  request: FastifyRequest,
+  reply: FastifyReply,
   { times: { heartbeatMs, retryMs, drainRetryMs }, metrics, keys, readiness }: AppDeps,
-): AsyncGenerator<string> {
+): AsyncGenerator<string | Buffer> {
+  const { request } = reply;
   const log = { events: 0 };
   request.feedLog = log;
   let writtenMs = performance.now();
@@ -90,22 +96,27 @@ async function* eventText(
   /** Whether the filter left out items after the last id that was sent. */
   let hasSkipped = false;
   const isLimited = viewOf(request) !== '';
-  /** Items that the filter leaves out do not delay the next heartbeat. */
-  const next = () => reader.next(Math.max(0, writtenMs + heartbeatMs - performance.now()));
+  /** The wanted events as text. Null if the feed ends. */
+  async function next(): Promise<{ readonly hasRead: boolean; readonly events: Piece[][] } | null> {
+    // Items that the filter leaves out do not delay the next heartbeat.
+    const read = await reader.next(Math.max(0, writtenMs + heartbeatMs - performance.now()));
+    if (read === null) return null;
+    const [events, last] = [read.filter(isWanted), read.at(-1)];
+    if (last !== undefined) {
+      position = last.cursor;
+      hasSkipped = last !== events.at(-1);
+    }
+    return { hasRead: last !== undefined, events: events.map(({ cursor, item }) => eventPieces(encode(cursor), item)) };
+  }
   try {
     // An id without data is not an event, but tells a consumer where to resume before the first item.
     yield `retry: ${retryMs}\nid: ${encode(reader.start)}\n\n`;
     for (let read = await next(); read !== null; read = await next()) {
       // End the feed within a heartbeat if the API key was revoked, or another site has taken over.
       if (keys?.isStillValid(request.caller) === false || readiness.passiveBecause) return;
-      const events = read.filter(isWanted);
-      const last = read.at(-1);
-      if (last !== undefined) {
-        position = last.cursor;
-        hasSkipped = last !== events.at(-1);
-      }
+      const { hasRead, events } = read;
       if (events.length === 0) {
-        if (last !== undefined && performance.now() - writtenMs < heartbeatMs) continue;
+        if (hasRead && performance.now() - writtenMs < heartbeatMs) continue;
         // For a space or a single client, every heartbeat has an id. Otherwise an id would reveal that others saved items.
         const id = hasSkipped || isLimited ? `id: ${encode(position)}\n` : '';
         // Jobs stop at the first `nothing new`. Reconnecting consumers resume at the id.
@@ -115,21 +126,39 @@ async function* eventText(
       writtenMs = performance.now();
       log.events += events.length;
       metrics.itemFeedEvents.inc({}, events.length);
-      let text = '';
-      for (const event of events) {
-        // A line feed would end the data of the event.
-        text += `id: ${encode(event.cursor)}\nevent: item\ndata: ${onOneLine(itemJson(event.item))}\n\n`;
-        if (text.length < CHUNK_LENGTH) continue;
-        yield text;
-        text = '';
+      while (events.length > 0) {
+        const chunk = takeChunk(events, reply);
+        if (typeof chunk === 'string') yield chunk;
+        else yield* chunk;
+        await giveTurn();
       }
-      if (text !== '') yield text;
     }
     yield `retry: ${drainRetryMs}\n\n`;
   } catch (error) {
+    // The consumer reconnects, and continues after its last event.
+    if (error instanceof ServiceFailure && error.code === 'overloaded')
+      return yield ': no memory for a large item now\n\n';
+    if (reply.raw.destroyed) return;
     request.failure = withoutMessage(error as Error);
     throw error;
   }
+}
+
+/** A line feed would end the data of the event. */
+const eventPieces = (id: string, item: Item): Piece[] => [
+  `id: ${id}\nevent: item\ndata: `,
+  ...escapedWith(onOneLine, jsonPieces(item)),
+  '\n\n',
+];
+
+/** Removes one large event or several small ones from the list, so that a slow consumer does not keep their items in memory. */
+function takeChunk(events: Piece[][], reply: FastifyReply): string | AsyncIterable<Buffer> {
+  const isLargeNext = (): boolean => lengthOf(events[0] ?? []) > MAX_SMALL_EVENT_LENGTH;
+  if (isLargeNext()) return streamOf(reply, events.shift() ?? []);
+  let text = '';
+  while (events.length > 0 && text.length < CHUNK_LENGTH && !isLargeNext())
+    text += (events.shift() ?? []).map(escapedAtOnce).join('');
+  return text;
 }
 
 /** The message may quote an item, and the log would also have that of a `cause`. The stack says where it failed. */

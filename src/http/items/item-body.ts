@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { JsonValue } from '../../items/body/json-value.ts';
 import { type Content, EncodedContent, type NewItem, NO_DETAILS } from '../../items/content.ts';
-import { atOnce, type Steps } from '../../slices.ts';
+import type { Steps } from '../../slices.ts';
 import { MAX_BATCH_ITEMS } from '../limits/limits.ts';
 import { isBlank, notJson } from '../request/malformed.ts';
 import { parseBody, pointerTo } from '../request/validation.ts';
@@ -121,8 +121,6 @@ export function* readLookupSteps(
     return { wanted: { content: { kind: 'string', text: '' }, details }, hasContent: false };
   }
 }
-
-export const readLookup = (body: Buffer | undefined, limits: ContentLimits) => atOnce(readLookupSteps(body, limits));
 
 const NO_BATCH = 'must be an object with the field items';
 

@@ -1,8 +1,17 @@
 // Routes that read, list, count, look up and erase saved items.
 import { hash } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { comparedForm, contentDiffers, eventWith, identityOf, type NewItem } from '../../items/content.ts';
-import { type ExpiredItem, type Item, itemJson, withMember } from '../../items/item.ts';
+import {
+  comparedFormSteps,
+  contentDiffersSoon,
+  formInSlices,
+  lengthOf,
+  prepareIdentity,
+  eventWith,
+  identityOf,
+  type NewItem,
+} from '../../items/content.ts';
+import type { ExpiredItem, Item } from '../../items/item.ts';
 import { formatItemId, parseItemId } from '../../items/log-id.ts';
 import type { ListCursor, ListOrder } from '../../items/ports.ts';
 import { inSpace, sourceCalled, spaceOf } from '../../items/space.ts';
@@ -10,17 +19,19 @@ import type { EraseMetricOutcome } from '../../observability/metrics.ts';
 import { audit } from '../access/audit.ts';
 import { findVisible, rejectInSpace, sourceOf, spaceIn } from '../access/authentication.ts';
 import { ifCertainlyOwn, onlyClientOf, READ_OWN, unlessOfOthers, viewOf } from '../access/own-items.ts';
+import { inSlices } from '../../slices.ts';
 import type { AppDeps } from '../app-deps.ts';
 import type { BodyOf, RestOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/item-schemas.ts';
 import { acrossTakeovers, type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../request/cursors.ts';
 import { listQuery, lookupQuery } from '../request/queries.ts';
 import { parseQuery } from '../request/validation.ts';
+import { bodyOf, etagOfPieces, jsonPieces, separated } from '../response/long-response.ts';
 import { ProblemError } from '../response/problems.ts';
-import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown, strongEtag } from '../response/responses.ts';
+import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown } from '../response/responses.ts';
 import { storedPost } from '../../old-digests/lookups.ts';
 import { exportRoute } from './export-route.ts';
-import { readLookup } from './item-body.ts';
+import { readLookupSteps } from './item-body.ts';
 
 const CONTENT_EXPIRED = 'the content of this item has expired';
 
@@ -41,7 +52,7 @@ function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret, his
     if (item === null) throw new ProblemError('item-not-found', 'no item has this id');
     if ('contentExpired' in item) throw new ProblemError('content-expired', CONTENT_EXPIRED, { item });
     void reply.type(JSON_TYPE).header('cache-control', NO_CACHE);
-    return sendUnlessKnown(request, reply, etagOf(item), itemJson(item));
+    return sendUnlessKnown(request, reply, etagOf(item), () => bodyOf(reply, jsonPieces(item)));
   });
 
   app.get('/v1/items', { config: { scope: READ_OWN } }, async (request, reply) => {
@@ -68,9 +79,9 @@ function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret, his
     const { expiredUntilMs } = page;
     const expiredUntil = expiredUntilMs === undefined ? undefined : new Date(expiredUntilMs).toISOString();
     const others = JSON.stringify({ nextCursor, expiredUntil } satisfies RestOf<typeof schemas.itemPage, 'items'>);
-    const body = `{"items":[${page.items.map(itemJson).join()}],${others.slice(1)}`;
+    const pieces = ['{"items":[', ...separated(page.items.map(jsonPieces)), `],${others.slice(1)}`];
     void reply.type(JSON_TYPE).header('cache-control', NO_CACHE);
-    return sendUnlessKnown(request, reply, strongEtag(body), body);
+    return sendUnlessKnown(request, reply, etagOfPieces(pieces), () => bodyOf(reply, pieces));
   });
 
   app.get('/v1/stats', { config: { scope: 'items:read' } }, async (request, reply) => {
@@ -101,8 +112,9 @@ function lookupRoute(app: FastifyInstance, deps: AppDeps): void {
     '/v1/items/lookup',
     { config: { scope: READ_OWN } },
     async (request, reply) => {
-      const { wanted, hasContent } = readLookup(request.body, deps);
-      const { kind, value } = comparedForm(wanted.content);
+      const { wanted, hasContent } = await inSlices(readLookupSteps(request.body, deps));
+      const { kind, value } = await formInSlices(lengthOf(wanted.content), comparedFormSteps(wanted.content));
+      await prepareIdentity(wanted, sourceOf(request.caller));
       const compared = { kind, canonical: value.toString(), sha256: hash('sha256', value) };
       const members = hasContent ? compared : {};
       const item = await lookUp(wanted, request, deps);
@@ -112,12 +124,13 @@ function lookupRoute(app: FastifyInstance, deps: AppDeps): void {
       if ('contentExpired' in item) {
         throw new ProblemError('content-expired', CONTENT_EXPIRED, { members, item });
       }
-      if (!hasContent) return reply.type(JSON_TYPE).send(`{"item":${itemJson(item)}}`);
-      const found = JSON.stringify({ contentDiffers: contentDiffers(wanted, item), ...compared } satisfies RestOf<
-        typeof schemas.lookupResult,
-        'item'
-      >);
-      return reply.type(JSON_TYPE).send(withMember(found, 'item', itemJson(item)));
+      const sendAfter = (start: string) => reply.type(JSON_TYPE).send(bodyOf(reply, [start, ...jsonPieces(item), '}']));
+      if (!hasContent) return sendAfter('{"item":');
+      const found = JSON.stringify({
+        contentDiffers: await contentDiffersSoon(wanted, item),
+        ...compared,
+      } satisfies RestOf<typeof schemas.lookupResult, 'item'>);
+      return sendAfter(`${found.slice(0, -1)},"item":`);
     },
   );
 }

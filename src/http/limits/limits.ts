@@ -15,6 +15,10 @@ export const MAX_BATCH_ITEMS = 1_000;
 export const MAX_HELD_RESULTS_BYTES = 6_291_456;
 /** nginx forwards at most four header buffers of 8 KiB. */
 export const MAX_HEADER_BYTES = 32_768;
+/** The default of Node and of nginx. */
+export const MAX_HEADERS = 1_000;
+/** Our deepest page has three. */
+export const MAX_PAGE_SLASHES = 16;
 /** Connections of an instance. An idle one takes 9 KB, and nginx keeps up to 4,608. */
 export const MAX_CONNECTIONS = 10_000;
 /** Clients with a rate limit in memory, at about 100 bytes each. */
@@ -22,6 +26,8 @@ export const MAX_TRACKED_CLIENTS = 100_000;
 export const HEADERS_TIMEOUT_MS = 10_000;
 /** The time to receive a whole request, except for streams. */
 export const REQUEST_TIMEOUT_MS = 15_000;
+/** The time to read a response: enough for 8 MiB at 70 KB/s. */
+export const RESPONSE_TIMEOUT_MS = 120_000;
 /** Times of the feed and the status page, whose responses have no end. */
 export const ENDLESS_TIMES = {
   /** Without an item for this long, a comment keeps the connection open. Shorter than nginx waits (40 s). */

@@ -1,17 +1,14 @@
 // Limits the memory that slow clients use: bodies that arrive slowly and responses that are read slowly.
-import type { ServerResponse } from 'node:http';
 import type { FastifyInstance } from 'fastify';
 import { ServiceFailure } from '../../items/errors.ts';
 import type { Check } from '../checks.ts';
-import { MAX_BODY_BYTES } from './limits.ts';
+import { MAX_BODY_BYTES, RESPONSE_TIMEOUT_MS } from './limits.ts';
 
 /** The total size of single items that are being received. Bodies up to SMALL_BODY_BYTES do not count. */
-const MAX_BODIES_BYTES = 134_217_728;
+export const MAX_BODIES_BYTES = 134_217_728;
 export const SMALL_BODY_BYTES = 8_192;
 /** Responses that clients have not read yet: sixteen of the largest. */
-const MAX_RESPONSES_BYTES = 134_217_728;
-/** The time to read a response: enough for 8 MiB at 70 KB/s. */
-const RESPONSE_TIMEOUT_MS = 120_000;
+export const MAX_RESPONSES_BYTES = 134_217_728;
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -23,6 +20,9 @@ declare module 'fastify' {
     bodyShareOf?: (request: FastifyRequest, common: MemoryShare) => MemoryShare | null;
   }
 }
+
+/** A response, or the stream of its body. */
+type Answer = { readonly destroyed: boolean; once(event: 'close', listener: () => void): unknown };
 
 export class MemoryShare {
   readonly #maxBytes: number;
@@ -42,7 +42,7 @@ export class MemoryShare {
   }
 
   /** Counts these bytes until the response ends. Throws like `rejectWhenFull`. */
-  hold(bytes: number, answer: Pick<ServerResponse, 'once' | 'destroyed'>): void {
+  hold(bytes: number, answer: Answer): void {
     // After a disconnect, `close` may have been emitted already, and the bytes would count for ever.
     if (answer.destroyed) return;
     this.rejectWhenFull(bytes);

@@ -33,6 +33,7 @@ export class RateLimit {
   readonly #running: ClientSlots | null;
   readonly #nowMs: () => number;
   readonly #policy: string;
+  readonly #refusals: { readonly rate: string; readonly concurrent: string };
   readonly #end = new AbortController();
 
   constructor({ perSecond, burst, maxConcurrent, nowMs }: RateLimitOptions) {
@@ -40,6 +41,10 @@ export class RateLimit {
     this.#running = maxConcurrent === null ? null : new ClientSlots(Infinity, maxConcurrent);
     this.#nowMs = nowMs;
     this.#policy = `"default";q=${burst};w=${seconds(this.#buckets?.fillMs ?? 0)}`;
+    this.#refusals = {
+      rate: `too many requests and items from this client; the limit is ${perSecond} a second, and ${burst} at once`,
+      concurrent: `too many concurrent requests from this client; the limit is ${maxConcurrent}`,
+    };
     // Each waiting line adds a listener.
     setMaxListeners(0, this.#end.signal);
   }
@@ -53,11 +58,11 @@ export class RateLimit {
       const resetSeconds = seconds(waitMs > 0 ? waitMs : this.#buckets.fillMs / this.#buckets.burst);
       void reply.header('ratelimit-policy', this.#policy);
       void reply.header('ratelimit', `"default";r=${remaining};t=${resetSeconds}`);
-      if (waitMs > 0) throw new OverLimit('too many requests and items from this client', resetSeconds);
+      if (waitMs > 0) throw new OverLimit(this.#refusals.rate, resetSeconds);
     }
     if (this.#running === null) return;
     const leave = this.#running.take(key);
-    if (leave === null) throw new OverLimit('too many concurrent requests from this client', 1);
+    if (leave === null) throw new OverLimit(this.#refusals.concurrent, 1);
     reply.raw.once('close', leave);
   }
 

@@ -1,7 +1,7 @@
 // /item: subscriptions and items on pages that need no JavaScript. Browsers ask for the API key as a password.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { itemJson } from '../../items/item.ts';
 import { formatItemId, type ItemPosition, parseItemId } from '../../items/log-id.ts';
+import { compact } from '../../items/original.ts';
 import { fieldIn } from '../../search/form-field.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { reachedAt } from '../access/forwarded.ts';
@@ -9,6 +9,7 @@ import { rejectFormsOfOtherWebsites } from '../access/other-websites.ts';
 import { READ_OWN, unlessOfOthers } from '../access/own-items.ts';
 import { firstMatches } from '../events/search-route.ts';
 import { addBodyParser } from '../request/body-parser.ts';
+import { bodyOf, escapedWith, jsonPieces, type Piece } from '../response/long-response.ts';
 import { HTML } from '../response/responses.ts';
 import { findItems, historyOf, type ItemHistory } from '../subscriptions/item-history.ts';
 import { type StateDeps, statesOf } from '../subscriptions/subscription-states.ts';
@@ -24,6 +25,7 @@ const PAGE = { config: { scope: READ_OWN, isPage: true } };
 
 const PARKED_PER_PAGE = 20;
 const MAX_FOUND = 50;
+const CONTENT_START = '<pre class="card padded">';
 
 const FORM = `<form class="card padded" method="post" action="/item">
 <label for="text">Find an item by its id, its deduplication key, or any text in it</label>
@@ -32,22 +34,25 @@ const FORM = `<form class="card padded" method="post" action="/item">
 </form>`;
 
 export async function itemPage(app: FastifyInstance, deps: StateDeps): Promise<void> {
-  function send(reply: FastifyReply, title: string, text: string): FastifyReply {
+  /** `content` follows `CONTENT_START` in the text. */
+  function send(reply: FastifyReply, title: string, text: string, content: readonly Piece[] = []): FastifyReply {
     // Not relative, because scripts read these links, too.
     const root = `${reachedAt(reply.request, deps).prefix}/`;
     const { html, headers } = plainPage(root, title, text, { 'form-action': "'self'" });
-    return reply.headers({ ...headers, ...HEADERS }).send(html);
+    const at = content.length === 0 ? 0 : html.indexOf(CONTENT_START) + CONTENT_START.length;
+    const body = bodyOf(reply, [html.slice(0, at), ...escapedWith(escaped, content), html.slice(at)]);
+    return reply.headers({ ...headers, ...HEADERS }).send(body);
   }
   const notFound = (reply: FastifyReply): FastifyReply =>
     send(reply.code(404), 'No such item', `<p>No item has this id, key or text, or it was erased.</p>\n${FORM}`);
   addBodyParser(app, 'application/x-www-form-urlencoded', (bytes) => bytes);
   const sendItem = async (request: FastifyRequest, reply: FastifyReply, position: ItemPosition | null) => {
-    const item = position && unlessOfOthers(request, await deps.store.find(position, spaceIn(request)));
+    const item = position && unlessOfOthers(request, await deps.store.find(position, spaceIn(request)).then(compact));
     if (position === null || item === null) return notFound(reply);
     const history = await historyOf(request, deps, position, item);
-    const content = 'contentExpired' in item ? 'Its content has expired.' : itemJson(item);
-    const shown = `<h2>Content</h2>\n<pre class="card padded">${escaped(content)}</pre>`;
-    return send(reply, `Item ${history.id}`, `${textOf(history)}\n${shown}\n${FORM}`);
+    const content = 'contentExpired' in item ? ['Its content has expired.'] : jsonPieces(item);
+    const text = `${textOf(history)}\n<h2>Content</h2>\n${CONTENT_START}</pre>\n${FORM}`;
+    return send(reply, `Item ${history.id}`, text, content);
   };
 
   app.get('/item', PAGE, async (request, reply) => {
@@ -55,7 +60,9 @@ export async function itemPage(app: FastifyInstance, deps: StateDeps): Promise<v
     const { parked: only, after } = request.query as Readonly<Record<string, unknown>>;
     const from = typeof after === 'string' ? parseItemId(after) : null;
     const listed = states.filter(({ name, parked }) => parked > 0 && (only === undefined || name === only));
-    const lists = await Promise.all(listed.map((state) => parkedList(deps, state, from)));
+    const lists = [];
+    // One after the other, because each reads a page of contents.
+    for (const state of listed) lists.push(await parkedList(deps, state, from));
     const about = '<p>This page needs no JavaScript. <a href="/console/events">The console</a> shows more.</p>';
     return send(reply, 'Subscriptions and items', [about, FORM, tableOf(states), ...lists].join('\n'));
   });

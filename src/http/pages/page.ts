@@ -2,6 +2,8 @@
 // script, so it never gets those of another version while instances are updated.
 import { hash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
+import { MAX_PAGE_SLASHES } from '../limits/limits.ts';
+import { ProblemError } from '../response/problems.ts';
 import { type FixedResponse, fixedResponse, HTML, strongEtag } from '../response/responses.ts';
 
 const DESIGN = readFileSync(new URL('design.css', import.meta.url), 'utf8');
@@ -33,13 +35,21 @@ export type Page = { readonly html: string; readonly headers: Readonly<Record<st
 /** A page whose links are relative, so that it works below any path without a setting. `depth` counts the segments of its own path. */
 export function fixedPage(pageAt: (root: string, depth: number) => Page): FixedResponse {
   let etag: string | undefined;
+  /** Nearly all requests want the same form. */
+  let last: { readonly form: string; readonly response: FixedResponse } | undefined;
   return (request, reply) => {
-    // Each URL has only one form of the page.
-    etag ??= strongEtag(pageAt('/', 0).html);
     const [, ...segments] = request.url.split('?', 1)[0]?.split('/') ?? [];
-    const root = '../'.repeat(Math.max(segments.length - 1, 0)) || './';
-    const { html, headers } = pageAt(root, segments.filter(Boolean).length);
-    return fixedResponse(HTML, html, headers, etag)(request, reply);
+    // Each one makes every link of the page longer.
+    if (segments.length > MAX_PAGE_SLASHES)
+      throw new ProblemError('uri-too-long', `the path of a page can have at most ${MAX_PAGE_SLASHES} slashes`);
+    const [root, depth] = ['../'.repeat(Math.max(segments.length - 1, 0)) || './', segments.filter(Boolean).length];
+    if (last?.form !== root + depth) {
+      // Each URL has only one form of the page.
+      etag ??= strongEtag(pageAt('/', 0).html);
+      const { html, headers } = pageAt(root, depth);
+      last = { form: root + depth, response: fixedResponse(HTML, Buffer.from(html), headers, etag) };
+    }
+    return last.response(request, reply);
   };
 }
 

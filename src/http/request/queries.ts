@@ -5,7 +5,7 @@ import { parseItemId } from '../../items/log-id.ts';
 import { NO_CURSOR } from './cursors.ts';
 
 const DEFAULT_LIMIT = 50;
-const MAX_LIMIT = 1_000;
+export const MAX_LIMIT = 1_000;
 const MAX_FIRST = 999_999_999_999_999;
 
 /** Parameters arrive as text. The document shows them as integers. */

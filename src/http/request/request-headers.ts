@@ -6,7 +6,7 @@ import { ProblemError } from '../response/problems.ts';
 // Safe to repeat in headers, JSON and log lines.
 const REQUEST_ID = /^[A-Za-z0-9._:+/=@-]{1,128}$/;
 const ATTEMPT_ID = /^[A-Za-z0-9-]{1,64}$/;
-const MAX_KEY_LENGTH = 255;
+export const MAX_KEY_LENGTH = 255;
 const BARE_KEY = /^[\x20\x21\x23-\x2b\x2d-\x5b\x5d-\x7e]+$/;
 // A quoted string (RFC 9651, section 3.3.3).
 const QUOTED_KEY = /^"((?:[\x20\x21\x23-\x5b\x5d-\x7e]|\\["\\])+)"$/;

@@ -37,7 +37,7 @@ export const checkUrl: Check = (request) => {
 
 /** Sends the problem for an error, and keeps the error for the log line. */
 export function renderError(error: FastifyError, request: FastifyRequest, reply: FastifyReply): FastifyReply {
-  const problem = toProblem(error);
+  const problem = toProblem(error, request.routeOptions.bodyLimit);
   // Parser errors can quote the body, which must not be logged. So log only our own errors.
   request.failure = problem.code === 'internal-error' || error instanceof ServiceFailure ? error : problem;
   return sendProblem(request, reply, sentProblem(problemOfRoute(problem, request), request));
@@ -58,6 +58,7 @@ function notFound(): ProblemError {
 
 export function toProblem(
   error: Error & { readonly code?: unknown; readonly statusCode?: number | undefined },
+  maxBodyBytes = MAX_BODY_BYTES,
 ): ProblemError {
   if (error instanceof ProblemError) return error;
   if (error instanceof ServiceFailure) return new ProblemError(error.code, failureDetail(error));
@@ -65,7 +66,7 @@ export function toProblem(
     return new ProblemError(error.code, error.message, error.mistakes.length === 0 ? {} : { errors: error.mistakes });
   switch (error.code) {
     case 'FST_ERR_CTP_BODY_TOO_LARGE':
-      return new ProblemError('payload-too-large', `the body must have at most ${MAX_BODY_BYTES} bytes`);
+      return new ProblemError('payload-too-large', `the body must have at most ${maxBodyBytes} bytes`);
     case 'FST_ERR_CTP_INVALID_MEDIA_TYPE':
       return new ProblemError('unsupported-media-type', 'the body must be application/json');
     case 'FST_ERR_BAD_URL':

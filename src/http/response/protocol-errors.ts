@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { Logger } from '../../observability/logger.ts';
 import type { Check } from '../checks.ts';
-import { LINGER_MS } from '../limits/limits.ts';
+import { HEADERS_TIMEOUT_MS, LINGER_MS, MAX_HEADER_BYTES, MAX_HEADERS, REQUEST_TIMEOUT_MS } from '../limits/limits.ts';
 import { requestIdOf } from '../request/request-headers.ts';
 import { problemOfRoute } from './error-handler.ts';
 import { hasRetryAfter, type ProblemCode, PROBLEMS, problemBody, ProblemError } from './problems.ts';
@@ -24,12 +24,24 @@ export type UnreadableHandler = (
   problem: { readonly code: ProblemCode; readonly requestId: string },
 ) => boolean;
 
-export const LATE_BODY = new ProblemError('request-timeout', 'the body did not arrive in time');
+export const LATE_BODY = new ProblemError(
+  'request-timeout',
+  `the body did not arrive within ${REQUEST_TIMEOUT_MS / 1_000} s`,
+);
+
+const LIMIT_DETAILS = {
+  'headers-too-large': `a request can have at most ${MAX_HEADERS} headers, and ${MAX_HEADER_BYTES} bytes in its URL and headers`,
+  'request-timeout': `the headers must arrive within ${HEADERS_TIMEOUT_MS / 1_000} s, and the body within ${REQUEST_TIMEOUT_MS / 1_000} s`,
+};
+const detailOf = (code: ProblemCode): string =>
+  (LIMIT_DETAILS as Partial<Record<ProblemCode, string>>)[code] ?? 'the request cannot be read';
 
 /** Handles requests that cannot be parsed, have no Host, or have an unknown Expect header. */
 export function checkProtocol(app: FastifyInstance, logger: Logger, onUnreadable?: UnreadableHandler): Check {
   // An entry for each connection: new entries for all requests keep the garbage collector busy.
   const latest = new WeakMap<Socket, { reply: FastifyReply }>();
+  // Some versions of Node drop further headers without an error. One more shows that there were too many.
+  app.server.maxHeadersCount = MAX_HEADERS + 1;
   // A server may ignore an unknown expectation (RFC 9110, section 10.1.1).
   app.server.on('checkExpectation', (request, response) => void app.server.emit('request', request, response));
   const isAnswered = (socket: Socket): boolean => {
@@ -57,6 +69,8 @@ export function checkProtocol(app: FastifyInstance, logger: Logger, onUnreadable
     const known = latest.get(raw.socket);
     if (known === undefined) latest.set(raw.socket, { reply });
     else known.reply = reply;
+    if (raw.rawHeaders.length > 2 * MAX_HEADERS)
+      throw new ProblemError('headers-too-large', detailOf('headers-too-large'), { headers: { connection: 'close' } });
     const fault = framingFault(raw);
     if (fault !== null) throw new ProblemError('bad-request', fault, { headers: { connection: 'close' } });
   };
@@ -108,7 +122,7 @@ function unreadableRequestHandler(
     const sent = sentCode(code, socket);
     const { status, title } = PROBLEMS[sent];
     logger.info({ requestId, status, reason: error.code }, 'unreadable request');
-    const body = JSON.stringify(problemBody(sent, 'the request cannot be read', '/', requestId));
+    const body = JSON.stringify(problemBody(sent, detailOf(code), '/', requestId));
     socket.end(
       `HTTP/1.1 ${status} ${title}\r\nContent-Type: application/problem+json\r\nX-Request-Id: ${requestId}\r\n` +
         (hasRetryAfter(sent) ? 'Retry-After: 1\r\n' : '') +

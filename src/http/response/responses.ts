@@ -17,17 +17,25 @@ export const etagOf = ({ id }: Pick<Item, 'id'>): string => `"${id}"`;
 /** A strong ETag: 132 bits of the SHA-256 of the body. */
 export const strongEtag = (body: string | Buffer): string => `"${hash('sha256', body, 'base64url').slice(0, 22)}"`;
 
-/** Sends the body with its ETag, or 304 if If-None-Match contains it. */
+/** Sends the body with its ETag, or 304 if If-None-Match contains it. A function makes the body only if it is needed. */
 export function sendUnlessKnown(
   request: FastifyRequest,
   reply: FastifyReply,
   etag: string,
-  body: unknown,
+  body: string | Buffer | (() => Buffer | Readable),
 ): FastifyReply {
-  void reply.header('etag', etag);
-  if (!isKnown(request.headers['if-none-match'], etag)) return reply.send(body);
+  if (!isKnown(request.headers['if-none-match'], etag)) {
+    try {
+      const sent = typeof body === 'function' ? body() : body;
+      return reply.header('etag', etag).send(sent);
+    } catch (error) {
+      // A client that followed it would skip the page.
+      void reply.removeHeader('link');
+      throw error;
+    }
+  }
   // A 304 has no body to describe.
-  void reply.removeHeader('content-type');
+  void reply.header('etag', etag).removeHeader('content-type');
   // Fastify would add `Content-Length: 0` to HEAD, which is wrong here.
   return reply.code(304).send(request.method === 'HEAD' ? Readable.from([]) : undefined);
 }
@@ -50,7 +58,7 @@ export const EVENT_HEADERS = {
 };
 
 /** Sends events until they end. Disconnects a client that reads nothing for `stallMs`. */
-export function sendEvents(reply: FastifyReply, events: AsyncIterable<string>, stallMs: number): FastifyReply {
+export function sendEvents(reply: FastifyReply, events: AsyncIterable<string | Buffer>, stallMs: number): FastifyReply {
   // The socket restarts this timeout with each byte that the client reads.
   reply.raw.setTimeout(stallMs, () => reply.raw.destroy());
   return reply.send(Readable.from(events));

@@ -100,6 +100,10 @@ export function serverOptions(
     http: {
       maxHeaderSize: limits.MAX_HEADER_BYTES,
       headersTimeout: limits.HEADERS_TIMEOUT_MS,
+      // Node would look only every 30 s.
+      connectionsCheckingInterval: 2_000,
+      // For HTTP/2, whose default is 128. Beyond it, Node resets the stream, so `checkProtocol` must come first.
+      maxHeaderListPairs: 2 * limits.MAX_HEADERS,
       // `checkProtocol` replaces it.
       requireHostHeader: false,
       // By default Node takes the first of two Host or Authorization headers. A proxy might take the last one.

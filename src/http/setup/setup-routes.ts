@@ -30,9 +30,11 @@ import { forbidden, whyNotSetup } from './setup-access.ts';
 import { testEventRoute } from './test-event-route.ts';
 
 /** Every instance keeps all entries in memory, and the history has each version twice. */
-const MAX_BODY_BYTES = 65_536;
-const MAX_BODY_LEVELS = 64;
-const HISTORY_PAGE = 100;
+export const SETUP_BODY = { maxBytes: 65_536, maxLevels: 64, maxValues: 4_096 };
+export const HISTORY_PAGE = 100;
+export const MAX_HISTORY_PAGE_LENGTH = 1_048_576;
+/** Each can have two whole entries. */
+const CHANGES_PER_READ = 16;
 const TOKENS_WAIT_MS = 1_000;
 
 const config = { scope: SETUP_SCOPE };
@@ -69,7 +71,7 @@ export function setupRoutes(app: FastifyInstance, deps: AppDeps): void {
     const refusal = whyNotSetup(request, deps);
     if (refusal !== null) throw forbidden(refusal);
   };
-  const options = { config, onRequest };
+  const options = { config, onRequest, bodyLimit: SETUP_BODY.maxBytes };
 
   app.get('/v1/setup', { config: { ...config, worksWithoutStore: true } }, async (request, reply) => {
     const refusal = whyNotSetup(request, deps);
@@ -177,15 +179,28 @@ async function historyOf(
   { kind, name, before, cursor = before, limit }: z.output<typeof historyQuery>,
   { store }: SetupDeps,
 ) {
-  const found = [];
-  for (let last = cursor ?? null, isOver = false; !isOver && found.length <= limit;) {
-    const page = await store.history(last, HISTORY_PAGE);
-    found.push(...page.filter((one) => one.kind === (kind ?? one.kind) && one.name === (name ?? one.name)));
-    [last, isOver] = [page.at(-1)?.id ?? null, page.length < HISTORY_PAGE];
+  const changes = [];
+  let [length, nextCursor] = [0, null as string | null];
+  for await (const change of changesBefore(cursor ?? null, store)) {
+    if (change.kind !== (kind ?? change.kind) || change.name !== (name ?? change.name)) continue;
+    if (changes.length === limit || length > MAX_HISTORY_PAGE_LENGTH) {
+      nextCursor = changes.at(-1)!.id;
+      break;
+    }
+    changes.push(change);
+    length += JSON.stringify(change).length;
   }
-  const changes = found.slice(0, limit);
-  const nextCursor = found.length > limit ? changes.at(-1)!.id : null;
   return { changes: changes.map(withTime), nextCursor, next: nextCursor };
+}
+
+/** Newest first. */
+async function* changesBefore(cursor: string | null, store: SetupDeps['store']) {
+  for (let last = cursor; ;) {
+    const some = await store.history(last, CHANGES_PER_READ);
+    yield* some;
+    if (some.length < CHANGES_PER_READ) return;
+    last = some.at(-1)!.id;
+  }
 }
 
 const authorOf = ({ caller }: FastifyRequest): Author => ({ by: sourceOf(caller), keyId: caller?.keyId ?? null });
@@ -219,13 +234,15 @@ const names = (header: string, etag: string | null): boolean =>
 
 function textOf(body: unknown): string {
   if (!Buffer.isBuffer(body) || body.length === 0) throw new ProblemError('malformed-json', 'the body is missing');
-  if (body.length > MAX_BODY_BYTES)
-    throw new ProblemError('payload-too-large', `the body must have at most ${MAX_BODY_BYTES} bytes`);
+  const { maxLevels, maxValues } = SETUP_BODY;
   const text = body.toString();
-  let levels = 0;
-  for (const [sign] of text.matchAll(/"(?:[^"\\]|\\.)*"?|[[\]{}]/g)) {
-    levels += sign === '[' || sign === '{' ? 1 : sign === ']' || sign === '}' ? -1 : 0;
-    if (levels > MAX_BODY_LEVELS) throw invalid('', `the body can have at most ${MAX_BODY_LEVELS} levels`);
+  let [levels, values] = [0, 1];
+  for (const [sign] of text.matchAll(/"(?:[^"\\]|\\.)*"?|[[\]{},]/g)) {
+    const opens = sign === '[' || sign === '{';
+    levels += opens ? 1 : sign === ']' || sign === '}' ? -1 : 0;
+    if (opens || sign === ',') values++;
+    if (levels > maxLevels) throw invalid('', `the body can have at most ${maxLevels} levels`);
+    if (values > maxValues) throw invalid('', `the body can have at most ${maxValues} values`);
   }
   return text;
 }

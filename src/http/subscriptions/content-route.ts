@@ -1,10 +1,10 @@
 // POST …/content: the content of a large item that a push worker has pulled without it.
 import type { FastifyInstance } from 'fastify';
-import { itemBytes } from '../../items/item.ts';
 import { requestOf } from '../../items/original.ts';
 import { spaceOf } from '../../items/space.ts';
 import { readReceipt } from '../../subscriptions/receipt.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
+import { bodyOf, jsonPieces } from '../response/long-response.ts';
 import { ProblemError } from '../response/problems.ts';
 import { shownItem } from '../webhooks/shown-item.ts';
 import { isOfPushWorker } from './pulled-original.ts';
@@ -25,6 +25,7 @@ export function contentRoute(app: FastifyInstance, deps: SubscriptionDeps & Pick
     if (item === null || spaceOf(item.source) !== space) return reply.code(204).send();
     const isAsStored = part !== 'item' && push?.as === 'original' && isOfPushWorker(request, deps);
     const shown = isAsStored ? item : shownItem(item, deps.sources);
-    return reply.type('application/octet-stream').send(part === 'item' ? itemBytes(shown) : requestOf(shown).body);
+    const body = part === 'item' ? bodyOf(reply, jsonPieces(shown)) : requestOf(shown).body;
+    return reply.type('application/octet-stream').send(body);
   });
 }

@@ -4,7 +4,7 @@ import type { z } from 'zod';
 import { PUSH_CALLER } from '../../access/keyring.ts';
 import { countAttempts, noteAttempts } from '../../evidence/attempts.ts';
 import { ServiceFailure } from '../../items/errors.ts';
-import { itemPieces, joinPieces } from '../../items/item.ts';
+import { joinPieces } from '../../items/item.ts';
 import type { PulledOriginal } from '../../outgoing/pulled-items.ts';
 import { DEFERS_HEADER, isDeferred } from '../../subscriptions/deferred-content.ts';
 import { isLongPoll } from '../../subscriptions/deliveries.ts';
@@ -18,6 +18,7 @@ import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/subscription-schemas.ts';
 import { giveWay } from '../overload/give-way.ts';
+import { bodyOf, escapedAtOnce, jsonPieces, type Piece } from '../response/long-response.ts';
 import { ProblemError } from '../response/problems.ts';
 import { JSON_TYPE } from '../response/responses.ts';
 import { shownItem } from '../webhooks/shown-item.ts';
@@ -27,7 +28,7 @@ import { pullBody, readBody, settleBody } from './subscription-bodies.ts';
 import { WaitingPulls } from './waiting-pulls.ts';
 
 /** Ends before the timeouts of proxies: nginx waits 20 s for a response. */
-const MAX_WAIT_MS = 15_000;
+export const MAX_WAIT_MS = 15_000;
 const IS_PUSHED =
   'this subscription is pushed, and its endpoint would miss the items that you pull; create another subscription for your worker';
 const NO_STORE = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
@@ -69,11 +70,12 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
   const waitingPulls = new WaitingPulls(deps);
 
   /** Reports the finished items, and takes the next ones. Resolves with the body of the response. */
-  async function pull(
+  async function pull<Body>(
     consumer: Consumer,
     body: z.output<typeof pullBody>,
     { signal, isGone, requestDigest, defers, share, isPushWorker }: Puller,
-  ): Promise<Buffer> {
+    bodyFrom: (pieces: readonly Piece[]) => Body,
+  ): Promise<Body> {
     const { max, maxRetries, waitSeconds, leaseSeconds, original, done } = body;
     const { name, space, push, orderKey } = consumer;
     const end = new AbortController();
@@ -127,21 +129,21 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
       const shown = shownItem(one.item, deps.sources);
       const ofRequest = isPushWorker && push?.as === 'original' ? one.item : shown;
       const request = original ? pulledOriginalOf(ofRequest, deps.sources, isWhole) : null;
-      return deliveryJson(one, isWhole ? itemPieces(shown) : [deferredJson(shown)], request, index === 0);
+      return deliveryJson(one, isWhole ? jsonPieces(shown) : [deferredJson(shown)], request, index === 0);
     });
-    const response = joinPieces([
-      '{"deliveries":[',
-      ...entries,
-      `],"leaseSeconds":${options.leaseMs / 1_000}${results}}`,
-    ]);
     try {
+      const response = bodyFrom([
+        '{"deliveries":[',
+        ...entries,
+        `],"leaseSeconds":${options.leaseMs / 1_000}${results}}`,
+      ]);
       // Later, the items of a refused response would wait for the end of their leases.
-      app.responseShare.rejectWhenFull(response.length);
+      if (Buffer.isBuffer(response)) app.responseShare.rejectWhenFull(response.length);
+      return response;
     } catch (error) {
       giveBack();
       throw error;
     }
-    return response;
   }
 
   app.post(
@@ -159,14 +161,19 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
       const requestDigest = digestIn(request.headers[DIGEST_HEADER]);
       const share = shareIn(request.headers[SHARE_HEADER]);
       const pulled = await waitingPulls.run(request, reply, (signal) =>
-        pull(consumer, body, {
-          signal,
-          isGone,
-          requestDigest,
-          share,
-          defers: DEFERS_HEADER in request.headers,
-          isPushWorker: isOfPushWorker(request, deps),
-        }),
+        pull(
+          consumer,
+          body,
+          {
+            signal,
+            isGone,
+            requestDigest,
+            share,
+            defers: DEFERS_HEADER in request.headers,
+            isPushWorker: isOfPushWorker(request, deps),
+          },
+          (pieces) => bodyOf(reply, pieces),
+        ),
       );
       if (isRevoked()) throw unauthorized();
       return reply.headers(NO_STORE).send(pulled);
@@ -179,7 +186,7 @@ export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDep
     const { data: body } = pullBody.safeParse(given);
     if (consumer === undefined || body === undefined || !readiness.canServe || readiness.isDraining) return null;
     const puller = { signal, isGone: () => signal.aborted, requestDigest, defers: true, isPushWorker: true };
-    return pull(consumer, body, puller).catch((error: Error) => {
+    return pull(consumer, body, puller, (pieces) => joinPieces(pieces.map(escapedAtOnce))).catch((error: Error) => {
       if (error instanceof ServiceFailure) logger.warn({ subscription: name, reason: error.message }, 'a pull failed');
       else logger.error({ subscription: name, err: error }, 'a pull failed');
       throw error;
@@ -245,10 +252,10 @@ function reportsIn({ done, release, retry, park, extend }: Settle): Report[] {
 /** In pieces of bytes, so that the content is not decoded and encoded again. */
 function deliveryJson(
   delivery: Receipted,
-  item: readonly (string | Buffer)[],
+  item: readonly Piece[],
   original: PulledOriginal | null,
   isFirst: boolean,
-): (string | Buffer)[] {
+): Piece[] {
   const { receipt, attemptNumber, leasedUntilMs, isRetry, freshness, outdatedBy } = delivery;
   const leasedUntil = new Date(leasedUntilMs).toISOString();
   const redelivered = isRetry ? '"redelivered":true,' : '';

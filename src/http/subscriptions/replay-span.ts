@@ -6,7 +6,7 @@ import { ProblemError } from '../response/problems.ts';
 import { countMatches } from './count-matches.ts';
 
 /** Of one request. A longer span takes several. */
-const MAX_REPLAYED = 10_000;
+export const MAX_REPLAYED = 10_000;
 
 type Deps = Pick<AppDeps & SubscriptionDeps, 'store' | 'deliveries' | 'partitions'>;
 

@@ -3,7 +3,6 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { PUSH_CALLER } from '../../access/keyring.ts';
 import { failuresOf } from '../../evidence/error-groups.ts';
 import { statusIn } from '../../evidence/error-pattern.ts';
-import { itemJson, withMember } from '../../items/item.ts';
 import { formatItemId } from '../../items/log-id.ts';
 import { BUSY_HEADER } from '../../status/load-watch.ts';
 import type { ParkedItem } from '../../subscriptions/deliveries.ts';
@@ -15,6 +14,7 @@ import { groupsOf } from '../evidence/error-routes.ts';
 import { matchesQuery, parkedQuery } from '../request/queries.ts';
 import { parseQuery } from '../request/validation.ts';
 import { shownItem } from '../webhooks/shown-item.ts';
+import { bodyOf, jsonPieces, type Piece, separated } from '../response/long-response.ts';
 import { JSON_TYPE } from '../response/responses.ts';
 import { continueAfterGone } from './continue-after-gone.ts';
 import { countMatches } from './count-matches.ts';
@@ -55,7 +55,7 @@ export function stateRoutes(app: FastifyInstance, deps: StateDeps): void {
     const parked = items.map((one, i) => parkedJson(one, answers[i] ?? null, deps.sources));
     const nextCursor = next && formatItemId(next);
     const rest = JSON.stringify({ nextCursor, next: nextCursor } satisfies RestOf<typeof schemas.parkedPage, 'parked'>);
-    return reply.headers(NO_STORE).send(`{"parked":[${parked.join()}],${rest.slice(1)}`);
+    return reply.headers(NO_STORE).send(bodyOf(reply, ['{"parked":[', ...separated(parked), `],${rest.slice(1)}`]));
   });
 
   app.get('/v1/subscriptions/:name/matches', READ, async (request, reply) => {
@@ -119,7 +119,7 @@ function parkedJson(
   { item, position, parkedAtMs, attempts, reason }: ParkedItem,
   answer: string | null,
   sources: StateDeps['sources'],
-): string {
+): Piece[] {
   const rest = JSON.stringify({
     id: formatItemId(position),
     parkedAt: timeOf(parkedAtMs),
@@ -127,5 +127,5 @@ function parkedJson(
     error: reason,
     ...(answer && { answer }),
   } satisfies RestOf<typeof schemas.parkedItem, 'item'>);
-  return withMember(rest, 'item', item === null ? 'null' : itemJson(shownItem(item, sources)));
+  return [`${rest.slice(0, -1)},"item":`, ...(item === null ? ['null'] : jsonPieces(shownItem(item, sources))), '}'];
 }

@@ -1,35 +1,45 @@
 // The request bodies of subscription routes.
 import { z } from 'zod';
 import { MAX_ANSWER_LENGTH } from '../../evidence/attempts.ts';
+import { hasMoreValues } from '../../items/json/json-scan.ts';
 import { CONTENT_PARTS } from '../../subscriptions/deferred-content.ts';
 import type { HaltEnd } from '../../subscriptions/deliveries.ts';
 import { MAX_RECEIPT_LENGTH } from '../../subscriptions/receipt.ts';
 import { deliveryStart, duration, MAX_LEASE_SECONDS, MAX_PAUSE_MS } from '../../subscriptions/subscription-file.ts';
-import { readJson } from '../items/item-body.ts';
+import { notJson } from '../request/malformed.ts';
 import { itemPosition } from '../request/queries.ts';
 import { parseBody } from '../request/validation.ts';
 import { ProblemError } from '../response/problems.ts';
 
-const MAX_TAKEN = 100;
-const MAX_RECEIPTS = 1_000;
+export const MAX_TAKEN = 100;
+export const MAX_RECEIPTS = 1_000;
 /** As in SQS. */
-const MAX_WAIT_SECONDS = 20;
+export const MAX_WAIT_SECONDS = 20;
 const MAX_RETRY_SECONDS = 2_592_000;
 const MAX_PAUSE_SECONDS = 86_400;
-const MAX_REASON_LENGTH = 500;
-const MAX_IDS = 100;
+export const MAX_REASON_LENGTH = 500;
+export const MAX_IDS = 100;
 const MAX_DURATION_MS = 2_592_000_000;
 
 /** More than the largest valid body has. */
-const MAX_VALUES = 8_192;
+export const MAX_VALUES = 8_192;
 
 /** Parses and validates a body. Throws a problem. */
 export function readBody<T extends z.ZodType>(schema: T, body: unknown): z.output<T> {
-  const json = readJson(body as Buffer | undefined);
-  if (json.outline.values > MAX_VALUES) {
+  const bytes = (body as Buffer | undefined) ?? Buffer.alloc(0);
+  const text = bytes.toString();
+  // First, because it stops at the limit. That also limits the nesting.
+  if (hasMoreValues(text, MAX_VALUES))
     throw new ProblemError('payload-too-large', `the body must have at most ${MAX_VALUES} values`);
+  if (text.trim() === '')
+    throw new ProblemError('malformed-json', body === undefined ? 'the request has no body' : 'the body is empty');
+  let json: unknown;
+  try {
+    json = JSON.parse(text);
+  } catch {
+    throw notJson(bytes);
   }
-  return parseBody(schema, JSON.parse(json.text));
+  return parseBody(schema, json);
 }
 
 const OBJECT = 'must be an object';

@@ -1,12 +1,12 @@
 // Ends pulls that wait for an item: when the client is gone, its API key is revoked, or the instance shuts down.
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { ServiceFailure } from '../../items/errors.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { ClientSlots } from '../limits/client-slots.ts';
 import { clientOf } from '../limits/rate-limit.ts';
+import { ProblemError } from '../response/problems.ts';
 
 /** Each takes a connection and a few kilobytes. */
-const MAX_PULLS = 2_000;
+export const MAX_PULLS = 2_000;
 const CHECK_INTERVAL_MS = 500;
 
 type Pull = { readonly request: FastifyRequest; readonly end: AbortController };
@@ -24,7 +24,11 @@ export class WaitingPulls {
   /** Runs a pull with a signal that ends it. Rejects it if too many are waiting. */
   async run<T>(request: FastifyRequest, reply: FastifyReply, pull: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const leave = this.#slots.take(clientOf(request));
-    if (leave === null) throw new ServiceFailure('overloaded', 'too many pulls are waiting');
+    if (leave === null)
+      throw new ProblemError(
+        'overloaded',
+        `an instance has at most ${MAX_PULLS} waiting pulls, and a client three quarters of them`,
+      );
     const one: Pull = { request, end: new AbortController() };
     const abort = (): void => one.end.abort();
     reply.raw.once('close', abort);

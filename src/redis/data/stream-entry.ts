@@ -3,8 +3,9 @@ import type { Redis } from 'ioredis';
 import { type Content, EncodedContent, type ItemDetails, type NewItem, NO_DETAILS } from '../../items/content.ts';
 import { type Item, itemAt } from '../../items/item.ts';
 import { positionOf, type StreamPosition } from '../../items/log-id.ts';
-import { originalIn } from '../../items/original.ts';
-import { decompressed } from './compression.ts';
+import { LARGE_CONTENT_BYTES, originalIn } from '../../items/original.ts';
+import { giveTurn } from '../../slices.ts';
+import { decompressed, plainBytes } from './compression.ts';
 import { countsKey, type Keyspace } from './keys.ts';
 import { allPartitions, readEach, type Shards } from './shards.ts';
 
@@ -45,7 +46,12 @@ export async function readEntries(
 
 /** Null if the log does not have it. Throws the errors of ioredis. */
 export async function readEntry(redis: Redis, log: string, id: string): Promise<StreamEntry | null> {
-  return (await readEntries(redis, log, id, id, 1))[0] ?? null;
+  const [entry] = await redis.xrangeBuffer(log, id, id, 'COUNT', 1);
+  if (entry === undefined) return null;
+  // Compressed, the replies to many reads arrive together.
+  const turn = plainBytes(entry[1][1] as Buffer) > LARGE_CONTENT_BYTES ? giveTurn() : undefined;
+  if (turn !== undefined) await turn;
+  return textEntry(entry);
 }
 
 /** The kind of a content as one byte. */

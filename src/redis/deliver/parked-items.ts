@@ -1,10 +1,11 @@
 // Parked items: pages of them, and what operators decide.
 import { comparePositions, idBefore, idOf, type ItemPosition, NO_ID, positionOf } from '../../items/log-id.ts';
+import { sizeOf } from '../../items/original.ts';
 import type { ItemStore } from '../../items/ports.ts';
 import type { ParkedItem, ParkedPage } from '../../subscriptions/deliveries.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';
 
-/** Contents of one page; a single one may exceed it. */
+/** The items of one page, with their requests; a single one may exceed it. */
 const MAX_PAGE_LENGTH = 8_388_608;
 
 /** As in manage.lua. */
@@ -37,7 +38,7 @@ export async function parkedPage(
     const found = await store.find(record.position);
     const item = found === null || 'contentExpired' in found ? null : found;
     items.push({ ...record, item });
-    length += item?.content.text.length ?? 0;
+    length += item === null ? 0 : sizeOf(item);
     if (length > MAX_PAGE_LENGTH) break;
   }
   return { items, next: items.length < all.length ? (items.at(-1)?.position ?? null) : null };

@@ -19,7 +19,7 @@ import { type Logs, type ReadEntry, wholeEntry } from './read-log.ts';
 const MIN_CHUNK = 4;
 const MAX_CHUNK = 8;
 /** The size at which a page ends, and the limit for reading ahead. */
-const PAGE_BYTES = 8 * 1024 * 1024;
+export const PAGE_BYTES = 8 * 1024 * 1024;
 /** How much to search for the items of one source, client or space before the page ends. */
 const MAX_READ = 10_000;
 const MAX_SKIPPED_BYTES = 8 * PAGE_BYTES;

@@ -20,7 +20,7 @@ import type { Logs } from './read-log.ts';
 
 /** A page takes up to 16 MiB while it is read. */
 const MAX_LISTINGS = 4;
-const MAX_WAITING_LISTINGS = 200;
+export const MAX_WAITING_LISTINGS = 200;
 
 export class RedisItemStore implements ItemStore {
   readonly hasOldDigests: () => boolean;

@@ -3,7 +3,8 @@ import { globSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { commandsPage } from '../../../docs/generate/commands.ts';
 import { fieldsPage } from '../../../docs/generate/fields.ts';
-import { limitsPage } from '../../../docs/generate/limits/page.ts';
+import { BODY_LIMIT_KINDS } from '../../../docs/generate/limits/limit.ts';
+import { LIMIT_GROUPS, limitsPage } from '../../../docs/generate/limits/page.ts';
 import { readProjectFile } from '../../../docs/generate/markdown.ts';
 import { metricsPage } from '../../../docs/generate/metrics.ts';
 import { sendersPage } from '../../../docs/generate/senders.ts';
@@ -60,4 +61,21 @@ test('the commands include every program of the package, and no help text is emp
     'start',
   ]);
   expect(PAGES.commands).not.toContain('```text\n\n');
+});
+
+test('the body of every operation has a stated limit of size and fields, and of nesting if it can be JSON', () => {
+  type Operation = { operationId: string; requestBody?: { content: object } };
+  const { paths } = JSON.parse(readProjectFile('docs/openapi.json')) as {
+    paths: Record<string, Record<string, Operation>>;
+  };
+  const operations = Object.values(paths).flatMap((methods) => Object.values(methods));
+  const stated = LIMIT_GROUPS.flatMap(({ limits }) => limits).flatMap(({ body }) =>
+    body === undefined ? [] : body.operationIds.map((id) => `${id}: ${body.kind}`),
+  );
+  const needed = operations.flatMap(({ operationId, requestBody }) => {
+    if (requestBody === undefined) return [];
+    const isFlat = Object.keys(requestBody.content).join() === 'application/x-www-form-urlencoded';
+    return BODY_LIMIT_KINDS.filter((kind) => !isFlat || kind !== 'nesting').map((kind) => `${operationId}: ${kind}`);
+  });
+  expect(new Set(stated)).toEqual(new Set(needed));
 });

@@ -2,8 +2,10 @@
 import { describe, expect, test } from 'vitest';
 import { createKey, EMPTY_KEY_FILE, SCOPES } from '../../../../src/access/key-file.ts';
 import { Keyring } from '../../../../src/access/keyring.ts';
+import { SETUP_BODY } from '../../../../src/http/setup/setup-routes.ts';
 import { storedReceivers } from '../../../../src/push/stored-entries.ts';
 import { refusal as refusalOfPush } from '../../../../src/push/address-check.ts';
+import { MAX_STORED_LENGTH } from '../../../../src/setup/entry-rules.ts';
 import { rulesFor } from '../../../../src/setup/push-targets.ts';
 import { mayConnect } from '../../../../src/subscriptions/receiver-address.ts';
 import { openSetupApp } from '../../../support/setup-app.ts';
@@ -254,5 +256,36 @@ describe('credentials', () => {
     expect(storedReceivers(setup.known.entries, RULES).get('shop')).toEqual({
       mistake: expect.stringContaining('cannot be decrypted'),
     });
+  });
+});
+
+const withKilobytes = (count: number) => ({ where: { '/a': Array<string>(count).fill('a'.repeat(997)) } });
+
+describe('the size of the configuration', () => {
+  test.each([
+    [413, `at most ${SETUP_BODY.maxBytes} bytes`, withKilobytes(66)],
+    [422, `at most ${SETUP_BODY.maxValues} values`, { sources: Array(SETUP_BODY.maxValues).fill(0) }],
+  ])('a body gets %i, which says "%s"', async (status, limit, entry) => {
+    const { put } = await openSetupApp();
+    const body = { detail: expect.stringContaining(limit) };
+    expect(await put('/subscriptions/shop', entry)).toMatchObject({ status, body });
+  });
+
+  test('has a limit for all entries together, and their history comes in short pages', async () => {
+    const { put, send } = await openSetupApp();
+    let count = 0;
+    while (count < 70 && (await put(`/subscriptions/s${count}`, withKilobytes(64))).status === 201) count++;
+    expect(count).toBeGreaterThan(60);
+    const body = { detail: expect.stringContaining(`at most ${MAX_STORED_LENGTH} characters together`) };
+    expect(await put('/subscriptions/more', withKilobytes(64))).toMatchObject({ status: 422, body });
+    expect((await put('/subscriptions/s0', withKilobytes(63))).status).toBe(200);
+
+    const pages: number[] = [];
+    for (let query: string | null = ''; query !== null;) {
+      const page = (await send('GET', `/history?limit=100${query}`)).body as { changes: []; nextCursor: string | null };
+      pages.push(page.changes.length);
+      query = page.nextCursor && `&cursor=${page.nextCursor}`;
+    }
+    expect([pages.length > 1, pages.reduce((sum, length) => sum + length)]).toEqual([true, count + 1]);
   });
 });

@@ -1,8 +1,10 @@
 // GET /v1/items/feed over a socket: start, events, end and slow consumers.
+import { EventEmitter } from 'node:events';
 import { get } from 'node:http';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ItemsClient } from '../../../../client/index.ts';
 import { ENDLESS_TIMES } from '../../../../src/http/limits/limits.ts';
+import { MAX_RESPONSES_BYTES } from '../../../../src/http/limits/memory-share.ts';
 import { ServiceFailure } from '../../../../src/items/errors.ts';
 import { itemAt, itemJson } from '../../../../src/items/item.ts';
 import { encodeCursor } from '../../../../src/items/list-cursor.ts';
@@ -76,6 +78,13 @@ test('the largest item arrives whole, also without a preference, and the client 
   await entries.return(undefined as never);
   await pushed;
   expect(value?.item.content === text).toBe(true);
+});
+
+test('without memory for a large item, the feed ends after the item before, so its consumer misses nothing', async () => {
+  service.app.responseShare.hold(MAX_RESPONSES_BYTES, Object.assign(new EventEmitter(), { destroyed: false }));
+  const response = await fetch(url);
+  await push(eventAt(0), eventAt(1, 'a'.repeat(300_000)), eventAt(2));
+  expect((await response.text()).match(/(?<=^id: ).*/gm)?.slice(1)).toEqual([encodeCursor(cursorAt(0))]);
 });
 
 test('410 if items have expired since the cursor, with one that skips them', async () => {

@@ -42,6 +42,16 @@ test('a complete stream ends without a reset', async () => {
   expect(await end).toEqual([constants.NGHTTP2_NO_ERROR, ['201', '201']]);
 });
 
+test('a stream can have as many headers as any other request', async () => {
+  const { stream, end } = await begin(
+    {},
+    {},
+    Object.fromEntries(Array.from({ length: 990 }, (_, n) => [`x-${n}`, 'a'])),
+  );
+  stream.end();
+  expect(await end).toEqual([constants.NGHTTP2_NO_ERROR, ['201', '201']]);
+});
+
 test('a shutdown resets a stream, but only when its client has got the results of started lines', async () => {
   // The client has no room for results yet.
   const { service, session, end, hasEnded } = await begin({}, { initialWindowSize: 0 });

@@ -204,6 +204,7 @@ test('the server has the limits for connections and headers that nginx relies on
   expect(service.app.server).toMatchObject({
     maxConnections: MAX_CONNECTIONS,
     headersTimeout: HEADERS_TIMEOUT_MS,
+    connectionsCheckingInterval: 2_000,
     keepAliveTimeout: KEEP_ALIVE_TIMEOUT_MS,
   });
 });

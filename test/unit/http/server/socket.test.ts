@@ -1,7 +1,7 @@
 // Tests that need a real socket: invalid requests, large bodies, disconnects.
 import { execFileSync } from 'node:child_process';
 import { describe, expect, test, vi } from 'vitest';
-import { MAX_BODY_BYTES } from '../../../../src/http/limits/limits.ts';
+import { MAX_BODY_BYTES, MAX_HEADERS } from '../../../../src/http/limits/limits.ts';
 import { problemInBody } from '../../../support/problem-of.ts';
 import { chunked, CLOSE, holdTimers, parse, post, sharedSocketApp, soon } from '../../../support/raw-socket.ts';
 import { createTestApp } from '../../../support/test-app.ts';
@@ -140,6 +140,15 @@ test('large responses for clients that have disconnected hold no memory', async 
   resolve();
   await settle();
   expect(() => service.app.responseShare.rejectWhenFull(128 * 2 ** 20)).not.toThrow();
+});
+
+test.each([
+  [MAX_HEADERS, 200],
+  [MAX_HEADERS + 1, 431],
+  [2 * MAX_HEADERS, 431],
+])('a request with %i headers gets %i, so none is dropped in silence', async (count, status) => {
+  const answer = await exchange(`GET /livez HTTP/1.1\r\nHost: x\r\n${CLOSE}${'X: a\r\n'.repeat(count - 2)}\r\n`);
+  expect([answer.statusCode, answer.body.includes(`at most ${MAX_HEADERS} headers`)]).toEqual([status, status === 431]);
 });
 
 test('headers can be as long as nginx forwards them', async () => {
