@@ -5,6 +5,9 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT } from '../../stack/root.ts';
 import { CONTROLS, edited } from '../simulation/controls.ts';
+import { NO_GUARDS } from '../simulation/guards/exclusions.ts';
+import { candidatesIn, guardsIn } from '../simulation/guards/find.ts';
+import { SURVIVORS } from '../simulation/guards/survivors.ts';
 
 const DIRECTED = 'test/simulation/directed.json';
 
@@ -42,4 +45,11 @@ test.concurrent('two runs of a seed are equal in every call', async () => {
 
 test.each(Object.entries(CONTROLS))('the control %s still fits the product', (_, { edits }) => {
   for (const edit of edits) expect(edited(ROOT, edit)).not.toBe(readFileSync(join(ROOT, edit.file), 'utf8'));
+});
+
+test('the lists of excluded and of surviving guards still fit the product', () => {
+  const [candidates, guards] = [candidatesIn(ROOT), guardsIn(ROOT)].map((all) => all.map(({ name }) => name));
+  const [excluded, surviving] = [NO_GUARDS, SURVIVORS].map((byReason) => Object.values(byReason).flat());
+  expect(excluded?.filter((start) => !candidates?.some((name) => name.startsWith(start)))).toEqual([]);
+  expect(surviving?.filter((name) => !guards?.includes(name))).toEqual([]);
 });

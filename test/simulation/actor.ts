@@ -5,6 +5,7 @@ import { allPartitions, type Shard, type Shards } from '../../src/redis/data/sha
 import { Random } from './random.ts';
 import type { RedisServer } from './redis-server.ts';
 import type { Scheduler } from './scheduler.ts';
+import { currentTask, Task } from './task.ts';
 
 export type Call = {
   readonly actor: Actor;
@@ -12,6 +13,9 @@ export type Call = {
   readonly kind: string;
   /** Of the file, or the arguments of a step. */
   readonly name: string;
+  readonly task: Task;
+  /** The kind, and what the task has done before. */
+  readonly site: string;
   readonly isRedis: boolean;
   readonly effect: () => unknown;
   readonly result: PromiseWithResolvers<unknown>;
@@ -30,7 +34,7 @@ export type Surroundings = {
   /** The usual time of a call. */
   latencyMsOf(kind: string, isRedis: boolean): number;
   /** The reply to `INFO memory`. */
-  memoryInfo(): string;
+  memoryInfo(actor: Actor): string;
   /** The call is due: perform it, or let it meet a fault. */
   arrive(call: Call): Promise<void>;
 };
@@ -53,6 +57,8 @@ export class Actor {
   readonly #around: Surroundings;
   readonly #isDirect: boolean;
   readonly #random: Random;
+  /** For what it does before its first timer. */
+  readonly #firstTask = new Task();
   readonly #pending = new Set<Call>();
   readonly #connection = { status: 'ready', stream: newStream(), inspect: (run: () => unknown) => run() };
   #lastRedisMs = 0;
@@ -89,10 +95,13 @@ export class Actor {
     const { scheduler } = this.#around;
     if (this.#isDirect) return scheduler.direct(effect) as Promise<T>;
     const result = Promise.withResolvers<unknown>();
+    const task = currentTask() ?? this.#firstTask;
     const call: Call = {
       actor: this,
       kind,
       name,
+      task,
+      site: task.next(kind),
       isRedis,
       effect,
       result,
@@ -136,7 +145,7 @@ export class Actor {
   #connect(): Redis {
     const around = this.#around;
     const send = (method: string, args: unknown[]): Promise<unknown> => {
-      if (method === 'info') return Promise.resolve(around.memoryInfo());
+      if (method === 'info') return Promise.resolve(around.memoryInfo(this));
       // A script of the archiver has no keys, and the name of its step comes first.
       const isStep = method === 'evalsha' && args[1] === 0 && args.length === 4;
       const command = (method.startsWith('call') ? String(args[0]) : method.replace('Buffer', '')).toLowerCase();

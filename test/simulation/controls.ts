@@ -178,13 +178,18 @@ export function edited(root: string, { file, from, to }: Edit): string {
 }
 
 /** Returns the folder of the copy. It lies in the checkout, so that it finds the packages. */
-export function copyWithout({ edits }: Control): string {
+export function copyOfProduct(): string {
   mkdirSync(join(ROOT, '.vitest'), { recursive: true });
   const root = mkdtempSync(join(ROOT, '.vitest/control-'));
   for (const path of ['src', 'stack', 'test/simulation', 'package.json'])
     cpSync(join(ROOT, path), join(root, path), { recursive: true, filter: (one) => !one.endsWith('node_modules') });
   if (existsSync(join(ROOT, 'src/node_modules')))
     symlinkSync(join(ROOT, 'src/node_modules'), join(root, 'src/node_modules'));
+  return root;
+}
+
+export function copyWithout({ edits }: Control): string {
+  const root = copyOfProduct();
   for (const edit of edits) writeFileSync(join(root, edit.file), edited(root, edit));
   return root;
 }

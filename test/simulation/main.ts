@@ -12,7 +12,7 @@ import { MOVES } from './moves/simulation.ts';
 import { RedisServer } from './redis-server.ts';
 import { SAVES } from './saves/simulation.ts';
 import { shrink } from './shrink.ts';
-import type { AnyPlan, Simulation } from './simulation.ts';
+import { type AnyPlan, JOB_FLAGS, type Simulation } from './simulation.ts';
 import { SITES } from './sites/simulation.ts';
 import type { Detail, Story } from './story.ts';
 
@@ -21,14 +21,6 @@ const SIMULATIONS: readonly Simulation[] = [ARCHIVE, SAVES, SITES, MOVES];
 const LONG_RUN = 1_000;
 /** A process takes a second to start. */
 const MIN_SEEDS_PER_JOB = 50;
-/** Jobs use all cores, and most of their objects die young. These flags save about 4 % of the CPU time. */
-const JOB_FLAGS = [
-  '--min-semi-space-size=32',
-  '--max-semi-space-size=32',
-  '--single-threaded-gc',
-  '--no-allocation-site-pretenuring',
-  '--heap-growing-percent=200',
-];
 const MAX_CONTROL_SEEDS = 5_000;
 /** The exit code after a violation. Node uses 1 for a crash. */
 const VIOLATED = 3;

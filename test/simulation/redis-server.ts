@@ -16,6 +16,8 @@ const SCRIPT_COMMAND = /^eval/i;
 export class RedisServer implements Disposable {
   /** For checks. The product uses `send`. */
   readonly client: Redis;
+  /** Each run begins with these keys. */
+  readonly presets = new Map<string, string>();
   readonly #stop: () => void;
   #toldMs = 0;
 
@@ -53,6 +55,7 @@ export class RedisServer implements Disposable {
   async reset(): Promise<void> {
     this.#toldMs = 0;
     await Promise.all([this.client.flushall(), this.client.script('FLUSH'), this.client.config('SET', 'maxmemory', 0)]);
+    if (this.presets.size > 0) await this.client.mset(this.presets);
   }
 
   /** Calls a method of ioredis. */

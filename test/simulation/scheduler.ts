@@ -21,6 +21,7 @@ export class Scheduler {
   readonly #directCalls: DirectCall[] = [];
   #orders = 0;
   #frozen = 0;
+  #hasEnded = false;
 
   /** Whether time stands still for `atOnce`. */
   get isFrozen(): boolean {
@@ -38,13 +39,18 @@ export class Scheduler {
     return this.at(this.nowMs + ms, run);
   }
 
+  /** No further event runs, and time passes at once. */
+  end(): void {
+    this.#hasEnded = true;
+  }
+
   /** Runs events for so long, or until `isDone`. Returns whether it is done. */
   async run(forMs: number, isDone: () => boolean = () => false): Promise<boolean> {
     const untilMs = this.nowMs + forMs;
     await settle();
     while (!isDone()) {
       const event = this.#events.at(-1);
-      if (event === undefined || event.atMs > untilMs) {
+      if (event === undefined || event.atMs > untilMs || this.#hasEnded) {
         this.nowMs = untilMs;
         return false;
       }

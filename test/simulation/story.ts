@@ -3,8 +3,11 @@ import { crc32 } from 'node:zlib';
 import type { Scheduler } from './scheduler.ts';
 import { START_MS } from './virtual-time.ts';
 
-/** `changes` has the events and the calls that change something, and `all` has every call. */
-export type Detail = 'none' | 'changes' | 'all';
+/**
+ * `changes` has the events and the calls that change something, and `all` has every call. `verdict` has no line either, and
+ * ends the run at its first violation.
+ */
+export type Detail = 'verdict' | 'none' | 'changes' | 'all';
 
 const since = (ms: string, seq: string): string =>
   `${Math.max(0, Number(ms) - START_MS)}${Number(seq) ? `.${Number(seq)}` : ''}`;
@@ -48,7 +51,7 @@ export class Story {
 
   /** Only for people. */
   show(text: string): void {
-    if (this.detail === 'none') return;
+    if (this.detail === 'none' || this.detail === 'verdict') return;
     this.lines.push(`${(this.#scheduler.nowMs / 1_000).toFixed(3).padStart(8)} ${shortened(text)}`);
   }
 
@@ -60,5 +63,6 @@ export class Story {
     if (this.violations.has(kind)) return;
     this.violations.set(kind, shortened(text));
     this.show(`!! ${kind}: ${text}`);
+    if (this.detail === 'verdict') this.#scheduler.end();
   }
 }

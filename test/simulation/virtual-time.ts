@@ -4,6 +4,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
 import { Random } from './random.ts';
 import { type ScheduledEvent, Scheduler } from './scheduler.ts';
+import { inNewTask } from './task.ts';
 
 /** The wall clock at the start of each run. Far in the future, because Redis expires keys by its real clock. */
 export const START_MS = 4_000_000_000_000;
@@ -32,7 +33,7 @@ class Timer {
     this.#ms = Math.max(1, ms);
     this.#run = () => {
       if (repeats) this.refresh();
-      run();
+      inNewTask(run);
     };
     this.refresh();
   }

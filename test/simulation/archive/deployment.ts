@@ -1,9 +1,9 @@
 // The parts of a simulated installation: Redis, the files, an instance, and the archivers and commands that run.
 import type { Worker } from 'node:worker_threads';
 import { readNewestParts } from '../../../src/archive/journal-file.ts';
-import { runArchiveCommand } from '../../../src/archiver/archive-command.ts';
+import { type CommandDeps, runArchiveCommand } from '../../../src/archiver/archive-command.ts';
 import { Archiver } from '../../../src/archiver/archiver.ts';
-import { type ArchiverObserver, LIMITS, type Limits } from '../../../src/archiver/context.ts';
+import { type ArchiverObserver, type Context, LIMITS, type Limits } from '../../../src/archiver/context.ts';
 import { SealThreads } from '../../../src/archiver/seal-threads.ts';
 import { ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
 import { archiveKeys, countsKey, indexKey, itemsKey, metaKey, StoredKeyspace } from '../../../src/redis/data/keys.ts';
@@ -11,6 +11,7 @@ import { Actor, type Call, type Surroundings, UNOBSERVED } from '../actor.ts';
 import type { RedisServer } from '../redis-server.ts';
 import type { Scheduler } from '../scheduler.ts';
 import { type Detail, Story } from '../story.ts';
+import { inNewTask } from '../task.ts';
 import { beginVirtualTime } from '../virtual-time.ts';
 import { type Disk, filesOf, type SegmentName, segmentNamed } from './disk.ts';
 import { Instance } from './instance.ts';
@@ -22,7 +23,7 @@ export const PREFIX = 'a:';
 const BUCKETS = 2;
 const MB = 1024 * 1024;
 
-/** `role` is `A`, `B` or `C` for an archiver, or the name of a command. */
+/** `role` is `A`, `B` or `C` for an archiver, `V` for a visit, or the name of a command. */
 export type Process = {
   readonly role: string;
   readonly actor: Actor;
@@ -51,11 +52,17 @@ export class Deployment implements Surroundings {
   /** The segments that are missing or damaged on purpose, by their names. */
   readonly vanished = new Map<string, { readonly sinceMs: number; readonly ids: ReadonlySet<string> }>();
   readonly arrive: (call: Call) => Promise<void>;
+  /** An archiver tells its metrics that a step has succeeded for this segment. */
+  onReport: (actor: Actor, step: 'commit' | 'trim', name: string) => void = () => {};
   disk: Disk = new Map();
   /** What the archivers see while their volume is unmounted. */
   emptyFolder: Disk | null = null;
   /** Whether Redis is above the share at which contents leave it. */
   isShort = false;
+  /** Whether the instance has ever noted that it can read the archive. */
+  isReadByInstance = false;
+  /** When Redis was last lost, or its master replaced. */
+  wentBackMs = -Infinity;
   /** The number that a process finds at its start. */
   buckets = BUCKETS;
   readonly #threads: SealThread[] = [];
@@ -79,8 +86,8 @@ export class Deployment implements Surroundings {
     return kind.startsWith('stat') ? this.plan.filesMs / 10 : this.plan.filesMs;
   }
 
-  memoryInfo(): string {
-    return `used_memory:${(this.isShort ? 600 : 100) * MB}\r\nmaxmemory:${1_000 * MB}\r\n`;
+  memoryInfo({ name }: Actor): string {
+    return `used_memory:${(this.isShort || name.startsWith('V') ? 600 : 100) * MB}\r\nmaxmemory:${1_000 * MB}\r\n`;
   }
 
   get keyspace(): StoredKeyspace {
@@ -117,6 +124,13 @@ export class Deployment implements Surroundings {
   /** The id of the first entry of a log from this id on. `(ID` begins after it. */
   async firstEntry(partition: number, from: string): Promise<string | undefined> {
     return (await this.server.client.xrange(itemsKey(this.keyspace, partition), from, '+', 'COUNT', 1))[0]?.[0];
+  }
+
+  /** The last id that a log has given. */
+  async tail(partition: number): Promise<string> {
+    const [{ client }, key] = [this.server, itemsKey(this.keyspace, partition)];
+    const info = (await client.exists(key)) ? ((await client.xinfo('STREAM', key)) as string[]) : [];
+    return info[info.indexOf('last-generated-id') + 1] ?? '0-0';
   }
 
   /** Whether a journal file is whole. */
@@ -172,8 +186,8 @@ export class Deployment implements Surroundings {
   }
 
   /** Redis has ended, or is no longer the master. */
-  dropConnections(): void {
-    for (const { actor } of [...this.processes, ...this.#threads]) actor.dropConnection(500);
+  dropConnections(isHit: (actor: Actor) => boolean = () => true): void {
+    for (const { actor } of [...this.processes, ...this.#threads]) if (isHit(actor)) actor.dropConnection(500);
   }
 
   crash(actor: Actor, downMs: number): void {
@@ -189,29 +203,37 @@ export class Deployment implements Surroundings {
     return ['A', 'B', 'C'].slice(0, this.plan.archivers);
   }
 
-  startArchiver(role: string): void {
-    if (this.processes.values().some((process) => process.role === role)) return;
-    const process = this.start(role);
+  contextOf(process: Process & { readonly instance: Instance }): Context {
     const { story, limits } = this;
     const observer: ArchiverObserver = {
       journaled() {},
-      sealed() {},
-      trimmed() {},
+      sealed: ({ name }) => this.onReport(process.actor, 'commit', name),
+      trimmed: ({ name }) => this.onReport(process.actor, 'trim', name),
       caughtUp: () => story.count('an archiver catches up'),
       sealedInVain: () => story.count('a seal loses a race'),
-      rewritten: (_, why) => story.count(`a segment is written again for ${why}`),
+      rewritten: ({ name }, why) => {
+        story.count(`a segment is written again for ${why}`);
+        this.onReport(process.actor, 'commit', name);
+      },
       noticed: (_, text) => this.say(process, `says: ${text}`),
     };
     const store = new ArchiverStore(process.actor.shards, UNOBSERVED);
-    const archiver = new Archiver(
-      { files: process.instance.files, store, limits, observer },
-      { rebuilds: false },
-      this.#threadsOf(process),
-    );
+    return { files: process.instance.files, store, limits, observer };
+  }
+
+  failed(process: Process, job: string, error: Error): void {
+    this.say(process, `${job} fails: ${error.message}`);
+    if (error instanceof TypeError || error.name === 'ReplyError')
+      this.story.violate('unexpected-error', error.message);
+  }
+
+  startArchiver(role: string): void {
+    if (this.processes.values().some((process) => process.role === role)) return;
+    const process = this.start(role);
+    const archiver = new Archiver(this.contextOf(process), { rebuilds: false }, this.#threadsOf(process));
     const failures = new Map<string, string | undefined>();
     (process.archiver = archiver).start((job, error) => {
-      if (error !== null && error.message !== failures.get(job)) this.say(process, `${job} fails: ${error.message}`);
-      if (error instanceof TypeError || error?.name === 'ReplyError') story.violate('unexpected-error', error.message);
+      if (error !== null && error.message !== failures.get(job)) this.failed(process, job, error);
       failures.set(job, error?.message);
     });
   }
@@ -239,7 +261,7 @@ export class Deployment implements Surroundings {
       lines.push(line);
       this.say(process, `says: ${line}`);
     };
-    const code = await runArchiveCommand(args, {
+    const deps: CommandDeps = {
       env: { ARCHIVE_URL: '/archive', REDIS_URL: 'redis://unused' },
       readFile: () => '',
       say,
@@ -249,7 +271,8 @@ export class Deployment implements Surroundings {
         close: async () => {},
       }),
       limits: this.limits,
-    }).catch((error: Error) => {
+    };
+    const code = await inNewTask(() => runArchiveCommand(args, deps)).catch((error: Error) => {
       say(error.message);
       return 1;
     });

@@ -18,6 +18,7 @@ type Table = {
   readonly blocks: readonly Frame[];
   readonly about: {
     readonly parts?: readonly Part[];
+    readonly condemned?: readonly string[];
   } | null;
 };
 
@@ -29,6 +30,8 @@ export type DiskFile = {
   readonly erasedIds?: ReadonlySet<string>;
   /** Of a journal file. */
   readonly parts: readonly Part[];
+  /** Of a checkpoint: the segments that its sweep deletes. */
+  readonly condemned?: readonly string[];
   readonly writer: string;
   readonly arrivedMs: number;
 };
@@ -47,7 +50,7 @@ function fileOf(name: string, bytes: Buffer, writer: string): DiskFile {
   const lines = table.blocks.flatMap((block) => textOf(block).split('\n').slice(0, -1));
   const ids = new Set(lines.map((line) => (JSON.parse(line) as { id: string }).id));
   if (name.startsWith('erased/')) return { ...file, ids: new Set(), erasedIds: ids, parts: [] };
-  return { ...file, ids, parts: table.about?.parts ?? [] };
+  return { ...file, ids, parts: table.about?.parts ?? [], condemned: table.about?.condemned ?? [] };
 }
 
 /** Without its second half, or with a wrong byte in its first block. It counts as having nothing. */
@@ -87,6 +90,19 @@ export function segmentNamed(name: string): SegmentName {
   const [last = '', after = '', version = ''] = name.slice(name.lastIndexOf('/') + 1).split('_');
   return { name, after: rankOf(after), last: rankOf(last), version: Number(version.slice(1)) };
 }
+
+export function isInRange(
+  { id, partition }: { readonly id: string; readonly partition: number },
+  name: string,
+): boolean {
+  const { after, last } = segmentNamed(name);
+  return name.startsWith(`items/00${partition}/`) && after < rankOf(id) && rankOf(id) <= last;
+}
+
+/** Whether a step can still put this file into the catalog: as the next segment, or in the place of others. */
+export const mayEnter = ({ after, last, version }: SegmentName, catalog: readonly SegmentName[]): boolean =>
+  after >= (catalog.at(-1)?.last ?? 0n) ||
+  catalog.some((one) => one.last === last && one.version + 1 === version && (one.after === after || after === 0n));
 
 type FilesOptions = {
   /** The disk at the time of the call. */

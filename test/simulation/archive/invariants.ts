@@ -1,7 +1,7 @@
 // The checks of a run. docs/internals/fault-tests.md lists their names.
 import { Archiver } from '../../../src/archiver/archiver.ts';
 import { ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
-import { itemsKey, type StoredKeyspace } from '../../../src/redis/data/keys.ts';
+import type { StoredKeyspace } from '../../../src/redis/data/keys.ts';
 import { UNOBSERVED } from '../actor.ts';
 import { copyOf, rankOf, type SegmentName, segmentNamed } from './disk.ts';
 import { type Instance, LEASE_MS } from './instance.ts';
@@ -46,10 +46,12 @@ export class Invariants {
   async checkCatalog(): Promise<void> {
     const { partitions, disk, story, vanished } = this.#at;
     for (const partition of partitions) {
-      const [catalog, [sealed, trimmed, catchingUp]] = await Promise.all([
+      const [catalog, [sealed, trimmed, catchingUp, cataloguing]] = await Promise.all([
         this.#at.catalog(partition),
-        this.#at.counts(partition, 'sealed', 'trimmed', 'catchingUp'),
+        this.#at.counts(partition, 'sealed', 'trimmed', 'catchingUp', 'cataloguing'),
       ]);
+      // A catch-up is replacing it in several steps.
+      if (cataloguing !== null) continue;
       let last = 0n;
       for (const { name, after, last: end } of catalog) {
         if (after !== last) story.violate('catalog-no-chain', `${name} does not follow the segment before it`);
@@ -82,12 +84,10 @@ export class Invariants {
 
   /** After the last step of a catch-up. Without this, a clock that is behind would give ids that the archive has. */
   async checkTails(): Promise<void> {
-    const { partitions, server, keyspace, story } = this.#at;
+    const { partitions, story } = this.#at;
     for (const partition of partitions) {
       const [sealed] = await this.#at.counts(partition, 'sealed');
-      const key = itemsKey(keyspace, partition);
-      const info = (await server.client.exists(key)) ? ((await server.client.xinfo('STREAM', key)) as string[]) : [];
-      const tail = info[info.indexOf('last-generated-id') + 1] ?? '0-0';
+      const tail = await this.#at.tail(partition);
       if (rankOf(tail) < rankOf(sealed ?? '0-0'))
         story.violate('catalog-marks', `partition ${partition} is sealed up to ${sealed}, and its log ends at ${tail}`);
     }

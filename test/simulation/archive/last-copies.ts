@@ -3,7 +3,6 @@ import { archiveKeys } from '../../../src/redis/data/keys.ts';
 import type { Actor, Call } from '../actor.ts';
 import type { Deployment } from './deployment.ts';
 import { rankOf } from './disk.ts';
-import type { Item } from './ledger.ts';
 
 /** Longer than the way from the check of a segment to its trim, unless the process is paused. */
 const CHECK_TO_TRIM_MS = 500;
@@ -23,6 +22,28 @@ export class LastCopies {
     if (this.#at.vanished.size === 0) return;
     if (call.kind === 'step:trim') this.#checkTrim(call);
     if (call.kind.startsWith('remove:')) await this.#checkRemoval(call);
+    if (call.kind.startsWith('remove:')) await this.#checkBesideLost(call);
+  }
+
+  /** Whether it has the last copy of an item shows only when somebody tries to write the segment again. */
+  async #checkBesideLost({ actor, name }: Call): Promise<void> {
+    const { disk, story, vanished } = this.#at;
+    const beganMs = this.#sweepsBeganMs.get(actor) ?? 0;
+    for (const [lost, { sinceMs, ids }] of vanished) {
+      const isBeside = !ids.isDisjointFrom(this.#idsInRangeOf(name));
+      if (!isBeside || sinceMs >= beganMs || disk.has(lost) || beganMs <= this.#at.wentBackMs) continue;
+      const catalog = await this.#at.catalog(Number(lost.split('/')[1]));
+      if (catalog.some((one) => one.name === lost))
+        story.violate('last-copy-deleted', `${actor.name} deletes ${name} beside the lost ${lost}`);
+    }
+  }
+
+  /** After a trim during its writing, a journal file can have lines before its range. No recovery reads them. */
+  #idsInRangeOf(name: string): Set<string> {
+    const { ids = new Set<string>(), parts = [] } = this.#at.disk.get(name) ?? {};
+    const isBefore = (id: string): boolean =>
+      parts.some(({ partition, after }) => id.endsWith(`-${partition}`) && rankOf(id) <= rankOf(after));
+    return new Set([...ids].filter((id) => !isBefore(id)));
   }
 
   /** Without it, a snapshot of Redis brings the erased items back. */
@@ -49,11 +70,8 @@ export class LastCopies {
   async #checkRemoval({ actor, name }: Call): Promise<void> {
     const { disk, ledger, story, vanished } = this.#at;
     const beganMs = this.#sweepsBeganMs.get(actor) ?? 0;
-    const file = disk.get(name);
-    // After a trim during its writing, a journal file can have lines before its range. No recovery reads them.
-    const isBeforeRange = ({ id, partition }: Item): boolean =>
-      file?.parts.some((part) => part.partition === partition && rankOf(id) <= rankOf(part.after)) === true;
-    for (const item of ledger.live.filter((one) => file?.ids.has(one.id) && !isBeforeRange(one))) {
+    const inFile = this.#idsInRangeOf(name);
+    for (const item of ledger.live.filter(({ id }) => inFile.has(id))) {
       // A sweep lists all segments, but does not read them all.
       const isKnowable = [...vanished].every(
         ([lost, { sinceMs, ids }]) => !ids.has(item.id) || (sinceMs < beganMs && !disk.has(lost)),

@@ -18,6 +18,8 @@ export type Loss =
   | 'restore both'
   | 'power cut'
   | 'empty Redis'
+  /** The connections stay, as they do behind a proxy. */
+  | 'flushed Redis'
   | 'older Redis'
   | 'power cut of Redis';
 
@@ -30,17 +32,30 @@ export type TornWrite = {
   readonly crashes: boolean;
 };
 
+export type Job = 'journal' | 'seal' | 'trim' | 'sweep';
+
+/** See visit.ts. At the call that `stop` names like a fault, it pauses, or crashes if `ms` is 0. */
+type Visit = {
+  readonly do: 'visit';
+  readonly jobs: readonly Job[];
+  readonly stop?: { readonly on: string; readonly skip: number; readonly ms: number };
+};
+
+/** "At hand" is the segment that the task of a fault has last read or written. Without one, `pick` chooses among all. */
 export type Action =
+  | Visit
+  | ({ readonly do: 'erase at hand' } & Pick)
+  | ({ readonly do: 'lose at hand'; readonly isSpoiled: boolean; readonly ms: number } & Pick)
   | { readonly do: 'save'; readonly name: number; readonly count: number; readonly isLarge?: boolean }
   | ({ readonly do: 'send again' | 'erase' } & Pick)
-  | { readonly do: 'erase newest' | 'read' | 'back up' | 'try a rebuild' | 'retry parked' }
+  | { readonly do: 'erase newest' | 'read' | 'back up' | 'snapshot' | 'try a rebuild' | 'retry parked' }
   | { readonly do: 'consume'; readonly count: number; readonly verdict: 'done' | 'park' | 'retry' | 'none' }
   | { readonly do: 'short of memory' | 'failover' | 'failover of an erasure' | 'unmount'; readonly ms: number }
   | TornWrite
   | { readonly do: 'configure'; readonly source: string }
   | { readonly do: 'resize'; readonly buckets: number }
   | { readonly do: 'command'; readonly command: Command }
-  | ({ readonly do: 'lose a segment' | 'spoil a segment' | Loss; readonly ms: number } & Pick);
+  | ({ readonly do: 'lose a segment' | 'spoil a segment' | 'lock a partition' | Loss; readonly ms: number } & Pick);
 
 export const FAULTS = [
   'pause',
@@ -63,6 +78,8 @@ export type Fault<A = Action> = {
   readonly of?: string;
   /** So many of these calls pass first. */
   readonly skip?: number;
+  /** It stays, and meets a share of the kinds or sites of calls, which the salt chooses anew every few seconds. See `Task`. */
+  readonly ambush?: { readonly by: 'kind' | 'site'; readonly share: number; readonly salt: number };
   /** What happens while it lasts. */
   readonly meanwhile?: readonly (A & { readonly afterMs: number })[];
 };
@@ -76,6 +93,8 @@ export type Plan = {
   readonly archivers: number;
   readonly isFolder: boolean;
   readonly hasSubscription: boolean;
+  /** For so long, the instance does not note that it can read the archive. */
+  readonly blindMs?: number;
   /** Whether it has an order key and `outdated`. */
   readonly hasVersions?: boolean;
   /** The sealing threads of each archiver. Their role is `T`. */

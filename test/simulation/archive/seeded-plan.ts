@@ -1,5 +1,6 @@
 // Makes the plan of a seed. Each seed uses only some kinds of events, so that these meet often.
 import { Random } from '../random.ts';
+import { withAmbushes } from './ambushes.ts';
 import { tornWritesOf, unmountsOf } from './bad-files.ts';
 import {
   type Action,
@@ -332,7 +333,7 @@ export function planOf(seed: number): Plan {
     ...(isManual ? [] : tornWritesOf(seed, DURATION_MS)),
     ...(theme === 'faults' ? unmountsOf(seed, DURATION_MS) : []),
   ];
-  return {
+  const plan: Plan = {
     seed,
     durationMs: DURATION_MS,
     partitions: random.one([1, 1, 2]),
@@ -358,4 +359,6 @@ export function planOf(seed: number): Plan {
       (a, b) => a.atMs - b.atMs,
     ),
   };
+  // The recoveries of the manual have one archiver, and need their silences.
+  return isManual ? plan : withAmbushes(plan, theme !== 'faults' && theme !== 'damage');
 }

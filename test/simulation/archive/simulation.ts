@@ -18,6 +18,7 @@ export const ARCHIVE: Simulation<Plan> = {
     ...['erasure', 'expiry', 'damage'].map((why) => `a segment is written again for ${why}`),
     ...['built', 'failed'].map((kind) => `a thread reports ${kind}`),
     ...['newest', 'outdated', 'unknown'].map((kind) => `an item is ${kind}`),
+    'an ambush',
     'a seal loses a race',
     'a write is torn',
     'a failover takes an erasure back',

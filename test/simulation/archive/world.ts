@@ -3,7 +3,7 @@ import { copyArchive, verifyArchive } from '../../../src/archive/verify.ts';
 import { explain } from '../../../src/files/errors.ts';
 import { ServiceFailure } from '../../../src/items/errors.ts';
 import type { GatedRedis } from '../../../src/redis/connection/gated-redis.ts';
-import { metaKey } from '../../../src/redis/data/keys.ts';
+import { metaKey, partitionLockKey } from '../../../src/redis/data/keys.ts';
 import { ArchiveComparison } from '../../../src/redis/read-through/archive-comparison.ts';
 import type { Call } from '../actor.ts';
 import { Random } from '../random.ts';
@@ -11,16 +11,23 @@ import type { RedisServer, Snapshot } from '../redis-server.ts';
 import type { Detail, Story } from '../story.ts';
 import { wallMs } from '../virtual-time.ts';
 import { Deployment, PREFIX } from './deployment.ts';
-import { copyOf, type Disk, filesOf, lateWinnersIn, spoiled } from './disk.ts';
+import { copyOf, type Disk, filesOf, isInRange, lateWinnersIn, segmentNamed, spoiled } from './disk.ts';
 import { Faults } from './faults.ts';
 import { Invariants } from './invariants.ts';
 import { LastCopies } from './last-copies.ts';
 import type { Item, Known } from './ledger.ts';
 import type { Action, Command, Plan, PlanEvent, TornWrite } from './plan.ts';
+import { Rules } from './rules.ts';
+import { visit } from './visit.ts';
 
 /** `disk` is the verified copy of the archive, once it is complete. */
 type Backup = { readonly snapshot: Snapshot; readonly known: Known; disk: Disk | null };
-type Return = { readonly isCold: boolean; readonly withFiles?: boolean; readonly commands?: readonly Command[] };
+type Return = {
+  readonly isCold: boolean;
+  readonly keepsConnections?: boolean;
+  readonly withFiles?: boolean;
+  readonly commands?: readonly Command[];
+};
 
 const EMPTY: Backup = { snapshot: new Map(), known: new Map(), disk: null };
 const RESTORE = { isCold: true, commands: ['rebuild', 'repair', 'verify'] } as const;
@@ -36,6 +43,7 @@ export class World {
   readonly #faults: Faults;
   readonly #invariants: Invariants;
   readonly #lastCopies: LastCopies;
+  readonly #rules: Rules;
   #comparison: ArchiveComparison;
   #backups: Backup[] = [];
   /** By partition, as the last catch-up has left it. */
@@ -46,6 +54,7 @@ export class World {
   #hasNoted = false;
   #isUnconfirmed = false;
   #isRestoringArchive = false;
+  #isLocked = false;
   #hasDamage = false;
   /** Redis was emptied before the first journal file arrived, so the instance does not wait for the catch-up. */
   #wasEmptiedEarly = false;
@@ -59,14 +68,22 @@ export class World {
 
   constructor(plan: Plan, server: RedisServer, detail: Detail) {
     this.#at = new Deployment(plan, server, detail, async (call) => {
-      await this.#lastCopies.check(call);
+      if (!this.#rules.witness.takesBack(call)) {
+        await this.#lastCopies.check(call);
+        await this.#rules.before(call);
+      }
       await this.#faults.arrive(call);
     });
     this.#lastCopies = new LastCopies(this.#at);
+    this.#rules = new Rules(this.#at);
+    this.#at.onReport = (actor, step, name) => this.#rules.checkReport(actor, step, name);
     this.#faults = new Faults(this.#at, {
-      apply: (action) => this.#apply(action),
+      apply: (action, call) => this.#apply(action, this.#rules.witness.segmentOf(call)),
       isUnconfirmed: () => this.#isUnconfirmed,
-      performed: (call) => this.#performed(call),
+      performed: async (call, outcome) => {
+        await this.#rules.after(call, outcome);
+        await this.#performed(call);
+      },
     });
     this.#invariants = new Invariants(this.#at);
     this.#comparison = this.#newComparison();
@@ -88,7 +105,10 @@ export class World {
     await this.#look();
     for (const role of this.#at.archiverRoles) this.#at.startArchiver(role);
     const hasArchive = async (partition: number) => (await this.#at.counts(partition, 'archive'))[0] !== null;
-    while ((await Promise.all(this.#at.partitions.map(hasArchive))).includes(false)) await scheduler.run(200);
+    while ((await Promise.all(this.#at.partitions.map(hasArchive))).includes(false)) {
+      if (scheduler.nowMs > plan.durationMs) return this.#at.story.violate('no-archive', 'no archive begins');
+      await scheduler.run(200);
+    }
     await this.#look();
     this.#every(LOOK_MS, () => this.#look());
     if (plan.retentionMs > 0) this.#every(1_500, () => this.#expire());
@@ -98,7 +118,7 @@ export class World {
   }
 
   get #isUsable(): boolean {
-    return this.#isOpen && !this.#isUnconfirmed && !this.#isRestoringArchive;
+    return this.#isOpen && !this.#isUnconfirmed && !this.#isRestoringArchive && !this.#isLocked;
   }
 
   #every(ms: number, work: () => Promise<void>): void {
@@ -114,8 +134,8 @@ export class World {
 
   /** Like the guard of an instance: after a new connection, it uses Redis once the product's comparison has no objection. */
   async #look(): Promise<void> {
-    const { scheduler, instance, partitions, story, server, keyspace } = this.#at;
-    if (this.#isUnconfirmed) return;
+    const { scheduler, instance, partitions, story, server, keyspace, plan } = this.#at;
+    if (this.#isUnconfirmed || this.#isLocked) return;
     // Until then, it misses each resize like a frozen instance, and only a refused request tells it.
     if (this.#isCalm) await this.#meetsResize();
     if (!this.#isOpen) {
@@ -133,9 +153,11 @@ export class World {
       if (this.#at.vanished.size === 0 && !this.#isRestoringArchive)
         await this.#invariants.checkList(instance, 'a list');
     }
-    const [archive] = this.#hasNoted ? [] : await this.#at.counts(0, 'archive');
+    const [archive] =
+      this.#hasNoted || scheduler.nowMs < (plan.blindMs ?? 0) ? [] : await this.#at.counts(0, 'archive');
     // Contents leave Redis only after an instance has noted that it can read the archive.
     if (archive) this.#hasNoted = (await server.client.hset(metaKey(keyspace, 0), `reads archive ${archive}`, 1)) >= 0;
+    this.#at.isReadByInstance ||= this.#hasNoted;
   }
 
   async #meetsResize(): Promise<boolean> {
@@ -188,7 +210,7 @@ export class World {
       ledger.isLossKnown = true;
     }
     if (!this.#isUsable) return;
-    if (kind === 'step:journaled') await this.#invariants.checkJournaled();
+    if (kind === 'step:journaled' || /^remove:(items|journal)/.test(kind)) await this.#invariants.checkJournaled();
     if (kind === 'step:swept' || isUpload) await this.#invariants.checkReceipts(this.#unknownFiles);
     if (/^remove:items|^step:(seal|replace|stub|trim|catalog|index|finish)/.test(kind))
       await this.#invariants.checkCatalog();
@@ -199,7 +221,7 @@ export class World {
     else await this.#apply(event);
   }
 
-  async #apply(action: Action): Promise<void> {
+  async #apply(action: Action, atHand?: string): Promise<void> {
     if (this.#isCalm) return;
     const { scheduler, ledger, story } = this.#at;
     story.count(action.do);
@@ -215,6 +237,20 @@ export class World {
         return this.#erase(picked(ledger.live, action.pick));
       case 'erase newest':
         return this.#erase(ledger.live.at(-1));
+      case 'erase at hand': {
+        const inFile = ledger.live.filter((item) => atHand !== undefined && isInRange(item, atHand));
+        return this.#erase(picked(inFile, action.pick) ?? picked(ledger.live, action.pick));
+      }
+      case 'lose at hand':
+        return this.#loseSegment(action.pick, action.ms, action.isSpoiled, atHand);
+      case 'visit':
+        return this.#visit(action);
+      case 'snapshot':
+        return this.#isUsable && this.#at.hasJournal ? void this.#backups.push(await this.#snapshot()) : undefined;
+      case 'lock a partition':
+        return this.#lock(picked(this.#at.partitions, action.pick) ?? 0, action.ms);
+      case 'flushed Redis':
+        return this.#goBack(EMPTY, { isCold: false, keepsConnections: this.#at.hasJournal });
       case 'read':
         return this.#read();
       case 'consume':
@@ -345,6 +381,27 @@ export class World {
     return code === 0;
   }
 
+  #visit({ jobs, stop }: Extract<Action, { do: 'visit' }>): void {
+    if (this.#isRestoringArchive) return;
+    const of = visit(this.#at, jobs);
+    if (stop) this.#faults.add({ ...stop, of, do: stop.ms > 0 ? 'pause' : 'crash' });
+  }
+
+  /** Like a move to another shard that is given up. */
+  async #lock(partition: number, forMs: number): Promise<void> {
+    const { scheduler, server, story, keyspace } = this.#at;
+    // A rebuild needs a journal file that describes each partition.
+    if (!this.#isUsable || !this.#at.hasJournal) return;
+    story.note(`== partition ${partition} is locked`);
+    await server.client.set(partitionLockKey(keyspace, partition), 'mover');
+    this.#isLocked = true;
+    this.#faults.lastFor(forMs);
+    scheduler.after(forMs, async () => {
+      await server.client.del(partitionLockKey(keyspace, partition));
+      this.#isLocked = false;
+    });
+  }
+
   /** It may fail, as after a later one. Whatever it has begun, the archivers must finish. */
   #resize(buckets: number): void {
     if (this.#isUsable) void this.#at.command(['rebuild', '--buckets', String(buckets)]);
@@ -385,10 +442,12 @@ export class World {
   }
 
   /** The operator copies it back later, whatever the archiver has done meanwhile. */
-  async #loseSegment(pick: number, forMs: number, isSpoiled: boolean): Promise<void> {
+  async #loseSegment(pick: number, forMs: number, isSpoiled: boolean, atHand?: string): Promise<void> {
     const { scheduler, story, disk, vanished, partitions } = this.#at;
     const catalogs = await Promise.all(partitions.map((partition) => this.#at.catalog(partition)));
-    const { name = '' } = picked(catalogs.flat().toReversed(), pick) ?? {};
+    const { last } = atHand === undefined ? { last: null } : segmentNamed(atHand);
+    const all = catalogs.flat().toReversed();
+    const { name = '' } = all.find((one) => one.last === last) ?? picked(all, pick) ?? {};
     const file = disk.get(name);
     if (file === undefined || vanished.has(name)) return;
     story.note(`== ${name} ${isSpoiled ? 'gets a wrong byte' : 'vanishes'}`);
@@ -428,6 +487,7 @@ export class World {
     this.#losses++;
     [this.#at.disk, this.#backups, this.#isRestoringArchive] = [copyOf(backup.disk), [backup], true];
     ledger.archiveWentBack();
+    this.#rules.witness.losses++;
     const gone = new Set<string>();
     for (const item of ledger.items.filter((one) => this.#at.fileWith(one) === undefined))
       if (!(await this.#at.isInLog(item))) gone.add(item.id);
@@ -443,7 +503,8 @@ export class World {
     })();
   }
 
-  async #goBack(backup: Backup | undefined, { isCold, withFiles = false, commands = [] }: Return): Promise<void> {
+  async #goBack(backup: Backup | undefined, how: Return): Promise<void> {
+    const { isCold, keepsConnections = false, withFiles = false, commands = [] } = how;
     const { scheduler, server, ledger, story, processes, plan } = this.#at;
     if (backup === undefined || this.#isUnconfirmed || this.#isRestoringArchive) return;
     story.note(
@@ -456,6 +517,7 @@ export class World {
     ledger.isLossKnown = backup === EMPTY && this.#at.hasJournal;
     this.#wasEmptiedEarly = backup === EMPTY && !this.#at.hasJournal;
     await server.restore(PREFIX, backup.snapshot);
+    this.#rules.witness.redisWentBack(true);
     this.#catchUps.clear();
     if (withFiles && backup.disk !== null) this.#at.disk = copyOf(backup.disk);
     this.#at.buckets = await this.#at.readBuckets();
@@ -464,7 +526,9 @@ export class World {
       ledger.items.some(({ id, state }) => state === 'unsure' && known.has(id) && !backup.known.has(id));
     this.#backups = withFiles ? [backup] : this.#backups.filter((one) => !isAbandoned(one));
     this.#isOpen = false;
-    if (!isCold) return this.#at.dropConnections();
+    for (const { actor } of processes) actor.isDisturbed = true;
+    if (!isCold)
+      return this.#at.dropConnections((actor) => !keepsConnections || this.#rules.witness.needsNewConnection(actor));
     for (const process of processes) this.#at.kill(process);
     this.#at.keyspace.archived.clear();
     this.#comparison = this.#newComparison();
@@ -487,12 +551,13 @@ export class World {
   /** For so long, the master works without its replicas. Then one of them takes over, without these writes. */
   async #failOver(afterMs: number): Promise<void> {
     const { scheduler, server, story } = this.#at;
-    if (this.#isUnconfirmed) return;
+    if (this.#isUnconfirmed || this.#isLocked) return;
     const replicated = await server.snapshot(PREFIX);
     this.#isUnconfirmed = true;
     scheduler.after(afterMs, async () => {
       story.note('== a replica takes over');
       await server.restore(PREFIX, replicated);
+      this.#rules.witness.redisWentBack(false);
       this.#catchUps.clear();
       this.#isUnconfirmed = false;
       this.#at.dropConnections();
