@@ -10,6 +10,8 @@ export type JournalRange = IdRange & { readonly file: StoredFile };
 /** What the journal says about a partition. */
 export type Journaled = {
   readonly newest: JournalPart;
+  /** By the clock of Redis. It differs from `newest` if that is a late upload with a round that Redis has lost. */
+  readonly youngest: JournalPart;
   /** The last id that the journal knows. */
   readonly last: string;
   /** Ordered by their beginning. They can overlap. */
@@ -22,13 +24,16 @@ export type JournalInventory = {
   readonly listed: readonly string[];
   /** The names of the damaged files. */
   readonly unreadable: readonly string[];
-  /** The names of the segments that a sweep may delete at any moment. */
+  /** The names of the segments and set-ups that a sweep may delete at any moment. */
   readonly condemned: ReadonlySet<string>;
 };
 
 /** Reads the tables of all journal files. */
 export async function readJournal(files: FileStore): Promise<JournalInventory> {
-  const partitions = new Map<number, { newest: JournalPart; last: string; ranges: JournalRange[] }>();
+  const partitions = new Map<
+    number,
+    { newest: JournalPart; youngest: JournalPart; last: string; ranges: JournalRange[] }
+  >();
   const unreadable: string[] = [];
   const condemned = new Set<string>();
   const listed = await listOurs(files, JOURNAL);
@@ -37,9 +42,10 @@ export async function readJournal(files: FileStore): Promise<JournalInventory> {
     if (about === null) unreadable.push(file.name);
     for (const name of about?.condemned ?? []) condemned.add(name);
     for (const part of about?.parts ?? []) {
-      const known = partitions.get(part.partition) ?? { newest: part, last: NO_ID, ranges: [] };
+      const known = partitions.get(part.partition) ?? { newest: part, youngest: part, last: NO_ID, ranges: [] };
       partitions.set(part.partition, known);
       if (part.round > known.newest.round) known.newest = part;
+      if ((part.currentMs ?? 0) >= (known.youngest.currentMs ?? 0)) known.youngest = part;
       known.last = latest(known.last, part.last);
       if (!isEmpty(part)) known.ranges.push({ after: part.after, last: part.last, file });
     }

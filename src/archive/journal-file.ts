@@ -1,5 +1,5 @@
 // Journal files: the newest items of all partitions, and the rest of what a rebuild needs.
-import { unlessLost } from '../files/errors.ts';
+import { isLost, isMissing } from '../files/errors.ts';
 import { openFile } from './file-reader.ts';
 import { type FileStore, type StoredFile, writeVerified } from '../files/file-store.ts';
 import type { FileWriter } from './file-writer.ts';
@@ -59,7 +59,7 @@ export type JournalPart = IdRange & {
 export type AboutJournal = {
   readonly parts: readonly JournalPart[];
   readonly versionPages?: readonly VersionPage[];
-  /** Only in a checkpoint: the names of the segments that its sweep deletes. No catch-up puts them into the catalog. */
+  /** Only in a checkpoint: the names of the segments and set-ups that its sweep deletes. No catch-up relies on them. */
   readonly condemned?: readonly string[];
 };
 
@@ -79,9 +79,25 @@ export async function readJournalParts(files: FileStore, file: StoredFile): Prom
 
 /** The parts of the newest readable journal file; none in an archive without items. */
 export async function readNewestParts(files: FileStore): Promise<readonly JournalPart[]> {
-  for await (const file of listOursBackwards(files, JOURNAL)) {
-    const parts = await unlessLost(readJournalParts(files, file));
+  const gone = new Set<string>();
+  for (;;) {
+    const parts = await readUnlessGone(files, gone);
     if (parts !== null) return parts;
+  }
+}
+
+/** Null if a listed file is newly gone. A sweep has then written a checkpoint that the listing lacks. */
+async function readUnlessGone(files: FileStore, gone: Set<string>): Promise<readonly JournalPart[] | null> {
+  for await (const file of listOursBackwards(files, JOURNAL)) {
+    if (gone.has(file.name)) continue;
+    try {
+      return await readJournalParts(files, file);
+    } catch (error) {
+      if (!isLost(error)) throw error;
+      if (!isMissing(error)) continue;
+      gone.add(file.name);
+      return null;
+    }
   }
   return [];
 }

@@ -4,6 +4,7 @@ import { unlessLost } from '../files/errors.ts';
 import { openFile } from './file-reader.ts';
 import { type FileStore, type StoredFile, writeVerified } from '../files/file-store.ts';
 import { FileWriter } from './file-writer.ts';
+import type { JournalInventory } from './inventory.ts';
 import { listOurs } from './names.ts';
 import { endingFor } from '../files/checked-name.ts';
 
@@ -14,9 +15,7 @@ export const LOST_SETUP = 'the newest stored sources and subscriptions';
 export type SavedSetup = { readonly stamp: string; readonly records: Readonly<Record<string, string>> };
 
 const markOf = (stamp: string): string => `_${hash('sha256', stamp).slice(0, 16)}_`;
-export const hasStamp = ({ name }: StoredFile, stamp: string): boolean => name.includes(markOf(stamp));
-
-export const roundOfSetup = ({ name }: StoredFile): number => Number.parseInt(name.slice(SETUP.length + 1), 10);
+export const hasStamp = ({ name }: Pick<StoredFile, 'name'>, stamp: string): boolean => name.includes(markOf(stamp));
 
 /** The files sort by `round`, that of partition 0, which does not depend on a clock. */
 export async function storeSetup(files: FileStore, round: number, setup: SavedSetup): Promise<void> {
@@ -38,4 +37,19 @@ export async function readSetup(files: FileStore, stamp?: string): Promise<Saved
     if (setup !== null) return setup;
   }
   return null;
+}
+
+/**
+ * The set-up that a rebuild needs: null if it is lost, and undefined if the journal names none. A journal file can arrive after
+ * Redis has lost its set-up, and a sweep has condemned that. The checkpoint of that sweep is younger, and names the right one.
+ */
+export async function readNamedSetup(
+  files: FileStore,
+  { partitions, condemned }: JournalInventory,
+): Promise<SavedSetup | null | undefined> {
+  const stamp = partitions.get(0)?.newest.setup;
+  if (stamp === undefined) return undefined;
+  const youngest = partitions.get(0)?.youngest.setup ?? stamp;
+  const isCondemned = condemned.values().some((name) => hasStamp({ name }, stamp));
+  return (isCondemned ? null : await readSetup(files, stamp)) ?? readSetup(files, youngest);
 }

@@ -4,12 +4,12 @@ import { DIGESTS } from './digest-file.ts';
 import { openFile, readWhole } from './file-reader.ts';
 import { type FileStore, type StoredFile, writeVerified } from '../files/file-store.ts';
 import { listGathered } from './gathered-filter.ts';
-import { chainOf, describeRange, type Journaled, lostRanges, readJournal } from './inventory.ts';
+import { chainOf, describeRange, lostRanges, readJournal } from './inventory.ts';
 import { readNewestParts } from './journal-file.ts';
 import { readLabel, writeLabel } from './label.ts';
 import { itemIn } from './line.ts';
 import { ERASED, JOURNAL, LABEL, listOurs, listSegments, type Segment } from './names.ts';
-import { LOST_SETUP, readSetup, SETUP } from './setup-file.ts';
+import { LOST_SETUP, readNamedSetup, SETUP } from './setup-file.ts';
 
 export type Progress = { readonly files: number; readonly allFiles: number; readonly bytes: number };
 
@@ -61,8 +61,9 @@ async function findGaps(
   files: FileStore,
   damaged: ReadonlySet<string>,
 ): Promise<Pick<Verification, 'sealedItems' | 'problems'>> {
-  const { partitions } = await readJournal(files);
-  const problems = (await lacksSetup(files, partitions.get(0))) ? [`no readable file has ${LOST_SETUP}`] : [];
+  const journal = await readJournal(files);
+  const { partitions } = journal;
+  const problems = (await readNamedSetup(files, journal)) === null ? [`no readable file has ${LOST_SETUP}`] : [];
   let sealedItems = 0;
   for (const partition of await partitionsIn(files)) {
     const segments = await Array.fromAsync(listSegments(files, partition));
@@ -139,16 +140,12 @@ export async function copyArchive(
 
 /** Whether a rebuild would find a file for every item, going by names and tables alone. */
 export async function hasNoGaps(files: FileStore): Promise<boolean> {
-  const { partitions, unreadable } = await readJournal(files);
+  const journal = await readJournal(files);
+  const { partitions, unreadable } = journal;
   for (const [partition, journaled] of partitions) {
     if (lostRanges(await Array.fromAsync(listSegments(files, partition)), journaled).length > 0) return false;
   }
-  return partitions.size > 0 && unreadable.length === 0 && !(await lacksSetup(files, partitions.get(0)));
-}
-
-async function lacksSetup(files: FileStore, first: Journaled | undefined): Promise<boolean> {
-  const stamp = first?.newest.setup;
-  return stamp !== undefined && (await readSetup(files, stamp)) === null;
+  return partitions.size > 0 && unreadable.length === 0 && (await readNamedSetup(files, journal)) !== null;
 }
 
 const newestJournalIn = (files: readonly StoredFile[]): string =>

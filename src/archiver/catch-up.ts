@@ -8,7 +8,7 @@ import { isAfter, isIn, latest, NO_ID } from '../items/log-id.ts';
 import { describeRange, type Journaled, readJournal } from '../archive/inventory.ts';
 import type { ItemKey } from '../archive/line.ts';
 import type { Segment } from '../archive/names.ts';
-import { LOST_SETUP, readSetup, type SavedSetup } from '../archive/setup-file.ts';
+import { LOST_SETUP, readNamedSetup, readSetup, type SavedSetup } from '../archive/setup-file.ts';
 import type { LargeSubscriptions } from '../archive/subscription-chains.ts';
 import { memberOf } from '../redis/read-through/catalog.ts';
 import { type IndexEntry, indexEntryOf, Interrupted } from '../redis/archiver-store/archiver-store.ts';
@@ -85,9 +85,10 @@ async function planAndRestore(
     checkLayout(context, state, journaled);
     const { plan, forgotten } = await planFor(context, state, journaled, journal.condemned);
     losses.push(...plan.lost.map((range) => describeRange(state.partition, range)));
-    const setup = state.partition === 0 ? await findSetup(context, journaled) : null;
-    const { setup: stamp } = journaled.newest;
-    if (stamp !== undefined && stamp !== setup?.stamp && stamp !== state.setup?.stamp) losses.push(LOST_SETUP);
+    const named = state.partition === 0 ? await readNamedSetup(files, journal) : undefined;
+    if (named === null && journaled.newest.setup !== state.setup?.stamp) losses.push(LOST_SETUP);
+    // Journal files of release 0.4.0 name none. Then, and if the named one is lost, it is the newest that can be read.
+    const setup = state.partition === 0 ? (named ?? (await readSetup(files))) : null;
     const digests = allDigests.get(state.partition) ?? [];
     const suspects = allSuspects.get(state.partition) ?? null;
     partitions.push(
@@ -139,11 +140,6 @@ function checkLayout({ store: { keyspace } }: Context, state: PartitionState, { 
   if (Number(meta['partitions']) === keyspace.partitions && buckets === keyspace.buckets) return;
   const layout = `PARTITIONS=${meta['partitions']} and INDEX_BUCKETS=${meta['buckets']}`;
   throw new FileError('refused', `the archive has ${layout}, and Redis does not: rebuild into an empty Redis`);
-}
-
-/** Journal files of release 0.4.0 name none. Then, and if the named one is lost, it is the newest that can be read. */
-async function findSetup({ files }: Context, { newest }: Journaled): Promise<SavedSetup | null> {
-  return (await readSetup(files, newest.setup)) ?? (await readSetup(files));
 }
 
 type Found = {

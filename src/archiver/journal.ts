@@ -94,7 +94,7 @@ export class Journal {
   /**
    * Writes a file about all partitions, even if nothing is new. A Redis that lacks an earlier step then counts as older. It also
    * writes all confirmed versions and large subscriptions again, so that no earlier file is needed for them. `condemned` names
-   * the segments that the caller is about to delete.
+   * the segments and set-ups that the caller is about to delete.
    */
   checkpoint(condemned: readonly string[] = []): Promise<Journaling> {
     return this.#turns(async () => {

@@ -1,14 +1,7 @@
 // Keeps the stored sources and subscriptions in the archive, and gives them back. The archiver has no key for their secrets.
 import type { StoredFile } from '../files/file-store.ts';
 import { readNewestParts } from '../archive/journal-file.ts';
-import {
-  hasStamp,
-  readSetup,
-  readSetupFile,
-  roundOfSetup,
-  type SavedSetup,
-  storeSetup,
-} from '../archive/setup-file.ts';
+import { hasStamp, readSetup, readSetupFile, type SavedSetup, storeSetup } from '../archive/setup-file.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import type { Context } from './context.ts';
 
@@ -52,30 +45,22 @@ export class SetupFiles {
   }
 
   /**
-   * Deletes earlier set-ups with their replaced secrets, and damaged files. `listed` must be older than `states`, and a journal
-   * file must have these states.
+   * Replaces damaged files of the present set-up. Returns the files of other ones, with their replaced secrets, which may go
+   * after a checkpoint that names them. `listed` must be older than `states`, and a journal file must have these states.
    */
-  async tidy(listed: readonly StoredFile[], states: readonly PartitionState[]): Promise<void> {
+  async tidy(listed: readonly StoredFile[], states: readonly PartitionState[]): Promise<StoredFile[]> {
     const stamp = states[0]?.setup?.stamp;
-    if (!stamp) return;
+    if (!stamp) return [];
     this.#stamp = null;
     await this.keep(states);
     const { files } = this.#context;
     // Two archivers can each have written the newest one, and must not delete each other's.
     for (const file of listed.filter((one) => hasStamp(one, stamp)))
       if ((await readSetupFile(files, file)) === null) await files.remove(file.name);
-    for (const file of await this.#replaced(listed.filter((one) => !hasStamp(one, stamp))))
-      await files.remove(file.name);
-  }
-
-  /**
-   * After a power cut, the files can have a change that Redis has lost, and a catch-up demands the set-up of the newest
-   * journal file. One that is not older can belong to a journal file that is still on its way.
-   */
-  async #replaced(others: readonly StoredFile[]): Promise<StoredFile[]> {
+    const others = listed.filter((one) => !hasStamp(one, stamp));
     if (others.length === 0) return [];
-    const parts = await readNewestParts(this.#context.files);
-    const { round = 0, setup = '' } = parts.find(({ partition }) => partition === 0) ?? {};
-    return others.filter((file) => roundOfSetup(file) < round && !hasStamp(file, setup));
+    // After a power cut, the newest journal file can have a change that Redis has lost, and that a catch-up will bring back.
+    const { setup = '' } = (await readNewestParts(files)).find(({ partition }) => partition === 0) ?? {};
+    return others.filter((file) => !hasStamp(file, setup));
   }
 }

@@ -93,14 +93,14 @@ export class Sweeper {
   /** Returns whether another pass is needed. The order matters: each list is made before the state that decides about it. */
   async #pass(): Promise<boolean> {
     const inventory = await this.#takeInventory();
-    await this.#deps.journal.setup.tidy(inventory.setupFiles, inventory.states);
+    const replacedSetups = await this.#deps.journal.setup.tidy(inventory.setupFiles, inventory.states);
     await this.#sealIfNeeded(inventory);
     const cleaned = await this.#rewriteSegments(inventory);
     // The erasures of the inventory may have been read from a Redis that had lost them.
     if (cleaned.some(({ state }) => hasCaughtUpSince(inventory, state))) return true;
     // Until the fence, another archiver could add a file with an erased item.
     const journalFiles = inventory.hasErased ? await this.#journalRanges.read() : inventory.journalFiles;
-    await this.#deleteObsoleteFiles({ ...inventory, journalFiles }, cleaned);
+    await this.#deleteObsoleteFiles({ ...inventory, journalFiles }, cleaned, replacedSetups);
     await this.#recordProgress(inventory, cleaned);
     return cleaned.some(({ erased }) => erased.length === MAX_ERASURES);
   }
@@ -148,29 +148,39 @@ export class Sweeper {
     return cleaned;
   }
 
-  async #deleteObsoleteFiles(inventory: Inventory, cleaned: readonly Cleaned[]): Promise<void> {
+  async #deleteObsoleteFiles(
+    inventory: Inventory,
+    cleaned: readonly Cleaned[],
+    replacedSetups: readonly StoredFile[],
+  ): Promise<void> {
     const { unfinished, mustEmptyJournal, journalFiles, states: journaled } = inventory;
     const { files, store, probe } = this.#context;
     const unreadable = cleaned.flatMap((one) => one.unreadable);
-    const condemned = cleaned.flatMap(({ needless }) => needless);
+    const condemned = [...cleaned.flatMap(({ needless }) => needless), ...replacedSetups];
     const lists = journaled.some(isForgetting) ? await this.#forgetter.needlessLists(journaled) : [];
     // This is asked twice. The states at hand say whether a checkpoint is worth a file. Only the states in the checkpoint
     // outlast a power cut, so only they may decide what is deleted.
-    const needlessOf = (states: readonly PartitionState[]): StoredFile[] => [
-      ...journalFiles
-        .slice(0, mustEmptyJournal ? undefined : -1)
-        .filter((file) => this.#journalRanges.isSealed(file, states, unreadable, inventory)),
+    const needlessOf = (states: readonly PartitionState[], ofJournal: readonly StoredFile[]): StoredFile[] => [
+      ...ofJournal.filter((file) => this.#journalRanges.isSealed(file, states, unreadable, inventory)),
       ...condemned,
       ...lists,
     ];
-    if (journalFiles.length === 0 || needlessOf(cleaned.map(({ state }) => state)).length > 0) {
+    // A checkpoint would only take the place of the last journal file, so that file alone is no reason for one.
+    const earlierFiles = mustEmptyJournal ? journalFiles : journalFiles.slice(0, -1);
+    if (
+      journalFiles.length === 0 ||
+      needlessOf(
+        cleaned.map(({ state }) => state),
+        earlierFiles,
+      ).length > 0
+    ) {
       // A power cut can take the last steps from Redis. It then counts as older, and gets its catalog from the files.
       const { states } = await this.#deps.journal.checkpoint(condemned.map(({ name }) => name));
       // This step changes nothing. It fails unless Redis still has the catalog that has condemned the files, so every catch-up
       // that could take one of them comes later, and finds the checkpoint.
       await Promise.all(cleaned.map(({ state }) => store.step(state, 'journaled', { last: NO_ID })));
       await probe?.('before-removal');
-      for (const { name } of needlessOf(states)) await files.remove(name);
+      for (const { name } of needlessOf(states, journalFiles)) await files.remove(name);
     }
     for (const { name } of unfinished) await files.remove(name);
     await deleteExpiredDigests(this.#context);

@@ -2,8 +2,9 @@
 import { describe, expect, test } from 'vitest';
 import { openSegment } from '../../src/archive/file-reader.ts';
 import { FileWriter, storeSegment } from '../../src/archive/file-writer.ts';
+import { readNewestParts } from '../../src/archive/journal-file.ts';
 import type { ArchivedItem } from '../../src/archive/line.ts';
-import { JOURNAL, listSegments, segmentFolder } from '../../src/archive/names.ts';
+import { JOURNAL, listOurs, listSegments, segmentFolder } from '../../src/archive/names.ts';
 import { verifyArchive } from '../../src/archive/verify.ts';
 import { Archiver } from '../../src/archiver/archiver.ts';
 import { catchUp } from '../../src/archiver/catch-up.ts';
@@ -206,6 +207,41 @@ describe('any readable file with an item is a source for it', () => {
     expect(await indexed()).toEqual([2, 3].slice(further.length));
   });
 
+  test.each([
+    ['in a segment', 2, 0],
+    ['only in the journal', 0, 2],
+  ])('and if the erasure was swept before the restore, and the copy has its item %s', async (_, sealed, saved) => {
+    const { archiver, save, seal, erase, copy, snapshot, newProcess, rebuild, repair, indexed } = await installation();
+    await seal(sealed);
+    await save(saved);
+    await archiver.journal.write();
+    const [restoreCopy, restoreSnapshot] = [copy(), await snapshot()];
+    await erase(1);
+    await archiver.sweeper.sweep();
+    restoreCopy();
+    await newProcess().sweeper.sweep();
+    await repair();
+    await restoreSnapshot();
+    await rebuild();
+    expect(await indexed()).toEqual([2]);
+  });
+
+  test('nor if that sweep has not looked at the segment of the item', async () => {
+    const { archiver, save, seal, erase, copy, snapshot, newProcess, rebuild, repair, indexed } = await installation();
+    await seal(1, 1, 1);
+    await save(2);
+    await archiver.journal.write();
+    const [restoreCopy, restoreSnapshot] = [copy(), await snapshot()];
+    await erase(3, 4);
+    await archiver.sweeper.sweep();
+    restoreCopy();
+    await newProcess().sweeper.sweep();
+    await repair();
+    await restoreSnapshot();
+    await rebuild();
+    expect(await indexed()).toEqual([1, 2, 5]);
+  });
+
   test('an earlier version that a catch-up takes loses its erased items again', async () => {
     const { archiver, files, save, seal, erase, catalog, snapshot, addFile, repair, contentsIn } = await installation();
     await seal(2);
@@ -282,6 +318,36 @@ describe('each sweep lists all segments', () => {
     await addFile(0, 2, version);
     await archiver.sweeper.sweep();
     expect(await contentsIn(SEGMENTS)).toEqual([[2], [3, 4]]);
+  });
+});
+
+async function withTwoFiles() {
+  const place = await installation();
+  await place.save(1);
+  await place.archiver.journal.write();
+  await place.seal(0);
+  await place.archiver.journal.write();
+  return place;
+}
+
+describe('a sweep that deletes journal files', () => {
+  test('leaves only its checkpoint, so that the next one of an idle service writes nothing', async () => {
+    const { archiver, files } = await withTwoFiles();
+    await archiver.sweeper.sweep();
+    const left = await listOurs(files, JOURNAL);
+    await archiver.sweeper.sweep();
+    expect([left.length, await listOurs(files, JOURNAL)]).toEqual([1, left]);
+  });
+
+  test('hides the journal from nobody who has just listed them', async () => {
+    const { archiver, files } = await withTwoFiles();
+    const read = files.read.bind(files);
+    files.read = async (...args) => {
+      files.read = read;
+      await archiver.sweeper.sweep();
+      return read(...args);
+    };
+    expect(await readNewestParts(files)).toMatchObject([{ sealed: '1-0' }]);
   });
 });
 

@@ -232,7 +232,7 @@ describe('the journal', () => {
 
     await site.sealAll();
     await site.archiver.sweeper.sweep();
-    expect(await versionsInFiles(site)).toEqual([0, 3]);
+    expect(await versionsInFiles(site)).toEqual([3]);
     expect((await verifyArchive(site.place.files, ignore)).problems).toEqual([]);
     expect(await (await handOver(site)).marks('b', 5, 7)).toEqual(['outdated', 'newest']);
 

@@ -1,6 +1,6 @@
 // Stored sources and subscriptions go into the archive, and come back into an empty or older Redis.
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { FolderStore } from '../../src/files/folder-store.ts';
 import { copyArchive, verifyArchive } from '../../src/archive/verify.ts';
 import { StandbyCopy } from '../../src/archiver/site/standby-copy.ts';
@@ -89,34 +89,64 @@ test('a sweep deletes the files with replaced secrets, and writes a damaged one 
   expect((await verifyArchive(files, ignore)).problems).toEqual([]);
 });
 
-test.for(['before', 'after'])(
-  'a sweep keeps a set-up that Redis has lost, whose journal file arrives %s it, until a newer one follows',
-  async (when) => {
-    const { place, files, change, states, journal } = await withSource();
-    const older = await openArchiver(await backUp(redis, place));
-    await older.states();
-    const olderRound = async (): Promise<number> => (await older.states())[0]!.round;
-    // The lost Redis is further than the other one gets in a sweep.
-    for (let i = 0; i < 100; i++) await states();
-    await change(recordOf('stripe', 2));
-    await journal();
-    const lostRound = (await states())[0]!.round;
-    const late = pathsIn(files, 'journal').at(-1) ?? '';
-    const bytes = readFileSync(late);
-    if (when === 'after') rmSync(late);
-    await older.sweep();
-    writeFileSync(late, bytes);
-    expect(await olderRound()).toBeLessThan(lostRound);
-    expect((await verifyArchive(files, ignore)).problems).toEqual([]);
-    expect((await rebuilt(newArchivePlace(files))).setup?.records).toEqual(recordOf('stripe', 2));
+/** An older Redis goes on, and the file of a lost change has not arrived. Its upload was retried for so many rounds. */
+async function withLostChange(retries: number) {
+  const { place, files, change, states, journal } = await withSource();
+  const older = await openArchiver(await backUp(redis, place));
+  await older.states();
+  await change(recordOf('stripe', 2));
+  const failing = vi.spyOn(files, 'write');
+  failing.mockImplementation((name, bytes) =>
+    name.startsWith('journal')
+      ? Promise.reject(new Error('timed out'))
+      : FolderStore.prototype.write.call(files, name, bytes),
+  );
+  // The files of the lost Redis have higher rounds than the other one reaches in a sweep.
+  const passRounds = async (count: number) => {
+    for (let i = 0; i < count; i++) await states();
+  };
+  if (retries === 0) await passRounds(100);
+  await expect(openArchiver(place).then(({ archiver }) => archiver.journal.write())).rejects.toThrow('timed out');
+  failing.mockRestore();
+  await passRounds(retries);
+  await journal();
+  const late = pathsIn(files, 'journal').at(-1) ?? '';
+  const bytes = readFileSync(late);
+  rmSync(late);
+  return { files, older, arrive: () => writeFileSync(late, bytes) };
+}
 
-    while ((await olderRound()) <= lostRound);
-    await older.sweep();
+test('a set-up that Redis has lost comes back with its journal file, until a sweep has deleted both', async () => {
+  const { files, older, arrive } = await withLostChange(0);
+  arrive();
+  expect((await rebuilt(newArchivePlace(files))).setup?.records).toEqual(recordOf('stripe', 2));
+  await older.sweep();
+  expect((await verifyArchive(files, ignore)).problems).toEqual([]);
+  await older.sweep();
+  expect(pathsIn(files, 'setup')).toHaveLength(1);
+  expect((await rebuilt(newArchivePlace(files))).setup?.records).toEqual(recordOf('stripe', 1));
+});
+
+test.for([0, 100])(
+  'the next sweep of an idle service deletes it, and a journal file that comes later demands no loss: %i',
+  async (retries) => {
+    const { files, older, arrive } = await withLostChange(retries);
     await older.sweep();
     expect(pathsIn(files, 'setup')).toHaveLength(1);
+    arrive();
+    expect((await verifyArchive(files, ignore)).problems).toEqual([]);
     expect((await rebuilt(newArchivePlace(files))).setup?.records).toEqual(recordOf('stripe', 1));
   },
 );
+
+test('no catch-up takes a set-up that a sweep is about to delete', async () => {
+  const { files, older, arrive } = await withLostChange(0);
+  const removing = vi.spyOn(files, 'remove').mockRejectedValue(new Error('timed out'));
+  await expect(older.archiver.sweeper.sweep()).rejects.toThrow('timed out');
+  removing.mockRestore();
+  arrive();
+  expect((await rebuilt(newArchivePlace(files))).setup?.records).toEqual(recordOf('stripe', 1));
+});
 
 test('without the newest file, a rebuild changes nothing until the loss is accepted, and a copy keeps its own', async () => {
   const { files, change, journal } = await withSource();
