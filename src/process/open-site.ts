@@ -1,4 +1,5 @@
 // Runs an instance as part of a site: it uses Redis only while that site is active. See docs/second-site.md.
+import { correctedCuts } from '../archiver/site/true-cuts.ts';
 import type { FileStore } from '../files/file-store.ts';
 import { inTime } from '../files/in-time.ts';
 import type { HoldingStore } from '../holding/ports.ts';
@@ -70,7 +71,9 @@ export function openSite(config: Config, { store, files, readiness, metrics, log
     const key = watch.role === 'active' ? (watch.newest?.key ?? null) : null;
     if (key === cutsAreFor || key === null) return;
     await watch.confirm('active');
-    if (watch.listing !== null) [cuts, cutsAreFor] = [await readCuts(place, watch.listing), key];
+    if (watch.listing === null) return;
+    const [written, metas] = await Promise.all([readCuts(place, watch.listing), store.readMetas()]);
+    [cuts, cutsAreFor] = [correctedCuts(written, (partition) => metas[partition]), key];
   }
   const reading: PollLoop = new PollLoop(async () => {
     const isRead = await inTime(read).then(

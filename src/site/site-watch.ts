@@ -24,6 +24,8 @@ export type Site = { readonly name: string; readonly isStandby: boolean };
 export interface SiteStore {
   /** `archive`: the id of the archive that the data belongs to. */
   read(): Promise<{ readonly archive: string | null; readonly notes: readonly string[] }>;
+  /** The fields that describe each partition. */
+  readMetas(): Promise<Readonly<Record<string, string>>[]>;
   note(text: string): Promise<void>;
   listingTurn(folder: string): ListingTurn;
 }

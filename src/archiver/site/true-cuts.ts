@@ -1,6 +1,7 @@
 // A late upload can extend the copy after its cutover point, or replace that point. Only the rebuild knows what it has taken.
 import { readNewestParts } from '../../archive/journal-file.ts';
 import type { FileStore } from '../../files/file-store.ts';
+import type { Meta } from '../../redis/data/data-version.ts';
 import type { Cut } from '../../site/site-files.ts';
 
 const NOTE = 'cut of ';
@@ -10,10 +11,12 @@ export const cutNote = (archive: string, last: string): Record<string, string> =
 
 export const hasCutNote = (meta: object): boolean => Object.keys(meta).some((name) => name.startsWith(NOTE));
 
+/** The same cuts, corrected by the notes in the meta of each partition. */
+export const correctedCuts = (cuts: readonly Cut[], metaOf: (partition: number) => Meta | undefined): Cut[] =>
+  cuts.map((cut) => ({ ...cut, lastIds: cut.lastIds.map((id, i) => metaOf(i)?.[NOTE + cut.archive] ?? id) }));
+
 /** The same cuts, corrected by what this archive has noted. */
 export async function trueCuts(cuts: readonly Cut[], files: FileStore): Promise<Cut[]> {
   const parts = await readNewestParts(files);
-  const notedIn = (partition: number, archive: string): string | undefined =>
-    parts.find((part) => part.partition === partition)?.meta[NOTE + archive];
-  return cuts.map((cut) => ({ ...cut, lastIds: cut.lastIds.map((id, i) => notedIn(i, cut.archive) ?? id) }));
+  return correctedCuts(cuts, (partition) => parts.find((part) => part.partition === partition)?.meta);
 }

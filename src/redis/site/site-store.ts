@@ -5,14 +5,14 @@ import { GatedRedis } from '../connection/gated-redis.ts';
 import { countsKey, metaKey } from '../data/keys.ts';
 import { listingTurnOf } from '../data/listing-turn.ts';
 import { addToMeta } from '../data/meta-hash.ts';
-import type { Shards } from '../data/shards.ts';
+import { allPartitions, type Shards } from '../data/shards.ts';
 
 /** The two Redis users have the rights for different commands. */
 export function siteStoreOf(shards: Shards, user: 'service' | 'archiver'): SiteStore {
   const meta = (): string => metaKey(shards.keyspace, 0);
   /** It passes a closed gate, because its replies decide whether the gate opens. */
-  const send = async <T>(commands: (redis: Redis) => Promise<T>): Promise<T> => {
-    const redis = shards.shardOf(0).commands;
+  const send = async <T>(commands: (redis: Redis) => Promise<T>, partition = 0): Promise<T> => {
+    const redis = shards.shardOf(partition).commands;
     return redis instanceof GatedRedis ? redis.inspect(() => commands(redis)) : commands(redis);
   };
   return {
@@ -22,6 +22,10 @@ export function siteStoreOf(shards: Shards, user: 'service' | 'archiver'): SiteS
       );
       return { archive, notes: Object.keys(fields) };
     },
+    readMetas: () =>
+      Promise.all(
+        allPartitions(shards.keyspace).map((one) => send((redis) => redis.hgetall(metaKey(shards.keyspace, one)), one)),
+      ),
     listingTurn: (folder) => listingTurnOf(shards, folder, user),
     async note(text) {
       await send<unknown>((redis) =>

@@ -24,7 +24,7 @@ const isChange = ({ kind }: Fact): boolean => kind !== 'duplicate';
 const after = (facts: readonly Fact[]): Expected => (facts.at(-1)?.kind === 'erased' ? 'absent' : 'present');
 
 export class Ledger {
-  /** The last shared id of each partition, as the file of the cutover point has it. Null before the takeover. */
+  /** The last shared id of each partition, as the new site has noted it. Null before the takeover. */
   cut: readonly string[] | null = null;
   /** The site that a command has called complete, so that its operator empties it. */
   finished: string | null = null;

@@ -3,6 +3,7 @@ import { LIMITS, type Limits } from '../../../src/archiver/context.ts';
 import { explain } from '../../../src/files/errors.ts';
 import { writeLabel } from '../../../src/holding/label.ts';
 import { ServiceFailure } from '../../../src/items/errors.ts';
+import { metaKey } from '../../../src/redis/data/keys.ts';
 import type { Actor, Call } from '../actor.ts';
 import { type Disk, filesOf } from '../archive/disk.ts';
 import { Faults } from '../archive/faults.ts';
@@ -22,7 +23,6 @@ const PATIENCE_MS = 50_000;
 /** Without faults, a command has succeeded by then. */
 const MAX_COMMAND_MS = 120_000;
 const RETRY_MS = 2_000;
-const ALWAYS_JUDGED = ['lost', 'erased-returns', 'end-erased-in-file', 'report-wrong'];
 /** Longer than a plan delays an upload with items. */
 const UPLOAD_MS = 15_000;
 
@@ -52,8 +52,6 @@ export class World implements SiteSurroundings {
   /** Something has happened that can keep the old site from handing over. */
   #mayMissHandOver = false;
   #lastOutput = '';
-  /** The kinds of violations that still count after `changedLate`. */
-  #judged: Set<string> | null = null;
 
   constructor(plan: Plan, server: RedisServer, detail: Detail) {
     this.plan = plan;
@@ -93,12 +91,10 @@ export class World implements SiteSurroundings {
     return this.#outages.some((one) => one.from === from && name.startsWith(one.who) && nowMs < one.untilMs);
   }
 
-  /** A limit of the manual: an id can change. No item may be lost, no erased one may stay, and a label excuses nothing. */
   changedLate(name: string): void {
     this.story.note(`== ${name} changes after the cutover point`);
     this.story.count('the copy changes after the cutover point');
     if (name.startsWith('erased/')) this.#ledger.hasLateList = true;
-    else if (name !== 'archive.json') this.#judged ??= new Set([...this.story.violations.keys(), ...ALWAYS_JUDGED]);
   }
 
   crash(actor: Actor, downMs: number): void {
@@ -113,8 +109,6 @@ export class World implements SiteSurroundings {
       if (!(error instanceof ServiceFailure)) throw error;
       this.story.violate('request-fails', explain(error));
     });
-    for (const kind of this.story.violations.keys())
-      if (this.#judged?.has(kind) === false) this.story.violations.delete(kind);
     return this.story;
   }
 
@@ -273,7 +267,7 @@ export class World implements SiteSurroundings {
       // Since the end of another run, a recovery can have brought the rest under new ids.
       const mayBeRecovered = this.#hasTakenOver && !output.includes('has stepped down');
       this.#hasTakenOver = true;
-      this.#readCut();
+      await this.#readCut();
       const isWhole = output.includes('There is nothing to recover');
       this.story.count(isWhole ? 'the old site hands over' : 'a takeover leaves a recovery');
       if (output.includes('has not handed over') && !this.#mayMissHandOver)
@@ -307,13 +301,17 @@ export class World implements SiteSurroundings {
     });
   }
 
-  #readCut(): void {
+  /** A late upload can extend the copy, or replace the file of the cutover point. Redis has the one that counts. */
+  async #readCut(): Promise<void> {
     if (this.#keepsData) return;
     const claims = [...this.holding.keys()].filter((name) => name.startsWith('sites/claim_'));
     const id = claims.toSorted().at(-1)?.split('_')[4];
     const file = this.holding.get(`sites/cut_${id}.json`);
-    if (file === undefined) this.story.violate('no-cutover-point', `the takeover has ended without one for ${id}`);
-    else this.#ledger.cut ??= (JSON.parse(file.bytes.toString()) as { lastIds: string[] }).lastIds;
+    if (file === undefined)
+      return this.story.violate('no-cutover-point', `the takeover has ended without one for ${id}`);
+    const { lastIds } = JSON.parse(file.bytes.toString()) as { lastIds: string[] };
+    const noted = (partition: number) => this.server.client.hget(metaKey(this.#sites.new, partition), `cut of ${id}`);
+    this.#ledger.cut ??= await Promise.all(lastIds.map(async (last, partition) => (await noted(partition)) ?? last));
   }
 
   async #check(isWhole: boolean, where: string, archived = new Set<string>()): Promise<void> {

@@ -1,9 +1,12 @@
 // What idle sites ask of a bucket, and that the times of the manual hold all the same.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { SiteJob } from '../../../src/archiver/site/site-job.ts';
+import { cutNote } from '../../../src/archiver/site/true-cuts.ts';
 import { FileError } from '../../../src/files/errors.ts';
 import type { FileStore } from '../../../src/files/file-store.ts';
-import { nextClaim, readReport, reportName, writeClaim } from '../../../src/site/site-files.ts';
+import type { Config } from '../../../src/process/config.ts';
+import { openSite } from '../../../src/process/open-site.ts';
+import { nextClaim, readReport, reportName, writeClaim, writeCut } from '../../../src/site/site-files.ts';
 import { type SiteStore, SiteWatch } from '../../../src/site/site-watch.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { asBucket, listingTurns } from '../../support/metered-bucket.ts';
@@ -18,9 +21,10 @@ const noRoute = (): never => {
 };
 
 function redisWith(archive: string | null) {
-  const data = { archive, notes: [] as string[] };
+  const data = { archive, notes: [] as string[], metas: [] as Record<string, string>[] };
   const store: SiteStore = {
     read: async () => ({ archive: data.archive, notes: [...data.notes] }),
+    readMetas: async () => data.metas,
     note: async (text) => void data.notes.push(text),
     listingTurn: listingTurns(),
   };
@@ -44,6 +48,19 @@ async function newBucket() {
   const holding = await newHoldingPlace();
   return { holding, ...asBucket(holding) };
 }
+
+test('a cursor of the old site returns to where the rebuild found the end of the copy, whatever a late upload says', async () => {
+  const { holding } = await newBucket();
+  const { data, store } = redisWith(claim.archive);
+  data.metas = [cutNote(claim.archive, '20-0'), {}];
+  await writeClaim(holding, claim);
+  await writeCut(holding, { archive: claim.archive, from: FIRST, lastIds: ['10-0', '11-0'] });
+  const around = { readiness: {}, metrics: { set: { gauge() {} } }, logger: { info() {} } };
+  const site = openSite({ SITE: 'b' } as Config, { store, files: holding, ...around } as never)!;
+  onTestFinished(() => site.close());
+  await pass(15_000);
+  expect([0, 1].map(site.history.sharedWith(''))).toEqual(['20-0', '11-0']);
+});
 
 test('one process of the active site lists the claims every four seconds, and all others once a minute', async () => {
   const { holding, listed } = await newBucket();

@@ -107,6 +107,7 @@ test('a place that is away stops no site, and starts none that has stepped down'
   const notes: string[] = [];
   const store: SiteStore = {
     read: async () => ({ archive: FIRST, notes }),
+    readMetas: async () => [],
     note: async (text) => void notes.push(text),
     listingTurn: listingTurns(),
   };
