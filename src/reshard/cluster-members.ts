@@ -46,14 +46,14 @@ export async function joinShard(nodes: readonly string[], member: string, access
   for (const replica of nodes.slice(1)) await ask(replica, access, [['CLUSTER', 'REPLICATE', ids[0]!]]);
 }
 
-/** Lets a master take over slots that have no keys. */
+/** Lets a master with the latest epoch take over slots that have no keys. */
 export async function takeEmptySlots(master: string, slots: readonly number[], access: StoreAccess): Promise<void> {
   const id = await idAt(master, access);
-  await ask(master, access, [
-    ...slots.map((slot): Command => ['CLUSTER', 'SETSLOT', slot, 'NODE', id]),
-    // The latest claim to a slot wins.
-    ['CLUSTER', 'BUMPEPOCH'],
-  ]);
+  await ask(
+    master,
+    access,
+    slots.map((slot): Command => ['CLUSTER', 'SETSLOT', slot, 'NODE', id]),
+  );
 }
 
 /**

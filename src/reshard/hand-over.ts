@@ -1,14 +1,14 @@
 // Hands the slot of a partition over to another master, after the copy is complete.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
-import { retryUntil } from '../items/retry.ts';
 import { parseInfo } from '../redis/connection/node-info.ts';
-import { recordKeyPrefix } from '../redis/data/keys.ts';
+import { feedMarkKey, recordKeyPrefix } from '../redis/data/keys.ts';
 import { slotOf } from '../redis/masters/cluster-nodes.ts';
 import { waitAtMost } from '../timeout.ts';
-import { ask, type Command, connectToOne, sendAll, sendImported } from './node-connection.ts';
-import { pinLock, unpinLock } from './pinned-lock.ts';
-import { MAX_LOCKED_MS, type Move } from './transfer.ts';
+import { NOT_LATEST } from './epochs.ts';
+import { type Command, connectToOne, sendAll, sendImported } from './node-connection.ts';
+import { pinLock, repinLock, unpinLock } from './pinned-lock.ts';
+import { confirm, connectToMove, markCopy, MAX_LOCKED_MS, type Move } from './transfer.ts';
 
 /** The target takes the slot within this time, or not at all. */
 const HAND_OVER_MS = 1_000;
@@ -18,6 +18,16 @@ const SILENCE_MS = 1_500;
 export const AGREEMENT_MS = 15_000;
 /** Short, because the partition accepts no saves meanwhile. */
 const POLL_INTERVAL_MS = 20;
+
+/**
+ * Runs the CLUSTER commands in ARGV, unless the node knows a later epoch than its own. SETSLOT would then raise its epoch
+ * without an election. Ending the import first would avoid that, too, but Redis then announces the slot up to 2 s later.
+ */
+export const IF_LATEST_EPOCH = `
+local info = redis.call('CLUSTER', 'INFO')
+if info:match('cluster_my_epoch:(%d+)') ~= info:match('cluster_current_epoch:(%d+)') then return 0 end
+for _, words in ipairs(ARGV) do redis.call('CLUSTER', unpack(cjson.decode(words))) end
+return 1`;
 
 export const setSlot = (partition: number, ...state: string[]): Command => [
   'CLUSTER',
@@ -33,18 +43,18 @@ export const idOf = async (node: Redis): Promise<string> => String(await node.ca
  */
 export async function handOver(move: Move, targetId: string, lockedAtMs: number): Promise<number> {
   const { watch, partition, to, source, target, lock } = move;
-  const commands = await commandsToTakeSlot(move, targetId);
-  await limitHandOver(move);
+  const offer = await prepareOffer(move, target, targetId);
   if (performance.now() - lockedAtMs > MAX_LOCKED_MS) throw new Error('the last part of the copy took too long');
   await pinLock(move, targetId, performance.now() + HAND_OVER_MS);
   const startedAtMs = performance.now();
   const receiver = to.master;
+  const targetIds = [targetId];
   let movedAtMs: number | null = null;
   let refusal = null as Error | null;
-  const taken = takeSlot(target, commands).then((reason) => (refusal = reason));
+  const taken = takeSlot(target, offer).then((reason) => (refusal = reason));
   await waitAtMost(taken, SILENCE_MS);
   for (;;) {
-    if (refusal !== null) {
+    if (refusal !== null && targetIds.length === 1) {
       await unpinLock(move);
       throw refusal;
     }
@@ -54,12 +64,14 @@ export async function handOver(move: Move, targetId: string, lockedAtMs: number)
     );
     if (answer !== 'ours') movedAtMs ??= performance.now();
     if (movedAtMs !== null && watch.shardOf(partition) === to) return movedAtMs;
-    if (answer === 'moved' && to.master !== receiver) await claimForReplacement(move);
+    const isReplaced = to.master !== receiver;
+    if (isReplaced && answer === 'moved') await claimForSuccessor(move);
+    // After a failure, the next poll tries again.
+    if (isReplaced && answer === 'ours') await offerToSuccessor(move, targetIds).catch(() => {});
     const elapsedMs = performance.now() - startedAtMs;
     if (answer !== 'ours') {
       if (elapsedMs > AGREEMENT_MS) throw new Error('the masters do not agree who has the slot');
-    } else if (elapsedMs > SILENCE_MS && isSourceNamed(move, startedAtMs + HAND_OVER_MS)) {
-      await outvoteTarget(move, receiver);
+    } else if (elapsedMs > AGREEMENT_MS || (!isReplaced && hasMissedOffer(move, startedAtMs + SILENCE_MS))) {
       throw new Error('the target fell silent when it got the slot');
     }
     await sleep(POLL_INTERVAL_MS);
@@ -67,78 +79,67 @@ export async function handOver(move: Move, targetId: string, lockedAtMs: number)
 }
 
 /**
- * Makes the target refuse the slot after HAND_OVER_MS. Otherwise a target that is paused now, and replaced, could get a later
- * epoch than its successor when it continues. EXEC fails if a watched key has expired (Redis 6.0.9).
+ * Returns the command with which the node takes the slot. It refuses after HAND_OVER_MS, so that a node that is paused now
+ * does not claim the slot when it has long been replaced. EXEC fails if a watched key has expired (Redis 6.0.9).
  */
-async function limitHandOver({ keyspace, partition, target }: Move): Promise<void> {
+async function prepareOffer({ keyspace, partition }: Move, node: Redis, id: string): Promise<Command> {
+  const slot = String(slotOf(partition));
+  // Valkey 8 and later crash at SETSLOT in a transaction if they have replicas. Redis announces ADDSLOTS up to 2 s later.
+  const steps = parseInfo(await node.info('server')).has('valkey_version')
+    ? [
+        ['DELSLOTS', slot],
+        ['ADDSLOTS', slot],
+      ]
+    : [['SETSLOT', slot, 'NODE', id]];
   const limit = `${recordKeyPrefix(keyspace, partition)}hand-over`;
-  await sendImported(target, [
+  await sendImported(node, [
     ['SET', limit, '1', 'PX', HAND_OVER_MS],
     ['WATCH', limit],
   ]);
+  return ['EVAL', IF_LATEST_EPOCH, 0, ...steps.map((words) => JSON.stringify(words))];
 }
 
-/**
- * Valkey 8 and later crash at SETSLOT in a transaction if they have replicas, so they get ADDSLOTS. Redis gets SETSLOT, because
- * it announces the slot up to 2 s later after ADDSLOTS. SETSLOT takes a new epoch only during an import, which another
- * command may have ended.
- */
-async function commandsToTakeSlot({ target, partition }: Move, targetId: string): Promise<Command[]> {
-  const newEpoch: Command = ['CLUSTER', 'BUMPEPOCH'];
-  const isValkey = parseInfo(await target.info('server')).has('valkey_version');
-  if (!isValkey) return [setSlot(partition, 'NODE', targetId), newEpoch];
-  return [['CLUSTER', 'DELSLOTS', slotOf(partition)], ['CLUSTER', 'ADDSLOTS', slotOf(partition)], newEpoch];
-}
-
-/** Whether a majority of the masters has named the source as the owner since this time. */
-function isSourceNamed({ watch, partition, from }: Move, sinceMs: number): boolean {
-  const isNamed = watch.shardOf(partition) === from && !watch.unowned.includes(partition);
-  return isNamed && from.lastPoll !== null && from.lastPoll.askedAtMs > sinceMs;
-}
-
-/** Returns why the target rejected the slot; null if it took the slot, or does not respond. */
-async function takeSlot(target: Redis, commands: readonly Command[]): Promise<Error | null> {
+/** Returns why the node rejected the slot; null if it took the slot, or does not respond. */
+async function takeSlot(node: Redis, offer: Command): Promise<Error | null> {
   try {
-    const replies = await sendAll(target, [['MULTI'], ...commands, ['EXEC']]);
-    return replies.at(-1) === null ? new Error('the hand-over took too long') : null;
+    const results = (await sendAll(node, [['MULTI'], offer, ['EXEC']])).at(-1) as unknown[] | null;
+    if (results === null) return new Error('the hand-over took too long');
+    if (results[0] instanceof Error) return results[0];
+    return results[0] === 0 ? new Error(NOT_LATEST) : null;
   } catch (error) {
-    // Without a reply, the target may have the slot.
-    return target.status === 'ready' ? (error as Error) : null;
+    // Without a reply, the node may have the slot.
+    return node.status === 'ready' ? (error as Error) : null;
   }
 }
 
+/** Whether the target has responded to the watch since this time, while a majority of the masters named the source. */
+function hasMissedOffer({ watch, partition, from, to }: Move, sinceMs: number): boolean {
+  const isSourceNamed = watch.shardOf(partition) === from && !watch.unowned.includes(partition);
+  return isSourceNamed && to.lastPoll !== null && to.lastPoll.confirmed !== null && to.lastPoll.askedAtMs > sinceMs;
+}
+
 /** A target that dies right after the hand-over may not have informed its replicas. They have all the data. */
-async function claimForReplacement({ to, access, partition }: Move): Promise<void> {
-  using replacement = await connectToOne(to.master as string, access);
-  await sendAll(replacement, [setSlot(partition, 'NODE', await idOf(replacement))]);
+async function claimForSuccessor({ to, access, partition }: Move): Promise<void> {
+  using successor = await connectToOne(to.master as string, access);
+  // Without an import, SETSLOT leaves the epoch as it is.
+  await sendAll(successor, [setSlot(partition, 'STABLE'), setSlot(partition, 'NODE', await idOf(successor))]);
 }
 
 /**
- * Keeps a silent target from winning when it returns. It may have taken the slot with the next epoch and informed nobody, so
- * its successor could be elected with the same epoch. Redis then gives all slots to the master with the smaller id, and the
- * items of the other one are lost.
+ * A silent target may have taken the slot and informed nobody. Its successor has the whole copy and a later epoch, so it takes
+ * the slot, whatever the target did. Adds the successor to `targetIds` before it may have the slot.
  */
-async function outvoteTarget(move: Move, receiver: string | null): Promise<void> {
-  const { from, to, access, source, lock } = move;
-  const replicas = new Set([from, to].flatMap(({ lastPoll }) => [...(lastPoll?.known ?? [])]));
-  for (const master of [from.master, to.master, receiver]) replicas.delete(master ?? '');
-  let latest = 0;
-  // A replica does not use the epoch that it gets here. The next election gets a later one.
-  const raised = [...replicas].map(async (node) => {
-    const [reply] = await ask(node, access, [['CLUSTER', 'BUMPEPOCH']]);
-    latest = Math.max(latest, Number(/\d+/.exec(String(reply))?.[0]));
-  });
-  await waitAtMost(Promise.allSettled(raised), SILENCE_MS);
-  const checkSource = async (): Promise<void> => {
-    const [info] = await sendAll(source, [
-      ['CLUSTER', 'INFO'],
-      ['EXISTS', lock],
-    ]);
-    const known = Number(/^cluster_current_epoch:(\d+)/m.exec(String(info))?.[1]);
-    if (known < latest) throw new Error('the source does not know the latest epoch');
-  };
-  // MOVED: the target has returned, and has the slot.
-  const isTemporary = ({ message }: Error): boolean => source.status === 'ready' && !message.startsWith('MOVED');
-  await retryUntil(performance.now() + AGREEMENT_MS, checkSource, isTemporary);
-  await sendAll(source, [['CLUSTER', 'BUMPEPOCH']]);
+async function offerToSuccessor(move: Move, targetIds: string[]): Promise<void> {
+  const { access, keyspace, partition, to, source, mover } = move;
+  const sourceId = await idOf(source);
+  using successor = await connectToMove(partition, to.master as string, access);
+  const id = await idOf(successor);
+  if (!targetIds.includes(id)) targetIds.push(id);
+  // This fails once another mover has closed our connection. A later one finds the id, and closes the one to the successor.
+  await repinLock(move, targetIds, performance.now() + HAND_OVER_MS);
+  await sendAll(successor, [setSlot(partition, 'IMPORTING', sourceId)]);
+  const [mark] = await sendImported(successor, [['GET', feedMarkKey(keyspace, partition)]]);
+  if (mark !== mover) throw new Error('the successor lacks the copy');
+  await confirm(successor, to, markCopy(move), performance.now() + HAND_OVER_MS);
+  await takeSlot(successor, await prepareOffer(move, successor, id));
 }

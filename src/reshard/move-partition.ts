@@ -7,6 +7,7 @@ import type { WatchedShard } from '../redis/masters/watched-shard.ts';
 import type { Keyspace } from '../redis/data/keys.ts';
 import { allPartitions } from '../redis/data/shards.ts';
 import { waitAtMost } from '../timeout.ts';
+import { ensureLatestEpoch, hasLatestEpoch, NOT_LATEST } from './epochs.ts';
 import { AGREEMENT_MS, handOver, idOf, setSlot } from './hand-over.ts';
 import { ask, type Command, nodesAt, nodesSeenBy, sendAll } from './node-connection.ts';
 import { clearPartition } from './partition-copy.ts';
@@ -21,6 +22,7 @@ const OTHERS_MS = 1_000;
  */
 export async function movePartition(resharding: Resharding, partition: number, to: WatchedShard): Promise<string> {
   await reopenPartition(resharding, partition);
+  await ensureLatestEpoch(to, resharding.access);
   using move = await openMove(resharding, partition, resharding.watch.shardOf(partition), to);
   const { keyspace, source, target } = move;
   const [sourceId, targetId] = [await idOf(source), await idOf(target)];
@@ -28,6 +30,7 @@ export async function movePartition(resharding: Resharding, partition: number, t
     await begin(move);
     await stopOtherImports(move);
     await learnOwner(move, sourceId);
+    if (!(await hasLatestEpoch(target))) throw new Error(NOT_LATEST);
     // Fails if the target has the slot. So nothing is deleted there.
     await sendAll(target, [setSlot(partition, 'IMPORTING', sourceId)]);
     await clearPartition(target, keyspace, partition);
@@ -54,8 +57,8 @@ async function stopOtherImports({ watch, access, partition, from, to }: Move): P
 
 /**
  * Waits until the target knows that the source has the slot. While a node imports a slot, it ignores failovers of the owner,
- * and an interrupted move leaves it in this state. The target must also know the source's epoch, which a failed hand-over
- * raises. Otherwise its own epoch would be too low, the source would win the slot back, and the target's saves would be lost.
+ * and an interrupted move leaves it in this state. The target must also know the source's epoch. Otherwise it
+ * could take a lower one for the latest, the source would win the slot back, and the target's saves would be lost.
  */
 async function learnOwner({ source, target, partition }: Move, ownerId: string): Promise<void> {
   await sendAll(target, [setSlot(partition, 'STABLE')]);

@@ -243,6 +243,8 @@ export async function clearPartition(
     await sendImported(master, commands);
   };
   const known = [
+    // This key comes first, because it marks a copy as complete.
+    feedMarkKey(keyspace, partition),
     itemsKey(keyspace, partition),
     countsKey(keyspace, partition),
     partitionLockKey(keyspace, partition),

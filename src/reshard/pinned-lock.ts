@@ -3,27 +3,33 @@
 import { partitionLockKey } from '../redis/data/keys.ts';
 import { type ClusterNode, hasSlot, slotOf } from '../redis/masters/cluster-nodes.ts';
 import { ask, nodesAt, sendAll } from './node-connection.ts';
-import { confirm, connectToMove, extendLock, type Move, type Resharding } from './transfer.ts';
+import { confirmAtSource, connectToMove, extendLock, type Move, type Resharding } from './transfer.ts';
 
-/** The value of a pinned lock. The id of the target follows. */
-const OFFERED_TO = 'offered to ';
+/** The value of a pinned lock. Release 1.3.1 takes one with several targets for the lock of another mover, and leaves it. */
+const pinnedFor = (targetIds: readonly string[]): string =>
+  `offered ${targetIds.length > 1 ? 'in turn ' : ''}to ${targetIds.join(' ')}`;
 
-const targetIn = (holder: unknown): string | null =>
-  String(holder).startsWith(OFFERED_TO) ? String(holder).slice(OFFERED_TO.length) : null;
+const targetsIn = (holder: unknown): string[] =>
+  /^offered (?:in turn )?to (.+)/.exec(String(holder))?.[1]?.split(' ') ?? [];
 
 /** Pins the lock on all replicas of the source. Throws if it has expired, or the replicas do not confirm in time. */
 export async function pinLock(move: Move, targetId: string, deadlineMs: number): Promise<void> {
-  const { from, source, mover, lock } = move;
-  const expired = new Error('the lock of the partition has expired');
+  const { source, mover, lock } = move;
   const [holder, isExtended] = await sendAll(source, [['GET', lock], extendLock(move)]);
-  if (holder !== mover || isExtended !== 1) throw expired;
+  if (holder !== mover || isExtended !== 1) throw new Error('the lock of the partition has expired');
   try {
-    await confirm(source, from, [['SET', lock, OFFERED_TO + targetId, 'XX']], deadlineMs);
-    if (targetIn(await source.get(lock)) !== targetId) throw expired;
+    await repinLock(move, [targetId], deadlineMs);
   } catch (error) {
     await unpinLock(move);
     throw error;
   }
+}
+
+/** Names all nodes that may take the slot. If it throws, the lock stays pinned for the earlier ones. */
+export async function repinLock(move: Move, targetIds: readonly string[], deadlineMs: number): Promise<void> {
+  const { source, lock } = move;
+  await confirmAtSource(move, [['SET', lock, pinnedFor(targetIds), 'XX']], deadlineMs);
+  if ((await source.get(lock)) !== pinnedFor(targetIds)) throw new Error('the lock of the partition has expired');
 }
 
 /** Only if the target was not asked, or has refused. The lock is ours, because another mover closes our connection first. */
@@ -31,21 +37,20 @@ export async function unpinLock({ source, lock }: Move): Promise<void> {
   await source.del(lock).catch(() => {});
 }
 
-/** Removes a pinned lock that an earlier attempt has left. Throws while its target may have the slot. */
+/** Removes a pinned lock that an earlier attempt has left. Throws while one of its targets may have the slot. */
 export async function reopenPartition(resharding: Resharding, partition: number): Promise<void> {
   const { watch, access, keyspace } = resharding;
   const master = watch.shardOf(partition)?.master ?? null;
   if (master === null) throw new Error('a master is unknown');
   const lock = partitionLockKey(keyspace, partition);
   // First without disturbing another mover.
-  if (targetIn((await ask(master, access, [['GET', lock]]))[0]) === null) return;
+  if (targetsIn((await ask(master, access, [['GET', lock]]))[0]).length === 0) return;
   using source = await connectToMove(partition, master, access);
-  const targetId = targetIn(await source.get(lock));
-  if (targetId === null) return;
+  const targetIds = targetsIn(await source.get(lock));
+  if (targetIds.length === 0) return;
   const nodes = await nodesAt(source);
-  const target = nodes.find(({ id }) => id === targetId);
   // Nobody listens to a node that the cluster has forgotten.
-  if (target !== undefined) {
+  for (const target of nodes.filter(({ id }) => targetIds.includes(id))) {
     const owner = await ownerSeenBy(target, resharding, partition).catch(() => undefined);
     if (owner === undefined || owner !== nodes.find(({ isMyself }) => isMyself)?.id)
       throw new Error(`it accepts no saves until ${target.address ?? target.id} says whether it has taken it`);

@@ -1,6 +1,7 @@
 // `npm run shards`: shows the shards of a Redis Cluster, adds some and removes others, without interrupting the service.
 import { commandName } from '../access/command-name.ts';
 import { accessOf, type Environment, readSettings } from '../process/config.ts';
+import { retryUntil } from '../items/retry.ts';
 import { settingsSchema } from '../process/settings.ts';
 import { hasSlot, SLOTS, slotOf } from '../redis/masters/cluster-nodes.ts';
 import { type MasterWatch, watchMasters } from '../redis/masters/master-watch.ts';
@@ -11,12 +12,14 @@ import { type Keyspace, metaKey } from '../redis/data/keys.ts';
 import { allPartitions } from '../redis/data/shards.ts';
 import { VIEW_OF_INSTANCES } from '../redis/masters/times.ts';
 import { joinShard, removeShard, takeEmptySlots, until } from './cluster-members.ts';
+import { ensureLatestEpoch } from './epochs.ts';
+import { AGREEMENT_MS } from './hand-over.ts';
 import { importSet } from './import-set.ts';
 import { movePartition, removeCopies } from './move-partition.ts';
 import { ask, connectToOne, keysLike, nodesSeenBy } from './node-connection.ts';
 import { stopOrphanedImports } from './orphaned-imports.ts';
 import { reopenPartition } from './pinned-lock.ts';
-import { moveWithRetries, type Resharding } from './transfer.ts';
+import { hasReplicas, moveWithRetries, nodesOf, type Resharding } from './transfer.ts';
 
 export const SHARDS_HELP = `${commandName('shards')} [COMMAND]
 
@@ -140,7 +143,11 @@ async function add(nodes: readonly string[], member: string, resharding: Reshard
   await joinShard(nodes, member, access);
   const shardOfThem = (): WatchedShard | undefined => watch.shards.find((shard) => nodes.includes(shard.master ?? ''));
   // The watch sees only masters with slots.
-  if (shardOfThem() === undefined) await giveOneSlot(nodes[0] as string, resharding);
+  if (shardOfThem() === undefined) {
+    // No replica can replace a master without slots, so it may raise its own epoch.
+    await ask(nodes[0] as string, access, [['CLUSTER', 'BUMPEPOCH']]);
+    await giveOneSlot(nodes[0] as string, resharding);
+  }
   await until('the new master is unknown to the others', () => {
     const shard = shardOfThem();
     return shard !== undefined && nodesOf(shard).size >= nodes.length;
@@ -149,7 +156,10 @@ async function add(nodes: readonly string[], member: string, resharding: Reshard
   await level(watch.shards.filter(hasReplicas), resharding);
 }
 
-/** Gives a master a slot without data. Takes it from the largest group of such slots: those of one master, or unowned ones. */
+/**
+ * Gives a master with the latest epoch a slot without data. Takes it from the largest group of such slots: those of one master,
+ * or unowned ones.
+ */
 async function giveOneSlot(master: string, { watch, access, keyspace }: Resharding): Promise<void> {
   const nodes = await nodesSeenBy(watch.shards[0]?.master as string, access);
   const byOwner = Map.groupBy(slotsWithoutPartition(keyspace), (slot) => nodes.find((node) => hasSlot(node, slot)));
@@ -162,45 +172,59 @@ async function remove(node: string, resharding: Resharding): Promise<void> {
   // Undefined if an interrupted attempt has already taken all its slots.
   const leaving = watch.shards.find((shard) => nodesOf(shard).has(node));
   const others = watch.shards.filter((shard) => shard !== leaving);
-  const remaining = others[0]?.master ?? node;
+  const remaining = (): string => others[0]?.master ?? node;
   if (leaving !== undefined) {
     const isNeeded = others.length < MIN_MASTERS;
-    if (isNeeded) await giveOneSlot(leaving.master as string, resharding);
-    await level(others.filter(hasReplicas), resharding, leaving);
+    if (isNeeded) await giveOneSlot(await latestMasterOf(leaving, access), resharding);
+    await level(others.filter(hasReplicas), resharding);
     if (isNeeded) {
       say(
         `${leaving.master} stays without data: with fewer than ${MIN_MASTERS} masters, a failed one is not replaced.`,
       );
       return;
     }
-    const former = (await nodesSeenBy(remaining, access)).find(({ address }) => address === leaving.master);
+    const former = (await nodesSeenBy(remaining(), access)).find(({ address }) => address === leaving.master);
     const free = slotsWithoutPartition(keyspace).filter((slot) => former !== undefined && hasSlot(former, slot));
-    await takeEmptySlots(remaining, free, access);
+    await takeEmptySlots(await latestMasterOf(others[0] as WatchedShard, access), free, access);
     await until('the other masters do not know that it is empty', () => !watch.shards.includes(leaving));
   }
-  const left = await removeShard(node, remaining, access);
+  const left = await removeShard(node, remaining(), access);
   say(`${left.join(', ')} left the cluster and can be stopped.`);
 }
 
+/** After an election, the keeper needs some seconds until it lets the replicas be elected again. */
+const latestMasterOf = (shard: WatchedShard, access: StoreAccess): Promise<string> =>
+  retryUntil(
+    performance.now() + AGREEMENT_MS,
+    () => ensureLatestEpoch(shard, access),
+    () => true,
+  );
+
 /**
- * Moves partitions, one at a time, until these shards have the same number of them and `leaving` has none. Then removes the
+ * Moves partitions, one at a time, until these shards have the same number of them and all others have none. Then removes the
  * partial copies of earlier attempts.
  */
-async function level(shards: readonly WatchedShard[], resharding: Resharding, leaving?: WatchedShard): Promise<void> {
-  const { access } = resharding;
+async function level(shards: readonly WatchedShard[], resharding: Resharding): Promise<void> {
+  const { watch, access, keyspace } = resharding;
   if (shards.length === 0) throw new Error('no other master has replicas');
-  for (;;) {
+  const share = Math.floor(keyspace.partitions / shards.length);
+  for (let last: WatchedShard | undefined; ;) {
     const sizes = shards
       .map((shard) => ({ shard, partitions: partitionsOf(shard, resharding) }))
       .toSorted((a, b) => a.partitions.length - b.partitions.length);
     const [smallest, largest] = [sizes[0]!, sizes.at(-1)!];
-    const left = leaving === undefined ? [] : partitionsOf(leaving, resharding);
+    const left = watch.shards.flatMap((shard) => (shards.includes(shard) ? [] : partitionsOf(shard, resharding)));
     const isLevel = largest.partitions.length - smallest.partitions.length < 2;
     const partition = left[0] ?? (isLevel ? undefined : largest.partitions.at(-1));
     if (partition === undefined) break;
-    await moveUntilThere(resharding, partition, smallest.shard);
+    // Each change of the target can cost a failover, so a shard gets its whole share in a row.
+    if (last === undefined || partitionsOf(last, resharding).length >= share) last = smallest.shard;
+    await moveUntilThere(resharding, partition, last);
   }
-  const nodes = await nodesSeenBy(shards[0]!.master as string, access);
+  const member = shards[0]!.master as string;
+  // A master with a partial copy still imports its slot, and so has missed the failovers of these moves.
+  await stopOrphanedImports(member, access);
+  const nodes = await nodesSeenBy(member, access);
   const masters = nodes.filter(({ masterId, isDown }) => masterId === null && !isDown);
   // One that does not respond is left to the next attempt.
   for (const { address } of masters) if (address !== null) await removeCopies(resharding, address).catch(() => {});
@@ -214,9 +238,6 @@ export const moveUntilThere = (resharding: Resharding, partition: number, to: Wa
     return movePartition(resharding, partition, to);
   });
 
-const nodesOf = ({ lastPoll }: WatchedShard): ReadonlySet<string> => lastPoll?.known ?? new Set();
-/** Saves need a replica. */
-const hasReplicas = (shard: WatchedShard): boolean => nodesOf(shard).size > 1;
 const partitionsOf = (shard: WatchedShard, { watch, keyspace }: Resharding): number[] =>
   allPartitions(keyspace).filter((partition) => watch.shardOf(partition) === shard);
 

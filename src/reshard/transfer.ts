@@ -42,6 +42,10 @@ export type Move = Resharding & {
   readonly counts: string;
 };
 
+export const nodesOf = ({ lastPoll }: WatchedShard): ReadonlySet<string> => lastPoll?.known ?? new Set();
+/** Replicas that are down count, too. */
+export const hasReplicas = (shard: WatchedShard): boolean => nodesOf(shard).size > 1;
+
 /** Retries until a move succeeds: it fails while a master or replica is down. `move` returns the line to print, if any. */
 export async function moveWithRetries(
   { say }: Resharding,
@@ -102,6 +106,12 @@ export async function connectToMove(
   return node;
 }
 
+/** Marks the copy of this attempt as complete. When the replicas of the target confirm that, they also have the copy. */
+export const markCopy = ({ keyspace, partition, mover }: Move): Command[] => [
+  ['ASKING'],
+  ['SET', feedMarkKey(keyspace, partition), mover],
+];
+
 export const extendLock = ({ lock }: Move): Command => ['PEXPIRE', lock, LOCK_MS];
 
 /**
@@ -127,7 +137,7 @@ export async function begin({ source, mover, keyspace, partition, lock, counts }
  * which the target got the partition; both are monotonic. Returns the line to print.
  */
 export async function copyAndHandOver(move: Move, handOver: (lockedAtMs: number) => Promise<number>): Promise<string> {
-  const { keyspace, partition, from, to, source, target, mover, lock, counts, say } = move;
+  const { keyspace, partition, to, source, target, mover, lock, counts, say } = move;
   const copy = new PartitionCopy(keyspace, partition, source, target);
   const history = await historyOf(source);
   const report = (): void => say(`partition ${partition}: ${copy.copied} items copied so far`);
@@ -141,10 +151,10 @@ export async function copyAndHandOver(move: Move, handOver: (lockedAtMs: number)
     throw new Error('another process moves this partition');
   }
   // On all replicas, so that the partition stays locked after a failover of the source, too.
-  await confirm(source, from, [extendLock(move)], deadlineMs);
+  await confirmAtSource(move, [extendLock(move)], deadlineMs);
   await copy.copyRest();
   if ((await historyOf(source)) !== history) throw new Error('the source was replaced and may have had other items');
-  await confirm(target, to, [['ASKING'], ['SET', feedMarkKey(keyspace, partition), '1']], deadlineMs);
+  await confirm(target, to, markCopy(move), deadlineMs);
   const lockedMs = Math.round((await handOver(lockedAtMs)) - lockedAtMs);
   return `${copy.copied} items moved to ${to.master}, ${lockedMs} ms without saves`;
 }
@@ -172,6 +182,13 @@ export async function confirm(
     if (doubt !== null) throw new Error(`not on all replicas of ${shard.name}: ${doubt}`);
   };
   await retryUntil(deadlineMs, attempt, () => redis.status === 'ready');
+}
+
+/** A master without replicas has no failover. It must be able to give its partitions away, because it confirms no save. */
+export async function confirmAtSource(move: Move, commands: readonly Command[], deadlineMs: number): Promise<void> {
+  const { source, from } = move;
+  if (nodesOf(from).size === 1) await sendAll(source, commands);
+  else await confirm(source, from, commands, deadlineMs);
 }
 
 /** Unlocks the source after a failure, and undoes `begin`. Returns false if another process moves the partition by now. */

@@ -14,6 +14,10 @@ export const KEYSPACE: Keyspace = { prefix: 'own:', partitions: 1, buckets: 2 };
 /** Each master has one. */
 export const replicaOf = (master: string): string => master.replace(/1$/, '2');
 
+/** A reply to CLUSTER INFO. */
+export const epochs = (own: number, latest: number): string =>
+  `cluster_current_epoch:${latest}\r\ncluster_my_epoch:${own}`;
+
 /** Lets the fake time pass until the work has ended. Returns its result, or its error as a text. */
 export async function outcomeOf<T>(work: Promise<T>): Promise<T | string> {
   const state = { hasEnded: false };
@@ -27,7 +31,7 @@ function shardAt(master: string) {
   const shard = {
     name: master,
     master,
-    lastPoll: { askedAtMs: 0, known: new Set([master, replicaOf(master)]) },
+    lastPoll: { askedAtMs: 0, confirmed: {}, known: new Set([master, replicaOf(master)]) },
     fresh: () => ({ master, masterPeers: new Set([master]), required: new Set([replicaOf(master)]) }),
   };
   return shard as typeof shard & WatchedShard & { master: string };
@@ -69,7 +73,8 @@ export function scriptedMasters(answer: (command: string, node: string) => unkno
       ROLE: () => ['master', 1, [[...replicaOf(node).split(':'), lagging.has(node) ? '0' : '1']]],
       WAIT: () => (lagging.has(node) ? new Promise((resolve) => setTimeout(resolve, Number(rest[0]), 0)) : 1),
       // The id of a node is its address.
-      CLUSTER: () => (key === 'MYID' ? node : key === 'COUNTKEYSINSLOT' ? 0 : 'OK'),
+      CLUSTER: () => ({ MYID: node, COUNTKEYSINSLOT: 0, INFO: epochs(1, 1) })[key] ?? 'OK',
+      EXEC: () => [1],
     };
     return name in replies ? replies[name]!() : 'OK';
   }

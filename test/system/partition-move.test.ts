@@ -5,6 +5,7 @@ import { identityOfEvent } from '../../src/items/content.ts';
 import { countsKey, indexKey, itemsKey, partitionLockKey, placeOf } from '../../src/redis/data/keys.ts';
 import { RedisDeliveries } from '../../src/redis/deliver/deliveries.ts';
 import { hasSlot, slotOf } from '../../src/redis/masters/cluster-nodes.ts';
+import { NOT_LATEST } from '../../src/reshard/epochs.ts';
 import { handOver, idOf, setSlot } from '../../src/reshard/hand-over.ts';
 import { movePartition } from '../../src/reshard/move-partition.ts';
 import { connectToOne, keysLike, nodesSeenBy, sendAll } from '../../src/reshard/node-connection.ts';
@@ -81,6 +82,7 @@ test('a subscription continues where it was', async () => {
   ]);
   const state = await before!.state(subscription.name);
   const to = await moves.shardOf(other!);
+  await moves.giveLatestEpoch(other!);
   await waitFor(() => movePartition(moves, 0, to).catch(() => null), { what: 'the partition was not moved' });
   expect(await after!.state(subscription.name)).toEqual(state);
   expect(await after!.take(subscription, options)).toEqual([]);
@@ -141,6 +143,7 @@ test('a move that fails frees the partition again', async () => {
   const from = await waitFor(() => moves.watch.shardOf(partition), { what: 'no master has the partition' });
   const masters = await moves.cluster.masters();
   const [owner, receiver] = [true, false].map((is) => masters.find((node) => (node?.address === from.master) === is)!);
+  await moves.giveLatestEpoch(receiver!);
   using _ = vi.spyOn(PartitionCopy.prototype, 'copyRest').mockRejectedValue(new Error('the copy broke off'));
   // On a busy machine, the move can fail earlier, or be unable to take its steps back.
   const attempt = async () => [
@@ -166,6 +169,7 @@ describe('the slot stays with the source, which may have saved more items,', () 
     holder = '',
     lockedForMs = 0,
     beforeExec = async (_target: string): Promise<void> => {},
+    isOvertaken = false,
   }) {
     const from = await waitFor(() => moves.watch.shardOf(partition), { what: 'no master has the partition' });
     const receiver = (await moves.cluster.masters()).find((node) => node?.address !== from.master)!;
@@ -173,6 +177,7 @@ describe('the slot stays with the source, which may have saved more items,', () 
       if (sent.includes('EXEC')) await beforeExec(receiver.address);
       return sent;
     });
+    if (isOvertaken) await moves.giveLatestEpoch(moves.cluster.voters[0]!);
     using move = await openMove(moves, partition, from, through);
     const { source, target, lock, mover } = move;
     const [sourceId, targetId] = [await idOf(source), await idOf(target)];
@@ -192,6 +197,11 @@ describe('the slot stays with the source, which may have saved more items,', () 
 
   test('if another mover has the lock by now', async () => {
     expect(await failureOf({ holder: 'another mover' })).toContain('the lock of the partition has expired');
+  });
+
+  test('if the target would have to raise its own epoch, which its successor could get, too', async () => {
+    // On a busy machine, the replicas can confirm the lock too late.
+    await expect.poll(() => failureOf({ isOvertaken: true })).toContain(NOT_LATEST);
   });
 
   test('if the command that takes it arrives late', async () => {

@@ -67,11 +67,8 @@ export class Node {
     return this.shard.replica !== null && this.shard.lagsAt === null;
   }
 
-  /** Returns false if it has the latest epoch already. */
-  bumpEpoch(): boolean {
-    if (this.configEpoch === this.currentEpoch) return false;
-    this.configEpoch = ++this.currentEpoch;
-    return true;
+  get hasLatestEpoch(): boolean {
+    return this.configEpoch === this.currentEpoch;
   }
 }
 
@@ -134,10 +131,47 @@ export class Cluster {
     return session;
   }
 
+  /**
+   * Returns false if it has the latest epoch already. Each master of the model can be replaced, and could then return with the
+   * epoch of its successor and win all its slots.
+   */
+  bumpEpoch(node: Node): boolean {
+    if (node.hasLatestEpoch) return false;
+    node.configEpoch = ++node.currentEpoch;
+    if (node.isMaster) this.#around.story.violate('epoch-without-election', `${node.id} raises its own epoch`);
+    return true;
+  }
+
+  /** `CLUSTER FAILOVER`. Nothing happens unless the replica gets all data. */
+  switchOver(replica: Node): void {
+    this.#around.scheduler.after(this.#random.between(1, 200), () => {
+      const { shard } = replica;
+      const { master } = shard;
+      if (shard.replica !== replica || master.state !== 'up' || !master.canConfirm) return;
+      master.data.copyTo(replica.data);
+      Object.assign(replica, { owner: master.owner, ownerEpoch: master.ownerEpoch });
+      this.#elect(replica);
+      Object.assign(master, { owner: replica.owner, isImporting: false });
+      if (replica.claims) master.ownerEpoch = replica.configEpoch;
+      shard.replica = master;
+      this.#around.story.count('a planned failover');
+    });
+  }
+
+  #elect(replica: Node): void {
+    const { shard } = replica;
+    if (replica.owner === shard.master) replica.owner = replica;
+    [shard.master, shard.replica, shard.lagsAt] = [replica, null, null];
+    const epochs = this.nodes.flatMap(({ state, currentEpoch }) => (state === 'up' ? currentEpoch : []));
+    replica.configEpoch = replica.currentEpoch = Math.max(...epochs) + 1;
+    this.#around.story.note(`${replica.id} is elected with epoch ${replica.configEpoch}`);
+    this.#announce(replica);
+  }
+
   /** `CLUSTER SETSLOT … NODE` with its own id. */
   async take(node: Node): Promise<void> {
     const from = node.owner.shard;
-    if (node.isImporting) node.bumpEpoch();
+    if (node.isImporting) this.bumpEpoch(node);
     [node.owner, node.isImporting] = [node, false];
     this.#around.story.note(`${node.id} takes the slot with epoch ${node.configEpoch}`);
     this.#around.scheduler.after(1, () => this.#announce(node));
@@ -178,14 +212,7 @@ export class Cluster {
     master.state = 'dead';
     for (const session of master.sessions) session.isKilled = true;
     master.sessions.clear();
-    scheduler.after(plan.electionMs, () => {
-      [shard.master, shard.replica, shard.lagsAt] = [replica, null, null];
-      const epochs = this.nodes.flatMap(({ state, currentEpoch }) => (state === 'up' ? currentEpoch : []));
-      replica.configEpoch = replica.currentEpoch = Math.max(...epochs) + 1;
-      if (replica.owner === master) replica.owner = replica;
-      story.note(`${replica.id} is elected with epoch ${replica.configEpoch}`);
-      this.#announce(replica);
-    });
+    scheduler.after(plan.electionMs, () => this.#elect(replica));
     scheduler.after(plan.electionMs + ms, () => {
       const { owner, currentEpoch } = replica;
       Object.assign(master, { state: 'up', owner, ownerEpoch: owner.configEpoch, currentEpoch, isImporting: false });

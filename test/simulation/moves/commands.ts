@@ -1,5 +1,6 @@
 // How a node of the model responds to the commands of a move. Those with keys go to the real Redis.
 import { slotOf } from '../../../src/redis/masters/cluster-nodes.ts';
+import { IF_LATEST_EPOCH } from '../../../src/reshard/hand-over.ts';
 import type { Command } from '../../../src/reshard/node-connection.ts';
 import { wallMs } from '../virtual-time.ts';
 import type { Cluster, Node, Session } from './cluster.ts';
@@ -65,6 +66,10 @@ export class Commands {
     const { isAsking } = session;
     session.isAsking = name === 'ASKING';
     if (this.#queued !== null && name !== 'EXEC') return this.#queued.push(command) && 'QUEUED';
+    if (args[0] === IF_LATEST_EPOCH) {
+      if (!node.hasLatestEpoch) return 0;
+      return Promise.all(args.slice(2).map((words) => this.#runCluster(JSON.parse(words) as string[]))).then(() => 1);
+    }
     switch (name) {
       case 'ASKING':
       case 'PING':
@@ -121,9 +126,13 @@ export class Commands {
       case 'NODES':
         return nodesSeenBy(node, this.#cluster);
       case 'INFO':
-        return `cluster_current_epoch:${node.currentEpoch}`;
+        return `cluster_current_epoch:${node.currentEpoch}\r\ncluster_my_epoch:${node.configEpoch}\r\n`;
+      case 'FAILOVER':
+        if (node.isMaster) throw replyError('ERR You should send CLUSTER FAILOVER to a replica');
+        this.#cluster.switchOver(node);
+        return 'OK';
       case 'BUMPEPOCH':
-        return `${node.bumpEpoch() ? 'BUMPED' : 'STILL'} ${node.configEpoch}`;
+        return `${this.#cluster.bumpEpoch(node) ? 'BUMPED' : 'STILL'} ${node.configEpoch}`;
       case 'GETKEYSINSLOT':
         return node.data.keys();
       case 'COUNTKEYSINSLOT':

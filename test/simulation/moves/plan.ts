@@ -36,7 +36,7 @@ export const FAULT_KINDS = ['pause', 'crash', 'crash after', 'error', 'lost repl
 /** The calls of a move that faults wait for. `redis:multi` gives the slot to the target. */
 const CALLS = ['', '', '', 'set', 'pexpire', 'dump', 'restore', 'xlen', 'get', 'multi', 'multi', 'cluster setslot'];
 /** About as many as a move makes. */
-const MOVE_CALLS = 78;
+const MOVE_CALLS = 85;
 
 class Planner {
   readonly events: PlanEvent[] = [];
@@ -113,7 +113,8 @@ class Planner {
       { afterMs: Math.floor(0.9 * ms), do: 'send', item: this.#items++ } as const,
     ];
     if (random.chance(0.4)) return { on: 'redis:multi', do: 'pause', ms, meanwhile: requests };
-    const meanwhile = [{ afterMs: 0, do: 'freeze', shard: to, ms } as const, ...requests];
+    const stop = random.chance(0.7) ? ({ do: 'freeze', ms } as const) : ({ do: 'kill', ms: ms / 4 } as const);
+    const meanwhile = [{ afterMs: 0, shard: to, ...stop }, ...requests];
     return { on: 'redis:multi', do: random.one(['nothing', 'nothing', 'nothing', ...this.#kinds]), ms, meanwhile };
   }
 

@@ -18,5 +18,7 @@ export const MOVES: Simulation<Plan> = {
     'a copy has lost erased items',
     'the archiver trims during a move',
     'a target hangs with the slot',
+    'a planned failover',
+    'a successor takes the slot',
   ],
 };

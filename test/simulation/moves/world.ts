@@ -3,6 +3,7 @@ import { Archiver } from '../../../src/archiver/archiver.ts';
 import { type ArchiverObserver, LIMITS } from '../../../src/archiver/context.ts';
 import { ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
 import { itemsKey, metaKey, StoredKeyspace } from '../../../src/redis/data/keys.ts';
+import { NOT_LATEST } from '../../../src/reshard/epochs.ts';
 import { Actor, type Call, type Surroundings, UNOBSERVED } from '../actor.ts';
 import { type Disk, filesOf } from '../archive/disk.ts';
 import { Faults } from '../archive/faults.ts';
@@ -25,6 +26,7 @@ export const RETRY_REASONS = [
   'the hand-over took too long',
   'the target fell silent when it got the slot',
   'not on all replicas',
+  NOT_LATEST,
   'says whether it has taken it',
 ];
 const FILES_MS = 15;
@@ -94,6 +96,8 @@ export class World implements Surroundings {
     const [source, target] = await Promise.all([from.master.data.facts(), to.data.facts()]);
     if (source.values().some((fact) => fact.startsWith('counts:{0} erased ')))
       this.story.count('a copy has lost erased items');
+    if (source.values().some((fact) => fact.includes('offered in turn')))
+      this.story.count('a successor takes the slot');
     this.ledger.compareCopy(source, target);
   }
 

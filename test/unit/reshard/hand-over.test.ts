@@ -1,15 +1,16 @@
 // Even if a master stops answering during a move, the slot ends up with either the source or the target.
 import { describe, expect, test, vi } from 'vitest';
+import { feedMarkKey } from '../../../src/redis/data/keys.ts';
 import { slotOf } from '../../../src/redis/masters/cluster-nodes.ts';
-import { handOver } from '../../../src/reshard/hand-over.ts';
+import { NOT_LATEST } from '../../../src/reshard/epochs.ts';
+import { handOver, IF_LATEST_EPOCH } from '../../../src/reshard/hand-over.ts';
 import { openMove } from '../../../src/reshard/transfer.ts';
 import { replyError } from '../../support/answering-redis.ts';
-import { outcomeOf, replicaOf, scriptedMasters, SOURCE, TARGET } from '../../support/scripted-masters.ts';
+import { KEYSPACE, outcomeOf, replicaOf, scriptedMasters, SOURCE, TARGET } from '../../support/scripted-masters.ts';
 
 const SLOT = slotOf(0);
 const MOVED = replyError(`MOVED ${SLOT} ${TARGET}`);
 const CLOSED = new Error('Connection is closed.');
-const SILENCE = new Promise(() => {});
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 
 /** A locked partition. `replies` are by the beginning of a command, with or without the address of the node before it. */
@@ -34,15 +35,15 @@ async function locked(replies: Record<string, unknown> = {}) {
 }
 
 test.each([
-  ['Redis', 'redis_version:8.2.9', [`SETSLOT ${SLOT} NODE new`, 'BUMPEPOCH']],
-  ['Valkey', 'redis_version:7.2.4\r\nvalkey_version:8.1.5', [`DELSLOTS ${SLOT}`, `ADDSLOTS ${SLOT}`, 'BUMPEPOCH']],
-])('%s takes the slot in one transaction', async (_name, INFO, commands) => {
+  ['Redis', 'redis_version:8.2.9', `["SETSLOT","${SLOT}","NODE","new"]`],
+  ['Valkey', 'redis_version:7.2.4\r\nvalkey_version:8.1.5', `["DELSLOTS","${SLOT}"] ["ADDSLOTS","${SLOT}"]`],
+])('%s takes the slot in one transaction, if it has the latest epoch', async (_name, INFO, commands) => {
   const { sent, start } = await locked({ INFO });
   start();
   await pass(0);
-  expect(sent.slice(sent.indexOf(`${TARGET} MULTI`) + 1, sent.indexOf(`${TARGET} EXEC`))).toEqual(
-    commands.map((command) => `${TARGET} CLUSTER ${command}`),
-  );
+  expect(sent.slice(sent.indexOf(`${TARGET} MULTI`) + 1, sent.indexOf(`${TARGET} EXEC`))).toEqual([
+    `${TARGET} EVAL ${IF_LATEST_EPOCH} 0 ${commands}`,
+  ]);
 });
 
 test('the source stays locked until it gives up the slot, and the hand-over ends when most masters know that', async () => {
@@ -119,6 +120,8 @@ test('the target is not asked before the replicas of the source have a lock that
 
 test.each([
   ['rejects the slot', replyError('EXECABORT Transaction discarded'), 'EXECABORT'],
+  ['fails in the script', [replyError('NOPERM')], 'NOPERM'],
+  ['knows a later epoch than its own', [0], NOT_LATEST],
   ['gets the slot too late', null, 'the hand-over took too long'],
 ])('it fails at once if the target %s', async (_name, EXEC, reason) => {
   const { move, stored, start } = await locked({ EXEC });
@@ -153,77 +156,61 @@ test.each([
 });
 
 describe('if the target falls silent', () => {
-  const OF_REPLICAS = [SOURCE, TARGET].map((master) => `${replicaOf(master)} CLUSTER BUMPEPOCH`);
+  const SUCCESSOR = replicaOf(TARGET);
 
-  /** The masters were asked so long after the hand-over began. */
-  async function silent(askedAfterMs = 1_200) {
-    const masters = await locked({
-      EXEC: SILENCE,
-      [`${replicaOf(SOURCE)} CLUSTER BUMPEPOCH`]: 'BUMPED 12',
-      [`${replicaOf(TARGET)} CLUSTER BUMPEPOCH`]: 'STILL 11',
-      'CLUSTER INFO': 'cluster_current_epoch:11\r\ncluster_my_epoch:3',
-    });
-    masters.from.lastPoll.askedAtMs = performance.now() + askedAfterMs;
-    // The first one is in the transaction of the target.
-    return { ...masters, bumps: () => masters.sentWith('BUMPEPOCH').slice(1) };
+  /** The target does not reply to the offer. `replace` promotes its replica, whose copy has this mark. */
+  async function silent() {
+    const late = Promise.withResolvers<null>();
+    const masters = await locked({ [`${TARGET} EXEC`]: late.promise });
+    const { move, to, stored } = masters;
+    const started = masters.start();
+    await pass(2_000);
+    function replace(mark = move.mover): void {
+      stored.set(`${SUCCESSOR} ${feedMarkKey(KEYSPACE, 0)}`, mark);
+      to.master = SUCCESSOR;
+      to.fresh = () => ({ master: SUCCESSOR, masterPeers: new Set([SUCCESSOR]), required: new Set([SUCCESSOR]) });
+    }
+    const isOffered = (): boolean => masters.sent.includes(`${SUCCESSOR} EXEC`);
+    return { ...masters, ...started, late, replace, isOffered, holder: () => stored.get(`${SOURCE} ${move.lock}`) };
   }
 
-  test('the source gets a later epoch than any that the target could have', async () => {
-    const { replies, sentWith, bumps, start } = await silent();
-    const { handing } = start();
-    await pass(5_000);
-    expect(bumps()).toEqual(OF_REPLICAS);
-    replies['CLUSTER INFO'] = 'cluster_current_epoch:12';
+  test('the source stays locked, and no node gets a new epoch', async () => {
+    const { handing, hasEnded, holder, sentWith } = await silent();
+    await pass(10_000);
+    expect(hasEnded()).toBe(false);
     expect(await outcomeOf(handing)).toContain('the target fell silent');
-    expect(bumps()).toEqual([...OF_REPLICAS, `${SOURCE} CLUSTER BUMPEPOCH`]);
-    expect(sentWith(`${SOURCE} DEL`)).toEqual([]);
+    expect([holder(), sentWith('BUMPEPOCH'), sentWith('FAILOVER')]).toEqual(['offered to new', [], []]);
+  });
+
+  test('it fails as soon as the target responds to the watch without the slot', async () => {
+    const { to, handing, hasEnded, holder } = await silent();
+    to.lastPoll.askedAtMs = performance.now();
+    await pass(100);
+    expect([hasEnded(), holder()]).toEqual([true, 'offered to new']);
+    await expect(handing).rejects.toThrow('the target fell silent');
+  });
+
+  test('its successor is offered the slot once the lock names both, and a late refusal unlocks nothing', async () => {
+    const { move, replace, isOffered, late, sent, holder } = await silent();
+    replace();
+    await pass(100);
+    const both = `offered in turn to new ${SUCCESSOR}`;
+    expect(isOffered()).toBe(true);
+    expect(sent.slice(0, sent.indexOf(`${SUCCESSOR} EXEC`))).toContain(`${SOURCE} SET ${move.lock} ${both} XX`);
+    late.resolve(null);
+    await pass(100);
+    expect(holder()).toBe(both);
   });
 
   test.each([
-    ['fails', CLOSED],
-    ['is silent, too', SILENCE],
-  ])('a replica that %s does not keep the source from that', async (_name, reply) => {
-    const { replies, sent, start } = await silent();
-    replies[OF_REPLICAS[0]!] = reply;
-    start();
+    ['its copy is not that of this attempt', 'another mover', []],
+    ['the replicas of the source lack the new lock', undefined, [SOURCE]],
+    ['its own replicas lack the copy', undefined, [SUCCESSOR]],
+  ])('the successor is not offered the slot if %s', async (_name, mark, behind) => {
+    const { replace, isOffered, lagging } = await silent();
+    for (const master of behind) lagging.add(master);
+    replace(mark);
     await pass(5_000);
-    expect(sent.at(-1)).toBe(`${SOURCE} CLUSTER BUMPEPOCH`);
-  });
-
-  test('the source gets no new epoch while the other masters name the target', async () => {
-    const { watch, to, bumps, start } = await silent();
-    watch.shardOf = () => to;
-    start();
-    await pass(5_000);
-    expect(bumps()).toEqual([]);
-  });
-
-  test('neither it nor its successor gets a new epoch', async () => {
-    const { to, bumps, start } = await silent();
-    start();
-    await pass(0);
-    to.master = replicaOf(TARGET);
-    await pass(5_000);
-    expect(bumps()).toEqual([OF_REPLICAS[0]]);
-  });
-
-  test('and returns with the slot, the source does not take it back', async () => {
-    const { replies, bumps, start } = await silent();
-    const { hasEnded } = start();
-    await pass(5_000);
-    Object.assign(replies, { EXISTS: MOVED, 'CLUSTER INFO': 'cluster_current_epoch:12' });
-    await pass(200);
-    expect([hasEnded(), bumps()]).toEqual([true, OF_REPLICAS]);
-  });
-
-  test.each([
-    ['were last asked while it could still take the slot', 900, []],
-    ['name no owner of the slot', 1_200, [0]],
-  ])('the source only stays locked while the masters %s', async (_name, askedAfterMs, unowned) => {
-    const { watch, bumps, start } = await silent(askedAfterMs);
-    watch.unowned = unowned;
-    const { hasEnded } = start();
-    await pass(5_000);
-    expect([hasEnded(), bumps()]).toEqual([false, []]);
+    expect(isOffered()).toBe(false);
   });
 });

@@ -45,6 +45,11 @@ test.each([
   expect(await reopen(reply)).toMatchObject({ failure, isLocked: true });
 });
 
+test('it stays until the successor has responded, too, if that was offered the slot', async () => {
+  const outcome = await reopen(view(TARGET, SOURCE), undefined, `offered in turn to ${TARGET} ${SUCCESSOR}`);
+  expect(outcome).toMatchObject({ failure: expect.stringContaining(`until ${SUCCESSOR} says`), isLocked: true });
+});
+
 test('a mover that has not begun its hand-over is left alone', async () => {
   const outcome = await reopen(view(TARGET, SOURCE), view(SOURCE, SOURCE), 'another mover');
   expect(outcome).toEqual({ failure: undefined, isLocked: true, sent: [LOCK.replace(' ', ' GET ')] });

@@ -11,7 +11,7 @@ import * as locks from '../../../src/reshard/pinned-lock.ts';
 import { loadShardsConfig, runShardsCommand, SHARDS_HELP } from '../../../src/reshard/shards-command.ts';
 import { answerForRedis, replyError } from '../../support/answering-redis.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
-import { outcomeOf, replicaOf } from '../../support/scripted-masters.ts';
+import { epochs, outcomeOf, replicaOf } from '../../support/scripted-masters.ts';
 
 const [A, B, C, D] = ['192.0.2.1:1', '192.0.2.2:1', '192.0.2.3:1', '192.0.2.4:1'];
 /** Masters without replicas, which only vote. */
@@ -80,6 +80,7 @@ function clusterOf(shards: Record<string, number[]>) {
     if (name === 'HMGET') return metas.get(args[0]!) ?? [null, null];
     if (name === 'SCAN') return ['0', [...metas.keys()].filter((key) => key.endsWith(args[2]!.slice(1)))];
     if (cluster.refused.has(args[0]!)) return replyError(`NOPERM ${args[0]}`);
+    if (args[0] === 'INFO') return epochs(1, 1);
     if (args[0] === 'MYID') return idOf(self);
     if (args[0] === 'NODES') return [...knownBy(self)].map((node) => lineOf(node, self)).join('\n');
     changes.push(`${self} ${args.join(' ')}`);
@@ -208,8 +209,8 @@ describe('a shard that is added', () => {
     owners.set(16_383, V).delete(2);
     await run(ADD);
     expect(changes.filter((line) => line.startsWith(C))).toEqual([
-      `${C} SETSLOT 16382 NODE ${idOf(C)}`,
       `${C} BUMPEPOCH`,
+      `${C} SETSLOT 16382 NODE ${idOf(C)}`,
     ]);
   });
 
@@ -272,6 +273,13 @@ describe('a shard that is removed', () => {
       expect(changes.slice(-2)).toEqual([`${other} RESET HARD`, `${node} RESET HARD`]);
     },
   );
+
+  test('gives each other shard its whole share in a row, and no master with replicas raises its own epoch', async () => {
+    const { changes, movePartition } = clusterOf({ [A]: [0], [B]: [1], [C]: [2, 3, 4, 5], [V]: [] });
+    await run(['remove', C]);
+    expect(movePartition.mock.calls.map(([, , to]) => to.master)).toEqual([A, A, B, B]);
+    expect(changes.filter((line) => line.includes('BUMPEPOCH'))).toEqual([]);
+  });
 
   test('gives the first partition away like any other', async () => {
     const { sizesOf } = clusterOf(THREE);

@@ -144,7 +144,7 @@ describe('the hand-over', () => {
       `${SOURCE} WAIT 1 500`,
       'rest',
       `${TARGET} ASKING`,
-      `${TARGET} SET own:feed-mark:{0} 1`,
+      `${TARGET} SET own:feed-mark:{0} ${move.mover}`,
       `${TARGET} WAIT 1 500`,
       'hand-over',
     ]);
