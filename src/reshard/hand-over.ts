@@ -51,6 +51,7 @@ export async function handOver(move: Move, targetId: string, lockedAtMs: number)
   const targetIds = [targetId];
   let movedAtMs: number | null = null;
   let refusal = null as Error | null;
+  let ofSuccessor: Error | null = null;
   const taken = takeSlot(target, offer).then((reason) => (refusal = reason));
   await waitAtMost(taken, SILENCE_MS);
   for (;;) {
@@ -67,12 +68,14 @@ export async function handOver(move: Move, targetId: string, lockedAtMs: number)
     const isReplaced = to.master !== receiver;
     if (isReplaced && answer === 'moved') await claimForSuccessor(move);
     // After a failure, the next poll tries again.
-    if (isReplaced && answer === 'ours') await offerToSuccessor(move, targetIds).catch(() => {});
+    if (isReplaced && answer === 'ours')
+      ofSuccessor = await offerToSuccessor(move, targetIds).catch((error: Error) => error);
     const elapsedMs = performance.now() - startedAtMs;
     if (answer !== 'ours') {
       if (elapsedMs > AGREEMENT_MS) throw new Error('the masters do not agree who has the slot');
     } else if (elapsedMs > AGREEMENT_MS || (!isReplaced && hasMissedOffer(move, startedAtMs + SILENCE_MS))) {
-      throw new Error('the target fell silent when it got the slot');
+      const why = ofSuccessor === null ? '' : `, and its successor did not take it: ${ofSuccessor.message}`;
+      throw new Error(`the target fell silent when it got the slot${why}`);
     }
     await sleep(POLL_INTERVAL_MS);
   }
@@ -127,9 +130,10 @@ async function claimForSuccessor({ to, access, partition }: Move): Promise<void>
 
 /**
  * A silent target may have taken the slot and informed nobody. Its successor has the whole copy and a later epoch, so it takes
- * the slot, whatever the target did. Adds the successor to `targetIds` before it may have the slot.
+ * the slot, whatever the target did. Adds the successor to `targetIds` before it may have the slot, and returns like
+ * `takeSlot`.
  */
-async function offerToSuccessor(move: Move, targetIds: string[]): Promise<void> {
+async function offerToSuccessor(move: Move, targetIds: string[]): Promise<Error | null> {
   const { access, keyspace, partition, to, source, mover } = move;
   const sourceId = await idOf(source);
   using successor = await connectToMove(partition, to.master as string, access);
@@ -141,5 +145,5 @@ async function offerToSuccessor(move: Move, targetIds: string[]): Promise<void> 
   const [mark] = await sendImported(successor, [['GET', feedMarkKey(keyspace, partition)]]);
   if (mark !== mover) throw new Error('the successor lacks the copy');
   await confirm(successor, to, markCopy(move), performance.now() + HAND_OVER_MS);
-  await takeSlot(successor, await prepareOffer(move, successor, id));
+  return await takeSlot(successor, await prepareOffer(move, successor, id));
 }

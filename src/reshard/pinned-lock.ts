@@ -5,9 +5,10 @@ import { type ClusterNode, hasSlot, slotOf } from '../redis/masters/cluster-node
 import { ask, nodesAt, sendAll } from './node-connection.ts';
 import { confirmAtSource, connectToMove, extendLock, type Move, type Resharding } from './transfer.ts';
 
-/** The value of a pinned lock. Release 1.3.1 takes one with several targets for the lock of another mover, and leaves it. */
-const pinnedFor = (targetIds: readonly string[]): string =>
-  `offered ${targetIds.length > 1 ? 'in turn ' : ''}to ${targetIds.join(' ')}`;
+/** The value of a pinned lock. The id of the target follows. */
+const OFFERED_TO = 'offered to ';
+/** The same with several ids. Release 1.3.1 takes this for the lock of another mover, and leaves it. */
+const OFFERED_IN_TURN_TO = 'offered in turn to ';
 
 const targetsIn = (holder: unknown): string[] =>
   /^offered (?:in turn )?to (.+)/.exec(String(holder))?.[1]?.split(' ') ?? [];
@@ -15,10 +16,12 @@ const targetsIn = (holder: unknown): string[] =>
 /** Pins the lock on all replicas of the source. Throws if it has expired, or the replicas do not confirm in time. */
 export async function pinLock(move: Move, targetId: string, deadlineMs: number): Promise<void> {
   const { source, mover, lock } = move;
+  const expired = new Error('the lock of the partition has expired');
   const [holder, isExtended] = await sendAll(source, [['GET', lock], extendLock(move)]);
-  if (holder !== mover || isExtended !== 1) throw new Error('the lock of the partition has expired');
+  if (holder !== mover || isExtended !== 1) throw expired;
   try {
-    await repinLock(move, [targetId], deadlineMs);
+    await confirmAtSource(move, [['SET', lock, OFFERED_TO + targetId, 'XX']], deadlineMs);
+    if ((await source.get(lock)) !== OFFERED_TO + targetId) throw expired;
   } catch (error) {
     await unpinLock(move);
     throw error;
@@ -28,8 +31,9 @@ export async function pinLock(move: Move, targetId: string, deadlineMs: number):
 /** Names all nodes that may take the slot. If it throws, the lock stays pinned for the earlier ones. */
 export async function repinLock(move: Move, targetIds: readonly string[], deadlineMs: number): Promise<void> {
   const { source, lock } = move;
-  await confirmAtSource(move, [['SET', lock, pinnedFor(targetIds), 'XX']], deadlineMs);
-  if ((await source.get(lock)) !== pinnedFor(targetIds)) throw new Error('the lock of the partition has expired');
+  const holder = OFFERED_IN_TURN_TO + targetIds.join(' ');
+  await confirmAtSource(move, [['SET', lock, holder, 'XX']], deadlineMs);
+  if ((await source.get(lock)) !== holder) throw new Error('the partition is no longer locked');
 }
 
 /** Only if the target was not asked, or has refused. The lock is ours, because another mover closes our connection first. */
@@ -49,13 +53,24 @@ export async function reopenPartition(resharding: Resharding, partition: number)
   const targetIds = targetsIn(await source.get(lock));
   if (targetIds.length === 0) return;
   const nodes = await nodesAt(source);
+  for (const targetId of targetIds) await checkHasNotTaken(targetId, nodes, resharding, partition);
+  await source.del(lock);
+}
+
+/** `nodes` are all nodes as the source sees them. */
+async function checkHasNotTaken(
+  targetId: string,
+  nodes: readonly ClusterNode[],
+  resharding: Resharding,
+  partition: number,
+): Promise<void> {
+  const target = nodes.find(({ id }) => id === targetId);
   // Nobody listens to a node that the cluster has forgotten.
-  for (const target of nodes.filter(({ id }) => targetIds.includes(id))) {
+  if (target !== undefined) {
     const owner = await ownerSeenBy(target, resharding, partition).catch(() => undefined);
     if (owner === undefined || owner !== nodes.find(({ isMyself }) => isMyself)?.id)
       throw new Error(`it accepts no saves until ${target.address ?? target.id} says whether it has taken it`);
   }
-  await source.del(lock);
 }
 
 /** The id of the owner. Afterwards, no earlier mover can make this node take the slot, because its connection is closed. */

@@ -60,6 +60,14 @@ async function smallestAsMaster(shard: number): Promise<RedisNode> {
   return smallest;
 }
 
+/** Pauses the master of the first shard, until it has a successor that the third node follows. */
+async function replace(master: RedisNode): Promise<void> {
+  master.pause();
+  const successor = await successorOf(master);
+  for (const node of moves.cluster.members[0]!)
+    if (node !== master && node !== successor) await follow(node, successor);
+}
+
 const STALL = Buffer.from('*3\r\n$5\r\nDEBUG\r\n$5\r\nSLEEP\r\n$1\r\n5\r\n');
 
 /**
@@ -77,7 +85,7 @@ async function stallDuringMove(partition: number, { isOvertaken = false, dies = 
     const through = await moves.throughProxy(to, target, async (sent) => {
       if (isOvertaken && sent.includes('IMPORTING')) await moves.giveLatestEpoch(moves.cluster.voters[0]!);
       if (!sent.includes('EXEC')) return sent;
-      paused = waitFor(() => hangs(target), { what: 'the target did not hang' }).then(() => target.pause());
+      paused = waitFor(() => hangs(target), { what: 'the target did not hang' }).then(() => replace(target));
       return Buffer.concat([sent, STALL]);
     });
     const shardOf = (one: number) => {
