@@ -138,10 +138,10 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     from: 'if (target !== undefined) {',
     to: 'if (false) {',
   }),
-  'a-target-needs-no-epoch': inMoves({
-    file: 'src/reshard/move-partition.ts',
-    from: ' && owner.epoch >= epoch',
-    to: '',
+  'a-target-needs-no-election': inMoves({
+    file: 'src/reshard/epochs.ts',
+    from: 'if (!hasReplicas(shard)) {',
+    to: 'if (true) {',
   }),
   'a-copy-needs-no-replica': inMoves({
     file: 'src/reshard/transfer.ts',
