@@ -88,18 +88,23 @@ test.each(CODINGS)(
   },
 );
 
-test.each(CODINGS)('damaged %s has the same result in whatever chunks it comes', async (coding, allFrames) => {
-  const damage = fc.tuple(fc.nat(), fc.nat(3), fc.array(fc.oneof(fc.constant(0), fc.nat(255)), { maxLength: 3 }));
-  await fc.assert(
-    fc.asyncProperty(allFrames, sizes, damage, async (frames, by, [fromEnd, removed, added]) => {
-      const whole = Buffer.concat(frames.map(({ bytes }) => bytes));
-      const at = whole.length - (fromEnd % whole.length);
-      const bytes = Buffer.concat([whole.subarray(0, at), Buffer.from(added), whole.subarray(at + removed)]);
-      expect(await unpacked(divided(bytes, by), coding)).toBe(await unpacked([bytes], coding));
-    }),
-    fuzzRuns(50),
-  );
-});
+test.each(CODINGS)(
+  'damaged %s is rejected or has the same text, in whatever chunks it comes',
+  async (coding, allFrames) => {
+    const damage = fc.tuple(fc.nat(), fc.nat(3), fc.array(fc.oneof(fc.constant(0), fc.nat(255)), { maxLength: 3 }));
+    await fc.assert(
+      fc.asyncProperty(allFrames, sizes, damage, async (frames, by, [fromEnd, removed, added]) => {
+        const whole = Buffer.concat(frames.map(({ bytes }) => bytes));
+        const at = whole.length - (fromEnd % whole.length);
+        const bytes = Buffer.concat([whole.subarray(0, at), Buffer.from(added), whole.subarray(at + removed)]);
+        const results = [await unpacked(divided(bytes, by), coding), await unpacked([bytes], coding)];
+        // libzstd checks a frame more strictly if it comes in one piece. In several, it accepts a wrong size before an empty last block.
+        expect(new Set(results.filter((text) => coding !== 'zstd' || text !== null)).size).toBeLessThanOrEqual(1);
+      }),
+      fuzzRuns(50),
+    );
+  },
+);
 
 /** `#` stands for a number that differs between the ways of sending, so that each begins with new items. */
 const ITEMS = [
