@@ -1,14 +1,11 @@
-// When a save counts: only when every replica that Sentinel could promote has it.
+// When a save counts: only when every member of the open level has it.
 import { expect, test, vi } from 'vitest';
 import type { ItemPosition } from '../../src/items/log-id.ts';
 import { BEGINNING, justAfter } from '../../src/search/event-log.ts';
-import { askRedis } from '../../stack/ask-redis.ts';
-import { LONGEST_MS } from '../../stack/wait.ts';
 import { accessTo, command, confirmed, openTestStore, saved, unconfirmed } from '../support/open-store.ts';
-import { ownRedisSet, pauseAll, resumeAll } from '../support/own-redis-set.ts';
+import { ownSetWithoutKeeper, pauseAll, resumeAll } from '../support/own-redis-set.ts';
 
-// Long enough that no paused node counts as down.
-const redis = await ownRedisSet({ downAfterMs: 60_000 });
+const redis = await ownSetWithoutKeeper();
 const store = await openTestStore({ access: accessTo(redis.sentinels), ackTimeoutMs: 300 });
 
 test('one silent replica of two makes the result unknown, for new contents and for duplicates', async () => {
@@ -70,13 +67,9 @@ test('while a majority of the Sentinels is silent, a save counts when every node
   expect(await confirmed(store, [command('not on every node')])).toHaveLength(1);
 });
 
-test('a set that loses a replica for good confirms again without it', async () => {
-  await using own = await ownRedisSet({ downAfterMs: 60_000 });
-  await using orphan = await openTestStore({ access: accessTo(own.sentinels), ackTimeoutMs: 300 });
-  await own.nodes[1]!.kill();
-  await unconfirmed(orphan, [command('too early')], 'not-replicated');
-  for (const sentinel of own.sentinelNodes) {
-    await askRedis(sentinel, ['SENTINEL', 'SET', own.masterName, 'down-after-milliseconds', '1000'], LONGEST_MS);
-  }
-  expect(await confirmed(orphan, [command('without it')])).toHaveLength(1);
+test('a set that loses a replica for good confirms again without it, once a keeper has seen that', async () => {
+  await redis.nodes[1]!.kill();
+  await unconfirmed(store, [command('too early')], 'not-replicated');
+  await redis.keepers[0]!.start();
+  expect(await confirmed(store, [command('without it')])).toHaveLength(1);
 });

@@ -2,13 +2,14 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inject } from 'vitest';
+import { parseMarks } from '../../src/redis/masters/fence-marks.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import { LocalLauncher } from '../../stack/local-launcher.ts';
 import { type RedisCluster, type RedisClusterOptions, startRedisCluster } from '../../stack/redis-cluster.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
-import type { RedisServers } from '../../stack/redis-servers.ts';
+import { type RedisServers, stopAll } from '../../stack/redis-servers.ts';
 import { type RedisSet, type RedisSetOptions, startRedisSet } from '../../stack/redis-set.ts';
-import { waitFor } from '../../stack/wait.ts';
+import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
 import { atEnd } from './ending.ts';
 import { TEST_PREFIXES } from './open-store.ts';
 import { temporaryFolder } from './temporary-folder.ts';
@@ -19,6 +20,20 @@ export const ownRedisSet = ({
   ...options
 }: Partial<RedisSetOptions> & { readonly refuses?: boolean } = {}): Promise<RedisSet> =>
   owned(startRedisSet({ ...common(), ...options }), refuses);
+
+/** A set whose saves wait for both replicas, however long one is silent: no node counts as down, and its keeper has stopped. */
+export async function ownSetWithoutKeeper(): Promise<RedisSet> {
+  const set = await ownRedisSet({ downAfterMs: 60_000 });
+  const master = await set.masterNode();
+  for (;;) {
+    await stopAll(set.keepers);
+    const marks = parseMarks((await askRedis(master, ['ACL', 'USERS'], LONGEST_MS)) as string[]);
+    if (marks?.open?.members.length === set.nodes.length) return set;
+    // On a busy machine, a replica can drop out just then.
+    for (const keeper of set.keepers) await keeper.start();
+    await set.settled();
+  }
+}
 
 export const ownRedisCluster = (options: Partial<RedisClusterOptions> = {}): Promise<RedisCluster> =>
   owned(startRedisCluster({ ...common(), shards: 1, ...options }), false);

@@ -6,7 +6,7 @@ import { decodeCursor, encodeCursor } from '../../src/items/list-cursor.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { expectOrder, numbered, read, saveAll, textsOf, withReader } from '../support/feed-reading.ts';
 import { accessTo, command, openTestStore, redisAtMaster, unconfirmed } from '../support/open-store.ts';
-import { ownRedisSet, pauseAll, resumeAll } from '../support/own-redis-set.ts';
+import { ownSetWithoutKeeper, pauseAll, resumeAll } from '../support/own-redis-set.ts';
 
 const PARTITIONS = 4;
 
@@ -107,10 +107,9 @@ test('erased items are left out, in the middle and at the end', async () => {
 });
 
 describe('unacknowledged items are not delivered', () => {
-  let own: Awaited<ReturnType<typeof ownRedisSet>>;
+  let own: Awaited<ReturnType<typeof ownSetWithoutKeeper>>;
   beforeAll(async () => {
-    // Long enough that no paused node counts as down.
-    own = await ownRedisSet({ downAfterMs: 60_000 });
+    own = await ownSetWithoutKeeper();
   });
   afterAll(() => own[Symbol.asyncDispose]());
 
