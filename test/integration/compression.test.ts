@@ -49,5 +49,5 @@ test('the originals in the reply to one commit are limited in the same way', asy
   await using store = await openTestStore(DECIDES_AT_ONCE);
   await saved(store, ...keyed('x'.repeat(1_000_000)));
   const kinds = (await decided(store, keyed('other'))).map(({ kind }) => kind);
-  expect(new Set(kinds)).toEqual(new Set(['duplicate', 'busy']));
+  expect(new Set(kinds)).toEqual(new Set(['duplicate', 'postponed']));
 });
