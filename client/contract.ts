@@ -107,7 +107,7 @@ export type BatchOutcome = {
   readonly saved: number;
   readonly replayed: number;
   readonly duplicates: number;
-  /** Results with `contentDiffers` or `uncompared` count only here. Missing if there are none. */
+  /** How many of the duplicates and replays have `contentDiffers` or `uncompared`. Missing if there are none. */
   readonly differing?: number;
   readonly uncompared?: number;
   readonly failed: number;

@@ -59,11 +59,11 @@ const totals = {
   duplicates: count,
   differing: count.optional().meta({
     description:
-      'Items with `contentDiffers`: their content is not saved. They count neither as duplicates nor as replayed. Missing if there are none.',
+      'How many of the duplicates and replays have `contentDiffers`: their content is not saved. Missing if there are none.',
   }),
   uncompared: count
     .optional()
-    .meta({ description: 'Items with `uncompared`, which do not count as duplicates. Missing if there are none.' }),
+    .meta({ description: 'How many of the duplicates have `uncompared`. Missing if there are none.' }),
   failed: count,
 };
 

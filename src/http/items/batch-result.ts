@@ -95,12 +95,11 @@ export function* joinedResults(results: readonly BatchResult[], before = '', aft
   return joinPieces(pieces);
 }
 
-/** Each item counts once. */
 export type BatchCounts = {
   readonly saved: number;
   readonly replayed: number;
   readonly duplicates: number;
-  /** Duplicates and replays with `contentDiffers` or `uncompared`. Missing if there are none. */
+  /** How many of the duplicates and replays have `contentDiffers` or `uncompared`. Missing if there are none. */
   readonly differing?: number;
   readonly uncompared?: number;
   readonly failed: number;

@@ -65,7 +65,7 @@ export type BatchSaveOptions = {
   readonly status: BatchStatus;
 };
 
-const COUNTED_AS: Partial<Record<SaveMetricOutcome, keyof BatchCounts>> = {
+const COUNTED_AS: Partial<Record<SaveMetricOutcome, 'saved' | 'replayed' | 'duplicates'>> = {
   saved: 'saved',
   replayed: 'replayed',
   duplicate: 'duplicates',
@@ -301,8 +301,9 @@ export class BatchSave {
     if (!(result instanceof Error)) {
       status.add('item' in result ? null : unsavedProblem(result.kind));
       const shown = resultOf(result, form);
-      const counted = doubtOf(shown) ?? COUNTED_AS[result.kind] ?? 'failed';
-      this.counts[counted] = (this.counts[counted] ?? 0) + 1;
+      this.counts[COUNTED_AS[result.kind] ?? 'failed']++;
+      const doubt = doubtOf(shown);
+      if (doubt !== null) this.counts[doubt] = (this.counts[doubt] ?? 0) + 1;
       return importing === undefined ? shown : importResult(shown, result, importing);
     }
     this.counts.failed++;

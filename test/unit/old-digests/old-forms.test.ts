@@ -89,7 +89,7 @@ test('also if it is imported', async () => {
     {},
     '/v1/items/batch?source=okta',
   );
-  expect(answer.json()).toMatchObject({ saved: 0, duplicates: 1, differing: 1 });
+  expect(answer.json()).toMatchObject({ saved: 0, duplicates: 2, differing: 1 });
 });
 
 test('the same content of another source does not count', async () => {

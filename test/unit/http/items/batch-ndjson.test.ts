@@ -141,7 +141,7 @@ describe('return=minimal', () => {
     service.items.onSave = async (request) =>
       request.item.content.text === 'old' ? { kind: 'duplicate', item: expired } : await decide(request);
     const items = [...['a', 'a', 'b', 'old'].map((content) => ({ content, dedupKey: 'k' })), { content: 'old' }];
-    const totals = { saved: 1, replayed: 0, duplicates: 2, differing: 1, uncompared: 1, failed: 0 };
+    const totals = { saved: 1, replayed: 0, duplicates: 4, differing: 1, uncompared: 1, failed: 0 };
     const duplicate = { status: 409, code: 'duplicate-item', id: expect.any(String) as string };
     expect(results((await send(items.map((item) => JSON.stringify(item)).join('\n'), minimal)).body)).toEqual([
       { number: 3, ...duplicate, contentDiffers: true },
@@ -151,7 +151,7 @@ describe('return=minimal', () => {
     const client = new ItemsClient({ baseUrl: url });
     expect(await client.saveBatch(['c', 'd', 'old'], { minimal: true, dedupKey: () => 'other' })).toMatchObject({
       ...totals,
-      duplicates: 0,
+      duplicates: 2,
       results: [{ kind: 'saved' }, { contentDiffers: true }, { uncompared: true }],
     });
   });
