@@ -7,6 +7,8 @@ const MAX_COMPARED = 2_000_000;
 const MAX_COMPARED_TO_KEEP = 16_000_000;
 const HASH_BYTES = 16;
 
+const hashOf = (request: string): Buffer => createHash('sha256').update(request).digest().subarray(0, HASH_BYTES);
+
 export type EqualRow = { readonly line: number; readonly earlier: number };
 
 export class EqualRows {
@@ -33,7 +35,7 @@ export class EqualRows {
    * of its content and the number 2, so that it is known when it comes again, also at another place or in another file.
    */
   requestFor(request: string, line: number): string {
-    const hash = createHash('sha256').update(request).digest().subarray(0, HASH_BYTES);
+    const hash = hashOf(request);
     const earlier = this.#firstLines.get(hash.toString('latin1'));
     if (earlier === undefined) {
       this.#remember(hash.toString('latin1'), line);
@@ -44,6 +46,11 @@ export class EqualRows {
     const times = (this.#times.get(earlier) ?? 1) + 1;
     this.#times.set(earlier, times);
     return `${request.slice(0, -1)},"dedupKey":"equal-row-${times}-${hash.toString('hex')}"}`;
+  }
+
+  /** Whether the row would be a duplicate of an earlier one. */
+  wouldMerge(request: string): boolean {
+    return !this.#areKept && this.#firstLines.has(hashOf(request).toString('latin1'));
   }
 
   #remember(hash: string, line: number): void {

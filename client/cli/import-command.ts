@@ -38,14 +38,15 @@ export const importItems: Command = {
   --no-delivery       no subscription gets these items, such as old events that the handlers have had
   --deliver           subscriptions get the items of a complete export, although they had them under other ids
   --dedup-key POINTER the field that identifies an item, such as /id; by default the whole content does. Give it
-                      several times if only several fields together identify an item
+                      several times if only several fields together identify an item. @name is the name of a member
   --source NAME       save events that were fetched from the sender of this webhook source, and add only those that it
                       missed. Their rule is that of the source
   --type TYPE         with --source: the type of the events, if the sender has it in a header such as X-GitHub-Event.
                       A name such as push, or a pointer such as /event
   --headers POINTER   with --source: the field that has the headers of each webhook
   --items PATH        where the items are in a JSON document: a list such as /orders, or a path such as
-                      '/data/*/payload'. A pointer such as ../id then names a field beside the payload
+                      '/data/*/payload'. A pointer such as ../id then names a field beside the payload.
+                      A star also stands for each member of an object: '/*' reads {"17": {…}, "18": {…}}
   --format FORMAT     what the file is, if its first lines do not show it:
                       json   each value is a content
                       csv    each row is a content, an object with the names of the header

@@ -4,8 +4,9 @@ import { UsageError } from './command.ts';
 import { csvForm, type CsvForm, type CsvOptions, SEPARATORS } from './csv-form.ts';
 import type { TextSource } from './import-source.ts';
 import { type ItemsPath, itemsPathOf } from './items-path.ts';
+import { refuseTwoReadings } from './json-readings.ts';
 import { JsonSplitter } from './json-splitter.ts';
-import { isObject, parse, refuseAnswer, refuseOther, refuseWrapper } from './not-items.ts';
+import { isObject, parse, refuseAnswer, refuseOther } from './not-items.ts';
 
 export const FORMATS = ['items', 'json', 'csv', 'text'] as const;
 export type Format = (typeof FORMATS)[number];
@@ -97,11 +98,11 @@ export function findForm(source: TextSource, hints: Hints = {}): Form {
     return { format: 'export', layout: json?.layout ?? 'lines' };
   if (format !== undefined) return { layout: 'lines', ...json, format };
   if (items === undefined) refuseAnswer(source, named === 'json');
-  if (json !== null) {
-    if (items === undefined && json.format === 'json') refuseWrapper(source, lines);
-    return json;
+  if (json !== null || isJson) {
+    const form = json ?? { format: 'json', layout: source.sample.trimStart().startsWith('[') ? 'array' : 'values' };
+    if (items === undefined && form.format === 'json') refuseTwoReadings(source.sample, form.layout === 'array');
+    return form;
   }
-  if (isJson) return { format: 'json', layout: source.sample.trimStart().startsWith('[') ? 'array' : 'values' };
   if (named !== 'json') return csvForm(source, 'possible');
   throw new UsageError('The file has the name of a JSON file, but contains text. If that is right, use --format text.');
 }

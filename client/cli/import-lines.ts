@@ -1,7 +1,5 @@
 // Reads the records of an import, and creates the request line of each.
-import { isUtf8 } from 'node:buffer';
 import { POSTED_MEMBERS } from '../contract.ts';
-import { type Line, LineSplitter } from '../line-splitter.ts';
 import type { OutLine } from '../read-ahead.ts';
 import { MAX_EXPORTED_LINE_BYTES, MAX_MESSAGE_BYTES } from '../limits.ts';
 import { UsageError } from './command.ts';
@@ -9,10 +7,9 @@ import type { CsvForm } from './csv-form.ts';
 import type { EqualRows } from './equal-rows.ts';
 import { type Form, isExported } from './import-form.ts';
 import type { Bytes } from './import-source.ts';
-import { foundIn, type ItemsPath, opened } from './items-path.ts';
-import { partAt, partsOf, tokensOf } from './json-parts.ts';
-import { type Listed, ListInDocument } from './json-list.ts';
-import { JsonSplitter } from './json-splitter.ts';
+import { opened } from './items-path.ts';
+import { partAt, partsOf, withoutSlips } from './json-parts.ts';
+import { type JsonRecord as Read, jsonRecords } from './json-records.ts';
 import { contentOf, type KeyAs, keyIn } from './table/contents.ts';
 import { recordsIn } from './table/records.ts';
 
@@ -26,16 +23,9 @@ export type LineTag = {
   readonly failure: LocalFailure | null;
 };
 
-/** A record of the file. `content` is the reason why it has none. */
-type Read = Line & {
-  readonly content?: LocalFailure;
-  /** The JSON values around it, the innermost first. */
-  readonly envelopes?: readonly string[];
-};
-
 export type LineOptions = {
   readonly skippedLines?: number;
-  /** JSON pointers into the content. Each `../` before one leads a level up, into the envelope. */
+  /** JSON pointers into the content. Each `../` before one leads a level up, into the envelope. Or `MEMBER_NAME`. */
   readonly dedupKey?: readonly string[];
   /** For a table. */
   readonly keyAs?: KeyAs | undefined;
@@ -58,7 +48,7 @@ export async function* importLines(
     // Later rows can equal those that an earlier run has saved.
     if (++line <= skippedLines && equalRows === null) continue;
     let body = bodyOf(read, form, dedupKey, keyAs);
-    if (typeof body === 'string' && equalRows !== null) body = equalRows.requestFor(body, line);
+    if (typeof body === 'string' && equalRows !== null) body = requestAmong(equalRows, body, line, read);
     if (line <= skippedLines) continue;
     if ((type ?? headers) !== undefined && (typeof body === 'string' || body instanceof Uint8Array))
       body = withHead(typeof body === 'string' ? body : textOf(body), read, { type, headers });
@@ -68,60 +58,19 @@ export async function* importLines(
   }
 }
 
-/** The number of brackets around each value. */
-const VALUE_DEPTH = { values: 0, array: 1, entries: 1, pages: 2 } as const;
+/** The name of a member is not in its content, so two members with equal values would become one item. */
+function requestAmong(equalRows: EqualRows, body: string, line: number, { name }: Read): string | LocalFailure {
+  if (name === undefined || !equalRows.wouldMerge(body)) return equalRows.requestFor(body, line);
+  const detail = `the member ${JSON.stringify(name.slice(0, 100))} equals an earlier one. To tell them apart, use --dedup-key ${MEMBER_NAME} or --keep-equal-rows`;
+  return { code: 'equal-member', detail };
+}
 
 const maxBytesOf = ({ format }: Form): number => (format === 'export' ? MAX_EXPORTED_LINE_BYTES : MAX_MESSAGE_BYTES);
 
-async function* recordsOf(chunks: Bytes, form: Form): AsyncGenerator<Read, void, undefined> {
-  if (form.format === 'csv') return yield* rowsOf(chunks, form);
-  const layout = form.format === 'text' ? 'lines' : form.layout;
-  if (layout === 'lines') {
-    const splitter = new LineSplitter(maxBytesOf(form));
-    for await (const chunk of chunks) yield* splitter.push(chunk);
-    const last = splitter.end();
-    if (last !== null) yield last;
-    return;
-  }
-  const path = 'pointer' in form ? form : null;
-  const list = path?.list == null ? null : new ListInDocument(path.list);
-  const isWrapped = layout === 'pages' || layout === 'entries';
-  const splitter = new JsonSplitter(maxBytesOf(form), layout === 'list' ? (list?.depth ?? 0) : VALUE_DEPTH[layout]);
-  for await (const chunk of chunks) {
-    const parts = splitter.push(chunk);
-    if (path !== null)
-      yield* parts.flatMap((part) => list?.elementIn(part) ?? part).flatMap((part) => itemsIn(part, path));
-    else yield* isWrapped ? parts.flatMap(unwrapped) : parts.filter(({ bytes }) => bytes.length > 0);
-  }
-  if (splitter.isOpen) {
-    throw new UsageError('The JSON document is incomplete: a quote or bracket at its end is missing.');
-  }
-  if (list !== null && path !== null) yield* list.end().flatMap((part) => itemsIn(part, path));
-  const last = splitter.end();
-  if (last !== null && list === null) yield* path === null ? [last] : itemsIn(last, path);
-}
-
-/** The items in an element of the list, or in a document. */
-function itemsIn(part: Listed, path: ItemsPath): Read[] {
-  // Such as an error that an API has returned in place of a page.
-  if (part.lackedBy !== undefined) {
-    const detail = `document ${part.lackedBy} of the file has no list for ${path.pointer}`;
-    return [{ ...part, content: { code: 'no-item', detail } }];
-  }
-  if (path.steps.length === 0 || part.isTooLong || !isUtf8(part.bytes)) return [part];
-  const json = textOf(part.bytes);
-  if (!isJson(json)) return [part];
-  const missing = { code: 'no-item', detail: `there is no value at ${path.pointer}` };
-  return foundIn(json, path).map(({ text, envelopes }) =>
-    text === null ? { ...part, content: missing } : { bytes: Buffer.from(text), isTooLong: false, envelopes },
-  );
-}
-
-/** The item in a part of a page or feed entry. Other parts, such as the cursor, have no braces. */
-function unwrapped(part: Line): Line[] {
-  const start = part.bytes.indexOf(0x7b);
-  return start === -1 ? [] : [{ ...part, bytes: part.bytes.subarray(start) }];
-}
+const recordsOf = (chunks: Bytes, form: Form): AsyncIterable<Read> =>
+  form.format === 'csv'
+    ? rowsOf(chunks, form)
+    : jsonRecords(chunks, form.format === 'text' ? { layout: 'lines' } : form, maxBytesOf(form));
 
 const BLANK = { bytes: new Uint8Array(), isTooLong: false };
 
@@ -148,11 +97,10 @@ function bodyOf(
   const { bytes, isTooLong } = read;
   if (isBlank(bytes)) return null;
   if (isTooLong) return { code: 'payload-too-large', detail: `a line can have at most ${maxBytesOf(form)} bytes` };
-  if (!isUtf8(bytes)) return { code: 'malformed-json', detail: 'the line is not UTF-8' };
   if (read.content !== undefined) return read.content;
   if (form.format === 'export' && form.layout === 'lines') return bytes;
   const text = textOf(bytes);
-  if (form.format === 'csv') return keyedBody(text, dedupKey, [], (cell) => keyIn(cell, keyAs));
+  if (form.format === 'csv') return keyedBody(text, dedupKey, {}, (cell) => keyIn(cell, keyAs));
   if (form.format === 'text') return JSON.stringify({ content: text.endsWith('\r') ? text.slice(0, -1) : text });
   if (form.format === 'items' && form.layout === 'lines' && dedupKey.length === 0 && !text.includes('"createdAt"'))
     return bytes;
@@ -161,7 +109,7 @@ function bodyOf(
     return { code: 'malformed-json', detail: 'the line is not valid JSON' };
   }
   if (form.format === 'export') return onOneLine(text);
-  return form.format === 'items' ? itemBody(text, dedupKey) : keyedBody(text.trim(), dedupKey, read.envelopes);
+  return form.format === 'items' ? itemBody(text, dedupKey) : keyedBody(text.trim(), dedupKey, read);
 }
 
 const textOf = (bytes: Uint8Array): string => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
@@ -187,12 +135,12 @@ function itemBody(text: string, dedupKey: readonly string[]): string | LocalFail
 function keyedBody(
   content: string,
   pointers: readonly string[],
-  envelopes: readonly string[] = [],
+  { envelopes = [], name = '' }: Partial<Read> = {},
   keyOf: (text: string) => string | LocalFailure = (text) => text,
 ): string | LocalFailure {
   const keys: string[] = [];
   for (const pointer of pointers) {
-    const found = valueAt(pointer, content, envelopes);
+    const found = pointer === MEMBER_NAME ? JSON.stringify(name) : valueAt(pointer, content, envelopes);
     const key = found.startsWith('"')
       ? keyOf(JSON.parse(found) as string)
       : /^-?\d/.test(found)
@@ -206,14 +154,24 @@ function keyedBody(
   return onOneLine(`{"content":${content}${key === undefined ? '' : `,"dedupKey":${JSON.stringify(key)}`}}`);
 }
 
+/** In `--dedup-key`, the name of the member that an item is. */
+export const MEMBER_NAME = '@name';
+
 /** Whether an option has a pointer, such as `/id` or `../id`. */
 export const isPointer = (text: string): boolean => /^(?:\.\.)?\//.test(text);
+
+/** By pointer. All items of a document share its envelope, which must not be read again for each of them. */
+const lastFound = new Map<string, readonly [envelope: string, value: string]>();
 
 /** As JSON; empty if there is none. */
 function valueAt(pointer: string, content: string, envelopes: readonly string[]): string {
   const [ups = ''] = /^(?:\.\.\/)*/.exec(pointer) ?? [];
   if (ups === '') return partAt(content, pointer) ?? '';
-  return partAt(envelopes[ups.length / '../'.length - 1] ?? '', pointer.slice(ups.length - 1)) ?? '';
+  const envelope = envelopes[ups.length / '../'.length - 1] ?? '';
+  const last = lastFound.get(pointer);
+  const value = last?.[0] === envelope ? last[1] : (partAt(envelope, pointer.slice(ups.length - 1)) ?? '');
+  lastFound.set(pointer, [envelope, value]);
+  return value;
 }
 
 /** Adds the type and the headers of an event to its request line. */
@@ -245,11 +203,7 @@ const onOneLine = (json: string): string => json.replaceAll(/[\r\n]\s*/g, '');
  * quote. Words that are no JSON, such as NaN, and commas before a bracket do not.
  */
 function refuseUnbalanced(text: string): void {
-  const json = tokensOf(text)
-    .map((token) => (/^["{}[\],:]/.test(token) || isJson(token) ? token : 'null'))
-    .filter((token, at, tokens) => token !== ',' || !/^[}\]]$/.test(tokens[at + 1] ?? ''))
-    .join('');
-  if (isJson(json)) return;
+  if (isJson(withoutSlips(text))) return;
   throw new UsageError(
     `This part of the file is not valid JSON, so the rest cannot be read: ${text.trim().slice(0, 60)}… ` +
       'Correct the file. To save its lines as texts, use --format text.',

@@ -65,8 +65,8 @@ export async function openText(
     );
   }
   let sample = '';
-  for await (const text of decode([head], name, isWhole)) sample += text;
-  const utf8 = asUtf8(decode(all, name));
+  for await (const text of withoutMarks(decode([head], name, isWhole))) sample += text;
+  const utf8 = asUtf8(withoutMarks(decode(all, name)));
   // Lines can end with a carriage return only, as on old Macs. Line feeds are then within cells.
   const hasReturns = isMostly('\r', sample.match(/\r+\n?|\n/g) ?? []);
   return {
@@ -89,6 +89,19 @@ async function* csvChunks(rows: readonly CsvRow[]): AsyncGenerator<Uint8Array, v
   for (const { cells } of rows) {
     yield Buffer.from(csvOf([{ cells: Array.from({ length: width }, (_, at) => cells[at] ?? '') }]));
   }
+}
+
+/** Joined CSV files can each have a byte order mark, which is invalid before a quote. No quoted cell contains such a quote. */
+async function* withoutMarks(texts: AsyncIterable<string>): AsyncGenerator<string, void, undefined> {
+  let [before, held] = ['', ''];
+  for await (const next of texts) {
+    const text = `${before}${held}${next}`.replaceAll(/\n\uFEFF(?="[^",;\t|\r\n])/g, '\n');
+    held = /\uFEFF"?$/.exec(text.slice(-2))?.[0] ?? '';
+    const ready = text.slice(0, text.length - held.length);
+    yield ready.slice(before.length);
+    before = ready.slice(-1);
+  }
+  yield held;
 }
 
 async function* asUtf8(texts: AsyncIterable<string>): AsyncGenerator<Uint8Array, void, undefined> {

@@ -1,7 +1,9 @@
 // --items: finds the items in a JSON document, by a path like that of a source's "items".
 import { UsageError } from './command.ts';
 import { ListInDocument } from './json-list.ts';
-import { elementsOf, partsOf, stepsOf } from './json-parts.ts';
+import { type Outline, outlinesOf } from './json-outline.ts';
+import { elementsOf, membersOf, partsOf, stepsOf } from './json-parts.ts';
+import { COLUMNS, hasColumns, hasNumberedRecords, isOneRecord, optionFor } from './json-readings.ts';
 import { JsonSplitter } from './json-splitter.ts';
 import { isObject, parse } from './not-items.ts';
 import type { TextSample } from './text-encoding.ts';
@@ -9,14 +11,22 @@ import type { TextSample } from './text-encoding.ts';
 export type ItemsPath = {
   /** As it was written, without `body:`. */
   readonly pointer: string;
-  /** The list whose elements are read one by one, so that it can have any size. Null: each document is read whole. */
+  /** The list, or before a star also the object, whose elements are read one by one, so that it can have any size. Null: each document is read whole. */
   readonly list: string | null;
   /** Leads from each element, or from each document, to the items. */
   readonly steps: readonly string[];
 };
 
-/** `envelopes`: the values around it, the innermost first. `text` is null if the path leads nowhere. */
-export type Found = { readonly text: string | null; readonly envelopes: readonly string[] };
+export type Found = {
+  /** Null if the path leads nowhere. */
+  readonly text: string | null;
+  /** The values around it, the innermost first. */
+  readonly envelopes: readonly string[];
+  /** That of the innermost member for which a star stands. */
+  readonly name?: string | undefined;
+  /** It is that member itself. */
+  readonly isOwnName?: boolean;
+};
 
 const SOURCE_PREFIX = 'body:';
 
@@ -28,7 +38,8 @@ export function itemsPathOf(given: string, { sample }: Pick<TextSample, 'sample'
     throw new UsageError(`--items must be a JSON pointer such as /orders or /data/*/payload, not "${given}".`);
   const [, list = pointer, rest = ''] = /^(.*?)\/\*(\/.*)?$/s.exec(pointer) ?? [];
   const inList = { pointer, list, steps: stepsOf(rest) };
-  if (hasList(sample, list)) return inList;
+  if (list !== pointer && rest === '') refuseOtherObject(sample, list, isLikeSource);
+  if (hasList(sample, list, list !== pointer)) return inList;
 
   const steps = stepsOf(pointer);
   const inDocument = { pointer, list: null, steps };
@@ -37,15 +48,30 @@ export function itemsPathOf(given: string, { sample }: Pick<TextSample, 'sample'
   const first = Buffer.from(documents[0]?.bytes ?? []).toString();
   const [found] = parse(first) === undefined ? [] : foundIn(first, inDocument);
   if (found?.text == null) return inList;
+  if (!steps.includes('*') && outlinesOf(found.text).some(hasNumberedRecords)) return inList;
   // An object in the only document is more often a mistake, such as /data for /data/orders.
   const isSeveral = sample.slice(first.length).trim() !== '';
   return isSeveral || found.envelopes.length > steps.length || steps.includes('*') ? inDocument : inList;
 }
 
-function hasList(sample: string, pointer: string): boolean {
-  const list = new ListInDocument(pointer);
+/** Throws a `UsageError` if a star stands for the members of an object, and these are no records. */
+function refuseOtherObject(sample: string, pointer: string, isLikeSource: boolean): void {
+  const object = stepsOf(pointer).reduce<Outline | undefined>(
+    (outer, step) => outer?.parts.find(({ name }) => name === step),
+    outlinesOf(sample)[0],
+  );
+  if (object?.kind !== 'object') return;
+  if (hasColumns(object) && !isLikeSource)
+    throw new UsageError(`${COLUMNS} To import each column as an item, use ${optionFor(`body:${pointer}/*`)}.`);
+  if (!isOneRecord(object)) return;
+  const whole = pointer === '' ? '--items ""' : optionFor(`body:${pointer}`);
+  throw new UsageError(`${pointer}/* would name the fields of one record. To import that record, use ${whole}.`);
+}
+
+function hasList(sample: string, pointer: string, mayBeObject: boolean): boolean {
+  const list = new ListInDocument(pointer, mayBeObject);
   try {
-    for (const part of new JsonSplitter(Infinity, list.depth).push(Buffer.from(sample))) list.elementIn(part);
+    for (const part of new JsonSplitter(Infinity, list.depth).push(Buffer.from(sample))) list.elementsIn(part);
   } catch {
     // It has something else there.
   }
@@ -65,11 +91,17 @@ export function foundIn(json: string, { list, steps }: ItemsPath): Found[] {
   });
 }
 
-function walk(json: string, [step, ...rest]: readonly string[], envelopes: readonly string[]): Found[] {
-  if (step === undefined) return [{ text: json === 'null' ? null : json, envelopes }];
+function walk(json: string, [step, ...rest]: readonly string[], envelopes: readonly string[], name?: string): Found[] {
+  if (step === undefined) return [{ text: json === 'null' ? null : json, envelopes, name }];
   const outer = opened(json);
+  const around = [outer, ...envelopes];
+  if (step === '*' && outer.startsWith('{')) {
+    return membersOf(outer).flatMap(([member, value]) =>
+      walk(value, rest, around, member).map((found) => ({ isOwnName: rest.length === 0, ...found })),
+    );
+  }
   const inner = step === '*' && outer.startsWith('[') ? elementsOf(outer) : [partIn(outer, step) ?? 'null'];
-  return inner.flatMap((value) => walk(value, rest, [outer, ...envelopes]));
+  return inner.flatMap((value) => walk(value, rest, around, name));
 }
 
 function partIn(json: string, step: string): string | undefined {

@@ -3,10 +3,28 @@ import { endOfString } from '../whole-numbers.ts';
 
 export type JsonParts = ReadonlyMap<string, string>;
 
-/** Strings, brackets, commas, colons, numbers and words. */
-const TOKEN = /"[^"\\]*(?:\\[^][^"\\]*)*"|[{}[\],:]|[^\s"{}[\],:]+/g;
+/** The text of a JSON string; null for anything else. */
+export function nameIn(json: string): string | null {
+  try {
+    const name: unknown = JSON.parse(json);
+    return typeof name === 'string' ? name : null;
+  } catch {
+    return null;
+  }
+}
 
-export const tokensOf = (json: string): readonly string[] => json.match(TOKEN) ?? [];
+/** The text with 0 for each word, such as NaN, and without commas before a bracket. */
+export function withoutSlips(json: string): string {
+  const pieces: string[] = [];
+  for (let at = 0, end = 0; at < json.length; at = end) {
+    const quote = json.indexOf('"', at);
+    const start = quote === -1 ? json.length : quote;
+    end = endOfString(json, start);
+    const between = json.slice(at, start).replaceAll(/[^\s{}[\],:]+/g, '0');
+    pieces.push(between.replaceAll(/,\s*(?=[}\]])/g, ''), json.slice(start, end));
+  }
+  return pieces.join('');
+}
 
 const BRACKET = /["[\]{}]/g;
 const WORD = /[^\s"[\]{},:]+/g;
@@ -32,18 +50,21 @@ const NAME = /["}]/g;
 const VALUE = /[^\s:]/g;
 
 /** The members by name. The text must be a valid JSON object. */
-export function partsOf(text: string): JsonParts {
-  const parts = new Map<string, string>();
+export const partsOf = (text: string): JsonParts => new Map(membersOf(text));
+
+/** Also those whose name is repeated. The text must be a valid JSON object. */
+export function membersOf(text: string): [name: string, value: string][] {
+  const members: [string, string][] = [];
   NAME.lastIndex = 0;
   for (let match = NAME.exec(text); match !== null && match[0] === '"'; match = NAME.exec(text)) {
     const afterName = endOfString(text, match.index);
     VALUE.lastIndex = afterName;
     const start = VALUE.exec(text)?.index ?? 0;
     const end = endOfValue(text, start);
-    parts.set(JSON.parse(text.slice(match.index, afterName)) as string, text.slice(start, end));
+    members.push([JSON.parse(text.slice(match.index, afterName)) as string, text.slice(start, end)]);
     NAME.lastIndex = end;
   }
-  return parts;
+  return members;
 }
 
 const ELEMENT = /[^\s,]/g;

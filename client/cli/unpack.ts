@@ -80,9 +80,12 @@ async function* unzstdWithoutChecksums(chunks: Bytes): Chunks {
   let unpacked: Uint8Array[] = [];
   const decompress = new Decompress((chunk) => unpacked.push(chunk));
   for await (const chunk of chunks) {
-    decompress.push(chunk);
-    yield* unpacked;
-    unpacked = [];
+    // It keeps all that a piece unpacks to, and four bytes can stand for 128 KiB.
+    for (let at = 0; at < chunk.length; at += 512) {
+      decompress.push(chunk.subarray(at, at + 512));
+      yield* unpacked;
+      unpacked = [];
+    }
   }
   decompress.push(new Uint8Array(0), true);
   yield* unpacked;

@@ -162,6 +162,11 @@ export const CHANGES: readonly Change[] = [
   {
     since: '2.0.0',
     toCheck:
+      'Try scheduled imports of JSON files and workbooks with "items import --dry-run". They now stop at invalid bytes, and need --items or --sheet where records could be left out.',
+  },
+  {
+    since: '2.0.0',
+    toCheck:
       'Scripts that delete a subscription with undelivered events, or skip them with a seek to a time, must add acceptLoss (--accept-loss).',
   },
 ];

@@ -2,6 +2,7 @@
 import { expect } from 'vitest';
 import type { CsvOptions } from '../../client/cli/csv-form.ts';
 import type { KeyAs } from '../../client/cli/table/contents.ts';
+import type { EqualRows } from '../../client/cli/equal-rows.ts';
 import { describeForm, findForm, type Format } from '../../client/cli/import-form.ts';
 import { importLines } from '../../client/cli/import-lines.ts';
 import { openText } from '../../client/cli/import-source.ts';
@@ -17,6 +18,7 @@ export type Options = CsvOptions & {
   readonly sheet?: string;
   readonly asShown?: boolean;
   readonly chunkBytes?: number;
+  readonly equalRows?: EqualRows;
 };
 
 async function* inChunks(bytes: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
@@ -32,7 +34,7 @@ export async function read(
   const source = await openText(inChunks(Buffer.from(bytes), chunkBytes), { ...options, table: options });
   const form = findForm(source, hints);
   const sent: string[] = [];
-  for await (const { bytes: body, tag } of importLines(source.chunks, form, { dedupKey, keyAs: options.keyAs })) {
+  for await (const { bytes: body, tag } of importLines(source.chunks, form, { ...options, dedupKey })) {
     if (body !== null) sent.push(Buffer.from(body).toString());
     else if (tag.failure !== null) sent.push(`line ${tag.line}: ${tag.failure.code}`);
   }

@@ -147,7 +147,8 @@ function recordAmong(above: readonly Row[], header: Row): Row | undefined {
   const data = texts.filter(isData);
   const isList =
     texts.filter(({ length }) => length < 25).length > MAX_SHORT_TITLES || (texts.length > 1 && isUsualName(texts[0]!));
-  return isList || new Set(data.map(kindOf)).size < data.length ? single[0] : undefined;
+  const hasValues = filledIn(header.cells) === 1 && data.some((text) => kindOf(text) === 'number' && !YEAR.test(text));
+  return isList || hasValues || new Set(data.map(kindOf)).size < data.length ? single[0] : undefined;
 }
 
 /** Banks write a label and a value in each row, such as the account and the balance. A table has values of one kind. */

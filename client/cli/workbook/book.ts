@@ -117,6 +117,7 @@ async function sharedTexts(parts: Parts, path: string): Promise<string[]> {
   if (!parts.has(path)) return texts;
   const rich = new RichText();
   const addCharacters = limited('characters');
+  checkLimit('sharedTextBytes', parts.sizeOf(path));
   await parts.checkSize(path, ['si'], 'sharedTexts');
   await parts.read(path, {
     open: (tag) => rich.open(tag),

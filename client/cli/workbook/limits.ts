@@ -14,6 +14,7 @@ export const WORKBOOK_LIMITS = {
   depth: [100, 'levels of XML'],
   /** Excel allows 32,767 in a cell. */
   cellLength: [4_000_000, 'characters in one cell, or between two XML tags'],
+  sharedTextBytes: [300_000_000, 'bytes in its list of texts'],
   sharedTexts: [10_000_000, 'different texts'],
   characters: [200_000_000, 'characters in its cells'],
   /** As in Excel. */

@@ -47,6 +47,11 @@ export class Parts {
     return this.#entries.has(keyOf(path));
   }
 
+  /** In bytes, when it is unpacked. */
+  sizeOf(path: string): number {
+    return this.#entryAt(path).uncompressedSize;
+  }
+
   /** Throws a `UsageError` if the part is missing, damaged or too large. */
   async read(path: string, listener: XmlListener): Promise<void> {
     await this.#unpack(path, (chunks) => readXml(this.#counted(chunks), listener));
@@ -54,7 +59,7 @@ export class Parts {
 
   /** Like `read`, for the parts that only list things. */
   async readList(path: string, listener: XmlListener): Promise<void> {
-    checkLimit('listBytes', this.#entryAt(path).uncompressedSize);
+    checkLimit('listBytes', this.sizeOf(path));
     await this.read(path, listener);
   }
 
@@ -63,9 +68,8 @@ export class Parts {
    * fraction of the time of parsing, and no memory.
    */
   async checkSize(path: string, tags: readonly string[], limit: LimitName): Promise<void> {
-    const { uncompressedSize } = this.#entryAt(path);
-    checkLimit('unpackedBytes', uncompressedSize);
-    if (uncompressedSize <= MIN_VALUE_BYTES * WORKBOOK_LIMITS[limit][0]) return;
+    checkLimit('unpackedBytes', this.sizeOf(path));
+    if (this.sizeOf(path) <= MIN_VALUE_BYTES * WORKBOOK_LIMITS[limit][0]) return;
     const closing = new RegExp(`</(?:\\w+:)?(?:${tags.join('|')})>`, 'g');
     const add = limited(limit);
     await this.#unpack(path, async (chunks) => {

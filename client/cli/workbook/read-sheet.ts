@@ -67,6 +67,7 @@ class SheetReader {
   readonly #addSpan = limited('span');
   readonly #addCharacters = limited('characters');
   readonly #addRange = limited('ranges');
+  #newestRow = 0;
   usedRows = 0;
 
   constructor(book: Book) {
@@ -158,7 +159,11 @@ class SheetReader {
 
   #put({ row, column }: CellAddress, cell: Cell): void {
     checkLimit('rows', row + 1);
-    if (this.#rows[row] === undefined) this.usedRows++;
+    if (this.#rows[row] === undefined) {
+      // An array that has grown has spare room, and its copy has none.
+      if (this.usedRows++ > 0) this.#rows[this.#newestRow] = this.#rows[this.#newestRow]?.slice();
+      this.#newestRow = row;
+    }
     const cells = (this.#rows[row] ??= []);
     this.#addCell();
     this.#addSpan(Math.max(0, column + 1 - cells.length));

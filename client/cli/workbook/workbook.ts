@@ -2,6 +2,7 @@
 import { UsageError } from '../command.ts';
 import type { TableOptions } from '../table/table.ts';
 import { type Book, openBook, type SheetEntry } from './book.ts';
+import { textOf } from './cell-value.ts';
 import { limited } from './limits.ts';
 import { damaged } from './parts.ts';
 import { readSheet } from './read-sheet.ts';
@@ -21,8 +22,8 @@ export type SheetTable = Table & { readonly name: string };
 /** A first sheet with one column and fewer rows may be a cover or notes. */
 const NOTES_ROWS = 20;
 
-/** A sheet with the size of its first rows. */
-type Glimpse = SheetEntry & { readonly rowCount: number; readonly width: number };
+/** A sheet with the size of its first rows, and the beginning of the widest of them, which is usually its header. */
+type Glimpse = SheetEntry & { readonly rowCount: number; readonly width: number; readonly header: string };
 
 /** Throws a `UsageError` for other files. */
 export async function readWorkbook(bytes: AsyncIterable<Uint8Array>, options: WorkbookOptions): Promise<SheetTable> {
@@ -54,7 +55,9 @@ async function glimpse(book: Book, sheet: SheetEntry): Promise<Glimpse> {
   // `Object.values` skips the holes before a far cell at once.
   const rows = Object.values(sheet.path === null ? [] : (await readSheet(book, sheet.path, NOTES_ROWS)).rows);
   const width = rows.reduce((widest, cells = []) => Math.max(widest, Object.values(cells).length), 0);
-  return { ...sheet, rowCount: rows.length, width };
+  const widest = rows.map((cells = []) => Object.values(cells)).find(({ length }) => length === width) ?? [];
+  const header = JSON.stringify(widest.slice(0, 100).map((cell) => textOf(cell).slice(0, 100)));
+  return { ...sheet, rowCount: rows.length, width, header };
 }
 
 const namesOf = (sheets: readonly SheetEntry[]): string => sheets.map(({ name }) => `"${name}"`).join(', ');
@@ -72,6 +75,12 @@ function defaultSheet(sheets: readonly Glimpse[]): Glimpse | undefined {
   const [first, ...later] = used.filter(({ isHidden }) => !isHidden);
   if (first === undefined && used.length > 0) {
     throw new UsageError(`Only hidden sheets have cells: ${namesOf(used)}. Choose one with --sheet.`);
+  }
+  const sequels = later.filter(({ rowCount, header }) => rowCount > 1 && header === first?.header);
+  if (first !== undefined && sequels.length > 0) {
+    throw new UsageError(
+      `The sheets ${namesOf([first, ...sequels])} have the same columns, and an import reads only one. Import each with --sheet.`,
+    );
   }
   const tables = later.filter(({ rowCount, width }) => rowCount > 1 && width > 1);
   if (first?.width !== 1 || first.rowCount >= NOTES_ROWS || tables.length === 0) return first;

@@ -120,13 +120,13 @@ test('lines of text are contents without their line ends', async () => {
   expect(contents).toEqual([' a "b" ', '{"c":1}', 'last']);
 });
 
-test('lines that are blank, too long or not UTF-8 do not stop the import', async () => {
+test('lines that are blank or too long do not stop the import', async () => {
   const long = Buffer.from(`${'x'.repeat(MAX_MESSAGE_BYTES + 1)}\n`);
-  const bad = [Buffer.from('\n'.repeat(3_000)), Buffer.from([0xff, 10]), long];
+  const bad = [Buffer.from('\n'.repeat(3_000)), long];
   const { state, contents } = await importOnce(Buffer.concat([...bad, Buffer.from('a\n'), ...bad]), { format: 'text' });
   expect(contents).toEqual(['a']);
-  const counts = { saved: 1, replayed: 0, duplicates: 0, failed: 4, blank: 6_000 };
-  expect(state).toMatchObject({ lines: 6_005, nextNumber: 2, counts });
+  const counts = { saved: 1, replayed: 0, duplicates: 0, failed: 2, blank: 6_000 };
+  expect(state).toMatchObject({ lines: 6_003, nextNumber: 2, counts });
 });
 
 test('an import stops after a hundred failed lines, and says why', async () => {

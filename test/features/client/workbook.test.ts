@@ -81,6 +81,12 @@ const officeFile = (path: string): Buffer =>
 
 test.each<[string, Uint8Array, RegExp, Options?]>([
   ['a missing sheet', workbook([ORDERS]), /There is no sheet "Order", only "Orders"/, { sheet: 'Order' }],
+  [
+    'a table that goes on in another sheet',
+    workbook([ORDERS, { ...ORDERS, name: 'More' }]),
+    /"Orders", "More".*--sheet/,
+  ],
+  ['values above an empty row', workbook([{ rows: [['var'], [1], [], ['a'], [2], [3]] }]), /--header 1.*--header 4/],
   ['a chart', workbook([CHART, ORDERS]), /The sheet "Chart" has no cells/, { sheet: 'Chart' }],
   ['notes before the table', workbook([NOTES, ORDERS]), /"Notes", looks like notes.*--sheet: "Orders"/],
   ['only hidden sheets', workbook([CHART, LISTS]), /Only hidden sheets have cells: "Lists"/],
