@@ -98,7 +98,7 @@ export const CHANGES: readonly Change[] = [
   {
     since: '2.0.0',
     toCheck:
-      'A stream gets its response after its last line. Allow for that in the timeouts of your programs and proxies, or send "Prefer: respond=while-sending". Totals have "differing" and "uncompared" beside "duplicates".',
+      'A stream gets its response after its last line. Allow for that in the timeouts of your programs and proxies, or send "Prefer: respond=while-sending".',
   },
   {
     since: '2.0.0',
