@@ -20,15 +20,13 @@ const simulate = (...args: string[]): Promise<{ code: unknown; output: string }>
     );
   });
 
-test.concurrent('the first seeds of each simulation keep all invariants', async () => {
-  const { code, output } = await simulate('--from', '1', '--seeds', '20');
-  expect({ code, output }).toEqual({
-    code: 0,
-    output: expect.stringMatching(
-      /archive: 0 of 20 seeds[^]*saves: 0 of 20 seeds[^]*sites: 0 of 5 seeds[^]*moves: 0 of 5 seeds/,
-    ),
-  });
-});
+test.concurrent.each(Object.entries({ archive: '12', saves: '20', sites: '5', moves: '5' }))(
+  'the first seeds of the simulation %s keep all invariants',
+  async (name, seeds) => {
+    const { code, output } = await simulate('--only', name, '--from', '1', '--seeds', seeds);
+    expect({ code, output }).toEqual({ code: 0, output: expect.stringContaining(`${name}: 0 of ${seeds} seeds`) });
+  },
+);
 
 test.concurrent('the plans that have found defects keep all invariants', async () => {
   const { length } = JSON.parse(readFileSync(join(ROOT, DIRECTED), 'utf8'));

@@ -1,4 +1,4 @@
-// The guards whose removal the first 250 seeds do not notice, and why they stay.
+// The guards whose removal no seed is expected to notice, and why they stay.
 
 /** By the reason. Each entry is the whole name of a guard, so a changed guard must be judged again. */
 export const SURVIVORS: Readonly<Record<string, readonly string[]>> = {
