@@ -93,6 +93,14 @@ is_missed() {
     awk -v me="$me" '{ sub(/@.*/, "", $2) } $2 == me && $9 ~ /^[0-9]/ { found = 1 } END { exit !found }'
 }
 
+# Whether any node lists our address, and may have a level.
+is_known() {
+  for node in $(others); do
+    if ask "$node" cluster nodes | grep -qF " $me@" && may_have_level "$node"; then return 0; fi
+  done
+  return 1
+}
+
 while [ ! -s "$dir/nodes.conf" ] && is_missed; do
   wait_because "this node was master and its disk is empty; another one has to be promoted first"
 done
@@ -115,6 +123,8 @@ say "$me starts as $starts_as"
 # from being promoted.
 # shellcheck disable=SC2034 # read by run_node
 if [ "${REPLICA_NO_FAILOVER:-yes}" = yes ]; then validity=0 has_fence=yes; else validity=10; fi
+# shellcheck disable=SC2034 # read by run_node
+if [ ! -s "$dir/nodes.conf" ] && is_blank && is_known; then was_member=yes; fi
 
 # An IP address, because ROLE and CLUSTER NODES must show the same address of a node.
 run_node "cluster-enabled yes

@@ -80,6 +80,8 @@ the file start-as-master in its directory, here $dir"
   fi
 done
 say "$me starts as $starts_as"
+# shellcheck disable=SC2034 # read by run_node
+if [ "$master" != "$me" ] && is_blank && is_known && may_have_level "$master"; then was_member=yes; fi
 
 remember_sentinels "$dir/sentinels"
 

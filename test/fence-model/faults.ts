@@ -84,7 +84,7 @@ class Faults {
 
   start(node: ModelNode): void {
     const { elected } = this.#world;
-    node.start(node === elected ? null : elected, this.#product.keepsOffers);
+    node.start(node === elected ? null : elected, this.#product.control);
     this.#world.tell(`${node.address} starts`);
   }
 

@@ -31,10 +31,13 @@ export class ModelNode {
     this.address = address;
   }
 
-  /** As ops/redis/marks.sh does it. `keepsOffers` is for a control. */
-  start(follows: ModelNode | null, keepsOffers: boolean): void {
+  /** As ops/redis/marks.sh does it. Two controls each take a rule out. */
+  start(follows: ModelNode | null, control: string): void {
+    const keepsOffers = control === 'offers-survive-a-restart';
     const kept = keepsOffers ? /^fence\/(?!copy\/memory)/ : /^fence\/(requires\/|holds\/|copy\/stale)/;
     const marks = this.disk.users.filter((user) => kept.test(user));
+    const hasLostMarks = this.run > 0 && this.disk.users.length === 0;
+    if (hasLostMarks && control !== 'empty-node-follows') marks.push('fence/requires/lost/0');
     this.users = new Set(['fencer', 'fence', ...marks, ...(this.disk.isStale ? ['fence/copy/stale'] : [])]);
     const levels = marks.filter((user) => user.startsWith('fence/requires/')).map((user) => user.split('/').slice(2));
     const level = levels.toSorted((a, b) => Number(b[1]) - Number(a[1]))[0];

@@ -30,7 +30,7 @@ export type Product = typeof Rules &
   typeof Sessions &
   typeof Change &
   typeof Confirmation &
-  typeof Levels & { readonly keepsOffers: boolean };
+  typeof Levels & { readonly control: string };
 
 const FILES = [
   'keeper/fence-rules',
@@ -42,5 +42,5 @@ const FILES = [
 
 export async function loadProduct(control = ''): Promise<Product> {
   const modules = await Promise.all(FILES.map((file) => import(`${SOURCE}${file}.ts${control && `?${control}`}`)));
-  return Object.assign({ keepsOffers: control === 'offers-survive-a-restart' }, ...modules) as Product;
+  return Object.assign({ control }, ...modules) as Product;
 }

@@ -42,6 +42,14 @@ export const SCHEDULES: Readonly<Record<string, (stage: Stage, nodes: Nodes) => 
     await stage.elect(b, [a, c]);
   },
 
+  async 'empty-node-follows'(stage, { a, b, c }) {
+    await stage.elect(b, [c]);
+    // The level of a is still open, and b is its only member.
+    b.disk = { items: [], users: [], isStale: false };
+    stage.restart(b, a);
+    await stage.saveAt(a, [b]);
+  },
+
   async 'voters-jump'(stage, { a, b, c, d, e }) {
     for (const node of [d, e]) stage.restart(node, a);
     stage.sync(d, e);

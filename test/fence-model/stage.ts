@@ -31,7 +31,7 @@ export class Stage extends System {
 
   restart(node: ModelNode, follows: ModelNode | null): void {
     node.kill();
-    node.start(follows, this.product.keepsOffers);
+    node.start(follows, this.product.control);
   }
 
   /** A keeper that reaches the master and these nodes. By default, they catch up meanwhile, and all others are late. */

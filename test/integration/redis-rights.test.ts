@@ -52,7 +52,7 @@ const AT_NODES: Partial<Record<Role | 'fencer' | 'follower', string>> = {
     'acl|deluser acl|save acl|setuser acl|users client|kill client|setname cluster|nodes cluster|replicate config|get config|set info replicaof',
   follower: 'ping psync replconf',
   replication:
-    `bgrewriteaof cluster|nodes ${COMMAND} config|set dbsize eval(meta) hmget(counts,meta) hset(meta) ` +
+    `acl|users bgrewriteaof cluster|nodes ${COMMAND} config|set dbsize eval(meta) hmget(counts,meta) hset(meta) ` +
     'info ping psync readonly replconf time',
   sentinel:
     'client|kill client|pause client|setinfo client|setname client|unpause config|rewrite exec failover info multi ping publish(hello) role script|kill slaveof subscribe(hello)',

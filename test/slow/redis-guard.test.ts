@@ -101,6 +101,18 @@ describe('of a Sentinel set, when', () => {
     await expectAt(set.nodes, 'yes');
   });
 
+  test('a replica loses its disk while the other one is down', async () => {
+    const [lost, down] = set.nodes.filter((node) => node !== master) as [RedisNode, RedisNode];
+    await killAll([lost, down]);
+    rmSync(lost.dir, { recursive: true });
+    await lost.start();
+    // These two may have gone on without the master, so it must not confirm saves again.
+    await says(lost, 'Unable to AUTH to');
+    await down.start();
+    await set.settled();
+    await expectAt(set.nodes, 'yes');
+  });
+
   test('the master returns at once with an older copy of its directory', async () => {
     const copy = temporaryFolder('older');
     cpSync(master.dir, copy, { recursive: true });

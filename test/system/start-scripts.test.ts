@@ -56,6 +56,28 @@ describe('the marks of the fence', () => {
     expect(stdout).toContain(`\nmasterauth ${password}\n`);
     expect(stdout).toMatch(/^user follower off [^#]*$/m);
   });
+
+  const KNOWN = `${MASTER}${['name', 'me', 'ip', '10.0.0.1', 'port', '6379', ''].join('\\n')}`;
+  const LISTED = 'id 10.0.0.1:6379@16379 slave other 0 0 1 disconnected';
+  test.each([
+    ['start-redis.sh', KNOWN, 'fence/requires/s/9', 'secret/level/lost/0'],
+    ['start-redis.sh', KNOWN, '', 'secret/level/lost/0'],
+    ['start-redis.sh', KNOWN, 'default', 'secret'],
+    ['start-cluster-node.sh', LISTED, 'fence/requires/s/9', 'secret/level/lost/0'],
+    ['start-cluster-node.sh', '', 'fence/requires/s/9', 'secret'],
+  ])(
+    '%s lets a node that has lost its disk follow nobody until a keeper decides (%#)',
+    (script, view, users, password) => {
+      const cli = `case "$*" in *'acl users') printf '${users}' ;; *) printf '${view}' ;; esac`;
+      const { stdout } = start(
+        script,
+        '',
+        { ...programs, 'redis-cli': cli },
+        { ...SENTINELS, REDIS_CLUSTER: '10.0.0.2:6379' },
+      );
+      expect(stdout).toContain(`\nmasterauth ${password}\n`);
+    },
+  );
 });
 
 test('a node stops when the disk rejects its data', () => {
