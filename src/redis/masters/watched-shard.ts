@@ -121,6 +121,8 @@ export class WatchedShard {
   readonly #level = new MasterLevel();
   #elected: string | null = null;
   #master: string | null = null;
+  /** The last master whose marks allowed reads. Before the first reply, `#master` is only the elected one. */
+  #trusted: string | null = null;
   #lastPoll: Poll | null = null;
   #lastConfirmed: ConfirmedPoll | null = null;
   /** The time of that one, or of a later short poll that a silent Sentinel has spoilt. */
@@ -225,7 +227,8 @@ export class WatchedShard {
     const reply = replyOf(master, masterPeers, roleOf(master, masterPeers));
     if (reply === null) return { masterPeers, reply };
     const isOnly = answers.values().every((answer) => (answer?.nodes.size ?? 1) === 1);
-    if (this.#level.trusts(marksOf(reply), { isCurrent: master === this.#master, isOnly })) this.#master = master;
+    const isCurrent = master === this.#master && master === this.#trusted;
+    if (this.#level.trusts(marksOf(reply), { isCurrent, isOnly })) this.#master = this.#trusted = master;
     else if (master === this.#master) this.#master = null;
     return { masterPeers, reply };
   }

@@ -57,6 +57,12 @@ test('a promoted node is used only once it has an open level, whose members are 
   expect([shard.master, shard.fresh()?.required]).toEqual([B, new Set([C])]);
 });
 
+test('a process that has just started does not take a promoted node for a master between two levels', async () => {
+  await poll(thrice(naming(B)), null);
+  await pollLevel(B);
+  expect(shard.master).toBeNull();
+});
+
 test('a former master that still shows its last level is not used again', async () => {
   await pollLevel(B, 2);
   await pollLevel(A, 1);
