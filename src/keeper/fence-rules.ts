@@ -19,7 +19,7 @@ export type Survey = {
 };
 
 export type Standing = {
-  /** The nodes that have responded, without those that hold a level of another sequence. */
+  /** The nodes that have responded, without those that hold a level of another sequence, or of a fence that was lifted. */
   readonly nodes: ReadonlyMap<string, FencedNode>;
   /** The highest level that may have been open. */
   readonly top: HeldLevel | null;
@@ -35,7 +35,9 @@ export const isMajority = (some: readonly string[], voters: readonly string[]): 
   voters.filter((voter) => some.includes(voter)).length * 2 > voters.length;
 
 export function standingOf({ master, known, states }: Survey): Standing {
-  const all = [...states].filter((entry): entry is [string, FencedNode] => entry[1].marks !== null);
+  const all = [...states].filter(
+    (entry): entry is [string, FencedNode] => entry[1].marks !== null && !isLeftBehind(entry[1].marks, states),
+  );
   const sequence = sequenceOf(new Map(all), master);
   const nodes = new Map(all.filter(([, { marks }]) => marks.holds === null || marks.holds.sequence === sequence));
   // A node that has lost its disk cannot tell which levels it once held.
@@ -55,6 +57,13 @@ export function standingOf({ master, known, states }: Survey): Standing {
   const running = holders.filter(([, { marks }]) => marks.copy === 'memory');
   const best = level === null ? [...nodes.keys()] : namesOf(running.length > 0 ? running : holders);
   return { nodes, top, quorum, best, mayMissBetter: running.length === 0 && !voters.every(hasAnswered) };
+}
+
+/** Voters without the fence may have saved items since, as after half a rollback. Only a majority that has it rules that out. */
+function isLeftBehind({ holds }: Marks, states: Survey['states']): boolean {
+  const answering = holds?.voters.filter((voter) => states.has(voter)) ?? [];
+  const fenced = answering.filter((voter) => states.get(voter)?.marks?.isFenced === true);
+  return fenced.length < answering.length && !isMajority(fenced, holds?.voters ?? []);
 }
 
 type Entry = readonly [string, FencedNode];
@@ -129,7 +138,7 @@ export function planOf(standing: Standing, master: string, pace: Pace): Plan | n
   return isDue ? { voters: next, invited } : null;
 }
 
-/** A node that requires no level has no items to lose, and logs in with the password for replication itself. */
+/** A node that requires no level is new, and logs in with the password for replication itself. */
 function accepts(offers: Level | null, requires: Level | null): boolean {
   if (requires === null) return true;
   if (offers?.sequence !== requires.sequence) return false;

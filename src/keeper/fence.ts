@@ -61,7 +61,9 @@ export class Fence {
   #hasFailed = false;
   #doubtSinceMs: number | null = null;
   #replaceAtMs: number | null = null;
-  #isBusy = false;
+  /** What it does for a poll. */
+  #work: Promise<void> | null = null;
+  #isClosed = false;
 
   constructor(nodes: FenceNodes, observer: FenceObserver) {
     this.#nodes = nodes;
@@ -71,16 +73,18 @@ export class Fence {
   /** Handles a poll, unless it is busy with an earlier one. `master` has confirmed its role and shown its marks. Never throws. */
   async update(poll: Poll, standing: Standing, master: string | null): Promise<void> {
     const pace = this.#paceOf(poll, standing);
-    if (this.#isBusy) return;
-    this.#isBusy = true;
-    try {
-      const isFit = master !== null && standing.best.includes(master);
-      this.#doubtSinceMs = isFit && standing.mayMissBetter ? (this.#doubtSinceMs ?? poll.askedAtMs) : null;
-      if (isFit) this.#replaceAtMs = null;
-      await (isFit ? this.#keepLevel(master, poll, standing, pace) : this.#findMaster(master, poll, standing));
-    } finally {
-      this.#isBusy = false;
-    }
+    if (this.#work !== null || this.#isClosed) return;
+    const isFit = master !== null && standing.best.includes(master);
+    this.#doubtSinceMs = isFit && standing.mayMissBetter ? (this.#doubtSinceMs ?? poll.askedAtMs) : null;
+    if (isFit) this.#replaceAtMs = null;
+    this.#work = isFit ? this.#keepLevel(master, poll, standing, pace) : this.#findMaster(master, poll, standing);
+    await this.#work.finally(() => (this.#work = null));
+  }
+
+  /** Finishes a level that it has begun. Other keepers would first wait for it, and saves with them. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#work;
   }
 
   #paceOf({ confirmed, inSync, askedAtMs }: Poll, { nodes, top }: Standing): Pace {

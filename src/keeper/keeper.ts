@@ -75,8 +75,9 @@ export class Keeper {
     }
   }
 
-  close(): Promise<void> {
-    return this.#nodes.close();
+  async close(): Promise<void> {
+    await this.#fence.close();
+    await this.#nodes.close();
   }
 
   /** Also the voters that Sentinel has forgotten. Does not wait for a node that was silent, which would delay each failover. */

@@ -1,4 +1,5 @@
 // The loop of the keeper: independent nodes, and no action with an outdated view.
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { Keeper, type KeeperObserver, type Nodes } from '../../../src/keeper/keeper.ts';
 import type { Poll } from '../../../src/redis/masters/watched-shard.ts';
@@ -135,6 +136,29 @@ describe('with the fence, the keeper', () => {
   ])('asks for a failover if the master %s, but not at the first poll', async (_name, a) => {
     const readings = { a, b: holding(2, { priority: 100 }), c: holding(2, { priority: 100 }) };
     expect([await actions(readings, {}, [5_000]), await actions(readings, {})]).toEqual([[], ['failover for b']]);
+  });
+
+  test('does not prefer a node with a level to those that have saved without the fence since', async () => {
+    const lifted = (more: Partial<NodeReading>) =>
+      holding(0, more, { isFenced: false, requires: null, holds: null, copy: 'disk' });
+    const readings = { a: lifted({ follows: null }), b: lifted({ priority: 100 }), c: holding(2, { isLinked: false }) };
+    expect(await actions(readings, {})).toEqual([]);
+    expect(await actions({ b: readings.b, c: readings.c }, { master: null })).toEqual([]);
+  });
+
+  test('ends only after the change of a level that it has begun', async () => {
+    const { keeper, nodes, seen } = keeperOver(async (node) => holding(2, node === 'a' ? { follows: null } : {}));
+    const session = Promise.withResolvers<never>();
+    nodes.openSession = () => session.promise;
+    nodes.close = async () => void seen.push('closed');
+    void keeper.update(poll(5_000, { known: ALL }));
+    await setImmediate();
+    const closed = keeper.close();
+    await setImmediate();
+    expect(seen).toEqual([]);
+    session.reject(new Error('Connection is closed.'));
+    await closed;
+    expect(seen).toEqual(['closed']);
   });
 
   test('does not take a master for outdated because it could not read it', async () => {
