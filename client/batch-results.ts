@@ -22,7 +22,8 @@ export const isItemId = (id: unknown): id is string => typeof id === 'string' &&
 export function resultsOfRefusal(error: unknown): unknown[] | null {
   if (!(error instanceof ProblemError) || error.status === 503) return null;
   const { results, failed } = error.body;
-  return Array.isArray(results) && failed === results.length ? results : null;
+  // An imported list has one result, and each of its events counts as failed.
+  return Array.isArray(results) && Number(failed) >= results.length ? results : null;
 }
 
 /** Throws an `UnreachableError` for anything else: a proxy has changed or cut the response. */

@@ -1,8 +1,11 @@
 // A source with `items` splits JSON lines as it splits a list.
+import { Readable } from 'node:stream';
 import fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { ItemsClient } from '../../../../client/index.ts';
 import { Recorder } from '../../../../src/evidence/recorder.ts';
 import { lineOf, newHeldFile, webhooksIn } from '../../../../src/holding/held-file.ts';
+import { urlOf } from '../../../../src/http/app.ts';
 import { BatchAdmission } from '../../../../src/http/items/batch-admission.ts';
 import { type LateSaveDeps, saveLater } from '../../../../src/http/webhooks/late-save.ts';
 import { MAX_WEBHOOK_ITEMS } from '../../../../src/items/body/json-lines.ts';
@@ -13,6 +16,7 @@ import { requestOf } from '../../../../src/items/original.ts';
 import { itemsOf } from '../../../../src/sources/webhook-items.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 import { NO_RETENTION } from '../../../support/no-setup.ts';
+import { collect } from '../../../support/scripted-service.ts';
 import { sourcesIn, sourceWith, webhook } from '../../../support/sources.ts';
 import { MAX_CONTENT_BYTES, sharedTestApp } from '../../../support/test-app.ts';
 
@@ -195,6 +199,17 @@ async function importInto(query: string, dedupKey?: string): Promise<number[]> {
 test('held lines are split', async () => {
   await holdAndSave();
   expect(await contents()).toEqual([{ id: 1 }, { id: 2 }]);
+});
+
+test('the client gets the results of an imported list whose events are all rejected, so that its import goes on', async () => {
+  await service.app.listen({ host: '127.0.0.1', port: 0 });
+  const client = new ItemsClient({ baseUrl: urlOf(service.app), retry: false });
+  const bytes = Buffer.from(JSON.stringify({ content: lines({ noId: 1 }, { noId: 2 }) }));
+  const sent = Readable.from([{ tag: null, bytes }]);
+  const failed = { kind: 'failed', status: 422 };
+  expect(await collect(client.sendLines(sent, { source: 'keyed', importing: {} }))).toMatchObject([
+    { result: { ...failed, events: [failed, failed] } },
+  ]);
 });
 
 test('an import and its dry run split a stored request', async () => {
