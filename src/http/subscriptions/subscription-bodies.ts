@@ -6,7 +6,7 @@ import { CONTENT_PARTS } from '../../subscriptions/deferred-content.ts';
 import type { HaltEnd } from '../../subscriptions/deliveries.ts';
 import { MAX_RECEIPT_LENGTH } from '../../subscriptions/receipt.ts';
 import { deliveryStart, duration, MAX_LEASE_SECONDS, MAX_PAUSE_MS } from '../../subscriptions/subscription-file.ts';
-import { notJson } from '../request/malformed.ts';
+import { readJson } from '../items/item-body.ts';
 import { itemPosition } from '../request/queries.ts';
 import { parseBody } from '../request/validation.ts';
 import { ProblemError } from '../response/problems.ts';
@@ -26,20 +26,12 @@ export const MAX_VALUES = 8_192;
 
 /** Parses and validates a body. Throws a problem. */
 export function readBody<T extends z.ZodType>(schema: T, body: unknown): z.output<T> {
-  const bytes = (body as Buffer | undefined) ?? Buffer.alloc(0);
-  const text = bytes.toString();
+  const bytes = body as Buffer | undefined;
   // First, because it stops at the limit. That also limits the nesting.
-  if (hasMoreValues(text, MAX_VALUES))
+  if (bytes !== undefined && hasMoreValues(bytes.toString('latin1'), MAX_VALUES))
     throw new ProblemError('payload-too-large', `the body must have at most ${MAX_VALUES} values`);
-  if (text.trim() === '')
-    throw new ProblemError('malformed-json', body === undefined ? 'the request has no body' : 'the body is empty');
-  let json: unknown;
-  try {
-    json = JSON.parse(text);
-  } catch {
-    throw notJson(bytes);
-  }
-  return parseBody(schema, json);
+  // Checked by us, because JSON.parse of Node 26 up to 26.15.0 has a security flaw with malformed texts.
+  return parseBody(schema, JSON.parse(readJson(bytes).text));
 }
 
 const OBJECT = 'must be an object';

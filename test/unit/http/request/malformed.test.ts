@@ -1,7 +1,8 @@
 // Invalid JSON or UTF-8 gets its position, in a body and in a line.
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { notJson, notUtf8 } from '../../../../src/http/request/malformed.ts';
+import { readBody, settleBody } from '../../../../src/http/subscriptions/subscription-bodies.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';
 
@@ -66,4 +67,11 @@ test('the first invalid byte is found after any valid text', () => {
       expect(notUtf8(bytes).message).toContain(`(byte offset ${before.length})`);
     }),
   );
+});
+
+test('JSON.parse gets no malformed body, which some versions of Node mishandle', () => {
+  const parse = vi.spyOn(JSON, 'parse');
+  onTestFinished(() => parse.mockRestore());
+  expect(() => readBody(settleBody, Buffer.from('{"done":[1,]}'))).toThrow('column 12');
+  expect(parse).not.toHaveBeenCalled();
 });
