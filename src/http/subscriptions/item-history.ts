@@ -3,7 +3,15 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Note } from '../../evidence/store.ts';
 import { notesFor } from '../../evidence/timeline.ts';
 import { JsonValue } from '../../items/body/json-value.ts';
-import { eventWith, Identity, identityOf, NO_DETAILS, type NewItem, spareDigestOf } from '../../items/content.ts';
+import {
+  eventWith,
+  Identity,
+  identityOf,
+  NO_DETAILS,
+  type NewItem,
+  prepareIdentity,
+  spareDigestOf,
+} from '../../items/content.ts';
 import type { ExpiredItem, Item } from '../../items/item.ts';
 import { formatItemId, type ItemPosition, parseItemId } from '../../items/log-id.ts';
 import { spaceOf } from '../../items/space.ts';
@@ -125,7 +133,12 @@ export async function findItems(
   const names = senders().filter((sender) => spaceOf(sender) === space);
   const [any] = names;
   // Once, because it depends on the space only, and takes long for a large content.
-  const contents = any === undefined ? [] : contentsIn(text).map((item) => identityOf(item, any));
+  const contents: Identity[] = [];
+  if (any !== undefined)
+    for (const item of contentsIn(text)) {
+      await prepareIdentity(item, any);
+      contents.push(identityOf(item, any));
+    }
   const isKey = dedupKey.safeParse(text).success;
   const keyed = { content: { kind: 'string', text: '' }, details: { dedupKey: text } } as const;
   const identities = names.flatMap((name) => [

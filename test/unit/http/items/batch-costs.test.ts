@@ -75,3 +75,17 @@ test('another long field of such a line is rejected with its limit', async () =>
   const { body } = await send(line, NDJSON, '/import?exported=true');
   expect(body).toContain(`{"pointer":"/request/query","detail":"must have at most ${MAX_FIELD_BYTES} bytes as JSON"}`);
 });
+
+test('a search for a large content lets other requests have their turn', async () => {
+  let [ms, turns] = [1e12, 0];
+  // Each step takes a whole slice.
+  using _ = vi.spyOn(performance, 'now').mockImplementation(() => (ms += 10));
+  let watcher = setImmediate(function watch() {
+    turns++;
+    watcher = setImmediate(watch);
+  });
+  const text = JSON.stringify(Array(30_000).fill(0));
+  const { statusCode } = await service.post(JSON.stringify({ text }), {}, '/v1/items/search');
+  clearImmediate(watcher);
+  expect([statusCode, turns > 12]).toEqual([200, true]);
+});
