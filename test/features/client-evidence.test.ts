@@ -159,8 +159,8 @@ test('items that the service cannot take are counted apart from invalid ones', a
 const times = (count: number, item: (n: number) => object): object[] =>
   Array.from({ length: count }, (_, n) => item(n));
 const countsOf = async () =>
-  (await admin.clients()).clients.flatMap(({ name, differingLastDay = 0, placeholdersLastDay = 0 }) =>
-    differingLastDay + placeholdersLastDay > 0 ? [[name, differingLastDay, placeholdersLastDay]] : [],
+  (await admin.clients()).clients.flatMap(({ name, differingLastDay, placeholdersLastDay = 0 }) =>
+    (differingLastDay ?? 0) + placeholdersLastDay > 0 ? [[name, differingLastDay, placeholdersLastDay]] : [],
   );
 const losing = async () => (await admin.status()).openProblems.filter(({ kind }) => kind === 'client-loses-items');
 

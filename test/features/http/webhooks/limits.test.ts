@@ -31,7 +31,8 @@ const sources = sourcesIn(
 const service = await sharedTestApp({ sources });
 
 const FORM = { 'content-type': 'application/x-www-form-urlencoded' };
-const MULTIPART = { 'content-type': 'multipart/form-data; boundary=b0' };
+/** The boundary must not occur in a signature, so it is not hexadecimal. */
+const MULTIPART = { 'content-type': 'multipart/form-data; boundary=zz' };
 const send = (source: string, body: string | Buffer, headers: Headers = {}) =>
   service.post(body, headers, `/v1/sources/${source}`);
 const fields = (count: number): string => 'a=1&'.repeat(count);
@@ -83,11 +84,11 @@ function ofMailgun(): Record<string, string> {
   return { timestamp, token: 't', signature: createHmac('sha256', SECRET).update(`${timestamp}t`).digest('hex') };
 }
 const part = ([name, value]: readonly string[], head = ''): string =>
-  `--b0\r\nContent-Disposition: form-data; name="${name}"\r\n${head}\r\n${value}\r\n`;
+  `--zz\r\nContent-Disposition: form-data; name="${name}"\r\n${head}\r\n${value}\r\n`;
 const parts = (more: string): string =>
   `${Object.entries(ofMailgun())
     .map((one) => part(one))
-    .join('')}${more}--b0--`;
+    .join('')}${more}--zz--`;
 
 test.each<[string, number, Headers, (size: number) => string]>([
   ['fields', MAX_UNVERIFIED_FIELDS, FORM, (size) => fields(size - 3) + String(new URLSearchParams(ofMailgun()))],
