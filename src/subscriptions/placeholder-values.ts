@@ -51,8 +51,10 @@ export function valuesFor(uses: readonly Use[], filling: Filling, rules: Rules):
   const missing = new Set<string>();
   let length = 0;
   const lists = listsFor(uses, filling.item);
-  if (lists === null)
-    return { error: `Not sent: the placeholders with * in push.${field} read more than ${MAX_LISTED_VALUES} values.` };
+  if (lists === null) {
+    const limit = `${MAX_LISTED_VALUES} values, or ${MAX_LISTED_VALUES / FORMAT_COST} with a format`;
+    return { error: `Not sent: the placeholders with * in push.${field} read more than ${limit}.` };
+  }
   const read = new Map<string, Value | NotSent | null>();
   for (const { at, takesNull } of uses) {
     const hasDefault = Object.hasOwn(defaults, at.key);

@@ -60,7 +60,7 @@ export const webhooks: LimitGroup = {
     },
     {
       what: 'Events of a list, times the size of its path, its query and the headers that the source reads. For Adyen and Okta, the body around the list counts too',
-      value: `${bytes(ENVELOPES.reserveBytes)} plus ${ENVELOPES.timesBody} times the body, and with the headers at most ${bytes(MAX_REPEATED_BYTES)}`,
+      value: bytes(MAX_REPEATED_BYTES),
       beyond: '413',
     },
     {
