@@ -100,7 +100,7 @@ export function findForm(source: TextSource, hints: Hints = {}): Form {
   if (items === undefined) refuseAnswer(source, named === 'json');
   if (json !== null || isJson) {
     const form = json ?? { format: 'json', layout: source.sample.trimStart().startsWith('[') ? 'array' : 'values' };
-    if (items === undefined && form.format === 'json') refuseTwoReadings(source.sample, form.layout === 'array');
+    if (items === undefined && form.format === 'json') refuseTwoReadings(source.sample, form.layout);
     return form;
   }
   if (named !== 'json') return csvForm(source, 'possible');

@@ -131,12 +131,16 @@ function likelyInAll(documents: readonly Outline[]): Collection[] {
 export const optionFor = (path: string): string =>
   /^[\w/~:.-]+$/.test(path) ? `--items ${path}` : `--items '${path.replaceAll("'", String.raw`'\''`)}'`;
 
-/**
- * Throws a `UsageError` that names both readings if the values that would be the items seem to contain them. `isArray`:
- * these values are the elements of the documents.
- */
-export function refuseTwoReadings(sample: string, isArray: boolean): void {
-  const documents = outlinesOf(sample).filter(isNested);
+/** A broken line does not contain the lines below it. The last one can be cut by the end of the sample. */
+function outlinesByLine(sample: string): Outline[] {
+  const lines = sample.split('\n');
+  return lines.flatMap((line, at) => outlinesOf(line).filter(({ isCut }) => !isCut || at === lines.length - 1));
+}
+
+/** Throws a `UsageError` that names both readings if the values that would be the items seem to contain them. */
+export function refuseTwoReadings(sample: string, layout: 'lines' | 'array' | 'values'): void {
+  const isArray = layout === 'array';
+  const documents = (layout === 'lines' ? outlinesByLine(sample) : outlinesOf(sample)).filter(isNested);
   const values = isArray ? documents.flatMap(({ parts }) => parts).filter(isNested) : documents;
   const [first] = values;
   if (first === undefined) return;
