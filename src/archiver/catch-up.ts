@@ -23,7 +23,7 @@ import { readAllDigests, restoreDigests } from './erased-digests.ts';
 import { recount } from './losses.ts';
 import { keysOfSuspects, readErasures, type Suspect } from './missed-erasures.ts';
 import { findLargeSubscriptions, restoreSubscriptions, type Stamps, withTrueStates } from './restore-subscriptions.ts';
-import { cutNote } from './site/true-cuts.ts';
+import { cutNote } from '../site/cut-notes.ts';
 import { restoreSetup } from './stored-setup.ts';
 import { countUnlisted } from './unlisted-erasures.ts';
 import { ChainPlan } from './whole-chain.ts';

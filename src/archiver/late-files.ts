@@ -9,7 +9,7 @@ import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
 import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
 import { epochOf } from '../redis/data/epochs.ts';
 import type { Context } from './context.ts';
-import { hasCutNote } from './site/true-cuts.ts';
+import { hasCutNote } from '../site/cut-notes.ts';
 
 export type JournalRange = Required<Pick<JournalPart, 'partition' | 'round' | 'currentMs' | 'after' | 'last'>>;
 

@@ -1,5 +1,5 @@
 // Runs an instance as part of a site: it uses Redis only while that site is active. See docs/second-site.md.
-import { correctedCuts } from '../archiver/site/true-cuts.ts';
+import { correctedCuts } from '../site/cut-notes.ts';
 import type { FileStore } from '../files/file-store.ts';
 import { inTime } from '../files/in-time.ts';
 import type { HoldingStore } from '../holding/ports.ts';

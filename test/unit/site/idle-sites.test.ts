@@ -1,7 +1,7 @@
 // What idle sites ask of a bucket, and that the times of the manual hold all the same.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { SiteJob } from '../../../src/archiver/site/site-job.ts';
-import { cutNote } from '../../../src/archiver/site/true-cuts.ts';
+import { cutNote } from '../../../src/site/cut-notes.ts';
 import { FileError } from '../../../src/files/errors.ts';
 import type { FileStore } from '../../../src/files/file-store.ts';
 import type { Config } from '../../../src/process/config.ts';
