@@ -1,14 +1,14 @@
 // Reads the records of an import, and creates the request line of each.
 import { POSTED_MEMBERS } from '../contract.ts';
 import type { OutLine } from '../read-ahead.ts';
-import { MAX_EXPORTED_LINE_BYTES, MAX_MESSAGE_BYTES } from '../limits.ts';
+import { MAX_EXPORTED_LINE_BYTES, MAX_JSON_LEVELS, MAX_MESSAGE_BYTES } from '../limits.ts';
 import { UsageError } from './command.ts';
 import type { CsvForm } from './csv-form.ts';
 import type { EqualRows } from './equal-rows.ts';
 import { type Form, isExported } from './import-form.ts';
 import type { Bytes } from './import-source.ts';
 import { opened } from './items-path.ts';
-import { partAt, partsOf, withoutSlips } from './json-parts.ts';
+import { hasMoreLevelsThan, partAt, partsOf, withoutSlips } from './json-parts.ts';
 import { type JsonRecord as Read, jsonRecords } from './json-records.ts';
 import { contentOf, type KeyAs, keyIn } from './table/contents.ts';
 import { recordsIn } from './table/records.ts';
@@ -104,6 +104,8 @@ function bodyOf(
   if (form.format === 'text') return JSON.stringify({ content: text.endsWith('\r') ? text.slice(0, -1) : text });
   if (form.format === 'items' && form.layout === 'lines' && dedupKey.length === 0 && !text.includes('"createdAt"'))
     return bytes;
+  if (hasMoreLevelsThan(text, MAX_JSON_LEVELS))
+    return { code: 'payload-too-large', detail: `a value can have at most ${MAX_JSON_LEVELS} levels` };
   if (!isJson(text)) {
     if (form.layout !== 'lines') refuseUnbalanced(text);
     return { code: 'malformed-json', detail: 'the line is not valid JSON' };
@@ -198,12 +200,15 @@ const plainNumber = (json: string): string => (/^-?\d[\d.]{0,14}(e\+?\d)?$/i.tes
 /** Valid JSON has line feeds only between values. */
 const onOneLine = (json: string): string => json.replaceAll(/[\r\n]\s*/g, '');
 
+/** `withoutSlips` needs about 50 bytes for each character. */
+const MAX_MENDED_LENGTH = 2_097_152;
+
 /**
  * Throws a `UsageError` if a value is broken in a way that also moves the borders of the next ones, such as by a stray
- * quote. Words that are no JSON, such as NaN, and commas before a bracket do not.
+ * quote. Words that are no JSON, such as NaN, and commas before a bracket do not, unless the value is too long to tell.
  */
 function refuseUnbalanced(text: string): void {
-  if (isJson(withoutSlips(text))) return;
+  if (text.length <= MAX_MENDED_LENGTH && isJson(withoutSlips(text))) return;
   throw new UsageError(
     `This part of the file is not valid JSON, so the rest cannot be read: ${text.trim().slice(0, 60)}… ` +
       'Correct the file. To save its lines as texts, use --format text.',

@@ -46,6 +46,18 @@ export function endOfValue(text: string, start: number): number {
   return text.length;
 }
 
+/** Also for text that is no valid JSON. */
+export function hasMoreLevelsThan(text: string, levels: number): boolean {
+  if (text.length <= levels) return false;
+  let depth = 0;
+  BRACKET.lastIndex = 0;
+  for (let match = BRACKET.exec(text); match !== null && depth <= levels; match = BRACKET.exec(text)) {
+    if (match[0] === '"') BRACKET.lastIndex = endOfString(text, match.index);
+    else depth += match[0] === '{' || match[0] === '[' ? 1 : -1;
+  }
+  return depth > levels;
+}
+
 const NAME = /["}]/g;
 const VALUE = /[^\s:]/g;
 

@@ -1,6 +1,11 @@
 // The limits of `items import` for JSON files and workbooks, and those of the client.
 import { WORKBOOK_LIMITS } from '../../../client/cli/workbook/limits.ts';
-import { MAX_EVENT_LENGTH, MAX_EXPORTED_LINE_BYTES, MAX_MESSAGE_BYTES } from '../../../client/limits.ts';
+import {
+  MAX_EVENT_LENGTH,
+  MAX_EXPORTED_LINE_BYTES,
+  MAX_JSON_LEVELS,
+  MAX_MESSAGE_BYTES,
+} from '../../../client/limits.ts';
 import { bytes, count, type Limit } from './limit.ts';
 
 export const importedFiles: readonly Limit[] = [
@@ -9,6 +14,7 @@ export const importedFiles: readonly Limit[] = [
     value: bytes(MAX_MESSAGE_BYTES),
     beyond: 'the line fails',
   },
+  { what: 'Levels of such a JSON value', value: count(MAX_JSON_LEVELS), beyond: 'the line fails' },
   { what: 'A line of a complete export', value: bytes(MAX_EXPORTED_LINE_BYTES), beyond: 'the line fails' },
   ...Object.values(WORKBOOK_LIMITS).map(([max, what]) => ({
     what: `Workbook: ${what}`,

@@ -171,3 +171,11 @@ test.each([undefined, '/a', '/*', '/*/a/*'])(
     });
   },
 );
+
+test('a value with over a million levels fails alone, and a long broken one stops the import', async () => {
+  const deep = `{"a":${'['.repeat(1_100_000)}${']'.repeat(1_100_000)}}`;
+  const { sent } = await read(`{"a":1}\n{"a":2}\n${deep}\n{"a":3}\n`, { chunkBytes: 65_536 });
+  expect(sent.slice(2)).toEqual(['line 3: payload-too-large', '{"content":{"a":3}}']);
+  const broken = `[{"a":1},{"a":[${'x,'.repeat(1_100_000)}]},{"a":3}]`;
+  await expect(read(broken, { chunkBytes: 65_536 })).rejects.toThrow('is not valid JSON, so the rest cannot be read');
+});
