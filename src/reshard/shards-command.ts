@@ -141,7 +141,9 @@ export async function reopenPartitions(resharding: Resharding): Promise<void> {
 async function add(nodes: readonly string[], member: string, resharding: Resharding): Promise<void> {
   const { watch, access, say } = resharding;
   await joinShard(nodes, member, access);
-  const shardOfThem = (): WatchedShard | undefined => watch.shards.find((shard) => nodes.includes(shard.master ?? ''));
+  // Not by its master, which is null until a keeper opens a level.
+  const shardOfThem = (): WatchedShard | undefined =>
+    watch.shards.find((shard) => nodes.some((node) => nodesOf(shard).has(node)));
   // The watch sees only masters with slots.
   if (shardOfThem() === undefined) {
     // No replica can replace a master without slots, so it may raise its own epoch.
@@ -152,6 +154,7 @@ async function add(nodes: readonly string[], member: string, resharding: Reshard
     const shard = shardOfThem();
     return shard !== undefined && nodesOf(shard).size >= nodes.length;
   });
+  await until('the new master has no level: check that a keeper runs', () => Boolean(shardOfThem()?.fresh()));
   say(`${nodes[0]} has joined with ${nodes.length - 1} replicas.`);
   await level(watch.shards.filter(hasReplicas), resharding);
 }

@@ -35,6 +35,8 @@ function clusterOf(shards: Record<string, number[]>) {
     ),
     known: new Map(members.map((node) => [node, new Set(members)])),
     down: new Set<string>(),
+    /** Masters for which no keeper has opened a level. */
+    closed: new Set<string>(),
     /** Commands of the cluster that fail, such as `FORGET`. */
     refused: new Set<string>(),
     metas: new Map([['own:meta:{0}', [`${PARTITIONS.length}`, '8']]]),
@@ -76,6 +78,7 @@ function clusterOf(shards: Record<string, number[]>) {
     if (down.has(self)) return new Error('Command timed out');
     if (name === 'ROLE') return masterOf.has(self) ? ['slave'] : ['master', 1, []];
     if (name === 'PING') return 'PONG';
+    if (name === 'ACL') return cluster.closed.has(self) ? ['fencer', 'fence'] : [];
     if (name !== 'CLUSTER' && self !== (cluster.set ?? owners.get(slotOf(0)))) return replyError('MOVED');
     if (name === 'HMGET') return metas.get(args[0]!) ?? [null, null];
     if (name === 'SCAN') return ['0', [...metas.keys()].filter((key) => key.endsWith(args[2]!.slice(1)))];
@@ -232,6 +235,15 @@ describe('a shard that is added', () => {
     const { changes, sizesOf } = clusterOf({ [A]: [0, 2, 4], [B]: [1, 3], [C]: [5], [V]: [] });
     await run(['add', shardOf(C).toReversed().join()]);
     expect([changes, sizesOf(A, B, C)]).toEqual([[], [2, 2, 2]]);
+  });
+
+  test('gets no partition without a keeper, and a repeated command changes nothing', async () => {
+    const { closed, changes, movePartition } = clusterOf(TWO);
+    closed.add(C);
+    expect(await run(ADD)).toContain('check that a keeper runs');
+    changes.length = 0;
+    expect(await run(ADD)).toContain('check that a keeper runs');
+    expect([changes, movePartition.mock.calls]).toEqual([[], []]);
   });
 
   test('does not get a partition again that has arrived although its move failed', async () => {
