@@ -9,8 +9,8 @@ import type { WatchedShard } from '../redis/masters/watched-shard.ts';
 import { ask, connectToOne, type NodeAccess, nodesAt, sendAll } from './node-connection.ts';
 import { hasReplicas } from './transfer.ts';
 
-/** Redis gives up a planned failover after 5 s. The rest is for the masters to report it. */
-const ELECTION_MS = 8_000;
+/** Redis gives up a planned failover after 5 s. The rest is for the masters to report it, and for a keeper to open a level. */
+export const ELECTION_MS = 8_000;
 
 export const NOT_LATEST = 'another master has a later epoch than the new one';
 
@@ -22,8 +22,9 @@ export async function hasLatestEpoch(master: Redis): Promise<boolean> {
 
 /** Gives the shard a master with the latest epoch, if necessary by a planned failover. Returns the address of that master. */
 export async function ensureLatestEpoch(shard: WatchedShard, access: NodeAccess): Promise<string> {
-  const { master } = shard;
-  if (master === null) throw new Error('a master is unknown');
+  // After an election, `shard.master` is a replica until a level opens, and a replica reports the epoch of its master.
+  const master = shard.fresh()?.master;
+  if (master === undefined) throw new Error('a master is unknown');
   using node = await connectToOne(master, access);
   if (await hasLatestEpoch(node)) return master;
   if (!hasReplicas(shard)) {

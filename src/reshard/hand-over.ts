@@ -5,7 +5,7 @@ import { parseInfo } from '../redis/connection/node-info.ts';
 import { feedMarkKey, recordKeyPrefix } from '../redis/data/keys.ts';
 import { slotOf } from '../redis/masters/cluster-nodes.ts';
 import { waitAtMost } from '../timeout.ts';
-import { NOT_LATEST } from './epochs.ts';
+import { ELECTION_MS, ensureLatestEpoch, NOT_LATEST } from './epochs.ts';
 import { type Command, connectToOne, sendAll, sendImported } from './node-connection.ts';
 import { pinLock, repinLock, unpinLock } from './pinned-lock.ts';
 import { confirm, connectToMove, markCopy, MAX_LOCKED_MS, type Move } from './transfer.ts';
@@ -16,6 +16,8 @@ const HAND_OVER_MS = 1_000;
 const SILENCE_MS = 1_500;
 /** Longer than a failover of a target that dies right after it got the slot. */
 export const AGREEMENT_MS = 15_000;
+/** For a successor without the latest epoch. For 8 s after an election, its replicas begin no other, so one attempt can fail. */
+const SUCCESSION_MS = AGREEMENT_MS + 2 * ELECTION_MS;
 /** Short, because the partition accepts no saves meanwhile. */
 const POLL_INTERVAL_MS = 20;
 
@@ -70,10 +72,10 @@ export async function handOver(move: Move, targetId: string, lockedAtMs: number)
     // After a failure, the next poll tries again.
     if (isReplaced && answer === 'ours')
       ofSuccessor = await offerToSuccessor(move, targetIds).catch((error: Error) => error);
-    const elapsedMs = performance.now() - startedAtMs;
+    const isLate = performance.now() - startedAtMs > (isReplaced ? SUCCESSION_MS : AGREEMENT_MS);
     if (answer !== 'ours') {
-      if (elapsedMs > AGREEMENT_MS) throw new Error('the masters do not agree who has the slot');
-    } else if (elapsedMs > AGREEMENT_MS || (!isReplaced && hasMissedOffer(move, startedAtMs + SILENCE_MS))) {
+      if (isLate) throw new Error('the masters do not agree who has the slot');
+    } else if (isLate || (!isReplaced && hasMissedOffer(move, startedAtMs + SILENCE_MS))) {
       const why = ofSuccessor === null ? '' : `, and its successor did not take it: ${ofSuccessor.message}`;
       throw new Error(`the target fell silent when it got the slot${why}`);
     }
@@ -136,7 +138,9 @@ async function claimForSuccessor({ to, access, partition }: Move): Promise<void>
 async function offerToSuccessor(move: Move, targetIds: string[]): Promise<Error | null> {
   const { access, keyspace, partition, to, source, mover } = move;
   const sourceId = await idOf(source);
-  using successor = await connectToMove(partition, to.master as string, access);
+  // Each candidate raises the epoch, so the winner can lack the latest one. That must not be ignored: it could as well be the
+  // epoch of a silent successor of the source, which would win the slot back.
+  using successor = await connectToMove(partition, await ensureLatestEpoch(to, access), access);
   const id = await idOf(successor);
   if (!targetIds.includes(id)) targetIds.push(id);
   // This fails once another mover has closed our connection. A later one finds the id, and closes the one to the successor.

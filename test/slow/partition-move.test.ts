@@ -53,19 +53,34 @@ async function smallestAsMaster(shard: number): Promise<RedisNode> {
   const ids = await Promise.all(nodes.map(async (node) => String(await askRedis(node, ['CLUSTER', 'MYID']))));
   const smallest = nodes[ids.indexOf(ids.toSorted()[0]!)]!;
   if ((await moves.cluster.masterNode(shard)) !== smallest) {
-    await askRedis(smallest, ['CLUSTER', 'FAILOVER']);
-    await waitFor(async () => (await moves.cluster.masterNode(shard)) === smallest, { what: 'no failover' });
+    // Again and again, because for 8 s after an election that it has prepared, a replica begins no other.
+    const isElected = async (): Promise<boolean> => {
+      if ((await moves.cluster.masterNode(shard)) === smallest) return true;
+      await askRedis(smallest, ['CLUSTER', 'FAILOVER']);
+      return false;
+    };
+    await waitFor(isElected, { everyMs: 2_000, what: 'no failover' });
     for (const node of nodes) if (node !== smallest) await follow(node, smallest);
   }
   return smallest;
 }
 
-/** Pauses the master of the first shard, until it has a successor that the third node follows. */
+/** Pauses the master of the first shard, until it has a successor that the third node follows, and that is overtaken. */
 async function replace(master: RedisNode): Promise<void> {
   master.pause();
   const successor = await successorOf(master);
   for (const node of moves.cluster.members[0]!)
     if (node !== master && node !== successor) await follow(node, successor);
+  await overtake(successor);
+}
+
+/** Leaves the master of the first shard without the latest epoch, as when a second replica has stood for election after it. */
+async function overtake(successor: RedisNode): Promise<void> {
+  const isOvertaken = async (): Promise<boolean> => {
+    await askRedis(moves.cluster.voters[0]!, ['CLUSTER', 'BUMPEPOCH']);
+    return (await epochOf(successor, 'current')) > (await epochOf(successor, 'my'));
+  };
+  await waitFor(isOvertaken, { what: `${successor.name} keeps the latest epoch` });
 }
 
 const STALL = Buffer.from('*3\r\n$5\r\nDEBUG\r\n$5\r\nSLEEP\r\n$1\r\n5\r\n');
@@ -82,12 +97,18 @@ async function stallDuringMove(partition: number, { isOvertaken = false, dies = 
     await moves.cluster.settled();
     const to = await moves.shardOf(target);
     let paused = null as Promise<void> | null;
-    const through = await moves.throughProxy(to, target, async (sent) => {
+    let isReplacing = false;
+    const proxied = await moves.throughProxy(to, target, async (sent) => {
       if (isOvertaken && sent.includes('IMPORTING')) await moves.giveLatestEpoch(moves.cluster.voters[0]!);
       if (!sent.includes('EXEC')) return sent;
-      paused = waitFor(() => hangs(target), { what: 'the target did not hang' }).then(() => replace(target));
+      isReplacing = true;
+      paused = waitFor(() => hangs(target), { what: 'the target did not hang' })
+        .then(() => replace(target))
+        .finally(() => (isReplacing = false));
       return Buffer.concat([sent, STALL]);
     });
+    const fresh = () => (isReplacing ? null : proxied.fresh());
+    const through = Object.create(proxied, { fresh: { value: fresh } }) as typeof proxied;
     const shardOf = (one: number) => {
       if (dies && paused !== null) throw new Error('the command has died');
       return moves.watch.shardOf(one) === to ? through : moves.watch.shardOf(one);
@@ -162,7 +183,7 @@ test('a target that hangs at the hand-over does not get its own partitions back,
   expect(await lockMs()).toBe(-2);
 });
 
-test('the successor of a target that hangs with the slot gets the partition, and keeps it', async () => {
+test('the successor of a target that hangs with the slot gets the latest epoch and the partition, and keeps it', async () => {
   await moveBack(1);
   const { target, outcome } = await stallDuringMove(1, {});
   const successor = await successorOf(target);

@@ -6,7 +6,15 @@ import { NOT_LATEST } from '../../../src/reshard/epochs.ts';
 import { handOver, IF_LATEST_EPOCH } from '../../../src/reshard/hand-over.ts';
 import { openMove } from '../../../src/reshard/transfer.ts';
 import { replyError } from '../../support/answering-redis.ts';
-import { KEYSPACE, outcomeOf, replicaOf, scriptedMasters, SOURCE, TARGET } from '../../support/scripted-masters.ts';
+import {
+  epochs,
+  KEYSPACE,
+  outcomeOf,
+  replicaOf,
+  scriptedMasters,
+  SOURCE,
+  TARGET,
+} from '../../support/scripted-masters.ts';
 
 const SLOT = slotOf(0);
 const MOVED = replyError(`MOVED ${SLOT} ${TARGET}`);
@@ -165,10 +173,10 @@ describe('if the target falls silent', () => {
     const { move, to, stored } = masters;
     const started = masters.start();
     await pass(2_000);
-    function replace(mark = move.mover): void {
-      stored.set(`${SUCCESSOR} ${feedMarkKey(KEYSPACE, 0)}`, mark);
-      to.master = SUCCESSOR;
-      to.fresh = () => ({ master: SUCCESSOR, masterPeers: new Set([SUCCESSOR]), required: new Set([SUCCESSOR]) });
+    function replace(mark = move.mover, master = SUCCESSOR): void {
+      stored.set(`${master} ${feedMarkKey(KEYSPACE, 0)}`, mark);
+      to.master = master;
+      to.fresh = () => ({ master, masterPeers: new Set([master]), required: new Set([replicaOf(master)]) });
     }
     const isOffered = (): boolean => masters.sent.includes(`${SUCCESSOR} EXEC`);
     return { ...masters, ...started, late, replace, isOffered, holder: () => stored.get(`${SOURCE} ${move.lock}`) };
@@ -200,6 +208,21 @@ describe('if the target falls silent', () => {
     late.resolve(null);
     await pass(100);
     expect(holder()).toBe(both);
+  });
+
+  test('a successor without the latest epoch is not offered the slot, but a replica is elected in its place', async () => {
+    const { replies, replace, isOffered, sent, hasEnded } = await silent();
+    const next = '192.0.2.2:3';
+    replies[`${SUCCESSOR} CLUSTER INFO`] = epochs(2, 3);
+    replies[`${SUCCESSOR} ROLE`] = ['master', 1, [[...next.split(':'), '1']]];
+    replies[`${SUCCESSOR} CLUSTER NODES`] = `${next} ${next}@1 slave ${SUCCESSOR} 0 0 2 connected`;
+    replace();
+    // The first election is in vain.
+    await pass(15_000);
+    expect([sent.filter((line) => line === `${next} CLUSTER FAILOVER`).length, hasEnded()]).toEqual([2, false]);
+    replace(undefined, next);
+    await pass(200);
+    expect([isOffered(), sent.includes(`${next} EXEC`)]).toEqual([false, true]);
   });
 
   test.each([
