@@ -20,6 +20,8 @@ export type Service = {
   ask<Reply = unknown>(method: string, path: string, body?: object): Promise<Reply>;
   /** Configures a source or subscription, with these secrets. Names must differ between inputs. */
   configure(kind: 'sources' | 'subscriptions', name: string, entry: object, secrets?: object): Promise<void>;
+  /** Moves all contents from Redis to the archive, see `hasArchive`. */
+  archive(): Promise<void>;
 };
 
 export type WorstInput = {
@@ -31,6 +33,8 @@ export type WorstInput = {
   readonly isStranger?: boolean;
   /** Inputs that read all that is stored share a Redis only with neighbours that have the same name here. */
   readonly storage?: string;
+  /** The instance gets an archive. It needs a `storage` of its own. */
+  readonly hasArchive?: boolean;
   /** Stores what it needs, which is not measured. To send different requests, return a function of their number. */
   readonly prepare: (service: Service) => Requests | Promise<Requests>;
 };

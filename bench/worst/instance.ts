@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Redis } from 'ioredis';
 import { ALL_SCOPES, hashOfKey } from '../../src/access/key-file.ts';
 import { addSetupKey } from '../../src/access/setup-key.ts';
 import { engineProgram } from '../../stack/engine.ts';
@@ -13,6 +14,7 @@ import type { Service } from './input.ts';
 import type { Reading } from './meter.ts';
 
 export const MEMORY_MB = 512;
+const BALLAST_BYTES = 200_000_000;
 const KEY_ID = '0'.repeat(12);
 const API_KEY = `items_${KEY_ID}_${'k'.repeat(43)}`;
 export const CREDENTIALS = { authorization: `Bearer ${API_KEY}` };
@@ -47,7 +49,7 @@ function inContainer({ argv: [, ...args], env, ...command }: Command, workshop: 
   return { ...command, env, argv: ['docker', 'run', ...options, NODE_IMAGE, 'node', ...args] };
 }
 
-function serviceAt(url: string): Service {
+function serviceAt(url: string): Omit<Service, 'archive'> {
   const ask = <Reply>(method: string, path: string, body?: object): Promise<Reply> =>
     waitFor(
       async () => {
@@ -70,7 +72,12 @@ function serviceAt(url: string): Service {
   };
 }
 
-export async function startInstance(hasContainer: boolean): Promise<Instance> {
+async function isArchived(service: Pick<Service, 'ask'>): Promise<boolean> {
+  const { stored, archived } = await service.ask<{ stored: number; archived: number }>('GET', '/v1/stats');
+  return archived === stored;
+}
+
+export async function startInstance(hasContainer: boolean, hasArchive = false): Promise<Instance> {
   await using cleanup = new AsyncDisposableStack();
   const workshop = cleanup.use(await Workshop.open());
   const { dir, ports, launcher } = workshop;
@@ -88,12 +95,13 @@ export async function startInstance(hasContainer: boolean): Promise<Instance> {
   await launch({ name: 'redis', argv: redis, env: {}, dir });
 
   const cache = join(ROOT, 'node_modules/.cache/compiled');
-  mkdirSync(cache, { recursive: true });
+  for (const folder of [cache, join(dir, 'archive')]) mkdirSync(folder, { recursive: true });
   const command: Command = {
     name: 'instance',
     argv: [process.execPath, ...COLLECTOR_FLAGS, '--import', './bench/worst/meter.ts', 'src/main.ts'],
     env: {
       ...writeKeys(dir),
+      ...(hasArchive && { ARCHIVE_URL: join(dir, 'archive') }),
       REDIS_URL: `redis://127.0.0.1:${redisPort}`,
       HOST: '127.0.0.1',
       PORT: `${port}`,
@@ -115,9 +123,25 @@ export async function startInstance(hasContainer: boolean): Promise<Instance> {
   };
   await waitFor(isReady, { what: 'the instance was not ready', everyMs: 200 });
 
+  const service = serviceAt(url);
+  /** A ballast fills half of Redis, so the archiver removes every content. */
+  async function archive(): Promise<void> {
+    using started = new DisposableStack();
+    const admin = started.adopt(new Redis(redisPort, '127.0.0.1'), (one) => one.disconnect());
+    await admin.setrange('ballast', BALLAST_BYTES, '.');
+    await admin.config('SET', 'maxmemory', 2 * BALLAST_BYTES);
+    const env = { ...command.env, PORT: `${await ports.get('archiver')}` };
+    const argv = [process.execPath, 'src/archiver/main.ts'] as const;
+    const archiver = await launcher.start({ name: 'archiver', argv, env, dir: ROOT });
+    started.defer(() => archiver.kill('SIGKILL'));
+    await waitFor(() => isArchived(service), { what: 'the items were not archived', everyMs: 500 });
+    await admin.del('ballast');
+  }
+
   const kept = cleanup.move();
   return {
-    ...serviceAt(url),
+    ...service,
+    archive,
     url,
     read: () =>
       fetch(`http://127.0.0.1:${meterPort}`, {

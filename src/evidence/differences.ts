@@ -4,9 +4,12 @@ import { fieldsOf } from '../items/body/form.ts';
 import { JsonValue } from '../items/body/json-value.ts';
 import { type NewItem, pathDiffers, queryBeside, queryDiffers } from '../items/content.ts';
 import { isCredentialParameter } from '../items/credentials.ts';
+import { decoded } from '../items/long-text.ts';
+import type { Steps } from '../slices.ts';
 import { type Change, cut } from './store.ts';
 
-type Found = Generator<Omit<Change, 'in'>, void, undefined>;
+/** Without a change, a `yield` is a pause. */
+type Found = Generator<Omit<Change, 'in'> | void, void, void>;
 
 export const MAX_CHANGES = 20;
 const MAX_VALUE_LENGTH = 120;
@@ -17,11 +20,14 @@ const MAX_STRUCTURED_BYTES = 262_144;
 /** Equal characters that are shown before and after a difference in a text. */
 const CONTEXT_LENGTH = 20;
 
-export function differences(saved: NewItem, repeated: NewItem): { changes: Change[]; hasMoreChanges: boolean } {
-  const changes = allChanges(saved, repeated)
-    .take(MAX_CHANGES + 1)
-    .toArray();
-  return { changes: changes.slice(0, MAX_CHANGES), hasMoreChanges: changes.length > MAX_CHANGES };
+export function* differences(saved: NewItem, repeated: NewItem): Steps<{ changes: Change[]; hasMoreChanges: boolean }> {
+  const changes: Change[] = [];
+  for (const change of allChanges(saved, repeated)) {
+    if (!change) yield;
+    else if (changes.length === MAX_CHANGES) return { changes, hasMoreChanges: true };
+    else changes.push(change);
+  }
+  return { changes, hasMoreChanges: false };
 }
 
 /** Earlier releases noted the differences of parameters that count as credentials today. */
@@ -31,47 +37,52 @@ export function shownChange(change: Change): Change {
   return { ...change, saved: shown(change.saved), repeated: shown(change.repeated) };
 }
 
-function* allChanges(saved: NewItem, repeated: NewItem): Generator<Change, void, undefined> {
+function* allChanges(saved: NewItem, repeated: NewItem): Generator<Change | void, void, void> {
   const [first, second] = [saved.original, repeated.original];
   if (pathDiffers(first, second)) yield { in: 'path', ...changeOf('', first?.path ?? null, second?.path ?? null) };
   if (first !== undefined && second !== undefined && queryDiffers(first, second)) {
     const [before, after] = [queryBeside(first, second), queryBeside(second, first)];
     const fields = inFields(JsonValue.of(fieldsOf(before, null)), JsonValue.of(fieldsOf(after, null)));
-    for (const change of orAsText(fields, before, after)) yield { in: 'query', ...change };
+    for (const change of orAsText(fields, before, after)) yield change && { in: 'query', ...change };
   }
-  for (const change of inBodies(Body.ofItem(saved), Body.ofItem(repeated))) yield { in: 'body', ...change };
+  for (const change of inBodies(Body.ofItem(saved), Body.ofItem(repeated))) yield change && { in: 'body', ...change };
 }
 
-function inBodies(saved: Body, repeated: Body): Found {
+function* inBodies(saved: Body, repeated: Body): Found {
+  yield;
   if (Math.max(saved.utf8.length, repeated.utf8.length) > MAX_STRUCTURED_BYTES)
-    return inText(saved.text, repeated.text);
-  if (saved.json !== null && repeated.json !== null) return inJson(saved.json, repeated.json, []);
+    return yield* inText(yield* decoded(saved.utf8), yield* decoded(repeated.utf8));
+  yield* saved.readFields();
+  yield* repeated.readFields();
+  if (saved.json !== null && repeated.json !== null) return yield* inJson(saved.json, repeated.json, []);
   if (saved.kind !== repeated.kind || saved.json !== repeated.json || !saved.members || !repeated.members)
-    return inText(saved.text, repeated.text);
-  return orAsText(inFields(saved.members, repeated.members), saved.text, repeated.text);
+    return yield* inText(saved.text, repeated.text);
+  yield* orAsText(inFields(saved.members, repeated.members), saved.text, repeated.text);
 }
 
 /** Equal fields can be in another order, or be escaped in another way. */
 function* orAsText(changes: Found, saved: string, repeated: string): Found {
-  const first = changes.next();
-  if (first.done === true) return yield* inText(saved, repeated);
-  yield first.value;
-  yield* changes;
+  let hasChange = false;
+  for (const change of changes) {
+    if (change) hasChange = true;
+    yield change;
+  }
+  if (!hasChange) yield* inText(saved, repeated);
 }
 
 const textOf = (value?: JsonValue): string | null => value?.scalar ?? value?.text ?? null;
 
 function* inFields(saved: JsonValue, repeated: JsonValue): Found {
-  for (const [name, before, after] of memberPairs(saved, repeated)) {
-    if (before?.text !== after?.text) yield changeOf(name, textOf(before), textOf(after));
+  for (const [name, before, after] of yield* memberPairs(saved, repeated)) {
+    yield before?.text === after?.text ? undefined : changeOf(name, textOf(before), textOf(after));
   }
 }
 
 function* inJson(saved: JsonValue | undefined, repeated: JsonValue | undefined, path: readonly string[]): Found {
   if (saved !== undefined && repeated !== undefined) {
-    if (isEqual(saved, repeated)) return;
+    if (isEqual(saved, repeated)) return yield;
     if (saved.isContainer && repeated.isContainer && saved.isList === repeated.isList && path.length < MAX_LEVELS) {
-      const pairs = saved.isList ? elementPairs(saved.elements, repeated.elements) : memberPairs(saved, repeated);
+      const pairs = yield* (saved.isList ? elementPairs : memberPairs)(saved, repeated);
       for (const [step, before, after] of pairs) yield* inJson(before, after, [...path, step]);
       return;
     }
@@ -86,20 +97,27 @@ const isEqual = (a: JsonValue, b: JsonValue): boolean =>
 
 type Pair = readonly [step: string, saved: JsonValue | undefined, repeated: JsonValue | undefined];
 
-function memberPairs(saved: JsonValue, repeated: JsonValue): Pair[] {
-  const [before, after] = [new Map(saved.members), new Map(repeated.members)];
-  return [...new Set([...before.keys(), ...after.keys()])].map((name) => [name, before.get(name), after.get(name)]);
+function* memberPairs(saved: JsonValue, repeated: JsonValue): Steps<Iterable<Pair>> {
+  const before = new Map(saved.members);
+  yield;
+  const after = new Map(repeated.members);
+  yield;
+  return new Set([...before.keys(), ...after.keys()]).values().map((name) => [name, before.get(name), after.get(name)]);
 }
 
 /** Leaves out the equal end, so that one inserted element is one change. */
-function elementPairs(saved: JsonValue[], repeated: JsonValue[]): Pair[] {
+function* elementPairs(savedList: JsonValue, repeatedList: JsonValue): Steps<Iterable<Pair>> {
+  const saved = savedList.elements;
+  yield;
+  const repeated = repeatedList.elements;
   let [savedEnd, repeatedEnd] = [saved.length, repeated.length];
   while (savedEnd > 0 && repeatedEnd > 0 && isEqual(saved[savedEnd - 1]!, repeated[repeatedEnd - 1]!)) {
     savedEnd--;
     repeatedEnd--;
+    yield;
   }
   const [before, after] = [saved.slice(0, savedEnd), repeated.slice(0, repeatedEnd)];
-  return Array.from({ length: Math.max(savedEnd, repeatedEnd) }, (_, i) => [String(i), before[i], after[i]]);
+  return (savedEnd > repeatedEnd ? before : after).keys().map((i) => [String(i), before[i], after[i]]);
 }
 
 /** Long values are cut so that their first difference stays visible. */
@@ -116,16 +134,22 @@ function* inText(saved: string, repeated: string): Found {
   if (saved === repeated) return;
   const equalStart = equalStartOf(saved, repeated);
   const most = Math.min(saved.length, repeated.length) - equalStart;
-  let equalEnd = 0;
-  while (equalEnd < most && saved.at(-equalEnd - 1) === repeated.at(-equalEnd - 1)) equalEnd++;
+  const equalEnd = equalLengthOf(
+    most,
+    (from, to) => saved.slice(-to, saved.length - from) === repeated.slice(-to, repeated.length - from),
+  );
   const offset = Math.max(0, equalStart - CONTEXT_LENGTH);
   const shown = (text: string): string =>
     cut(text.slice(offset, text.length - equalEnd + CONTEXT_LENGTH), MAX_VALUE_LENGTH);
   yield { path: '', offset, saved: shown(saved), repeated: shown(repeated) };
 }
 
-function equalStartOf(a: string, b: string): number {
+const equalStartOf = (a: string, b: string): number =>
+  equalLengthOf(Math.min(a.length, b.length), (from, to) => a.slice(from, to) === b.slice(from, to));
+
+/** Whole blocks first, because that is much quicker than single characters. */
+function equalLengthOf(most: number, areEqual: (from: number, to: number) => boolean): number {
   let length = 0;
-  while (length < a.length && a.charCodeAt(length) === b.charCodeAt(length)) length++;
+  for (const step of [4_096, 64, 1]) while (length + step <= most && areEqual(length, length + step)) length += step;
   return length;
 }

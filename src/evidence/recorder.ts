@@ -2,6 +2,7 @@
 import type { NewItem } from '../items/content.ts';
 import type { Item } from '../items/item.ts';
 import { type ItemPosition, parseItemId } from '../items/log-id.ts';
+import { inSlices, type Steps } from '../slices.ts';
 import { roundedMs } from './attempt-tally.ts';
 import { differences } from './differences.ts';
 import {
@@ -39,9 +40,11 @@ export class Recorder {
   readonly #store: EvidenceStore;
   /** The time of day. */
   readonly #nowMs: () => number;
-  #notes: ItemNote[] = [];
-  #repeats: Repeat[] = [];
+  readonly #notes: ItemNote[] = [];
+  readonly #repeats: Repeat[] = [];
   #writing = 0;
+  /** Resolves when all comparisons that have begun are written. */
+  #comparing: Promise<unknown> = Promise.resolve();
   #compared = { count: 0, bytes: 0, untilMs: 0 };
   #next: { readonly timer: NodeJS.Timeout; readonly isUrgent: boolean } | null = null;
   #writtenMs = Number.NEGATIVE_INFINITY;
@@ -122,9 +125,14 @@ export class Recorder {
     clearTimeout(this.#next?.timer);
     this.#next = null;
     this.#writtenMs = performance.now();
-    const notes = [...this.#notes, ...this.#repeats.map(noteOf)];
-    this.#notes = [];
-    this.#repeats = [];
+    if (this.#repeats.length > 0) {
+      const [earlier, compared] = [this.#comparing, inSlices(notesOf(this.#repeats.splice(0)))];
+      this.#comparing = compared.then((notes) => this.#write(notes)).then(() => earlier);
+    }
+    await Promise.all([this.#write(this.#notes.splice(0)), this.#comparing]);
+  }
+
+  async #write(notes: readonly ItemNote[]): Promise<void> {
     this.#writing += notes.length;
     if (notes.length > 0) await this.#store.addNotes(notes);
     this.#writing -= notes.length;
@@ -170,7 +178,9 @@ export class Recorder {
 
 const keyOf = ({ kind, name }: Series): string => `${kind} ${name}`;
 
-const noteOf = ({ position, atMs, saved, sent }: Repeat): ItemNote => ({
-  position,
-  note: { kind: 'repeat', atMs, ...differences(saved, sent) },
-});
+function* notesOf(repeats: readonly Repeat[]): Steps<ItemNote[]> {
+  const notes: ItemNote[] = [];
+  for (const { position, atMs, saved, sent } of repeats)
+    notes.push({ position, note: { kind: 'repeat', atMs, ...(yield* differences(saved, sent)) } });
+  return notes;
+}

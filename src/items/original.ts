@@ -1,6 +1,8 @@
 // The request that an item came with.
+import { inSlices, type Steps } from '../slices.ts';
 import { typeOfText } from './body/body.ts';
 import { EncodedContent, type NewItem, type Original } from './content.ts';
+import { encodedParts, inJsonString, joined } from './long-text.ts';
 import { nameIn } from './space.ts';
 
 export type OriginalRequest = Omit<
@@ -56,6 +58,41 @@ export function originalText(original: Original | undefined): string {
   if (original === undefined) return '';
   const { body } = original;
   return JSON.stringify(body === undefined ? original : { ...original, body: body.toString('base64') });
+}
+
+const preparedBytes = new WeakMap<Original, Buffer>();
+
+/** The same as `originalText`, as a commit sends it. */
+export const storedOriginal = (original: Original | undefined): string | Buffer =>
+  (original && preparedBytes.get(original)) ?? originalText(original);
+
+/** Afterwards, `storedOriginal` takes no time, whatever the size of the request. */
+export function prepareOriginal({ original }: NewItem): Promise<void> | undefined {
+  if (original === undefined) return undefined;
+  const { body, around } = original;
+  if ((body?.length ?? 0) + (around ? around[0].length + around[1].length : 0) <= LARGE_CONTENT_BYTES) return undefined;
+  return inSlices(originalBytes(original)).then((bytes) => void preparedBytes.set(original, bytes));
+}
+
+/** A multiple of three, so that only the last part is padded. */
+const BASE64_PART_BYTES = 196_608;
+
+function* originalBytes({ body, around, ...head }: Original): Steps<Buffer> {
+  const parts: (string | Buffer)[] = [JSON.stringify(head).slice(0, -1)];
+  if (around !== undefined) {
+    const [before, after] = [
+      yield* encodedParts(around[0], inJsonString),
+      yield* encodedParts(around[1], inJsonString),
+    ];
+    parts.push(',"around":["', ...before, '","', ...after, '"]');
+  }
+  if (body !== undefined) {
+    parts.push(',"body":"');
+    for (let at = 0; at < body.length; at += BASE64_PART_BYTES, yield)
+      parts.push(body.toString('base64', at, at + BASE64_PART_BYTES));
+    parts.push('"');
+  }
+  return yield* joined([...parts, '}']);
 }
 
 export function originalIn(text: string): Original {

@@ -5,6 +5,7 @@ import { basename } from 'node:path';
 import type { Freshness } from '../../client/contract.ts';
 import type { SentRequest } from '../../client/sent-request.ts';
 import { firstSecretSegment } from '../items/credentials.ts';
+import type { Steps } from '../slices.ts';
 import type { PushTarget } from '../subscriptions/push-target.ts';
 import { isSameConfiguration, requestDigestOf } from '../subscriptions/request-digest.ts';
 import type { Consumer } from '../subscriptions/subscription-file.ts';
@@ -34,7 +35,14 @@ export type PastAttempt = {
   readonly maySeeConfiguration: boolean;
 };
 
-export function sentRequestOf(consumer: Consumer, push: PushTarget, attempt: PastAttempt): SentRequest {
+/** A body can stay in UTF-8, because it can have many megabytes. */
+export type MadeRequest = Omit<SentRequest, 'request'> & {
+  readonly request:
+    | (Omit<NonNullable<SentRequest['request']>, 'body'> & { readonly body: string | Buffer | null })
+    | null;
+};
+
+export function* sentRequestOf(consumer: Consumer, push: PushTarget, attempt: PastAttempt): Steps<MadeRequest> {
   const { digest, secretUrl, maySeeConfiguration } = attempt;
   const isUrlKnown = push.url !== undefined || secretUrl !== null;
   const receiver = receiverWith(consumer, push, secretUrl, STAND_INS[0]);
@@ -49,7 +57,9 @@ export function sentRequestOf(consumer: Consumer, push: PushTarget, attempt: Pas
   );
   const hide = (text: string): string => secrets.reduce((rest, secret) => rest.replaceAll(secret, HIDDEN), text);
   const { template, request } = written(consumer, shown, attempt, STAND_INS[0]);
+  yield;
   const { request: other } = written(consumer, shown, attempt, STAND_INS[1]);
+  yield;
   if ('error' in request) return { configuration, request: null, error: request.error, notes: [] };
   if ('error' in other) throw new Error('a secret has decided whether a request can be made');
 
@@ -62,10 +72,7 @@ export function sentRequestOf(consumer: Consumer, push: PushTarget, attempt: Pas
   }));
   const isBodyHidden = push.body !== undefined && !maySeeConfiguration;
   const isText = isUtf8(request.body);
-  const body =
-    push.body === undefined
-      ? withoutSignatures(request.body.toString(), other.body.toString())
-      : hide(request.body.toString());
+  const body = push.body === undefined ? withoutSignatures(request.body, other.body) : hide(request.body.toString());
   const hasSecretType = push.body !== undefined && 'content-type' in receiver.headers;
   const hasOwnValues = push.body !== undefined || push.headers !== undefined;
   const notes = [
@@ -155,8 +162,8 @@ function shownUrl(template: URL, url: URL, other: URL): string {
 }
 
 /** Some senders have their signature in the body. */
-function withoutSignatures(body: string, other: string): string {
-  if (body === other) return body;
-  const [words, others] = [body, other].map((text) => text.split(/([^\w+/%-]+)/)) as [string[], string[]];
+function withoutSignatures(body: Buffer, other: Buffer): string | Buffer {
+  if (body.equals(other)) return body;
+  const [words, others] = [body, other].map((bytes) => bytes.toString().split(/([^\w+/%-]+)/)) as [string[], string[]];
   return words.map((word, i) => (word === others[i] ? word : HIDDEN)).join('');
 }

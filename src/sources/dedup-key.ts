@@ -101,6 +101,12 @@ function* findKeyOfRest(json: string, ignored: Paths): Steps<string | null> {
 type Paths = readonly (readonly string[])[];
 export const NOTHING_IGNORED: Paths = [];
 
+/** What a key from the canonical form of a whole body leaves out. Null if these rules make no such key. */
+export function pathsOfWholeKey(key: readonly KeyPlace[] | null, ignored: Paths): Paths | null {
+  if (key?.some(({ place }) => place === 'whole') === true) return NOTHING_IGNORED;
+  return ignored.length === 0 ? null : ignored;
+}
+
 /** By the bytes, because the events of a list get their `Body` later. */
 const preparedKeys = new WeakMap<
   Buffer,

@@ -1,12 +1,13 @@
 // Creates the item of an event that an operator has fetched from its sender, and imports into a source.
 import { Body, typeOfText } from '../items/body/body.ts';
+import { STEP_BYTES } from '../items/body/charsets.ts';
 import { IMPORTED, type NewItem, type Original } from '../items/content.ts';
 import { TYPE_HEADER } from '../items/type-header.ts';
-import type { Steps } from '../slices.ts';
-import { keyAt } from './dedup-key.ts';
+import { atOnce, type Steps } from '../slices.ts';
+import { keyAt, pathsOfWholeKey, prepareKey } from './dedup-key.ts';
 import { requestHeadOf } from './original.ts';
 import type { Source } from './source.ts';
-import { eventsOf, findListed, listedIn } from './webhook-events.ts';
+import { eventsOf, findListed } from './webhook-events.ts';
 import { eachItemOf, type OldForms, shownHeaders, type WebhookItem } from './webhook-items.ts';
 
 type Headers = Readonly<Record<string, string>>;
@@ -18,12 +19,12 @@ export const typeHeaderOf = ({ headers }: Source): string | undefined => headers
  * The item as if its sender had posted it with `sentHeaders`, whose names are in lower case. `lacksKey` only if it has no
  * key of its own either.
  */
-export function importedItem(
+export function* importedItem(
   source: Source,
   { content, details }: NewItem,
   sentHeaders: Headers = {},
   oldForms?: OldForms,
-): WebhookItem {
+): Steps<WebhookItem> {
   const head = { id: '', headers: sentHeaders, query: '' };
   const bytes = content.bytes ?? Buffer.from(content.text);
   const body = Body.ofText(bytes, content.kind === 'json' ? '' : 'text/plain');
@@ -37,7 +38,13 @@ export function importedItem(
   if (details.dedupKey !== undefined) return { item: itemWith(details), lacksKey: false, earlier: [] };
 
   // A single event has its envelope only if the items of the source keep it.
-  const listed = source.keepsEnvelope ? listedIn(source, body) : [];
+  const listed = source.keepsEnvelope ? yield* findListed(source, body) : [];
+  if (bytes.length > STEP_BYTES) {
+    yield* body.readJson();
+    const paths = pathsOfWholeKey(source.key, source.ignored);
+    const compared = listed.length === 1 ? Body.ofText(listed[0]!.bytes, '') : body;
+    if (paths !== null) yield* prepareKey(compared, paths);
+  }
   const [present] = eventsOf(source, head, body, listed.length === 1 ? listed : []);
   if (present === undefined) throw new Error('a body has at least one event');
   // Some senders have a second rule, by which an event without the usual key is still no mistake.
@@ -82,7 +89,7 @@ export function* importedList(
     ({ whole, ...event }, index) => ({
       ...withKey(event, index),
       // Old data has these lines from a webhook, or from an import. Only the first event is asked for them.
-      ...(whole && index === 0 && { whole: [...whole, importedItem(source, item, sentHeaders).item] }),
+      ...(whole && index === 0 && { whole: [...whole, atOnce(importedItem(source, item, sentHeaders)).item] }),
     }),
   );
   return { length: elements.length, events };

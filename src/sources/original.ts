@@ -5,6 +5,8 @@ import { charsetOf } from '../items/body/media-type.ts';
 import type { NewItem, Original, Proof } from '../items/content.ts';
 import { isCredentialName, isCredentialParameter, repeatsUrl } from '../items/credentials.ts';
 import { spellingOf } from '../items/header-case.ts';
+import { decoded } from '../items/long-text.ts';
+import type { Steps } from '../slices.ts';
 import type { Source } from './source.ts';
 import { filteredQuery, type Webhook } from './webhook.ts';
 
@@ -116,12 +118,15 @@ function indexOfContent(body: Buffer, content: Buffer): number {
 }
 
 /** Adds only what the content lacks of the body. */
-export function withBody(head: Original, body: Buffer, content: Buffer): Original {
+export function* withBody(head: Original, body: Buffer, content: Buffer): Steps<Original> {
   if (body === content) return head;
   const at = indexOfContent(body, content);
   if (at === -1 || !isUtf8(body)) return { ...head, body };
   if (body.length === content.length) return head;
-  return { ...head, around: [body.toString('utf8', 0, at), body.toString('utf8', at + content.length)] };
+  return {
+    ...head,
+    around: [yield* decoded(body.subarray(0, at)), yield* decoded(body.subarray(at + content.length))],
+  };
 }
 
 /** The head for a body that was cut from the one that came: that is in UTF-8 and not compressed. */

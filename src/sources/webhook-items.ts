@@ -1,6 +1,7 @@
 // Creates the items of a webhook.
 import type { Body } from '../items/body/body.ts';
 import type { NewItem, Original, Proof } from '../items/content.ts';
+import { atOnce } from '../slices.ts';
 import { comparedQueryOf } from './compared-query.ts';
 import type { Head } from './dedup-key.ts';
 import type { Element } from './elements.ts';
@@ -78,7 +79,7 @@ export function shownHeaders(
 
 /** The only event of a webhook keeps its very bytes. One of several keeps the body without the others. */
 function originalsOf(count: number, request: Original, { bytes, body }: Webhook): (event: WebhookEvent) => Original {
-  if (count === 1) return ({ content }) => withBody(request, bytes, content.bytes);
+  if (count === 1) return ({ content }) => atOnce(withBody(request, bytes, content.bytes));
   const head = headOfCut(request);
   const headBytes = JSON.stringify(head).length;
   // The text of a multipart form with files does not have their bytes.
@@ -89,6 +90,6 @@ function originalsOf(count: number, request: Original, { bytes, body }: Webhook)
     const alone = Buffer.from(element.alone());
     leftBytes -= headBytes + alone.length - element.bytes.length;
     leftEnvelopeBytes -= alone.length - element.bytes.length;
-    return withBody(head, alone, content.bytes);
+    return atOnce(withBody(head, alone, content.bytes));
   };
 }

@@ -77,13 +77,62 @@ const repeats = (name: string, keys: number, content: () => unknown, send: (item
 });
 const catalogue = () => times(40_000, (sku) => ({ sku, stock: 5 }));
 
+const noted = (n: number): string => `{"dedupKey":"noted","content":${filled(262_000, `[${n}`, ',0', ']')}}`;
+
 const REPEATS = [
   repeats('batch of repeats of one large item', 1, catalogue, batchOf),
   repeats('batch of repeats of many large items', 100, catalogue, batchOf),
+  {
+    name: 'repeat whose differences are noted, below the size that is compared by members',
+    status: 409,
+    async prepare(service: Service) {
+      await service.ask('POST', '/v1/items', JSON.parse(noted(0)) as object);
+      return item(noted(1));
+    },
+  },
   repeats('stream of repeats of large strings', 20, () => '\u0001'.repeat(CONTENT), stream),
   repeats('dry run of repeats of one large item', 1, catalogue, (lines) =>
     stream(lines.slice(0, 200), '/import?dryRun=true'),
   ),
+];
+
+const ARCHIVED_REPEATS: WorstInput = {
+  name: 'batch of repeats of many large items in the archive',
+  status: 200,
+  storage: 'archive',
+  hasArchive: true,
+  async prepare(service) {
+    const items = await repeatsOf(service, 'archived', 100, catalogue());
+    await service.archive();
+    return batchOf(items);
+  },
+};
+
+const IMPORTS: WorstInput[] = [
+  {
+    name: 'import into a source with ignored fields and a filter, below the size of a content',
+    status: 200,
+    storage: 'import',
+    async prepare(service) {
+      await service.configure('sources', 'history', { verify: 'none', ignore: ['/*/a'] });
+      await service.configure('subscriptions', 'filter', { where: { '/*/a': 1 } });
+      return (n) => stream([withContent(listOf('0,', n))], '/import?source=history');
+    },
+  },
+  {
+    name: 'import of a thousand events for a hundred filters',
+    status: 200,
+    storage: 'import',
+    async prepare(service) {
+      await service.configure('sources', 'small', { verify: 'none' });
+      for (let n = 0; n < 100; n++) await service.configure('subscriptions', `f${n}`, { where: { [`/*/${n}`]: 1 } });
+      return (n) =>
+        stream(
+          times(1_000, (i) => withContent(listOf('0,', 1_000 * n + i, 40))),
+          '/import?source=small',
+        );
+    },
+  },
 ];
 
 const EXPORT = '/import?exported=true';
@@ -111,4 +160,11 @@ const STREAMS = [
   input('export, above the size of a line', 422, () => stream(['a'.repeat(MAX_EXPORTED_LINE_BYTES + 1)], EXPORT)),
 ];
 
-export const posts: readonly WorstInput[] = [...ITEMS, ...BATCHES, ...REPEATS, ...STREAMS];
+export const posts: readonly WorstInput[] = [
+  ...ITEMS,
+  ...BATCHES,
+  ...REPEATS,
+  ...STREAMS,
+  ...IMPORTS,
+  ARCHIVED_REPEATS,
+];

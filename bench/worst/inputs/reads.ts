@@ -50,6 +50,24 @@ const READS: Readonly<Record<string, (id: string) => WorstRequest>> = {
   }),
 };
 
+const IN_ARCHIVE = ['GET /v1/items?limit=1000', 'GET /v1/items/{id}', 'GET /v1/items/{id}/original'];
+
+/** In place of a push worker, this reports a failed attempt for the item. */
+async function failedPush(service: Service, id: string): Promise<WorstRequest> {
+  const path = '/v1/subscriptions/pushed';
+  const entry = { from: 'beginning', push: { url: 'https://receiver.invalid/', concurrency: 100 } };
+  await service.configure('subscriptions', 'pushed', entry, { secrets: ['s'.repeat(32)] });
+  for (let wanted; wanted === undefined;) {
+    type Pulled = { deliveries: { receipt: string; item: { id: string } }[] };
+    const { deliveries } = await service.ask<Pulled>('POST', `${path}/pull`, { max: 100 });
+    wanted = deliveries.find(({ item }) => item.id === id);
+    const done = deliveries.filter(({ item }) => item.id !== id).map(({ receipt }) => receipt);
+    const retry = wanted && [{ receipt: wanted.receipt, error: 'status 500' }];
+    await service.ask('POST', `${path}/settle`, { done, retry });
+  }
+  return { path: `${path}/requests/${id}` };
+}
+
 export const reads: readonly WorstInput[] = Object.entries(STORES).flatMap(([storage, store]) => {
   const stored = once(async (service) => {
     const source = { verify: 'none', hold: false, timeout: '30s', maxBytes: MAX_BODY_BYTES };
@@ -58,10 +76,21 @@ export const reads: readonly WorstInput[] = Object.entries(STORES).flatMap(([sto
     await service.configure('subscriptions', 'reader', {});
     return store(service);
   });
-  return Object.entries(READS).map(([name, requestFor]) => ({
-    name: `${name}, ${storage}`,
-    status: 200,
-    storage,
-    prepare: async (service) => requestFor(await stored(service)),
-  }));
+  const archived = once(async (service) => {
+    const id = await stored(service);
+    await service.archive();
+    return id;
+  });
+  const input = (name: string, prepare: WorstInput['prepare'], hasArchive = false): WorstInput => {
+    const place = hasArchive ? `${storage} in the archive` : storage;
+    return { name: `${name}, ${place}`, status: 200, storage: place, hasArchive, prepare };
+  };
+  const all = Object.entries(READS);
+  return [
+    ...all.map(([name, requestFor]) => input(name, async (service) => requestFor(await stored(service)))),
+    input('the request of a push', async (service) => failedPush(service, await stored(service))),
+    ...all
+      .filter(([name]) => IN_ARCHIVE.includes(name))
+      .map(([name, requestFor]) => input(name, async (service) => requestFor(await archived(service)), true)),
+  ];
 });

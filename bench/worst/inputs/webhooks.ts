@@ -154,6 +154,9 @@ const senders = [
   sender('a list in a large envelope', 201, LIST, (n) => ({
     body: `{"a":"${'x'.repeat(40_000)}","events":${events(n, 1_000)}}`,
   })),
+  sender('an event in an envelope of 8 MiB with escapes', 201, LIST, (n) => ({
+    body: filled(LARGEST, `{"events":[{"n":${n}}],"a":"€`, String.raw`\"`, '"}'),
+  })),
   sender('a list in a form of 8 MiB', 201, LIST, (n) => ({
     headers: FORM,
     body: `events=${encodeURIComponent(events(n, 1_000, 'x'.repeat(8_000)))}`,

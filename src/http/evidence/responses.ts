@@ -8,14 +8,18 @@ import type { BodyOf } from '../contract/body-of.ts';
 import { JSON_TYPE } from '../response/responses.ts';
 
 /** Evidence is the text of strangers, so no browser may take it for anything but JSON. */
-const HEADERS = { 'content-type': JSON_TYPE, 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
+export const FRESH_HEADERS = {
+  'content-type': JSON_TYPE,
+  'cache-control': 'no-store',
+  'x-content-type-options': 'nosniff',
+};
 
 /** Name the schema of the response. Without one, no body compiles. */
 // oxlint-disable-next-line no-unnecessary-type-parameters -- The caller names it to have the body checked.
 export const sendFresh = <Schema extends z.ZodType = never>(
   reply: FastifyReply,
   body: NoInfer<BodyOf<Schema>>,
-): FastifyReply => reply.headers(HEADERS).send(JSON.stringify(body));
+): FastifyReply => reply.headers(FRESH_HEADERS).send(JSON.stringify(body));
 
 export const READ_EVIDENCE = { config: { scope: 'items:read' as const } };
 export const READ_OWN_EVIDENCE = { config: { scope: READ_OWN } };

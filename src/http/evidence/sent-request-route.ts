@@ -2,19 +2,23 @@
 import type { FastifyInstance } from 'fastify';
 import { z } from 'zod';
 import { attemptsOf } from '../../evidence/timeline.ts';
-import { itemJson } from '../../items/item.ts';
+import { formInSlices } from '../../items/content.ts';
+import type { Item } from '../../items/item.ts';
 import { parseItemId } from '../../items/log-id.ts';
+import { compact, sizeOf } from '../../items/original.ts';
 import { nameIn, spaceOf } from '../../items/space.ts';
-import { sentRequestOf } from '../../outgoing/sent-request.ts';
+import type { PulledItem } from '../../outgoing/pulled-items.ts';
+import { type MadeRequest, type PastAttempt, sentRequestOf } from '../../outgoing/sent-request.ts';
+import type { Steps } from '../../slices.ts';
 import { findVisible } from '../access/authentication.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
-import type * as schemas from '../contract/evidence-schemas.ts';
 import { parseQuery } from '../request/validation.ts';
+import { bodyOf, bytesOf, jsonPieces, type Piece, stringPieces } from '../response/long-response.ts';
 import { ProblemError } from '../response/problems.ts';
 import { whyNotSetup } from '../setup/setup-access.ts';
 import { pulledOriginalOf } from '../subscriptions/pulled-original.ts';
 import { consumerOf } from '../subscriptions/subscription-access.ts';
-import { READ_EVIDENCE, sendFresh } from './responses.ts';
+import { FRESH_HEADERS, READ_EVIDENCE } from './responses.ts';
 
 export const sentRequestQuery = z.object({
   at: z.iso
@@ -31,7 +35,7 @@ export function sentRequestRoute(app: FastifyInstance, deps: AppDeps & Subscript
     if (push === undefined) throw new ProblemError('not-found', 'this subscription is not a push');
     app.responseShare.rejectWhenFull();
     const position = parseItemId(request.params.id);
-    const item = position && (await findVisible(request, deps.store, position));
+    const item = position && compact(await findVisible(request, deps.store, position));
     if (item !== null && 'contentExpired' in item)
       throw new ProblemError('content-expired', 'the content of this item has expired', { item });
     if (position === null || item === null || spaceOf(item.source) !== space)
@@ -45,26 +49,39 @@ export function sentRequestRoute(app: FastifyInstance, deps: AppDeps & Subscript
     const attempt = at === undefined ? attempts.at(-1) : attempts.findLast(({ atMs }) => atMs === Date.parse(at));
     if (attempt === undefined) throw new ProblemError('not-found', 'the delivery history has no such attempt');
 
-    const { headers } = item.details;
     const isInFile = deps.setup.inFile('subscriptions').has(name);
-    const made = sentRequestOf(consumer, push, {
-      item: {
-        id: item.id,
-        source: nameIn(item.source),
-        ...(headers && { headers }),
-        json: Buffer.from(itemJson(item)),
-        original: pulledOriginalOf(item, deps.sources),
-      },
+    const past: Omit<PastAttempt, 'item'> = {
       startedMs: Math.round(attempt.atMs - (attempt.durationMs ?? 0)),
       digest: attempt.requestDigest ?? null,
       consoleOrigin: deps.publicUrl ?? deps.notices?.outage().consoleOrigin ?? null,
       hasMark: deps.pushMark !== null,
       secretUrl: (isInFile ? null : deps.setup.known.find('subscriptions', name)?.secrets?.url) ?? null,
       maySeeConfiguration: whyNotSetup(request, deps) === null,
-    });
+    };
+    const make = function* (): Steps<MadeRequest> {
+      app.responseShare.rejectWhenFull(sizeOf(item));
+      return yield* sentRequestOf(consumer, push, { ...past, item: yield* asPulled(item, deps) });
+    };
+    const made = await formInSlices(sizeOf(item), make());
     // The item lacked a value for a placeholder. The present configuration may have a default for it.
     const wasSent = attempt.error?.startsWith('Not sent') !== true;
-    const shown = wasSent ? made : { ...made, request: null, error: attempt.error, notes: [] };
-    return sendFresh<typeof schemas.sentRequest>(reply, shown);
+    const shown = wasSent ? made : { ...made, request: null, error: attempt.error ?? null, notes: [] };
+    const body = bodyOf(reply, piecesOf(shown));
+    return reply.headers(FRESH_HEADERS).send(body);
   });
+}
+
+function* asPulled(item: Item, { sources }: AppDeps): Steps<PulledItem> {
+  const { headers } = item.details;
+  const original = pulledOriginalOf(item, sources);
+  const json = yield* bytesOf(jsonPieces(item));
+  return { id: item.id, source: nameIn(item.source), ...(headers && { headers }), json, original };
+}
+
+function piecesOf(made: MadeRequest): Piece[] {
+  const { request, ...rest } = made;
+  if (request?.body == null) return [JSON.stringify(made)];
+  const { body, ...head } = request;
+  const start = JSON.stringify({ ...rest, request: head }).slice(0, -'}}'.length);
+  return [`${start},"body":`, ...stringPieces(body), '}}'];
 }

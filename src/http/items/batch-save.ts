@@ -5,20 +5,22 @@ import pLimit from 'p-limit';
 import { MAX_WEBHOOK_ITEMS } from '../../items/body/json-lines.ts';
 import {
   contentDiffersSoon,
+  formInSlices,
   type Identity,
   identityOf,
   identityOfEvent,
+  lengthOf,
   type NewItem,
   prepareIdentity,
 } from '../../items/content.ts';
 import { ServiceFailure } from '../../items/errors.ts';
 import type { Item } from '../../items/item.ts';
-import { withPoster } from '../../items/original.ts';
+import { prepareOriginal, withPoster } from '../../items/original.ts';
 import { itemTokens } from '../../items/request-token.ts';
 import type { SaveOutcome, SaveRequest, Waiter } from '../../items/save.ts';
 import { inSpace } from '../../items/space.ts';
 import type { SaveMetricOutcome } from '../../observability/metrics.ts';
-import { giveTurn, inSlices } from '../../slices.ts';
+import { giveTurn, inSlices, type Steps } from '../../slices.ts';
 import { importedItem, importedList } from '../../sources/imported-item.ts';
 import { insteadOf } from '../../sources/same-event.ts';
 import type { Source } from '../../sources/source-file.ts';
@@ -51,7 +53,7 @@ export type Importing = {
   readonly isDryRun: boolean;
   readonly noDelivery: boolean;
   readonly lines: LineFormat;
-  readonly reportOn: (item: Item) => ImportReport;
+  readonly reportOn: (item: Item) => Steps<ImportReport>;
 };
 
 export type BatchSaveOptions = {
@@ -76,7 +78,7 @@ const NUMBERS_PER_EVENT = 2 ** 32;
 
 const LARGE_EVENT_LENGTH = 65_536;
 
-type Outcome = ItemOutcome | Error;
+type Outcome = (ItemOutcome & { readonly report?: ImportReport }) | Error;
 type Read<T> = (one: T) => Promise<SentItem>;
 
 /** Lookups in place of saves, of all requests. Each can bring a large original. */
@@ -176,9 +178,10 @@ export class BatchSave {
       const item = await read(one);
       if (events !== null && item.problem !== undefined) throw item.problem;
       if (events?.items && importing !== undefined) return await this.#split(item, events, number, answer);
-      if (events !== null) return await this.#submitEvent(this.#imported(events, item), number, waiter);
+      if (events !== null) return await this.#submitEvent(await this.#imported(events, item), number, waiter);
       const { source = this.#source } = item;
       await prepareIdentity(item, source);
+      await prepareOriginal(item);
       if (item.problem === undefined) return this.#submit(item, number, waiter);
       this.#lookUp(() => rejectIfNew(item, source, this.#deps))
         .then(() => this.#submit(item, number, waiter))
@@ -207,7 +210,7 @@ export class BatchSave {
         `the list has more than ${MAX_WEBHOOK_ITEMS} events; import its elements as items`,
       );
     const results: Promise<BatchResult>[] = [];
-    const first = list?.events.next().value ?? this.#imported(source, item);
+    const first = list?.events.next().value ?? (await this.#imported(source, item));
     let [event] = await eventsToSave([first], this.#source, this.#deps);
     // Another event stands for the whole list, which an earlier release has saved as one text.
     const further = event === first ? list?.events : undefined;
@@ -225,8 +228,9 @@ export class BatchSave {
     void Promise.all(results).then((all) => answer(list === null ? all[0]! : listResult(all)));
   }
 
-  #imported(source: Source, item: SentItem): WebhookItem {
-    return importedItem(source, item, item.sentHeaders, oldFormsIn(this.#deps.store));
+  #imported(source: Source, item: SentItem): Promise<WebhookItem> {
+    const steps = importedItem(source, item, item.sentHeaders, oldFormsIn(this.#deps.store));
+    return formInSlices(lengthOf(item.content), steps);
   }
 
   async #submitEvent(event: WebhookItem, number: number, waiter: Waiter): Promise<void> {
@@ -270,7 +274,10 @@ export class BatchSave {
           ? result
           : visibleTo(this.#request.caller, shownOutcome(result, this.#deps.sources), isEvent ? undefined : item);
       const outcome = sent.details.dedupKey === undefined ? shown : ofKeyed(shown);
-      respond(outcome instanceof Error || form.minimal ? outcome : this.#originals.within(outcome, item));
+      if (outcome instanceof Error) return respond(outcome);
+      const limited = form.minimal ? outcome : this.#originals.within(outcome, item);
+      if (importing === undefined || (outcome.kind !== 'saved' && outcome.kind !== 'replayed')) return respond(limited);
+      inSlices(importing.reportOn(outcome.item)).then((report) => respond({ ...limited, report }), respond);
     };
     const instead = present && insteadOf(events ?? undefined, item, present);
     if (importing?.isDryRun === true)
@@ -304,7 +311,7 @@ export class BatchSave {
       this.counts[COUNTED_AS[result.kind] ?? 'failed']++;
       const doubt = doubtOf(shown);
       if (doubt !== null) this.counts[doubt] = (this.counts[doubt] ?? 0) + 1;
-      return importing === undefined ? shown : importResult(shown, result, importing);
+      return importing === undefined ? shown : importResult(shown, result.report);
     }
     this.counts.failed++;
     if (!(result instanceof ServiceFailure || result instanceof ProblemError)) this.bug ??= result;
@@ -337,7 +344,6 @@ async function foreseen(
   return other === null ? duplicate : foreseen(other, source, isEvent, deps);
 }
 
-function importResult({ id, ...result }: BatchResult, outcome: SaveOutcome, importing: Importing): BatchResult {
-  const isNew = outcome.kind === 'saved' || outcome.kind === 'replayed';
-  return { ...result, ...(id && { id }), ...(isNew && importing.reportOn(outcome.item)) };
+function importResult({ id, ...result }: BatchResult, report: ImportReport | undefined): BatchResult {
+  return { ...result, ...(id && { id }), ...report };
 }

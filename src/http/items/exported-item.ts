@@ -1,11 +1,11 @@
 // An item with its space and its request, as a line of a complete export. Reading the line gives the same bytes again.
-import { StringDecoder } from 'node:string_decoder';
 import { z } from 'zod';
 import { clientName } from '../../access/key-file.ts';
 import { checkJsonSteps } from '../../items/body/json-check.ts';
 import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type Original } from '../../items/content.ts';
 import { onOneLine } from '../../items/item.ts';
 import { canonicalSteps } from '../../items/json/canonical-json.ts';
+import { decoded, encodedParts, joined } from '../../items/long-text.ts';
 import { inSpace } from '../../items/space.ts';
 import type { Steps } from '../../slices.ts';
 import { withSecretsOf } from '../../sources/item-secrets.ts';
@@ -114,7 +114,7 @@ export const exportedItem = z
 export function* spellingIn(text: string | undefined, shown: string): Steps<string | undefined> {
   if (text === undefined || text === shown) return text;
   if (!text.isWellFormed()) return undefined;
-  const bytes = Buffer.from(text);
+  const bytes = yield* joined(yield* encodedParts(text));
   const outline = yield* checkJsonSteps(bytes, 0);
   if (typeof outline === 'number' || outline.values > MAX_VALUES) return undefined;
   if ((yield* onOneLineSteps(text)).trim() === shown) return text;
@@ -170,7 +170,7 @@ export function* readExported(line: Buffer, limits: Limits): Steps<SentItem & { 
   const firstReceivedMs = receivedAt === undefined ? undefined : Date.parse(receivedAt);
   const known = withoutUndefined({ ...head, firstReceivedMs }) as Original;
   yield;
-  const original = withBody(known, body, content.bytes ?? Buffer.from(content.text));
+  const original = yield* withBody(known, body, content.bytes ?? Buffer.from(content.text));
   yield;
   return withSecretsOf({ ...item, original, source }, isOfSource ? configured : undefined);
 }
@@ -183,14 +183,6 @@ function rejectOfConnection(headers: Readonly<Record<string, string>>, at: strin
 
 /** U+0085 becomes an escape. */
 const MAX_GROWTH_ON_ONE_LINE = 3;
-
-function* textOf(bytes: Buffer): Steps<string> {
-  const decoder = new StringDecoder();
-  let text = '';
-  for (let at = 0; at < bytes.length; at += STEP_LENGTH, yield)
-    text += decoder.write(bytes.subarray(at, at + STEP_LENGTH));
-  return text;
-}
 
 /** It compares no content that is too large anyway. */
 function* exactContent(
@@ -205,7 +197,7 @@ function* exactContent(
   const written = contentText ?? body;
   if (written === undefined || (content.kind === 'json' && shown.bytes.length > MAX_GROWTH_ON_ONE_LINE * maxBytes))
     return content;
-  const text = content.kind === 'json' ? yield* spellingIn(written, yield* textOf(shown.bytes)) : undefined;
+  const text = content.kind === 'json' ? yield* spellingIn(written, yield* decoded(shown.bytes)) : undefined;
   if (text !== undefined) return new EncodedContent('json', Buffer.from(text));
   if (contentText === undefined) return content;
   throw invalid({ pointer: '/contentText', detail: 'is not the same JSON as the content; remove it, or change both' });
@@ -213,7 +205,7 @@ function* exactContent(
 
 function* bodyIn({ body, bodyBase64 = '' }: z.output<typeof request>): Steps<Buffer> {
   const pointer = body === undefined ? '/request/bodyBase64' : '/request/body';
-  const bytes = body === undefined ? Buffer.from(bodyBase64, 'base64') : Buffer.from(body);
+  const bytes = body === undefined ? Buffer.from(bodyBase64, 'base64') : yield* joined(yield* encodedParts(body));
   yield;
   // Node skips what is not base64.
   if (body === undefined ? bytes.toString('base64') !== bodyBase64 : !body.isWellFormed())

@@ -9,7 +9,8 @@ import { nameIn, spaceOf } from '../../items/space.ts';
 import { inSlices, type Steps } from '../../slices.ts';
 import { typeHeaderOf } from '../../sources/imported-item.ts';
 import type { Source } from '../../sources/source.ts';
-import { passesFilter, wants } from '../../subscriptions/selection.ts';
+import { meetsAll } from '../../subscriptions/item-filter.ts';
+import { passesFilter } from '../../subscriptions/selection.ts';
 import { spaceIn } from '../access/authentication.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { MAX_BODY_BYTES, MAX_EXPORTED_LINE_BYTES, MAX_HEADER_BYTES } from '../limits/limits.ts';
@@ -129,7 +130,7 @@ function* readEvent(line: Buffer, source: Source, { maxContentBytes, maxContentL
   return { ...checkedItem(item, content.levels, limits), sentHeaders };
 }
 
-function reportOn(item: Item, events: Source | null, request: FastifyRequest, deps: AppDeps): ImportReport {
+function* reportOn(item: Item, events: Source | null, request: FastifyRequest, deps: AppDeps): Steps<ImportReport> {
   const space = spaceOf(item.source);
   const typeHeader = events === null ? undefined : typeHeaderOf(events);
   const report = {
@@ -139,8 +140,12 @@ function reportOn(item: Item, events: Source | null, request: FastifyRequest, de
   if (!seesSubscriptions(request)) return report;
   const all = [...(deps.subscriptions?.consumers().values() ?? [])];
   const ofSource = item.details.noDelivery ? [] : all.filter((one) => passesFilter({ ...one, where: [] }, item));
-  const { gets = [], skips = [] } = Object.groupBy(ofSource, (one) => (wants(one, item) ? 'gets' : 'skips'));
-  return { ...report, subscriptions: gets.map(({ name }) => name), filteredBy: skips.map(({ name }) => name) };
+  const [subscriptions, filteredBy]: [string[], string[]] = [[], []];
+  for (const { name, where = [] } of ofSource) {
+    yield;
+    ((yield* meetsAll(where, item)) ? subscriptions : filteredBy).push(name);
+  }
+  return { ...report, subscriptions, filteredBy };
 }
 
 /** A list of only some of them would be a wrong answer. */

@@ -3,7 +3,8 @@ import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
 import { type ExpiredItem, type Item, itemPieces, joinPieces } from '../../items/item.ts';
-import { giveTurn } from '../../slices.ts';
+import { inJsonString, joined } from '../../items/long-text.ts';
+import { giveTurn, type Steps } from '../../slices.ts';
 import { RESPONSE_TIMEOUT_MS } from '../limits/limits.ts';
 
 type Text = string | Buffer;
@@ -30,7 +31,6 @@ const chained =
 export const escapedWith = (escape: Escape, pieces: readonly Piece[]): Piece[] =>
   pieces.map((piece) => ({ text: textIn(piece), escape: isPlain(piece) ? escape : chained(piece.escape, escape) }));
 
-const inJsonString: Escape = (part) => JSON.stringify(part).slice(1, -1);
 export const stringPieces = (text: Text): Piece[] => ['"', { text, escape: inJsonString }, '"'];
 
 /** The same as `itemJson`. */
@@ -62,6 +62,20 @@ function endOfPart(bytes: Buffer, start: number): number {
   let end = Math.min(bytes.length, start + PART_BYTES);
   while (((bytes[end] ?? 0) & 0xc0) === 0x80 || (isBreak(bytes[end]) && isBreak(bytes[end - 1]))) end++;
   return end;
+}
+
+/** The pieces, which must be UTF-8, for a caller that needs them whole. */
+export function* bytesOf(pieces: readonly Piece[]): Steps<Buffer> {
+  const parts: Text[] = [];
+  for (const piece of pieces) {
+    if (isPlain(piece)) parts.push(piece);
+    else {
+      const bytes = typeof piece.text === 'string' ? Buffer.from(piece.text) : piece.text;
+      for (let start = 0; start < bytes.length; yield)
+        parts.push(Buffer.from(piece.escape(bytes.toString('utf8', start, (start = endOfPart(bytes, start))))));
+    }
+  }
+  return yield* joined(parts);
 }
 
 async function* chunksOf(pieces: readonly { readonly bytes: Buffer; readonly escape: Escape | null }[]) {

@@ -5,7 +5,7 @@ import { Body } from '../../items/body/body.ts';
 import { STEP_BYTES } from '../../items/body/charsets.ts';
 import { charsetOf, kindOf } from '../../items/body/media-type.ts';
 import { aloneInSlices, type Steps } from '../../slices.ts';
-import { NOTHING_IGNORED, prepareKey } from '../../sources/dedup-key.ts';
+import { pathsOfWholeKey, prepareKey } from '../../sources/dedup-key.ts';
 import { readsFieldsEarly } from '../../sources/echo.ts';
 import type { Element } from '../../sources/elements.ts';
 import { readMembers, readsMembers } from '../../sources/signing/signed-text.ts';
@@ -41,9 +41,9 @@ export function* readEarly(body: Body, source: Source): Steps<void> {
 }
 
 /** Makes the deduplication keys that need the canonical form of a large event. That takes many times its memory. */
-export async function prepareKeys({ key, ignored }: Source, body: Body, elements: readonly Element[]): Promise<void> {
-  const paths = key?.some(({ place }) => place === 'whole') === true ? NOTHING_IGNORED : ignored;
-  if (paths === ignored && ignored.length === 0) return;
+export async function prepareKeys(source: Source, body: Body, elements: readonly Element[]): Promise<void> {
+  const paths = pathsOfWholeKey(source.key, source.ignored);
+  if (paths === null) return;
   const large = elements.filter(({ bytes }) => isLarge(bytes)).map(({ bytes }) => Body.ofText(bytes, ''));
   for (const event of elements.length === 0 ? [body] : large) await aloneInSlices(prepareKey(event, paths));
 }

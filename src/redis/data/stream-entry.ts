@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis';
 import { type Content, EncodedContent, type ItemDetails, type NewItem, NO_DETAILS } from '../../items/content.ts';
 import { type Item, itemAt } from '../../items/item.ts';
 import { positionOf, type StreamPosition } from '../../items/log-id.ts';
-import { LARGE_CONTENT_BYTES, originalIn } from '../../items/original.ts';
+import { originalIn } from '../../items/original.ts';
 import { giveTurn } from '../../slices.ts';
 import { decompressed, plainBytes } from './compression.ts';
 import { countsKey, type Keyspace } from './keys.ts';
@@ -49,7 +49,8 @@ export async function readEntry(redis: Redis, log: string, id: string): Promise<
   const [entry] = await redis.xrangeBuffer(log, id, id, 'COUNT', 1);
   if (entry === undefined) return null;
   // Compressed, the replies to many reads arrive together.
-  const turn = plainBytes(entry[1][1] as Buffer) > LARGE_CONTENT_BYTES ? giveTurn() : undefined;
+  const [, content, , , , , , original] = entry[1];
+  const turn = plainBytes(content as Buffer) + (original?.length ?? 0) > MAX_DECODED_BYTES ? giveTurn() : undefined;
   if (turn !== undefined) await turn;
   return textEntry(entry);
 }

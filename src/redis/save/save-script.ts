@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { NewItem } from '../../items/content.ts';
 import { positionOf } from '../../items/log-id.ts';
-import { originalText } from '../../items/original.ts';
+import { storedOriginal } from '../../items/original.ts';
 import type { SaveCommand, Verdict } from '../../items/ports.ts';
 import type { ScriptCall } from '../confirm/confirmed-script.ts';
 import { withIds } from '../data/ids-in-lua.ts';
@@ -71,7 +71,7 @@ export function saveCall(
       // In a cluster, another script has checked the idempotency keys.
       batch.shortText(isIdempotencyKey && !isCluster ? recordKeyInSet(keyspace, token) : '');
     }
-    texts.push(packed, originalText(item.original));
+    texts.push(packed, storedOriginal(item.original));
   }
   const keysOf = (partition: number): string =>
     keyLine([

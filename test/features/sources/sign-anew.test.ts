@@ -4,6 +4,7 @@ import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync, zstdCompress
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { IMPORTED, type NewItem, NO_DETAILS } from '../../../src/items/content.ts';
 import { type OriginalRequest, requestOf } from '../../../src/items/original.ts';
+import { atOnce } from '../../../src/slices.ts';
 import { importedItem } from '../../../src/sources/imported-item.ts';
 import { signAnew, type SignedRequest } from '../../../src/sources/signing/sign-anew.ts';
 import type { Source } from '../../../src/sources/source.ts';
@@ -76,7 +77,7 @@ test.each(WITH_SECRETS.filter((name) => name !== 'mandrill' && name !== 'microso
   (name) => {
     const content = { kind: 'json', text: '{"id":9007199254740993}' } as const;
     const signed = signedLater(
-      importedItem(sourceNamed(name), { content, details: { dedupKey: 'k1' } }).item,
+      atOnce(importedItem(sourceNamed(name), { content, details: { dedupKey: 'k1' } })).item,
       sourceNamed(name),
     );
     expect([signed.unsigned, isAccepted(signed, sourceNamed(name))]).toEqual([null, true]);
@@ -86,8 +87,8 @@ test.each(WITH_SECRETS.filter((name) => name !== 'mandrill' && name !== 'microso
 
 test('an imported event has its key in the header, or stands in the list, where its handler looks', () => {
   const item = { content: { kind: 'json', text: '{"a":1}' }, details: { dedupKey: 'k1' } } as const;
-  expect(requestOf(importedItem(sourceNamed('github'), item).item).headers['x-github-delivery']).toBe('k1');
-  expect(requestOf(importedItem(sourceNamed('hubspot'), item).item).body.toString()).toBe('[{"a":1}]');
+  expect(requestOf(atOnce(importedItem(sourceNamed('github'), item)).item).headers['x-github-delivery']).toBe('k1');
+  expect(requestOf(atOnce(importedItem(sourceNamed('hubspot'), item)).item).body.toString()).toBe('[{"a":1}]');
 });
 
 const plain = (body: string, headers: Headers = {}, query = ''): Sent => ({ body, headers, query });
@@ -153,7 +154,7 @@ test('of two secrets it has the one that the sender used, while that is in the f
 
 test('of two secrets, an imported event has the newest', () => {
   const source = sourceNamed('two');
-  const { item } = importedItem(source, { content: { kind: 'json', text: '{}' }, details: { dedupKey: 'k1' } });
+  const { item } = atOnce(importedItem(source, { content: { kind: 'json', text: '{}' }, details: { dedupKey: 'k1' } }));
   expect(signedLater(item, source).headers['x-who']).toBe('the new secret');
 });
 
@@ -240,7 +241,9 @@ test.each([
 });
 
 function signedImport(name: string, text: string): SignedRequest {
-  const { item } = importedItem(sourceNamed(name), { content: { kind: 'json', text }, details: { dedupKey: 'k1' } });
+  const { item } = atOnce(
+    importedItem(sourceNamed(name), { content: { kind: 'json', text }, details: { dedupKey: 'k1' } }),
+  );
   return signedLater(item, sourceNamed(name));
 }
 

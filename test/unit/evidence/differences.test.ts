@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { differences, MAX_CHANGES } from '../../../src/evidence/differences.ts';
 import { contentDiffers, type NewItem } from '../../../src/items/content.ts';
+import { atOnce } from '../../../src/slices.ts';
 import { event } from '../../../stack/events.ts';
 
 const itemOf = (text: string, kind: 'json' | 'string' = 'json'): NewItem => ({
@@ -10,7 +11,11 @@ const itemOf = (text: string, kind: 'json' | 'string' = 'json'): NewItem => ({
   details: { dedupKey: 'a' },
 });
 const between = (a: string, b: string, kind?: 'string') =>
-  differences(itemOf(a, kind), itemOf(b, kind)).changes.map(({ path, saved, repeated }) => [path, saved, repeated]);
+  atOnce(differences(itemOf(a, kind), itemOf(b, kind))).changes.map(({ path, saved, repeated }) => [
+    path,
+    saved,
+    repeated,
+  ]);
 
 test.each([
   ['a value', '{"a":{"b":2},"c":1}', '{"c":1, "a":{"b":1}}', [['/a/b', '2', '1']]],
@@ -40,7 +45,9 @@ test.each([
 test('forms are compared by field, other texts from their first difference', () => {
   expect(between('name=J%C3%BCrgen&n=1', 'name=J%C3%B6rg&n=1', 'string')).toEqual([['name', 'Jürgen', 'Jörg']]);
   const [before, after] = [`<a>${'x'.repeat(500)}`, `${'y'.repeat(500)}</a>`];
-  const { changes } = differences(itemOf(`${before}paid${after}`, 'string'), itemOf(`${before}open${after}`, 'string'));
+  const { changes } = atOnce(
+    differences(itemOf(`${before}paid${after}`, 'string'), itemOf(`${before}open${after}`, 'string')),
+  );
   expect(changes).toEqual([
     {
       in: 'body',
@@ -53,7 +60,7 @@ test('forms are compared by field, other texts from their first difference', () 
 });
 
 test('the result is bounded for two different events, and for deep nesting', () => {
-  const found = differences(itemOf(event(1, 'shop').body), itemOf(event(2, 'shop').body));
+  const found = atOnce(differences(itemOf(event(1, 'shop').body), itemOf(event(2, 'shop').body)));
   expect(found.changes).toHaveLength(MAX_CHANGES);
   expect(found.hasMoreChanges).toBe(true);
   const [saved = '', repeated = ''] = [1, 2].map((n) => `${'['.repeat(50_000)}${n}${']'.repeat(50_000)}`);
@@ -67,7 +74,7 @@ test('a full list of changes claims more only if there are more', () => {
     const [saved, repeated] = [1, 2].map((value) =>
       itemOf(JSON.stringify(Object.fromEntries(Array.from({ length }, (_, n) => [`m${n}`, value])))),
     );
-    return differences(saved!, repeated!).hasMoreChanges;
+    return atOnce(differences(saved!, repeated!)).hasMoreChanges;
   });
   expect(hasMore).toEqual([false, true]);
 });
@@ -77,7 +84,7 @@ test('changes are found exactly if the contents differ, and each has two differe
   fc.assert(
     fc.property(json, json, json, (common, a, b) => {
       const [saved, repeated] = [itemOf(`[${common},${a}]`), itemOf(`[${common},${b}]`)];
-      const { changes } = differences(saved, repeated);
+      const { changes } = atOnce(differences(saved, repeated));
       expect(changes.length > 0).toBe(contentDiffers(repeated, saved));
       for (const change of changes) expect(change.saved).not.toBe(change.repeated);
     }),
@@ -96,7 +103,7 @@ const withQuery = (query: string): NewItem => ({
 });
 
 test('a repeat with another query shows its fields, and nothing of the same body', () => {
-  expect(differences(withQuery('shop=a&try=1'), withQuery('shop=a&late=yes')).changes).toEqual([
+  expect(atOnce(differences(withQuery('shop=a&try=1'), withQuery('shop=a&late=yes'))).changes).toEqual([
     { in: 'query', path: 'try', saved: '1', repeated: null },
     { in: 'query', path: 'late', saved: null, repeated: 'yes' },
   ]);
@@ -127,6 +134,6 @@ test('a long value is shown from its beginning, unless that would hide its diffe
 });
 
 test('a text that became shorter shows what it has lost, and an early difference has the offset 0', () => {
-  const { changes } = differences(itemOf('x'.repeat(50), 'string'), itemOf('x'.repeat(10), 'string'));
+  const { changes } = atOnce(differences(itemOf('x'.repeat(50), 'string'), itemOf('x'.repeat(10), 'string')));
   expect(changes).toEqual([{ in: 'body', path: '', offset: 0, saved: 'x'.repeat(50), repeated: 'x'.repeat(10) }]);
 });

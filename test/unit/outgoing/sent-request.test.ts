@@ -9,6 +9,7 @@ import { requestWriter } from '../../../src/outgoing/request-writer.ts';
 import { type PastAttempt, sentRequestOf } from '../../../src/outgoing/sent-request.ts';
 import { HIDDEN } from '../../../src/outgoing/written-secrets.ts';
 import { withoutCredentials } from '../../../src/push/withhold.ts';
+import { atOnce } from '../../../src/slices.ts';
 import { requestDigestOf } from '../../../src/subscriptions/request-digest.ts';
 import { type Consumer, readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
 import { itemWith } from '../../support/own-body.ts';
@@ -32,7 +33,7 @@ const ORDER = pulled(itemWith({ order: 'A 1/2', name: 'Zoë' }));
 function shown(given: object, attempt: Partial<PastAttempt> = {}, more: object = {}): SentRequest {
   const subscriptions = { a: { ...more, push: { secretFile: 'a.secret', ...given } } };
   const consumer = readSubscriptions(JSON.stringify({ subscriptions })).get('a') as Consumer;
-  return sentRequestOf(consumer, consumer.push as NonNullable<Consumer['push']>, {
+  const steps = sentRequestOf(consumer, consumer.push as NonNullable<Consumer['push']>, {
     item: ORDER,
     startedMs: NOW_MS,
     digest: null,
@@ -42,6 +43,8 @@ function shown(given: object, attempt: Partial<PastAttempt> = {}, more: object =
     maySeeConfiguration: true,
     ...attempt,
   });
+  const { request, ...rest } = atOnce(steps);
+  return { ...rest, request: request && { ...request, body: request.body?.toString() ?? null } };
 }
 
 /** What a push worker sends. */

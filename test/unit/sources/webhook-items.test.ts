@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { requestOf } from '../../../src/items/original.ts';
 import { OLD_FORMS } from '../../../src/old-digests/forms.ts';
+import { atOnce } from '../../../src/slices.ts';
 import { importedItem } from '../../../src/sources/imported-item.ts';
 import type { Source } from '../../../src/sources/source.ts';
 import { eachItemOf } from '../../../src/sources/webhook-items.ts';
@@ -206,7 +207,7 @@ describe('the events of Okta', () => {
 
   test('have the same key and body if they are imported', () => {
     const { body: text } = ofOkta({ uuid: 'a' });
-    const { item } = importedItem(sourceWith(preset('okta')), { content: { kind: 'json', text }, details: {} });
+    const { item } = atOnce(importedItem(sourceWith(preset('okta')), { content: { kind: 'json', text }, details: {} }));
     expect([item.details.dedupKey, String(requestOf(item).body)]).toEqual(['a', text]);
   });
 });
@@ -226,7 +227,7 @@ test('each element is looked up by its own earlier form', () => {
 });
 
 const imported = (entry: object, kind: 'json' | 'string', text: string, dedupKey = 'k1') =>
-  requestOf(importedItem(sourceWith(entry), { content: { kind, text }, details: { dedupKey } }).item);
+  requestOf(atOnce(importedItem(sourceWith(entry), { content: { kind, text }, details: { dedupKey } })).item);
 
 describe('an imported event', () => {
   test.each([
@@ -255,16 +256,15 @@ describe('an imported event', () => {
     ['that of the webhook if it has several events', preset('okta'), ofOkta({ uuid: 'a' }, { uuid: 'b' }).body, 'd1'],
     ['none if it lacks a key that earlier releases did not need', preset('adyen'), '{"live":"true"}', undefined],
   ])('is accepted without a given key, and has %s', (_name, entry, text, key) => {
-    const { item, lacksKey } = importedItem(sourceWith(entry), { content: { kind: 'json', text }, details: {} });
+    const { item, lacksKey } = atOnce(
+      importedItem(sourceWith(entry), { content: { kind: 'json', text }, details: {} }),
+    );
     expect([item.details.dedupKey, lacksKey]).toEqual([key, false]);
   });
 
   test.each(['json', 'string'] as const)('of the kind %s is looked up as that by its earlier form', (kind) => {
-    const { earlier } = importedItem(
-      sourceWith(preset('zoom')),
-      { content: { kind, text: body }, details: {} },
-      {},
-      OLD_FORMS,
+    const { earlier } = atOnce(
+      importedItem(sourceWith(preset('zoom')), { content: { kind, text: body }, details: {} }, {}, OLD_FORMS),
     );
     expect(earlier.map(({ content }) => content.kind)).toEqual([kind]);
   });

@@ -10,6 +10,7 @@ import { pulledOriginalOf } from '../../../../src/http/subscriptions/pulled-orig
 import { shownItem } from '../../../../src/http/webhooks/shown-item.ts';
 import { contentDiffers, identityOfEvent, type Original } from '../../../../src/items/content.ts';
 import type { Item } from '../../../../src/items/item.ts';
+import { atOnce } from '../../../../src/slices.ts';
 import { anyBodies } from '../../../support/bodies.ts';
 import { newItem } from '../../../support/new-item.ts';
 import { problemOf } from '../../../support/problem-of.ts';
@@ -189,7 +190,9 @@ describe('code, sig and joined names', () => {
       original: { method: 'POST', query, headers: {}, withheld: SHOWN.withheld },
     });
     expect(contentDiffers(repeatWith(SHOWN.query), item)).toBeUndefined();
-    expect(differences(item, repeatWith('zipcode=1&design=classic')).changes).toMatchObject([{ path: 'zipcode' }]);
+    expect(atOnce(differences(item, repeatWith('zipcode=1&design=classic'))).changes).toMatchObject([
+      { path: 'zipcode' },
+    ]);
   });
 });
 

@@ -15,7 +15,8 @@ import { MemoryItems, sharedTestApp } from '../../../support/test-app.ts';
 
 const from = 'beginning';
 const push = { url: 'https://a.example/', body: { account: 'private', at: '{nowMs}' } };
-const subscriptions = { shop: { from, push }, tenant: { from, push, space: 'acme' }, pulled: { from } };
+const whole = { from, push: { url: push.url, secretFile: 'a.secret' } };
+const subscriptions = { shop: { from, push }, whole, tenant: { from, push, space: 'acme' }, pulled: { from } };
 const consumers = readSubscriptions(JSON.stringify({ subscriptions }));
 const deliveries = new MemoryDeliveries();
 const find: ItemStore['find'] = async (position) => {
@@ -26,7 +27,11 @@ const attemptAt = (atMs: number, error: string): AttemptNote => {
   const details = { durationMs: 1_000, status: null, answer: null, requestDigest: 'former' };
   return { kind: 'attempt', subscription: 'shop', atMs, tag: error, attempt: 1, result: 'failed', error, ...details };
 };
-const notes = [attemptAt(9_000, 'status 500'), attemptAt(5_000, 'Not sent: the item has no value for {body:/a}.')];
+const notes = [
+  attemptAt(9_000, 'status 500'),
+  attemptAt(5_000, 'Not sent: the item has no value for {body:/a}.'),
+  { ...attemptAt(9_000, 'status 500'), subscription: 'whole' },
+];
 let keyring = new Keyring(EMPTY_KEY_FILE);
 const service = await sharedTestApp({
   store: { ...new MemoryItems().store, find },
@@ -61,6 +66,13 @@ test('the last attempt is shown with the time at which it began, and its own bod
   const { request } = (await get(requestIn('shop'), ['items:read', 'setup'])).json<SentRequest>();
   expect(request?.body).toBe('{"account":"private","at":8000}');
   expect((await get(requestIn('shop'))).json()).toMatchObject({ configuration: 'changed', request: { body: null } });
+});
+
+test('the request of a large item is shown whole', async () => {
+  const content = ['"€😀\u0001'.repeat(50_000)];
+  ({ id } = deliveries.save(JSON.stringify(content)));
+  const { request } = (await get(requestIn('whole'))).json<SentRequest>();
+  expect(JSON.parse(request?.body ?? '')).toMatchObject({ id, content });
 });
 
 test('an attempt without a request has none, although the present configuration could make one', async () => {

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { differences } from '../../../../src/evidence/differences.ts';
 import { contentDiffers } from '../../../../src/items/content.ts';
+import { atOnce } from '../../../../src/slices.ts';
 import { packWebhook, unpackWebhook } from '../../../../src/sources/kept-webhook.ts';
 import { meets, where } from '../../../../src/subscriptions/item-filter.ts';
 import { hmac, HOST, SECRET } from '../../../support/senders.ts';
@@ -51,7 +52,7 @@ test('a duplicate at another path is marked, with both paths', async () => {
   for (const path of ['paid', 'shipped']) await post(`keyed/${path}`);
   const [first, second] = items();
   expect(contentDiffers(second!, first!)).toBe(true);
-  expect(differences(first!, second!).changes).toEqual([
+  expect(atOnce(differences(first!, second!)).changes).toEqual([
     { in: 'path', path: '', saved: '/paid', repeated: '/shipped' },
   ]);
 });
