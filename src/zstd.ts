@@ -19,10 +19,15 @@ const chunkBytesFor = (bytes: Buffer): number => Math.max(POOLED_BYTES, bytes.le
 /** Level 3 takes half as long again for real events, and saves 2 %. */
 const LEVEL = 2;
 
+const compressOptionsFor = (bytes: Buffer) => ({
+  params: { [zlib.constants.ZSTD_c_checksumFlag]: 1, [zlib.constants.ZSTD_c_compressionLevel]: LEVEL },
+  pledgedSrcSize: bytes.length,
+  chunkSize: chunkBytesFor(bytes),
+});
+
 export function compress(bytes: Buffer): Buffer {
   if (portable !== null) return Buffer.from(portable.compress(bytes, LEVEL));
-  const params = { [zlib.constants.ZSTD_c_checksumFlag]: 1, [zlib.constants.ZSTD_c_compressionLevel]: LEVEL };
-  return zlib.zstdCompressSync(bytes, { params, pledgedSrcSize: bytes.length, chunkSize: chunkBytesFor(bytes) });
+  return zlib.zstdCompressSync(bytes, compressOptionsFor(bytes));
 }
 
 const FAST_LEVEL = 1;
@@ -57,6 +62,12 @@ export function release({ buffer, length }: Buffer): void {
 
 /** From this size on, a frame takes the event loop for about a millisecond. */
 const MIN_BYTES_FOR_POOL = 1_048_576;
+
+/** Like `compress`, but many bytes do not hold the event loop. */
+export async function compressAside(bytes: Buffer): Promise<Buffer> {
+  if (portable !== null || bytes.length < MIN_BYTES_FOR_POOL) return compress(bytes);
+  return promisify(zlib.zstdCompress)(bytes, compressOptionsFor(bytes));
+}
 
 /** Like `decompress`, but a large frame does not hold the event loop. */
 export async function decompressAside(frame: Buffer, size: number): Promise<Buffer> {

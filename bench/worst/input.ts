@@ -22,6 +22,8 @@ export type Service = {
   configure(kind: 'sources' | 'subscriptions', name: string, entry: object, secrets?: object): Promise<void>;
   /** Moves all contents from Redis to the archive, see `hasArchive`. */
   archive(): Promise<void>;
+  /** Redis takes no more writes, so that webhooks are held, see `holds`. */
+  pauseWrites(): Promise<void>;
 };
 
 export type WorstInput = {
@@ -35,6 +37,8 @@ export type WorstInput = {
   readonly storage?: string;
   /** The instance gets an archive. It needs a `storage` of its own. */
   readonly hasArchive?: boolean;
+  /** The instance gets a holding place. It needs a `storage` of its own. */
+  readonly holds?: boolean;
   /** Stores what it needs, which is not measured. To send different requests, return a function of their number. */
   readonly prepare: (service: Service) => Requests | Promise<Requests>;
 };

@@ -10,7 +10,7 @@ import type { Command } from '../../stack/launcher.ts';
 import { COLLECTOR_FLAGS, ROOT } from '../../stack/root.ts';
 import { Hopeless, waitFor } from '../../stack/wait.ts';
 import { Workshop } from '../workshop.ts';
-import type { Service } from './input.ts';
+import type { Service, WorstInput } from './input.ts';
 import type { Reading } from './meter.ts';
 
 export const MEMORY_MB = 512;
@@ -49,7 +49,7 @@ function inContainer({ argv: [, ...args], env, ...command }: Command, workshop: 
   return { ...command, env, argv: ['docker', 'run', ...options, NODE_IMAGE, 'node', ...args] };
 }
 
-function serviceAt(url: string): Omit<Service, 'archive'> {
+function serviceAt(url: string): Pick<Service, 'ask' | 'configure'> {
   const ask = <Reply>(method: string, path: string, body?: object): Promise<Reply> =>
     waitFor(
       async () => {
@@ -77,7 +77,10 @@ async function isArchived(service: Pick<Service, 'ask'>): Promise<boolean> {
   return archived === stored;
 }
 
-export async function startInstance(hasContainer: boolean, hasArchive = false): Promise<Instance> {
+export async function startInstance(
+  hasContainer: boolean,
+  { hasArchive, holds }: Pick<WorstInput, 'hasArchive' | 'holds'> = {},
+): Promise<Instance> {
   await using cleanup = new AsyncDisposableStack();
   const workshop = cleanup.use(await Workshop.open());
   const { dir, ports, launcher } = workshop;
@@ -95,13 +98,14 @@ export async function startInstance(hasContainer: boolean, hasArchive = false): 
   await launch({ name: 'redis', argv: redis, env: {}, dir });
 
   const cache = join(ROOT, 'node_modules/.cache/compiled');
-  for (const folder of [cache, join(dir, 'archive')]) mkdirSync(folder, { recursive: true });
+  for (const folder of [cache, join(dir, 'archive'), join(dir, 'hold')]) mkdirSync(folder, { recursive: true });
   const command: Command = {
     name: 'instance',
     argv: [process.execPath, ...COLLECTOR_FLAGS, '--import', './bench/worst/meter.ts', 'src/main.ts'],
     env: {
       ...writeKeys(dir),
       ...(hasArchive && { ARCHIVE_URL: join(dir, 'archive') }),
+      ...(holds && { HOLD_URL: join(dir, 'hold') }),
       REDIS_URL: `redis://127.0.0.1:${redisPort}`,
       HOST: '127.0.0.1',
       PORT: `${port}`,
@@ -124,10 +128,10 @@ export async function startInstance(hasContainer: boolean, hasArchive = false): 
   await waitFor(isReady, { what: 'the instance was not ready', everyMs: 200 });
 
   const service = serviceAt(url);
+  const admin = cleanup.adopt(new Redis(redisPort, '127.0.0.1', { lazyConnect: true }), (one) => one.disconnect());
   /** A ballast fills half of Redis, so the archiver removes every content. */
   async function archive(): Promise<void> {
     using started = new DisposableStack();
-    const admin = started.adopt(new Redis(redisPort, '127.0.0.1'), (one) => one.disconnect());
     await admin.setrange('ballast', BALLAST_BYTES, '.');
     await admin.config('SET', 'maxmemory', 2 * BALLAST_BYTES);
     const env = { ...command.env, PORT: `${await ports.get('archiver')}` };
@@ -142,6 +146,7 @@ export async function startInstance(hasContainer: boolean, hasArchive = false): 
   return {
     ...service,
     archive,
+    pauseWrites: async () => void (await admin.call('CLIENT', 'PAUSE', 3_600_000, 'WRITE')),
     url,
     read: () =>
       fetch(`http://127.0.0.1:${meterPort}`, {

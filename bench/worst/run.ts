@@ -45,7 +45,7 @@ async function run(): Promise<void> {
   console.log('|---|--:|--:|--:|--:|--:|---|---|');
   let missed = 0;
   for (const waiting = [...inputs]; waiting.length > 0;) {
-    await using instance = await startInstance(values.container, waiting[0]?.hasArchive);
+    await using instance = await startInstance(values.container, waiting[0]);
     for (let input; (input = waiting.shift());) {
       const cost = await measure(instance, input);
       console.log(`| ${[input.name, ...cellsOf(cost)].join(' | ')} |`);

@@ -3,7 +3,9 @@ import type { StoredFile } from '../files/file-store.ts';
 import { endingFor, hasChecksumOf } from '../files/checked-name.ts';
 import { type Content, EncodedContent, type ItemDetails, type NewItem } from '../items/content.ts';
 import type { LateWebhook } from '../items/late-webhook.ts';
+import { joined } from '../items/long-text.ts';
 import { originalIn, originalText } from '../items/original.ts';
+import { atOnce, type Steps } from '../slices.ts';
 import { compress, decompress } from '../zstd.ts';
 
 export const HELD = 'held';
@@ -42,29 +44,44 @@ const itemIn = ({ kind, content, details, original }: WrittenItem): NewItem => (
   ...(original !== undefined && { original: originalIn(original) }),
 });
 
-export function lineOf({ source, receivedMs, request, items }: LateWebhook): HeldLine {
-  const line: WrittenWebhook = {
+export const lineOf = (webhook: LateWebhook): HeldLine => atOnce(lineSteps(webhook));
+
+/** The same as `lineOf`, with a step for each item. */
+export function* lineSteps({ source, receivedMs, request, items }: LateWebhook): Steps<HeldLine> {
+  const head: WrittenWebhook = {
     format: FORMAT,
     receivedAt: new Date(receivedMs).toISOString(),
     source,
     request,
-    items: items.map(({ item, token, earlier, whole }) => ({
+    items: [],
+  };
+  const parts: (string | Buffer)[] = [JSON.stringify(head).slice(0, -']}'.length)];
+  for (const [index, { item, token, earlier, whole }] of items.entries()) {
+    if (index > 0) yield;
+    const one: WrittenWebhook['items'][number] = {
       token,
       ...written(item),
       earlier: earlier.map(written),
       ...(whole && { whole: whole.map(written) }),
-    })),
-  };
-  return { receivedMs, bytes: Buffer.from(`${JSON.stringify(line)}\n`) };
+    };
+    parts.push(Buffer.from((index > 0 ? ',' : '') + JSON.stringify(one)));
+  }
+  return { receivedMs, bytes: yield* joined([...parts, ']}\n']) };
 }
 
-export function newHeldFile(lines: readonly HeldLine[], owner: string): { file: HeldFile; bytes: Buffer } {
-  const plain = Buffer.concat(lines.map((line) => line.bytes));
-  const bytes = compress(plain);
+export const plainOf = (lines: readonly HeldLine[]): Buffer => Buffer.concat(lines.map((line) => line.bytes));
+
+/** `bytes` are the lines, compressed. */
+export function newHeldFile(
+  lines: readonly HeldLine[],
+  owner: string,
+  bytes = compress(plainOf(lines)),
+): { file: HeldFile; bytes: Buffer } {
+  const plainBytes = lines.reduce((sum, line) => sum + line.bytes.length, 0);
   const sinceMs = lines.reduce((oldest, line) => Math.min(oldest, line.receivedMs), Infinity);
-  const name = `${HELD}/${String(sinceMs).padStart(15, '0')}_${lines.length}_${plain.length}_${owner}${endingFor(bytes)}`;
+  const name = `${HELD}/${String(sinceMs).padStart(15, '0')}_${lines.length}_${plainBytes}_${owner}${endingFor(bytes)}`;
   return {
-    file: { name, size: bytes.length, sinceMs, webhooks: lines.length, plainBytes: plain.length, owner },
+    file: { name, size: bytes.length, sinceMs, webhooks: lines.length, plainBytes, owner },
     bytes,
   };
 }

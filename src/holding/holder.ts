@@ -1,6 +1,7 @@
 // Gathers webhooks into files. The first one is written at once; later ones share a file, because a bucket charges for each.
+import { setImmediate } from 'node:timers/promises';
 import type { LateWebhook } from '../items/late-webhook.ts';
-import { type HeldLine, lineOf } from './held-file.ts';
+import { type HeldLine, lineSteps } from './held-file.ts';
 
 const GATHER_MS = 250;
 /** Before compression. A file that is full leaves at once. */
@@ -8,6 +9,24 @@ const MAX_FILE_BYTES = 4_194_304;
 const MAX_WRITES = 4;
 /** Bounds the memory while the place hangs. */
 const MAX_WAITING_BYTES = 67_108_864;
+
+const MIN_WORK_MS = 20;
+
+/**
+ * Senders wait for this, so it does not share the slices of other work: after a pause, it goes on for at least as long as that
+ * took. In a burst, it then takes at most twice the time.
+ */
+async function lineWithPauses(webhook: LateWebhook): Promise<HeldLine> {
+  const steps = lineSteps(webhook);
+  for (let untilMs = performance.now() + MIN_WORK_MS; ;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+    const pausedMs = performance.now();
+    if (pausedMs < untilMs) continue;
+    await setImmediate();
+    untilMs = performance.now() + Math.max(MIN_WORK_MS, performance.now() - pausedMs);
+  }
+}
 
 type Waiting = HeldLine & { readonly isNeeded: () => boolean; readonly resolve: (isHeld: boolean) => void };
 
@@ -17,6 +36,8 @@ export class Holder {
   #waiting: Waiting[] = [];
   #waitingBytes = 0;
   #writes = 0;
+  /** One webhook is added after the other, so that none overtakes a long list. */
+  #lastAdded = Promise.resolve();
   #pause: NodeJS.Timeout | null = null;
 
   /** `write` returns whether the lines are on disk, and never rejects. */
@@ -27,15 +48,19 @@ export class Holder {
   }
 
   /** See `Hold`. */
-  async hold(webhook: LateWebhook, isNeeded: () => boolean): Promise<boolean> {
-    if (this.#waitingBytes >= MAX_WAITING_BYTES) this.#dropUnneeded();
-    if (this.#waitingBytes >= MAX_WAITING_BYTES) return false;
-    const line = lineOf(webhook);
-    return new Promise((resolve) => {
-      this.#waiting.push({ ...line, isNeeded, resolve });
-      this.#waitingBytes += line.bytes.length;
-      this.#writeNext();
+  hold(webhook: LateWebhook, isNeeded: () => boolean): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      this.#lastAdded = this.#lastAdded.then(() => this.#add(webhook, isNeeded, resolve)).catch(reject);
     });
+  }
+
+  async #add(webhook: LateWebhook, isNeeded: Waiting['isNeeded'], resolve: Waiting['resolve']): Promise<void> {
+    if (this.#waitingBytes >= MAX_WAITING_BYTES) this.#dropUnneeded();
+    if (this.#waitingBytes >= MAX_WAITING_BYTES) return resolve(false);
+    const line = await lineWithPauses(webhook);
+    this.#waiting.push({ ...line, isNeeded, resolve });
+    this.#waitingBytes += line.bytes.length;
+    this.#writeNext();
   }
 
   #writeNext(): void {

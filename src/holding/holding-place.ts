@@ -3,7 +3,8 @@ import { randomUUID } from 'node:crypto';
 import { explain, isMissing } from '../files/errors.ts';
 import { type FileStore, writeVerified } from '../files/file-store.ts';
 import { UNFINISHED } from '../files/folder-store.ts';
-import { HELD, type HeldFile, heldFileIn, type HeldLine, newHeldFile } from './held-file.ts';
+import { compressAside } from '../zstd.ts';
+import { HELD, type HeldFile, heldFileIn, type HeldLine, newHeldFile, plainOf } from './held-file.ts';
 import { LABEL, readLabel, writeBesideLabel, writeLabel } from './label.ts';
 
 export type PlaceLimits = { readonly maxBytes: number; readonly maxFiles: number; readonly minFreeBytes: number };
@@ -65,7 +66,8 @@ export class HoldingPlace {
     // A bucket cannot be unmounted, and the sender waits for each request to it.
     const isSafe = this.#store.isBucket === true && this.failure === null;
     return this.#attempt(async () => {
-      const { file, bytes } = newHeldFile(lines, owner ?? (await this.#labelledOwner()));
+      const packed = await compressAside(plainOf(lines));
+      const { file, bytes } = newHeldFile(lines, owner ?? (await this.#labelledOwner()), packed);
       if (isSafe) await writeVerified(this.#store, file.name, bytes);
       else if (!(await this.#writeBesideLabel(file.name, bytes))) throw new Error(this.#noLabel);
       this.writtenMs = performance.now();

@@ -46,7 +46,7 @@ const within = (elements: readonly Element[], envelope: (text: string) => string
 export function* elementsOfLines(body: Body, path: readonly string[]): Steps<Element[]> {
   if (body.json !== null && !isSingleLine(body, path)) return [];
   const all: Element[] = [];
-  for (const [index, line] of body.lines.entries()) {
+  for (const [index, line] of (yield* body.readLines()).entries()) {
     if (index % VALUES_PER_STEP === VALUES_PER_STEP - 1) yield;
     const inside = line.json === null ? [] : yield* elementsInLine(line.json, path);
     const elements = inside.length > 0 ? inside : [{ bytes: line.utf8, alone: () => line.utf8.toString() }];

@@ -33,6 +33,7 @@ export const listedIn = (rules: Comparison, body: Body): readonly Element[] => a
 /** The same as `listedIn`. */
 export function* findListed(rules: Comparison, body: Body): Steps<readonly Element[]> {
   if (rules.items === null || rules.keepsEnvelope) return yield* findInDocument(rules, body);
+  if ((yield* body.readJson()) === null) yield* body.readLines();
   const elements = isLines(body) ? [] : yield* findInDocument(rules, body);
   return elements.length > 0 ? elements : yield* elementsOfLines(body, rules.items);
 }

@@ -53,6 +53,18 @@ export const filters: readonly WorstInput[] = [
   search('search, below the characters', 200, TEXT, () => ({ text: filled(MAX_TEXT_LENGTH, '', 'a', 'b') })),
   search('search, above the characters', 422, null, () => ({ text: 'a'.repeat(MAX_TEXT_LENGTH + 1) })),
   {
+    name: 'pull, a filter that wants none of ten long lists',
+    status: 200,
+    storage: 'pull',
+    async prepare(service) {
+      await LINES(service);
+      const entry = { from: 'beginning', where: { '/a/*/price': { lt: 0 } }, orderKey: '/n' };
+      // A subscription decides once, so each request has its own.
+      for (let n = 0; n < 30; n++) await service.configure('subscriptions', `picky-${n}`, entry);
+      return (n) => ({ path: `/v1/subscriptions/picky-${n}/pull`, body: '{"max":100,"waitSeconds":0}' });
+    },
+  },
+  {
     name: 'list, items of a source with 1,000 secrets',
     status: 200,
     async prepare(service) {

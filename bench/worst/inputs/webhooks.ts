@@ -146,6 +146,10 @@ const senders = [
   })),
   sender('above the events of a list', 413, LIST, () => ({ body: filled(LARGEST, '{"events":[', '0,', '0]}') })),
   sender('above the events of JSON lines', 413, LIST, () => ({ body: filled(LARGEST, '', '{"events":[0,0]}\n', '') })),
+  sender('a JSON line of open brackets', 413, LIST, () => ({
+    headers: { 'content-type': 'application/x-ndjson' },
+    body: filled(LARGEST, '{}\n', '[', ''),
+  })),
   sender('a list without events', 413, { items: 'body:/*/a' }, () => ({ body: filled(LARGEST, '[', '{},', '{}]') })),
   sender('an object without its list', 413, LIST, () => ({ body: `{${members(900_000)}}` })),
   sender('eight events of 1 MiB', 201, LIST, (n) => ({
@@ -174,6 +178,9 @@ const senders = [
     })),
   ),
   sender('ignored fields in JSON', 201, { ignore: ['/*/a'] }, (n) => ({ body: filled(CONTENT, `[${n},`, '0,', '0]') })),
+  sender('ignored fields in many objects', 201, { ignore: ['/a/*/t'] }, (n) => ({
+    body: filled(CONTENT, `{"a":[${n},`, '{"t":1,"p":1},', '0]}'),
+  })),
   sender('ignored fields in a form', 201, { ignore: ['/a'] }, (n) => ({
     headers: FORM,
     body: `n_=${n}&${fields(MAX_FORM_FIELDS - 1, '%e4')}`,
@@ -184,4 +191,17 @@ const senders = [
   })),
 ];
 
-export const webhooks: readonly WorstInput[] = [...strangers, ...senders, ...filters];
+const held: WorstInput = {
+  name: 'sender, 1,000 events in 8 MiB that are held',
+  status: 200,
+  storage: 'held',
+  holds: true,
+  async prepare(service) {
+    await service.configure('sources', 'held', { verify: 'none', timeout: '60s', ...LIST });
+    await service.pauseWrites();
+    const note = randomBytes(6_000).toString('base64');
+    return (n) => ({ path: '/v1/sources/held', body: `{"events":${events(n, 1_000, note)}}`, encoding: 'gzip' });
+  },
+};
+
+export const webhooks: readonly WorstInput[] = [...strangers, ...senders, ...filters, held];

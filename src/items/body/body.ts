@@ -96,9 +96,14 @@ export class Body {
 
   /** See `jsonLinesIn`. One JSON value counts only if it has one line, and is not declared as a document. */
   get lines(): readonly JsonLine[] {
+    return this.#lines ?? atOnce(this.readLines());
+  }
+
+  /** The same as `lines`. */
+  *readLines(): Steps<readonly JsonLine[]> {
     if (this.#lines !== undefined) return this.#lines;
     const isOther = this.kind === 'multipart' || (this.kind === 'json' && this.json !== null);
-    const lines = isOther ? [] : jsonLinesIn(this, this.type);
+    const lines = isOther ? [] : yield* jsonLinesIn(this, this.type);
     return (this.#lines = lines.length > 1 && this.json !== null ? [] : lines);
   }
 

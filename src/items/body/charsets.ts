@@ -59,16 +59,13 @@ function* decodeAs(bytes: Buffer, charset: string | null): Steps<Decoded> {
 }
 
 /** By the Content-Type alone. */
-export const decodeWhole = (bytes: Buffer, type: string): Decoded => atOnce(decodeByType(bytes, type));
-
-/** The same as `decodeWhole`. */
 export function* decodeByType(bytes: Buffer, type: string): Steps<Decoded> {
   const decoded = yield* decodeAs(bytes, charsetOf(type));
   const hasMark = decoded.utf8 === bytes && BYTE_ORDER_MARK.every((byte, at) => bytes[at] === byte);
   return hasMark ? asText(bytes.subarray(BYTE_ORDER_MARK.length)) : decoded;
 }
 
-/** By the charsets that the body names itself. Null if they change nothing of `whole`, the result of `decodeWhole`. */
+/** By the charsets that the body names itself. Null if they change nothing of `whole`, the result of `decodeByType`. */
 export function* decodeByLabels(bytes: Buffer, type: string, whole: Decoded): Steps<Decoded | null> {
   const decoded = yield* (kindOf(type) === 'multipart' ? decodeParts : decodeXml)(bytes, type, whole);
   const isSame = decoded?.hasRawBytes === whole.hasRawBytes && decoded.utf8.equals(whole.utf8);

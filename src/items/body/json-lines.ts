@@ -1,5 +1,6 @@
 // Reads a body with one JSON value on each line (NDJSON), as log shippers send it.
-import { type Decoded, decodeWhole } from './charsets.ts';
+import type { Steps } from '../../slices.ts';
+import { type Decoded, decodeByType, STEP_BYTES } from './charsets.ts';
 import { skipSpace } from './json-check.ts';
 import { JsonValue } from './json-value.ts';
 import { isJsonLinesType } from './media-type.ts';
@@ -19,7 +20,7 @@ const OPENING = /^[[{][ \t]*$/;
  * The lines that are not blank; none if the body is another text. It stops at one more than `MAX_WEBHOOK_ITEMS`, which
  * callers must reject. Many shippers name no fitting type, so then half of the lines must be objects or lists.
  */
-export function jsonLinesIn(body: Decoded, type: string): JsonLine[] {
+export function* jsonLinesIn(body: Decoded, type: string): Steps<JsonLine[]> {
   const lines: JsonLine[] = [];
   const { utf8 } = body;
   const isDeclared = isJsonLinesType(type);
@@ -30,9 +31,10 @@ export function jsonLinesIn(body: Decoded, type: string): JsonLine[] {
     if (!isDeclared && lines.length === 0 && OPENING.test(text.toString('latin1', 0, 80))) return [];
     // A wrong byte in one line must not change the letters, and so the identity, of the others.
     const line = body.hasRawBytes
-      ? decodeWhole(Buffer.from(text.toString(), 'latin1'), type)
+      ? yield* decodeByType(Buffer.from(text.toString(), 'latin1'), type)
       : { utf8: text, hasRawBytes: false };
-    lines.push({ ...line, json: JsonValue.in(line.utf8) });
+    lines.push({ ...line, json: yield* JsonValue.read(line.utf8) });
+    if (utf8.length > STEP_BYTES) yield;
     start = skipSpace(utf8, end);
   }
   return isDeclared || 2 * lines.filter(({ json }) => json?.isContainer === true).length >= lines.length ? lines : [];

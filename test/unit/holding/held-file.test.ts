@@ -1,12 +1,14 @@
 // The files of held webhooks give back what was written, or say that they cannot.
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
-import { heldFileIn, lineOf, newHeldFile, webhooksIn } from '../../../src/holding/held-file.ts';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { heldFileIn, lineOf, newHeldFile, plainOf, webhooksIn } from '../../../src/holding/held-file.ts';
+import { Holder } from '../../../src/holding/holder.ts';
 import { identityOfEvent } from '../../../src/items/content.ts';
 import type { LateWebhook } from '../../../src/items/late-webhook.ts';
 import { requestOf } from '../../../src/items/original.ts';
 import { OLD_FORMS } from '../../../src/old-digests/forms.ts';
 import { itemsOf } from '../../../src/sources/webhook-items.ts';
+import { compressAside } from '../../../src/zstd.ts';
 import { anyCharacter } from '../../support/any-character.ts';
 import { lateWebhook } from '../../support/late-webhook.ts';
 import { sourceWith, webhook } from '../../support/sources.ts';
@@ -51,6 +53,29 @@ test('every body comes back byte for byte, with the same identity', () => {
       expect((webhooksIn(file, bytes) as LateWebhook[]).map(comparable)).toEqual(webhooks.map(comparable));
     }),
   );
+});
+
+test('a long list lets other work run while it is written, and no later webhook overtakes it', async () => {
+  let nowMs = 0;
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 30));
+  onTestFinished(() => clock.mockRestore());
+  const items = Array.from({ length: 20 }, (_, n) => lateWebhook(`${n}`.padEnd(100_000)).items).flat();
+  const webhooks = [{ ...lateWebhook(''), items }, lateWebhook('later')];
+  const written: LateWebhook[] = [];
+  const holder = new Holder(async (lines) => {
+    const { file, bytes } = newHeldFile(lines, 'owner', await compressAside(plainOf(lines)));
+    written.push(...(webhooksIn(file, bytes) as LateWebhook[]));
+    return true;
+  }, true);
+  const isNeeded = vi.fn<() => boolean>(() => true);
+  const held = Promise.all(webhooks.map((one) => holder.hold(one, isNeeded)));
+  await new Promise(setImmediate);
+  expect(isNeeded).not.toHaveBeenCalled();
+  expect(await held).toEqual([true, true]);
+  expect(written.map((one) => one.items.map(({ item }) => item.content.text.trim()).join())).toEqual([
+    [...items.keys()].join(),
+    'later',
+  ]);
 });
 
 test('a file that is cut off or changed anywhere is damaged', () => {
