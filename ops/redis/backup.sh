@@ -75,6 +75,17 @@ why=$(ask_patiently "$me" info replication | awk -F: -v me="$me" -v master="$mas
   }')
 [ -z "$why" ] || refuse "$me: $why"
 
+# A master that has held a level of the fence, and has no open one, may lack items. It also has none for a moment between two.
+lacks_level() {
+  case $(ask_patiently "$me" acl users) in *fence/open/*) return 1 ;; *fence/holds/*) ;; *) return 1 ;; esac
+}
+looks=30
+while [ "$me" = "$master" ] && lacks_level; do
+  looks=$((looks - 1))
+  [ "$looks" -gt 0 ] || refuse "$me: no keeper has found that this master has all items; start the keepers and the other nodes"
+  sleep 0.5
+done
+
 # After a full copy from the master, the files are outdated until Redis has rewritten them.
 is_stale() { [ -e "$files/temp-appendonly.aof.incr" ]; }
 link_all() {

@@ -125,6 +125,16 @@ test('the digest finds a changed, a missing and an unknown entry', async () => {
   expect(changed).toEqual([expect.stringMatching(new RegExp(`^${partition} `))]);
 });
 
+test('refused at a master without an open level, which may lack items', async () => {
+  const master = await healthy('master');
+  for (const keeper of redis.keepers) await keeper.stop();
+  const users = (await askRedis(master, ['ACL', 'USERS'])) as string[];
+  await askRedis(master, ['ACL', 'DELUSER', 'nobody', ...users.filter((user) => user.startsWith('fence/open/'))]);
+  const result = await backUp(master, 'refused.tar');
+  for (const keeper of redis.keepers) await keeper.start();
+  expect(result).toMatchObject(refused(`${master.address}: no keeper has found that this master has all items`));
+});
+
 test('refused at a replica of another master, while it copies from its master, and without Sentinels', async () => {
   const replica = await healthy('replica');
   const backUpAstray = async () => {
