@@ -194,6 +194,8 @@ test('the successor of a target that hangs with the slot gets the latest epoch a
   expect(await askRedis(successor, ['GET', saved])).toBe('kept');
   expect(await askRedis(successor, ['HGET', keyIn(1), 'moves'])).toBe('along');
   await askRedis(successor, ['DEL', saved]);
+  // It has lost its slots to two successors in turn, and Redis then leaves it a master.
+  await follow(target, successor);
 });
 
 test('a target that returns with nothing but the new partition gives it to the next command', async () => {
