@@ -17,6 +17,8 @@ const MAX_VALUE_LENGTH = 120;
 const MAX_LEVELS = 16;
 /** Larger bodies are compared as text. */
 const MAX_STRUCTURED_BYTES = 262_144;
+/** The same for more values, because each takes hundreds of bytes while it is compared. */
+const MAX_STRUCTURED_VALUES = 20_000;
 /** Equal characters that are shown before and after a difference in a text. */
 const CONTEXT_LENGTH = 20;
 
@@ -54,11 +56,15 @@ function* inBodies(saved: Body, repeated: Body): Found {
     return yield* inText(yield* decoded(saved.utf8), yield* decoded(repeated.utf8));
   yield* saved.readFields();
   yield* repeated.readFields();
+  if (hasManyValues(saved) || hasManyValues(repeated)) return yield* inText(saved.text, repeated.text);
   if (saved.json !== null && repeated.json !== null) return yield* inJson(saved.json, repeated.json, []);
   if (saved.kind !== repeated.kind || saved.json !== repeated.json || !saved.members || !repeated.members)
     return yield* inText(saved.text, repeated.text);
   yield* orAsText(inFields(saved.members, repeated.members), saved.text, repeated.text);
 }
+
+const hasManyValues = ({ json, fields }: Body): boolean =>
+  (json?.outline.values ?? fields?.size ?? 0) > MAX_STRUCTURED_VALUES;
 
 /** Equal fields can be in another order, or be escaped in another way. */
 function* orAsText(changes: Found, saved: string, repeated: string): Found {

@@ -2,7 +2,7 @@
 import type { NewItem } from '../items/content.ts';
 import type { Item } from '../items/item.ts';
 import { type ItemPosition, parseItemId } from '../items/log-id.ts';
-import { inSlices, type Steps } from '../slices.ts';
+import { aloneInSlices, type Steps } from '../slices.ts';
 import { roundedMs } from './attempt-tally.ts';
 import { differences } from './differences.ts';
 import {
@@ -126,7 +126,7 @@ export class Recorder {
     this.#next = null;
     this.#writtenMs = performance.now();
     if (this.#repeats.length > 0) {
-      const [earlier, compared] = [this.#comparing, inSlices(notesOf(this.#repeats.splice(0)))];
+      const [earlier, compared] = [this.#comparing, aloneInSlices(notesOf(this.#repeats.splice(0)))];
       this.#comparing = compared.then((notes) => this.#write(notes)).then(() => earlier);
     }
     await Promise.all([this.#write(this.#notes.splice(0)), this.#comparing]);

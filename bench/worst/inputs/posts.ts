@@ -77,19 +77,21 @@ const repeats = (name: string, keys: number, content: () => unknown, send: (item
 });
 const catalogue = () => times(40_000, (sku) => ({ sku, stock: 5 }));
 
-const noted = (n: number): string => `{"dedupKey":"noted","content":${filled(262_000, `[${n}`, ',0', ']')}}`;
+const noted = (name: string, unit: string): WorstInput => ({
+  name: `repeat whose differences are noted, ${name} the values that are compared one by one`,
+  status: 409,
+  async prepare(service) {
+    const sent = (n: number) => `{"dedupKey":"${name}","content":${filled(262_000, `[${n}`, unit, ']')}}`;
+    await service.ask('POST', '/v1/items', JSON.parse(sent(0)) as object);
+    return item(sent(1));
+  },
+});
 
 const REPEATS = [
   repeats('batch of repeats of one large item', 1, catalogue, batchOf),
   repeats('batch of repeats of many large items', 100, catalogue, batchOf),
-  {
-    name: 'repeat whose differences are noted, below the size that is compared by members',
-    status: 409,
-    async prepare(service: Service) {
-      await service.ask('POST', '/v1/items', JSON.parse(noted(0)) as object);
-      return item(noted(1));
-    },
-  },
+  noted('below', ',1234567890123'),
+  noted('above', ',0'),
   repeats('stream of repeats of large strings', 20, () => '\u0001'.repeat(CONTENT), stream),
   repeats('dry run of repeats of one large item', 1, catalogue, (lines) =>
     stream(lines.slice(0, 200), '/import?dryRun=true'),

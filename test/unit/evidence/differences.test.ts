@@ -63,7 +63,7 @@ test('the result is bounded for two different events, and for deep nesting', () 
   const found = atOnce(differences(itemOf(event(1, 'shop').body), itemOf(event(2, 'shop').body)));
   expect(found.changes).toHaveLength(MAX_CHANGES);
   expect(found.hasMoreChanges).toBe(true);
-  const [saved = '', repeated = ''] = [1, 2].map((n) => `${'['.repeat(50_000)}${n}${']'.repeat(50_000)}`);
+  const [saved = '', repeated = ''] = [1, 2].map((n) => `${'['.repeat(15_000)}${n}${']'.repeat(15_000)}`);
   expect(between(saved, repeated)).toEqual([
     [expect.any(String), expect.stringMatching(/^…\[+1\]+…$/), expect.stringMatching(/^…\[+2\]+…$/)],
   ]);
@@ -125,6 +125,11 @@ const pathsFor = (bytes: number) => between('[1]', '[2]'.padEnd(bytes)).map(([pa
 
 test('bodies are compared by member up to 256 KiB, whichever is the larger one', () => {
   expect([pathsFor(262_144), pathsFor(262_145)]).toEqual([['/0'], ['']]);
+});
+
+test('bodies are compared by member up to 20,000 values', () => {
+  const paths = [19_998, 19_999].map((zeros) => between('[1]', `[2${',0'.repeat(zeros)}]`)[0]?.[0]);
+  expect(paths).toEqual(['/0', '']);
 });
 
 const shownAfter = (equal: number) => between(`a=${'x'.repeat(equal)}1`, `a=${'x'.repeat(equal)}2`, 'string')[0]?.[1];
