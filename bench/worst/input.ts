@@ -8,7 +8,7 @@ export type WorstRequest = {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | Buffer;
   /** Compresses the body. Its size before counts as the unpacked size. */
-  readonly encoding?: 'gzip' | 'zstd';
+  readonly encoding?: 'gzip' | 'zstd' | undefined;
   /** For a body that is compressed already, and has its own `content-encoding`. */
   readonly unpackedBytes?: number;
   /** For a response without an end: the sender leaves when it has read this text. */

@@ -54,7 +54,8 @@ export class PendingSave {
     const item = this.#waiting[0]?.request.item;
     if (item === undefined) return 0;
     const { content, original } = item;
-    return (content.bytes ?? content.text).length + (original?.body ?? original?.around?.join('') ?? '').length;
+    const [before = '', after = ''] = original?.around ?? [];
+    return (content.bytes ?? content.text).length + (original?.body?.length ?? before.length + after.length);
   }
 
   get isWaitingForRoom(): boolean {

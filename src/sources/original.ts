@@ -1,11 +1,12 @@
 // Keeps the request of a webhook as it came, without its credentials.
 import { isUtf8 } from 'node:buffer';
 import { unescape } from 'node:querystring';
+import { STEP_BYTES } from '../items/body/charsets.ts';
 import { charsetOf } from '../items/body/media-type.ts';
 import type { NewItem, Original, Proof } from '../items/content.ts';
 import { isCredentialName, isCredentialParameter, repeatsUrl } from '../items/credentials.ts';
 import { spellingOf } from '../items/header-case.ts';
-import { decoded } from '../items/long-text.ts';
+import { decoded, inJsonString } from '../items/long-text.ts';
 import type { Steps } from '../slices.ts';
 import type { Source } from './source.ts';
 import { filteredQuery, type Webhook } from './webhook.ts';
@@ -117,16 +118,38 @@ function indexOfContent(body: Buffer, content: Buffer): number {
   return -1;
 }
 
-/** Adds only what the content lacks of the body. */
-export function* withBody(head: Original, body: Buffer, content: Buffer): Steps<Original> {
+/** Redis closes the connection of a commit with an argument over 16 MiB, see redis.conf. The rest is for the headers. */
+export const MAX_STORED_BODY_BYTES = 15_728_640;
+/** The size of each byte in a JSON string. */
+const ESCAPED_BYTES = Uint8Array.from({ length: 256 }, (_, code) => inJsonString(String.fromCharCode(code)).length);
+const MAX_ESCAPED_BYTES = Math.max(...ESCAPED_BYTES);
+
+function* fitsAsText(parts: readonly Buffer[]): Steps<boolean> {
+  if (parts.reduce((sum, { length }) => sum + length, 0) * MAX_ESCAPED_BYTES <= MAX_STORED_BODY_BYTES) return true;
+  let bytes = 0;
+  for (const part of parts)
+    for (let at = 0; at < part.length && bytes <= MAX_STORED_BODY_BYTES; at += STEP_BYTES, yield)
+      bytes += escapedSizeOf(part.subarray(at, at + STEP_BYTES));
+  return bytes <= MAX_STORED_BODY_BYTES;
+}
+
+function escapedSizeOf(bytes: Buffer): number {
+  let size = 0;
+  for (let at = 0; at < bytes.length; at++) size += ESCAPED_BYTES[bytes[at] as number] as number;
+  return size;
+}
+
+/** Adds only what the content lacks of the body. Null if that is too large to be stored, which no received body is. */
+export function* withBody(head: Original, body: Buffer, content: Buffer): Steps<Original | null> {
   if (body === content) return head;
   const at = indexOfContent(body, content);
-  if (at === -1 || !isUtf8(body)) return { ...head, body };
-  if (body.length === content.length) return head;
-  return {
-    ...head,
-    around: [yield* decoded(body.subarray(0, at)), yield* decoded(body.subarray(at + content.length))],
-  };
+  if (at !== -1 && isUtf8(body)) {
+    if (body.length === content.length) return head;
+    const [before, after] = [body.subarray(0, at), body.subarray(at + content.length)];
+    if (yield* fitsAsText([before, after])) return { ...head, around: [yield* decoded(before), yield* decoded(after)] };
+  }
+  // It is stored in base64.
+  return (body.length * 4) / 3 <= MAX_STORED_BODY_BYTES ? { ...head, body } : null;
 }
 
 /** The head for a body that was cut from the one that came: that is in UTF-8 and not compressed. */

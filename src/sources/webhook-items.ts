@@ -79,7 +79,7 @@ export function shownHeaders(
 
 /** The only event of a webhook keeps its very bytes. One of several keeps the body without the others. */
 function originalsOf(count: number, request: Original, { bytes, body }: Webhook): (event: WebhookEvent) => Original {
-  if (count === 1) return ({ content }) => atOnce(withBody(request, bytes, content.bytes));
+  if (count === 1) return ({ content }) => atOnce(withBody(request, bytes, content.bytes)) ?? headOfPartial(request);
   const head = headOfCut(request);
   const headBytes = JSON.stringify(head).length;
   // The text of a multipart form with files does not have their bytes.
@@ -90,6 +90,6 @@ function originalsOf(count: number, request: Original, { bytes, body }: Webhook)
     const alone = Buffer.from(element.alone());
     leftBytes -= headBytes + alone.length - element.bytes.length;
     leftEnvelopeBytes -= alone.length - element.bytes.length;
-    return atOnce(withBody(head, alone, content.bytes));
+    return atOnce(withBody(head, alone, content.bytes)) ?? headOfPartial(request);
   };
 }

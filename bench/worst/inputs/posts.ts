@@ -81,9 +81,12 @@ const noted = (name: string, unit: string): WorstInput => ({
   name: `repeat whose differences are noted, ${name} the values that are compared one by one`,
   status: 409,
   async prepare(service) {
-    const sent = (n: number) => `{"dedupKey":"${name}","content":${filled(262_000, `[${n}`, unit, ']')}}`;
-    await service.ask('POST', '/v1/items', JSON.parse(sent(0)) as object);
-    return item(sent(1));
+    const [saved = '', sent = ''] = times(
+      2,
+      (n) => `{"dedupKey":"${name}","content":${filled(262_000, `[${n}`, unit, ']')}}`,
+    );
+    await service.ask('POST', '/v1/items', JSON.parse(saved) as object);
+    return item(sent);
   },
 });
 
@@ -156,7 +159,18 @@ const STREAMS = [
   input('export whose body almost has its content', 200, (n) =>
     stream([exported(`"ab${'a'.repeat(CONTENT)}"`, { body: 'a'.repeat(BODY) + n })], EXPORT),
   ),
-  input('export, below the size of a line', 200, (n) =>
+  input('export, below the size of a line and of a stored body', 200, (n) =>
+    stream(
+      [
+        exported(`"${n}"`, { body: `${n}${'€a\n'.repeat(MAX_EXPORTED_LINE_BYTES / 14 - 50)}` }).replaceAll(
+          '€a',
+          String.raw`\u20ac\u0061`,
+        ),
+      ],
+      EXPORT,
+    ),
+  ),
+  input('export, below the size of a line and above that of a stored body', 422, (n) =>
     stream([exported(`"${n}"`, { body: '€\n\n'.repeat((MAX_EXPORTED_LINE_BYTES - 500) / 7) })], EXPORT),
   ),
   input('export, above the size of a line', 422, () => stream(['a'.repeat(MAX_EXPORTED_LINE_BYTES + 1)], EXPORT)),

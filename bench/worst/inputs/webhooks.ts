@@ -159,6 +159,8 @@ const senders = [
     body: `{"a":"${'x'.repeat(40_000)}","events":${events(n, 1_000)}}`,
   })),
   sender('an event in an envelope of 8 MiB with escapes', 201, LIST, (n) => ({
+    // Otherwise the few compressed bytes would be stored.
+    encoding: undefined,
     body: filled(LARGEST, `{"events":[{"n":${n}}],"a":"€`, String.raw`\"`, '"}'),
   })),
   sender('a list in a form of 8 MiB', 201, LIST, (n) => ({

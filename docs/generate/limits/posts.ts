@@ -15,6 +15,7 @@ import {
 } from '../../../src/http/limits/limits.ts';
 import { MAX_ZSTD_FRAMES } from '../../../src/http/request/content-coding.ts';
 import { MAX_UNPACKED_BYTES, MAX_UNPACKED_LINES } from '../../../src/http/request/packed-stream.ts';
+import { MAX_STORED_BODY_BYTES } from '../../../src/sources/original.ts';
 import { bytes, count, DEFAULTS, type LimitGroup, seconds } from './limit.ts';
 
 const operationIds = ['saveItem', 'lookUpItem', 'saveItems', 'importItems'];
@@ -55,6 +56,11 @@ export const posts: LimitGroup = {
     { what: 'Frames of a body in zstd, except a stream', value: count(MAX_ZSTD_FRAMES), beyond: '413' },
     { what: 'A line of a stream', value: bytes(MAX_BODY_BYTES), beyond: '413 for that line' },
     { what: 'A line of an imported export', value: bytes(MAX_EXPORTED_LINE_BYTES), beyond: '413 for that line' },
+    {
+      what: 'The request body of an imported export beside its content, as JSON or in base64',
+      value: bytes(MAX_STORED_BODY_BYTES),
+      beyond: INVALID,
+    },
     {
       what: 'Unpacked size of a compressed stream',
       value: `${bytes(MAX_UNPACKED_BYTES.always)}, plus ${count(MAX_UNPACKED_BYTES.perPackedByte)} times the bytes sent so far`,

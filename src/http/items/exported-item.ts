@@ -9,7 +9,7 @@ import { decoded, encodedParts, joined } from '../../items/long-text.ts';
 import { inSpace } from '../../items/space.ts';
 import type { Steps } from '../../slices.ts';
 import { withSecretsOf } from '../../sources/item-secrets.ts';
-import { OF_CONNECTION, withBody } from '../../sources/original.ts';
+import { MAX_STORED_BODY_BYTES, OF_CONNECTION, withBody } from '../../sources/original.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { MAX_BODY_BYTES, MAX_HEADER_BYTES } from '../limits/limits.ts';
 import { faultOfSubPath } from '../webhooks/sub-path.ts';
@@ -171,6 +171,11 @@ export function* readExported(line: Buffer, limits: Limits): Steps<SentItem & { 
   const known = withoutUndefined({ ...head, firstReceivedMs }) as Original;
   yield;
   const original = yield* withBody(known, body, content.bytes ?? Buffer.from(content.text));
+  if (original === null)
+    throw invalid({
+      pointer: '/request',
+      detail: `must have a body of at most ${MAX_STORED_BODY_BYTES} bytes beside the content, as JSON or in base64`,
+    });
   yield;
   return withSecretsOf({ ...item, original, source }, isOfSource ? configured : undefined);
 }

@@ -1,6 +1,6 @@
 // The items of a webhook or an import: their keys, and what they keep of the request.
 import { describe, expect, test } from 'vitest';
-import { requestOf } from '../../../src/items/original.ts';
+import { originalText, requestOf } from '../../../src/items/original.ts';
 import { OLD_FORMS } from '../../../src/old-digests/forms.ts';
 import { atOnce } from '../../../src/slices.ts';
 import { importedItem } from '../../../src/sources/imported-item.ts';
@@ -26,6 +26,15 @@ const part = (name: string, value: string) =>
   `--b0\r\nContent-Disposition: form-data; name="${name}"\r\n\r\n${value}\r\n`;
 
 describe('the stored request', () => {
+  test('fits into an argument for Redis, also if its envelope is full of escapes', () => {
+    const sent = `events=[{"id":1}]&a=${'\u0001'.repeat(3_000_000)}`;
+    const headers = { 'content-type': 'application/x-www-form-urlencoded' };
+    const [item] = itemsIn({ verify: 'none', items: 'body:/events' }, { body: sent, headers });
+    expect(item?.content.text).toBe('{"id":1}');
+    expect(originalText(item?.original).length).toBeLessThan(16_777_216);
+    expect(requestOf(item!).body.equals(Buffer.from(sent))).toBe(true);
+  });
+
   test.each([
     'referer',
     'x-forwarded-uri',

@@ -81,6 +81,15 @@ test.each([
   expect(await send('admin', 'exported=true', line)).toMatchObject({ status: 422, errors: [{ pointer }] });
 });
 
+test('a body that Redis would not take is rejected', async () => {
+  const request = { ...REQUEST, body: `1${'a'.repeat(16_777_216)}` };
+  expect(await send('admin', 'exported=true', { ...LINE, request })).toMatchObject({
+    status: 422,
+    errors: [{ pointer: '/request' }],
+  });
+  expect(service.items.saves).toEqual([]);
+});
+
 test('an item without a request, whose push has its headers, can have none of the connection', async () => {
   const line = { ...LINE, headers: { 'transfer-encoding': 'chunked' }, request: null };
   const errors = [{ pointer: '/headers/transfer-encoding' }];
