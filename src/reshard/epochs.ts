@@ -20,14 +20,21 @@ export async function hasLatestEpoch(master: Redis): Promise<boolean> {
   return info.get('cluster_my_epoch') === info.get('cluster_current_epoch');
 }
 
-/** Gives the shard a master with the latest epoch, if necessary by a planned failover. Returns the address of that master. */
-export async function ensureLatestEpoch(shard: WatchedShard, access: NodeAccess): Promise<string> {
+/**
+ * Gives the shard a master with the latest epoch, if necessary by a planned failover. Returns the address of that master. With
+ * `mayRaise`, one without replicas raises its own. Never the target of a move: its replica may be a former master that is away.
+ */
+export async function ensureLatestEpoch(
+  shard: WatchedShard,
+  access: NodeAccess,
+  { mayRaise = false } = {},
+): Promise<string> {
   // After an election, `shard.master` is a replica until a level opens, and a replica reports the epoch of its master.
   const master = shard.fresh()?.master;
   if (master === undefined) throw new Error('a master is unknown');
   using node = await connectToOne(master, access);
   if (await hasLatestEpoch(node)) return master;
-  if (!hasReplicas(shard)) {
+  if (mayRaise && !hasReplicas(shard)) {
     await sendAll(node, [['CLUSTER', 'BUMPEPOCH']]);
     return master;
   }

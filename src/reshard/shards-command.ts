@@ -199,7 +199,7 @@ async function remove(node: string, resharding: Resharding): Promise<void> {
 const latestMasterOf = (shard: WatchedShard, access: StoreAccess): Promise<string> =>
   retryUntil(
     performance.now() + AGREEMENT_MS,
-    () => ensureLatestEpoch(shard, access),
+    () => ensureLatestEpoch(shard, access, { mayRaise: true }),
     () => true,
   );
 

@@ -140,7 +140,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   }),
   'a-target-needs-no-election': inMoves({
     file: 'src/reshard/epochs.ts',
-    from: 'if (!hasReplicas(shard)) {',
+    from: 'if (mayRaise && !hasReplicas(shard)) {',
     to: 'if (true) {',
   }),
   'a-copy-needs-no-replica': inMoves({
