@@ -120,7 +120,9 @@ async function takeSlot(node: Redis, offer: Command): Promise<Error | null> {
 /** Whether the target has responded to the watch since this time, while a majority of the masters named the source. */
 function hasMissedOffer({ watch, partition, from, to }: Move, sinceMs: number): boolean {
   const isSourceNamed = watch.shardOf(partition) === from && !watch.unowned.includes(partition);
-  return isSourceNamed && to.lastPoll !== null && to.lastPoll.confirmed !== null && to.lastPoll.askedAtMs > sinceMs;
+  const hasResponded = to.lastPoll !== null && to.lastPoll.confirmed !== null && to.lastPoll.askedAtMs > sinceMs;
+  // Without a fresh view, the response can be that of a successor that has no level yet.
+  return isSourceNamed && hasResponded && to.fresh() !== null;
 }
 
 /** A target that dies right after the hand-over may not have informed its replicas. They have all the data. */

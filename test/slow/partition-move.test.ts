@@ -1,6 +1,7 @@
 // A partition moves to another master of a Redis Cluster, which hangs or has remains of an interrupted move.
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
+import { parseInfo } from '../../src/redis/connection/node-info.ts';
 import { itemsKey, metaKey, partitionLockKey, recordKeyPrefix } from '../../src/redis/data/keys.ts';
 import { hasSlot, slotOf } from '../../src/redis/masters/cluster-nodes.ts';
 import { movePartition } from '../../src/reshard/move-partition.ts';
@@ -12,7 +13,8 @@ import type { RedisNode } from '../../stack/redis-node.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { epochOf, twoShards } from '../support/two-shards.ts';
 
-const moves = await twoShards({ redisArgs: ['--enable-debug-command', 'yes'] });
+// After a failover, Redis can leave a replica with the former master for good (redis/redis#15472). The keeper corrects that.
+const moves = await twoShards({ keepers: 1, redisArgs: ['--enable-debug-command', 'yes'] });
 
 /** Runs `npm run shards`, and returns what it prints. */
 async function shards(args: readonly string[]): Promise<string> {
@@ -33,45 +35,26 @@ const hangs = (node: RedisNode): Promise<boolean> =>
     () => true,
   );
 
-/**
- * After a failover, Redis can leave a replica with the former master for good (redis/redis#15472), and no move is confirmed
- * then. The keeper corrects that, but this cluster has none.
- */
-async function follow(node: RedisNode, master: RedisNode): Promise<void> {
-  const id = String(await askRedis(master, ['CLUSTER', 'MYID']));
-  const follows = async (): Promise<boolean> => {
-    const [, , port] = (await askRedis(node, ['ROLE'])) as unknown[];
-    if (port !== master.port) await askRedis(node, ['CLUSTER', 'REPLICATE', id]);
-    return port === master.port;
-  };
-  await waitFor(follows, { what: `${node.name} does not follow ${master.name}` });
-}
-
 /** The node of this shard with the smallest id, as its master. */
 async function smallestAsMaster(shard: number): Promise<RedisNode> {
   const nodes = moves.cluster.members[shard]!;
   const ids = await Promise.all(nodes.map(async (node) => String(await askRedis(node, ['CLUSTER', 'MYID']))));
   const smallest = nodes[ids.indexOf(ids.toSorted()[0]!)]!;
-  if ((await moves.cluster.masterNode(shard)) !== smallest) {
-    // Again and again, because for 8 s after an election that it has prepared, a replica begins no other.
-    const isElected = async (): Promise<boolean> => {
-      if ((await moves.cluster.masterNode(shard)) === smallest) return true;
-      await askRedis(smallest, ['CLUSTER', 'FAILOVER']);
-      return false;
-    };
-    await waitFor(isElected, { everyMs: 2_000, what: 'no failover' });
-    for (const node of nodes) if (node !== smallest) await follow(node, smallest);
-  }
+  // Again and again: the keeper can undo a failover, and for 8 s after an election, a replica begins no other.
+  const isElected = async (): Promise<boolean> => {
+    await moves.cluster.settled();
+    if ((await moves.cluster.masterNode(shard)) === smallest) return true;
+    await askRedis(smallest, ['CLUSTER', 'FAILOVER']);
+    return false;
+  };
+  await waitFor(isElected, { everyMs: 2_000, what: 'no failover' });
   return smallest;
 }
 
-/** Pauses the master of the first shard, until it has a successor that the third node follows, and that is overtaken. */
+/** Pauses the master of the first shard, until it has a successor that is overtaken. */
 async function replace(master: RedisNode): Promise<void> {
   master.pause();
-  const successor = await successorOf(master);
-  for (const node of moves.cluster.members[0]!)
-    if (node !== master && node !== successor) await follow(node, successor);
-  await overtake(successor);
+  await overtake(await successorOf(master));
 }
 
 /** Leaves the master of the first shard without the latest epoch, as when a second replica has stood for election after it. */
@@ -94,7 +77,6 @@ async function stallDuringMove(partition: number, { isOvertaken = false, dies = 
   for (;;) {
     // Redis resolves a conflict of epochs in favor of the smaller id.
     const target = await smallestAsMaster(0);
-    await moves.cluster.settled();
     const to = await moves.shardOf(target);
     let paused = null as Promise<void> | null;
     let isReplacing = false;
@@ -159,12 +141,17 @@ async function moveBack(partition: number): Promise<void> {
   await askRedis(await moves.cluster.masterNode(1), ['HSET', keyIn(partition), 'moves', 'along']);
 }
 
+/** Changes at each promotion. */
+const historyOf = async (node: RedisNode) => parseInfo(String(await askRedis(node, ['INFO']))).get('master_replid');
+
 test('a target without the latest epoch gets it by a failover, and keeps the partition', async () => {
   const [former, source] = [await moves.cluster.masterNode(0), await moves.cluster.masterNode(1)];
+  // Not by the node, because the keeper can have the former master elected again.
+  const before = await historyOf(former);
   await moves.giveLatestEpoch(source);
   await moveUntilThere(moves, 3, await moves.shardOf(former));
   const target = await moves.cluster.masterNode(0);
-  expect(target).not.toBe(former);
+  expect(await historyOf(target)).not.toBe(before);
   expect(await epochOf(target, 'my')).toBeGreaterThan(await epochOf(source, 'my'));
 });
 
@@ -194,8 +181,6 @@ test('the successor of a target that hangs with the slot gets the latest epoch a
   expect(await askRedis(successor, ['GET', saved])).toBe('kept');
   expect(await askRedis(successor, ['HGET', keyIn(1), 'moves'])).toBe('along');
   await askRedis(successor, ['DEL', saved]);
-  // It has lost its slots to two successors in turn, and Redis then leaves it a master.
-  await follow(target, successor);
 });
 
 test('a target that returns with nothing but the new partition gives it to the next command', async () => {

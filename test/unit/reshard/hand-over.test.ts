@@ -198,6 +198,17 @@ describe('if the target falls silent', () => {
     await expect(handing).rejects.toThrow('the target fell silent');
   });
 
+  test('it waits while its successor responds to the watch, but has no level yet', async () => {
+    const { to, replace, isOffered, hasEnded } = await silent();
+    Object.assign(to, { fresh: () => null });
+    to.lastPoll.askedAtMs = performance.now();
+    await pass(1_000);
+    expect(hasEnded()).toBe(false);
+    replace();
+    await pass(100);
+    expect(isOffered()).toBe(true);
+  });
+
   test('its successor is offered the slot once the lock names both, and a late refusal unlocks nothing', async () => {
     const { move, replace, isOffered, late, sent, holder } = await silent();
     replace();
