@@ -137,15 +137,16 @@ env_settings() {
     }'
 }
 
-unread=$(env_settings | while read -r name _; do
+is_read() {
   # shellcheck disable=SC2086 # one word per file, here and below
-  case $name in
+  case $1 in
     # Compose accepts such names in .env, but no compose file can use them.
     *[!A-Za-z0-9_]*) false ;;
     COMPOSE_* | DOCKER_*) ;;
-    *) cat $files | grep -qE "\\\$(\{${name}[^A-Za-z0-9_]|$name([^A-Za-z0-9_]|\$))" ;;
-  esac || printf '%s ' "$name"
-done)
+    *) cat $files | grep -qE "\\\$(\{${1}[^A-Za-z0-9_]|$1([^A-Za-z0-9_]|\$))" ;;
+  esac
+}
+unread=$(env_settings | while read -r name _; do is_read "$name" || printf '%s ' "$name"; done)
 [ -z "$unread" ] || refuse ".env sets what no compose file reads: $unread(.env.example lists the settings)"
 
 # As "profiles: [one, two]", or one in each line.
