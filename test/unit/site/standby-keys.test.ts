@@ -21,7 +21,12 @@ const setupWith = (keys: Buffer[], sealedWith: Buffer) => ({
 function startInstance(name: 'a' | 'b', place: FileStore, setup: SiteSurvey['setup']): SiteSurvey {
   const site = { name, isStandby: name === 'b' };
   const read = async () => ({ archive: name === 'a' ? FIRST : null, notes: [] });
-  const watch = new SiteWatch(site, place, { read, note: async () => {}, listingTurn: listingTurns() }, () => {});
+  const watch = new SiteWatch(
+    site,
+    place,
+    { read, readMetas: async () => [], note: async () => {}, listingTurn: listingTurns() },
+    () => {},
+  );
   const survey = Object.assign(new SiteSurvey(site, place, watch, () => true), { setup });
   onTestFinished(() => [watch, survey].forEach((one) => one.close()));
   return survey;

@@ -67,7 +67,12 @@ async function afterTakeover() {
 }
 
 function startJob(places: SitePlaces, archive: string | null = null): SiteJob {
-  const store = { read: async () => ({ archive, notes: [] }), note: async () => {}, listingTurn: listingTurns() };
+  const store = {
+    read: async () => ({ archive, notes: [] }),
+    readMetas: async () => [],
+    note: async () => {},
+    listingTurn: listingTurns(),
+  };
   const job = new SiteJob({ ...places, store, archiver: () => null, onResult() {}, say() {} });
   onTestFinished(() => job.close());
   return job;
