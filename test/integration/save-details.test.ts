@@ -61,7 +61,9 @@ test('stored requests count towards the limit of a reply', async () => {
   const commands = Array.from({ length: 36 }, () => command(randomUUID()));
   const original = requestWith('x'.repeat(1_048_576));
   for (const one of commands) await decided(store, [having(one, { original })]);
-  expect(new Set((await decided(store, commands)).map(({ kind }) => kind))).toEqual(new Set(['duplicate', 'postponed']));
+  expect(new Set((await decided(store, commands)).map(({ kind }) => kind))).toEqual(
+    new Set(['duplicate', 'postponed']),
+  );
 });
 
 test('an item that must wait for its lock passes none of its requests to the next item', async () => {
