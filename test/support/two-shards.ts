@@ -62,7 +62,7 @@ export async function twoShards(options: Partial<RedisClusterOptions>) {
       master: RedisNode,
       change: (sent: Buffer) => Buffer | Promise<Buffer>,
     ): Promise<WatchedShard> {
-      await giveLatestEpoch(master, cluster.nodes);
+      if (cluster.nodes.includes(master)) await giveLatestEpoch(master, cluster.nodes);
       const proxy = createServer((near) => {
         const far = connect(master.port, master.host);
         for (const socket of [near, far]) socket.on('error', () => {});
