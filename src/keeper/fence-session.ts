@@ -56,7 +56,7 @@ export async function openSession(line: Line): Promise<Session> {
       const { requires, offers } = marks;
       const [before, after] = [new Set(users.filter(isMark)), new Set(usersOf({ ...state.marks, ...marks }))];
       const commands: Command[] = [];
-      // First, because no keeper repeats an offer that is marked.
+      // Before the mark, because other keepers take the mark as proof that the passwords are set.
       if (offers) commands.push(['ACL', 'SETUSER', FOLLOWER, 'on', 'resetpass', ...offeredPasswords(base, offers)]);
       for (const user of after.difference(before)) commands.push(['ACL', 'SETUSER', user]);
       for (const user of before.difference(after)) commands.push(['ACL', 'DELUSER', user]);

@@ -1,4 +1,4 @@
-// Reads the state of each node after every poll, marks or demotes nodes, and hands the rest to the fence.
+// After each poll, reads all nodes, sets their priorities, redirects them to the master, and lets `Fence` change the level.
 import { MAX_MARKING_AGE_MS } from '../redis/masters/times.ts';
 import type { Poll } from '../redis/masters/watched-shard.ts';
 import { type Standing, standingOf } from './fence-rules.ts';
