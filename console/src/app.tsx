@@ -30,6 +30,7 @@ import { SubscriptionsView } from './subscriptions/subscriptions-view.tsx';
 import { Messages } from './ui/actions.tsx';
 import { Loaded } from './ui/loaded.tsx';
 import { HasLinks } from './ui/help.tsx';
+import { useSingleClicks } from './ui/once.ts';
 import { Empty, Heading, Notice } from './ui/parts.tsx';
 import { useData } from './use-data.ts';
 import { useWindowEvent } from './use-window-event.ts';
@@ -59,6 +60,7 @@ export function App() {
     setChanged({ session: null, wasRejected });
   }
   useWindowEvent(KEY_REJECTED, () => signOut(true));
+  useSingleClicks();
 
   const signedIn = ({ wasRejected }: Visit) =>
     session === null ? (

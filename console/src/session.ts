@@ -45,6 +45,10 @@ export function forgetKey(): void {
 export const isUnauthorized = (error: unknown): boolean =>
   error instanceof ProblemError && error.code === 'unauthorized';
 
+/** The response to a change was lost, or the service failed in the middle. Any other error is a refusal. */
+export const isOutcomeUnknown = (error: unknown): boolean =>
+  error instanceof UnreachableError || (error instanceof ProblemError && error.status >= 500);
+
 export async function openSession(apiKey: string | null): Promise<Session> {
   // Views ask again by themselves, and a person decides whether to repeat an action.
   const options = {
@@ -67,3 +71,7 @@ export function messageOf(error: unknown): string {
   const details = error instanceof ProblemError ? error.errors.map(({ detail }) => detail) : [];
   return sentence([...new Set([text, ...details])].join(': '));
 }
+
+/** For the error of a change. `what` completes "It is not known". */
+export const failureOf = (error: unknown, what = 'whether this was done'): string =>
+  isOutcomeUnknown(error) ? `${messageOf(error)} It is not known ${what}.` : messageOf(error);

@@ -1,10 +1,11 @@
 // Makes changes of the set-up. Each is tried first, and one that could lose or double events needs a confirmation.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { ProblemError, UnreachableError } from '../../../client/index.ts';
+import { ProblemError } from '../../../client/index.ts';
 import { sentence } from '../format.ts';
-import { messageOf } from '../session.ts';
+import { isOutcomeUnknown, messageOf } from '../session.ts';
 import { Copyable, Dialog } from '../ui/actions.tsx';
+import { useOnce } from '../ui/once.ts';
 import { Notice } from '../ui/parts.tsx';
 import { refreshAll } from '../use-data.ts';
 import type { Apply, Question } from './apply.ts';
@@ -30,7 +31,7 @@ export type Change = {
 };
 
 export function useChange(): Change {
-  const [isBusy, setBusy] = useState(false);
+  const [isBusy, once] = useOnce();
   const [error, setError] = useState<unknown>(null);
   const [dialog, setDialog] = useState<ComponentChildren>(null);
   async function ask(render: (answer: (isYes: boolean) => void) => ComponentChildren): Promise<boolean> {
@@ -48,17 +49,12 @@ export function useChange(): Change {
     if (secret !== null) await ask((answer) => <SecretOnce secret={secret} onClose={() => answer(true)} />);
     return result;
   };
-  function run(task: (apply: Apply) => Promise<unknown>): void {
-    if (isBusy) return;
-    setBusy(true);
-    setError(null);
-    void task(apply)
-      .catch((failure: unknown) => failure === CANCELLED || setError(failure))
-      .finally(() => {
-        setBusy(false);
-        refreshAll();
-      });
-  }
+  const run: Change['run'] = (task) =>
+    once(async () => {
+      setError(null);
+      await task(apply).catch((failure: unknown) => failure === CANCELLED || setError(failure));
+      refreshAll();
+    });
   return { isBusy, error, dialog, run, forgetError: () => setError(null) };
 }
 
@@ -105,7 +101,7 @@ const SecretOnce = ({ secret, onClose }: { readonly secret: string; readonly onC
 
 export function Failure({ error }: { readonly error: unknown }) {
   if (error === null) return null;
-  if (error instanceof UnreachableError || (error instanceof ProblemError && error.status >= 500))
+  if (isOutcomeUnknown(error))
     return <Notice tone="bad">{messageOf(error)} The change may or may not be saved. Try it again.</Notice>;
   if (!(error instanceof ProblemError) || error.errors.length === 0)
     return <Notice tone="bad">{messageOf(error)}</Notice>;

@@ -1,15 +1,19 @@
 // Buttons that do something, and the message that says what came of it.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useRef, useState } from 'preact/hooks';
-import { messageOf } from '../session.ts';
+import { pause } from '../../../client/retry.ts';
+import { failureOf } from '../session.ts';
 import { refreshAll } from '../use-data.ts';
 import { useWindowEvent } from '../use-window-event.ts';
 import { Help } from './help.tsx';
 import { Icon, type IconName } from './icon.tsx';
+import { useOnce } from './once.ts';
 
 export type Message = { readonly text: string; readonly isGood: boolean };
 const MESSAGE = 'outcome';
 const SHOWN_MS = 6_000;
+/** A button rests at least this long, because a key that is pressed twice does not count as a double click. */
+const REST_MS = 500;
 
 export const good = (text: string): Message => ({ text, isGood: true });
 export const bad = (text: string): Message => ({ text, isGood: false });
@@ -51,13 +55,12 @@ type ActionProps = {
 };
 
 export function Action({ run, icon, kind = 'plain', isDisabled = false, label, children }: ActionProps) {
-  const [isBusy, setBusy] = useState(false);
+  const [isBusy, once] = useOnce();
   async function act(): Promise<void> {
-    if (isBusy || isDisabled) return;
-    setBusy(true);
-    announce(await run().catch((error: unknown) => bad(messageOf(error))));
-    setBusy(false);
+    const rested = pause(REST_MS, undefined);
+    announce(await run().catch((error: unknown) => bad(failureOf(error))));
     refreshAll();
+    await rested;
   }
   // Not `disabled`, which would take the focus away from somebody who uses the keyboard.
   return (
@@ -67,7 +70,7 @@ export function Action({ run, icon, kind = 'plain', isDisabled = false, label, c
       aria-label={label}
       title={label}
       aria-disabled={isBusy || isDisabled}
-      onClick={() => void act()}
+      onClick={() => isDisabled || once(act)}
     >
       {icon && <Icon name={icon} />}
       {children}
