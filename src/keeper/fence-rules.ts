@@ -123,6 +123,10 @@ export function planOf(standing: Standing, master: string, pace: Pace): Plan | n
   const forAll = voters.length > 1 ? { voters, invited: voters } : null;
   const { open, offers } = marks;
   if (open === null) return offers === null || isLockedOut || isMajority(namesOf(ready), voters) ? forAll : null;
+  // A member has just been promoted. A level without it would make it outdated, and so undo that failover.
+  const isPromoted = ([node, state]: Entry): boolean =>
+    node !== master && state.follows === null && hasInMemory(state.marks, open);
+  if (nodes.entries().some(isPromoted)) return null;
   const counts = (node: string): boolean =>
     open.members.includes(node) ? !pace.late.has(node) : pace.settled.has(node);
   const wanted = namesOf(ready).filter((node) => node === master || counts(node));

@@ -10,7 +10,7 @@ import { type FencedNode, isMajority, type Pace, planOf, type Standing } from '.
 import { changeLevel } from './level-change.ts';
 import type { SetNodes } from './set-nodes.ts';
 
-/** How long a new level waits for the replicas that it needs, and then for the others. */
+/** How long a new level waits for the replicas. The first one of a master waits less for those that it does not need. */
 const CATCH_UP_MS = 2_500;
 const LATECOMERS_MS = 200;
 const CATCH_UP_POLL_MS = 10;
@@ -131,7 +131,8 @@ export class Fence {
         acceptsRestarted,
         newSequence: randomBytes(6).toString('hex'),
         onBegin: ({ number }) => (this.#begunNumber = number),
-        pause: pauseForReplicas(),
+        // An open level is changed for a replica that lags a little, too. If that were left out, the next change would follow.
+        pause: pauseForReplicas(standing.nodes.get(master)?.marks.open ? CATCH_UP_MS : LATECOMERS_MS),
       });
       this.#hasFailed = level === null;
       if (level !== null) this.#observer.done(master, { kind: 'open', level });
@@ -182,10 +183,10 @@ export class Fence {
   }
 }
 
-function pauseForReplicas(): (hasMajority: boolean) => Promise<boolean> {
+function pauseForReplicas(latecomersMs: number): (hasMajority: boolean) => Promise<boolean> {
   let untilMs: number | undefined;
   return async (hasMajority) => {
-    untilMs = Math.min(untilMs ?? Infinity, performance.now() + (hasMajority ? LATECOMERS_MS : CATCH_UP_MS));
+    untilMs = Math.min(untilMs ?? Infinity, performance.now() + (hasMajority ? latecomersMs : CATCH_UP_MS));
     await setTimeout(CATCH_UP_POLL_MS);
     return performance.now() < untilMs;
   };

@@ -124,6 +124,12 @@ describe('with the fence, the keeper', () => {
     expect(await actions(readings, {})).toEqual(['b=100', 'c=0']);
   });
 
+  test('opens no level without a member that has just been promoted, but without one that is gone', async () => {
+    const readings = (c: Partial<NodeReading>) => ({ a: leading(2, ALL), b: holding(2), c: holding(2, c) });
+    expect(await actions(readings({ isLinked: false, follows: null }), {})).not.toContain('session at a');
+    expect(await actions(readings({ isLinked: false }), {})).toContain('session at a');
+  });
+
   test('allows the promotion of a restarted replica if the master is gone', async () => {
     const readings = { b: holding(2, {}, { copy: 'disk' }), c: holding(1, {}, { copy: 'disk' }) };
     expect(await actions(readings, { master: null })).toEqual(['b=100']);
