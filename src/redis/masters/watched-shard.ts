@@ -121,7 +121,7 @@ export class WatchedShard {
   readonly #level = new MasterLevel();
   #elected: string | null = null;
   #master: string | null = null;
-  /** The last master whose marks allowed reads. Before the first reply, `#master` is only the elected one. */
+  /** The last master whose marks allowed reads. Without a fence, `#master` is the elected one before it has replied. */
   #trusted: string | null = null;
   #lastPoll: Poll | null = null;
   #lastConfirmed: ConfirmedPoll | null = null;
@@ -221,7 +221,8 @@ export class WatchedShard {
   /** The majority decides who is master. Another one than before ends the last view, until it confirms its role. */
   async #withMajority(master: string, answers: VoterAnswers, roleOf: PollReplies['roleOf']): Promise<FoundMaster> {
     this.#elected = master;
-    if (!this.#level.isFenced) this.#master = master;
+    // Only a reply shows that the set has no fence.
+    if (this.#lastConfirmed !== null && !this.#level.isFenced) this.#master = master;
     const masterPeers = await peersOf(master);
     this.#isDisputed ||= master !== this.#lastConfirmed?.confirmed.master;
     const reply = replyOf(master, masterPeers, roleOf(master, masterPeers));

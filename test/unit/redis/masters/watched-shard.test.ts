@@ -57,6 +57,11 @@ test('a promoted node is used only once it has an open level, whose members are 
   expect([shard.master, shard.fresh()?.required]).toEqual([B, new Set([C])]);
 });
 
+test('a process that has just started uses no master that has not shown its marks', async () => {
+  await poll(thrice(naming(B)), null);
+  expect(shard.master).toBeNull();
+});
+
 test('a process that has just started does not take a promoted node for a master between two levels', async () => {
   await poll(thrice(naming(B)), null);
   await pollLevel(B);
