@@ -4,6 +4,7 @@
 #
 #   no majority of Sentinels responds    they do not need Redis to start
 #   they name this node, it is empty     unless all known replicas are empty, too. Sentinel then promotes another node.
+#   it is empty, the master is silent    only if they do not list this node, and have had a failover. That master may count on it.
 #
 # A node with data that holds no level yet has no fence. So it also waits in these cases:
 #
@@ -40,6 +41,21 @@ role=replication
 
 is_known() { known_replicas | grep -qxF "$me"; }
 
+# Sets $was_member if this node has lost its disk. Fails if that cannot be known yet.
+look_for_own_past() {
+  is_blank || return 0
+  if is_known; then
+    if may_have_level "$master"; then was_member=yes; fi
+    return 0
+  fi
+  # Sentinels forget nodes, but the marks of a level name its voters.
+  users=$(ask "$master" acl users)
+  [ -n "$users" ] || ! has_failed_over || return 1
+  users="$users/$(for node in $(known_replicas); do ask "$node" acl users; done)"
+  # shellcheck disable=SC2034 # read by run_node
+  if printf '%s\n' "$users" | tr '/,' '\n\n' | grep -qxF "$me"; then was_member=yes; fi
+}
+
 may_delete_us() {
   has_data && ! holds_level || return 1
   case $(ask "$master" dbsize) in
@@ -62,9 +78,15 @@ while :; do
   if [ -z "$master" ]; then
     wait_because "no majority of the Sentinels ($SENTINELS) names a master"
   elif [ "$master" != "$me" ]; then
-    if ! may_delete_us; then starts_as="replica of $master"; break; fi
-    wait_because "the master $master is empty or about to be, and following it would delete what is in $dir. \
+    if may_delete_us; then
+      wait_because "the master $master is empty or about to be, and following it would delete what is in $dir. \
 If the Sentinels have lost their volumes, see docs/runbook.md#no-master-is-promoted"
+    elif look_for_own_past; then
+      starts_as="replica of $master"
+      break
+    else
+      wait_because "this node is empty, and the master $master does not say whether it is new"
+    fi
   elif everybody_is_empty $(known_replicas); then
     starts_as='master of a new set'
     break
@@ -80,8 +102,6 @@ the file start-as-master in its directory, here $dir"
   fi
 done
 say "$me starts as $starts_as"
-# shellcheck disable=SC2034 # read by run_node
-if [ "$master" != "$me" ] && is_blank && is_known && may_have_level "$master"; then was_member=yes; fi
 
 remember_sentinels "$dir/sentinels"
 

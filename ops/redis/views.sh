@@ -45,6 +45,9 @@ find_master() {
 # All replicas that any Sentinel knows. Reads $views.
 known_replicas() { printf '%s\n' "$views" | awk '{ for (i = 4; i <= NF; i++) print $i }' | sort -u; }
 
+# Whether any Sentinel knows of a failover. Reads $views.
+has_failed_over() { printf '%s\n' "$views" | awk '$2 > 0 { found = 1 } END { exit !found }'; }
+
 # is_remembered NODE FILE: whether a majority names this node and has not lost its files, after which Sentinels would only
 # repeat INITIAL_MASTER. Such Sentinels know a replica or a failover, or have an id in the FILE of remember_sentinels.
 is_remembered() {

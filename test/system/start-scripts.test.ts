@@ -63,6 +63,8 @@ describe('the marks of the fence', () => {
     ['start-redis.sh', KNOWN, 'fence/requires/s/9', 'secret/level/lost/0'],
     ['start-redis.sh', KNOWN, '', 'secret/level/lost/0'],
     ['start-redis.sh', KNOWN, 'default', 'secret'],
+    ['start-redis.sh', MASTER, 'fence/holds/s/9/10.0.0.1:6379,10.0.0.2:6379', 'secret/level/lost/0'],
+    ['start-redis.sh', MASTER, 'fence/holds/s/9/110.0.0.1:6379,10.0.0.2:6379', 'secret'],
     ['start-cluster-node.sh', LISTED, 'fence/requires/s/9', 'secret/level/lost/0'],
     ['start-cluster-node.sh', '', 'fence/requires/s/9', 'secret'],
   ])(
@@ -78,6 +80,14 @@ describe('the marks of the fence', () => {
       expect(stdout).toContain(`\nmasterauth ${password}\n`);
     },
   );
+
+  test('an empty node that the Sentinels have forgotten waits for a silent master, which may count on it', () => {
+    const voter = `[ -e "$DIR/asked" ] && echo fence/holds/s/9/10.0.0.1:6379; touch "$DIR/asked"`;
+    const cli = `case "$*" in *'acl users') ${voter} ;; *) printf '${MASTER}' ;; esac`;
+    const { stdout } = start('start-redis.sh', '', { ...programs, 'redis-cli': cli }, SENTINELS);
+    expect(stdout).toContain('does not say whether it is new');
+    expect(stdout).toContain('\nmasterauth secret/level/lost/0\n');
+  });
 });
 
 test('a node stops when the disk rejects its data', () => {
