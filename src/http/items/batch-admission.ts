@@ -15,6 +15,8 @@ export const MIN_LINE_BYTES = 4_000;
 export const LONG_LINE_BYTES = 2_097_152;
 /** For the long lines of all streams: one of an export, or four others. Reading a line takes several times its size. */
 const MAX_LONG_LINES_BYTES = MAX_EXPORTED_LINE_BYTES;
+/** Longer than a stream can stand still while it has the room, and shorter than the minute after which many clients give up. */
+export const MAX_ROOM_WAIT_MS = 45_000;
 
 /** Room for a long line. `free` must be called, also if it was never granted. */
 export type LineRoom = { isGranted: boolean; readonly free: () => void };

@@ -3,7 +3,13 @@ import type { Readable, Writable } from 'node:stream';
 import { giveTurn, inSlices } from '../../slices.ts';
 import { MAX_BODY_BYTES, STREAM_IDLE_MS, STREAM_UNREAD_MS } from '../limits/limits.ts';
 import { ProblemError } from '../response/problems.ts';
-import { type BatchAdmission, type LineRoom, LONG_LINE_BYTES, MIN_LINE_BYTES } from './batch-admission.ts';
+import {
+  type BatchAdmission,
+  type LineRoom,
+  LONG_LINE_BYTES,
+  MAX_ROOM_WAIT_MS,
+  MIN_LINE_BYTES,
+} from './batch-admission.ts';
 import type { BatchSave } from './batch-save.ts';
 import { type ContentLimits, type LineFormat, readItem } from './item-body.ts';
 import { type Line, NdjsonLines } from './ndjson-lines.ts';
@@ -42,9 +48,9 @@ export type Ending = {
 /**
  * `complete`: every line has a result. `rejected`: the rest of the input was rejected. `failed`: see `hasFailed`.
  * `stopped`: the instance shuts down. `idle`: the client sent nothing more. `gone`: it disconnected, or read nothing more.
- * In all cases, started lines are finished.
+ * `crowded`: a long line got no room in time. In all cases, started lines are finished.
  */
-export type StreamEnd = 'complete' | 'rejected' | 'failed' | 'stopped' | 'idle' | 'gone';
+export type StreamEnd = 'complete' | 'rejected' | 'failed' | 'stopped' | 'idle' | 'gone' | 'crowded';
 
 export const isWhole = (end: StreamEnd): boolean => end === 'complete' || end === 'rejected';
 
@@ -69,6 +75,7 @@ export class NdjsonStream {
   #arrived: Iterator<Line, void> = [].values();
   /** Only while a long line is read or saved. */
   #room: LineRoom | null = null;
+  #roomWait: NodeJS.Timeout | undefined;
   /** What was read since the stream last made progress. */
   #newBytes = 0;
   /** Results that are not sent yet. */
@@ -206,14 +213,21 @@ export class NdjsonStream {
 
   /** A long line goes on when it has room. Its client is slowed down meanwhile. */
   #mayRead(): boolean {
-    if (this.#lines.keptBytes > LONG_LINE_BYTES)
-      return (this.#room ??= this.#options.admission.roomForLine(this.#format.maxBytes, () => this.#happened()))
-        .isGranted;
+    if (this.#lines.keptBytes > LONG_LINE_BYTES) return (this.#room ??= this.#askForRoom()).isGranted;
     this.#freeRoom();
     return true;
   }
 
+  #askForRoom(): LineRoom {
+    this.#roomWait = setTimeout(() => this.#finish('crowded'), MAX_ROOM_WAIT_MS).unref();
+    return this.#options.admission.roomForLine(this.#format.maxBytes, () => {
+      clearTimeout(this.#roomWait);
+      this.#happened();
+    });
+  }
+
   #freeRoom(): void {
+    clearTimeout(this.#roomWait);
     this.#room?.free();
     this.#room = null;
   }

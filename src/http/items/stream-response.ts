@@ -5,10 +5,10 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { AppDeps } from '../app-deps.ts';
 import { allowLongBody } from '../limits/body-timeout.ts';
 import { LINGER_MS, MAX_HELD_RESULTS_BYTES, STREAM_IDLE_MS } from '../limits/limits.ts';
-import { readPreferences } from '../request/prefer.ts';
 import { ProblemError, PROBLEMS } from '../response/problems.ts';
 import { UNBUFFERED } from '../response/responses.ts';
 import { recordRequest } from '../server/request-log.ts';
+import { MAX_ROOM_WAIT_MS } from './batch-admission.ts';
 import type { BatchSave, BatchSaveOptions } from './batch-save.ts';
 import { refusalHeaders, refusalJson } from './batch-status.ts';
 import { NdjsonResults } from './ndjson-results.ts';
@@ -19,6 +19,10 @@ export const NDJSON = 'application/x-ndjson';
 /** Why later lines were not read. */
 const UNREAD: Partial<Record<StreamEnd, ProblemError>> = {
   stopped: new ProblemError('draining', 'this instance is shutting down; retry the request'),
+  crowded: new ProblemError(
+    'overloaded',
+    `a long line has waited ${MAX_ROOM_WAIT_MS / 1_000} s for those of other streams; retry the request`,
+  ),
   idle: new ProblemError(
     'request-timeout',
     `the stream sent no whole line and too few bytes for ${STREAM_IDLE_MS / 1_000} s, and was ended`,
@@ -119,7 +123,6 @@ export class StreamResponse {
       if (!raw.headersSent && !isWhole(end)) raw.flushHeaders();
       return null;
     }
-    if (problem.code === 'validation-failed' && fault === null && isPartWithResults(request)) return null;
     this.#refusal = problem;
     const results = unsent + this.#results.failures(fault);
     raw.statusCode = PROBLEMS[problem.code].status;
@@ -131,12 +134,6 @@ export class StreamResponse {
   #setHeaders(headers: Readonly<Record<string, string>>): void {
     for (const [name, value] of Object.entries(headers)) this.#reply.raw.setHeader(name, value);
   }
-}
-
-/** `items import` of 1.3.1 sends a file in such parts, and would give up all later lines after a 422 for one part. */
-function isPartWithResults({ headers, query }: FastifyRequest): boolean {
-  const { each, perItem } = readPreferences(headers);
-  return each && !perItem && 'first' in (query as object);
 }
 
 /** Over HTTP/1.1, nginx, Caddy and Traefik stop forwarding a request when its response begins. Our own nginx uses HTTP/2. */

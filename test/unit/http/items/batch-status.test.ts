@@ -95,9 +95,9 @@ describe.each(Object.entries(FORMS))('%s', (_form, post) => {
   });
 });
 
-test('a part of an import by the client of 1.3.1 gets the results of its invalid lines with 200', async () => {
+test('a later part of a file gets that 422, too, if all its lines are invalid', async () => {
   const answer = await FORMS.stream([{}], { prefer: 'return=minimal, results=each' }, '?first=7');
-  expect([answer.statusCode, answer.json()]).toMatchObject([200, { status: 422 }]);
+  expect([answer.statusCode, answer.json()]).toMatchObject([422, { results: [{ status: 422 }] }]);
 });
 
 test('lines of plain text, and a list in place of a batch, get that 422, too', async () => {

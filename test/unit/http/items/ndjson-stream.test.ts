@@ -2,7 +2,12 @@
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { BatchAdmission, LONG_LINE_BYTES, MIN_LINE_BYTES } from '../../../../src/http/items/batch-admission.ts';
+import {
+  BatchAdmission,
+  LONG_LINE_BYTES,
+  MAX_ROOM_WAIT_MS,
+  MIN_LINE_BYTES,
+} from '../../../../src/http/items/batch-admission.ts';
 import type { BatchResult } from '../../../../src/http/items/batch-result.ts';
 import { NdjsonLines, tooLong } from '../../../../src/http/items/ndjson-lines.ts';
 import { NdjsonResults } from '../../../../src/http/items/ndjson-results.ts';
@@ -167,7 +172,7 @@ describe('a long line', () => {
     all[4]!.input.end('{"content":1}');
     await pass(0);
     expect(all[4]!.counts.saved).toBe(0);
-    return { admission, holder: all[0]!, waiting: all[4]! };
+    return { admission, holders: all.slice(0, 4), holder: all[0]!, waiting: all[4]! };
   }
 
   test('waits until that of another stream is saved', async () => {
@@ -186,6 +191,18 @@ describe('a long line', () => {
       'complete',
       1,
     ]);
+  });
+
+  test('ends its stream if the others keep their room for too long', async () => {
+    const { holders, holder, waiting } = await crowd();
+    for (let third = 0; third < 3; third++) {
+      if (third > 0) for (const { input } of holders) input.write(' '.repeat(LONG_LINE_BYTES));
+      await pass(0);
+      await pass(MAX_ROOM_WAIT_MS / 3);
+    }
+    expect([await waiting.stream.over, waiting.counts.saved]).toEqual(['crowded', 0]);
+    holder.input.end('{"content":1}');
+    expect(await holder.stream.over).toBe('complete');
   });
 
   test('keeps no short line of another stream waiting', async () => {
