@@ -1,7 +1,7 @@
 // Saves held webhooks, oldest first, and deletes each file once all of its webhooks are confirmed.
 import pLimit from 'p-limit';
 import { ServiceFailure } from '../items/errors.ts';
-import type { LateWebhook } from '../items/late-webhook.ts';
+import { type LateWebhook, prepareLate } from '../items/late-webhook.ts';
 import { type HeldFile, webhooksIn } from './held-file.ts';
 import { type HoldingPlace, reasonOf } from './holding-place.ts';
 
@@ -103,6 +103,7 @@ export class HandIn {
     const isSaved = ({ name, webhooks }: HeldFile): boolean => this.#progress.get(name)?.saved.size === webhooks;
     for (const file of files.filter(isSaved)) track(this.#finish(file));
     for await (const line of this.#oldestFirst(files.filter((file) => !isSaved(file)))) {
+      await prepareLate(line.webhook);
       while (state.items >= maxItems || state.bytes >= WINDOW_BYTES)
         await new Promise<void>((resolve) => (state.wake = resolve));
       if (state.endedAt < Infinity || !mayGoOn()) break;
@@ -147,7 +148,7 @@ export class HandIn {
   async #linesOf(file: HeldFile): Promise<Line[]> {
     try {
       const bytes = await this.#deps.place.read(file);
-      const webhooks = bytes === null ? [] : webhooksIn(file, bytes);
+      const webhooks = bytes === null ? [] : await webhooksIn(file, bytes);
       if (typeof webhooks === 'string') {
         this.#fail(file, UNREADABLE[webhooks]);
         return [];

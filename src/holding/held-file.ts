@@ -2,11 +2,12 @@
 import type { StoredFile } from '../files/file-store.ts';
 import { endingFor, hasChecksumOf } from '../files/checked-name.ts';
 import { type Content, EncodedContent, type ItemDetails, type NewItem } from '../items/content.ts';
-import type { LateWebhook } from '../items/late-webhook.ts';
-import { joined } from '../items/long-text.ts';
-import { originalIn, originalText } from '../items/original.ts';
-import { atOnce, type Steps } from '../slices.ts';
-import { compress, decompress } from '../zstd.ts';
+import { parseInSteps } from '../items/json/parse-in-steps.ts';
+import type { LateItem, LateWebhook } from '../items/late-webhook.ts';
+import { encoded, joined } from '../items/long-text.ts';
+import { originalText, readOriginal } from '../items/original.ts';
+import { atOnce, inSlices, type Steps } from '../slices.ts';
+import { compress, decompressAside } from '../zstd.ts';
 
 export const HELD = 'held';
 export const FORMAT = 1;
@@ -36,12 +37,6 @@ const written = ({ content, details, original }: NewItem): WrittenItem => ({
   content: content.text,
   details,
   ...(original !== undefined && { original: originalText(original) }),
-});
-
-const itemIn = ({ kind, content, details, original }: WrittenItem): NewItem => ({
-  content: new EncodedContent(kind, Buffer.from(content)),
-  details,
-  ...(original !== undefined && { original: originalIn(original) }),
 });
 
 export const lineOf = (webhook: LateWebhook): HeldLine => atOnce(lineSteps(webhook));
@@ -94,26 +89,45 @@ export function heldFileIn({ name, size }: StoredFile): HeldFile | null {
 }
 
 /** The webhooks of a file, or why they cannot be read. */
-export function webhooksIn(file: HeldFile, bytes: Buffer): LateWebhook[] | 'damaged' | 'newer' {
+export async function webhooksIn(file: HeldFile, bytes: Buffer): Promise<LateWebhook[] | 'damaged' | 'newer'> {
   if (!hasChecksumOf(file.name, bytes)) return 'damaged';
   try {
-    const lines = decompress(bytes, file.plainBytes).toString().split('\n').slice(0, -1);
-    const webhooks = lines.map((line) => JSON.parse(line) as WrittenWebhook);
-    if (webhooks.some(({ format }) => format !== FORMAT)) return 'newer';
-    return webhooks.length === file.webhooks ? webhooks.map(webhookIn) : 'damaged';
+    const webhooks = await inSlices(readLines(await decompressAside(bytes, file.plainBytes)));
+    return webhooks === 'newer' || webhooks.length === file.webhooks ? webhooks : 'damaged';
   } catch {
     return 'damaged';
   }
 }
 
-const webhookIn = ({ source, receivedAt, request, items }: WrittenWebhook): LateWebhook => ({
-  source,
-  receivedMs: Date.parse(receivedAt),
-  request,
-  items: items.map((one) => ({
-    item: itemIn(one),
-    token: one.token,
-    earlier: one.earlier.map(itemIn),
-    ...(one.whole && { whole: one.whole.map(itemIn) }),
-  })),
-});
+function* readLines(plain: Buffer): Steps<LateWebhook[] | 'newer'> {
+  const webhooks: LateWebhook[] = [];
+  for (let start = 0, end; (end = plain.indexOf('\n', start)) !== -1; start = end + 1) {
+    const line = (yield* parseInSteps(plain.subarray(start, end))) as WrittenWebhook;
+    if (line.format !== FORMAT) return 'newer';
+    const items: LateItem[] = [];
+    for (const one of line.items)
+      items.push({
+        item: yield* itemIn(one),
+        token: one.token,
+        earlier: yield* itemsIn(one.earlier),
+        ...(one.whole && { whole: yield* itemsIn(one.whole) }),
+      });
+    webhooks.push({ source: line.source, receivedMs: Date.parse(line.receivedAt), request: line.request, items });
+  }
+  return webhooks;
+}
+
+function* itemIn({ kind, content, details, original }: WrittenItem): Steps<NewItem> {
+  yield;
+  return {
+    content: new EncodedContent(kind, yield* encoded(content)),
+    details,
+    ...(original !== undefined && { original: yield* readOriginal(original) }),
+  };
+}
+
+function* itemsIn(all: readonly WrittenItem[]): Steps<NewItem[]> {
+  const items: NewItem[] = [];
+  for (const one of all) items.push(yield* itemIn(one));
+  return items;
+}

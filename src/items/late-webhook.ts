@@ -1,5 +1,6 @@
 // A verified webhook that is saved after its sender has got a response.
-import type { NewItem } from './content.ts';
+import { type NewItem, prepareIdentity } from './content.ts';
+import { prepareOriginal } from './original.ts';
 
 export type LateItem = {
   readonly item: NewItem;
@@ -26,3 +27,11 @@ export type LateWebhook = {
   };
   readonly items: readonly LateItem[];
 };
+
+/** Await it before the save, which then keeps nobody waiting. Within the save, later webhooks would overtake this one. */
+export async function prepareLate({ source, items }: LateWebhook): Promise<void> {
+  for (const { item } of items) {
+    await prepareIdentity(item, source);
+    await prepareOriginal(item);
+  }
+}

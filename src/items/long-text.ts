@@ -28,6 +28,11 @@ export function* encodedParts(text: string, escape = (part: string) => part): St
   return parts;
 }
 
+/** The same as `Buffer.from(text)`. */
+export function* encoded(text: string): Steps<Buffer> {
+  return text.length <= PART_LENGTH ? Buffer.from(text) : yield* joined(yield* encodedParts(text));
+}
+
 export const inJsonString = (part: string): string => JSON.stringify(part).slice(1, -1);
 
 /** The same as `Buffer.concat`. New memory takes time when it is first written. */

@@ -2,7 +2,8 @@
 import { inSlices, type Steps } from '../slices.ts';
 import { typeOfText } from './body/body.ts';
 import { EncodedContent, type NewItem, type Original } from './content.ts';
-import { encodedParts, inJsonString, joined } from './long-text.ts';
+import { parseInSteps } from './json/parse-in-steps.ts';
+import { encoded, encodedParts, inJsonString, joined } from './long-text.ts';
 import { nameIn } from './space.ts';
 
 export type OriginalRequest = Omit<
@@ -95,7 +96,15 @@ function* originalBytes({ body, around, ...head }: Original): Steps<Buffer> {
   return yield* joined([...parts, '}']);
 }
 
-export function originalIn(text: string): Original {
-  const { body, ...request } = JSON.parse(text) as Omit<Original, 'body'> & { body?: string };
-  return body === undefined ? request : { ...request, body: Buffer.from(body, 'base64') };
+type WrittenOriginal = Omit<Original, 'body'> & { readonly body?: string };
+
+const withDecodedBody = ({ body, ...request }: WrittenOriginal): Original =>
+  body === undefined ? request : { ...request, body: Buffer.from(body, 'base64') };
+
+export const originalIn = (text: string): Original => withDecodedBody(JSON.parse(text) as WrittenOriginal);
+
+/** The same as `originalIn`. */
+export function* readOriginal(text: string): Steps<Original> {
+  if (text.length <= LARGE_CONTENT_BYTES) return originalIn(text);
+  return withDecodedBody((yield* parseInSteps(yield* encoded(text))) as WrittenOriginal);
 }

@@ -61,7 +61,7 @@ async function heldIn(place: FileStore, atMs: number, space: string | null): Pro
   const plainBytes = files.reduce((sum, file) => sum + file.plainBytes, 0);
   if (files.length > MAX_HELD.files || plainBytes > MAX_HELD.plainBytes) return 'unknown';
   for (const file of files) {
-    const webhooks = webhooksIn(file, await place.read(file.name, 0, file.size + 1));
+    const webhooks = await webhooksIn(file, await place.read(file.name, 0, file.size + 1));
     if (typeof webhooks === 'string') return 'unknown';
     if (webhooks.some(({ source, receivedMs }) => receivedMs <= untilMs && spaceOf(source) === space)) return 'some';
   }

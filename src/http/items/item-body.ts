@@ -2,13 +2,13 @@
 import { z } from 'zod';
 import { JsonValue } from '../../items/body/json-value.ts';
 import { type Content, EncodedContent, type NewItem, NO_DETAILS } from '../../items/content.ts';
+import { charactersOf } from '../../items/json/parse-in-steps.ts';
 import type { Steps } from '../../slices.ts';
 import { MAX_BATCH_ITEMS } from '../limits/limits.ts';
 import { isBlank, notJson } from '../request/malformed.ts';
 import { parseBody, pointerTo } from '../request/validation.ts';
 import { type ProblemDetail, ProblemError } from '../response/problems.ts';
 import {
-  charactersOf,
   checkedJson,
   isList,
   isNull,

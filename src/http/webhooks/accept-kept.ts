@@ -2,7 +2,7 @@
 import { oldFormsIn } from '../../old-digests/forms.ts';
 import type { Kept } from '../../evidence/kept-store.ts';
 import { setMark } from '../../evidence/marks.ts';
-import type { LateWebhook } from '../../items/late-webhook.ts';
+import { type LateWebhook, prepareLate } from '../../items/late-webhook.ts';
 import { requestToken } from '../../items/request-token.ts';
 import { inSpace } from '../../items/space.ts';
 import { giveTurn, inSlices, type Steps } from '../../slices.ts';
@@ -106,7 +106,9 @@ async function acceptOne(
     late.push({ item, earlier, whole, token });
     await giveTurn();
   }
-  const stored = late.length === 0 ? [] : await saveLater({ source, receivedMs, request, items: late }, deps);
+  const accepted = { source, receivedMs, request, items: late };
+  await prepareLate(accepted);
+  const stored = late.length === 0 ? [] : await saveLater(accepted, deps);
   // Of two requests that accept it at once, both find their token in the item.
   const isFirst = await deps.kept.store.remove(source, position);
   setMark(deps.evidence.recorder, { kind: 'source', name: source }, 'recovered');

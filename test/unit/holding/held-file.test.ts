@@ -23,7 +23,7 @@ const comparable = ({ items, ...rest }: LateWebhook) => ({
   })),
 });
 
-test('every body comes back byte for byte, with the same identity', () => {
+test('every body comes back byte for byte, with the same identity', async () => {
   const sources = [
     sourceWith({ verify: 'none' }),
     sourceWith({ verify: 'none', items: 'body:/*', dedupKey: 'body:/id' }),
@@ -41,8 +41,8 @@ test('every body comes back byte for byte, with the same identity', () => {
     '',
   );
   const sent = fc.record({ source: fc.constantFrom(...sources), body, type, receivedMs: fc.nat() });
-  fc.assert(
-    fc.property(fc.array(sent, { minLength: 1, maxLength: 5 }), (all) => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(sent, { minLength: 1, maxLength: 5 }), async (all) => {
       const webhooks = all.map(({ source, body: bytes, type: sentType, receivedMs }) => {
         const request = webhook({ body: Buffer.from(bytes), headers: { 'content-type': sentType } });
         const items = itemsOf(source, request, undefined, undefined, OLD_FORMS);
@@ -50,7 +50,7 @@ test('every body comes back byte for byte, with the same identity', () => {
       });
       const { file, bytes } = newHeldFile(webhooks.map(lineOf), 'owner');
       expect(heldFileIn(file)).toEqual({ ...file, sinceMs: Math.min(...all.map(({ receivedMs }) => receivedMs)) });
-      expect((webhooksIn(file, bytes) as LateWebhook[]).map(comparable)).toEqual(webhooks.map(comparable));
+      expect(((await webhooksIn(file, bytes)) as LateWebhook[]).map(comparable)).toEqual(webhooks.map(comparable));
     }),
   );
 });
@@ -64,7 +64,7 @@ test('a long list lets other work run while it is written, and no later webhook 
   const written: LateWebhook[] = [];
   const holder = new Holder(async (lines) => {
     const { file, bytes } = newHeldFile(lines, 'owner', await compressAside(plainOf(lines)));
-    written.push(...(webhooksIn(file, bytes) as LateWebhook[]));
+    written.push(...((await webhooksIn(file, bytes)) as LateWebhook[]));
     return true;
   }, true);
   const isNeeded = vi.fn<() => boolean>(() => true);
@@ -78,17 +78,29 @@ test('a long list lets other work run while it is written, and no later webhook 
   ]);
 });
 
-test('a file that is cut off or changed anywhere is damaged', () => {
+test('an event in a large envelope comes back whole', async () => {
+  const source = sourceWith({ verify: 'none', items: 'body:/events' });
+  const body = JSON.stringify({ events: [{ text: '😀"'.repeat(99_999) }], rest: '€\\'.repeat(500_000) });
+  const items = itemsOf(source, webhook({ body })).map((one) => ({ ...one, token: 'token' }));
+  const { file, bytes } = newHeldFile([lineOf({ ...lateWebhook(''), items })], 'owner');
+  const [read] = (await webhooksIn(file, bytes)) as [LateWebhook];
+  expect(read.items.map(({ item }) => requestOf(item).body.toString() === body)).toEqual([true]);
+});
+
+test('a file that is cut off or changed anywhere is damaged', async () => {
   const { file, bytes } = newHeldFile([lineOf(lateWebhook('one')), lineOf(lateWebhook('two'))], 'owner');
   for (let at = 0; at < bytes.length; at++) {
     const changed = Buffer.from(bytes);
     changed[at]! ^= 1;
-    expect([webhooksIn(file, bytes.subarray(0, at)), webhooksIn(file, changed)]).toEqual(['damaged', 'damaged']);
+    expect([await webhooksIn(file, bytes.subarray(0, at)), await webhooksIn(file, changed)]).toEqual([
+      'damaged',
+      'damaged',
+    ]);
   }
 });
 
-test('a later format is not read', () => {
+test('a later format is not read', async () => {
   const line = Buffer.from(lineOf(lateWebhook('one')).bytes.toString().replace('"format":1', '"format":2'));
   const { file, bytes } = newHeldFile([{ receivedMs: 1, bytes: line }], 'owner');
-  expect(webhooksIn(file, bytes)).toBe('newer');
+  expect(await webhooksIn(file, bytes)).toBe('newer');
 });

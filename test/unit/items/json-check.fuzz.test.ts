@@ -1,8 +1,8 @@
 // Our check of JSON agrees with JSON.parse, wherever it pauses.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { charactersOf } from '../../../src/http/items/sent-json.ts';
 import { checkJson, checkJsonSteps } from '../../../src/items/body/json-check.ts';
+import { charactersOf, parseInSteps } from '../../../src/items/json/parse-in-steps.ts';
 import { atOnce } from '../../../src/slices.ts';
 import { expectLinearTime, fuzzRuns } from '../../support/fuzz.ts';
 import { choices, jsonValues, spell } from '../../support/json-spelling.ts';
@@ -79,6 +79,16 @@ test('a string has the same characters wherever it is divided', () => {
       expect(atOnce(charactersOf(Buffer.from(`"${text}"`), Infinity, pieceBytes))).toBe(JSON.parse(`"${text}"`));
     }),
     fuzzRuns(1_000),
+  );
+});
+
+test('JSON has the same value wherever it is divided', () => {
+  fc.assert(
+    fc.property(jsonValues, choices, fc.integer({ min: 8, max: 30 }), (value, choose, pieceBytes) => {
+      const json = Buffer.from(spell(value, choose));
+      expect(atOnce(parseInSteps(json, pieceBytes))).toEqual(JSON.parse(json.toString()));
+    }),
+    fuzzRuns(300),
   );
 });
 

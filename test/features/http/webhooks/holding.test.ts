@@ -67,7 +67,7 @@ test('the file of a held event has the client that posted it', async () => {
     service.hold.mock.calls.map(([webhook]) => lineOf(webhook)),
     'owner',
   );
-  expect(webhooksIn(file, bytes)).toMatchObject([{ items: [{ item: { original: { postedBy: 'acme' } } }] }]);
+  expect(await webhooksIn(file, bytes)).toMatchObject([{ items: [{ item: { original: { postedBy: 'acme' } } }] }]);
 });
 
 test('a held webhook gets the echo that its sender expects', async () => {

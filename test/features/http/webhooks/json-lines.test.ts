@@ -186,7 +186,7 @@ async function holdAndSave(): Promise<void> {
   expect((await send('holding', BODY)).json()).toEqual({ isHeld: true });
   service.items.onSave = onSave;
   const { file, bytes } = newHeldFile(held.splice(0).map(lineOf), 'owner');
-  for (const late of webhooksIn(file, bytes) as LateWebhook[]) await saveLater(late, lateDeps);
+  for (const late of (await webhooksIn(file, bytes)) as LateWebhook[]) await saveLater(late, lateDeps);
 }
 
 /** The statuses of the events. */
