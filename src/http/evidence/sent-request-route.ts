@@ -5,7 +5,7 @@ import { attemptsOf } from '../../evidence/timeline.ts';
 import { formInSlices } from '../../items/content.ts';
 import type { Item } from '../../items/item.ts';
 import { parseItemId } from '../../items/log-id.ts';
-import { compact, sizeOf } from '../../items/original.ts';
+import { compact, requestOf, sizeOf } from '../../items/original.ts';
 import { nameIn, spaceOf } from '../../items/space.ts';
 import type { PulledItem } from '../../outgoing/pulled-items.ts';
 import { type MadeRequest, type PastAttempt, sentRequestOf } from '../../outgoing/sent-request.ts';
@@ -60,7 +60,8 @@ export function sentRequestRoute(app: FastifyInstance, deps: AppDeps & Subscript
     };
     const make = function* (): Steps<MadeRequest> {
       app.responseShare.rejectWhenFull(sizeOf(item));
-      return yield* sentRequestOf(consumer, push, { ...past, item: yield* asPulled(item, deps) });
+      const json = yield* bytesOf(jsonPieces(item), app.responseShare);
+      return yield* sentRequestOf(consumer, push, { ...past, item: asPulled(item, json, deps) });
     };
     const made = await formInSlices(sizeOf(item), make());
     // The item lacked a value for a placeholder. The present configuration may have a default for it.
@@ -71,11 +72,10 @@ export function sentRequestRoute(app: FastifyInstance, deps: AppDeps & Subscript
   });
 }
 
-function* asPulled(item: Item, { sources }: AppDeps): Steps<PulledItem> {
+function asPulled(item: Item, json: Buffer, { sources }: AppDeps): PulledItem {
   const { headers } = item.details;
-  const original = pulledOriginalOf(item, sources);
-  const json = yield* bytesOf(jsonPieces(item));
-  return { id: item.id, source: nameIn(item.source), ...(headers && { headers }), json, original };
+  const [original, originalBody] = [pulledOriginalOf(item, sources, false), requestOf(item).body];
+  return { id: item.id, source: nameIn(item.source), ...(headers && { headers }), json, original, originalBody };
 }
 
 function piecesOf(made: MadeRequest): Piece[] {

@@ -3,9 +3,10 @@ import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
 import { type ExpiredItem, type Item, itemPieces, joinPieces } from '../../items/item.ts';
-import { inJsonString, joined } from '../../items/long-text.ts';
+import { inJsonString } from '../../items/long-text.ts';
 import { giveTurn, type Steps } from '../../slices.ts';
 import { RESPONSE_TIMEOUT_MS } from '../limits/limits.ts';
+import type { MemoryShare } from '../limits/memory-share.ts';
 
 type Text = string | Buffer;
 /** It must work for any part of a text, without knowing the others. */
@@ -64,18 +65,31 @@ function endOfPart(bytes: Buffer, start: number): number {
   return end;
 }
 
-/** The pieces, which must be UTF-8, for a caller that needs them whole. */
-export function* bytesOf(pieces: readonly Piece[]): Steps<Buffer> {
-  const parts: Text[] = [];
+function* escapedParts(pieces: readonly Piece[]): Generator<Text, void, void> {
   for (const piece of pieces) {
-    if (isPlain(piece)) parts.push(piece);
+    if (isPlain(piece)) yield piece;
     else {
       const bytes = typeof piece.text === 'string' ? Buffer.from(piece.text) : piece.text;
-      for (let start = 0; start < bytes.length; yield)
-        parts.push(Buffer.from(piece.escape(bytes.toString('utf8', start, (start = endOfPart(bytes, start))))));
+      for (let start = 0; start < bytes.length;)
+        yield piece.escape(bytes.toString('utf8', start, (start = endOfPart(bytes, start))));
     }
   }
-  return yield* joined(parts);
+}
+
+/** The pieces, which must be UTF-8, for a caller that needs them whole. Throws `overloaded` before it takes their memory. */
+export function* bytesOf(pieces: readonly Piece[], share: MemoryShare): Steps<Buffer> {
+  let length = 0;
+  for (const part of escapedParts(pieces)) {
+    share.rejectWhenFull((length += Buffer.byteLength(part)));
+    yield;
+  }
+  const bytes = Buffer.allocUnsafe(length);
+  let at = 0;
+  for (const part of escapedParts(pieces)) {
+    at += typeof part === 'string' ? bytes.write(part, at) : part.copy(bytes, at);
+    yield;
+  }
+  return bytes;
 }
 
 async function* chunksOf(pieces: readonly { readonly bytes: Buffer; readonly escape: Escape | null }[]) {
