@@ -33,14 +33,25 @@ export function compress(bytes: Buffer): Buffer {
 const FAST_LEVEL = 1;
 const FAST_PARAMS = portable === null ? { [zlib.constants.ZSTD_c_compressionLevel]: FAST_LEVEL } : {};
 
+const fastOptionsFor = (bytes: Buffer) => ({
+  params: FAST_PARAMS,
+  pledgedSrcSize: bytes.length,
+  chunkSize: chunkBytesFor(bytes),
+});
+const preparedFrames = new WeakMap<Buffer, Buffer>();
+
 /** For one content on the way of a save. Without a checksum. */
 export function compressFast(bytes: Buffer): Buffer {
   if (portable !== null) return Buffer.from(portable.compress(bytes, FAST_LEVEL));
-  return zlib.zstdCompressSync(bytes, {
-    params: FAST_PARAMS,
-    pledgedSrcSize: bytes.length,
-    chunkSize: chunkBytesFor(bytes),
-  });
+  return preparedFrames.get(bytes) ?? zlib.zstdCompressSync(bytes, fastOptionsFor(bytes));
+}
+
+/** Like `compressFast`, which then takes no time for these bytes. It does not hold the event loop. */
+export async function prepareFrame(bytes: Buffer): Promise<Buffer> {
+  if (portable !== null) return compressFast(bytes);
+  const frame = await promisify(zlib.zstdCompress)(bytes, fastOptionsFor(bytes));
+  preparedFrames.set(bytes, frame);
+  return frame;
 }
 
 const optionsFor = (size: number) => ({ maxOutputLength: size + 1, chunkSize: size + MIN_CHUNK_BYTES });

@@ -211,8 +211,23 @@ export function withSecretSpans<Sent extends NewItem>(item: Sent, source: Source
   return secretSpans.length === 0 ? item : { ...item, original: { ...original, secretSpans } };
 }
 
-/** An exported item gets its token or `clientState` back, so that the sender's retry is still a duplicate. */
-export function withSecretsOf<Sent extends NewItem>(item: Sent, source: Source | undefined): Sent {
+/** Enough for the 128 characters of a `clientState` in each event of the longest list. */
+export const MAX_RESTORED_BYTES = 2_097_152;
+/** How each mark begins. */
+const MARK_START = markOf(0).slice(0, -1);
+
+function hasMoreMarks(texts: readonly Text[], maxMarks: number): boolean {
+  let marks = 0;
+  for (const text of texts)
+    for (let at = 0; (at = text.indexOf(MARK_START, at) + 1) > 0;) if (++marks > maxMarks) return true;
+  return false;
+}
+
+/**
+ * An exported item gets its token or `clientState` back, so that the sender's retry is still a duplicate. Null if those
+ * would have over `MAX_RESTORED_BYTES`.
+ */
+export function withSecretsOf<Sent extends NewItem>(item: Sent, source: Source | undefined): Sent | null {
   const { content, details, original } = item;
   const { ways = [], secrets = [] } = source?.signer ?? {};
   const proven = ways.find((way) => nameOf(way) === original?.proof?.way);
@@ -220,6 +235,8 @@ export function withSecretsOf<Sent extends NewItem>(item: Sent, source: Source |
   if (source === undefined || !hasMarks || (proven?.kind !== 'token' && proven?.kind !== 'client-state')) return item;
   const restored = (text: Text): Buffer => withSecrets(bytesOf(text), secrets);
   const { around, body, withheld = [], ...head } = original;
+  const longest = Math.max(...secrets.map((secret) => Buffer.byteLength(secret)));
+  if (hasMoreMarks([textOf(item), body ?? '', ...(around ?? [])], MAX_RESTORED_BYTES / longest)) return null;
   const others = withheld.filter((at) => at !== IN_BODY);
   const whole: Sent = {
     ...item,

@@ -6,7 +6,7 @@ import { charsetOf } from '../items/body/media-type.ts';
 import type { NewItem, Original, Proof } from '../items/content.ts';
 import { isCredentialName, isCredentialParameter, repeatsUrl } from '../items/credentials.ts';
 import { spellingOf } from '../items/header-case.ts';
-import { decoded, inJsonString } from '../items/long-text.ts';
+import { decoded, encoded, inJsonString } from '../items/long-text.ts';
 import type { Steps } from '../slices.ts';
 import type { Source } from './source.ts';
 import { filteredQuery, type Webhook } from './webhook.ts';
@@ -148,8 +148,15 @@ export function* withBody(head: Original, body: Buffer, content: Buffer): Steps<
     const [before, after] = [body.subarray(0, at), body.subarray(at + content.length)];
     if (yield* fitsAsText([before, after])) return { ...head, around: [yield* decoded(before), yield* decoded(after)] };
   }
-  // It is stored in base64.
-  return (body.length * 4) / 3 <= MAX_STORED_BODY_BYTES ? { ...head, body } : null;
+  return fitsInBase64(body) ? { ...head, body } : null;
+}
+
+const fitsInBase64 = ({ length }: Buffer): boolean => (length * 4) / 3 <= MAX_STORED_BODY_BYTES;
+
+/** For a request that was changed after `withBody`. */
+export function* fitsStore({ body, around = ['', ''] }: Original): Steps<boolean> {
+  if (body !== undefined) return fitsInBase64(body);
+  return yield* fitsAsText([yield* encoded(around[0]), yield* encoded(around[1])]);
 }
 
 /** The head for a body that was cut from the one that came: that is in UTF-8 and not compressed. */

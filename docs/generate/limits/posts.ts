@@ -1,5 +1,5 @@
 // The limits of posted items, batches and streams.
-import { LONG_LINE_BYTES, MAX_STREAMS } from '../../../src/http/items/batch-admission.ts';
+import { LONG_LINE_BYTES, MAX_ROOM_WAIT_MS, MAX_STREAMS } from '../../../src/http/items/batch-admission.ts';
 import { MAX_BATCH_BODIES_BYTES } from '../../../src/http/items/batch-route.ts';
 import { MAX_FIELD_BYTES, MAX_FIELD_VALUES, MAX_FIELDS, MAX_KEY_LENGTH } from '../../../src/http/items/item-body.ts';
 import { MAX_LISTED_BYTES } from '../../../src/http/items/ndjson-results.ts';
@@ -15,6 +15,7 @@ import {
 } from '../../../src/http/limits/limits.ts';
 import { MAX_ZSTD_FRAMES } from '../../../src/http/request/content-coding.ts';
 import { MAX_UNPACKED_BYTES, MAX_UNPACKED_LINES } from '../../../src/http/request/packed-stream.ts';
+import { MAX_RESTORED_BYTES } from '../../../src/sources/item-secrets.ts';
 import { MAX_STORED_BODY_BYTES } from '../../../src/sources/original.ts';
 import { bytes, count, DEFAULTS, type LimitGroup, seconds } from './limit.ts';
 
@@ -62,6 +63,16 @@ export const posts: LimitGroup = {
       beyond: INVALID,
     },
     {
+      what: 'The content of an imported export, once it is compressed',
+      value: bytes(MAX_STORED_BODY_BYTES),
+      beyond: INVALID,
+    },
+    {
+      what: 'The secrets that replace `(withheld)` in a line of an imported export. Each counts as the longest of its source',
+      value: bytes(MAX_RESTORED_BYTES),
+      beyond: INVALID,
+    },
+    {
       what: 'Unpacked size of a compressed stream',
       value: `${bytes(MAX_UNPACKED_BYTES.always)}, plus ${count(MAX_UNPACKED_BYTES.perPackedByte)} times the bytes sent so far`,
       beyond: CUT,
@@ -80,6 +91,11 @@ export const posts: LimitGroup = {
       what: `Time in which a stream sends neither a whole line nor ${bytes(MIN_PROGRESS_BYTES)}, or ${bytes(LONG_LINE_BYTES)} within a longer line`,
       value: seconds(STREAM_IDLE_MS),
       beyond: '408, or the response breaks off',
+    },
+    {
+      what: `Time that a line of over ${bytes(LONG_LINE_BYTES)} waits for such lines of other streams`,
+      value: seconds(MAX_ROOM_WAIT_MS),
+      beyond: '503, or the response breaks off',
     },
     {
       what: 'Time in which a stream sends without reading its results, with `respond=while-sending`',

@@ -5,13 +5,15 @@ import { checkJsonSteps } from '../../items/body/json-check.ts';
 import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type Original } from '../../items/content.ts';
 import { onOneLine } from '../../items/item.ts';
 import { canonicalSteps } from '../../items/json/canonical-json.ts';
-import { decoded, encodedParts, joined } from '../../items/long-text.ts';
+import { decoded, encoded } from '../../items/long-text.ts';
 import { inSpace } from '../../items/space.ts';
 import type { Steps } from '../../slices.ts';
-import { withSecretsOf } from '../../sources/item-secrets.ts';
-import { MAX_STORED_BODY_BYTES, OF_CONNECTION, withBody } from '../../sources/original.ts';
+import { MAX_RESTORED_BYTES, withSecretsOf } from '../../sources/item-secrets.ts';
+import { fitsStore, MAX_STORED_BODY_BYTES, OF_CONNECTION, withBody } from '../../sources/original.ts';
+import { prepareFrame } from '../../zstd.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { MAX_BODY_BYTES, MAX_HEADER_BYTES } from '../limits/limits.ts';
+import type { ProblemError } from '../response/problems.ts';
 import { faultOfSubPath } from '../webhooks/sub-path.ts';
 import { checkedItem, contentOf, invalid, itemFields, readFields, type SentItem } from './item-body.ts';
 import type { SentJson } from './sent-json.ts';
@@ -114,7 +116,7 @@ export const exportedItem = z
 export function* spellingIn(text: string | undefined, shown: string): Steps<string | undefined> {
   if (text === undefined || text === shown) return text;
   if (!text.isWellFormed()) return undefined;
-  const bytes = yield* joined(yield* encodedParts(text));
+  const bytes = yield* encoded(text);
   const outline = yield* checkJsonSteps(bytes, 0);
   if (typeof outline === 'number' || outline.values > MAX_VALUES) return undefined;
   if ((yield* onOneLineSteps(text)).trim() === shown) return text;
@@ -170,14 +172,29 @@ export function* readExported(line: Buffer, limits: Limits): Steps<SentItem & { 
   const firstReceivedMs = receivedAt === undefined ? undefined : Date.parse(receivedAt);
   const known = withoutUndefined({ ...head, firstReceivedMs }) as Original;
   yield;
-  const original = yield* withBody(known, body, content.bytes ?? Buffer.from(content.text));
-  if (original === null)
-    throw invalid({
-      pointer: '/request',
-      detail: `must have a body of at most ${MAX_STORED_BODY_BYTES} bytes beside the content, as JSON or in base64`,
-    });
+  const bytes = content.bytes ?? (yield* encoded(content.text));
+  const original = yield* withBody(known, body, bytes);
+  if (original === null) throw tooLargeBody();
   yield;
-  return withSecretsOf({ ...item, original, source }, isOfSource ? configured : undefined);
+  const marked = { ...item, content: new EncodedContent(content.kind, bytes), original, source };
+  const whole = withSecretsOf(marked, isOfSource ? configured : undefined);
+  if (whole === null)
+    throw invalid({ pointer: '/request', detail: `must have at most ${MAX_RESTORED_BYTES} bytes of withheld secrets` });
+  if (whole !== marked && !(yield* fitsStore(whole.original))) throw tooLargeBody();
+  return whole;
+}
+
+const tooLargeBody = (): ProblemError =>
+  invalid({
+    pointer: '/request',
+    detail: `must have a body of at most ${MAX_STORED_BODY_BYTES} bytes beside the content, as JSON or in base64`,
+  });
+
+/** Throws a `validation-failed` problem. A received webhook can have such a length only after decoding, and compresses well. */
+export async function rejectUnstorable({ content: { bytes } }: SentItem): Promise<void> {
+  if (bytes === undefined || bytes.length <= MAX_STORED_BODY_BYTES) return;
+  if ((await prepareFrame(bytes)).length <= MAX_STORED_BODY_BYTES) return;
+  throw invalid({ pointer: '/content', detail: `must have at most ${MAX_STORED_BODY_BYTES} bytes when compressed` });
 }
 
 function rejectOfConnection(headers: Readonly<Record<string, string>>, at: string): void {
@@ -210,7 +227,7 @@ function* exactContent(
 
 function* bodyIn({ body, bodyBase64 = '' }: z.output<typeof request>): Steps<Buffer> {
   const pointer = body === undefined ? '/request/bodyBase64' : '/request/body';
-  const bytes = body === undefined ? Buffer.from(bodyBase64, 'base64') : yield* joined(yield* encodedParts(body));
+  const bytes = body === undefined ? Buffer.from(bodyBase64, 'base64') : yield* encoded(body);
   yield;
   // Node skips what is not base64.
   if (body === undefined ? bytes.toString('base64') !== bodyBase64 : !body.isWellFormed())

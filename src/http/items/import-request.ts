@@ -21,7 +21,7 @@ import { forbidden } from '../setup/setup-access.ts';
 import { checkClient } from '../webhooks/webhook-access.ts';
 import type { ImportReport } from './batch-result.ts';
 import type { Importing } from './batch-save.ts';
-import { fitsRequest, headerName, readExported } from './exported-item.ts';
+import { fitsRequest, headerName, readExported, rejectUnstorable } from './exported-item.ts';
 import { checkedItem, contentOf, invalid, itemFields, readFields, readItem, type SentItem } from './item-body.ts';
 
 export const importQuery = z.strictObject({
@@ -73,7 +73,11 @@ export async function importingFor(request: FastifyRequest, events: Source | nul
   if ((exported || noDelivery) && request.caller?.scopes.has('items:delete') === false)
     throw forbidden('to import an export, or without delivery, an API key needs the scope items:delete');
   const read = async (line: Buffer): Promise<SentItem> => {
-    if (exported) return permitted(await formInSlices(line.length, readExported(line, deps)), request, deps);
+    if (exported) {
+      const item = permitted(await formInSlices(line.length, readExported(line, deps)), request, deps);
+      await rejectUnstorable(item);
+      return item;
+    }
     if (events === null) return inSlices(readItem(line, deps));
     return withType(await inSlices(readEvent(line, events, deps)), noDelivery ? undefined : typeHeaderOf(events));
   };

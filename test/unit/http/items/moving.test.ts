@@ -1,7 +1,9 @@
 // Who may export and import what, and which lines an import rejects.
+import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
 import type { Scope } from '../../../../src/access/key-file.ts';
 import type { Caller } from '../../../../src/access/keyring.ts';
+import { nameOf } from '../../../../src/sources/signing/auth-scheme.ts';
 import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
 import { sourcesIn } from '../../../support/sources.ts';
@@ -17,8 +19,13 @@ const CALLERS: Readonly<Record<string, Caller>> = {
   filler: caller('filler', ['items:write', 'items:delete']),
 };
 const consumers = readSubscriptions('{"subscriptions":{"own":{},"theirs":{"space":"north"}}}');
+const SOURCES = {
+  erp: { verify: 'none' },
+  till: { verify: 'none', space: 'north' },
+  graph: { verify: { scheme: 'microsoft-graph', secretFile: 'secret' } },
+};
 const service = await sharedTestApp({
-  sources: sourcesIn('{"sources":{"erp":{"verify":"none"},"till":{"verify":"none","space":"north"}}}'),
+  sources: sourcesIn(JSON.stringify({ sources: SOURCES }), { '/etc/secret': 's'.repeat(128) }),
   subscriptions: { consumers: () => consumers, deliveries: new MemoryDeliveries(), pushMark: null },
   keys: { areRequired: () => true, isStillValid: () => true, callerOf: (name = '') => CALLERS[name] ?? null },
 });
@@ -88,6 +95,24 @@ test('a body that Redis would not take is rejected', async () => {
     errors: [{ pointer: '/request' }],
   });
   expect(service.items.saves).toEqual([]);
+});
+
+const withContent = (content: string) => send('admin', 'exported=true', { ...LINE, source: 'later', content });
+
+test('a content is rejected if Redis would not take it compressed', async () => {
+  const errors = [{ pointer: '/content' }];
+  expect(await withContent(randomBytes(17_000_000).toString('base64'))).toMatchObject({ status: 422, errors });
+  expect(await withContent('€'.repeat(6_000_000))).toMatchObject({ status: 201 });
+});
+
+test.each([
+  [1, 0, 201],
+  [20_000, 0, 422],
+  [16_000, 15_000_000, 422],
+])('a body with %i withheld secrets and %i other bytes gets %i', async (marks, others, status) => {
+  const body = `1${'(withheld)'.repeat(marks)}${'a'.repeat(others)}`;
+  const request = { ...REQUEST, body, withheld: ['body:secret'], proof: { way: nameOf({ kind: 'client-state' }) } };
+  expect(await send('admin', 'exported=true', { ...LINE, source: 'graph', request })).toMatchObject({ status });
 });
 
 test('an item without a request, whose push has its headers, can have none of the connection', async () => {
