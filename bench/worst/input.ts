@@ -39,6 +39,8 @@ export type WorstInput = {
   readonly hasArchive?: boolean;
   /** The instance gets a holding place. It needs a `storage` of its own. */
   readonly holds?: boolean;
+  /** Its figures include the hand-in of what was held. */
+  readonly isHandedIn?: boolean;
   /** Stores what it needs, which is not measured. To send different requests, return a function of their number. */
   readonly prepare: (service: Service) => Requests | Promise<Requests>;
 };

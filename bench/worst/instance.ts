@@ -1,10 +1,12 @@
 // An instance with default settings and a Redis of its own. In a container, it has the memory limit of docker-compose.yml.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { ALL_SCOPES, hashOfKey } from '../../src/access/key-file.ts';
 import { addSetupKey } from '../../src/access/setup-key.ts';
+import { HELD } from '../../src/holding/held-file.ts';
 import { engineProgram } from '../../stack/engine.ts';
 import type { Command } from '../../stack/launcher.ts';
 import { COLLECTOR_FLAGS, ROOT } from '../../stack/root.ts';
@@ -25,6 +27,8 @@ export type Instance = Service &
     readonly url: string;
     /** Null if the instance has ended, or hangs for lack of memory. */
     read(): Promise<Reading | null>;
+    /** After `pauseWrites`: Redis takes writes until all held webhooks are saved. */
+    handIn(): Promise<void>;
   };
 
 function writeKeys(dir: string) {
@@ -142,11 +146,20 @@ export async function startInstance(
     await admin.del('ballast');
   }
 
+  const pauseWrites = async (): Promise<void> => void (await admin.call('CLIENT', 'PAUSE', 3_600_000, 'WRITE'));
+  const holdsNothing = async (): Promise<boolean> => (await readdir(join(dir, 'hold', HELD))).length === 0;
+  async function handIn(): Promise<void> {
+    await admin.call('CLIENT', 'UNPAUSE');
+    await waitFor(holdsNothing, { what: 'the held webhooks were not saved', everyMs: 500, timeoutMs: 300_000 });
+    await pauseWrites();
+  }
+
   const kept = cleanup.move();
   return {
     ...service,
     archive,
-    pauseWrites: async () => void (await admin.call('CLIENT', 'PAUSE', 3_600_000, 'WRITE')),
+    pauseWrites,
+    handIn,
     url,
     read: () =>
       fetch(`http://127.0.0.1:${meterPort}`, {

@@ -1,4 +1,5 @@
 // The costliest posts, batches and streams.
+import { randomBytes } from 'node:crypto';
 import { zstdCompressSync } from 'node:zlib';
 import { MAX_BATCH_ITEMS, MAX_BODY_BYTES, MAX_EXPORTED_LINE_BYTES } from '../../../src/http/limits/limits.ts';
 import { MAX_ZSTD_FRAMES } from '../../../src/http/request/content-coding.ts';
@@ -144,6 +145,13 @@ const EXPORT = '/import?exported=true';
 const exported = (content: string, request: object): string =>
   `{"space":null,"source":"old","content":${content},"request":${JSON.stringify({ method: 'POST', query: '', headers: {}, ...request })}}`;
 
+let noise: string | undefined;
+/** Base64 compresses to three quarters. */
+function withNoise(n: number, length: number): WorstRequest {
+  noise ??= randomBytes(3 * BODY).toString('base64');
+  return { ...stream([exported(`"${n}${noise.slice(0, length)}"`, { body: '' })], EXPORT), encoding: undefined };
+}
+
 const STREAMS = [
   input('stream of line separators, below the size of a content', 200, (n) =>
     stream(times(4, (i) => filled(CONTENT / 2, `{"content":"${n} ${i}`, '\u0085', '"}'))),
@@ -173,6 +181,8 @@ const STREAMS = [
   input('export, below the size of a line and above that of a stored body', 422, (n) =>
     stream([exported(`"${n}"`, { body: '€\n\n'.repeat((MAX_EXPORTED_LINE_BYTES - 500) / 7) })], EXPORT),
   ),
+  input('export, below the size of a compressed content', 200, (n) => withNoise(n, 20_000_000)),
+  input('export, above the size of a compressed content', 422, (n) => withNoise(n, 3 * BODY)),
   input('export, above the size of a line', 422, () => stream(['a'.repeat(MAX_EXPORTED_LINE_BYTES + 1)], EXPORT)),
 ];
 

@@ -193,17 +193,25 @@ const senders = [
   })),
 ];
 
-const held: WorstInput = {
-  name: 'sender, 1,000 events in 8 MiB that are held',
+const held = (name: string, rules: object, bodyOf: (n: number) => string): WorstInput => ({
+  name: `sender, held and handed in, ${name}`,
   status: 200,
-  storage: 'held',
+  storage: name,
   holds: true,
+  isHandedIn: true,
   async prepare(service) {
-    await service.configure('sources', 'held', { verify: 'none', timeout: '60s', ...LIST });
+    await service.configure('sources', 'held', { verify: 'none', timeout: '60s', ...rules });
     await service.pauseWrites();
-    const note = randomBytes(6_000).toString('base64');
-    return (n) => ({ path: '/v1/sources/held', body: `{"events":${events(n, 1_000, note)}}`, encoding: 'gzip' });
+    return (n) => ({ path: '/v1/sources/held', body: bodyOf(n) });
   },
-};
+});
 
-export const webhooks: readonly WorstInput[] = [...strangers, ...senders, ...filters, held];
+const HELD = [
+  held('1,000 events in 8 MiB', LIST, (n) => `{"events":${events(n, 1_000, randomBytes(6_000).toString('base64'))}}`),
+  held('decimals in 1 MiB', {}, (n) => filled(CONTENT, `[${n},`, '1.0,', '0]')),
+  held('an envelope of 8 MiB with escapes', LIST, (n) =>
+    filled(LARGEST, `{"events":[{"n":${n}}],"a":"€`, String.raw`\"`, '"}'),
+  ),
+];
+
+export const webhooks: readonly WorstInput[] = [...strangers, ...senders, ...filters, ...HELD];
