@@ -1,7 +1,8 @@
 // Groups the failing and parked items of a subscription by their last error.
 import { setImmediate } from 'node:timers/promises';
 import { comparePositions, type ItemPosition } from '../items/log-id.ts';
-import { type Deliveries, PARKED_BY_OPERATOR, type Trouble } from '../subscriptions/deliveries.ts';
+import type { Deliveries } from '../subscriptions/deliveries.ts';
+import { PARKED_BY_OPERATOR, type Trouble } from '../subscriptions/item-delivery.ts';
 import { groupIdOf } from './error-pattern.ts';
 import type { AttemptNote, EvidenceStore } from './store.ts';
 

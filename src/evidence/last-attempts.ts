@@ -1,6 +1,6 @@
 // The last attempt of items in a subscription, for the rows and the filters of lists.
 import type { ItemPosition } from '../items/log-id.ts';
-import type { Trouble } from '../subscriptions/deliveries.ts';
+import type { Trouble } from '../subscriptions/item-delivery.ts';
 import { failuresOf } from './error-groups.ts';
 import { statusIn } from './error-pattern.ts';
 import type { AttemptNote, EvidenceStore } from './store.ts';

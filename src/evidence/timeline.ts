@@ -1,5 +1,5 @@
 // Combines the notes of an item with what the store knows for certain: its states, its counted failures and its repeats.
-import type { ItemDelivery, ItemRepeat } from '../subscriptions/deliveries.ts';
+import type { ItemDelivery, ItemRepeat } from '../subscriptions/item-delivery.ts';
 import {
   type ActionNote,
   type AttemptNote,

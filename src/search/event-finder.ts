@@ -6,7 +6,7 @@ import { isSavedBy, type Item } from '../items/item.ts';
 import { parseItemId, type StreamPosition } from '../items/log-id.ts';
 import type { ItemStore } from '../items/ports.ts';
 import { nameIn, spaceOf } from '../items/space.ts';
-import type { ItemState } from '../subscriptions/deliveries.ts';
+import type { ItemState } from '../subscriptions/item-delivery.ts';
 import { type DifferingRepeats, marksOf, NO_REPEATS, scanDiffering } from './differing-repeats.ts';
 import { BEGINNING, compareInPartition, type EventLog, type Scan } from './event-log.ts';
 import { type MergedPage, mergePage } from './event-page.ts';

@@ -2,7 +2,8 @@
 import type { Item } from '../items/item.ts';
 import { idOf, type ItemPosition, type StreamPosition } from '../items/log-id.ts';
 import type { ItemStore } from '../items/ports.ts';
-import type { Deliveries, ItemState, Subscription, Trouble } from '../subscriptions/deliveries.ts';
+import type { Deliveries, Subscription } from '../subscriptions/deliveries.ts';
+import type { ItemState, Trouble } from '../subscriptions/item-delivery.ts';
 import { decideSoon } from '../subscriptions/selection.ts';
 import { compareInPartition, type Scan, type Slice } from './event-log.ts';
 import { hasStatus, type LastAttempts, lastAttemptsOf } from './last-attempts.ts';

@@ -1,7 +1,8 @@
 // How the last attempt of an event has ended, and the events whose handler gave a certain status.
 import type { Item } from '../items/item.ts';
 import { type ItemPosition, parseItemId } from '../items/log-id.ts';
-import type { Deliveries, ItemState, Trouble } from '../subscriptions/deliveries.ts';
+import type { Deliveries } from '../subscriptions/deliveries.ts';
+import type { ItemState, Trouble } from '../subscriptions/item-delivery.ts';
 
 /** `503`, `5xx`, or `none` for a failure without a status. */
 export const STATUS_FILTER = /^(?:[1-9](?:\d\d|xx)|none)$/;

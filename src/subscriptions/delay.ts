@@ -1,5 +1,6 @@
 // What follows from the `delay` of a subscription.
-import type { ItemDelivery, Subscription } from './deliveries.ts';
+import type { Subscription } from './deliveries.ts';
+import type { ItemDelivery } from './item-delivery.ts';
 
 type Delayed = Pick<Subscription, 'delayMs' | 'outdated'>;
 

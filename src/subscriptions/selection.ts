@@ -3,7 +3,8 @@ import { hash } from 'node:crypto';
 import type { ExpiredItem, Item } from '../items/item.ts';
 import { spaceOf } from '../items/space.ts';
 import { atOnce, inSlices, type Steps } from '../slices.ts';
-import type { Outcome, ResendOptions, ResendOutcome, Subscription } from './deliveries.ts';
+import type { Subscription } from './deliveries.ts';
+import type { Outcome, ResendOptions, ResendOutcome } from './item-delivery.ts';
 import { findOrderKey, meets, meetsAll, orderKeyOf, where as whereSchema } from './item-filter.ts';
 
 type Filter = Pick<Subscription, 'space' | 'sources' | 'where'>;

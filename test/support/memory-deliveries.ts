@@ -8,16 +8,14 @@ import {
   type Delivery,
   type DeliveryStart,
   type HaltEnd,
-  type ItemRepeat,
   MAX_WAITING,
-  type Replayed,
-  type ResendOutcome,
   type Settlement,
   type SettleOutcome,
   type Subscription,
   type SubscriptionState,
   type TakeOptions,
 } from '../../src/subscriptions/deliveries.ts';
+import type { ItemRepeat, Replayed, ResendOutcome } from '../../src/subscriptions/item-delivery.ts';
 import { refusalToResend, resendQueueOf } from '../../src/subscriptions/selection.ts';
 import { MemorySubscription } from './memory-subscription.ts';
 

@@ -4,19 +4,21 @@ import { formatItemId, type ItemPosition, parseItemId } from '../../src/items/lo
 import type {
   Blockage,
   Delivery,
-  ItemDelivery,
-  ItemState,
-  Outcome,
   ParkedItem,
-  ResendOutcome,
-  SetAsideOutcome,
   Settlement,
   SettleOutcome,
   Subscription,
   SubscriptionState,
   TakeOptions,
-  Trouble,
 } from '../../src/subscriptions/deliveries.ts';
+import type {
+  ItemDelivery,
+  ItemState,
+  Outcome,
+  ResendOutcome,
+  SetAsideOutcome,
+  Trouble,
+} from '../../src/subscriptions/item-delivery.ts';
 import { decide } from '../../src/subscriptions/selection.ts';
 
 type Store = {

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { MAX_CHANGES } from '../../evidence/differences.ts';
 import { ACTIONS, ATTEMPT_RESULTS } from '../../evidence/store.ts';
 import { HIDDEN } from '../../outgoing/written-secrets.ts';
-import { OUTCOMES } from '../../subscriptions/deliveries.ts';
+import { OUTCOMES } from '../../subscriptions/item-delivery.ts';
 import { count, text, time } from './common-schemas.ts';
 import { itemId } from './item-schemas.ts';
 import { name, outdatedBy } from './subscription-schemas.ts';

@@ -1,6 +1,7 @@
 // Schemas of subscriptions, their deliveries and their parked items.
 import { z } from 'zod';
-import { FRESHNESS, OUTCOMES, RESEND_OUTCOMES, SET_ASIDE_OUTCOMES } from '../../subscriptions/deliveries.ts';
+import { FRESHNESS } from '../../subscriptions/deliveries.ts';
+import { OUTCOMES, RESEND_OUTCOMES, SET_ASIDE_OUTCOMES } from '../../subscriptions/item-delivery.ts';
 import { CHAT_FORMATS } from '../../subscriptions/push-target.ts';
 import { LIMITS } from '../../subscriptions/subscription-status.ts';
 import { attemptFigures } from './attempt-schemas.ts';

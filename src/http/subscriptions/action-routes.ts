@@ -5,7 +5,7 @@ import { type Mark, setMark } from '../../evidence/marks.ts';
 import type { Action } from '../../evidence/store.ts';
 import { comparePositions, formatItemId, type ItemPosition, parseItemId } from '../../items/log-id.ts';
 import { nameIn } from '../../items/space.ts';
-import type { ResendOptions } from '../../subscriptions/deliveries.ts';
+import type { ResendOptions } from '../../subscriptions/item-delivery.ts';
 import { wants } from '../../subscriptions/selection.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
 import { waitAtMost } from '../../timeout.ts';

@@ -2,7 +2,7 @@
 import { type ItemPosition, parseItemId } from '../../items/log-id.ts';
 import type { ItemStore, ListCursor } from '../../items/ports.ts';
 import { giveTurn } from '../../slices.ts';
-import type { Replayed } from '../../subscriptions/deliveries.ts';
+import type { Replayed } from '../../subscriptions/item-delivery.ts';
 import { decideSoon } from '../../subscriptions/selection.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
 

@@ -16,7 +16,7 @@ import type { ExpiredItem, Item } from '../../items/item.ts';
 import { formatItemId, type ItemPosition, parseItemId } from '../../items/log-id.ts';
 import { spaceOf } from '../../items/space.ts';
 import { dueMsWithDelay } from '../../subscriptions/delay.ts';
-import type { ItemDelivery } from '../../subscriptions/deliveries.ts';
+import type { ItemDelivery } from '../../subscriptions/item-delivery.ts';
 import { findInSpace, findVisible, spaceIn } from '../access/authentication.ts';
 import { ifCertainlyOwn, onlyClientOf, READ_OWN, seesRepeatsOf, unlessOfOthers } from '../access/own-items.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';

@@ -1,5 +1,6 @@
 // Delivers the items of a span of time again, and leaves the position of the subscription where it is.
-import { MAX_WAITING, type Replayed } from '../../subscriptions/deliveries.ts';
+import { MAX_WAITING } from '../../subscriptions/deliveries.ts';
+import type { Replayed } from '../../subscriptions/item-delivery.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';

@@ -9,24 +9,26 @@ import {
   type Delivery,
   type DeliveryStart,
   type HaltEnd,
-  type ItemDelivery,
-  type ItemRepeat,
-  type ItemState,
   MAX_WAITING,
   type ParkedPage,
-  type Replayed,
-  type ResendOptions,
-  type ResendOutcome,
-  type SetAsideOutcome,
   type SettleOptions,
   type SettleOutcome,
   type Settlement,
-  type StoredReason,
   type Subscription,
   type SubscriptionState,
   type TakeOptions,
-  type Trouble,
 } from '../../subscriptions/deliveries.ts';
+import type {
+  ItemDelivery,
+  ItemRepeat,
+  ItemState,
+  Replayed,
+  ResendOptions,
+  ResendOutcome,
+  SetAsideOutcome,
+  StoredReason,
+  Trouble,
+} from '../../subscriptions/item-delivery.ts';
 import type { UnconfirmedReason } from '../connection/faults.ts';
 import type { AckObserver } from '../confirm/confirmed-script.ts';
 import { subscriptionsKey } from '../data/keys.ts';

@@ -1,5 +1,6 @@
 // The calls of the delivery script, and their replies. The script has a function of the same name for each.
-import type { Freshness, SetAsideOutcome } from '../../subscriptions/deliveries.ts';
+import type { Freshness } from '../../subscriptions/deliveries.ts';
+import type { SetAsideOutcome } from '../../subscriptions/item-delivery.ts';
 import type { Attempt } from './attempt.ts';
 
 /** `gone` is for items that no worker gets, see settle.lua. */

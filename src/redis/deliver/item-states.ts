@@ -15,7 +15,7 @@ import {
   OUTCOMES,
   type StoredReason,
   type Trouble,
-} from '../../subscriptions/deliveries.ts';
+} from '../../subscriptions/item-delivery.ts';
 import { outcomeUnder } from '../../subscriptions/selection.ts';
 import type { ScriptState } from './delivery-calls.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';

@@ -2,15 +2,15 @@
 import type { ExpiredItem, Item } from '../../items/item.ts';
 import { idBefore, idOf, type ItemPosition } from '../../items/log-id.ts';
 import type { ItemStore } from '../../items/ports.ts';
-import {
-  type ItemDelivery,
-  type ItemRepeat,
-  type Replayed,
-  type ResendOptions,
-  type ResendOutcome,
-  type SetAsideOutcome,
-  type Subscription,
-} from '../../subscriptions/deliveries.ts';
+import type { Subscription } from '../../subscriptions/deliveries.ts';
+import type {
+  ItemDelivery,
+  ItemRepeat,
+  Replayed,
+  ResendOptions,
+  ResendOutcome,
+  SetAsideOutcome,
+} from '../../subscriptions/item-delivery.ts';
 import { filterText, outcomeUnder, refusalToResend, resendQueueOf } from '../../subscriptions/selection.ts';
 import type { DeliveryCalls } from './delivery-calls.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';

@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest';
 import { errorGroups, failuresOf } from '../../../src/evidence/error-groups.ts';
 import type { AttemptNote } from '../../../src/evidence/store.ts';
-import { type Deliveries, PARKED_BY_OPERATOR, type Trouble } from '../../../src/subscriptions/deliveries.ts';
+import type { Deliveries } from '../../../src/subscriptions/deliveries.ts';
+import { PARKED_BY_OPERATOR, type Trouble } from '../../../src/subscriptions/item-delivery.ts';
 import { NO_EVIDENCE } from '../../support/no-evidence.ts';
 
 const troubleAt = (ms: number): Trouble => ({

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { type ActionNote, type AttemptNote, MAX_AGE_MS, type Note } from '../../../src/evidence/store.ts';
 import { timelineOf } from '../../../src/evidence/timeline.ts';
-import type { ItemDelivery } from '../../../src/subscriptions/deliveries.ts';
+import type { ItemDelivery } from '../../../src/subscriptions/item-delivery.ts';
 
 const kept = { notes: [], mayLackSome: false };
 const KNOWN = { createdMs: 1_000, nowMs: 9_000, hasExpired: false, deliveries: [], repeats: [], kept };
