@@ -168,8 +168,14 @@ held=
 for node in $master $nodes; do if [ "$node" != "$target" ]; then follow "$node" & fi; done
 wait
 rest=$(printf '%s\n' "$master" "$nodes" | grep -vxF "$target")
-# shellcheck disable=SC2086
-wait_until 1500 have_all "$target" "$(offset_of "$target")" $rest || give_up "$target is master, but not all follow it"
+offset=$(offset_of "$target")
+is_followed() {
+  # shellcheck disable=SC2086
+  ! have_all "$target" "$offset" $rest || return 0
+  is_master "$target" || give_up "$target is no longer master; the Sentinels go on by themselves"
+  return 1
+}
+wait_until 1500 is_followed || give_up "$target is master, but not all follow it"
 end_ms=$(now_ms)
 say "$target is master; for $((end_ms - start_ms)) ms there was no writable master with all replicas in sync"
 wait_until 1000 is_over || say "$lead still has its failover in progress" >&2

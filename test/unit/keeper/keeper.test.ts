@@ -40,7 +40,13 @@ function keeperOver(read: (node: string) => Promise<NodeReading | null>, setPrio
   return { keeper: new Keeper(nodes, observer, () => clock.nowMs), nodes, seen, clock };
 }
 
-type Look = { master?: string | null; required?: string[]; known?: string[]; inSync?: string[] };
+type Look = {
+  master?: string | null;
+  required?: string[];
+  known?: string[];
+  inSync?: string[];
+  isFailingOver?: boolean;
+};
 
 function poll(askedAtMs: number, look: Look = {}): Poll {
   const { master = 'a', required = ['b'], known = ['a', 'b'], inSync = ['b'] } = look;
@@ -114,7 +120,7 @@ describe('with the fence, the keeper', () => {
   ): Promise<string[]> {
     const { keeper, seen, clock } = keeperOver(async (node) => readings[node] ?? null);
     const nodes = new Map(ALL.map((node) => [node, { isDown: false, priority: 100, infoAgeMs: 1 }]));
-    const answers = [{ master: 'a', nodes, isFailingOver: false, isInTilt: false }];
+    const answers = [{ master: 'a', nodes, isFailingOver: look.isFailingOver ?? false, isInTilt: false }];
     for (clock.nowMs of timesMs) await keeper.update({ ...poll(clock.nowMs, { known: ALL, ...look }), answers });
     return [...new Set(seen)].filter((line) => !line.startsWith('done'));
   }
@@ -127,6 +133,7 @@ describe('with the fence, the keeper', () => {
   test('opens no level without a member that has just been promoted, but without one that is gone', async () => {
     const readings = (c: Partial<NodeReading>) => ({ a: leading(2, ALL), b: holding(2), c: holding(2, c) });
     expect(await actions(readings({ isLinked: false, follows: null }), {})).not.toContain('session at a');
+    expect(await actions(readings({ isLinked: false }), { isFailingOver: true })).not.toContain('session at a');
     expect(await actions(readings({ isLinked: false }), {})).toContain('session at a');
   });
 
