@@ -87,14 +87,15 @@ export class Fence {
     await this.#work;
   }
 
-  #paceOf({ confirmed, inSync, askedAtMs, answers }: Poll, { nodes, top }: Standing): Pace {
+  #paceOf({ confirmed, inSync, askedAtMs, answers, asked }: Poll, { nodes, top }: Standing): Pace {
     const [late, settled] = [new Set<string>(), new Set<string>()];
     const replicas = new Set([...nodes.keys(), ...(top?.voters ?? [])].filter((node) => node !== confirmed?.master));
     for (const node of this.#behindSinceMs.keys()) {
       if (confirmed === null || !replicas.has(node) || inSync.sinceMs(node) !== null) this.#behindSinceMs.delete(node);
     }
     // Sentinel disconnects the replica that it promotes, also from us. Dropped as a member, it would be outdated at once.
-    if (confirmed === null || answers.some(({ isFailingOver }) => isFailingOver)) return { late, settled };
+    const isPromoting = asked.length > 0 && answers.some(({ isFailingOver }) => isFailingOver);
+    if (confirmed === null || isPromoting) return { late, settled };
     const hasOneInSync = replicas.values().some((node) => inSync.sinceMs(node) !== null);
     for (const node of replicas) {
       const inSyncSinceMs = inSync.sinceMs(node);

@@ -59,7 +59,7 @@ function poll(askedAtMs: number, look: Look = {}): Poll {
     known: new Set(known),
     answers: [],
     voters: 3,
-    asked: [],
+    asked: look.isFailingOver ? [{ address: 's', isListed: true, reply: new Error('not read'), storeError: null }] : [],
     inSync: { sinceMs: (node) => (inSync.includes(node) ? 0 : null) },
   };
 }
