@@ -327,8 +327,9 @@ export class PushWorker {
     // A worker for a changed file may have taken its place.
     if (this.#stop.signal.aborted) return;
     const problem = problemOf(result, this.#health);
-    // Another worker may have found it down, and a failure is no sign that it is back.
-    if (problem !== '' || outcome !== 'failed' || result.kind === 'rejected') reports.set(subscription, problem, true);
+    // Another worker may have found it down, and neither a failure nor 429 is a sign that it is back.
+    if (problem !== '' || result.kind === 'delivered' || result.kind === 'rejected')
+      reports.set(subscription, problem, true);
     if (problem === this.#problem) return;
     if (problem === '') logger.info({ subscription }, 'the endpoint is back');
     else if (this.#problem === '' || result.kind === 'gone') logger.error({ subscription }, problem);
@@ -351,8 +352,9 @@ function remarksOn(request: Prepared, item: PulledItem, status: number | null): 
   return lacking.length === 0 ? unsigned : `${unsigned}; withheld as credentials: ${lacking.join(', ')}`;
 }
 
-function problemOf(result: Result, { isDown }: ReceiverHealth): string {
+function problemOf(result: Result, { isDown, isThrottled }: ReceiverHealth): string {
   if (result.kind === 'gone') return GONE;
+  if (isThrottled) return 'The endpoint responds only with 429 (too many requests). It is tried after each pause.';
   if (result.kind === 'delivered' || !isDown) return '';
   const down = `The endpoint is down (${result.reason}).`;
   if (result.kind === 'unreached') return `${down} One item is tried every second.`;

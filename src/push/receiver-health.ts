@@ -10,6 +10,10 @@ const PROBE_PAUSE_MS = 1_000;
 /** After a 429 without Retry-After. It doubles until a request succeeds. */
 const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 60_000;
+/** A quota per minute has ended twice by then, so the receiver takes nothing at all. */
+const THROTTLED_AFTER_MS = 120_000;
+/** Nobody should learn of such a pause only at its end. */
+const LONG_PAUSE_MS = 600_000;
 /** How long a pull waits that could not bring a retry. The next one may be allowed to. */
 const SHORT_WAIT = { waitSeconds: 1 } as const;
 
@@ -22,6 +26,8 @@ export class ReceiverHealth {
   #nextProbeMs = 0;
   #pausedUntilMs = 0;
   #nextPauseMs = FIRST_PAUSE_MS;
+  /** Since when every response was 429. */
+  #limitedSinceMs: number | null = null;
 
   /** `nowMs` is monotonic. */
   constructor(concurrency: number, nowMs: () => number, isDown = false) {
@@ -34,6 +40,13 @@ export class ReceiverHealth {
     return this.#failures >= FAILURES_WHEN_DOWN;
   }
 
+  /** Whether its 429s hold up all items for too long to be an ordinary rate limit. */
+  get isThrottled(): boolean {
+    if (this.#limitedSinceMs === null) return false;
+    const [sinceMs, untilMs] = [this.#limitedSinceMs, this.#pausedUntilMs];
+    return this.#nowMs() - sinceMs >= THROTTLED_AFTER_MS || untilMs - sinceMs >= LONG_PAUSE_MS;
+  }
+
   /** How long the receiver still wants no requests. */
   get pauseMs(): number {
     return Math.max(0, this.#pausedUntilMs - this.#nowMs());
@@ -41,6 +54,7 @@ export class ReceiverHealth {
 
   /** `isSuspect`: the item may be the cause. */
   record(result: Result, isRetry: boolean, isSuspect = isRetry): void {
+    this.#limitedSinceMs = result.kind === 'limited' ? (this.#limitedSinceMs ?? this.#nowMs()) : null;
     if (result.kind === 'limited') this.#pause(result.retryAfterMs);
     if (result.kind === 'delivered') this.#nextPauseMs = FIRST_PAUSE_MS;
     // The store keeps the long pause after a 410. This one holds back the items that are already taken.

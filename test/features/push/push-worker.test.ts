@@ -99,6 +99,24 @@ test('429 pauses the subscription in all processes, and an item that was taken a
   expect(reports.flatMap(({ pauseSeconds }) => pauseSeconds ?? [])).toEqual([10]);
 });
 
+test.each([
+  ['for two minutes', '30', [429, 429, 429, 429, 429], true],
+  ['once, with a pause of ten minutes', '600', [429], true],
+  ['for less than two minutes', '30', [429, 429, 429, 429], false],
+  ['between successes', '60', [429, 429, 200, 429, 429], false],
+])('429 %s is a problem, or not, until a success', async (_name, retryAfter, statuses, isProblem) => {
+  const answers = [...statuses, 200].map((status) => answer(status, retryAfter));
+  const { problems } = start(
+    answers.map((_, n) => [`item-${n}`]),
+    answers,
+  );
+  await vi.advanceTimersByTimeAsync(1_000_000);
+  expect(answers).toEqual([]);
+  expect(problems.map((problem) => problem.includes('only with 429'))).toEqual(
+    isProblem ? [false, true, false] : [false],
+  );
+});
+
 test.each([301, 403, 404, 410])('%i for a URL with a value of the event concerns only its item', async (status) => {
   const pulls = Array.from({ length: FAILURES_WHEN_DOWN + 1 }, (_, n) => [`item-${n}`]);
   const { reported, problems } = start(
