@@ -305,6 +305,7 @@ export type ResendResult = {
    * - `queued`: it waits for an earlier item with the same order key.
    * - `not-wanted`: the filter leaves it out.
    * - `not-found`: there is no such item, or its content has expired.
+   * - `already-resent`: see `unlessResentSince`.
    */
   readonly outcome: string;
 };

@@ -1,6 +1,7 @@
 // A subscription: works through saved items, and shows what failed.
 import type { Item, ItemHistory, ParkedPage, ResendResult, SubscriptionState } from './contract.ts';
 import type { Delivery } from './delivery.ts';
+import { ProblemError } from './errors.ts';
 import type { ActionResult, ErrorGroup, ErrorGroups, SubscriptionTraffic, TrafficRange } from './evidence-types.ts';
 import { type Connection, type Exchange, exchange, type Fields, has } from './exchange.ts';
 import { handOver } from './hand-over.ts';
@@ -20,9 +21,11 @@ type ResendOptions = Call & {
   readonly idempotencyKey?: string;
 };
 
-type ResendOrder = {
+type ResendRules = {
   /** Finished items also take turns with the unfinished items of their order key. */
-  readonly keepOrder?: boolean;
+  readonly keepOrder?: boolean | undefined;
+  /** The `now` of `client.access()` from before you looked. Leaves out finished items that were sent again since. */
+  readonly unlessResentSince?: string | undefined;
 };
 
 export type WorkOptions = {
@@ -139,9 +142,9 @@ export class Subscription implements AsyncIterable<Delivery> {
   /** Delivers items again now, whether they wait, are parked or are finished. They keep their ids. */
   async resend(
     ids: string | readonly string[],
-    { signal, idempotencyKey = randomKey(), keepOrder }: ResendOptions & ResendOrder = {},
+    { signal, idempotencyKey = randomKey(), ...rules }: ResendOptions & ResendRules = {},
   ): Promise<ResendResult[]> {
-    return await this.#actOn('/resend', ids, signal, { idempotencyKey, ...(keepOrder && { keepOrder }) });
+    return await this.#actOn('/resend', ids, signal, { idempotencyKey, ...rules });
   }
 
   /** Delivers those of the items now that still wait or are parked, so none that was delivered meanwhile. Returns how many. */
@@ -260,6 +263,17 @@ export class Subscription implements AsyncIterable<Delivery> {
     )) as SubscriptionState;
   }
 
+  /** Whether `seek` to this time could skip undelivered items. Changes nothing. */
+  async wouldSkip(to: string, { signal }: Call = {}): Promise<boolean> {
+    try {
+      await this.#ask({ ...postOf('/seek', { to, dryRun: true }), expected: [200], isAnswer: isState }, signal);
+      return false;
+    } catch (error) {
+      if (error instanceof ProblemError && error.code === 'subscription-in-use') return true;
+      throw error;
+    }
+  }
+
   /** Delivers the items again that were saved from `since` (or `beginning`) and before `until`. Returns how many. */
   async replay(since: string, until: string, { onProgress, signal }: ReplayOptions = {}): Promise<number> {
     let total = 0;
@@ -338,13 +352,13 @@ export class Subscription implements AsyncIterable<Delivery> {
     path: string,
     ids: string | readonly string[],
     signal?: AbortSignal,
-    { idempotencyKey, keepOrder }: ResendOptions & ResendOrder = {},
+    { idempotencyKey, keepOrder, unlessResentSince }: ResendOptions & ResendRules = {},
   ): Promise<ActionResult[]> {
     const all = [ids].flat();
     const results: ActionResult[] = [];
     // Dropping the oldest first would let the next one with its order key be delivered.
     for (const part of path === '/drop' ? partsOf(all).toReversed() : partsOf(all)) {
-      const asked = postOf(path, { ids: part, keepOrder }, idempotencyKey);
+      const asked = postOf(path, { ids: part, keepOrder, unlessResentSince }, idempotencyKey);
       const isAnswer = (body: Fields): boolean =>
         part.every((id) => (body['results'] as ActionResult[]).some((result) => result.id === id));
       const answer = await this.#ask({ ...asked, expected: [200], isAnswer }, signal);

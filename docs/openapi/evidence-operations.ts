@@ -139,6 +139,7 @@ const inClient = { path: z.object({ client: text('The client of an API key, with
 const ACCESS = {
   needsKey: true,
   publicUrl: 'https://hooks.example.com',
+  now: '2027-01-31T09:30:00.000Z',
   client: 'support',
   keyId: 'k3x9a1b7c2d4',
   space: null,

@@ -39,7 +39,8 @@ Scopes: ${KNOWN_SCOPES.join(', ')}.
 Without --scopes, a key saves items and reads only those of its client (items:write,${OWN_SCOPE}). items:read reads the
 items of all clients and sources.
 Clients with different --space know nothing of each other's items.
-With --subscriptions, a key can see and use only those. Without --expires-days a key does not expire.
+With --subscriptions, a key can see and use only those. That hides no items: with items:read, it still reads all of its
+space. Without --expires-days a key does not expire.
 With --expect-every, you get a notice if no item of the client comes for that long.
 A further key of a client gets the space, scopes, subscriptions and lifetime of its newest key, except those that you
 name. With --no-inherit, it gets none of them.

@@ -20,14 +20,25 @@ export type Outcome = (typeof OUTCOMES)[number];
 /**
  * Why an item was not sent again. `leased`: a worker has it. `unread`: it comes anyway. `queued`: it waits for an earlier item
  * of its order key. `not-wanted`: it was never delivered, and the filter leaves it out. `not-found`: it has no content here.
+ * `already-resent`: see `unlessResentSinceMs`.
  */
-export const RESEND_OUTCOMES = ['resent', 'leased', 'unread', 'queued', 'not-wanted', 'not-found'] as const;
+export const RESEND_OUTCOMES = [
+  'resent',
+  'leased',
+  'unread',
+  'queued',
+  'not-wanted',
+  'not-found',
+  'already-resent',
+] as const;
 export type ResendOutcome = (typeof RESEND_OUTCOMES)[number];
 
 export type ResendOptions = {
   /** Names the request for a day. Its repetition gets the same result for each resent item, and changes nothing. */
   readonly token?: string | undefined;
   readonly onRepeated?: (position: ItemPosition) => void;
+  /** Leaves an item alone that was finished and resent then or later. The store remembers that for an hour. */
+  readonly unlessResentSinceMs?: number | undefined;
   /** Whether a finished item returns to the queue of its order key. */
   readonly keepOrder?: boolean | undefined;
   /** Otherwise it keeps its order only among the items that are resent under this name. */

@@ -103,6 +103,7 @@ test('a flood is counted in few entries, keeps its true reason after 429, and le
 
 test('a key learns what it is and may do', async () => {
   expect(await as('stranger').access()).toEqual({
+    now: expect.any(String),
     needsKey: true,
     publicUrl: null,
     client: 'stranger',

@@ -11,6 +11,7 @@ export const access = z
   .strictObject({
     needsKey: z.boolean().meta({ description: 'False if the service has no API keys.' }),
     publicUrl: text('The setting PUBLIC_URL: where senders reach the service.').nullable(),
+    now: time.meta({ description: 'By the clock of the service.' }),
     client: z.string().nullable(),
     keyId: z.string().nullable(),
     space: z.string().nullable(),

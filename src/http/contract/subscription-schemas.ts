@@ -228,7 +228,7 @@ export const history = z
 
 const resendOutcome = z.enum(RESEND_OUTCOMES).meta({
   description:
-    '`leased`: a worker has it now. `unread`: it comes anyway. `queued`: it waits for an earlier item with its order key. `not-wanted`: it was never delivered, and the filter leaves it out. `not-found`: there is no such item, or its content has expired.',
+    '`leased`: a worker has it now. `unread`: it comes anyway. `queued`: it waits for an earlier item with its order key. `not-wanted`: it was never delivered, and the filter leaves it out. `not-found`: there is no such item, or its content has expired. `already-resent`: see `unlessResentSince`.',
 });
 export const resent = z
   .strictObject({

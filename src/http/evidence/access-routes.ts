@@ -47,6 +47,7 @@ export function accessRoutes(app: FastifyInstance, deps: AppDeps): void {
     return sendFresh<typeof schemas.access>(reply, {
       needsKey: keys?.areRequired() === true,
       publicUrl,
+      now: new Date().toISOString(),
       client: caller && nameIn(caller.client),
       keyId: caller?.keyId ?? null,
       space: spaceIn(request) || null,

@@ -64,11 +64,12 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
   app.post('/v1/subscriptions/:name/resend', options, async (request, reply) => {
     const wanted = readBody(resendBody, request.body);
     if ('ids' in wanted) {
-      const { keepOrder } = wanted;
+      const { keepOrder, unlessResentSince: since } = wanted;
+      const unlessResentSinceMs = since === undefined ? undefined : Date.parse(since);
       // The client sends a long list in several requests with one Idempotency-Key.
       const batch = wanted.ids.length > 1 ? (idempotencyKeyOf(request.headers) ?? randomUUID()) : undefined;
       const results = await actOnEach(request, 'resend', wanted.ids, (consumer, position, acting) =>
-        deliveries.resend(consumer, position, { ...acting.once(wanted), keepOrder, batch }),
+        deliveries.resend(consumer, position, { ...acting.once(wanted), keepOrder, batch, unlessResentSinceMs }),
       );
       await continueAfterGone(consumerOf(request, deps).name, deps);
       return sendFresh<typeof schemas.resent>(reply, {
@@ -136,14 +137,16 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
   });
 
   app.post('/v1/subscriptions/:name/seek', options, async (request, reply) => {
-    const { to, until, acceptLoss } = readBody(seekBody, request.body);
+    const { to, until, acceptLoss, dryRun } = readBody(seekBody, request.body);
     const acting = await actingFor(request);
-    acting.audit('seek');
+    if (dryRun !== true) acting.audit('seek');
     const isWanted = (): boolean => !reply.raw.destroyed;
+    if (until === undefined && typeof to !== 'string' && acceptLoss !== true)
+      await rejectSkipping(acting.subscription, to.timeMs, deps, isWanted);
+    if (dryRun === true)
+      return sendFresh<typeof schemas.state>(reply, await stateOf(request, deps, acting.subscription));
     let replay = {};
     if (until === undefined) {
-      if (typeof to !== 'string' && acceptLoss !== true)
-        await rejectSkipping(acting.subscription, to.timeMs, deps, isWanted);
       await deliveries.seek(acting.subscription, to);
       acting.mark('skipped');
     } else {

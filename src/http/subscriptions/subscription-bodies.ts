@@ -134,6 +134,7 @@ export const settleBody = z
   )
   .meta({ id: 'Settle' });
 
+const time = z.iso.datetime({ offset: true, error: 'must be a time like 2027-01-31T00:00:00Z' });
 const idsUpTo = (most: number) => z.strictObject({ ids: z.array(itemPosition).min(1).max(most) }, OBJECT);
 const all = z.strictObject({ all: z.literal(true) });
 const unfinished = z.strictObject({ unfinished: z.array(itemPosition).min(1).max(MAX_IDS) });
@@ -141,13 +142,17 @@ const group = z.strictObject({ group: z.string().regex(/^[0-9a-f]{16}$/) });
 const keepOrder = z.boolean().optional().meta({
   description: 'Whether finished items also take turns with the unfinished items of their order key.',
 });
+const unlessResentSince = time.optional().meta({
+  description:
+    'The `now` of `GET /v1/access` from before you looked at the items, at most an hour ago. A finished item that somebody has sent again since then is left out.',
+});
 
 export const retryBody = z
   .union([idsUpTo(MAX_RECEIPTS), all], `must be {"ids": […]} with up to ${MAX_RECEIPTS} ids of items, or {"all": true}`)
   .meta({ id: 'RetryParked' });
 export const resendBody = z
   .union(
-    [idsUpTo(MAX_IDS).extend({ keepOrder }), all, group, unfinished],
+    [idsUpTo(MAX_IDS).extend({ keepOrder, unlessResentSince }), all, group, unfinished],
     `must be {"ids": […]} or {"unfinished": […]} with up to ${MAX_IDS} ids of items, {"group": …} with the id of a group of errors, or {"all": true}`,
   )
   .meta({ id: 'Resend' });
@@ -187,8 +192,6 @@ export const receiversBody = z
   )
   .meta({ id: 'Receivers' });
 
-const time = z.iso.datetime({ offset: true, error: 'must be a time like 2027-01-31T00:00:00Z' });
-
 export const seekBody = z
   .strictObject(
     {
@@ -202,6 +205,9 @@ export const seekBody = z
       acceptLoss: z.boolean('must be true or false').optional().meta({
         description:
           'Also moves to a time before which items are still unread, and skips them. `now` does not need it.',
+      }),
+      dryRun: z.boolean('must be true or false').optional().meta({
+        description: 'Changes nothing, but is rejected like the real request if items could be skipped.',
       }),
     },
     OBJECT,

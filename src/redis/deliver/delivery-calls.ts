@@ -131,8 +131,8 @@ export type DeliveryCalls = {
     reply: [ids: string[], last?: string];
   };
   resend: {
-    args: OfItem & { mayReopen: boolean; key?: string; token: string | undefined };
-    reply: 'resent' | 'repeated' | Exclude<ItemState, 'waiting' | 'parked'>;
+    args: OfItem & { mayReopen: boolean; key?: string; token: string | undefined; unlessSinceMs?: number | undefined };
+    reply: 'resent' | 'repeated' | 'already-resent' | Exclude<ItemState, 'waiting' | 'parked'>;
   };
   /** `key` is the digest of the order key, or empty. */
   replay: {

@@ -1,8 +1,9 @@
 -- Creates, moves and removes subscriptions, and does what operators ask for single items.
 --
 -- `resend` returns the state of the item, or:
---   'resent'    it comes again
---   'repeated'  an earlier call with this token has resent it
+--   'resent'          it comes again
+--   'repeated'        an earlier call with this token has resent it
+--   'already-resent'  another call has reopened it at `unlessSinceMs` or later
 
 -- Exports:
 local haltOf
@@ -186,6 +187,11 @@ do
     postpone(item, tries, AT_ONCE)
   end
 
+  local REOPENED_TTL_MS = 3600000
+
+  -- Has the time at which a finished item was last resent. Its state cannot tell, because it is soon finished again.
+  local function reopenedKey(part, call) return part.log.subs .. 'resent.' .. call.name .. '.' .. call.id end
+
   -- Makes one item due. A finished one only with `mayReopen`, because the instance must look at it first.
   local function resend(part, call)
     local state, item = find(part, call.id)
@@ -205,6 +211,7 @@ do
       -- Shown when it is finished again. Any other end replaces it.
       setEnding(part, call.id, 'done')
     end
+    if state == STATE.finished then command('SET', reopenedKey(part, call), digits(now), 'PX', REOPENED_TTL_MS) end
     return 'resent'
   end
 
@@ -217,6 +224,8 @@ do
     local record = call.token and part.log.subs .. 'resent.' .. call.token
     local ids = record and command('GET', record) or ' '
     if ids:find(' ' .. call.id .. ' ', 1, true) then return 'repeated' end
+    local reopenedMs = call.unlessSinceMs and command('GET', reopenedKey(part, call))
+    if reopenedMs and tonumber(reopenedMs) >= call.unlessSinceMs then return 'already-resent' end
     local outcome = resend(part, call)
     if record and outcome == 'resent' then command('SET', record, ids .. call.id .. ' ', 'PX', RESENT_TTL_MS) end
     return outcome

@@ -55,14 +55,14 @@ export class SingleItems {
     options: ResendOptions = {},
   ): Promise<ResendOutcome> {
     const { name } = subscription;
-    const { token, onRepeated } = options;
+    const { token, onRepeated, unlessResentSinceMs: unlessSinceMs } = options;
     const { partition } = position;
     const item = await this.#deps.items.find(position);
     const history = await this.#historyIn(name, position, async () => item);
     const refusal = refusalToResend(subscription, item, history?.outcome ?? null);
     if (refusal === 'not-found') return refusal;
     const key = item === null || 'contentExpired' in item ? '' : resendQueueOf(subscription, item, options);
-    const args = { name, partition, id: idOf(position), mayReopen: refusal === null, key, token };
+    const args = { name, partition, id: idOf(position), mayReopen: refusal === null, key, token, unlessSinceMs };
     const reply = await this.#deps.masters.at(partition, 'resend', args);
     if (reply === 'finished') return refusal ?? 'not-found';
     if (reply !== 'repeated') return reply;
