@@ -140,7 +140,7 @@ test('a partner sees its own events, and nothing of other clients', async () => 
   await expectText(main, 'Amélie');
   const views = {
     Events: 'Amélie',
-    Subscriptions: 'No subscriptions yet',
+    Subscriptions: 'No subscriptions that this API key may see',
     Sources: 'partner',
     Overview: 'No problems',
   };

@@ -9,7 +9,7 @@ import { eventsPath } from '../router.ts';
 import { useSession } from '../session.ts';
 import { NoticesInvitation } from '../setup/notices-view.tsx';
 import { useClients } from '../sources/use-clients.ts';
-import { type Backlog, backlogOf, BacklogTable, isSetUp } from '../subscriptions/backlog.tsx';
+import { type Backlog, BacklogTable, isSetUp } from '../subscriptions/backlog.tsx';
 import { HasLinks, Help } from '../ui/help.tsx';
 import { sectionFor } from '../../../src/status/manual-links.ts';
 import { Icon } from '../ui/icon.tsx';
@@ -44,7 +44,8 @@ export function OverviewView() {
   const error = subscriptions.error ?? sources.error ?? status.error;
   const lacksRedis = isRedisDown(error);
   const snapshot = status.value ?? null;
-  const backlogs = subscriptions.value?.map(backlogOf) ?? (error === null ? undefined : snapshot?.subscriptions);
+  const backlogs: readonly Backlog[] | undefined =
+    subscriptions.value ?? (error === null ? undefined : snapshot?.subscriptions);
   return (
     <>
       <Heading title="Overview">
@@ -60,6 +61,7 @@ export function OverviewView() {
             sources={sources.value ?? null}
             clients={clients}
             lacksRedis={lacksRedis}
+            isLimited={!access.may.watch}
             isLoadingStatus={access.may.watch && status.value === undefined && status.error === null}
             isKnown={
               error === null && sources.value !== undefined && clients !== undefined && status.value !== undefined
@@ -142,19 +144,24 @@ type Props = {
   /** The first status takes a second or two, because the instance waits for the reports of the others. */
   readonly isLoadingStatus?: boolean;
   readonly lacksRedis?: boolean;
+  /** The API key does not get the status, which has all problems. */
+  readonly isLimited?: boolean;
 };
 
 function Overview(props: Props) {
   const { snapshot, backlogs, subscriptions = null, sources, isKnown, isLoadingStatus, lacksRedis = false } = props;
   const hasBanner = outageIn(snapshot) !== undefined || (snapshot?.holding?.webhooks ?? 0) > 0;
   const problems = problemsOf(snapshot, subscriptions, sources, props.clients);
+  const elsewhere = snapshot?.subscriptions.filter(({ name }) => !backlogs.some((own) => own.name === name)) ?? [];
   const total = (state: 'parked' | 'waiting', label: string, note: string, tone: 'bad' | 'warn') => {
-    const count = sum(backlogs.filter(isSetUp).map((backlog) => backlog[state]));
+    const countIn = (some: readonly Backlog[]) => sum(some.filter(isSetUp).map((backlog) => backlog[state]));
+    const others = countIn(elsewhere);
+    const count = countIn(backlogs) + others;
     return (
       <Figure
         label={label}
-        value={number(count)}
-        note={note}
+        value={lacksRedis && backlogs.length === 0 ? 'unknown' : number(count)}
+        note={others > 0 ? `${number(others)} of them in other spaces` : note}
         tone={count > 0 ? tone : 'plain'}
         href={eventsPath({ state })}
       />
@@ -164,7 +171,8 @@ function Overview(props: Props) {
     problems.length > 0 ? (
       <Problems problems={problems} />
     ) : (
-      isKnown && !hasBanner && <Notice tone="good">No problems.</Notice>
+      isKnown &&
+      !hasBanner && <Notice tone="good">No problems{props.isLimited && ' that this API key may see'}.</Notice>
     );
   const withProblems = (backlog: Backlog): Backlog => ({
     ...backlog,

@@ -48,6 +48,20 @@ const listedIn = (snapshot: Snapshot | null): readonly OpenProblem[] =>
 export const problemsOfService = (snapshot: Snapshot | null): OpenProblem[] =>
   listedIn(snapshot).filter((one) => !isOfSubscription(one) && !isOfSource(one));
 
+type Named = { readonly name: string };
+
+/** The status has the problems of all spaces, and the lists have only the space of the API key. */
+export function problemsElsewhere(
+  snapshot: Snapshot | null,
+  subscriptions: readonly Named[] | null,
+  sources: readonly Named[] | null,
+): OpenProblem[] {
+  return listedIn(snapshot).filter((one) => {
+    if (!isOfSubscription(one) && !isOfSource(one)) return false;
+    return !(isOfSource(one) ? sources : subscriptions)?.some(({ name }) => name === one.name);
+  });
+}
+
 /** What follows when a subscription is stopped. */
 const EFFECTS: ReadonlySet<string> = new Set(['items-failing', 'subscription-behind']);
 
@@ -71,8 +85,8 @@ export function problemsIn(states: readonly WithProblems[]): OpenProblem[] {
 /** The states of subscriptions and sources are newer than the status, and also come with keys that may not see that. */
 export function problemsOf(
   snapshot: Snapshot | null,
-  subscriptions: readonly WithProblems[] | null,
-  sources: readonly WithProblems[] | null,
+  subscriptions: readonly (Named & WithProblems)[] | null,
+  sources: readonly (Named & WithProblems)[] | null,
   clients?: readonly WithProblems[],
 ): OpenProblem[] {
   const ofService = problemsOfService(snapshot);
@@ -80,7 +94,8 @@ export function problemsOf(
   const first = new Set(ofService.filter((one) => toneOf(one) === 'bad' && !one.kind.startsWith('client-')));
   return problemsIn([
     { problems: [...ofService, ...ofClients(snapshot, clients)] },
-    ...(sources ?? [{ problems: listedIn(snapshot).filter(isOfSource) }]),
-    ...(subscriptions ?? [{ problems: listedIn(snapshot).filter(isOfSubscription) }]),
+    ...(sources ?? []),
+    ...(subscriptions ?? []),
+    { problems: problemsElsewhere(snapshot, subscriptions, sources) },
   ]).toSorted((a, b) => Number(first.has(b)) - Number(first.has(a)));
 }

@@ -1,11 +1,12 @@
 // One API client: what it has posted, and why it was rejected.
 import type { ClientState } from '../../../client/index.ts';
 import { number } from '../format.ts';
+import { OtherSpace } from '../overview/other-space.tsx';
 import { toneOf } from '../overview/problems.ts';
 import { eventsPath, pathTo, type Route } from '../router.ts';
 import { useSession } from '../session.ts';
 import { Loaded } from '../ui/loaded.tsx';
-import { Empty, Figure, Heading, Notice } from '../ui/parts.tsx';
+import { Figure, Heading, Notice } from '../ui/parts.tsx';
 import { TrafficCard, useTraffic } from '../ui/traffic.tsx';
 import { Figures, Rejections } from './sources-view.tsx';
 import { clientTitle, UNKNOWN_CLIENT, useClients } from './use-clients.ts';
@@ -50,11 +51,7 @@ export function ClientView({ name: linked, place }: { readonly name: string; rea
       <Loaded data={data}>
         {() =>
           state === undefined ? (
-            <div class="card">
-              <Empty icon="search" title="No API client has this name">
-                <p>Its API keys may have been revoked, or belong to another space than yours.</p>
-              </Empty>
-            </div>
+            <OtherSpace kind="API client" name={name} />
           ) : (
             <>
               {state.problems.map((problem) => (

@@ -6,20 +6,14 @@ import { capitalised, duration, number } from '../format.ts';
 import { eventsPath, pathTo } from '../router.ts';
 import { Badge, Link, Table, type Tone } from '../ui/parts.tsx';
 
-export type Backlog = Omit<SubscriptionCounts, 'unread' | 'missed' | 'pausedUntil'> &
-  Pick<SubscriptionState, 'unread' | 'missed'> &
+export type Backlog = Omit<SubscriptionCounts, 'unread' | 'missed' | 'behindSeconds' | 'pausedUntil'> &
+  Pick<SubscriptionState, 'unread' | 'missed' | 'behindSeconds'> &
   Partial<
     Pick<
       SubscriptionState,
       'state' | 'done' | 'estimates' | 'kind' | 'sources' | 'lastFailure' | 'problems' | 'lastHour'
     >
   >;
-
-export function backlogOf(state: SubscriptionState): Backlog {
-  const { oldestUnfinishedAt: oldest } = state;
-  const behindSeconds = state.behindSeconds ?? (oldest === null ? 0 : (Date.now() - Date.parse(oldest)) / 1_000);
-  return { ...state, behindSeconds };
-}
 
 /** Whether it delivers only the last of a burst. */
 export const gathersBursts = (setup: SubscriptionState['setup']): boolean =>
@@ -29,19 +23,28 @@ export const gathersBursts = (setup: SubscriptionState['setup']): boolean =>
 export const isSetUp = ({ state, problem }: Pick<Backlog, 'state' | 'problem'>): boolean =>
   state !== 'paused' || problem === null;
 
+/** For the message after an action: a paused or stopped subscription sends nothing now. */
+export const heldText = (states: readonly Pick<SubscriptionState, 'name' | 'state'>[]): string =>
+  states.map(({ name, state }) => (state === 'active' ? '' : ` Delivery waits while ${name} is ${state}.`)).join('');
+
+/** These figures would show when other spaces have saved events. */
+export const NOT_IN_SPACE = 'not shown to an API key with a space';
+
 /** Below this, items are only on their way. */
 const UP_TO_DATE_SECONDS = 5;
 
 export function behindText(backlog: Backlog): string {
   if (!isSetUp(backlog) || backlog.isPaused) return '–';
+  if (backlog.behindSeconds === null) return 'unknown';
   if (backlog.behindSeconds >= UP_TO_DATE_SECONDS) return duration(backlog.behindSeconds * 1_000);
   return backlog.parked > 0 ? 'none' : 'up to date';
 }
 
 /** A figure that can include items that the subscription does not want is an upper bound. */
 export function countText(backlog: Backlog, name: 'unread' | 'done'): string {
-  const count = backlog[name] ?? null;
-  if (count === null) return '–';
+  const count = backlog[name];
+  if (count === undefined) return '–';
+  if (count === null) return 'unknown';
   return `${count > 0 && backlog.estimates?.includes(name) === true ? '≤ ' : ''}${number(count)}`;
 }
 

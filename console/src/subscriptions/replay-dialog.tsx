@@ -7,8 +7,8 @@ import { messageOf, useSession } from '../session.ts';
 import { Action, Dialog, good, type Message } from '../ui/actions.tsx';
 import { Notice } from '../ui/parts.tsx';
 import { mistakeInSpan, TimeField, timeInputAt } from '../ui/time-field.tsx';
-import { Clock } from '../ui/time.tsx';
-import { useData } from '../use-data.ts';
+import { LIVE_MS, useData } from '../use-data.ts';
+import { heldText } from './backlog.tsx';
 
 const inputAgo = (ms: number) => timeInputAt(Date.now() - ms);
 
@@ -19,32 +19,37 @@ export function ReplayDialog({ state, onClose }: { readonly state: SubscriptionS
   const mistake = mistakeInSpan(start, end);
   const since = mistake === null ? (start.time ?? null) : null;
   const until = end.time;
-  const { value: count, error } = useData(
-    `${since} ${until}`,
-    async (signal) => (since === null ? null : await subscription.countMatches(since, { until, signal })),
-    null,
-  );
-  const { oldestUnfinishedAt: oldest } = state;
-  // A replay without an end moves the position of the subscription, also forward.
-  const maySkip =
-    until === undefined &&
-    oldest !== null &&
-    Date.parse(oldest) < Date.parse(since ?? '') &&
-    (state.unread !== 0 || (state.setup?.orderKey ?? null) !== null);
+  async function preview(signal: AbortSignal) {
+    if (since === null) return { count: null, maySkip: false };
+    const [count, maySkip] = await Promise.all([
+      subscription.countMatches(since, { until, signal }),
+      // A replay without an end moves the position of the subscription, also forward.
+      until === undefined && subscription.wouldSkip(since, { signal }),
+    ]);
+    return { count, maySkip };
+  }
+  const { value, error } = useData(`${since} ${until}`, preview, LIVE_MS);
+  const { count, maySkip = false } = value ?? {};
+  async function replayAll(from: string): Promise<number> {
+    const replayed = await subscription.countMatches(from);
+    await subscription.seek(from, { acceptLoss: maySkip }).finally(onClose);
+    return replayed;
+  }
+  /** After an error, the dialog offers the rest. */
+  async function replaySpan(from: string, to: string): Promise<number> {
+    let reached: string | undefined;
+    const replayed = await subscription
+      .replay(from, to, { onProgress: (time) => (reached = time) })
+      .catch((failure: unknown) => {
+        if (reached !== undefined) setStart(timeInputAt(Date.parse(reached)));
+        throw failure;
+      });
+    onClose();
+    return replayed;
+  }
   async function replay(): Promise<Message> {
-    if (until === undefined) await subscription.seek(since ?? '', { acceptLoss: maySkip }).finally(onClose);
-    else {
-      // After an error, the dialog offers the rest.
-      let reached: string | undefined;
-      await subscription
-        .replay(since ?? '', until, { onProgress: (time) => (reached = time) })
-        .catch((failure: unknown) => {
-          if (reached !== undefined) setStart(timeInputAt(Date.parse(reached)));
-          throw failure;
-        });
-      onClose();
-    }
-    return good(`Replaying ${counted(count ?? 0, 'event')} to ${state.name}.`);
+    const replayed = await (until === undefined ? replayAll(since ?? '') : replaySpan(since ?? '', until));
+    return good(`Replaying ${counted(replayed, 'event')} to ${state.name}.${heldText([state])}`);
   }
   return (
     <Dialog title={`Replay to ${state.name}`} help="docs/subscriptions.md#replay" onClose={onClose}>
@@ -73,8 +78,8 @@ export function ReplayDialog({ state, onClose }: { readonly state: SubscriptionS
       </p>
       {maySkip && (
         <Notice tone="warn">
-          {state.name} has unfinished events since <Clock at={oldest} />. Those before the chosen time that nobody has
-          taken yet would be <b>skipped</b>.
+          {state.name} has undelivered events from before this time. Those that nobody has taken yet would be{' '}
+          <b>skipped</b>. To keep them, choose an earlier time, or an end.
         </Notice>
       )}
       <div class="row end">

@@ -1,8 +1,9 @@
 // One subscription: how far it is, its errors, and its deliveries over time.
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { OpenProblem, SubscriptionState } from '../../../client/index.ts';
+import { type OpenProblem, ProblemError, type SubscriptionState } from '../../../client/index.ts';
 import { counted, number, sentence } from '../format.ts';
+import { OtherSpace } from '../overview/other-space.tsx';
 import { isTroubleOfHandler } from '../overview/problems.ts';
 import { eventsPath, pathTo, type Route } from '../router.ts';
 import { useSession } from '../session.ts';
@@ -17,7 +18,7 @@ import { Figure, Heading, Notice, type Tone } from '../ui/parts.tsx';
 import { Ago, Clock } from '../ui/time.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
 import { Attempts } from './attempts.tsx';
-import { aboutText, backlogOf, behindText, countText, gathersBursts, isSetUp, StateBadge } from './backlog.tsx';
+import { aboutText, behindText, countText, gathersBursts, isSetUp, NOT_IN_SPACE, StateBadge } from './backlog.tsx';
 import { ErrorGroupsCard } from './error-groups.tsx';
 import { LossNotices } from './loss-notices.tsx';
 import { PauseDialog } from './pause-dialog.tsx';
@@ -41,6 +42,7 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
   const [isReplaying, setReplaying] = useState(false);
   const [isPausing, setPausing] = useState(false);
   const state = data.value;
+  const isMissing = data.error instanceof ProblemError && data.error.code === 'not-found';
   const entry = { kind: 'subscriptions', name, list: useSetup().value } as const;
   return (
     <>
@@ -48,7 +50,7 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
         title={name}
         parent={['Subscriptions', pathTo('subscriptions')]}
         badge={state && <StateBadge {...state} />}
-        about={state && aboutText(backlogOf(state))}
+        about={state && aboutText(state)}
       >
         {state && (
           <a class="button" href={eventsPath({ subscription: name })}>
@@ -70,7 +72,8 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
         )}
       </Heading>
       {(state === undefined || !isSetUp(state)) && <EntryProblem {...entry} />}
-      <Loaded data={data}>
+      {isMissing && <OtherSpace kind="subscription" name={name} />}
+      <Loaded data={data} isExplained={isMissing}>
         {(loaded) => (
           <>
             {isSetUp(loaded) ? (
@@ -158,9 +161,16 @@ function Notices({ cause, ...state }: SubscriptionState & { readonly cause: stri
   );
 }
 
+function lagNoteOf(state: SubscriptionState): ComponentChildren {
+  const { behindSeconds, oldestUnfinishedAt: oldest, parked } = state;
+  if (!isSetUp(state)) return 'it is removed';
+  if (behindSeconds === null) return NOT_IN_SPACE;
+  if (oldest !== null) return ['oldest from ', <Clock key="oldest" at={oldest} />];
+  return parked > 0 ? 'apart from parked events' : 'nothing is open';
+}
+
 function Figures(state: SubscriptionState) {
   const { name, leased, waiting, parked, oldestUnfinishedAt: oldest, limit, outdated } = state;
-  const backlog = backlogOf(state);
   const hasBursts = gathersBursts(state.setup);
   const pathOf = (wanted: string): string => eventsPath({ subscription: name, state: wanted });
   return (
@@ -168,22 +178,14 @@ function Figures(state: SubscriptionState) {
       <Figure
         label="Lag"
         apiName="behindSeconds"
-        value={behindText(backlog)}
-        note={
-          !isSetUp(state)
-            ? 'it is removed'
-            : oldest === null
-              ? parked > 0
-                ? 'apart from parked events'
-                : 'nothing is open'
-              : ['oldest from ', <Clock key="oldest" at={oldest} />]
-        }
+        value={behindText(state)}
+        note={lagNoteOf(state)}
         href={eventsPath({ subscription: name, since: oldest })}
       />
       <Figure
         label="Queued"
         apiName="unread"
-        value={countText(backlog, 'unread')}
+        value={countText(state, 'unread')}
         note={limit ? `held back by ${LIMITS[limit] ?? limit}` : 'not tried yet'}
         href={pathOf('unread')}
       />
@@ -202,7 +204,7 @@ function Figures(state: SubscriptionState) {
         tone={parked > 0 && isSetUp(state) ? 'bad' : 'plain'}
         href={pathOf('parked')}
       />
-      <Figure label="Delivered" value={countText(backlog, 'done')} note="confirmed" href={pathOf('done')} />
+      <Figure label="Delivered" value={countText(state, 'done')} note="confirmed" href={pathOf('done')} />
       {outdated && (
         <Figure
           label="Outdated"

@@ -5,7 +5,7 @@ import { Icon } from '../ui/icon.tsx';
 import { Loaded } from '../ui/loaded.tsx';
 import { Empty, Heading } from '../ui/parts.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
-import { backlogOf, BacklogTable, isSetUp } from './backlog.tsx';
+import { BacklogTable, isSetUp } from './backlog.tsx';
 import { ErrorGroupsCard } from './error-groups.tsx';
 
 /** Each asks for its groups. The others show them on their own pages. */
@@ -44,7 +44,11 @@ export function SubscriptionsView() {
         {(states) => (
           <>
             <div class="card">
-              {states.length === 0 ? <NoSubscriptions /> : <BacklogTable backlogs={states.map(backlogOf)} />}
+              {states.length === 0 ? (
+                <NoSubscriptions isLimited={access.subscriptions !== null} />
+              ) : (
+                <BacklogTable backlogs={states} />
+              )}
             </div>
             {failing.map((state) => (
               <ErrorGroupsCard key={state.name} state={state} title={`Errors in ${state.name}`} />
@@ -56,11 +60,14 @@ export function SubscriptionsView() {
   );
 }
 
-const NoSubscriptions = () => (
-  <Empty title="No subscriptions yet">
-    <p>
-      Events are saved, but none of your systems gets them. <a href={formPath('subscriptions')}>Add one</a> to change
-      that.
-    </p>
-  </Empty>
-);
+const NoSubscriptions = ({ isLimited }: { readonly isLimited: boolean }) =>
+  isLimited ? (
+    <Empty title="No subscriptions that this API key may see" />
+  ) : (
+    <Empty title="No subscriptions yet">
+      <p>
+        Events are saved, but none of your systems gets them. <a href={formPath('subscriptions')}>Add one</a> to change
+        that.
+      </p>
+    </Empty>
+  );
