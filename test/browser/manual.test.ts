@@ -42,6 +42,15 @@ test('from the index to a page, and with the keyboard from a search to a setting
   expect(seen.urls.filter((url) => !url.startsWith(`${root}/`) && !url.startsWith('data:'))).toEqual([]);
 });
 
+test('a wrong address shows a page that leads to the index', async () => {
+  const { page } = await openPage();
+  expect((await page.goto(`${root}/manual/reference/nothing`))?.status()).toBe(404);
+  await page.getByRole('heading', { name: 'No such page' }).waitFor();
+  expect(await flawsOf(page)).toEqual([]);
+  await page.getByRole('link', { name: 'Go to its index' }).click();
+  await page.waitForURL(`${root}/manual`);
+});
+
 test('a search that could not be loaded says so, and works at the next attempt', async () => {
   const { page } = await openPage(`${root}/manual/push`);
   await page.route('**/search.json', (route) => route.fulfill({ status: 502 }));

@@ -32,17 +32,22 @@ export const linkedAt = (root: string, html: string): string => html.replaceAll(
 
 export type Page = { readonly html: string; readonly headers: Readonly<Record<string, string>> };
 
-/** A page whose links are relative, so that it works below any path without a setting. `depth` counts the segments of its own path. */
+/** The relative path from this URL to the root of the service. `depth` counts the segments of the URL's path. */
+export function rootFor(url: string): { readonly root: string; readonly depth: number } {
+  const [, ...segments] = url.split('?', 1)[0]?.split('/') ?? [];
+  // Each one makes every link of the page longer.
+  if (segments.length > MAX_PAGE_SLASHES)
+    throw new ProblemError('uri-too-long', `the path of a page can have at most ${MAX_PAGE_SLASHES} slashes`);
+  return { root: '../'.repeat(Math.max(segments.length - 1, 0)) || './', depth: segments.filter(Boolean).length };
+}
+
+/** A page whose links are relative, so that it works below any path without a setting. */
 export function fixedPage(pageAt: (root: string, depth: number) => Page): FixedResponse {
   let etag: string | undefined;
   /** Nearly all requests want the same form. */
   let last: { readonly form: string; readonly response: FixedResponse } | undefined;
   return (request, reply) => {
-    const [, ...segments] = request.url.split('?', 1)[0]?.split('/') ?? [];
-    // Each one makes every link of the page longer.
-    if (segments.length > MAX_PAGE_SLASHES)
-      throw new ProblemError('uri-too-long', `the path of a page can have at most ${MAX_PAGE_SLASHES} slashes`);
-    const [root, depth] = ['../'.repeat(Math.max(segments.length - 1, 0)) || './', segments.filter(Boolean).length];
+    const { root, depth } = rootFor(request.url);
     if (last?.form !== root + depth) {
       // Each URL has only one form of the page.
       etag ??= strongEtag(pageAt('/', 0).html);
