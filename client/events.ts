@@ -121,11 +121,12 @@ export type EventPage = Page & {
 };
 
 /**
+ * - `exact`: the words are in a row, and no part of a longer word, number or e-mail address. Use it to choose what to erase.
  * - `whole`: a short number or code is not found inside a longer one, so 4711 finds `ORD-4711` but not `147110`. This is
  *   quick in the archive.
  * - `anywhere`: every occurrence.
  */
-export type SearchMatch = 'whole' | 'anywhere';
+export type SearchMatch = 'exact' | 'whole' | 'anywhere';
 
 export type SearchCall = PageCall & {
   /** By default `whole`, and then `anywhere` unless that has found the text as it was typed. */

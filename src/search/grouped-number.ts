@@ -3,6 +3,7 @@ import { GAP, MAX_RUN_LENGTH } from './digit-groups.ts';
 import type { Term } from './needle.ts';
 import { cutsNumberAt, type Occurrence } from './pattern.ts';
 import { findTerms, groupedTermOf, MANY_GROUPS, termOfNumber, type TermSink } from './terms.ts';
+import { standsAlone } from './word-ends.ts';
 import { STEP_LENGTH, type Work } from './work.ts';
 
 /** As long as the longest IBAN. */
@@ -27,6 +28,14 @@ const THOUSANDS = String.raw`[.,'’ \u00a0\u2009\u202f]?`;
 /** The 0 of `+49 (0) 151` belongs to the gap. */
 const sourceOf = (char: string): string => (char === '0' ? String.raw`(?!(?<=\()0\))0` : char);
 const significant = (digits: string): string => digits.replace(/^0+/, '');
+/** The digits of a customer's number can also be those of a price, or of two numbers in a list. */
+const MAY_BE_OTHER_NUMBER = /,|^[^.]*\.[^.]*$/;
+
+function isExactIn(text: string, { start, end, text: found }: Occurrence): boolean {
+  const [zeros = ''] = /0*$/.exec(text.slice(Math.max(0, start - MAX_CHARS), start)) ?? [];
+  const ends = { isStartWhole: true, isEndWhole: true };
+  return !MAY_BE_OTHER_NUMBER.test(found) && standsAlone(text, start - zeros.length, end, ends);
+}
 
 export class GroupedNumber {
   /** A text with the number has one of these terms. Empty if the filters cannot tell. */
@@ -36,6 +45,7 @@ export class GroupedNumber {
   readonly pattern: Pick<GroupedNumber, 'findIn'> = this;
   readonly #regex: RegExp;
   readonly #isStartWhole: boolean;
+  #isExact = false;
 
   private constructor(source: string, alternatives: readonly number[], isStartWhole: boolean, isNarrowed: boolean) {
     this.#regex = new RegExp(source, 'gi');
@@ -63,6 +73,13 @@ export class GroupedNumber {
     if (!isWhole) return new GroupedNumber(source, [], false, false);
     const [longest = ''] = (chars.match(/[1-9]\d*/g) ?? []).toSorted((a, b) => b.length - a.length);
     return new GroupedNumber(String.raw`${source}(?!\d)`, termsOf(longest), !isAccount, true);
+  }
+
+  /** Finds the number only where it is no part of a longer word or code. */
+  static exactly(typed: string): GroupedNumber | null {
+    const number = GroupedNumber.of(typed, true);
+    if (number !== null) number.#isExact = true;
+    return number;
   }
 
   /** `1219.90` is also `1.219,90`, `1219.9`, and `121990` in cents. An amount is always whole. */
@@ -98,7 +115,9 @@ export class GroupedNumber {
         continue;
       }
       const occurrence = { start, end: start + found[0].length, text: found[0] };
-      if (!(this.#isStartWhole && cutsNumberAt(text, start)) && this.#hasTerm(text, occurrence)) return occurrence;
+      const isCut =
+        (this.#isStartWhole && cutsNumberAt(text, start)) || (this.#isExact && !isExactIn(text, occurrence));
+      if (!isCut && this.#hasTerm(text, occurrence)) return occurrence;
       at = start + 1;
     }
     return null;

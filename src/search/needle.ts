@@ -1,9 +1,7 @@
 // One part of a searched text: how it is found, and the terms that every text with it has.
 import { type Edge, Pattern } from './pattern.ts';
 import { findTerms } from './terms.ts';
-
-/** Whether each end must not cut a number or code in two. */
-export type Ends = { readonly isStartWhole: boolean; readonly isEndWhole: boolean };
+import { type Ends, standsAlone } from './word-ends.ts';
 
 /** `length` is that of its text: longer ones are rarer. */
 export type Term = { readonly hash: number; readonly length: number };
@@ -21,8 +19,9 @@ export class Needle {
   readonly #makePattern: () => Pattern;
   #pattern: Pattern | undefined;
 
-  /** `text` neither begins nor ends with a space. */
-  constructor(text: string, { isStartWhole, isEndWhole }: Ends) {
+  /** `text` neither begins nor ends with a space. A whole end cuts no number or code, and with `isExact` no word. */
+  constructor(text: string, ends: Ends, isExact: boolean) {
+    const { isStartWhole, isEndWhole } = ends;
     const terms: Term[] = [];
     // A few digits at the end of a long id are no number to people.
     let start: Edge = isStartWhole && /^\d[a-z\d]{0,10}(?![a-z\d])/i.test(text) ? 'number' : 'open';
@@ -38,8 +37,10 @@ export class Needle {
     });
     this.terms = terms.toSorted((a, b) => b.length - a.length);
     this.isNarrowed = start !== 'open' || end !== 'open';
+    const accepts = (searched: string, from: number, to: number): boolean =>
+      !isExact || standsAlone(searched, from, to, ends);
     // The filters of the archive do not know that ß is SS, so that holds only for texts that need none.
-    this.#makePattern = () => new Pattern(text, { start, end, isLoose: terms.length === 0 });
+    this.#makePattern = () => new Pattern(text, { start, end, isLoose: terms.length === 0, accepts });
   }
 
   /** Most needles of a pasted body never need theirs. */

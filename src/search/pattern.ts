@@ -8,7 +8,13 @@ import { STEP_LENGTH, type Work } from './work.ts';
 export type Edge = 'open' | 'number' | 'code';
 
 /** `isLoose`: ß is ss, the Turkish İ and ı are i, and invisible characters in a word do not count. */
-type Rules = { readonly start: Edge; readonly end: Edge; readonly isLoose: boolean };
+type Rules = {
+  readonly start: Edge;
+  readonly end: Edge;
+  readonly isLoose: boolean;
+  /** The search goes on after an occurrence that this rejects. */
+  readonly accepts: (text: string, start: number, end: number) => boolean;
+};
 
 /** `text` has one space for each run of them. */
 export type Occurrence = { readonly start: number; readonly end: number; readonly text: string };
@@ -120,9 +126,10 @@ export class Pattern {
       scan.advance(at, this.#afterChar, this.#afterChar, false);
     } else scan.advance(at, this.#places.get(code), gaps, true);
     if (!scan.isComplete) return null;
-    const { start, end } = this.#rules;
+    const { start, end, accepts } = this.#rules;
     if (end !== 'open' && CUTS_END[end].test(text.charAt(at + 1))) return null;
-    return start !== 'open' && cutsAt(start, text, scan.start) ? null : scan.occurrenceIn(text);
+    if (start !== 'open' && cutsAt(start, text, scan.start)) return null;
+    return accepts(text, scan.start, at + 1) ? scan.occurrenceIn(text) : null;
   }
 }
 

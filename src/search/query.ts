@@ -2,14 +2,15 @@
 import { GroupedNumber } from './grouped-number.ts';
 import { readJson } from './json-tokens.ts';
 import { cleaned } from './letters.ts';
-import { type Ends, Needle } from './needle.ts';
+import { Needle } from './needle.ts';
 import type { Occurrence } from './pattern.ts';
-import { allWays, type Searchable, type SearchedText, searchedTexts, unescaped } from './searched-texts.ts';
+import { allWays, asMeant, type Searchable, type SearchedText, searchedTexts, unescaped } from './searched-texts.ts';
+import type { Ends } from './word-ends.ts';
 import { MAX_WORDS_LENGTH, readingsOf } from './words.ts';
 import { trimmed, type Work } from './work.ts';
 
-/** `whole`: the ends of the text do not cut a number or a code. */
-export type Match = 'whole' | 'anywhere';
+/** `whole`: the ends of the text do not cut a number or a code. `exact`: nor a word, and its words are in a row. */
+export type Match = 'exact' | 'whole' | 'anywhere';
 
 export type Snippet = {
   readonly place: SearchedText['place'] | 'id';
@@ -47,9 +48,11 @@ export class Query {
   readonly #except: Query | null;
   readonly #foundAsTyped = new WeakSet<Snippet>();
 
-  private constructor(spellings: readonly Spelling[], canBeNarrowed: boolean, except: Query | null = null) {
+  private constructor(spellings: readonly Spelling[], asked: Match, except: Query | null = null) {
     const matchOf = (some: readonly Spelling[]): Match =>
-      canBeNarrowed && some.some(({ needles }) => needles.some(({ isNarrowed }) => isNarrowed)) ? 'whole' : 'anywhere';
+      asked === 'exact' || some.some(({ needles }) => needles.some(({ isNarrowed }) => isNarrowed))
+        ? asked
+        : 'anywhere';
     this.match = matchOf(spellings);
     this.matchAsTyped = matchOf(spellings.filter(({ isAsTyped }) => isAsTyped));
     this.terms = spellings.flatMap(({ needles, terms }) => {
@@ -65,7 +68,7 @@ export class Query {
     const text = yield* trimmed(typed);
     const clean = yield* trimmed(yield* inPieces(text, cleaned));
     const members = yield* membersIn(text);
-    const asOne = (one: string): Part[] => [{ text: one.slice(0, MAX_LENGTH), ...endsOf(one, match === 'whole') }];
+    const asOne = (one: string): Part[] => [{ text: one.slice(0, MAX_LENGTH), ...endsOf(one, match) }];
     const asTyped = yield* spellingsOf([members ?? asOne(text)]);
     const cleanMembers = clean === text ? members : yield* membersIn(clean);
     const readings =
@@ -79,13 +82,13 @@ export class Query {
       const needles: Wanted[] = [];
       for (const part of parts) {
         yield;
-        needles.push((part.isWord && GroupedNumber.of(part.text, match === 'whole')) ?? new Needle(part.text, part));
+        needles.push((part.isWord && numberOf(part.text, match)) ?? new Needle(part.text, part, match === 'exact'));
       }
       const isAsTyped = asTyped.includes(parts);
       const isNew = needles.some((one) => one instanceof GroupedNumber) || !asTyped.some((one) => isSame(one, parts));
       if (isAsTyped || isNew) spellings.push({ needles, terms: yield* rarestTerms(needles), isAsTyped });
     }
-    return new Query(spellings, members === null);
+    return new Query(spellings, match === 'whole' && members !== null ? 'anywhere' : match);
   }
 
   /** Finds the items that any of the texts finds. */
@@ -94,16 +97,13 @@ export class Query {
     for (const text of typed) queries.push(yield* Query.of(text, match));
     if (queries.length === 1) return queries[0] as Query;
     const spellings = queries.flatMap((query) => query.#spellings);
-    return new Query(
-      spellings,
-      queries.some((query) => query.match === 'whole'),
-    );
+    return new Query(spellings, queries.some((query) => query.match === match) ? match : 'anywhere');
   }
 
   /** Finds the text as it was typed inside longer numbers and codes, in the items that `whole` does not find. */
   static *beyondWhole(typed: string): Work<Query> {
     const asTyped = (yield* Query.of(typed, 'anywhere')).#spellings.filter(({ isAsTyped }) => isAsTyped);
-    return new Query(asTyped, false, yield* Query.of(typed, 'whole'));
+    return new Query(asTyped, 'anywhere', yield* Query.of(typed, 'whole'));
   }
 
   /** Whether the filters of the archive rule out nothing. */
@@ -122,7 +122,7 @@ export class Query {
   }
 
   *#findUnlessExcepted(texts: readonly SearchedText[]): Work<Snippet | null> {
-    const snippet = yield* this.#findIn(texts);
+    const snippet = yield* this.#findIn(this.match === 'exact' ? yield* asMeant(texts) : texts);
     return snippet !== null && this.#except !== null && (yield* this.#except.#findIn(texts)) !== null ? null : snippet;
   }
 
@@ -145,14 +145,17 @@ export class Query {
 /** The longest word comes first: it rules out most items, and makes the best snippet. */
 const wordsOf = (text: string, match: Match): Part[][] =>
   readingsOf(text).map((words) =>
-    words
+    (match === 'exact' ? [words.join(' ')] : [...new Set(words)])
       .toSorted((a, b) => b.length - a.length)
-      .map((word) => ({ text: word, ...endsOf(word, match === 'whole'), isWord: true })),
+      .map((word) => ({ text: word, ...endsOf(word, match), isWord: true })),
   );
 
-const endsOf = (text: string, isWhole: boolean): Ends => ({
-  isStartWhole: isWhole,
-  isEndWhole: isWhole && text.length <= MAX_LENGTH,
+const numberOf = (word: string, match: Match): GroupedNumber | null =>
+  match === 'exact' ? GroupedNumber.exactly(word) : GroupedNumber.of(word, match === 'whole');
+
+const endsOf = (text: string, match: Match): Ends => ({
+  isStartWhole: match !== 'anywhere',
+  isEndWhole: match !== 'anywhere' && text.length <= MAX_LENGTH,
 });
 
 /** The members of pasted JSON, so that neither their order nor the others matter. Null for other texts. */

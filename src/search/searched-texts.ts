@@ -59,6 +59,18 @@ function* bothWays(place: SearchedText['place'], sent: string, mayBeForm: boolea
   return [{ place, text: plain }, ...(plain === sent ? [] : [{ place, text: sent, isEscaped: true }])];
 }
 
+/** One reading of each text. In the others, `Ann\u00e9` has the word `Ann`, and `jo+ann@shop.test` the address of Ann. */
+export function* asMeant(texts: readonly SearchedText[]): Work<SearchedText[]> {
+  const meant: SearchedText[] = [];
+  for (const { place, text, isEscaped } of texts) {
+    if (isEscaped !== true) meant.push({ place, text });
+    // A form has neither a space nor an @, so the plus in this text is a plus.
+    else if (text.includes('+') && (text.includes(' ') || text.includes('@')))
+      meant[meant.length - 1] = { place, text: yield* unescaped(text) };
+  }
+  return meant;
+}
+
 const QUOTE = 0x22;
 const MARKS = [...Buffer.from(String.raw`\%&+`)];
 

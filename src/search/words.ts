@@ -8,12 +8,12 @@ export const MAX_WORDS = 32;
 
 const WORD = new RegExp(String.raw`["${QUOTES}](.*?)["${QUOTES}](?=[,;]?(?:\s|$))[,;]?|\S+`, 'gs');
 const DIGITS = new RegExp(String.raw`^\p{Sc}?[\d+()/.,'’${DASHES}-]+\p{Sc}?$`, 'u');
-const CURRENCY = /^\p{Sc}$/u;
+const LONE_SIGN = /^[\p{Sc}#№]$/u;
 const IBAN_START = /^[a-z]{2}\d\d$/i;
 const IBAN_GROUP = /^[a-z\d]{1,4}$/i;
 
-/** What is copied along with a word from a sentence or a mail. */
-const BEFORE_WORD = /^(?:<|mailto:|tel:)+/i;
+/** What is copied along with a word from a sentence or a mail, such as the # of an order number. */
+const BEFORE_WORD = /^(?:<|mailto:|tel:|[#№](?=[a-z_-]*\d))+/i;
 const AFTER_WORD = /(?<=[\p{L}\p{N}])[>.,;:!?]{1,3}$/u;
 
 type Word = { readonly text: string; readonly isQuoted: boolean };
@@ -23,7 +23,7 @@ export function readingsOf(text: string): string[][] {
   const words = Array.from(text.matchAll(WORD), ([written, quoted]) => ({
     text: quoted?.trim() ?? written,
     isQuoted: quoted !== undefined,
-  })).filter((word) => word.text !== '' && (word.isQuoted || !CURRENCY.test(word.text)));
+  })).filter((word) => word.text !== '' && (word.isQuoted || !LONE_SIGN.test(word.text)));
   if (words.length === 0 || words.length > MAX_WORDS) return [[text]];
   const [apart, joined]: [string[], string[]] = [[], []];
   for (let at = 0; at < words.length;) {
@@ -32,7 +32,7 @@ export function readingsOf(text: string): string[][] {
     apart.push(...(isOneNumber(groups) ? [groups.join(' ')] : groups));
     at += groups.length;
   }
-  return [apart, joined].map((reading) => [...new Set(reading)]);
+  return [apart, joined];
 }
 
 function withoutPunctuation({ text: word, isQuoted }: Word): string {

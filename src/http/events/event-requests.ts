@@ -97,9 +97,9 @@ export const eventSearchBody = z
           description:
             'Further texts like `text`. An event needs only one of all texts, and is read once for all. It needs `match`, and a `limit` of at least the number of texts.',
         }),
-      match: z.enum(['whole', 'anywhere'], 'must be whole or anywhere').optional().meta({
+      match: z.enum(['exact', 'whole', 'anywhere'], 'must be exact, whole or anywhere').optional().meta({
         description:
-          '`whole` does not find a number or short code inside a longer one, and is quick in the archive. `anywhere` finds every occurrence. By default `whole`, and then `anywhere` unless that has found the text as it was typed.',
+          '`exact` finds the words only in a row, and not inside a longer word, number or e-mail address: use it to choose what to erase. `whole` does not find a number or short code inside a longer one, and is quick in the archive. `anywhere` finds every occurrence. By default `whole`, and then `anywhere` unless that has found the text as it was typed.',
       }),
       in: z.enum(['events', 'history'], 'must be events or history').optional().meta({
         description:

@@ -23,6 +23,40 @@ function passesFilter({ terms }: Query, item: Searchable): boolean {
   return terms.some((list) => list.every((term) => has.has(term)));
 }
 
+describe('an exact match', () => {
+  test.each([
+    ['5012', '{"total":150120,"name":"#5012"}'],
+    ['#5012', '{"order":5012}'],
+    ['ann@shop.test', 'joann@shop.test, not <Ann@Shop.test>.'],
+    ['ann@shop.test', 'a=b+c&mail=ann%40shop.test'],
+    ['ann@shop.test', 'メールはann@shop.testです'],
+    ['mailto:jo+ann@shop.test', 'no account for jo+ann@shop.test'],
+    ['Jürgen Größer', 'name=J%C3%9CRGEN+GR%C3%96SSER'],
+    ['"Ann Lee"', "Ann  Lee's order"],
+    ['0151 55501234', '{"phone":"0151-555-01234"}'],
+    ['{"customer": 17}', '{"order":1,"customer":17}'],
+    ['a'.repeat(450), `${'a'.repeat(450)}.`],
+  ])('of %s is in %s', async (typed, text) => {
+    expect(await find(typed, text, 'exact')).not.toBeNull();
+    expect(passesFilter(queryOf(typed, 'exact'), itemOf(text))).toBe(true);
+  });
+
+  test.each([
+    ...['50121', '15012', '5012.50', 'a5012', '5012@shop.test', 'ab-5012-cd'].map((text) => ['5012', text]),
+    ...['jo', 'jo.', 'jo+', 'jo_', "o'", 'j&#246;'].map((start) => ['ann@shop.test', `${start}ann@shop.test`]),
+    ['ann@shop.test', 'ann@shop.test.uk'],
+    ['Ann', String.raw`{"name":"Ann\u00e9"}`],
+    ['Ann Lee', '{"from":"Ann Falk","to":"Max Lee"}'],
+    ['Lee Lee', 'Max Lee'],
+    ['Ann Lee', 'Mary-Ann Lee'],
+    ['王伟', '王伟明'],
+    ['5012345', '{"total":50123.45}'],
+  ])('of %s is not in %s, which the search for an erasure lists', async (typed = '', text = '') => {
+    expect(await find(typed, text, 'exact')).toBeNull();
+    expect(await find(typed, text, 'anywhere')).not.toBeNull();
+  });
+});
+
 describe('what a support desk types', () => {
   test.each([
     ['4711', '{"order":4711}'],
@@ -64,6 +98,9 @@ describe('what a support desk types', () => {
     ['Hanna Vogel', '{"last_name":"Vogel","first_name":"Hanna"}'],
     ['Vogel, Hanna', 'first_name=Hanna&last_name=Vogel'],
     ['“Hanna Vogel” 4711', '{"order":4711,"note":"for Hanna Vogel, please"}'],
+    ['#4711', '{"order":4711}'],
+    ['# 4711', '{"order":4711}'],
+    ['#SO-4711', '{"order":"SO-4711"}'],
     ['4711.', '{"name":"#4711"}'],
     ['4711,', '{"name":"#4711"}'],
     ['Hanna <jo@example.com>', '{"name":"Hanna","mail":"jo@example.com"}'],
