@@ -14,7 +14,14 @@ const FONTS = {
   'text.woff2': '@fontsource-variable/inter/files/inter-latin-wght-normal.woff2',
   'code.woff2': '@fontsource/jetbrains-mono/files/jetbrains-mono-latin-400-normal.woff2',
 };
-const INCLUDED = ['preact', 'uplot', 'minisearch', '@fontsource-variable/inter', '@fontsource/jetbrains-mono'];
+const INCLUDED = [
+  'preact',
+  'uplot',
+  'minisearch',
+  'csv-stringify',
+  '@fontsource-variable/inter',
+  '@fontsource/jetbrains-mono',
+];
 
 /** In one step, because an instance may be starting meanwhile. */
 function write(name, content) {

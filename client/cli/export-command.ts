@@ -1,9 +1,11 @@
 // items export: stored items, and what the export lacks of them.
 import { type FileHandle, open } from 'node:fs/promises';
 import { type Item, POSTED_MEMBERS } from '../contract.ts';
+import { CsvTable, cutCellsText } from '../csv-table.ts';
 import { MAX_EXPORTED_LINE_BYTES } from '../limits.ts';
 import type { ExportCall, ExportPage, Undelivered } from '../moving.ts';
 import { type Command, type Context, EXIT, textOf, UsageError } from './command.ts';
+import { csvPieces } from './csv-export.ts';
 import { stringifyExactly } from './exact-json.ts';
 import { withZone } from './local-time.ts';
 
@@ -11,9 +13,11 @@ const OWNER_ONLY = 0o600;
 const SOURCES_DEADLINE_MS = 20_000;
 
 export const exportItems: Command = {
-  summary: 'Prints every item, oldest first, one JSON object per line. Says what it has left out.',
+  summary: 'Prints every item, oldest first, as JSON lines or as CSV. Says what it has left out.',
   usage: '[options]',
-  help: `  --all               everything that another deployment needs: --requests, and the items of all spaces. The API key
+  help: `  --format FORMAT     ndjson for programs and imports, or csv for spreadsheets, with a column for each field. By default
+                      ndjson, unless --out ends with .csv
+  --all               everything that another deployment needs: --requests, and the items of all spaces. The API key
                       needs the scope setup
   --requests          with the method, path, query, headers and exact body of each webhook. An import of these lines
                       keeps the source of each item
@@ -24,6 +28,7 @@ export const exportItems: Command = {
   --after CURSOR      continue after the cursor that an earlier export printed; repeat its other options
   --content-only      only the posted content: {"content": …} per line`,
   options: {
+    format: { type: 'string' },
     all: { type: 'boolean', default: false },
     requests: { type: 'boolean', default: false },
     source: { type: 'string' },
@@ -40,6 +45,7 @@ export const exportItems: Command = {
     const selection = selectionOf(context);
     const isContentOnly = values['content-only'] === true;
     const path = textOf(values, 'out');
+    const table = isCsv(context) ? new CsvTable() : null;
     let cursor = textOf(values, 'after');
     await using file = path === undefined ? null : await open(path, cursor === undefined ? 'w' : 'a', OWNER_ONLY);
     // An existing file keeps its mode. A device must keep it, and some file systems have none.
@@ -47,21 +53,27 @@ export const exportItems: Command = {
       await file?.chmod(OWNER_ONLY).catch(() => output.say(`Warning: other users may be able to read ${path}.`));
     const gaps = new Gaps();
     let count = 0;
-    try {
+    async function* pages(): AsyncGenerator<string[]> {
       for await (const page of client.exportPages({ ...selection, cursor, signal })) {
         const lines = page.items.map((item) => stringifyExactly(isContentOnly ? asPosted(item) : item));
-        if (lines.length > 0) await write(context, file, lines.join('\n'));
+        if (lines.length > 0) yield lines;
         count += lines.length;
         gaps.add(isContentOnly ? { ...page, lacksRequests: false } : page, lines);
         cursor = page.nextCursor ?? cursor;
       }
+    }
+    try {
+      if (table === null) for await (const lines of pages()) await write(context, file, `${lines.join('\n')}\n`);
+      else for await (const piece of csvPieces(pages(), table)) await write(context, file, piece);
     } catch (error) {
       for (const note of gaps.notes()) output.say(note);
-      if (cursor !== undefined) output.say(`Stopped. Go on with: --after ${cursor}`);
+      if (table !== null) output.say('Stopped, and the CSV is incomplete. Export it again.');
+      else if (cursor !== undefined) output.say(`Stopped. Go on with: --after ${cursor}`);
       throw error;
     }
     await file?.sync();
     for (const note of gaps.notes()) output.say(note);
+    if (table !== null && table.cutCells > 0) output.say(cutCellsText(table.cutCells));
     if (selection.all ?? selection.requests) await nameRejected(context);
     if (count === 0 && (selection.source ?? selection.since ?? selection.until) !== undefined)
       output.say('No item matches these options.');
@@ -69,6 +81,15 @@ export const exportItems: Command = {
     return EXIT.ok;
   },
 };
+
+function isCsv({ values }: Context): boolean {
+  // A spreadsheet would open such a file, and run the formulas that it finds between the commas of JSON.
+  const format = textOf(values, 'format') ?? (/\.csv$/i.test(textOf(values, 'out') ?? '') ? 'csv' : 'ndjson');
+  if (format !== 'csv' && format !== 'ndjson') throw new UsageError('--format must be ndjson or csv.');
+  if (format === 'csv' && (values['after'] !== undefined || values['content-only'] === true))
+    throw new UsageError('--after and --content-only need --format ndjson. To divide a CSV, use --since and --until.');
+  return format === 'csv';
+}
 
 /** A move would leave them behind. The export is whole by now, so this must not fail it. */
 async function nameRejected({ client, output, signal }: Context): Promise<void> {
@@ -163,11 +184,11 @@ function undeliveredText({ subscription, parked, waiting, unread }: Undelivered)
 
 const asPosted = (item: Item): object => Object.fromEntries(POSTED_MEMBERS.map((name) => [name, item[name]]));
 
-async function write({ output }: Context, file: FileHandle | null, lines: string): Promise<void> {
-  if (file === null) return await output.line(lines);
+async function write({ output }: Context, file: FileHandle | null, text: string): Promise<void> {
+  if (file === null) return await output.write(text);
   const { size } = await file.stat();
   try {
-    await file.appendFile(`${lines}\n`);
+    await file.appendFile(text);
   } catch (error) {
     // Remove the incomplete page, because the next export writes it again. A device cannot be truncated.
     await file.truncate(size).catch(() => {});

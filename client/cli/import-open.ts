@@ -122,7 +122,7 @@ async function openChecked(
   const source = await openText(read(), options);
   const isPipe = options.isLive === true && source.table === undefined;
   if (isPipe && (hints.format === 'csv' || hasTableOptions(hints) || findForm(source, hints).format === 'csv')) {
-    const file = await spooled(source.chunks);
+    const file = await spooled(source.chunks, 'A table from standard input', 'import a file');
     try {
       const checked = await openChecked(() => bytesIn(file), {}, hints, check);
       return { ...checked, source, chunks: thenClose(checked.chunks, file) };

@@ -9,9 +9,13 @@ export class Output {
     this.isJson = isJson;
   }
 
-  /** Writes a line of data. Waits for a slow reader. */
+  /** Writes data. Waits for a slow reader. */
+  async write(text: string): Promise<void> {
+    if (!process.stdout.write(text)) await once(process.stdout, 'drain');
+  }
+
   async line(text: string): Promise<void> {
-    if (!process.stdout.write(`${text}\n`)) await once(process.stdout, 'drain');
+    await this.write(`${text}\n`);
   }
 
   async json(value: unknown): Promise<void> {

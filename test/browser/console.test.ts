@@ -568,6 +568,7 @@ test('failing events are filtered, and all of them are downloaded, dropped and s
   await expectText(rowsOf(page).first(), /many\.new[^]*mine\s+failing\s+HTTP 503\s+1 attempt · retry in \d+ min/);
 
   await buttonOf(page, 'Download…').click();
+  await dialog.getByRole('radio', { name: 'NDJSON' }).check();
   const [file] = await Promise.all([page.waitForEvent('download'), buttonOf(dialog, 'Download 110 events').click()]);
   const lines = readFileSync(await file.path(), 'utf8')
     .trimEnd()

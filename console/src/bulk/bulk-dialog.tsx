@@ -1,16 +1,18 @@
 // Sends many events again, drops them or downloads them. It counts them first, and shows how far it is.
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { cutCellsText } from '../../../client/csv-table.ts';
 import { counted, localInput, number, sum } from '../format.ts';
 import { messageOf, useSession } from '../session.ts';
 import { announce, bad, Dialog, good } from '../ui/actions.tsx';
 import { saveFile } from '../ui/download.ts';
+import { Tiles } from '../ui/fields.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Notice } from '../ui/parts.tsx';
 import { lookOf, StatusBadge } from '../ui/status.tsx';
 import { refreshAll } from '../use-data.ts';
 import { useWindowEvent } from '../use-window-event.ts';
 import { SEARCH_AGAIN } from '../router.ts';
-import { downloadSteps } from './ndjson-file.ts';
+import { downloadSteps, type Format } from './download-file.ts';
 import { type Change, type Choice, choicesFor, chosenAtFirst, type Step, stepsFor, unchangeable } from './plan.ts';
 import { collect, MAX_SELECTED, type Selected, type Selection } from './selection.ts';
 
@@ -27,6 +29,10 @@ const WHY_LEFT_OUT = {
   drop: 'delivered, taken by a worker or erased meanwhile, or too many queued events are dropped already',
   download: 'erased or expired',
 } as const;
+const FORMATS = [
+  ['csv', 'CSV', 'For spreadsheets: a row for each event, and a column for each field.'],
+  ['ndjson', 'NDJSON', 'For programs: a line of JSON for each event. A spreadsheet could run its texts as formulas.'],
+] as const;
 const OPEN = 'bulk-action';
 const WORDS = {
   resend: { title: 'Send again', icon: 'send', verb: 'Send', past: 'Sent', after: ' again' },
@@ -77,6 +83,9 @@ function BulkDialog({ action, selection, isConfirmed, onClose }: Task & { readon
   const [selected, setSelected] = useState<Selected | null>(null);
   const [choices, setChoices] = useState<readonly Choice[]>([]);
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
+  const [format, setFormat] = useState<Format>('csv');
+  const cutCells = useRef(0);
+  const onCut = (cells: number): void => void (cutCells.current += cells);
   const run = useRef<Run | null>(null);
   const [handled, setHandled] = useState(0);
   const [isBusy, setBusy] = useState(true);
@@ -102,7 +111,7 @@ function BulkDialog({ action, selection, isConfirmed, onClose }: Task & { readon
     const name = `events-${localInput(Date.now()).replaceAll(/[T:]/g, '-')}`;
     const steps =
       action === 'download'
-        ? downloadSteps(events, name, { textClient, save: saveFile, signal })
+        ? downloadSteps(events, name, { format, textClient, save: saveFile, onCut, signal })
         : stepsFor(client, action, events, keys);
     const names = new Set(offered.filter(({ key }) => keys.has(key)).map(({ subscription }) => subscription));
     const where = names.size === 1 ? [...names].join() : counted(names.size, 'subscription');
@@ -126,7 +135,8 @@ function BulkDialog({ action, selection, isConfirmed, onClose }: Task & { readon
   function end({ total, to, handled: done, changed }: Run): void {
     const result = `${past} ${counted(changed, 'event')}${after}${to}.`;
     const left = done === changed ? '' : ` ${number(done - changed)} left out: ${WHY_LEFT_OUT[action]}.`;
-    if (done === total) announce((left === '' ? good : bad)(result + left));
+    const cut = cutCells.current === 0 ? '' : ` ${cutCellsText(cutCells.current)}`;
+    if (done === total) announce((left + cut === '' ? good : bad)(result + left + cut));
     else announce(bad(action === 'download' ? 'The download was stopped.' : `Stopped. ${result}${left}`));
     if (!signal.aborted) onClose();
     if (action === 'download') return;
@@ -172,7 +182,10 @@ function BulkDialog({ action, selection, isConfirmed, onClose }: Task & { readon
       {selected?.isPartial === true && (
         <Notice tone="warn">Events may be missing, because a part of the archive cannot be read.</Notice>
       )}
-      {selected?.isTooMany === false && plan === null && (
+      {selected?.isTooMany === false && plan === null && action === 'download' && (
+        <Tiles label="Format" options={FORMATS} value={format} onChange={(one) => setFormat(one as Format)} />
+      )}
+      {selected?.isTooMany === false && plan === null && action !== 'download' && (
         <Choices action={action} choices={choices} chosen={chosen} onChange={setChosen} />
       )}
       {selected?.isTooMany === false && plan === null && action !== 'download' && (
@@ -217,14 +230,13 @@ function Unchangeable({ change, events }: Pick<Selected, 'events'> & { readonly 
 }
 
 type ChoicesProps = {
-  readonly action: BulkAction;
+  readonly action: Change;
   readonly choices: readonly Choice[];
   readonly chosen: ReadonlySet<string>;
   readonly onChange: (chosen: ReadonlySet<string>) => void;
 };
 
 function Choices({ action, choices, chosen, onChange }: ChoicesProps) {
-  if (action === 'download') return <p>The file is NDJSON: one event on each line, with its content, oldest first.</p>;
   if (choices.length === 0) {
     return action === 'drop' ? (
       <p>None can be dropped. Only events that are parked, failing, waiting or queued can be.</p>

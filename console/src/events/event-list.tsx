@@ -1,7 +1,7 @@
 // A page of events. The first one is live.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { EventFilter, EventPage, EventSummary, ItemsClient } from '../../../client/index.ts';
-import { BulkButtons } from '../bulk/bulk-dialog.tsx';
+import { BulkButton, BulkButtons } from '../bulk/bulk-dialog.tsx';
 import { counted } from '../format.ts';
 import { isRedisDown } from '../overview/holding.tsx';
 import { eventsPath } from '../router.ts';
@@ -77,6 +77,12 @@ function Page({ fresh, filter, isFirst }: PageProps) {
         <div class="row bulk" role="group" aria-label="All events with these filters">
           <span class="muted">All events with these filters:</span>
           <BulkButtons selection={{ filter }} />
+        </div>
+      )}
+      {!isFiltered(filter) && events.length > 0 && (
+        <div class="row bulk" role="group" aria-label="All events">
+          <span class="muted">All events:</span>
+          <BulkButton action="download" selection={{ filter }} />
         </div>
       )}
       <div

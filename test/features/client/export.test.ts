@@ -1,6 +1,7 @@
 // What items export writes can be imported, whatever contents there are.
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parse } from 'csv-parse/sync';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { urlOf } from '../../../src/http/app.ts';
@@ -57,6 +58,29 @@ test('an export that is imported into an empty service gives the same items', as
     ),
     { numRuns: 10 },
   );
+});
+
+test('CSV has a row for each item, and the columns of all pages', async () => {
+  const contents = [
+    ...Array.from({ length: 1_001 }, (_, n) => ({ n })),
+    { note: '=1+1\u2028ü', long: 'x'.repeat(65_400) },
+  ];
+  writeFileSync(file, contents.map((content) => JSON.stringify({ content })).join('\n'));
+  await run(from, 'import', file);
+  const csv = await run(from, 'export', '--format', 'csv');
+  const rows = parse<Record<string, string>>(csv, { bom: true, columns: true });
+  expect(rows).toHaveLength(contents.length);
+  expect(rows.find((row) => row['content.n'] === '')).toMatchObject({ 'content.note': "'=1+1\u2028ü" });
+
+  const exported = (...args: string[]) => itemsInProcess(urlOf(from.app), 'export', ...args);
+  expect((await exported('--out', `${file}.csv`)).stderr).toMatch(/cut at 32,000 characters.*: 1\./);
+  expect(readFileSync(`${file}.csv`, 'utf8')).toBe(csv);
+  for (const wrong of [
+    ['--format', 'xml'],
+    ['--out', `${file}.csv`, '--after', 'a'],
+  ])
+    expect((await exported(...wrong)).code).toBe(2);
+  expect(readFileSync(`${file}.csv`, 'utf8')).toBe(csv);
 });
 
 test('a content with thousands of levels can be exported and printed', async () => {

@@ -1,7 +1,7 @@
 // Actions on many events: what is counted and offered, and which requests are made.
 import { expect, test, vi } from 'vitest';
 import { type EventFilter, type ItemsClient, ProblemError } from '../../../client/index.ts';
-import { downloadSteps } from '../../../console/src/bulk/ndjson-file.ts';
+import { downloadSteps } from '../../../console/src/bulk/download-file.ts';
 import {
   type Change,
   choicesFor,
@@ -140,7 +140,14 @@ const get = async (id: string) =>
   id === '2' ? null : id === '3' ? { contentExpired: true } : lineOf(id).replace('"text"', '\r\n  "text"');
 async function download(count: number, maxFileBytes = Infinity) {
   const saved = new Map<string, Blob>();
-  const deps = { textClient: { get } as unknown as ItemsClient, save: saved.set.bind(saved), signal, maxFileBytes };
+  const deps = {
+    format: 'ndjson' as const,
+    onCut: () => {},
+    textClient: { get } as unknown as ItemsClient,
+    save: saved.set.bind(saved),
+    signal,
+    maxFileBytes,
+  };
   const written = await runAll(downloadSteps(eventsWith(...Array.from({ length: count }, () => [])), 'events', deps));
   return { written, names: [...saved.keys()], text: await new Blob([...saved.values()]).text() };
 }

@@ -1,4 +1,5 @@
-// Writes events to NDJSON files: one item on each line, oldest first.
+// Writes events to CSV or NDJSON files, oldest first.
+import { CsvTable } from '../../../client/csv-table.ts';
 import type { ItemsClient } from '../../../client/index.ts';
 import type { Step } from './plan.ts';
 import { patiently, type SelectedEvent } from './selection.ts';
@@ -8,17 +9,35 @@ const EVENTS_PER_STEP = 6;
 /** A file is in the memory of the browser until it is saved, so a larger download has several. */
 const MAX_FILE_BYTES = 250_000_000;
 
+export type Format = 'csv' | 'ndjson';
+
 type Deps = {
+  readonly format: Format;
   /** Returns the text of responses, because parsing would round long numbers. */
   readonly textClient: Pick<ItemsClient, 'get'>;
   readonly save: (name: string, content: Blob) => void;
+  /** Gets the number of cells that a CSV file has in part. */
+  readonly onCut: (cells: number) => void;
   readonly signal: AbortSignal;
   readonly maxFileBytes?: number;
 };
 
+const linesIn = async (part: Blob): Promise<string[]> => (await part.text()).split('\n').slice(0, -1);
+
+/** Only one part at a time is a text in memory. */
+async function asCsv(parts: readonly Blob[], { onCut, signal }: Deps): Promise<Blob> {
+  const table = new CsvTable();
+  for (const part of parts) for (const line of await linesIn(part)) table.addColumnsOf(line);
+  const rows: Blob[] = [];
+  for (const part of parts) rows.push(new Blob([table.rowsOf(await linesIn(part))]));
+  signal.throwIfAborted();
+  onCut(table.cutCells);
+  return new Blob([table.header, ...rows]);
+}
+
 /** A step counts the events that it has written. Erased and expired ones have no line. */
 export function downloadSteps(events: readonly SelectedEvent[], name: string, deps: Deps): Step[] {
-  const { textClient, save, signal, maxFileBytes = MAX_FILE_BYTES } = deps;
+  const { format, textClient, save, signal, maxFileBytes = MAX_FILE_BYTES } = deps;
   const ids = events.map(({ id }) => id).toReversed();
   const stepCount = Math.ceil(ids.length / EVENTS_PER_STEP);
   let parts: Blob[] = [];
@@ -32,12 +51,14 @@ export function downloadSteps(events: readonly SelectedEvent[], name: string, de
       .filter((item) => typeof item === 'string')
       .map((text) => `${text.replaceAll(/[\r\n]\s*/g, '')}\n`);
     const part = new Blob(lines);
-    parts.push(part);
-    bytes += part.size;
-    if (bytes > 0 && (isLast || bytes >= maxFileBytes)) {
+    if (bytes + part.size > 0 && (isLast || bytes + part.size >= maxFileBytes)) {
+      const file = format === 'csv' ? await asCsv([...parts, part], deps) : new Blob([...parts, part]);
       files++;
-      save(isLast && files === 1 ? `${name}.ndjson` : `${name}-part-${files}.ndjson`, new Blob(parts));
+      save(`${name}${isLast && files === 1 ? '' : `-part-${files}`}.${format}`, file);
       [parts, bytes] = [[], 0];
+    } else {
+      parts.push(part);
+      bytes += part.size;
     }
     return lines.length;
   }
