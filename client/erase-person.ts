@@ -1,11 +1,11 @@
 // Erases a person, for the command and the console: erases the reviewed events, and makes the receipt.
 import type { ErasureLocation, ErasureStatus } from './erasure.ts';
-import type { FoundEvent } from './events.ts';
 import type { ItemsClient } from './items-client.ts';
-import { exactAmong, findHits, type Hits, type SearchOptions, type SearchProgress } from './person-search.ts';
+import { findHits, hasExactMatch, type Hit, type SearchOptions, type SearchProgress } from './person-search.ts';
 
 const CONCURRENT_REQUESTS = 8;
 export const RECEIPT_FORMAT = 1;
+const INTERRUPTED = 'The erasure was interrupted, so no search has checked it.';
 const ACCEPTED = 'Rejected webhooks were accepted after the search.';
 
 /** It has no searched text and no content, so it can be kept. */
@@ -17,7 +17,7 @@ export type Receipt = ErasureStatus & {
   readonly excluded: readonly string[];
   /** They stay, and the texts of their delivery history were erased. Receipts up to 1.1 lack this and the next. */
   readonly erasedHistory?: readonly string[];
-  /** They were left out, and still have a text: exactly, or in their delivery history. */
+  /** They were left out, and still have an exact match, in themselves or in their delivery history. */
   readonly remaining?: readonly string[];
   /** Only the search after the erasure has found them. */
   readonly unreviewed: readonly string[];
@@ -26,8 +26,17 @@ export type Receipt = ErasureStatus & {
   readonly unsearched: readonly string[];
 };
 
-/** Such an event is often that of another person, so it is erased only if somebody chooses it by itself. */
-export const isOnlyInHistory = ({ snippet }: FoundEvent): boolean => snippet.place === 'history';
+/** The ids of the events to erase, and of those that stay and lose the texts of their delivery history. */
+export type Choice = { readonly chosen: readonly string[]; readonly histories: readonly string[] };
+
+/**
+ * What is selected until the reviewer changes it: only exact matches. An event whose history alone names the person is often
+ * that of another person, so it stays.
+ */
+export const proposalFor = (hits: readonly Hit[]): Choice => ({
+  chosen: hits.filter(({ isExact }) => isExact).map(({ id }) => id),
+  histories: hits.filter((hit) => !hit.isExact && hasExactMatch(hit)).map(({ id }) => id),
+});
 
 /** Locations that can have events which no search finds. */
 export const hiddenIn = ({ locations }: ErasureStatus): ErasureLocation[] =>
@@ -53,18 +62,18 @@ export async function existingOf(client: ItemsClient, ids: readonly string[], si
   return ids.filter((id) => existing.has(id));
 }
 
-export type Review = Pick<Hits, 'inHistory'> & {
+export type Review = Choice & {
   /** Null searches all events again. */
   readonly progress: SearchProgress | null;
   readonly texts: readonly string[];
-  readonly chosen: readonly string[];
+  /** The reviewed events that stay. */
   readonly excluded: readonly string[];
 };
 
-/** Erases only the chosen events, and the history of the other reviewed ones if that has a text. Repeating it is safe. */
+/** Erases the chosen events and histories, and nothing else. Repeating it is safe. */
 export async function eraseReviewed(
   client: ItemsClient,
-  { texts, chosen, excluded, inHistory, progress }: Review,
+  { texts, chosen, histories, excluded, progress }: Review,
   options: Omit<SearchOptions, 'from'> & { readonly onErased?: (id: string) => void },
 ): Promise<Receipt> {
   const { signal, onErased } = options;
@@ -73,25 +82,42 @@ export async function eraseReviewed(
     onErased?.(id);
   });
   const known = new Set(excluded);
-  const mentioning = inHistory.filter((id) => known.has(id));
-  await forEachId(mentioning, (id) => client.eraseHistory(id, { signal }));
+  await forEachId(histories, (id) => client.eraseHistory(id, { signal }));
   // Before the search: if no webhook is held now, the search sees all that came before.
   const status = await client.erasureStatus({ signal });
   const again = await findHits(client, texts, { ...options, from: progress });
-  const doubtful = again.events
-    .filter((event) => known.has(event.id) && !isOnlyInHistory(event) && !again.exact.includes(event.id))
-    .map(({ id }) => id);
-  const exact = texts.length > 1 ? await exactAmong(client, texts, doubtful, signal) : [];
+  const idsOf = (isMeant: (hit: Hit) => boolean): string[] => again.events.filter(isMeant).map(({ id }) => id);
+  const stillNamed = new Set(idsOf(({ history }) => history !== null));
   const isHeld = hiddenIn(status).some(({ kind }) => kind === 'held-webhooks');
   const events = {
     format: RECEIPT_FORMAT,
     erased: chosen,
     excluded,
-    erasedHistory: mentioning.filter((id) => !again.inHistory.includes(id)),
-    remaining: [...new Set([...again.exact, ...exact, ...again.inHistory])].filter((id) => known.has(id)),
-    unreviewed: again.events.map(({ id }) => id).filter((id) => !known.has(id)),
+    erasedHistory: histories.filter((id) => !stillNamed.has(id)),
+    remaining: idsOf((hit) => known.has(hit.id) && hasExactMatch(hit)),
+    unreviewed: idsOf(({ id }) => !known.has(id)),
     returned: [],
     unsearched: [...again.unsearched, ...(isHeld ? ['Held webhooks were not searched.'] : [])],
+  } as const;
+  return withStatus({ ...events, ...status }, status);
+}
+
+/** For an erasure that did not reach its end. It asks which of the chosen events are gone, and is never complete. */
+export async function receiptOfInterrupted(
+  client: ItemsClient,
+  { chosen, excluded }: Pick<Review, 'chosen' | 'excluded'>,
+  signal: AbortSignal,
+): Promise<Receipt> {
+  const existing = new Set(await existingOf(client, chosen, signal));
+  const status = await client.erasureStatus({ signal });
+  const events = {
+    format: RECEIPT_FORMAT,
+    erased: chosen.filter((id) => !existing.has(id)),
+    excluded,
+    remaining: [...existing],
+    unreviewed: [],
+    returned: [],
+    unsearched: [INTERRUPTED],
   } as const;
   return withStatus({ ...events, ...status }, status);
 }

@@ -24,13 +24,16 @@ export type SearchProgress = {
 
 const NOT_BEGUN: SearchProgress = { newer: 'beginning', parts: [], unreadable: [], ids: [] };
 
+export type Hit = FoundEvent & {
+  /** The event itself has a whole text, and not only a longer word or number with it, which may be another person's. */
+  readonly isExact: boolean;
+  /** Null unless its delivery history has a text. */
+  readonly history: { readonly snippet: FoundEvent['snippet']; readonly isExact: boolean } | null;
+};
+
 export type Hits = {
-  /** Newest first. */
-  readonly events: readonly FoundEvent[];
-  /** The ids of those that have a text in their delivery history, and maybe in themselves too. */
-  readonly inHistory: readonly string[];
-  /** The ids of those whose snippet shows a whole text, and not a part of a longer word. */
-  readonly exact: readonly string[];
+  /** Exact matches first, and then the newest. */
+  readonly events: readonly Hit[];
   /** There are more than `MAX_HITS`, and the search has ended early. */
   readonly isCut: boolean;
   /** What could not be searched, one sentence each. */
@@ -48,10 +51,9 @@ export type SearchOptions = {
   readonly onRestart?: () => void;
 };
 
-const isExact = ({ snippet: { before, text, after } }: FoundEvent, searched: string): boolean =>
-  text.toLowerCase() === searched.replaceAll('"', '').trim().toLowerCase() &&
-  !/[\p{L}\p{N}][._+-]?$/u.test(before) &&
-  !/^[._-]?[\p{L}\p{N}]/u.test(after);
+export const isOnlyInHistory = ({ snippet }: FoundEvent): boolean => snippet.place === 'history';
+
+export const hasExactMatch = ({ isExact, history }: Hit): boolean => isExact || history?.isExact === true;
 
 const isRejected = (error: unknown): boolean => error instanceof ProblemError && error.status === 422;
 
@@ -71,23 +73,6 @@ export async function findHits(client: ItemsClient, texts: readonly string[], op
     }
   }
   return await new PersonSearch(client, texts, options).continueFrom(NOT_BEGUN);
-}
-
-/** Those of these events that have a whole text. The snippet of one text can hide that an event also has another. */
-export async function exactAmong(
-  client: ItemsClient,
-  texts: readonly string[],
-  ids: readonly string[],
-  signal: AbortSignal,
-): Promise<string[]> {
-  const exact = new Set<string>();
-  for (const text of texts) {
-    for (const some of pagesOf(ids.filter((id) => !exact.has(id)))) {
-      for await (const page of client.searchEvents(text, { ids: some, match: 'anywhere', limit: PAGE_EVENTS, signal }))
-        for (const event of page.events) if (isExact(event, text)) exact.add(event.id);
-    }
-  }
-  return [...exact];
 }
 
 /** Joins times that overlap, as those of all partitions do while the archive is down. ISO times sort as texts. */
@@ -112,9 +97,7 @@ class PersonSearch {
   readonly #client: ItemsClient;
   readonly #texts: readonly string[];
   readonly #options: SearchOptions;
-  readonly #found = new Map<string, FoundEvent>();
-  readonly #inHistory = new Set<string>();
-  readonly #exact = new Set<string>();
+  readonly #found = new Map<string, Hit>();
   #unreadable: readonly Unreadable[] = [];
 
   constructor(client: ItemsClient, texts: readonly string[], options: SearchOptions) {
@@ -142,6 +125,12 @@ class PersonSearch {
     for (const ids of pagesOf(from.ids.filter((id) => !this.#found.has(id)))) await this.#searchAll(text, { ids, or });
     // The history of any event can change at any time, so each search reads all of it.
     await this.#searchAll(text, { in: 'history', or });
+    // Only the service can tell: a snippet shows one occurrence, and in the spelling of the event.
+    const hits = this.#isCut ? [] : [...this.#found.values()];
+    for (const ids of pagesOf(hits.filter((hit) => !isOnlyInHistory(hit)).map(({ id }) => id)))
+      await this.#searchAll(text, { ids, or, match: 'exact' });
+    if (hits.some(({ history }) => history !== null))
+      await this.#searchAll(text, { in: 'history', or, match: 'exact' });
     return this.#hitsAt(progress);
   }
 
@@ -152,20 +141,27 @@ class PersonSearch {
   async *#search(text: string, call: SearchCall): AsyncGenerator<SearchPage> {
     const { signal } = this.#options;
     for await (const page of this.#client.searchEvents(text, {
-      ...call,
       match: 'anywhere',
+      ...call,
       limit: PAGE_EVENTS,
       signal,
     })) {
-      for (const event of page.events) {
-        if (!this.#found.has(event.id)) this.#found.set(event.id, event);
-        if (call.in === 'history') this.#inHistory.add(event.id);
-        else if (this.#texts.some((one) => isExact(event, one))) this.#exact.add(event.id);
-      }
+      for (const event of page.events) this.#note(event, call.match === 'exact');
       this.#unreadable = joined([...this.#unreadable, ...page.unreadable]);
       yield page;
       if (this.#isCut) return;
     }
+  }
+
+  #note(event: FoundEvent, isExact: boolean): void {
+    const known = this.#found.get(event.id) ?? { ...event, isExact: false, history: null };
+    const found = { snippet: event.snippet, isExact };
+    this.#found.set(
+      event.id,
+      isOnlyInHistory(event)
+        ? { ...known, history: found, ...(isOnlyInHistory(known) && { snippet: event.snippet }) }
+        : { ...known, ...found },
+    );
   }
 
   async #searchAll(text: string, call: SearchCall): Promise<void> {
@@ -179,9 +175,10 @@ class PersonSearch {
         `Some events from ${since ?? 'the beginning'} to ${until} were not searched, because ${detail}.`,
     );
     return {
-      events: [...this.#found.values()].toSorted((a, b) => Date.parse(b.createdAt) - Date.parse(a.createdAt)),
-      inHistory: [...this.#inHistory],
-      exact: [...this.#exact],
+      events: [...this.#found.values()].toSorted(
+        (a, b) =>
+          Number(hasExactMatch(b)) - Number(hasExactMatch(a)) || Date.parse(b.createdAt) - Date.parse(a.createdAt),
+      ),
       isCut: this.#isCut,
       unsearched: unread,
       progress,

@@ -137,9 +137,11 @@ export function eventText({ id, createdAt, source, type, deliveries, snippet }: 
     .filter(({ state, outcome, isRemoved }) => outcome !== 'filtered' && !(isRemoved && state === 'unread'))
     .map((delivery) => `${delivery.subscription}: ${stateText(delivery)}`);
   const head = [id, createdAt, source, type ?? '', ...states].filter((part) => part !== '').join('  ');
-  const place = snippet.place === 'history' ? 'In its delivery history: ' : '';
-  return `${printable(head)}\n    ${place}${printable(snippet.before + snippet.text + snippet.after)}`;
+  return `${printable(head)}\n    ${snippetText(snippet)}`;
 }
+
+export const snippetText = ({ place, before, text, after }: FoundEvent['snippet']): string =>
+  (place === 'history' ? 'In its delivery history: ' : '') + printable(before + text + after);
 
 function stateText({ state, outcome, isFailing, isRemoved }: FoundEvent['deliveries'][number]): string {
   if (isRemoved && state !== 'finished') return 'removed';

@@ -22,7 +22,7 @@ export const SessionContext = createContext<Session | null>(null);
 export const useSession = (): Session => useContext(SessionContext)!;
 
 /** Browsers that block storage throw on each access. The key then lasts until the page is loaded again. */
-function withStorage<T>(use: () => T): T | null {
+export function withStorage<T>(use: () => T): T | null {
   try {
     return use();
   } catch {

@@ -49,6 +49,12 @@ export const buttonOf = (place: Page | Locator, name: string | RegExp): Locator 
 export const rowsOf = (page: Page): Locator => page.locator('.events tbody tr');
 export const clipboardOf = (page: Page): Promise<string> => page.evaluate<string>('navigator.clipboard.readText()');
 
+/** Presses the button, and returns the text of the file that it saves. */
+export async function downloadWith(button: Locator): Promise<string> {
+  const [file] = await Promise.all([button.page().waitForEvent('download'), button.click()]);
+  return readFileSync(await file.path(), 'utf8');
+}
+
 /** As somebody would who uses the keyboard. */
 export async function searchFor(page: Page, text: string): Promise<void> {
   await page.getByRole('searchbox').fill(text);

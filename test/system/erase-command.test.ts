@@ -59,9 +59,7 @@ test('without a terminal, nothing is erased until the events are named and confi
   const stranger = (await client.save('of somebody else')).item.id;
   const listed = await items(...args, '--yes');
   expect(listed).toMatchObject({ code: 2, stdout: expect.stringContaining('moada@example.com') });
-  expect(/--only (\S+) --yes/.exec(listed.stderr)?.[1]?.split(',').toSorted()).toEqual(
-    [byMail, byNumber, other].toSorted(),
-  );
+  expect(/--only (\S+) --yes/.exec(listed.stderr)?.[1]?.split(',').toSorted()).toEqual([byMail, byNumber].toSorted());
   for (const more of [
     ['--only', byMail],
     ['--only', `${byMail},${stranger}`, '--yes'],
@@ -126,6 +124,48 @@ test('an address is found in a path, a duplicate, a response and the error of a 
   expect(JSON.stringify([await evidenceTextIn(redis), await client.subscription('crm').state()])).not.toContain('fay+');
 });
 
+test.each([
+  { how: ['--only', 'own', '--yes'], kept: ['longer', 'longerInHistory'] },
+  { how: ['--only', 'own', '--history', 'none', '--yes'], kept: ['mention', 'longer', 'longerInHistory'] },
+  { how: ['--only', 'none', '--yes'], kept: ['own', 'longer', 'longerInHistory'] },
+  { how: ['--only', 'own', '--history', 'longer', '--yes'], kept: ['mention', 'longerInHistory'] },
+  { how: 'all', kept: ['longer', 'longerInHistory'] },
+  { how: 'all but 1-2', kept: ['own', 'mention', 'longer', 'longerInHistory'] },
+  { how: '1-2h', kept: ['longer', 'longerInHistory'] },
+])('with $how, the histories of $kept are not touched', async ({ how, kept }) => {
+  const mail = `ann.${crypto.randomUUID()}@shop.test`;
+  const texts = {
+    own: [mail, mail],
+    mention: ['nobody', `jo${mail} and ${mail}`],
+    longer: [`jo${mail}`, `jo${mail}`],
+    longerInHistory: ['nobody', `jo+${mail}`],
+  };
+  const ids = new Map<string, string>();
+  for (const [name, [inEvent, inHistory]] of Object.entries(texts)) {
+    const id = crypto.randomUUID();
+    ids.set(name, await hook({ id, inEvent }));
+    await hook({ id, inEvent, inHistory });
+  }
+  const untouched = async (): Promise<string[]> => {
+    const timelines = await Promise.all([...ids.values()].map((id) => client.timeline(id)));
+    return [...ids.keys()].filter((_, i) => JSON.stringify(timelines[i]).includes(mail));
+  };
+  await expect.poll(untouched).toHaveLength(4);
+  using _ = typeof how === 'string' ? typing(`${how}\nyes\n`) : null;
+  const options = typeof how === 'string' ? [] : how.map((word) => ids.get(word) ?? word);
+  expect((await items(mail, ...options, '--receipt', join(folder, mail))).code).toBe(0);
+  expect(await untouched()).toEqual(kept);
+});
+
+test('a number proposes only its own order, also if a longer number comes first in that event', async () => {
+  const own = await save({ total: 915_012, order: 5012 });
+  for (const order of [50_121, 15_012, '5012.5']) await save({ order });
+  expect(await items('5012')).toMatchObject({
+    stdout: expect.stringMatching(/50121\}\s+No exact match/),
+    stderr: expect.stringContaining(`--only ${own} --yes`),
+  });
+});
+
 test('a kept event with the very text keeps the receipt incomplete, unlike one with a longer address', async () => {
   const { mail, byMail, path } = await person('hal');
   expect((await items(mail, '--only', 'none', '--yes', '--receipt', path)).code).toBe(0);
@@ -148,15 +188,16 @@ test('nothing is erased if the service rejects the search of the delivery histor
 
 test('in a terminal, only the chosen events are erased, and only after a yes', async () => {
   const { mail, byMail, other, path } = await person('bea');
-  for (const answers of ['', '\n', 'all\n', 'all\nno\n', '3\nyes\n', 'all but\nyes\n', 'all but 1x\nyes\n']) {
+  const twin = await save({ mail, isTwin: true });
+  for (const answers of ['', '\n', 'all\n', 'all\nno\n', '4\nyes\n', 'all but\nyes\n', 'all but 1x\nyes\n']) {
     using _ = typing(answers);
     expect((await items(mail, '--receipt', path)).code, answers).toBe(2);
   }
-  expect(await exist(byMail, other)).toEqual([true, true]);
+  expect(await exist(byMail, twin, other)).toEqual([true, true, true]);
   using _ = typing('0-2\nall but 1\nyes\n');
   const { code, stderr } = await items(mail, '--receipt', path);
   const [first, second] = [1, 2].map((n) => new RegExp(`${n}\\. (\\d+-\\d+-\\d+)`).exec(stderr)?.[1] ?? '');
-  expect([code, await exist(first!, second!)]).toEqual([0, [true, false]]);
+  expect([code, await exist(first!, second!, other)]).toEqual([0, [true, false, true]]);
 });
 
 test('an event that comes after the review is not erased, and keeps the receipt incomplete', async () => {

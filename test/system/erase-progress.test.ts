@@ -53,14 +53,14 @@ async function inProcess(times = NO_TIME) {
 const TEXTS = ['ann@example.com', '"Ann Adler"', 'cus_ann'];
 
 test.each([20, 200])(
-  'three texts cost one look at each of %i events, and the next search only at hits and new ones',
+  'three texts cost one look at each of %i events, and then only at hits and new ones',
   async (count) => {
     const { save: add, archiver, compared, reader } = await inProcess({ emptyMs: Infinity, startedMs: Infinity });
     const old = await add([command('to ann@example.com'), command('Ann Adler'), ...webhooks(0, count - 2)]);
     await archiver.trimAll();
     const first = await findHits(reader, TEXTS, { signal });
     expect(first.events.map(({ id }) => id).toSorted()).toEqual(old.slice(0, 2).toSorted());
-    expect(compared).toHaveBeenCalledTimes(count);
+    expect(compared).toHaveBeenCalledTimes(count + first.events.length);
 
     const fresh = await add([command('cus_ann'), command('somebody else')]);
     compared.mockClear();

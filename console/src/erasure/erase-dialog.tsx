@@ -1,32 +1,59 @@
 // Erases a person: searches all events, lets somebody review them, and erases the chosen ones.
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { eraseReviewed, isOnlyInHistory, type Receipt } from '../../../client/erase-person.ts';
+import { type Choice, eraseReviewed, type Receipt } from '../../../client/erase-person.ts';
+import type { SearchPage } from '../../../client/index.ts';
 import { findHits, type Hits, MAX_HITS, type SearchProgress } from '../../../client/person-search.ts';
-import type { FoundEvent, SearchPage } from '../../../client/index.ts';
-import { Deliveries, Snippet, titleOf } from '../events/event-table.tsx';
 import { counted, number } from '../format.ts';
-import { pathTo } from '../router.ts';
 import { messageOf, useSession } from '../session.ts';
 import { announce, bad, Dialog } from '../ui/actions.tsx';
+import { useOnce } from '../ui/once.ts';
 import { Notice } from '../ui/parts.tsx';
-import { Clock } from '../ui/time.tsx';
 import { SLOW_MS, useData } from '../use-data.ts';
 import { HiddenEvents } from './hidden-events.tsx';
-import { ReceiptView } from './receipt-view.tsx';
+import { keepReceipt } from './kept-receipts.ts';
+import { RECEIPT_HELP, ReceiptView, receiptTitle, saveReceipt } from './receipt-view.tsx';
+import { choiceOf, type Decisions, Review } from './review.tsx';
+
+const NOTHING: Choice = { chosen: [], histories: [] };
+
+const union = (...lists: (readonly string[] | undefined)[]): string[] => [
+  ...new Set(lists.flatMap((ids) => ids ?? [])),
+];
+const isEmpty = ({ chosen, histories }: Choice): boolean => chosen.length + histories.length === 0;
+
+const summaryOf = ({ chosen, histories }: Choice): string =>
+  [
+    ...(chosen.length > 0 || histories.length === 0 ? [counted(chosen.length, 'event')] : []),
+    ...(histories.length > 0 ? [`the history of ${counted(histories.length, 'event')}`] : []),
+  ].join(' and ');
+
+/** A request whose response was lost may have erased its event. */
+const unknownOutcome = (asked: Choice): string => `It is not known how much of ${summaryOf(asked)} is erased.`;
+
+/** The part of an unfinished erasure that a new search no longer finds. The receipt must have it, too. */
+function goneOf({ chosen, histories }: Choice, { events }: Hits): Choice {
+  const found = new Map(events.map((hit) => [hit.id, hit]));
+  return {
+    chosen: chosen.filter((id) => !found.has(id)),
+    histories: histories.filter((id) => !found.get(id)?.history),
+  };
+}
 
 type Props = { readonly text: string; readonly onClose: (hasErased: boolean) => void };
 
 export function EraseDialog({ text, onClose }: Props) {
-  const { client } = useSession();
+  const { client, access } = useSession();
   const [hits, setHits] = useState<Hits | null>(null);
-  const [excluded, setExcluded] = useState<ReadonlySet<string>>(new Set());
-  const [receipt, setReceipt] = useState<Receipt | null>(null);
-  /** What is going on, or null. */
-  const [work, setWork] = useState<string | null>('Searching all events…');
+  const [decisions, setDecisions] = useState<Decisions>(new Map());
+  /** What the service was asked to erase since the last receipt. */
+  const [asked, setAsked] = useState(NOTHING);
+  /** It has the ids of all rounds in this dialog. */
+  const [made, setMade] = useState<{ readonly receipt: Receipt; readonly isKept: boolean } | null>(null);
+  const [step, setStep] = useState<'review' | 'erase' | 'receipt'>('review');
+  const [isBusy, once] = useOnce();
+  const [work, setWork] = useState('');
   const [failure, setFailure] = useState<string | null>(null);
-  /** Over all attempts, so that the last receipt has every id. */
-  const erased = useRef(new Set<string>()).current;
-  const erasedHistory = useRef(new Set<string>()).current;
+  const begunAt = useRef<string | null>(null);
   /** "Search again" goes on from here, also after a failure. */
   const searched = useRef<SearchProgress | null>(null);
   const onProgress = async (progress: SearchProgress): Promise<void> => void (searched.current = progress);
@@ -34,74 +61,67 @@ export function EraseDialog({ text, onClose }: Props) {
   const { signal } = closed;
   const onPage = ({ progress }: SearchPage): void => setWork(`Searching all events: ${Math.floor(100 * progress)}%`);
 
-  async function run(what: string, step: () => Promise<void>): Promise<void> {
-    setWork(what);
-    setFailure(null);
-    await step().catch((error: unknown) => setFailure(messageOf(error)));
-    setWork(null);
-  }
-  function search(): void {
-    setHits(null);
-    setReceipt(null);
-    void run('Searching all events…', async () => {
-      const found = await findHits(client, [text], { signal, onPage, onProgress, from: searched.current });
-      setExcluded((before) => new Set([...before, ...found.events.filter(isOnlyInHistory).map(({ id }) => id)]));
-      setHits(found);
+  const run = (what: string, task: () => Promise<void>): void =>
+    once(async () => {
+      setWork(what);
+      setFailure(null);
+      await task().catch((error: unknown) => setFailure(messageOf(error)));
+      setWork('');
     });
-  }
+  const search = (): void =>
+    run('Searching all events…', async () => {
+      setHits(null);
+      setStep('review');
+      setHits(await findHits(client, [text], { signal, onPage, onProgress, from: searched.current }));
+    });
   useEffect(() => {
     search();
     return () => closed.abort();
   }, []);
 
-  const ids = hits?.events.map(({ id }) => id).filter((id) => !erased.has(id)) ?? [];
-  const chosen = ids.filter((id) => !excluded.has(id));
-  const inHistory = hits?.inHistory.filter((id) => excluded.has(id)) ?? [];
-  const targets = [
-    ...(chosen.length > 0 || inHistory.length === 0 ? [counted(chosen.length, 'event')] : []),
-    ...(inHistory.length > 0 ? [`the history of ${counted(inHistory.length, 'event')}`] : []),
-  ];
-  const onErased = (id: string): void => setWork(`Erased ${counted(erased.add(id).size, 'event')}…`);
-  function erase(): void {
-    const review = {
-      texts: [text],
-      chosen,
-      inHistory,
-      excluded: ids.filter((id) => excluded.has(id)),
-      progress: searched.current,
-    };
-    void run('Erasing…', async () => {
-      const made = await eraseReviewed(client, review, { signal, onErased, onPage, onProgress });
-      for (const id of made.erasedHistory ?? []) erasedHistory.add(id);
-      setReceipt({ ...made, erased: [...erased], erasedHistory: [...erasedHistory] });
+  const events = hits?.events ?? [];
+  const choice = choiceOf(events, decisions);
+  const erase = (found: Hits): void =>
+    run('Erasing…', async () => {
+      const gone = goneOf(asked, found);
+      const [chosen, histories] = [union(gone.chosen, choice.chosen), union(gone.histories, choice.histories)];
+      const isChosen = new Set(chosen);
+      const excluded = events.map(({ id }) => id).filter((id) => !isChosen.has(id));
+      const erased = union(made?.receipt.erased, chosen);
+      const kept = { begunAt: (begunAt.current ??= new Date().toISOString()) };
+      keepReceipt(access.space, { ...kept, begun: { chosen: erased, excluded } });
+      setAsked({ chosen, histories });
+      setStep('erase');
+      let count = 0;
+      const onErased = (): void => setWork(`Erasing: ${number(++count)} of ${number(chosen.length)}`);
+      const review = { texts: [text], chosen, histories, excluded, progress: searched.current };
+      const last = await eraseReviewed(client, review, { signal, onErased, onPage, onProgress });
+      const receipt = { ...last, erased, erasedHistory: union(made?.receipt.erasedHistory, last.erasedHistory) };
+      setMade({ receipt, isKept: keepReceipt(access.space, { ...kept, receipt }) });
+      setAsked(NOTHING);
+      setStep('receipt');
     });
-  }
   function close(): void {
-    if (erased.size > 0 && receipt === null)
-      announce(bad(`Stopped after erasing ${counted(erased.size, 'event')}, without a receipt.`));
-    onClose(erased.size > 0);
+    if (!isEmpty(asked)) announce(bad(`Stopped. ${unknownOutcome(asked)} Open “Erasure receipts” to find out.`));
+    if (made?.isKept === false) saveReceipt(made.receipt);
+    onClose(begunAt.current !== null);
   }
 
-  if (receipt !== null) {
+  if (step === 'receipt' && made !== null) {
     return (
-      <Dialog
-        title={`Erased ${counted(receipt.erased.length, 'event')}`}
-        help="docs/erasure.md#the-receipt"
-        onClose={close}
-      >
-        <ReceiptView made={receipt} onSearch={search} onClose={close} />
+      <Dialog title={receiptTitle(made.receipt)} help={RECEIPT_HELP} onClose={close}>
+        <ReceiptView made={made.receipt} isKept={made.isKept} onSearch={search} onClose={close} />
       </Dialog>
     );
   }
-  const canErase =
-    work === null && hits?.isCut === false && chosen.length + inHistory.length + erased.size + erasedHistory.size > 0;
-  const events = hits?.events.filter(({ id }) => !erased.has(id)) ?? [];
+  const needsOnlyReceipt = isEmpty(choice) && begunAt.current !== null;
+  const canErase = !isBusy && hits?.isCut === false && (!isEmpty(choice) || needsOnlyReceipt);
   return (
     <Dialog title="Erase the events with this text?" help="docs/erasure.md" onClose={close}>
       <div class="erasure">
         {failure !== null && (
           <Notice tone="bad">
-            {failure} {erased.size > 0 && `Erased so far: ${counted(erased.size, 'event')}. Try again to finish.`}
+            {failure} {!isEmpty(asked) && `${unknownOutcome(asked)} Trying again is safe.`}
           </Notice>
         )}
         {hits?.isCut === true && (
@@ -114,24 +134,27 @@ export function EraseDialog({ text, onClose }: Props) {
             {sentence}
           </Notice>
         ))}
-        {hits?.isCut === false && work === null && (
-          <Review events={events} excluded={excluded} onChange={setExcluded} />
+        {/* After a failure, only a new search can say which of these events still exist. */}
+        {hits?.isCut === false && step === 'review' && (
+          <Review hits={events} decisions={decisions} onChange={setDecisions} />
         )}
         <Hidden />
         <p role="status" class="muted">
-          {work}
+          {work || null}
         </p>
         <div class="row end">
           <button class="button" onClick={close}>
-            Cancel
+            {step === 'erase' ? 'Stop' : 'Cancel'}
           </button>
-          <button class="button" aria-disabled={work !== null} onClick={() => work === null && search()}>
+          <button class="button" aria-disabled={isBusy} onClick={search}>
             Search again
           </button>
-          <button class="button danger" aria-disabled={!canErase} onClick={() => canErase && erase()}>
-            {chosen.length + inHistory.length === 0 && erased.size + erasedHistory.size > 0
-              ? 'Get the receipt'
-              : `Erase ${targets.join(' and ')}`}
+          <button class="button danger" aria-disabled={!canErase} onClick={() => canErase && erase(hits)}>
+            {step === 'erase' && !isBusy
+              ? 'Try again'
+              : needsOnlyReceipt
+                ? 'Get the receipt'
+                : `Erase ${summaryOf(choice)}`}
           </button>
         </div>
       </div>
@@ -145,67 +168,5 @@ function Hidden() {
   if (value !== undefined) return <HiddenEvents status={value} />;
   return error === null ? null : (
     <Notice tone="warn">Held and rejected webhooks are unknown. {messageOf(error)}</Notice>
-  );
-}
-
-type ReviewProps = {
-  readonly events: readonly FoundEvent[];
-  readonly excluded: ReadonlySet<string>;
-  readonly onChange: (excluded: ReadonlySet<string>) => void;
-};
-
-function Review({ events, excluded, onChange }: ReviewProps) {
-  if (events.length === 0) return <p>No event has this text, in itself or in its delivery history.</p>;
-  const ids = events.filter((event) => !isOnlyInHistory(event)).map(({ id }) => id);
-  const hasAll = ids.every((id) => !excluded.has(id));
-  const toggleAll = (): void =>
-    onChange(new Set(hasAll ? [...excluded, ...ids] : [...excluded].filter((id) => !ids.includes(id))));
-  const toggle = (id: string): void =>
-    onChange(new Set(excluded.has(id) ? [...excluded].filter((other) => other !== id) : [...excluded, id]));
-  return (
-    <>
-      <p>
-        These events have the text in themselves or in their delivery history, also inside longer words and whatever the
-        filters. <b>Deselect those of other people.</b> Erasing cannot be undone, and ends pending deliveries.
-      </p>
-      {ids.length < events.length && (
-        <p>
-          An event that has the text only in its history may be that of another person. Unless you select it, it stays,
-          and only the errors, responses and differences in its history are erased.
-        </p>
-      )}
-      {ids.length > 0 && (
-        <label class="check">
-          <input type="checkbox" checked={hasAll} onChange={toggleAll} />
-          All {counted(ids.length, 'event')}
-          {ids.length < events.length && ' with the text in the event itself'}
-        </label>
-      )}
-      <ul class="hits">
-        {events.map((event) => (
-          <li key={event.id}>
-            <label class="check">
-              <input type="checkbox" checked={!excluded.has(event.id)} onChange={() => toggle(event.id)} />
-              <span>
-                <b>{titleOf(event)}</b>{' '}
-                <span class="muted">
-                  {event.source}, <Clock at={event.savedAt ?? event.createdAt} />
-                </span>
-                <Snippet {...event.snippet} />
-                {isOnlyInHistory(event) && <Deliveries deliveries={event.deliveries} />}
-              </span>
-            </label>
-            <a
-              href={pathTo('events', event.id)}
-              target="_blank"
-              rel="opener"
-              onClick={(click) => click.stopPropagation()}
-            >
-              Open
-            </a>
-          </li>
-        ))}
-      </ul>
-    </>
   );
 }

@@ -17,9 +17,21 @@ const LOOKS: Readonly<Record<ErasureLocation['state'], readonly [word: string, t
   'out-of-reach': ['Out of reach', 'plain'],
 };
 
-type Props = { readonly made: Receipt; readonly onSearch: () => void; readonly onClose: () => void };
+export const RECEIPT_HELP = 'docs/erasure.md#the-receipt';
 
-export function ReceiptView({ made, onSearch, onClose }: Props) {
+export const receiptTitle = ({ erased }: Receipt): string => `Erased ${counted(erased.length, 'event')}`;
+
+export const saveReceipt = (receipt: Receipt): void => saveFile(receiptName(receipt.at), receiptText(receipt));
+
+type Props = {
+  readonly made: Receipt;
+  /** Whether the browser has stored it. */
+  readonly isKept: boolean;
+  readonly onSearch?: () => void;
+  readonly onClose: () => void;
+};
+
+export function ReceiptView({ made, isKept, onSearch, onClose }: Props) {
   const { client } = useSession();
   const { at, erasedHistory = [] } = made;
   const { value: status, error } = useData(at, (signal) => client.erasureStatus({ at, signal }), LIVE_MS);
@@ -54,7 +66,10 @@ export function ReceiptView({ made, onSearch, onClose }: Props) {
         {receipt.excluded.length > 0 && `You have kept ${counted(receipt.excluded.length, 'event')}. `}
         {erasedHistory.length > 0 &&
           `The texts in the history of ${counted(erasedHistory.length, 'event')} are erased. `}
-        <b>Download the receipt now: the service does not store it.</b> It has the ids, and not the text.{' '}
+        <b>Download the receipt for your records.</b> It has the ids, and not the text.{' '}
+        {isKept
+          ? 'The service does not store it, but this browser keeps it under “Erasure receipts” on the page of the events.'
+          : 'Neither the service nor this browser stores it, so it is also downloaded when you close this.'}{' '}
         <code>items erase --status FILE</code> brings it up to date.
       </p>
       <HiddenEvents status={receipt} />
@@ -78,10 +93,12 @@ export function ReceiptView({ made, onSearch, onClose }: Props) {
         <button class="button" onClick={onClose}>
           Close
         </button>
-        <button class="button" onClick={onSearch}>
-          Search again
-        </button>
-        <button class="button primary" onClick={() => saveFile(receiptName(at), receiptText(receipt))}>
+        {onSearch && (
+          <button class="button" onClick={onSearch}>
+            Search again
+          </button>
+        )}
+        <button class="button primary" onClick={() => saveReceipt(receipt)}>
           <Icon name="download" />
           Download the receipt
         </button>

@@ -1,6 +1,7 @@
 // Events: the live list, or the results of a search.
 import { useState } from 'preact/hooks';
 import type { EventSummary } from '../../../client/index.ts';
+import { ReceiptsButton } from '../erasure/receipts.tsx';
 import { isRedisDown, OutageNotice, RedisDownNotice } from '../overview/holding.tsx';
 import { ofClients, problemsOfService } from '../overview/problems.ts';
 import { useStatus } from '../overview/use-status.ts';
@@ -51,9 +52,12 @@ export function EventsView({ place: { query, searched } }: { readonly place: Rou
   return (
     <KnownSubscriptions.Provider value={subscriptions}>
       {isSearch ? (
-        <Heading title={`Events with “${quoted}”`} help="docs/search.md" parent={['All events', eventsPath()]} />
+        <Heading title={`Events with “${quoted}”`} help="docs/search.md" parent={['All events', eventsPath()]}>
+          <ReceiptsButton />
+        </Heading>
       ) : (
         <Heading title="Events">
+          <ReceiptsButton />
           {access.may.setup && knownSources?.some(isOwn) === false && (
             <a class="button primary" href={connectPath()}>
               Connect a sender
