@@ -41,10 +41,12 @@ export function isCredentialParameter(name: string, value: string, query = ''): 
 }
 
 /** A query can have thousands of parameters with that name, and each asks. */
-let last = { query: '', signsOneRequest: false };
+const last = { query: '', signsOneRequest: false };
 
 function signsOneRequest(query: string): boolean {
-  if (last.query !== query) last = { query, signsOneRequest: OF_ONE_REQUEST.test(query) && !OF_AZURE.test(query) };
+  if (last.query !== query) last.signsOneRequest = OF_ONE_REQUEST.test(query) && !OF_AZURE.test(query);
+  // Also an equal one, because only the very same string is compared at once.
+  last.query = query;
   return last.signsOneRequest;
 }
 

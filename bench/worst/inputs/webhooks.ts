@@ -3,8 +3,12 @@ import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { MAX_BODY_BYTES } from '../../../src/http/limits/limits.ts';
 import { MAX_FORM_FIELDS } from '../../../src/http/webhooks/webhook-body.ts';
 import { MAX_WEBHOOK_ITEMS } from '../../../src/items/body/json-lines.ts';
-import { MAX_HEADS_LENGTH, MAX_PARTS } from '../../../src/items/body/multipart.ts';
-import { MAX_UNVERIFIED_FIELDS, MAX_UNVERIFIED_VALUES } from '../../../src/sources/signing/signed-text.ts';
+import { MAX_HEAD_ENTRIES, MAX_HEADS_LENGTH, MAX_PARTS } from '../../../src/items/body/multipart.ts';
+import {
+  MAX_UNVERIFIED_FIELDS,
+  MAX_UNVERIFIED_GROWTH_BYTES,
+  MAX_UNVERIFIED_VALUES,
+} from '../../../src/sources/signing/signed-text.ts';
 import { filled, times, type WorstInput, type WorstRequest } from '../input.ts';
 import { filters } from './filters.ts';
 
@@ -63,6 +67,8 @@ const members = (count: number): string => times(count, (n) => `"${n.toString(36
 const events = (n: number, count: number, note = ''): string => JSON.stringify(times(count, (i) => ({ n, i, note })));
 
 const strangers = [
+  // What every rejection costs.
+  stranger('github', 'an empty object', () => ({ headers: GITHUB, body: '{}' })),
   stranger('github', 'JSON of 8 MiB', () => ({ headers: GITHUB, body: filled(LARGEST, '[', '0,', '0]') })),
   stranger('github', 'above 8 MiB', () => ({ headers: GITHUB, body: ' '.repeat(MAX_BODY_BYTES + 1) })),
   stranger('github', 'random bytes, which are kept', () => ({ headers: GITHUB, body: randomBytes(LARGEST - 9_999) })),
@@ -87,6 +93,11 @@ const strangers = [
     headers: TWILIO,
     query: QUERY,
     body: latin1(filled(LARGEST, 'a=%e4', '\xe4', '')),
+  })),
+  stranger('twilio', 'escapes in Latin-1, the most raw bytes and many URLs', () => ({
+    headers: TWILIO,
+    query: QUERY,
+    body: latin1(filled(LARGEST, `a=${'\xe4'.repeat(MAX_UNVERIFIED_GROWTH_BYTES)}`, '%e4', '')),
   })),
   stranger('twilio', '200 KB and many URLs', () => ({
     headers: TWILIO,
@@ -114,6 +125,10 @@ const strangers = [
       body: `${part('a', '', filled(length, '', 'a:\r\n', ''))}--b0--`,
     })),
   ),
+  stranger('mailgun', 'below the lines in the headers of a multipart form', () => ({
+    headers: MULTIPART,
+    body: `${part('a', '', 'a:\r\n'.repeat(MAX_HEAD_ENTRIES / MAX_PARTS - 2)).repeat(MAX_PARTS - 2)}--b0--`,
+  })),
   stranger('mailgun', 'a part in base64', () => ({
     headers: MULTIPART,
     body: `${part('signature', '/'.repeat(LARGEST - 200), 'Content-Transfer-Encoding: base64\r\n')}--b0--`,

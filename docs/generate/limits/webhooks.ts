@@ -9,7 +9,7 @@ import { MAX_FORM_FIELDS } from '../../../src/http/webhooks/webhook-body.ts';
 import { MAX_BODIES_BYTES_OF_SOURCE } from '../../../src/http/webhooks/webhook-routes.ts';
 import { MAX_WEBHOOK_ITEMS } from '../../../src/items/body/json-lines.ts';
 import { MAX_BOUNDARY_LENGTH } from '../../../src/items/body/media-type.ts';
-import { MAX_HEADS_LENGTH, MAX_PARTS } from '../../../src/items/body/multipart.ts';
+import { MAX_HEAD_ENTRIES, MAX_HEADS_LENGTH, MAX_PARTS } from '../../../src/items/body/multipart.ts';
 import { MAX_CONTENT_LEVELS } from '../../../src/items/content.ts';
 import { MAX_LENGTH as MAX_COMPARED_LENGTH, MAX_NEEDLES } from '../../../src/search/query.ts';
 import { MAX_WORDS, MAX_WORDS_LENGTH } from '../../../src/search/words.ts';
@@ -75,6 +75,7 @@ export const webhooks: LimitGroup = {
     },
     { what: 'Parts of a multipart form', value: count(MAX_PARTS - 2), beyond: NO_FIELDS },
     { what: 'Characters of the headers of all its parts', value: count(MAX_HEADS_LENGTH), beyond: NO_FIELDS },
+    { what: 'Lines and equals signs in those headers', value: count(MAX_HEAD_ENTRIES), beyond: NO_FIELDS },
     { what: 'Characters of its boundary', value: count(MAX_BOUNDARY_LENGTH), beyond: NO_FIELDS },
     { what: 'Characters of the path after the name of the source', value: count(MAX_SUB_PATH_LENGTH), beyond: '400' },
     {
@@ -83,6 +84,11 @@ export const webhooks: LimitGroup = {
       beyond: '401',
     },
     { what: 'The same for JSON values', value: count(signed.MAX_UNVERIFIED_VALUES), beyond: '401' },
+    {
+      what: 'How much such a form grows in UTF-8, by bytes of another charset that it does not escape',
+      value: bytes(signed.MAX_UNVERIFIED_GROWTH_BYTES),
+      beyond: '401',
+    },
     { what: 'Events with a signature of their own', value: count(signed.MAX_SIGNED_ELEMENTS), beyond: '401' },
     {
       what: 'Characters of the field with the signature',

@@ -25,6 +25,8 @@ export class Body {
   readonly utf8: Buffer;
   /** See `Decoded`. */
   readonly hasRawBytes: boolean;
+  /** How much longer the text is in UTF-8 than it came. */
+  readonly growthBytes: number;
   /** What the Content-Type alone makes of the bytes, if that differs. */
   readonly #whole: Decoded | null;
   #text: string | undefined;
@@ -37,11 +39,17 @@ export class Body {
   #around: { readonly name: string; readonly texts: readonly string[] } | undefined;
   #lines: readonly JsonLine[] | undefined;
 
-  private constructor(type: string, { utf8, hasRawBytes }: Decoded, whole: Decoded | null = null) {
+  private constructor(
+    type: string,
+    { utf8, hasRawBytes }: Decoded,
+    whole: Decoded | null = null,
+    sentBytes = utf8.length,
+  ) {
     this.type = type;
     this.kind = kindOf(type);
     this.utf8 = utf8;
     this.hasRawBytes = hasRawBytes;
+    this.growthBytes = utf8.length - sentBytes;
     this.#whole = whole;
   }
 
@@ -56,7 +64,7 @@ export class Body {
   static *decode(bytes: Buffer, type: string): Steps<Body> {
     const whole = yield* decodeByType(bytes, type);
     const labelled = yield* decodeByLabels(bytes, type, whole);
-    return labelled === null ? new Body(type, whole) : new Body(type, labelled, whole);
+    return new Body(type, labelled ?? whole, labelled && whole, bytes.length);
   }
 
   /** For a text that is decoded already. */

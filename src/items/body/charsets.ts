@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { atOnce, type Steps } from '../../slices.ts';
 import { JsonValue } from './json-value.ts';
 import { boundaryOf, charsetNamed, charsetOf, kindOf } from './media-type.ts';
-import { headOf, MAX_HEADS_LENGTH, MAX_PARTS } from './multipart.ts';
+import { entriesIn, headOf, MAX_HEAD_ENTRIES, MAX_HEADS_LENGTH, MAX_PARTS } from './multipart.ts';
 
 export type Decoded = {
   /** The same buffer if it needed no change. */
@@ -122,7 +122,7 @@ const MAX_CHARSETS_BYTES = 1_000;
 function* piecesOf(bytes: Buffer, boundary: string): Steps<Piece[] | null> {
   const delimiter = `\r\n--${boundary}`;
   const pieces: Piece[] = [];
-  let leftBytes = MAX_HEADS_LENGTH;
+  let [leftBytes, leftEntries] = [MAX_HEADS_LENGTH, MAX_HEAD_ENTRIES];
   for (let start = 0; start < bytes.length;) {
     if (bytes.length > STEP_BYTES) yield;
     if (pieces.length === MAX_PARTS) return null;
@@ -131,9 +131,11 @@ function* piecesOf(bytes: Buffer, boundary: string): Steps<Piece[] | null> {
     const emptyLine = piece.indexOf('\r\n\r\n');
     const head = piece.subarray(0, emptyLine === -1 ? piece.length : emptyLine + 4);
     // A long text before the first part or after the last one has no headers, and takes nothing from those of the parts.
-    const isRead = head.length <= leftBytes;
-    if (isRead) leftBytes -= head.length;
-    const lines = isRead ? head.toString().trim().split('\r\n').slice(1) : [];
+    const text = head.length <= leftBytes ? head.toString().trim() : null;
+    const entries = entriesIn(text ?? '');
+    const isRead = text !== null && entries <= leftEntries;
+    if (isRead) [leftBytes, leftEntries] = [leftBytes - head.length, leftEntries - entries];
+    const lines = isRead ? text.split('\r\n').slice(1) : [];
     const { name = null, type = '' } = headOf(lines) ?? {};
     pieces.push({ head, value: piece.subarray(head.length), name, type });
     start += piece.length;

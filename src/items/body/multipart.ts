@@ -6,6 +6,11 @@ import type { Steps } from '../../slices.ts';
 export const MAX_PARTS = 1_000;
 /** Of the headers of all parts together, which cost much more to read than values. A part with a file has about 150. */
 export const MAX_HEADS_LENGTH = 262_144;
+/** Of their lines and attributes, which cost much more than other characters. A part with a file has four. */
+export const MAX_HEAD_ENTRIES = 8_000;
+
+/** It counts no further than the limit. */
+export const entriesIn = (head: string): number => head.split(/[\n=]/, MAX_HEAD_ENTRIES + 2).length - 1;
 
 type Head = { name: string; filename?: string; type?: string; encoding?: string };
 type Upload = { readonly filename: string; readonly type: string; readonly text: string };
@@ -23,6 +28,7 @@ const NO_FURTHER_ATTRIBUTE = /;?[ \t]*(?:[\w!#$%&'+.^`{|}~-]+\*?)?$/y;
 
 const TOO_MANY_PARTS = `a multipart form must have at most ${MAX_PARTS - 2} parts`;
 const TOO_LONG_HEADS = `the headers of all parts of a multipart form must have at most ${MAX_HEADS_LENGTH} characters`;
+const TOO_MANY_ENTRIES = `the headers of all parts of a multipart form must have at most ${MAX_HEAD_ENTRIES} lines and equals signs`;
 
 /** Null if the form is invalid, and a sentence if it is over a limit. */
 export function* partsOf(text: string, boundary: string): Steps<Part[] | string | null> {
@@ -32,11 +38,12 @@ export function* partsOf(text: string, boundary: string): Steps<Part[] | string 
   if (first === -1) return null;
   const parts: Part[] = [];
   const delimiter = `\r\n--${boundary}`;
-  let headsLength = 0;
+  let [headsLength, entries] = [0, 0];
   for (let at = first + `--${boundary}`.length; !text.startsWith('--', at);) {
     const emptyLine = text.indexOf('\r\n\r\n', at);
     if (!text.startsWith('\r\n', at) || emptyLine === -1) return null;
     if ((headsLength += emptyLine - at) > MAX_HEADS_LENGTH) return TOO_LONG_HEADS;
+    if ((entries += entriesIn(text.slice(at, emptyLine))) > MAX_HEAD_ENTRIES) return TOO_MANY_ENTRIES;
     if (text.length > MAX_HEADS_LENGTH) yield;
     const head = headOf(text.slice(at + 2, emptyLine).split('\r\n'));
     const start = emptyLine + 4;

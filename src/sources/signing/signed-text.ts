@@ -15,15 +15,17 @@ import { isSignature, keyOf, type Signature, type AuthScheme } from './auth-sche
 /** These limit the work for a body that is read before its signature is checked. */
 export const MAX_UNVERIFIED_VALUES = 65_536;
 export const MAX_UNVERIFIED_FIELDS = 1_000;
+/** Real forms escape the bytes that are not UTF-8. Decoded, those take up to three times the work. */
+export const MAX_UNVERIFIED_GROWTH_BYTES = 65_536;
 export const MAX_SIGNED_ELEMENTS = 100;
 /** Of the field with the signatures. In a header, it cannot be longer. */
 export const MAX_SIGNATURE_FIELD_LENGTH = 32_768;
 
 const forms = new WeakMap<Body, Body | null>();
 
-/** Null for JSON, and with too many fields. A form counts under any type, because the type is not signed. */
+/** Null for JSON, and over a limit. A form counts under any type, because the type is not signed. */
 function asSmallForm(body: Body): Body | null {
-  if (body.json?.isContainer === true) return null;
+  if (body.json?.isContainer === true || body.growthBytes > MAX_UNVERIFIED_GROWTH_BYTES) return null;
   if (!forms.has(body)) forms.set(body, hasMoreFields(body.text, MAX_UNVERIFIED_FIELDS) ? null : body.asForm());
   return forms.get(body) ?? null;
 }
@@ -58,10 +60,12 @@ export const readsMembers = (way: AuthScheme): boolean =>
 /** The limit because of which the signature of this body cannot be checked; otherwise null. */
 export function exceededLimit(ways: readonly AuthScheme[], body: Body): string | null {
   if (!ways.some(readsMembers)) return null;
-  if (readable(body) === null)
-    return body.json?.isContainer === true
-      ? `the body must have at most ${MAX_UNVERIFIED_VALUES} JSON values`
+  if (readable(body) === null) {
+    if (body.json?.isContainer === true) return `the body must have at most ${MAX_UNVERIFIED_VALUES} JSON values`;
+    return body.growthBytes > MAX_UNVERIFIED_GROWTH_BYTES
+      ? `the form must grow by at most ${MAX_UNVERIFIED_GROWTH_BYTES} bytes in UTF-8; escape its other bytes`
       : `the form must have at most ${MAX_UNVERIFIED_FIELDS} fields`;
+  }
   const hasTooMany = ways.some((way) => isSignature(way) && signedElements(way, body) > MAX_SIGNED_ELEMENTS);
   return hasTooMany ? `at most ${MAX_SIGNED_ELEMENTS} events can have signatures of their own` : body.exceededLimit;
 }

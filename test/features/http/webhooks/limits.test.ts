@@ -4,10 +4,14 @@ import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { MAX_FORM_FIELDS } from '../../../../src/http/webhooks/webhook-body.ts';
 import { MAX_WEBHOOK_ITEMS } from '../../../../src/items/body/json-lines.ts';
-import { MAX_HEADS_LENGTH, MAX_PARTS } from '../../../../src/items/body/multipart.ts';
+import { MAX_HEAD_ENTRIES, MAX_HEADS_LENGTH, MAX_PARTS } from '../../../../src/items/body/multipart.ts';
 import { keyOfRest } from '../../../../src/sources/dedup-key.ts';
 import { MAX_HASHED_BODIES } from '../../../../src/sources/signing/attempts.ts';
-import { MAX_UNVERIFIED_FIELDS, MAX_UNVERIFIED_VALUES } from '../../../../src/sources/signing/signed-text.ts';
+import {
+  MAX_UNVERIFIED_FIELDS,
+  MAX_UNVERIFIED_GROWTH_BYTES,
+  MAX_UNVERIFIED_VALUES,
+} from '../../../../src/sources/signing/signed-text.ts';
 import { verifySteps } from '../../../../src/sources/signing/verify.ts';
 import { MAX_REPEATED_BYTES } from '../../../../src/sources/webhook-items.ts';
 import { sourcesIn, sourceWith, webhook } from '../../../support/sources.ts';
@@ -90,7 +94,7 @@ const parts = (more: string): string =>
     .map((one) => part(one))
     .join('')}${more}--zz--`;
 
-test.each<[string, number, Headers, (size: number) => string]>([
+test.each<[string, number, Headers, (size: number) => string | Buffer]>([
   ['fields', MAX_UNVERIFIED_FIELDS, FORM, (size) => fields(size - 3) + String(new URLSearchParams(ofMailgun()))],
   [
     'values',
@@ -104,6 +108,18 @@ test.each<[string, number, Headers, (size: number) => string]>([
     MAX_HEADS_LENGTH,
     MULTIPART,
     (size) => parts(part(['a', '1'], `a:${'x'.repeat(size > MAX_HEADS_LENGTH ? size : size - 300)}\r\n`)),
+  ],
+  [
+    'lines in headers of parts',
+    MAX_HEAD_ENTRIES,
+    MULTIPART,
+    (size) => parts(part(['a', '1'], 'a:\r\n'.repeat(size - 8))),
+  ],
+  [
+    'bytes in Latin-1',
+    MAX_UNVERIFIED_GROWTH_BYTES,
+    FORM,
+    (size) => Buffer.from(`a=${'ä'.repeat(size)}&${String(new URLSearchParams(ofMailgun()))}`, 'latin1'),
   ],
 ])(
   'a signature in a body with too many %s is not checked, and the response says why',
