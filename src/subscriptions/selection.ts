@@ -20,6 +20,10 @@ const isOfSources = ({ space = '', sources }: Filter, item: Item): boolean =>
 export const passesFilter = (filter: Filter, item: Item): boolean =>
   isOfSources(filter, item) && meets(filter.where ?? [], item);
 
+/** The same as `passesFilter`. Other work goes on meanwhile, if the item is large. */
+export const passesFilterSoon = async (filter: Filter, item: Item): Promise<boolean> =>
+  isOfSources(filter, item) && inSlices(meetsAll(filter.where ?? [], item));
+
 export const wants = (filter: Filter, item: Item): boolean =>
   item.details.noDelivery !== true && passesFilter(filter, item);
 
@@ -59,27 +63,28 @@ function filterIn(text: string): Filter | null {
 }
 
 /** The outcome of an item that was finished in the usual way under this stored filter. Null if it cannot be known any more. */
-export function outcomeUnder(text: string, item: Item | ExpiredItem | null): Outcome | null {
+export async function outcomeUnder(text: string, item: Item | ExpiredItem | null): Promise<Outcome | null> {
   const filter = filterIn(text);
   if (item === null || filter === null) return null;
   if ('contentExpired' in item) return isSelective(filter) ? null : 'done';
-  return wants(filter, item) ? 'done' : 'filtered';
+  return item.details.noDelivery !== true && (await passesFilterSoon(filter, item)) ? 'done' : 'filtered';
 }
 
 /**
  * Why a finished item cannot be sent again, or null. Workers get no item that their subscription has never wanted,
- * but a person can send them one that was imported without delivery.
+ * but a person can send them one that was imported without delivery. `passes` is the result of `passesFilter`, if that is known.
  */
 export function refusalToResend(
   subscription: Subscription,
   item: Item | ExpiredItem | null,
   outcome: Outcome | null,
+  passes?: boolean,
 ): ResendOutcome | null {
   if (item === null || 'contentExpired' in item || spaceOf(item.source) !== (subscription.space ?? '')) {
     return 'not-found';
   }
   const wasWanted = outcome === 'done' || outcome === 'dropped' || outcome === 'outdated';
-  return wasWanted || passesFilter(subscription, item) ? null : 'not-wanted';
+  return wasWanted || (passes ?? passesFilter(subscription, item)) ? null : 'not-wanted';
 }
 
 /** The order queue that a finished item joins when it is resent. Empty for none. */

@@ -1,6 +1,7 @@
 // Holds the filters and order keys of subscriptions against the newest items, for the log and the state.
 import type { Item } from '../items/item.ts';
 import type { ItemStore } from '../items/ports.ts';
+import { inSlices, type Steps } from '../slices.ts';
 import { typeWarningsOf } from './content-type.ts';
 import { warningsOf } from './filter-warnings.ts';
 import { isSelective } from './selection.ts';
@@ -18,7 +19,7 @@ export class SubscriptionWarnings {
   readonly #deps: Deps;
   /** By space. */
   readonly #recent = new Map<string, Recent>();
-  readonly #found = new WeakMap<Consumer, { readonly items: readonly Item[]; readonly warnings: string[] }>();
+  readonly #found = new WeakMap<Consumer, { readonly asked: string; readonly warnings: string[] }>();
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -28,10 +29,18 @@ export class SubscriptionWarnings {
   async of(consumer: Consumer): Promise<string[]> {
     if (!isSelective(consumer) && consumer.orderKey === undefined) return typeWarningsOf(consumer.push);
     const items = await this.#recentIn(consumer.space ?? '');
+    return inSlices(this.#find(consumer, items));
+  }
+
+  /** All subscriptions ask at the same time, and each can take tens of milliseconds for large items. */
+  *#find(consumer: Consumer, items: readonly Item[]): Steps<string[]> {
+    const senders = this.#deps.senders();
+    const asked = `${items.map(({ id }) => id).join()} ${senders.join()}`;
+    if (this.#found.get(consumer)?.asked !== asked) yield;
     const known = this.#found.get(consumer);
-    if (known?.items === items) return known.warnings;
-    const warnings = warningsOf(consumer, this.#deps.senders(), items);
-    this.#found.set(consumer, { items, warnings });
+    if (known?.asked === asked) return known.warnings;
+    const warnings = warningsOf(consumer, senders, items);
+    this.#found.set(consumer, { asked, warnings });
     return warnings;
   }
 

@@ -12,7 +12,8 @@ const storing = (content: (n: number) => unknown) => async (service: Service) =>
   for (let n = 0; n < 10; n++) await service.ask('POST', '/v1/items', { content: content(saved++) });
 };
 const NUMBERS = storing((n) => ({ n, a: times(SIZE / 2, () => 0) }));
-const LINES = storing((n) => ({ n, a: times(15_000, (i) => ({ price: i + 0.5, at: 1_800_000_000 + i })) }));
+const longList = (n: number) => ({ n, a: times(15_000, (i) => ({ price: i + 0.5, at: 1_800_000_000 + i })) });
+const LINES = storing(longList);
 const TEXT = storing((n) => ({ n, a: 'a'.repeat(SIZE) }));
 const FORM = storing((n) => filled(SIZE, `n=${n}`, '&a=%e4', ''));
 
@@ -30,6 +31,8 @@ const [tried, search] = [asking('/v1/events/matches'), asking('/v1/events/search
 const ranges = (count: number) => times(count, (n) => ({ gt: 1e6 + 2 * n, lt: 1e6 + 2 * n + 1 }));
 const conditions = (count: number) => Object.fromEntries(times(count, (n) => [`/a/*/${n}`, { exists: false }]));
 const placeholders = (count: number, text: (n: number) => string) => ({ push: { body: times(count, text).join(' ') } });
+
+const PICKY = { from: 'beginning', where: { '/a/*/price': { lt: 0 } }, orderKey: '/n' };
 
 export const filters: readonly WorstInput[] = [
   tried('filter, below the choices', 200, LINES, () => ({ where: { '/a/*/price': ranges(MAX_CHOICES) }, limit: 100 })),
@@ -58,10 +61,19 @@ export const filters: readonly WorstInput[] = [
     storage: 'pull',
     async prepare(service) {
       await LINES(service);
-      const entry = { from: 'beginning', where: { '/a/*/price': { lt: 0 } }, orderKey: '/n' };
       // A subscription decides once, so each request has its own.
-      for (let n = 0; n < 30; n++) await service.configure('subscriptions', `picky-${n}`, entry);
+      for (let n = 0; n < 30; n++) await service.configure('subscriptions', `picky-${n}`, PICKY);
       return (n) => ({ path: `/v1/subscriptions/picky-${n}/pull`, body: '{"max":100,"waitSeconds":0}' });
+    },
+  },
+  {
+    name: 'timeline, thirty filters that want no long list',
+    status: 200,
+    storage: 'timeline',
+    async prepare(service) {
+      const { id } = await service.ask<{ id: string }>('POST', '/v1/items', { content: longList(0) });
+      for (let n = 0; n < 30; n++) await service.configure('subscriptions', `picky-${n}`, PICKY);
+      return { path: `/v1/items/${id}/timeline` };
     },
   },
   {

@@ -10,7 +10,7 @@ import { isUndecided } from '../../search/event-states.ts';
 import { dueMsWithDelay } from '../../subscriptions/delay.ts';
 import type { Deliveries } from '../../subscriptions/deliveries.ts';
 import type { ItemState } from '../../subscriptions/item-delivery.ts';
-import { refusalToResend, wants } from '../../subscriptions/selection.ts';
+import { passesFilterSoon, refusalToResend } from '../../subscriptions/selection.ts';
 import type { Consumer } from '../../subscriptions/subscription-file.ts';
 import { audit } from '../access/audit.ts';
 import { findVisible, spaceIn } from '../access/authentication.ts';
@@ -54,9 +54,10 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
     });
     const mayAct = hasScope(request, 'subscriptions:manage');
     const reasons = await Promise.all(states.map((state) => whyParked(deliveries, state, position)));
+    const verdicts = await Promise.all(states.map((state) => verdictOf(consumers().get(state.subscription), item)));
     const shown = states.map((state, index) => {
-      const consumer = consumers().get(state.subscription);
-      const isUnwanted = isUndecided(state) && consumer && !('contentExpired' in item) && !wants(consumer, item);
+      const [consumer, verdict] = [consumers().get(state.subscription), verdicts[index]];
+      const isUnwanted = isUndecided(state) && verdict?.isWanted === false;
       return {
         subscription: state.subscription,
         state: state.state,
@@ -65,7 +66,7 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
         isFailing: state.isFailing,
         dueAt: isUnwanted ? null : timeOf(dueMsWithDelay(state, consumer, position.ms)),
         parkedBecause: reasons[index] ?? null,
-        actions: mayAct && consumer !== undefined ? actionsFor(state, consumer, item) : [],
+        actions: mayAct && consumer !== undefined ? actionsFor(state, consumer, item, verdict) : [],
       };
     });
     return sendFresh<typeof schemas.timeline>(reply, {
@@ -106,12 +107,26 @@ async function whyParked(
   return found?.position.ms === ms && found.position.seq === seq ? (found.failure?.reason ?? null) : null;
 }
 
+/** What the filter says of the item today. */
+type Verdict = { readonly passes: boolean; readonly isWanted: boolean } | undefined;
+
+async function verdictOf(consumer: Consumer | undefined, item: Item | ExpiredItem): Promise<Verdict> {
+  if (consumer === undefined || 'contentExpired' in item) return undefined;
+  const passes = await passesFilterSoon(consumer, item);
+  return { passes, isWanted: passes && item.details.noDelivery !== true };
+}
+
 /** Those that would have an effect. */
-function actionsFor({ state, outcome, isQueued }: ItemState, consumer: Consumer, item: Item | ExpiredItem): Action[] {
+function actionsFor(
+  { state, outcome, isQueued }: ItemState,
+  consumer: Consumer,
+  item: Item | ExpiredItem,
+  verdict: Verdict,
+): Action[] {
   if (state === 'leased') return [];
-  if (state === 'unread') return !('contentExpired' in item) && wants(consumer, item) ? ['drop'] : [];
+  if (state === 'unread') return verdict?.isWanted === true ? ['drop'] : [];
   if (isQueued) return ['drop'];
-  if (state === 'finished') return refusalToResend(consumer, item, outcome) === null ? ['resend'] : [];
+  if (state === 'finished') return refusalToResend(consumer, item, outcome, verdict?.passes) === null ? ['resend'] : [];
   const resend: Action[] = 'contentExpired' in item ? [] : ['resend'];
   return state === 'parked' ? [...resend, 'drop'] : [...resend, 'park', 'drop'];
 }

@@ -41,10 +41,10 @@ export class ItemStates {
       const reads = partitions.map(async ([partition, some]) => {
         const positions = some.map(({ position }) => position);
         const found = await this.#read(name, partition, positions);
-        some.forEach(({ item, index }, i) => {
+        for (const [i, { item, index }] of some.entries()) {
           const state = found[i];
-          if (state !== undefined) states[index] = stateFrom(name, state, item);
-        });
+          if (state !== undefined) states[index] = await stateFrom(name, state, item);
+        }
       });
       await Promise.all(reads);
       return states;
@@ -151,12 +151,12 @@ export class ItemStates {
   }
 }
 
-function stateFrom(subscription: string, found: ScriptState, item: Item | ExpiredItem): ItemState {
+async function stateFrom(subscription: string, found: ScriptState, item: Item | ExpiredItem): Promise<ItemState> {
   const [state, dueMs, ending, isFailing, outdatedBy] = found;
   return {
     subscription,
     state: state === 'queued' ? 'waiting' : state,
-    outcome: ending.startsWith('{') ? outcomeUnder(ending, item) : outcomeNamed(ending),
+    outcome: ending.startsWith('{') ? await outcomeUnder(ending, item) : outcomeNamed(ending),
     dueMs: dueMs === 0 ? null : dueMs,
     isFailing: isFailing === 1,
     isQueued: state === 'queued',

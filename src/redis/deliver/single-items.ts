@@ -135,7 +135,7 @@ export class SingleItems {
     return {
       subscription: name,
       state: state === 'queued' ? 'waiting' : state,
-      outcome: ending.startsWith('{') ? outcomeUnder(ending, await find()) : outcomeNamed(ending),
+      outcome: ending.startsWith('{') ? await outcomeUnder(ending, await find()) : outcomeNamed(ending),
       dueMs: dueMs === 0 ? null : dueMs,
       attempts: attempts.map(([atMs, attemptNumber, outcome]) => ({ atMs, attemptNumber, outcome })),
       ...(outdatedBy && { outdatedBy }),

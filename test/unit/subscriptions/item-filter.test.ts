@@ -219,10 +219,10 @@ describe('a number in the file keeps all its digits', () => {
     ['12.50000000000000000', '12.5', true],
   ])('%s and %s: %s', (written, value, expected) => expect(selects(written, value)).toBe(expected));
 
-  test('also in the stored filter, and without a warning', () => {
+  test('also in the stored filter, and without a warning', async () => {
     const one = withCondition('{"gt":820982911946154507,"lt":820982911946154509}');
     const outcomes = ['508', '509'].map((end) => outcomeUnder(filterText(one), json(`{"n":820982911946154${end}}`)));
-    expect([outcomes, warningsOf(one, [])]).toEqual([['done', 'filtered'], []]);
+    expect([await Promise.all(outcomes), warningsOf(one, [])]).toEqual([['done', 'filtered'], []]);
   });
 
   test('and is a mistake where a small one belongs', () => {
@@ -294,6 +294,16 @@ describe('a warning', () => {
     expect(reads).toEqual([1, 1, 2]);
   });
 
+  test('is not worked out again while the newest items stay the same', async () => {
+    useFakeTime();
+    const list = vi.fn<ItemStore['list']>(async () => ({ items: [ORDER], next: null }));
+    const all = new SubscriptionWarnings({ store: { list }, senders: () => [] });
+    const consumer = subscriptionWith({ orderKey: '/missing' });
+    const first = await all.of(consumer);
+    vi.advanceTimersByTime(1_000);
+    expect(await all.of(consumer)).toBe(first);
+  });
+
   test('is about the newest items of its own space', async () => {
     const items = [json('{"a":1}'), json('{}', { source: 'acme/crm' })];
     const list: ItemStore['list'] = async (_from, _limit, { space } = {}) => ({
@@ -312,7 +322,7 @@ describe('a warning', () => {
     const all = new SubscriptionWarnings({ store: { list }, senders: () => [] });
     const ordered = subscriptionWith({ orderKey: '/type' });
     const counts = [(await all.of(ordered)).length];
-    for (const item of [json('{}'), ORDER]) {
+    for (const item of [json('{}', { id: '2-0-0' }), ORDER]) {
       list.mockResolvedValue({ items: [item], next: null });
       await vi.advanceTimersByTimeAsync(1_000);
       counts.push((await all.of(ordered)).length);
@@ -365,8 +375,8 @@ describe('a finished item', () => {
     expect(refusals).toEqual([null, 'not-found']);
   });
 
-  test('has no known outcome after it was erased', () => {
-    expect(outcomeUnder(filterText(paid), null)).toBeNull();
+  test('has no known outcome after it was erased', async () => {
+    expect(await outcomeUnder(filterText(paid), null)).toBeNull();
   });
 
   test('is not sent again without its content', () => {
@@ -374,18 +384,18 @@ describe('a finished item', () => {
     expect([null, expired].map((item) => refusalToResend(paid, item, 'done'))).toEqual(['not-found', 'not-found']);
   });
 
-  test('has its outcome by the stored filter, which is unknown if that needs an expired content', () => {
+  test('has its outcome by the stored filter, which is unknown if that needs an expired content', async () => {
     const expired = { id: draft.id, source: 'shop', createdAt: '', contentExpired: true } as const;
     const outcomes = (one: object) =>
-      [draft, expired].map((item) => outcomeUnder(filterText(subscriptionWith(one)), item));
-    expect(outcomes({})).toEqual(['done', 'done']);
-    expect(outcomes({ where: { '/type': 'paid' } })).toEqual(['filtered', null]);
-    expect(outcomes({ sources: ['payments'] })).toEqual(['filtered', null]);
-    expect(outcomes({ space: 'acme' })[0]).toBe('filtered');
+      Promise.all([draft, expired].map((item) => outcomeUnder(filterText(subscriptionWith(one)), item)));
+    expect(await outcomes({})).toEqual(['done', 'done']);
+    expect(await outcomes({ where: { '/type': 'paid' } })).toEqual(['filtered', null]);
+    expect(await outcomes({ sources: ['payments'] })).toEqual(['filtered', null]);
+    expect((await outcomes({ space: 'acme' }))[0]).toBe('filtered');
   });
 
-  test('has no known outcome under a filter of a later version', () => {
-    expect(outcomeUnder('{"where":{"/type":[{"suffix":"aft"}]}}', draft)).toBeNull();
+  test('has no known outcome under a filter of a later version', async () => {
+    expect(await outcomeUnder('{"where":{"/type":[{"suffix":"aft"}]}}', draft)).toBeNull();
   });
 });
 
