@@ -230,7 +230,10 @@ const names = (header: string, etag: string | null): boolean =>
   etag !== null &&
   header
     .split(',')
-    .some((one) => ['*', etag, etag.slice(1, -1)].includes(one.trim().replaceAll(/^W\/|-(?:gzip|zstd|br)(?="$)/g, '')));
+    .map((one) => one.trim().replace(/^W\//, ''))
+    // Also as it is, because a random ETag can end like a coding.
+    .flatMap((one) => [one, one.replace(/-(?:gzip|zstd|br)(?="$)/, '')])
+    .some((one) => ['*', etag, etag.slice(1, -1)].includes(one));
 
 function textOf(body: unknown): string {
   if (!Buffer.isBuffer(body) || body.length === 0) throw new ProblemError('malformed-json', 'the body is missing');
