@@ -10,6 +10,7 @@ import { SetupEditor } from '../setup/editor.ts';
 import type { Surroundings } from '../setup/entry-rules.ts';
 import type { ForgetAfterDeps } from '../setup/forget-after.ts';
 import { KnownSetup } from '../setup/known-setup.ts';
+import type { SourceContents } from '../setup/source-effects.ts';
 import type { Kind, SetupStore } from '../setup/stored-entry.ts';
 import type { Source } from '../sources/source.ts';
 import type { Consumer } from '../subscriptions/subscription-file.ts';
@@ -25,7 +26,8 @@ const INTERVAL_MS = 1_000;
 const COPY_WAIT_MS = 2_000;
 
 type Needs = Pick<Surroundings, 'clients' | 'senders' | 'deliveries'> &
-  ForgetAfterDeps & {
+  ForgetAfterDeps &
+  SourceContents & {
     readonly store: SetupStore;
     readonly sources: BothOrigins<Source>;
     readonly subscriptions: BothOrigins<Consumer>;

@@ -114,6 +114,8 @@ export async function startStore(start: Start, files: StartedFiles, version: str
       senders,
       clients: keys.clients,
       countDue: (rule) => retention.job.countFor(rule),
+      countKept: async (source) => (await store.kept.read(source, 0)).count,
+      newestEvents: async (source, space) => (await store.items.list('desc', 10, { space, source })).items,
       contentRetentionMs,
       isPassive: () => readiness.passiveBecause !== null,
     },

@@ -12,6 +12,7 @@ import { type NewSecrets, type NextSecrets, secretsForEntry, secretsWith } from 
 import { LOST_KEY, type OpenEntry, openEntry, readEntry } from './open-entry.ts';
 import { invalid, refusalFrom, SetupRefusal } from './refusal.ts';
 import { isSealedWith, seal } from './sealing.ts';
+import { effectsOn, type SourceContents } from './source-effects.ts';
 import {
   type Change,
   type Definition,
@@ -26,12 +27,12 @@ import {
   storedDefinition,
   type StoredEntry,
 } from './stored-entry.ts';
-import { strandedWarnings } from './stranded-events.ts';
 import { type EntryView, etagOf, storedView } from './view.ts';
-import { sourceDeletionWarnings, subscriptionDeletionWarnings } from './warnings.ts';
+import { subscriptionDeletionWarnings } from './warnings.ts';
 
 export type EditorDeps = Surroundings &
-  ForgetAfterDeps & {
+  ForgetAfterDeps &
+  SourceContents & {
     readonly store: SetupStore;
     /** Of all sources. Null if they cannot be counted now. */
     readonly heldWebhooks: () => Promise<number | null>;
@@ -112,21 +113,17 @@ export class SetupEditor {
 
   async delete(request: ChangeRequest): Promise<ChangeResult> {
     const { kind, name } = request;
-    const { known, inFile, deliveries, consumers } = this.#deps;
+    const { known, inFile, deliveries } = this.#deps;
     const result = await this.#changeOne(request, ['delete'], async (present, stamp) => {
-      const { record, source } = existing(present, request);
+      const { record, source, consumer } = existing(present, request);
       let warnings: string[] = [];
       if (kind === 'subscriptions' && !inFile(kind).has(name)) {
         const state = await deliveries.state(name);
         const open = state === null ? 0 : state.unread + state.leased + state.waiting + state.parked;
         if (open > 0 && request.acceptsLoss !== true && !request.isDryRun) throw stillDelivering(open);
-        warnings = subscriptionDeletionWarnings(state);
+        warnings = subscriptionDeletionWarnings(consumer, state);
       } else if (source !== undefined && !inFile(kind).has(name))
-        warnings = [
-          ...sourceDeletionWarnings(source, [...consumers().values()]),
-          ...formerEventsWarnings(source),
-          ...(await strandedWarnings(source, undefined, this.#deps)),
-        ];
+        warnings = [...(await effectsOn(source, undefined, this.#deps)), ...formerEventsWarnings(source)];
       const gone: StoredEntry = { ...record, ...stamp, action: 'deleted', sealed: '', isGenerated: false };
       return { records: [gone], result: resultOf({ record: gone, problem: null }, 'deleted', warnings) };
     });
@@ -216,7 +213,7 @@ export class SetupEditor {
     const former = sources().get(draft.name) ?? present?.source ?? (last && openEntry(last, []).source);
     const all = [...warnings, ...(await judge(next, former, this.#deps))];
     if (present?.source && !this.#deps.inFile(draft.kind).has(draft.name))
-      all.push(...(await strandedWarnings(present.source, next.source, this.#deps)));
+      all.push(...(await effectsOn(present.source, next.source, this.#deps)));
     if (next.source) all.unshift(...(await judgeForgetAfter(present?.source, next.source, mayErase, this.#deps)));
     return { records: [record], result: resultOf(next, present ? 'changed' : 'created', all) };
   }

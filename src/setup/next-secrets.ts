@@ -118,7 +118,7 @@ export function secretsWith(given: NewSecrets, subject: Subject, present: Secret
 /** Stripe calls it "secret key", and shows it first. Other senders, such as Paystack, do sign with such a key. */
 const STRIPE_API_KEY = /^[srp]k_(?:live|test)_/;
 const SOURCE_DROPS =
-  'A present secret is removed. Webhooks that the sender still signs with it are rejected; keep both until the sender has changed. A handler that gets the original requests needs the new secret, too.';
+  'A present secret is removed. Webhooks that the sender still signs with it are rejected; keep both until the sender has changed.';
 const PUSH_DROPS =
   'A present signing secret is removed. A handler that still checks with it rejects every push; keep both until it has the new one.';
 

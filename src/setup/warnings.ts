@@ -1,6 +1,6 @@
 // Says how a change could lose or double events, one sentence each.
 import { isDeepStrictEqual } from 'node:util';
-import { inSpace } from '../items/space.ts';
+import { inSpace, SERVICE_SPACE } from '../items/space.ts';
 import { isSignature } from '../sources/signing/auth-scheme.ts';
 import type { Source } from '../sources/source.ts';
 import type { SubscriptionState } from '../subscriptions/deliveries.ts';
@@ -54,14 +54,6 @@ export function sourceWarnings(next: Source, before: Source | undefined, isNew: 
       !next.keepsRejected &&
       'Webhooks with a wrong signature are no longer kept, so they cannot be accepted later.',
     ...next.warnings.map(asSentence),
-  ]);
-}
-
-export function sourceDeletionWarnings({ space, name }: Source, consumers: readonly Consumer[]): string[] {
-  const names = consumers.filter(({ sources }) => sources?.includes(inSpace(space, name))).map((one) => one.name);
-  return sentences([
-    'Its URL will answer 404, and what the sender posts there is lost. Saved events stay.',
-    names.length > 0 && `These subscriptions name it, and get nothing more from it: ${names.join(', ')}.`,
   ]);
 }
 
@@ -168,12 +160,17 @@ function receiverWarnings({ consumer, address }: Delivering, before: Delivering 
   ]);
 }
 
-export function subscriptionDeletionWarnings(state: SubscriptionState | null): string[] {
+export function subscriptionDeletionWarnings(
+  consumer: Consumer | undefined,
+  state: SubscriptionState | null,
+): string[] {
   const { unread = 0, leased = 0, waiting = 0, parked = 0 } = state ?? {};
   const open = unread + leased + waiting + parked;
   return sentences([
     open > 0 &&
       `Up to ${open} ${open === 1 ? 'event is' : 'events are'} not delivered yet (${parked} parked), and never will be. The events themselves stay saved.`,
+    consumer?.space === SERVICE_SPACE &&
+      'Whoever gets the notices of the service through it is no longer notified of problems.',
     'Its position is deleted. A new subscription with this name starts from scratch; to stop only for a while, pause it.',
   ]);
 }

@@ -64,7 +64,7 @@ const hasGivenKey = ({ original }: NewItem): boolean =>
   original?.proof?.way === IMPORTED && original.hasKeyOfRule !== true;
 
 /** It lacks what is not stored, such as the place in a list. So compare it only with another one from here. */
-function keyToday(source: Source, item: NewItem) {
+export function keyToday(source: Source, item: NewItem) {
   const { headers, path, query, body } = requestOf(item);
   const comparedQuery = body.length === 0 ? '' : comparedQueryOf(query, source.signer);
   const content = Body.ofItem(item);

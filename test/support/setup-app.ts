@@ -16,7 +16,7 @@ import { atEnd } from './ending.ts';
 import { load, SENTINELS } from './load-config.ts';
 import { MemoryDeliveries } from './memory-deliveries.ts';
 import { NO_EVIDENCE } from './no-evidence.ts';
-import { NOTHING_DUE } from './no-setup.ts';
+import { EMPTY_SOURCES, NOTHING_DUE } from './no-setup.ts';
 import { temporaryFolder } from './temporary-folder.ts';
 import { createTestApp } from './test-app.ts';
 
@@ -85,7 +85,7 @@ export async function openSetupApp({
   const senders = (): string[] => [...sources.entries().keys()];
   const setup = await openSetup(
     config,
-    { store, deliveries, sources, subscriptions, files, senders, clients, ...NOTHING_DUE, ...due },
+    { store, deliveries, sources, subscriptions, files, senders, clients, ...EMPTY_SOURCES, ...NOTHING_DUE, ...due },
     reporting,
   );
   for (const { stop } of [sources, subscriptions, setup]) atEnd(stop);

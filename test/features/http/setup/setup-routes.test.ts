@@ -49,7 +49,7 @@ test('a source rejects everything until it has a secret, and takes two during a 
     { pointer: '/secrets', detail: 'must contain 1 or 2 secrets' },
   ]);
   expect((await put('/sources/stripe/secrets', { keep: 1 })).body['warnings']).toEqual([
-    expect.stringMatching(/the sender still signs[^]*A handler that gets the original requests/),
+    expect.stringMatching(/the sender still signs/),
   ]);
   expect(await both()).toEqual([401, 201]);
   const shown = [await send('GET', ''), await send('GET', '/history'), store.snapshot, service.log()];
