@@ -188,6 +188,8 @@ export type SourceState = {
   readonly name: string;
   /** Its address after the base URL, such as `/v1/sources/stripe`. */
   readonly path: string;
+  /** Only if its URL needs the secret: the query parameter for it. */
+  readonly tokenParameter?: string;
   /** The `scheme` of a well-known sender, such as `stripe`. Null for others. */
   readonly sender: string | null;
   /** `signature` (also a password or token), `api-key` or `nothing`. */
@@ -269,7 +271,7 @@ export type Acceptance = {
 /** A webhook that was not accepted. Its body, its query and the values of other headers are not kept. */
 export type Rejection = {
   readonly at: string;
-  /** `signature-missing`, `signature-wrong`, `signature-stale`, `secret-missing`, or the code of a problem, such as `payload-too-large`. */
+  /** `signature-missing`, `signature-wrong`, `signature-format`, `signature-stale`, `secret-missing`, or the code of a problem, such as `payload-too-large`. */
   readonly reason: string;
   /** For people. */
   readonly detail: string;

@@ -32,7 +32,7 @@ export function openNotices(config: Config, needs: Needs): Reporter {
     save: (request) => saveConfirmed(submit, { ...request, deadlineMs: performance.now() + SAVE_DEADLINE_MS }),
     ownProblems: (sinceMs) => [
       ...(heldWebhooks() > 0 ? [webhooksHeld(heldWebhooks())] : []),
-      ...sourceWatch.withWrongSignature(sinceMs).map((name) => sourceRejected(name, 'signature-wrong')),
+      ...sourceWatch.withWrongSignature(sinceMs).map(({ name, reason }) => sourceRejected(name, reason)),
       ...counts()
         .flatMap(problemsOfSubscription)
         .filter(({ kind }) => kind === 'items-parked'),

@@ -35,7 +35,7 @@ const REPORT_EVERY_MS = 1_000;
 type State = Record<
   'repeats' | 'repeatedMs' | 'rejected' | 'rejectedMs' | 'reportedMs' | 'acceptedMs' | 'wrongMs',
   number
->;
+> & { wrongReason?: string };
 type Finding = {
   readonly kind: 'source-loses-events' | 'source-rejections';
   readonly name: string;
@@ -89,13 +89,15 @@ export class SourceWatch {
     Object.assign(this.#stateOf(source), { rejected: 0, wrongMs: 0 });
   }
 
-  signatureWasWrong(source: string): void {
-    this.#stateOf(source).wrongMs = this.#deps.dateMs();
+  signatureWasWrong(source: string, reason: string): void {
+    Object.assign(this.#stateOf(source), { wrongMs: this.#deps.dateMs(), wrongReason: reason });
   }
 
   /** The sources that got a wrong signature after this time, and accepted nothing since. */
-  withWrongSignature(sinceMs: number): string[] {
-    return [...this.#states].flatMap(([name, { wrongMs }]) => (wrongMs > sinceMs ? [name] : []));
+  withWrongSignature(sinceMs: number): { name: string; reason: string }[] {
+    return [...this.#states].flatMap(([name, { wrongMs, wrongReason: reason = '' }]) =>
+      wrongMs > sinceMs ? [{ name, reason }] : [],
+    );
   }
 
   /** When it accepted its last webhook here; 0 if never. */

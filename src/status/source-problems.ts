@@ -43,6 +43,7 @@ export type SourceFacts = {
 const REASONS: Readonly<Record<string, string>> = {
   'signature-missing': 'no signature',
   'signature-wrong': 'wrong signature',
+  'signature-format': 'signature in another format',
   'signature-stale': 'signature too old',
   'address-not-allowed': 'IP address not allowed',
   'not-replicated': 'not confirmed in time',
@@ -52,6 +53,7 @@ const reasonText = (reason: string): string => REASONS[reason] ?? reason.replace
 
 const CURES: Readonly<Record<string, string>> = {
   'signature-wrong': "Compare its secret with the sender's",
+  'signature-format': 'Correct the prefix, encoding or algorithm of its signature',
   'signature-stale': 'Check the clock of the server',
   'address-not-allowed':
     'If the rejected IP address belongs to your proxy, platform or CDN, name it in TRUST_PROXY. Otherwise compare "allow" with the IP addresses that the sender publishes',
@@ -86,7 +88,12 @@ export function problemsOfSource(facts: SourceFacts, nowMs: number): Problem[] {
   return problems;
 }
 
-const OF_SECRET: ReadonlySet<string> = new Set(['signature-wrong', 'secret-missing', 'secrets-locked']);
+const OF_SECRET: ReadonlySet<string> = new Set([
+  'signature-wrong',
+  'signature-format',
+  'secret-missing',
+  'secrets-locked',
+]);
 
 /** The rejected webhooks of the sender, newest first, without those whose secret has proven to be right since. */
 export function uncorrectedIn({ rejections, kept, recoveredMs }: SourceFacts): Rejected[] {

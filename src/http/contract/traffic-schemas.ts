@@ -25,7 +25,7 @@ const rejection = z
   .strictObject({
     at: time,
     reason: text(
-      '`signature-missing`, `signature-wrong`, `signature-stale`, `secret-missing`, `address-not-allowed`, or the code of a problem.',
+      '`signature-missing`, `signature-wrong`, `signature-format`, `signature-stale`, `secret-missing`, `address-not-allowed`, or the code of a problem.',
     ),
     detail: z.string(),
     status: z.int().meta({ description: 'Of the response. From 500, the webhook may have been saved all the same.' }),
@@ -77,6 +77,7 @@ export const source = z
   .strictObject({
     name: z.string(),
     path: text('Its path after the base URL.'),
+    tokenParameter: text('Only if its URL needs the secret: the query parameter for it.').optional(),
     sender: text('The `scheme` of a sender with a preset.').nullable(),
     asksFor: z.enum(['signature', 'api-key', 'nothing']),
     checks: z.array(text('`hmac`, `public-key`, `basic`, `token` or `client-state`.')),

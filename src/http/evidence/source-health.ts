@@ -115,7 +115,7 @@ export const sumAt = (i: number, points: readonly { readonly counts: Counts }[])
 
 /** Whether a rejected request had the proof that its source asks for, be it right or wrong. */
 function isOfSender({ reason, method, headerNames }: Rejection, { signer }: Source): boolean {
-  if (reason === 'signature-wrong' || reason === 'signature-stale') return true;
+  if (['signature-wrong', 'signature-format', 'signature-stale'].includes(reason)) return true;
   if (NOT_OF_SOURCE.has(reason) || !['POST', 'PUT', 'PATCH'].includes(method)) return false;
   if (reason === 'unauthorized') return headerNames.some((name) => name === 'authorization' || name === 'x-api-key');
   const fields = signer?.ways.map(fieldOf) ?? [];

@@ -66,6 +66,7 @@ async function stateOf(health: SourceHealth, source: Source, { retention }: AppD
   return {
     name: source.name,
     path: `/v1/sources/${source.name}`,
+    ...(source.secretParameter !== null && { tokenParameter: source.secretParameter }),
     sender: source.senderName,
     asksFor: source.asksFor,
     checks: [...new Set(source.signer?.ways.map(({ kind }) => kind))],

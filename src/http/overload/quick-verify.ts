@@ -36,7 +36,7 @@ export function isVerified(source: Source, request: IncomingMessage, client: Des
       body: bodyOf(bytes, headers),
     };
     if (verify(signer, webhook, Date.now()) !== 'wrong') return true;
-    noteRefusal(client, 'wrong', signer.ways, webhook);
+    noteRefusal(client, 'wrong', source, webhook);
   } catch {
     // Here, an error would end the process. The route has a handler for it.
     return null;

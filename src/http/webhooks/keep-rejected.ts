@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import type { NotKeptReason } from '../../evidence/kept-store.ts';
 import { inSpace } from '../../items/space.ts';
 import { packWebhook } from '../../sources/kept-webhook.ts';
+import { otherFormatOf, ownSignatureOf } from '../../sources/signature-format.ts';
 import { isPresent } from '../../sources/signing/signed-text.ts';
 import { looksSigned, type Verifier } from '../../sources/signing/verify.ts';
 import { isSignature } from '../../sources/signing/auth-scheme.ts';
@@ -28,7 +29,7 @@ export function keepRejected(
   const name = inSpace(source.space, source.name);
   const bodyBytes = Math.max(webhook.bytes.length, webhook.unpacked.length);
   const reason =
-    lackOfSignature(source.signer, webhook, receivedMs) ??
+    lackOfSignature(source, source.signer, webhook, receivedMs) ??
     // The sender's own retry would be saved as a second event.
     (isAlwaysNew(source) ? 'always-new' : bodyBytes > maxKeptBytes(source, maxContentBytes) ? 'too-large' : null);
   if (reason !== null) {
@@ -49,7 +50,11 @@ const maxKeptBytes = ({ items, keepsEnvelope, maxBytes }: Source, maxContentByte
   items !== null && !keepsEnvelope ? MAX_BODY_BYTES : Math.max(ALWAYS_KEPT_BYTES, maxBytes ?? maxContentBytes);
 
 /** A wrong password or token is not kept: it may be the right one of tomorrow, or that of another service. */
-function lackOfSignature(signer: Verifier, webhook: Webhook, nowMs: number): NotKeptReason | null {
+function lackOfSignature(source: Source, signer: Verifier, webhook: Webhook, nowMs: number): NotKeptReason | null {
   if (looksSigned(signer, webhook, nowMs)) return null;
+  // It can be accepted when the format in the source is corrected.
+  const own = ownSignatureOf(source);
+  const other = own && otherFormatOf(own, webhook);
+  if (other !== undefined && looksSigned({ ...signer, ways: [other] }, webhook, nowMs)) return null;
   return signer.ways.some((way) => !isSignature(way) && isPresent(way, webhook)) ? 'password' : 'no-signature';
 }

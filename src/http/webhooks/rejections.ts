@@ -5,10 +5,11 @@ import { cut } from '../../evidence/store.ts';
 import { STEP_BYTES } from '../../items/body/charsets.ts';
 import { inSpace } from '../../items/space.ts';
 import { LOST_KEY } from '../../setup/open-entry.ts';
+import { FORMAT_FIELDS, otherFormatOf, ownSignatureOf } from '../../sources/signature-format.ts';
 import { isSignature, timesOf, type AuthScheme } from '../../sources/signing/auth-scheme.ts';
 import { exceededLimit, isPresent, slotText } from '../../sources/signing/signed-text.ts';
 import { hasSlot } from '../../sources/signing/template.ts';
-import { type Refusal, timeMs, verify } from '../../sources/signing/verify.ts';
+import { isWellFormed, type Refusal, timeMs, verify } from '../../sources/signing/verify.ts';
 import type { Source } from '../../sources/source.ts';
 import type { Webhook } from '../../sources/webhook.ts';
 import { trustedProxies } from '../access/trusted-proxy.ts';
@@ -42,11 +43,11 @@ const LACKS = {
 export function noteRefusal(
   request: Described,
   refusal: Refusal | NonNullable<Source['lacksSecret']>,
-  ways: readonly AuthScheme[],
+  source: Source,
   webhook: Webhook,
 ): void {
   const lacksSecret = refusal === 'missing' || refusal === 'locked';
-  refusals.set(request, lacksSecret ? LACKS[refusal] : reasonFor(refusal, ways, webhook));
+  refusals.set(request, lacksSecret ? LACKS[refusal] : reasonFor(refusal, source, webhook));
 }
 
 const isNearby = trustedProxies(['private', 'loopback']);
@@ -71,7 +72,7 @@ export function recordRejection(error: Error, source: Source, request: Described
     reason: code,
     detail: () => (code === 'payload-too-large' ? tooLargeDetail(message, request, source) : message),
   };
-  if (reason === 'signature-wrong') sourceWatch.signatureWasWrong(source.name);
+  if (reason === 'signature-wrong' || reason === 'signature-format') sourceWatch.signatureWasWrong(source.name, reason);
   const acceptedBeforeMs = sourceWatch.acceptedMs(source.name);
   evidence.recorder.rejected(inSpace(source.space, source.name), reason, () => ({
     detail: cut(detail(source), MAX_DETAIL_LENGTH),
@@ -126,7 +127,8 @@ export function describeWith(request: Described, shown: typeof cut, secretPlaces
   };
 }
 
-function reasonFor(refusal: Refusal, ways: readonly AuthScheme[], webhook: Webhook): Reason {
+function reasonFor(refusal: Refusal, source: Source, webhook: Webhook): Reason {
+  const ways = source.signer?.ways ?? [];
   if (refusal === 'stale') return { reason: 'signature-stale', detail: () => staleDetail(ways, webhook) };
   const present = ways.find((way) => !isOutdated(way) && isPresent(way, webhook));
   const limit = exceededLimit(ways, webhook.body);
@@ -135,14 +137,32 @@ function reasonFor(refusal: Refusal, ways: readonly AuthScheme[], webhook: Webho
     return { reason, detail: () => `the signature cannot be checked: ${limit}` };
   }
   if (present === undefined) return { reason: 'signature-missing', detail: () => missingDetail(ways, webhook) };
+  const ofFormat = formatDetail(source, webhook);
+  if (ofFormat !== undefined)
+    return { reason: 'signature-format', detail: () => `the ${placeOf(present)} ${ofFormat}` };
   const cause = isSignature(present)
     ? 'the sender has another secret, or something on the way has changed the request'
     : 'the sender has another secret';
   return {
     reason: 'signature-wrong',
-    detail: (source) =>
+    detail: () =>
       `the ${placeOf(present)} ${slipIn(source, webhook) ?? `is wrong: ${cause}${urlCause(present, webhook, source)}`}`,
   };
+}
+
+/** Undefined unless the signature is written in another way than the source expects, which no secret can fix. */
+function formatDetail(source: Source, webhook: Webhook): string | undefined {
+  const own = ownSignatureOf(source);
+  if (own === undefined) return undefined;
+  const other = otherFormatOf(own, webhook);
+  if (other === undefined)
+    return isWellFormed(own, webhook)
+      ? undefined
+      : 'does not fit "prefix", "encoding" and "algorithm" of the source, so the secret was not checked. The webhook was not kept: only its sender can send it again';
+  const changes = FORMAT_FIELDS.filter((name) => other[name] !== own[name]).map(
+    (name) => `"${name}" to ${withoutSecrets(other[name], MAX_VALUE_LENGTH, source) || 'an empty text'}`,
+  );
+  return `has another format than the source expects, whatever the secret is: set ${changes.join(' and ')}`;
 }
 
 /** Without the query and the sub-path, which can have secrets. */

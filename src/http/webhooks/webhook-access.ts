@@ -83,7 +83,7 @@ export function* proofOf(
   if (result === 'wrong' && isSignatureTest(webhook, source)) {
     recordCheck('signature-test', 401, source, request, deps);
   } else {
-    noteRefusal(request, source.lacksSecret ?? result, signer.ways, webhook);
+    noteRefusal(request, source.lacksSecret ?? result, source, webhook);
     // Also if the response is 429: a sender with a wrong secret soon reaches that limit.
     const isKept = keepRejected(webhook, source, nowMs, deps);
     deps.floods.failed(source, request, { isKept });

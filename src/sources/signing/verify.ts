@@ -22,9 +22,9 @@ import { appliesTo, isSignature, nameOf, type Signature, timesOf, type AuthSchem
 
 /** A sender signs with two keys while it replaces one. */
 export const MAX_SIGNATURES = 8;
-const DIGEST_BYTES = { sha1: 20, sha256: 32, sha512: 64 };
+export const DIGEST_BYTES = { sha1: 20, sha256: 32, sha512: 64 };
 /** Those of Ed25519 and of ECDSA with P-256 are the shortest. */
-const MIN_PUBLIC_SIGNATURE_BYTES = 64;
+export const MIN_PUBLIC_SIGNATURE_BYTES = 64;
 
 export type Verifier = {
   readonly ways: readonly AuthScheme[];
@@ -128,16 +128,20 @@ function* verifySignature(way: Signature, check: Check, nowMs: number): Steps<Re
 const isRecent = (way: Signature, webhook: Webhook, nowMs: number): boolean =>
   timesOf(way).every((at) => Math.abs(nowMs - timeMs(slotText(at, way, webhook))) <= way.toleranceMs);
 
+/** Whether the field has a signature of the right length. */
+export const isWellFormed = (way: Signature, webhook: Webhook): boolean =>
+  signaturesIn(way, signatureField(way, webhook)).some(({ bytes: { length } }) =>
+    way.kind === 'hmac' ? length === DIGEST_BYTES[way.algorithm] : length >= MIN_PUBLIC_SIGNATURE_BYTES,
+  );
+
 /** Whether the webhook has a signature that another secret or key could have made just now. */
 export function looksSigned({ ways }: Verifier, webhook: Webhook, nowMs: number): boolean {
-  const isWellFormed = (way: Signature): boolean =>
-    signaturesIn(way, signatureField(way, webhook)).some(({ bytes: { length } }) =>
-      way.kind === 'hmac' ? length === DIGEST_BYTES[way.algorithm] : length >= MIN_PUBLIC_SIGNATURE_BYTES,
-    );
   return ways.filter(isSignature).some((way) => {
     if (way.isOutdated === true || !appliesTo(way, webhook)) return false;
     const signatures = signaturesOf(way, webhook);
-    return signatures.length > 0 && signatures.every(isWellFormed) && isRecent(way, webhook, nowMs);
+    return (
+      signatures.length > 0 && signatures.every((one) => isWellFormed(one, webhook)) && isRecent(way, webhook, nowMs)
+    );
   });
 }
 

@@ -114,6 +114,25 @@ test('a webhook that is too large is kept with that reason and status', async ()
   });
 });
 
+const digest = (algorithm: string, encoding: 'hex' | 'base64'): string =>
+  createHmac(algorithm, 'another').digest(encoding);
+
+test.each([
+  [{}, digest('sha256', 'base64'), 'signature-format', /set "encoding" to base64$/],
+  [{}, `sha1=${digest('sha1', 'hex')}`, 'signature-format', /set "prefix" to sha1= and "algorithm" to sha1$/],
+  [{ prefix: 'v1=' }, digest('sha256', 'hex'), 'signature-format', /set "prefix" to an empty text$/],
+  [{ encoding: 'base64' }, digest('sha256', 'hex'), 'signature-format', /set "encoding" to hex$/],
+  [{}, `our-secret=${digest('sha256', 'hex')}`, 'signature-format', /set "prefix" to \(withheld\)$/],
+  [{}, 'unreadable', 'signature-format', /was not kept/],
+  [{}, digest('sha256', 'hex'), 'signature-wrong', /another secret/],
+])('with %j, the signature %s is rejected as %s', async (format, signature, reason, detail) => {
+  const verify = { scheme: 'hmac', header: 'x-sig', encoding: 'hex', secretFile: 'secret', ...format };
+  expect(await keptOf({ verify }, '{}', { 'x-sig': signature })).toMatchObject({
+    reason,
+    detail: expect.stringMatching(detail) as string,
+  });
+});
+
 test('the reason says if the clock of the sender is ahead', async () => {
   const time = Math.floor(Date.now() / 1_000) + 86_400;
   const signature = createHmac('sha256', 'our-secret').update(`${time}.{}`).digest('hex');
