@@ -113,6 +113,8 @@ export type SetupCall = Call & {
   readonly behindFile?: boolean;
   /** Also deletes a subscription that has not delivered all its items. */
   readonly acceptLoss?: boolean;
+  /** The same change with the same key is made once, and has the same result for ten minutes. By default, it is random. */
+  readonly idempotencyKey?: string;
 };
 export type SetupHistoryCall = Call & {
   readonly kind?: SetupKind;
@@ -189,7 +191,7 @@ export class Setup {
     method: Exchange['method'],
     path: string,
     body: object | undefined,
-    { dryRun, ifMatch, ifNew = false, behindFile, acceptLoss, signal }: SetupCall,
+    { dryRun, ifMatch, ifNew = false, behindFile, acceptLoss, idempotencyKey = randomKey(), signal }: SetupCall,
   ): Promise<SetupResult> {
     const query = Object.entries({ dryRun, behindFile, acceptLoss })
       .flatMap(([flag, isOn]) => (isOn === true ? `${flag}=true` : []))
@@ -199,7 +201,7 @@ export class Setup {
       path: query === '' ? path : `${path}?${query}`,
       headers: {
         // A retry must not take its own first attempt for another's change.
-        'idempotency-key': randomKey(),
+        'idempotency-key': idempotencyKey,
         ...(body !== undefined && { 'content-type': 'application/json' }),
         ...(ifMatch !== undefined && { 'if-match': ifMatch }),
         ...(ifNew && { 'if-none-match': '*' }),

@@ -1,76 +1,29 @@
 // From an empty service to a handler without a file, with the steps of docs/tutorial.md; and the changes afterwards.
 import { execFile, spawn } from 'node:child_process';
-import { createHmac, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import type { Page } from 'playwright-core';
 import { Webhook } from 'standardwebhooks';
 import { beforeEach, expect, test } from 'vitest';
-import { Workshop } from '../../bench/workshop.ts';
-import { ItemsClient } from '../../client/index.ts';
-import { addSetupKey } from '../../src/access/setup-key.ts';
 import { ROOT } from '../../stack/root.ts';
 import { buttonOf, cardOf, clipboardOf, expectText, flawsOf, hasBrowser, openPage } from '../support/browser.ts';
-import { atEnd, opened } from '../support/ending.ts';
-import { RedisServer } from '../support/redis-server.ts';
-import { ServiceProcess } from '../support/service-process.ts';
+import { atEnd } from '../support/ending.ts';
+import { startSetupService } from '../support/setup-service.ts';
 
 beforeEach((context) => context.skip(!hasBrowser, 'there is no Chromium'));
 
 const SECRET = readFileSync(join(ROOT, 'examples/keys/stripe.secret'), 'utf8').trim();
 const PHONE = { viewport: { width: 360, height: 760 }, colorScheme: 'dark' } as const;
-const workshop = await opened(Workshop.open());
-const settings = {
-  HOST: '127.0.0.1',
-  PUSH_KEY: randomBytes(32).toString('hex'),
-  PUSH_TARGETS: 'loopback',
-  SETUP_KEY_FILE: join(workshop.dir, 'setup.key'),
-  SOURCES_FILE: join(workshop.dir, 'sources.json'),
-  SUBSCRIPTIONS_FILE: join(workshop.dir, 'subscriptions.json'),
-};
-addSetupKey(settings.SETUP_KEY_FILE);
-// As with `npm run up`.
-writeFileSync(settings.SOURCES_FILE, '{"sources":{"demo":{"verify":"none"}}}');
-writeFileSync(settings.SUBSCRIPTIONS_FILE, '{"subscriptions":{"demo":{"from":"beginning"}}}');
-const url = await new ServiceProcess({ ...settings, REDIS_URL: (await RedisServer.started()).url }).ready();
-await new ServiceProcess({ ...settings, ITEMS_URL: url }, undefined, [join(ROOT, 'src/push/main.ts')]).ready();
-const client = new ItemsClient({ baseUrl: url });
-
-/** It knows only the path /hooks and those below it. */
-const received: { path: string; headers: Record<string, string>; body: string }[] = [];
-const receiver = createServer((request, response) => {
-  void text(request).then((body) => {
-    const { url: path = '', headers } = request;
-    received.push({ path, headers: headers as Record<string, string>, body });
-    if (path === '/token') return response.end('{"access_token":"made-up"}');
-    return path.startsWith('/hooks') ? response.end('thank you') : response.writeHead(404).end('no such page');
-  });
-}).listen(0, '127.0.0.1');
-await once(receiver, 'listening');
-atEnd(() => receiver.close().closeAllConnections());
-const receivedAt = (path: string) => received.filter((one) => one.path === path);
-const receiverUrl = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`;
+const { workshop, url, client, received, receivedAt, receiverUrl, postAsGitHub } = await startSetupService();
 
 const playStripe = (...args: string[]) =>
   promisify(execFile)(process.execPath, ['examples/send-stripe-event.mjs', ...args], {
     cwd: ROOT,
     env: { ...process.env, ITEMS_URL: url },
   });
-
-async function postAsGitHub(source: string, secret: string, body = '{"zen":"Keep it simple"}'): Promise<number> {
-  const signature = `sha256=${createHmac('sha256', secret).update(body).digest('hex')}`;
-  const headers = {
-    'x-github-delivery': crypto.randomUUID(),
-    'x-github-event': 'ping',
-    'x-hub-signature-256': signature,
-  };
-  return (await fetch(`${url}/v1/sources/${source}`, { method: 'POST', headers, body })).status;
-}
 
 /** All that the tab still has. */
 const tracesIn = (page: Page): Promise<string> =>

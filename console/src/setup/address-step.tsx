@@ -1,14 +1,15 @@
 // The address for the sender, and its secret.
 import { useState } from 'preact/hooks';
-import type { SetupEntry } from '../../../client/index.ts';
+import type { ItemsClient, SetupEntry } from '../../../client/index.ts';
 import { capitalised } from '../format.ts';
 import { publicUrlOf } from '../root.ts';
 import { useSession } from '../session.ts';
 import { Action, announce, copy, Copyable, good } from '../ui/actions.tsx';
 import { Notice } from '../ui/parts.tsx';
+import { needsSecret, schemeOf } from './modes.ts';
 import { Cancel, guideFor, SecretForm } from './secrets.tsx';
 import { guideOf, isLocalHost } from './sender-guides.ts';
-import { needsSecret, schemeOf } from './source-fields.tsx';
+import { isOfSender } from './test-event.tsx';
 import { VerificationTokens } from './verification-tokens.tsx';
 
 export const hasSecret = ({ entry, secrets, problem }: SetupEntry): boolean =>
@@ -29,17 +30,20 @@ export function AddressStep({ source, sender, isConnected }: Props) {
       <div class="stack tight">
         <div class="address">
           <code>{address}</code>
-          <Action icon="copy" run={() => copy(address, 'the URL')}>
-            Copy the URL
-          </Action>
+          {guide.query === undefined && (
+            <Action icon="copy" run={() => copy(address, 'the URL')}>
+              Copy the URL
+            </Action>
+          )}
         </div>
+        {guide.query && (
+          <p class="hint">SECRET stands for the token. You get the whole URL when you save the secret.</p>
+        )}
         {!isConnected && !(isLocal && isStripe) && <p class="hint">{guide.address}</p>}
       </div>
       <VerificationTokens source={source} />
-      {!hasSecret(source) && <SourceSecret source={source} isConnected={isConnected} />}
-      {hasSecret(source) && isReplacing && (
-        <SourceSecret source={source} isConnected={isConnected} onEnd={() => setReplacing(false)} />
-      )}
+      {!hasSecret(source) && <SourceSecret source={source} />}
+      {hasSecret(source) && isReplacing && <SourceSecret source={source} onEnd={() => setReplacing(false)} />}
       {hasSecret(source) && !isReplacing && needsSecret(source.entry) && (
         <p class="row">
           The secret is stored, encrypted.
@@ -76,9 +80,22 @@ function ExistingHandler({ source, sender }: Omit<Props, 'isConnected'>) {
   );
 }
 
-type SecretProps = Omit<Props, 'sender'> & { readonly label?: string; readonly onEnd?: () => void };
+const EXAMINED_EVENTS = 100;
 
-export function SourceSecret({ source, isConnected, label = 'Secret', onEnd }: SecretProps) {
+/** Only if that is certain, because the time of the last webhook comes some seconds late, and is not kept for ever. */
+async function hasHadOnlyTests(client: ItemsClient, source: string): Promise<boolean> {
+  const [{ events }, sources] = await Promise.all([
+    client.events({ source, limit: EXAMINED_EVENTS }),
+    client.sources(),
+  ]);
+  const { lastEventAt } = sources.find(({ name }) => name === source) ?? {};
+  return lastEventAt === null && events.length < EXAMINED_EVENTS && !events.some(isOfSender);
+}
+
+type SecretProps = Pick<Props, 'source'> & { readonly label?: string; readonly onEnd?: () => void };
+
+export function SourceSecret({ source, label = 'Secret', onEnd }: SecretProps) {
+  const { client } = useSession();
   const { secret: hint, isOwnSecret } = guideFor(source);
   return (
     <SecretForm
@@ -87,7 +104,7 @@ export function SourceSecret({ source, isConnected, label = 'Secret', onEnd }: S
       hint={hint}
       verb="Save the secret"
       isOwn={isOwnSecret}
-      isCorrection={hasSecret(source) && !isConnected}
+      isCorrection={async () => hasSecret(source) && (await hasHadOnlyTests(client, source.name).catch(() => false))}
       secretsOf={(text) => ({ secrets: [text] })}
       others={onEnd && <Cancel onClick={onEnd} />}
       onSaved={() => {

@@ -6,6 +6,8 @@ export type Question = {
   readonly title: string;
   readonly verb: string;
   readonly text?: string;
+  /** A URL with a secret, which can be copied only now. */
+  readonly url?: string;
   /** A warning that only says what the person means to do. */
   readonly expected?: RegExp;
 };

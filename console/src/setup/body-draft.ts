@@ -52,17 +52,20 @@ export function defaultsOf(entry: EntryDefinition): EntryDefinition {
   return isObject(defaults) ? defaults : {};
 }
 
-/** Without the defaults that have no placeholder, because the service rejects those. A secret URL may have one for any. */
-export function withDefaults(entry: EntryDefinition, defaults = defaultsOf(entry)): EntryDefinition {
+/**
+ * Without the defaults that have no placeholder, because the service rejects those. A secret URL may have one for any.
+ * Use it only for the result of a form, because a placeholder is gone for a moment while somebody types.
+ */
+export function withUsedDefaults(entry: EntryDefinition): EntryDefinition {
+  if (valueAt(entry, 'push.url') === undefined) return entry;
   const used = fieldsOfPush(entry);
-  const isUsed = (name: string): boolean => used.includes(name) || valueAt(entry, 'push.url') === undefined;
-  const kept = Object.entries(defaults).filter(([name, value]) => isUsed(name) && value !== undefined);
-  return withValue(entry, 'push.defaults', kept.length > 0 ? Object.fromEntries(kept) : undefined);
+  const kept = Object.entries(defaultsOf(entry)).filter(([name]) => used.includes(name));
+  return withDefaults(entry, Object.fromEntries(kept));
 }
 
-export function withBody(entry: EntryDefinition, body: unknown): EntryDefinition {
-  const next = withDefaults(withValue(entry, 'push.body', body));
-  return body === undefined ? withValue(next, 'push.type', undefined) : next;
+export function withDefaults(entry: EntryDefinition, defaults: EntryDefinition): EntryDefinition {
+  const kept = Object.entries(defaults).filter(([, value]) => value !== undefined);
+  return withValue(entry, 'push.defaults', kept.length > 0 ? Object.fromEntries(kept) : undefined);
 }
 
 /** As `Name: value`, one on each line. */

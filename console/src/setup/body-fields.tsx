@@ -2,10 +2,12 @@
 import { useRef, useState } from 'preact/hooks';
 import { Field, type Options, SelectField, VERBATIM } from '../ui/fields.tsx';
 import { Help } from '../ui/help.tsx';
-import { bodyIn, bodyText, starterFor, withBody } from './body-draft.ts';
+import { bodyIn, bodyText, starterFor } from './body-draft.ts';
 import { CHAT_FORMATS } from './chat-address.ts';
 import { type DraftProps, Member } from './draft-fields.tsx';
-import { textOf, valueAt, withValue } from './draft.ts';
+import { valueAt, withValue } from './draft.ts';
+import { LABELS } from './labels.ts';
+import { formatOf, withReader } from './modes.ts';
 
 const READERS: Options = [['item', 'An API that is no chat'], ...CHAT_FORMATS];
 const OWN_VALUES = ['id', 'source', 'createdAt', 'link', 'body'];
@@ -13,14 +15,14 @@ const OWN_VALUES = ['id', 'source', 'createdAt', 'link', 'body'];
 /** `places` are the fields of the newest event. */
 export function BodyFields({ places, ...draft }: DraftProps & { readonly places: readonly string[] }) {
   const { entry, onChange } = draft;
-  const as = textOf(valueAt(entry, 'push.as')) || 'item';
+  const as = formatOf(entry);
   const body = valueAt(entry, 'push.body');
   const area = useRef<HTMLTextAreaElement>(null);
   const [text, setText] = useState(() => bodyText(body));
   function type(typed: string, base = entry): void {
     setText(typed);
     try {
-      onChange(typed === '' ? base : withBody(base, bodyIn(typed)));
+      onChange(typed === '' ? base : withValue(base, 'push.body', bodyIn(typed)));
       area.current?.setCustomValidity('');
     } catch (error) {
       onChange(base);
@@ -29,7 +31,7 @@ export function BodyFields({ places, ...draft }: DraftProps & { readonly places:
   }
   function chooseReader(to: string): void {
     const starter = (one: string): string => bodyText(starterFor(one, entry['space'] === '_service'));
-    type(text === starter(as) ? starter(to) : text, withValue(withValue(entry, 'push.as', to), 'push.type', undefined));
+    type(text === starter(as) ? starter(to) : text, withReader(entry, to));
   }
   function insert(name: string): void {
     const field = area.current!;
@@ -48,7 +50,7 @@ export function BodyFields({ places, ...draft }: DraftProps & { readonly places:
         onChange={chooseReader}
       />
       <Field
-        label="Body"
+        label={LABELS['push.body']}
         hint={
           <>
             JSON or a text. A placeholder such as <code>{'{body:/order/id}'}</code> is replaced by that value of the
@@ -79,7 +81,7 @@ export function BodyFields({ places, ...draft }: DraftProps & { readonly places:
           ))}
         </div>
       </details>
-      {as === 'item' && <Member {...draft} path="push.type" label="Content-Type" placeholder="As the body suggests" />}
+      {as === 'item' && <Member {...draft} path="push.type" placeholder="As the body suggests" />}
     </div>
   );
 }

@@ -50,15 +50,15 @@ export function placeOf(typed: string): string {
   return `/${steps.map((step) => step.replaceAll('~', '~0')).join('/')}`;
 }
 
+/** As in `X-Event-Id` and `Idempotency-Key`. Fields of a body are hardly ever written so. */
+const LIKE_HEADER = /^(?:[xX](?:-\w+)+|[A-Z]\w*(?:-\w+)+)$/;
+
 /** The same for a part of `dedupKey`. */
 export function keyPlaceOf(typed: string): string {
+  if (LIKE_HEADER.test(typed)) return `header:${typed.toLowerCase()}`;
   const place = ['body', 'delivery'].includes(typed) ? typed : placeOf(typed);
   return place.startsWith('/') ? `body:${place}` : place;
 }
-
-/** The service words its advice for the JSON of a filter. */
-export const inWordsOfForm = (warning: string): string =>
-  warning.replace('use {"prefix": "…"}', `choose “${TESTS.prefix}”, and leave out the *`);
 
 function wantedBy({ test, text }: Row): unknown {
   if (test === 'json') return parsed(text);
@@ -78,8 +78,11 @@ function doubtAbout({ test, text }: Row): string | null {
   return null;
 }
 
-/** `mistakes` has a sentence for each row that is left out, and an empty text for the others. */
-export function whereOf(rows: readonly Row[]): { where: EntryDefinition; mistakes: string[] } {
+/**
+ * `mistakes` has a sentence for each row that is left out, and an empty text for the others. A condition of `before` whose
+ * rows are the same stays as it is written.
+ */
+export function whereOf(rows: readonly Row[], before?: unknown): { where: EntryDefinition; mistakes: string[] } {
   const where = new Map<string, unknown>();
   const mistakes = rows.map((row) => {
     const place = placeOf(row.place);
@@ -100,6 +103,10 @@ export function whereOf(rows: readonly Row[]): { where: EntryDefinition; mistake
     else return `${place} has a condition already. Put all its values into one, with commas between them.`;
     return '';
   });
+  for (const [place, wanted] of Object.entries(isObject(before) ? before : {})) {
+    const own = rows.filter((row) => row.place === place);
+    if (JSON.stringify(own) === JSON.stringify(rowsOf({ [place]: wanted }))) where.set(place, wanted);
+  }
   return { where: Object.fromEntries(where), mistakes };
 }
 

@@ -1,34 +1,31 @@
 // Leads from a sender to a handler. All that it shows is read from the service, so a reload continues at the same step.
-import { useEffect, useState } from 'preact/hooks';
-import type { EntryDefinition, ItemsClient, SetupEntry, SetupList } from '../../../client/index.ts';
+import { useEffect } from 'preact/hooks';
+import type { ItemsClient, SetupEntry, SetupList } from '../../../client/index.ts';
 import { manualPath } from '../../../src/status/manual-links.ts';
 import { problemsOfService } from '../overview/problems.ts';
 import { useStatus } from '../overview/use-status.ts';
 import { ownSegments, rooted } from '../root.ts';
-import { eventsPath, go, pathTo } from '../router.ts';
+import { eventsPath, go } from '../router.ts';
 import { useSession } from '../session.ts';
 import { senderName } from '../sources/source-texts.ts';
-import { Tiles } from '../ui/fields.tsx';
 import { Loaded } from '../ui/loaded.tsx';
 import { Empty, Heading, Notice } from '../ui/parts.tsx';
 import { useData } from '../use-data.ts';
 import { AddressStep, hasSecret } from './address-step.tsx';
 import type { Apply } from './apply.ts';
-import { NameField } from './draft-fields.tsx';
-import { differences, freeName } from './draft.ts';
-import { EventStep, isOfSender } from './event-step.tsx';
+import { EventStep } from './event-step.tsx';
 import { HandlerStep } from './handler-step.tsx';
+import { schemeOf } from './modes.ts';
 import { PostCommand } from './post-command.tsx';
 import { unlessChanged } from './push-address.ts';
 import { WATCHED_MS } from './receiver-answer.tsx';
-import { GUIDES } from './sender-guides.ts';
-import { schemeOf, SenderFields, withScheme } from './source-fields.tsx';
+import { ChosenSender, NewSender } from './sender-step.tsx';
 import { Step } from './step.tsx';
-import { ChangeForm, Failure, isConflict, useChange } from './use-change.tsx';
+import { isOfSender } from './test-event.tsx';
+import { Failure, useChange } from './use-change.tsx';
 import { connectPath, entryIn, isOwn, WithSetup } from './use-setup.tsx';
 
 const TITLES = ['Choose the sender', 'Give it the URL', 'Receive the first event', 'Connect your handler'] as const;
-const OTHER = 'other';
 const SHOWN_EVENTS = 3;
 const SHOWN_UNFINISHED = 3;
 const STATUS_EVERY_MS = 10_000;
@@ -113,50 +110,14 @@ function DeploymentProblems() {
 }
 
 function FirstStep({ list }: { readonly list: SetupList }) {
-  const { client } = useSession();
-  const change = useChange();
-  const [tile, setTile] = useState('stripe');
-  const [entry, setEntry] = useState<EntryDefinition>(withScheme({}, tile));
-  const [typed, setTyped] = useState<string | null>(null);
-  const scheme = schemeOf(entry);
   const unfinished = list.sources.filter(({ problem }) => problem?.code === 'secret-missing');
-  // After Back, the same choice goes on with the source that it has made.
-  const begun = unfinished.filter((one) => differences(one.entry, entry).length === 0);
-  const name = typed ?? begun[0]?.name ?? freeName(list.senders.includes(scheme) ? scheme : 'webhooks', list.sources);
-  function rename(to: string): void {
-    setTyped(to);
-    change.forgetError();
-  }
-  function choose(chosen: string): void {
-    setTile(chosen);
-    setEntry(withScheme({}, chosen === OTHER ? 'standard-webhooks' : chosen));
-  }
-  async function create(apply: Apply): Promise<void> {
-    if (!begun.some((one) => one.name === name))
-      await apply((call) => client.setup.put('sources', name, entry, { ...call, ifNew: true }));
-    go(connectPath(name));
-  }
   return (
     <>
       {unfinished.slice(0, SHOWN_UNFINISHED).map((one) => (
         <Unfinished key={one.name} {...one} />
       ))}
       <Step number={1} title={TITLES[0]}>
-        <ChangeForm
-          change={change}
-          task={create}
-          verb="Continue"
-          failure={isConflict(change.error) && <Notice tone="bad">This name is taken. Choose another one.</Notice>}
-        >
-          <Tiles
-            label="Who sends the webhooks?"
-            options={[...Object.keys(GUIDES).map((one) => [one, senderName(one)] as const), [OTHER, 'Another one']]}
-            value={tile}
-            onChange={choose}
-          />
-          {tile === OTHER && <SenderFields entry={entry} onChange={setEntry} senders={list.senders} />}
-          <NameField value={name} onChange={rename} hint="It is a part of the URL, and cannot be changed later." />
-        </ChangeForm>
+        <NewSender list={list} unfinished={unfinished} />
       </Step>
       {TITLES.slice(1).map((title, index) => (
         <Step key={title} number={index + 2} title={title} />
@@ -230,12 +191,14 @@ function Steps({ list, source }: { readonly list: SetupList; readonly source: Se
       {(loaded) => (
         <>
           <Step number={1} title={TITLES[0]} isDone>
-            <p>
-              {isKnown ? sender : 'It'} posts to the source <a href={pathTo('sources', name)}>{name}</a>.
-            </p>
+            <ChosenSender list={list} source={source} sender={isKnown ? sender : null} />
           </Step>
           <Step number={2} title={TITLES[1]} isDone={hasSecret(source)}>
-            <AddressStep source={source} sender={sender} isConnected={loaded.events.some(isOfSender)} />
+            <AddressStep
+              source={source}
+              sender={sender}
+              isConnected={loaded.events.some(isOfSender) || (loaded.state?.lastEventAt ?? '') > loaded.since}
+            />
           </Step>
           <Step number={3} title={TITLES[2]} isDone={loaded.events.length > 0}>
             {hasSecret(source) && <EventStep source={source} {...loaded} />}

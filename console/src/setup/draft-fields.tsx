@@ -3,13 +3,13 @@ import { useState } from 'preact/hooks';
 import type { EntryDefinition } from '../../../client/index.ts';
 import { TextField } from '../ui/fields.tsx';
 import { textOf, valueAt, withValue } from './draft.ts';
+import { LABELS, type Path } from './labels.ts';
 
 export type DraftProps = { readonly entry: EntryDefinition; readonly onChange: (entry: EntryDefinition) => void };
 
 type Props = DraftProps &
-  Omit<Parameters<typeof TextField>[0], 'value' | 'onChange'> & {
-    /** Like `push.url`. */
-    readonly path: string;
+  Omit<Parameters<typeof TextField>[0], 'label' | 'value' | 'onChange'> & {
+    readonly path: Path;
     /** By default, the member is the text. */
     readonly read?: (text: string) => unknown;
   };
@@ -21,7 +21,7 @@ export function Member({ entry, onChange, path, read = (text) => text.trim(), ..
     setText(typed);
     onChange(withValue(entry, path, typed.trim() === '' ? undefined : read(typed)));
   }
-  return <TextField {...rest} value={text} onChange={type} />;
+  return <TextField {...rest} label={LABELS[path]} value={text} onChange={type} />;
 }
 
 type NameProps = { readonly value: string; readonly hint: string; readonly onChange: (name: string) => void };

@@ -40,6 +40,15 @@ export const mayBeThousands = (text: string): boolean => /^-?[1-9]\d{0,2}\.\d{3}
 export const numberIn = (text: string): number | string =>
   /^\d{1,9}(\.\d{1,6})?$/.test(text.trim()) && !mayBeThousands(text) ? Number(text) : text.trim();
 
+const TIME = /^(\d+) *(s|secs?|seconds?|m|mins?|minutes?|h|hrs?|hours?|d|days?|weeks?)$/;
+
+/** `2 days` becomes `2d`. Any other text stays as it is. */
+export function timeIn(text: string): string {
+  const [, count, unit] = TIME.exec(text.trim().replace(/[a-z]{2,}$/i, (word) => word.toLowerCase())) ?? [];
+  if (unit === undefined) return text.trim();
+  return unit.startsWith('w') ? `${7 * Number(count)}d` : `${count}${unit.charAt(0)}`;
+}
+
 /** As in the files, a number that a double would round becomes a text. Throws a `SyntaxError`. */
 export const parsed = (json: string): unknown =>
   JSON.parse(json, (_, value: unknown, { source = '' }: { source?: string } = {}) =>

@@ -1,21 +1,21 @@
 // Creates or changes an entry: a form for its common members, and its JSON for all.
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { EntryDefinition, SetupEntry, SetupKind, SetupList } from '../../../client/index.ts';
 import { go, pathTo } from '../router.ts';
 import { useSession } from '../session.ts';
 import { announce, Choice, good } from '../ui/actions.tsx';
 import { Field, VERBATIM } from '../ui/fields.tsx';
-import { Card, Empty, Heading, Notice } from '../ui/parts.tsx';
-import { Ago } from '../ui/time.tsx';
+import { Card, Empty, Heading } from '../ui/parts.tsx';
 import type { Apply } from './apply.ts';
+import { withUsedDefaults } from './body-draft.ts';
+import { Conflict, NameTaken } from './conflict.tsx';
 import { type DraftProps, NameField } from './draft-fields.tsx';
 import { formatted, isObject, parsed, textOf, valueAt } from './draft.ts';
 import { FilterPreview, useTrial } from './filter-builder.tsx';
-import { authorText, Differences } from './history.tsx';
 import { mayHaveSecret, saveSubscription, unlessChanged } from './push-address.ts';
 import { SourceFields } from './source-fields.tsx';
 import { SubscriptionFields } from './subscription-fields.tsx';
-import { ChangeForm, isConflict, useChange } from './use-change.tsx';
+import { ChangeForm, Failure, isConflict, useChange } from './use-change.tsx';
 import { entryIn, WithSetup } from './use-setup.tsx';
 
 const NOUNS = { sources: 'source', subscriptions: 'subscription' };
@@ -26,8 +26,6 @@ const VIEWS = [
 
 export function EntryFormView({ kind, query }: { readonly kind: SetupKind; readonly query: URLSearchParams }) {
   const [name, source] = [query.get('name'), query.get('source')];
-  // Loading another's version begins the form anew.
-  const [round, setRound] = useState(0);
   const fresh =
     kind === 'sources'
       ? { verify: { scheme: 'stripe' } }
@@ -39,11 +37,7 @@ export function EntryFormView({ kind, query }: { readonly kind: SetupKind; reado
         help={kind === 'sources' ? 'docs/reference/fields.md#source' : 'docs/reference/fields.md#subscription'}
         parent={[name ?? (kind === 'sources' ? 'Sources' : 'Subscriptions'), pathTo(kind, name)]}
       />
-      <WithSetup>
-        {(list) => (
-          <EntryForm key={round} {...{ kind, name, list, fresh }} onReload={() => setRound((last) => last + 1)} />
-        )}
-      </WithSetup>
+      <WithSetup>{(list) => <EntryForm {...{ kind, name, list, fresh }} />}</WithSetup>
     </>
   );
 }
@@ -54,20 +48,35 @@ type Props = {
   readonly list: SetupList;
   /** What a new entry begins with. */
   readonly fresh: EntryDefinition;
-  readonly onReload: () => void;
 };
 
-function EntryForm({ kind, name: given, list, fresh, onReload }: Props) {
+/** Those whose text can be unreadable, and is then not in the entry. */
+const checkedFields = () => [...document.querySelectorAll<HTMLInputElement>('.condition input, textarea')];
+
+function EntryForm(props: Props) {
+  const { kind, name, list } = props;
+  // As it was when the form opened. The list goes on loading.
+  const [first, setFirst] = useState(() => (name === null ? null : (entryIn(list, kind, name) ?? null)));
+  if (name !== null && first?.origin !== 'stored') return <NotStored isOfFile={first !== null} />;
+  return <Form key={first?.etag} {...props} first={first} onTheirs={setFirst} />;
+}
+
+type FormProps = Props & { readonly first: SetupEntry | null; readonly onTheirs: (theirs: SetupEntry) => void };
+
+function Form({ kind, name: given, list, fresh, first, onTheirs }: FormProps) {
   const { client } = useSession();
   const change = useChange();
-  // As it was when the form opened. The list goes on loading.
-  const [stored, setStored] = useState(() => (given === null ? null : (entryIn(list, kind, given) ?? null)));
+  const [stored, setStored] = useState(first);
   const [name, setName] = useState(given ?? '');
   const [entry, setEntry] = useState(stored?.entry ?? fresh);
   const [view, setView] = useState<'form' | 'json'>('form');
   const [isSecretAddress, setSecretAddress] = useState(Boolean(stored?.secrets?.urlOrigin));
-  const trial = useTrial(entry, kind === 'subscriptions', stored?.secrets?.urlOrigin ?? null);
-  if (given !== null && stored?.origin !== 'stored') return <NotStored isOfFile={stored !== null} />;
+  const [isIncomplete, setIncomplete] = useState(false);
+  const check = (): void => setIncomplete(checkedFields().some(({ validity }) => validity.customError));
+  useEffect(check);
+  const tried = useTrial(entry, kind === 'subscriptions', stored?.secrets?.urlOrigin ?? null);
+  const trial = tried && isIncomplete ? { isIncomplete } : tried;
+  const result = view === 'form' ? withUsedDefaults(entry) : entry;
 
   const address = textOf(valueAt(entry, 'push.url'));
   const hidesAddress =
@@ -76,7 +85,7 @@ function EntryForm({ kind, name: given, list, fresh, onReload }: Props) {
     const etag = stored?.etag ?? null;
     const secretAddress = hidesAddress && address !== '' ? address : null;
     if (kind === 'subscriptions')
-      await saveSubscription(client, apply, { name, entry, stored, secretAddress }, setStored);
+      await saveSubscription(client, apply, { name, entry: result, stored, secretAddress }, setStored);
     else await apply((call) => client.setup.put(kind, name, entry, { ...call, ...unlessChanged(etag) }));
     announce(good(`Saved ${name}.`));
     go(pathTo(kind, name));
@@ -87,20 +96,28 @@ function EntryForm({ kind, name: given, list, fresh, onReload }: Props) {
   }
   function show(wanted: typeof view): void {
     // What cannot be read would be lost.
-    const fields = [...document.querySelectorAll<HTMLInputElement>('.condition input, textarea')];
-    if (fields.every((field) => field.reportValidity())) setView(wanted);
+    if (!checkedFields().every((field) => field.reportValidity())) return;
+    setEntry(result);
+    setView(wanted);
+  }
+  function asNew(): void {
+    setStored(null);
+    change.forgetError();
+  }
+  function failure() {
+    if (!isConflict(change.error)) return <Failure error={change.error} isJson={view === 'json'} />;
+    if (stored === null) return <NameTaken kind={kind} name={name} href={pathTo(kind, name)} />;
+    return <Conflict mine={stored} verb="Begin again from their version" onTheirs={onTheirs} onDeleted={asNew} />;
   }
   const draft = { entry, onChange: setEntry };
   const form = (
     <Card title="Configuration" actions={<Choice label="View" options={VIEWS} value={view} onChange={show} />}>
-      <div class="padded">
+      <div class="padded" onInput={check}>
         <ChangeForm
           change={change}
           task={save}
           verb={stored === null ? `Create the ${NOUNS[kind]}` : 'Save'}
-          failure={
-            isConflict(change.error) && <Conflict mine={stored} theirs={entryIn(list, kind, name)} onLoad={onReload} />
-          }
+          failure={failure()}
           others={
             <a class="button" href={pathTo(kind, given)}>
               Cancel
@@ -167,36 +184,5 @@ function JsonField({ entry, onChange, kind }: DraftProps & { readonly kind: Setu
         <textarea {...VERBATIM} {...ids} rows={14} value={text} onInput={(event) => type(event.currentTarget)} />
       )}
     </Field>
-  );
-}
-
-type ConflictProps = {
-  readonly mine: SetupEntry | null;
-  readonly theirs: SetupEntry | undefined;
-  readonly onLoad: () => void;
-};
-
-function Conflict({ mine, theirs, onLoad }: ConflictProps) {
-  if (mine === null) return <Notice tone="bad">This name is taken. Choose another one.</Notice>;
-  if (theirs === undefined) return <Notice tone="bad">Somebody has deleted it meanwhile. Nothing was saved.</Notice>;
-  return (
-    <Notice tone="bad">
-      <div class="stack tight">
-        <strong>Somebody has changed it meanwhile. Your change was not saved.</strong>
-        {theirs.etag !== mine.etag && (
-          <>
-            <p>
-              {authorText(theirs.changedBy ?? '')} saved it {theirs.changedAt && <Ago at={theirs.changedAt} />}.
-            </p>
-            <Differences before={mine.entry} after={theirs.entry} />
-            <div class="row">
-              <button type="button" class="button" onClick={onLoad}>
-                Begin again from their version
-              </button>
-            </div>
-          </>
-        )}
-      </div>
-    </Notice>
   );
 }

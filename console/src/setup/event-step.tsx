@@ -5,16 +5,18 @@ import { titleOf } from '../events/event-table.tsx';
 import { counted, sentence } from '../format.ts';
 import { pathTo } from '../router.ts';
 import { useSession } from '../session.ts';
-import { messageFor } from '../sources/kept.tsx';
+import { messageFor, NotKept } from '../sources/kept.tsx';
+import { MissingKey } from '../sources/missing-key.tsx';
 import { reasonText } from '../sources/source-texts.ts';
 import { Action } from '../ui/actions.tsx';
 import { Badge, Notice } from '../ui/parts.tsx';
 import { Clock } from '../ui/time.tsx';
 import { SourceSecret } from './address-step.tsx';
+import { inWordsOfForm } from './labels.ts';
+import { needsSecret } from './modes.ts';
 import { guideFor } from './secrets.tsx';
-import { needsSecret } from './source-fields.tsx';
 import { Waiting } from './step.tsx';
-import { TEST_TYPE, TestEventButton } from './test-event.tsx';
+import { isOfSender, TestEventButton } from './test-event.tsx';
 
 type Props = {
   readonly source: SetupEntry;
@@ -24,9 +26,6 @@ type Props = {
   readonly state: SourceState | undefined;
 };
 
-/** A test event says nothing about the sender's address and secret. */
-export const isOfSender = ({ type }: EventSummary): boolean => type !== TEST_TYPE;
-
 export function EventStep({ source, since, events, state }: Props) {
   const { client, access } = useSession();
   const place = useRef<HTMLDivElement>(null);
@@ -35,8 +34,8 @@ export function EventStep({ source, since, events, state }: Props) {
   }, []);
   const { count: kept = 0, valid = 0 } = state?.kept ?? {};
   const last = state?.lastRejection;
-  const newest = events.find(isOfSender);
-  const rejection = last && last.at >= (newest?.createdAt ?? since) && !valid ? last : null;
+  const acceptedAt = events.find(isOfSender)?.createdAt ?? state?.lastEventAt ?? since;
+  const rejection = last && last.at >= acceptedAt && last.at >= since && !valid ? last : null;
   const isOfOldSecret = rejection !== null && rejection.at < (source.changedAt ?? '');
   const needsOtherSecret = isOfOldSecret ? kept > 0 && valid === 0 : rejection?.reason === 'signature-wrong';
   const isRejected = rejection !== null && (!isOfOldSecret || needsOtherSecret);
@@ -57,12 +56,21 @@ export function EventStep({ source, since, events, state }: Props) {
             <strong>
               A request came at <Clock at={rejection.at} />, and was rejected: {reasonText(rejection)}.
             </strong>
-            <p>{isOfOldSecret ? 'It does not fit the present secret either.' : sentence(rejection.detail)}</p>
+            <p>
+              {isOfOldSecret
+                ? 'It does not fit the present secret and format either.'
+                : sentence(inWordsOfForm(rejection.detail))}
+            </p>
+            {!isOfOldSecret && rejection.reason === 'signature-format' && (
+              <p>Correct that in step 1{kept > 0 && ', and you can accept it here'}.</p>
+            )}
             {needsOtherSecret && kept > 0 && (
               <p>It can be recovered. Correct the secret, and you can accept it here.</p>
             )}
           </Notice>
         )}
+        {isRejected && state && <NotKept {...state.kept} />}
+        <MissingKey source={source} events={events} />
         {valid !== null && valid > 0 && (
           <Notice tone="good">
             <div class="stack tight">
@@ -87,11 +95,9 @@ export function EventStep({ source, since, events, state }: Props) {
           </Notice>
         )}
       </div>
-      {needsOtherSecret && needsSecret(source.entry) && (
-        <SourceSecret source={source} isConnected={newest !== undefined} label="Correct secret" />
-      )}
+      {needsOtherSecret && needsSecret(source.entry) && <SourceSecret source={source} label="Correct secret" />}
       <div class="row">
-        <TestEventButton source={source.name} />
+        <TestEventButton sources={[source.name]} />
       </div>
     </>
   );

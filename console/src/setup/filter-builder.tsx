@@ -11,9 +11,10 @@ import { Badge, Notice } from '../ui/parts.tsx';
 import { Clock } from '../ui/time.tsx';
 import { useData } from '../use-data.ts';
 import { fieldsIn, pairsText } from './body-draft.ts';
-import { inWordsOfForm, needsValue, placesIn, type Row, rowsOf, type Test, TESTS, whereOf } from './conditions.ts';
+import { needsValue, placesIn, type Row, rowsOf, type Test, TESTS, whereOf } from './conditions.ts';
 import type { DraftProps } from './draft-fields.tsx';
 import { isObject, textOf, withValue } from './draft.ts';
+import { errorsOf, inWordsOfForm, LABELS } from './labels.ts';
 import { mayHaveSecret, withoutSecret } from './push-address.ts';
 
 /** Each try reads recent events, so it waits for a pause in the typing. */
@@ -37,16 +38,17 @@ export function usePlaces({ sources, space }: EntryDefinition): readonly string[
 export function Conditions({ entry, onChange, places, trial }: DraftProps & { places: string; trial: Trial | null }) {
   const id = useId();
   const [rows, setRows] = useState(() => rowsOf(entry['where']));
+  const [first] = useState(entry['where']);
   const { mistakes } = whereOf(rows);
   function replace(next: Row[], focused?: string): void {
-    const { where } = whereOf(next);
+    const { where } = whereOf(next, first);
     setRows(next);
     onChange(withValue(entry, 'where', Object.keys(where).length === 0 ? undefined : where));
     if (focused !== undefined) setTimeout(() => document.getElementById(`${id}-${focused}`)?.focus());
   }
   return (
     <fieldset class="stack tight">
-      <legend>Filter</legend>
+      <legend>{LABELS.where}</legend>
       <p class="hint">
         {rows.length === 0
           ? 'Without a condition, it takes every event of its sources.'
@@ -115,7 +117,7 @@ export function Conditions({ entry, onChange, places, trial }: DraftProps & { pl
   );
 }
 
-export type Trial = { readonly matches?: FilterMatches; readonly error?: unknown };
+export type Trial = { readonly matches?: FilterMatches; readonly error?: unknown; readonly isIncomplete?: true };
 
 /** Null for a subscription in a space, whose events this key cannot read. */
 export function useTrial(entry: EntryDefinition, isWanted: boolean, secretOrigin: string | null): Trial | null {
@@ -137,14 +139,14 @@ export function useTrial(entry: EntryDefinition, isWanted: boolean, secretOrigin
   const isTried = body !== undefined || headers !== undefined || hasPlaceholders;
   const push = isTried ? { ...(body !== undefined && { as }), method, ...tried } : undefined;
   const typed = JSON.stringify({ space, sources, where, orderKey, push });
-  const [result, setResult] = useState<Trial>({});
+  const [result, setResult] = useState<Trial & { readonly typed?: string }>({});
   useEffect(() => {
     if (!isReadable || !isWanted) return;
     const stop = new AbortController();
     const timer = setTimeout(() => {
       client.tryFilter({ ...(JSON.parse(typed) as FilterCall), limit: SHOWN_EVENTS, signal: stop.signal }).then(
-        (matches) => setResult({ matches }),
-        (error: unknown) => stop.signal.aborted || setResult({ error }),
+        (matches) => setResult({ typed, matches }),
+        (error: unknown) => stop.signal.aborted || setResult({ typed, error }),
       );
     }, TYPING_MS);
     return () => {
@@ -152,13 +154,15 @@ export function useTrial(entry: EntryDefinition, isWanted: boolean, secretOrigin
       stop.abort();
     };
   }, [typed]);
-  return isReadable ? result : null;
+  if (!isReadable) return null;
+  return result.typed === typed ? result : {};
 }
 
 export function FilterPreview({ trial }: { readonly trial: Trial | null }) {
   if (trial === null) return <p class="padded muted">A filter cannot be tried on the events of a space.</p>;
-  const { matches, error } = trial;
-  if (error !== undefined) return <Notice tone="warn">{messageOf(error)}</Notice>;
+  const { matches, error, isIncomplete } = trial;
+  if (isIncomplete) return <p class="padded muted">A field is incomplete, so nothing is tried.</p>;
+  if (error !== undefined) return <Notice tone="warn">{errorsOf(error).join(' ') || messageOf(error)}</Notice>;
   return (
     <div class="padded">
       <p role="status">

@@ -9,14 +9,17 @@ import { Copyable } from '../ui/actions.tsx';
 import { TextField, Tiles } from '../ui/fields.tsx';
 import { hasSecret } from './address-step.tsx';
 import type { Apply } from './apply.ts';
+import { withUsedDefaults } from './body-draft.ts';
 import { freeName, textOf, valueAt, withValue } from './draft.ts';
+import { LABELS } from './labels.ts';
+import { needsSecret, OWN_BODY, PULL, schemeOf, wayOf, withWay } from './modes.ts';
 import { mayHaveSecret, NEW_URL_HINT, saveSubscription, withProtocol } from './push-address.ts';
-import { ReceiverAnswer, useAttempt } from './receiver-answer.tsx';
+import { isAccepted, ReceiverAnswer, useAttempt } from './receiver-answer.tsx';
 import { Cancel } from './secrets.tsx';
 import { signsWithPrivateKey } from './sender-guides.ts';
-import { needsSecret, schemeOf } from './source-fields.tsx';
 import { Step } from './step.tsx';
-import { PULL, waysFor } from './subscription-fields.tsx';
+import { BODY_TILE, waysFor } from './subscription-fields.tsx';
+import { TestEventButton } from './test-event.tsx';
 import { ChangeForm, useChange } from './use-change.tsx';
 import { formPath, NOTICES_PATH } from './use-setup.tsx';
 
@@ -54,6 +57,8 @@ function signatureOf({ entry }: SetupEntry): string {
 export function HandlerStep(props: Props) {
   const { title, list, source, events } = props;
   const [isEditing, setEditing] = useState(false);
+  // The list shows a change only a moment later.
+  const [savedAt, setSavedAt] = useState<string | null>(null);
   const own = list.subscriptions.filter(
     ({ origin, entry }) => origin === 'stored' && textOf(entry['sources']) === source.name,
   );
@@ -61,15 +66,17 @@ export function HandlerStep(props: Props) {
   const passesOver = ({ subscription, outcome }: EventDelivery): boolean =>
     subscription === handler?.name && outcome !== null && outcome !== 'done';
   const event = events.find(({ deliveries }) => !deliveries.some(passesOver));
-  const attempt = useAttempt(handler?.name, event?.id);
-  const isDelivered = attempt?.result === 'delivered';
+  const attempt = useAttempt(handler?.name, event?.id, [savedAt, handler?.changedAt, source.changedAt]);
+  const isDelivered = isAccepted(attempt);
   const isPulled = handler?.entry['push'] === undefined;
   if (!hasSecret(source) || handler === undefined || handler.problem !== null || isEditing) {
     // The same shape as below, so that the step stays in the page, and can take the focus.
     return (
       <>
         <Step number={4} title={title}>
-          {hasSecret(source) && <HandlerForm {...props} handler={handler} onEditing={setEditing} />}
+          {hasSecret(source) && (
+            <HandlerForm {...props} handler={handler} onEditing={setEditing} onSaved={setSavedAt} />
+          )}
         </Step>
         {null}
       </>
@@ -100,6 +107,7 @@ export function HandlerStep(props: Props) {
               attempt={attempt}
               receiver="Your handler"
               event={titleOf(event)}
+              retest={<TestEventButton sources={[source.name]} />}
               adviceFor={(status) => adviceFor(status, isOriginal)}
             />
           )}
@@ -132,24 +140,33 @@ function PullCommand({ name }: { readonly name: string }) {
   );
 }
 
-type FormProps = Props & { readonly handler: SetupEntry | undefined; readonly onEditing: (is: boolean) => void };
+type FormProps = Props & {
+  readonly handler: SetupEntry | undefined;
+  readonly onEditing: (is: boolean) => void;
+  readonly onSaved: (at: string | null) => void;
+};
 
-function HandlerForm({ list, source, sender, since, handler, onEditing }: FormProps) {
+function HandlerForm({ list, source, sender, since, handler, onEditing, onSaved }: FormProps) {
   const { client } = useSession();
   const change = useChange();
   const present = handler?.entry ?? { sources: [source.name], from: since, push: { as: 'original' } };
-  const [typed, setTyped] = useState(textOf(valueAt(present, 'push.url')));
-  const [way, setWay] = useState(present['push'] === undefined ? PULL : textOf(valueAt(present, 'push.as')) || 'item');
+  // Null until the person changes them, so that all else stays as it is stored, also after a change by somebody else.
+  const [typed, setTyped] = useState<string | null>(null);
+  const [chosen, setChosen] = useState<string | null>(null);
+  const way = chosen ?? wayOf(present);
+  const secretOrigin = handler?.secrets?.urlOrigin;
+  const ways = waysFor(sender, signatureOf(source));
   async function save(apply: Apply): Promise<void> {
     // The form must stay while a secret is shown, although the subscription exists by then.
     onEditing(true);
     const name =
       handler?.name ?? freeName(`${source.name.replaceAll('.', '-').slice(0, 50)}-handler`, list.subscriptions);
-    const address = way === PULL ? '' : withProtocol(typed);
-    const pushing = withValue(withValue(present, 'push.as', way), 'push.url', address);
-    const entry = way === PULL ? withValue(present, 'push', undefined) : pushing;
+    const address = way === PULL || typed === null ? '' : withProtocol(typed);
+    const changed = withWay(present, way);
+    const entry = withUsedDefaults(address === '' ? changed : withValue(changed, 'push.url', address));
     const secretAddress = mayHaveSecret(address) ? address : null;
-    await saveSubscription(client, apply, { name, entry, stored: handler ?? null, secretAddress });
+    const draft = { name, entry, stored: handler ?? null, secretAddress };
+    await saveSubscription(client, apply, draft, ({ changedAt }) => onSaved(changedAt));
     // What failed at the former address need not wait for its next attempt. That attempt comes anyway.
     if (handler !== undefined)
       await client
@@ -167,20 +184,25 @@ function HandlerForm({ list, source, sender, since, handler, onEditing }: FormPr
     >
       {way !== PULL && (
         <TextField
-          label="Address of your handler"
-          placeholder="https://shop.example/webhooks"
+          label={LABELS['push.url']}
+          placeholder={secretOrigin ? `${secretOrigin}/…` : 'https://shop.example/webhooks'}
           hint={
             handler === undefined
               ? `It gets every event of this source, also those that have arrived already. Make sure that ${sender} no longer posts to it directly.`
               : NEW_URL_HINT
           }
           inputMode="url"
-          required
-          value={typed}
+          required={!secretOrigin}
+          value={typed ?? textOf(valueAt(present, 'push.url'))}
           onChange={setTyped}
         />
       )}
-      <Tiles label="Events are" options={waysFor(sender, signatureOf(source))} value={way} onChange={setWay} />
+      <Tiles
+        label={LABELS['push.as']}
+        options={wayOf(present) === OWN_BODY ? [...ways, BODY_TILE] : ways}
+        value={way}
+        onChange={setChosen}
+      />
     </ChangeForm>
   );
 }

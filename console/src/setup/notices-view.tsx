@@ -7,10 +7,11 @@ import { Field, SelectField, VERBATIM } from '../ui/fields.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Heading } from '../ui/parts.tsx';
 import type { Apply } from './apply.ts';
-import { CHAT_FORMATS, chatFormatOf } from './chat-address.ts';
-import { freeName, listIn, textOf, valueAt, withValue } from './draft.ts';
+import { CHAT_FORMATS, chatFormatOf, knownChatAt } from './chat-address.ts';
+import { freeName, listIn, textOf, withValue } from './draft.ts';
+import { formatOf } from './modes.ts';
 import { saveSubscription, withProtocol } from './push-address.ts';
-import { ReceiverAnswer, useAttempt } from './receiver-answer.tsx';
+import { isAccepted, ReceiverAnswer, useAttempt } from './receiver-answer.tsx';
 import { Cancel } from './secrets.tsx';
 import { Step } from './step.tsx';
 import { ChangeForm, Failure, useChange } from './use-change.tsx';
@@ -76,9 +77,12 @@ function Steps({ list }: { readonly list: SetupList }) {
   const [id, setId] = useState<string>();
   const all = list.subscriptions.filter(takesNotices);
   const chat = all.find(({ origin }) => origin === 'stored') ?? all[0];
-  const attempt = useAttempt(chat?.name, id);
+  const attempt = useAttempt(chat?.name, id, [chat?.changedAt]);
   const isReady = chat?.problem === null && !isEditing;
-  const test = (): void => testing.run(async () => setId(await sendTest(client)));
+  function test(): void {
+    setId(undefined);
+    testing.run(async () => setId(await sendTest(client)));
+  }
   return (
     <>
       <Step number={1} title="Paste the URL of your chat" isDone={isReady}>
@@ -101,7 +105,7 @@ function Steps({ list }: { readonly list: SetupList }) {
           />
         )}
       </Step>
-      <Step number={2} title="Get a test notice" isDone={isReady && attempt?.result === 'delivered'}>
+      <Step number={2} title="Get a test notice" isDone={isReady && isAccepted(attempt)}>
         {isReady && (
           <>
             <div class="stack" role="status">
@@ -114,7 +118,7 @@ function Steps({ list }: { readonly list: SetupList }) {
                   adviceFor={adviceFor}
                 />
               )}
-              {attempt?.result === 'delivered' && (
+              {isAccepted(attempt) && (
                 <p>
                   Look into the channel: if the notice is there, you are done. If not, change the format. To hear of a
                   silent sender too, set “Warn me after a silence of” in <a href={pathTo('sources')}>its source</a>.
@@ -147,7 +151,11 @@ function ChatForm({ list, chat, onEditing, onSaved }: FormProps) {
   const { client } = useSession();
   const change = useChange();
   const field = useRef<HTMLInputElement>(null);
-  const [format, setFormat] = useState(textOf(valueAt(chat?.entry ?? {}, 'push.as')) || 'slack');
+  const [guessed, setGuessed] = useState<string>();
+  const [chosen, setChosen] = useState<string>();
+  const format = chosen ?? guessed ?? (chat ? formatOf(chat.entry) : 'slack');
+  // A stored format gives way only to a URL that clearly belongs to another chat.
+  const guess = chat ? knownChatAt : chatFormatOf;
   const hasAddress = chat?.problem === null;
   async function save(apply: Apply): Promise<void> {
     onEditing(true);
@@ -181,16 +189,16 @@ function ChatForm({ list, chat, onEditing, onSaved }: FormProps) {
             inputMode="url"
             placeholder="https://hooks.slack.com/services/…"
             required={!hasAddress}
-            onInput={(event) => setFormat(chatFormatOf(withProtocol(event.currentTarget.value)))}
+            onInput={(event) => setGuessed(guess(withProtocol(event.currentTarget.value)))}
           />
         )}
       </Field>
       <SelectField
         label="Format"
         hint={format === 'telegram' && 'Its URL is https://api.telegram.org/botTOKEN/sendMessage?chat_id=ID.'}
-        options={CHAT_FORMATS}
+        options={CHAT_FORMATS.some(([one]) => one === format) ? CHAT_FORMATS : [...CHAT_FORMATS, [format, format]]}
         value={format}
-        onChange={setFormat}
+        onChange={setChosen}
       />
     </ChangeForm>
   );

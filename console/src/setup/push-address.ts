@@ -44,6 +44,9 @@ type SubscriptionDraft = {
   readonly secretAddress: string | null;
 };
 
+/** Its warnings came with the first change. */
+const UNASKED = { title: '', verb: '', expected: /^/ };
+
 /** `onStored` learns of each of its two changes, because the second can fail. */
 export async function saveSubscription(
   { setup }: ItemsClient,
@@ -63,7 +66,7 @@ export async function saveSubscription(
   onStored(first);
   const setAddress = (call: SetupCall) =>
     setup.setSecrets('subscriptions', name, { url }, { ...call, ...unlessChanged(first.etag) });
-  onStored(await (losesAddress ? setAddress({}) : apply(setAddress)));
+  onStored(await apply(setAddress, losesAddress ? UNASKED : undefined));
 }
 
 export const unlessChanged = (etag: string | null) => (etag === null ? { ifNew: true } : { ifMatch: etag });

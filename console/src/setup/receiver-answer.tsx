@@ -1,7 +1,7 @@
 // Waits for the answer of a receiver to one event, and says what to do about a failure.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { AttemptEntry } from '../../../client/index.ts';
+import { type AttemptEntry, ProblemError } from '../../../client/index.ts';
 import { sentence, shortDuration } from '../format.ts';
 import { useSession } from '../session.ts';
 import { Action, good, type Message } from '../ui/actions.tsx';
@@ -17,21 +17,46 @@ export const WATCHED_MS = 1_000;
 const STARTING_MS = 10_000;
 const NO_WORKERS = ' Run “./items doctor” to see why. The event waits until they run.';
 
-/** The last attempt of the subscription at this event; undefined if there is none yet. */
-export function useAttempt(subscription: string | undefined, id: string | undefined): AttemptEntry | undefined {
+/** `isOutdated`: it was made before the last change of the configuration, and says nothing about the present one. */
+export type Attempt = AttemptEntry & { readonly isOutdated: boolean };
+
+export const isAccepted = (attempt: Attempt | undefined): boolean =>
+  attempt?.result === 'delivered' && !attempt.isOutdated;
+
+/** The last attempt of the subscription at this event; undefined if there is none yet. `changes` are the times of those that count. */
+export function useAttempt(
+  subscription: string | undefined,
+  id: string | undefined,
+  changes: readonly (string | null | undefined)[],
+): Attempt | undefined {
   const { client } = useSession();
-  async function load(signal: AbortSignal): Promise<AttemptEntry | undefined> {
-    const timeline = subscription === undefined || id === undefined ? null : await client.timeline(id, { signal });
-    return timeline?.entries.findLast(
+  const changedAt = changes.reduce<string>((last, at) => (at && at > last ? at : last), '');
+  async function load(signal: AbortSignal): Promise<Attempt | undefined> {
+    if (subscription === undefined || id === undefined) return undefined;
+    const attempt = (await client.timeline(id, { signal }))?.entries.findLast(
       (entry): entry is AttemptEntry => entry.kind === 'attempt' && entry.subscription === subscription,
     );
+    if (attempt === undefined) return undefined;
+    if (attempt.at < changedAt) return { ...attempt, isOutdated: true };
+    // A push worker can use the former configuration for a moment after a change.
+    const sent = await client
+      .subscription(subscription)
+      .sentRequest(id, { at: attempt.at, signal })
+      .catch((error: unknown) => {
+        // A subscription that is pulled has no request, and an API key may lack the right to see it.
+        if (error instanceof ProblemError && error.status < 500) return null;
+        throw error;
+      });
+    return { ...attempt, isOutdated: sent?.configuration === 'changed' };
   }
-  return useData(`${subscription} ${id}`, load, WATCHED_MS).value;
+  return useData(`${subscription} ${id} ${changedAt}`, load, WATCHED_MS).value;
 }
 
 type Props = {
   readonly subscription: string;
-  readonly attempt: AttemptEntry | undefined;
+  readonly attempt: Attempt | undefined;
+  /** How to get a new answer after a change. */
+  readonly retest?: ComponentChildren;
   /** Like `Your handler`. */
   readonly receiver: string;
   /** What it was sent. */
@@ -40,7 +65,7 @@ type Props = {
   readonly adviceFor: (status: number | null) => string;
 };
 
-export function ReceiverAnswer({ subscription, attempt, receiver, event, adviceFor }: Props) {
+export function ReceiverAnswer({ subscription, attempt, receiver, event, adviceFor, retest }: Props) {
   const { client, access } = useSession();
   async function retry(): Promise<Message> {
     await client.subscription(subscription).resendWaiting();
@@ -53,6 +78,21 @@ export function ReceiverAnswer({ subscription, attempt, receiver, event, adviceF
   }, [attempt?.result]);
   if (attempt === undefined) return <NoAnswerYet subscription={subscription} />;
   const isDelivered = attempt.result === 'delivered';
+  const retrying = !isDelivered && access.may.manage && (
+    <div class="row">
+      <Action icon="send" run={retry}>
+        Try again now
+      </Action>
+    </div>
+  );
+  if (attempt.isOutdated) {
+    return (
+      <div ref={place} class="stack">
+        <Notice tone="info">{receiver} has not been tried since the last change.</Notice>
+        {retrying || <div class="row">{retest}</div>}
+      </div>
+    );
+  }
   return (
     <div ref={place} class="stack">
       <Notice tone={isDelivered ? 'good' : 'warn'}>
@@ -63,13 +103,7 @@ export function ReceiverAnswer({ subscription, attempt, receiver, event, adviceF
         {!isDelivered && <p>{adviceFor(attempt.status)} Nothing is lost: it is tried again.</p>}
       </Notice>
       <Answer {...attempt} />
-      {!isDelivered && access.may.manage && (
-        <div class="row">
-          <Action icon="send" run={retry}>
-            Try again now
-          </Action>
-        </div>
-      )}
+      {retrying}
     </div>
   );
 }

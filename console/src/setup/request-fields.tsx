@@ -2,9 +2,11 @@
 import { useState } from 'preact/hooks';
 import { Checkbox, Field, type Options, SelectField, TextField, VERBATIM } from '../ui/fields.tsx';
 import { Help } from '../ui/help.tsx';
-import { defaultsOf, fieldsOfPush, pairsIn, pairsText, withDefaults } from './body-draft.ts';
+import { defaultsOf, fieldsOfPush, pairsIn, pairsText, withDefaults, withUsedDefaults } from './body-draft.ts';
 import { type DraftProps, Member } from './draft-fields.tsx';
 import { textOf, valueAt, withValue } from './draft.ts';
+import { LABELS, type Path } from './labels.ts';
+import { withPart } from './modes.ts';
 import { withProtocol } from './push-address.ts';
 
 const METHODS: Options = ['POST', 'PUT', 'PATCH', 'DELETE', 'GET'].map((method) => [method, method]);
@@ -23,23 +25,21 @@ export function RequestFields(draft: DraftProps) {
       <summary>Method, headers and OAuth 2</summary>
       <div class="stack tight">
         <SelectField
-          label="Method"
+          label={LABELS['push.method']}
           hint="GET and DELETE do not send the event, so name it in the URL with a placeholder."
           options={isOriginal ? [['', 'That of the sender'], ...METHODS] : METHODS}
           value={textOf(valueAt(entry, 'push.method')) || (isOriginal ? '' : 'POST')}
           onChange={(method) => onChange(withValue(entry, 'push.method', method))}
         />
         <Pairs
-          entry={entry}
-          onChange={(next) => onChange(withDefaults(next))}
+          {...draft}
           path="push.headers"
-          label="Headers"
           hint="One on each line, such as Title: Order {body:/order}. They are not stored as a secret."
         />
         <Checkbox
-          label="Get a token with OAuth 2 (client credentials)"
+          label={LABELS['push.oauth2']}
           value={hasOAuth}
-          onChange={(is) => onChange(withValue(entry, 'push.oauth2', is ? {} : undefined))}
+          onChange={(is) => onChange(withPart(entry, 'push.oauth2', is))}
         />
         {hasOAuth && <OAuthFields {...draft} />}
       </div>
@@ -50,18 +50,11 @@ export function RequestFields(draft: DraftProps) {
 const OAuthFields = ({ entry, onChange }: DraftProps) => (
   <>
     <div class="halves">
-      <Member
-        {...{ entry, onChange }}
-        path="push.oauth2.url"
-        read={withProtocol}
-        label="Token URL"
-        inputMode="url"
-        required
-      />
-      <Member {...{ entry, onChange }} path="push.oauth2.clientId" label="Client ID" required />
-      <Member {...{ entry, onChange }} path="push.oauth2.scope" label="Scope" placeholder="none" />
+      <Member {...{ entry, onChange }} path="push.oauth2.url" read={withProtocol} inputMode="url" required />
+      <Member {...{ entry, onChange }} path="push.oauth2.clientId" required />
+      <Member {...{ entry, onChange }} path="push.oauth2.scope" placeholder="none" />
       <SelectField
-        label="Send the credentials"
+        label={LABELS['push.oauth2.credentialsIn']}
         options={CREDENTIALS_IN}
         value={textOf(valueAt(entry, 'push.oauth2.credentialsIn')) || 'header'}
         onChange={(to) => onChange(withValue(entry, 'push.oauth2.credentialsIn', to))}
@@ -70,7 +63,6 @@ const OAuthFields = ({ entry, onChange }: DraftProps) => (
     <Pairs
       {...{ entry, onChange }}
       path="push.oauth2.parameters"
-      label="Further parameters"
       hint="One on each line, such as audience: https://erp.example"
     />
     <p class="hint">
@@ -79,7 +71,7 @@ const OAuthFields = ({ entry, onChange }: DraftProps) => (
   </>
 );
 
-function Pairs({ entry, onChange, path, ...labelled }: DraftProps & Record<'path' | 'label' | 'hint', string>) {
+function Pairs({ entry, onChange, path, hint }: DraftProps & { readonly path: Path; readonly hint: string }) {
   const [text, setText] = useState(() => pairsText(valueAt(entry, path)));
   function type(field: HTMLTextAreaElement): void {
     setText(field.value);
@@ -91,7 +83,7 @@ function Pairs({ entry, onChange, path, ...labelled }: DraftProps & Record<'path
     }
   }
   return (
-    <Field {...labelled}>
+    <Field label={LABELS[path]} hint={hint}>
       {(ids) => (
         <textarea {...VERBATIM} {...ids} rows={2} value={text} onInput={(event) => type(event.currentTarget)} />
       )}
@@ -102,7 +94,7 @@ function Pairs({ entry, onChange, path, ...labelled }: DraftProps & Record<'path
 export function DefaultFields({ entry, onChange }: DraftProps) {
   const defaults = defaultsOf(entry);
   // Also those of a secret URL, whose placeholders are not known here.
-  const names = [...new Set([...fieldsOfPush(entry), ...Object.keys(defaults)])];
+  const names = [...new Set([...fieldsOfPush(entry), ...Object.keys(defaultsOf(withUsedDefaults(entry)))])];
   return names.length === 0 ? null : (
     <div class="halves">
       {names.map((name) => (

@@ -2,15 +2,17 @@
 import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import type { NewSecrets, SetupEntry } from '../../../client/index.ts';
+import { publicUrlOf } from '../root.ts';
 import { useSession } from '../session.ts';
 import { Action, announce, copy, Dialog, good } from '../ui/actions.tsx';
 import { Checkbox, Field } from '../ui/fields.tsx';
-import type { Apply } from './apply.ts';
+import type { Apply, Question } from './apply.ts';
+import { Conflict } from './conflict.tsx';
 import { textOf, valueAt } from './draft.ts';
+import { schemeOf } from './modes.ts';
 import { unlessChanged } from './push-address.ts';
 import { guideOf } from './sender-guides.ts';
-import { schemeOf } from './source-fields.tsx';
-import { ChangeForm, CORRECTION, Failure, useChange } from './use-change.tsx';
+import { ChangeForm, Failure, isConflict, useChange, USUAL } from './use-change.tsx';
 
 type Entry = { readonly stored: SetupEntry };
 
@@ -19,9 +21,9 @@ export const guideFor = ({ entry }: SetupEntry) => guideOf(schemeOf(entry), text
 const randomSecret = (): string =>
   Array.from(crypto.getRandomValues(new Uint8Array(24)), (byte) => byte.toString(16).padStart(2, '0')).join('');
 
-function useSecrets({ kind, name, etag }: SetupEntry) {
+function useSecrets() {
   const { setup } = useSession().client;
-  return (secrets: NewSecrets): Parameters<Apply>[0] =>
+  return ({ kind, name, etag }: SetupEntry, secrets: NewSecrets): Parameters<Apply>[0] =>
     (call) =>
       setup.setSecrets(kind, name, secrets, { ...call, ...unlessChanged(etag) });
 }
@@ -33,25 +35,43 @@ type FormProps = Entry & {
   readonly secretsOf: (text: string) => NewSecrets;
   /** Offers to make one up. */
   readonly isOwn?: boolean | undefined;
-  /** It replaces one that has never verified a webhook, so a warning about its removal would only be in the way. */
-  readonly isCorrection?: boolean;
+  /** Whether it replaces one that has never verified a webhook. A warning about its removal would only be in the way. */
+  readonly isCorrection?: () => Promise<boolean>;
   readonly others?: ComponentChildren;
   readonly children?: ComponentChildren;
   readonly onSaved: () => void;
+};
+
+const CORRECTION: Question = { ...USUAL, expected: /^A present secret is removed/ };
+const COPY_URL = {
+  title: 'Give the sender this URL',
+  verb: 'I have copied it: save',
+  text: 'It has the token in it, so it is shown only now.',
 };
 
 /** The text is only in its field, and in no state of the page. */
 export function SecretForm(props: FormProps) {
   const { stored, label, hint, verb, secretsOf, isOwn, isCorrection, others, children, onSaved } = props;
   const change = useChange();
-  const setting = useSecrets(stored);
+  const { access } = useSession();
+  // After a conflict, the version that the person has accepted.
+  const [theirs, setTheirs] = useState<SetupEntry | null>(null);
+  const base = theirs ?? stored;
+  const setting = useSecrets();
   const field = useRef<HTMLInputElement>(null);
-  async function save(apply: Apply): Promise<void> {
+  async function save(apply: Apply, from = base): Promise<void> {
     const input = field.current!;
-    const send = setting(secretsOf(input.value.trim()));
-    await apply(send, isCorrection ? CORRECTION : undefined);
+    const text = input.value.trim();
+    const question = (await isCorrection?.()) ? CORRECTION : USUAL;
+    const { query } = guideFor(from);
+    const url = `${publicUrlOf(access)}/v1/sources/${from.name}?${query}=${encodeURIComponent(text)}`;
+    await apply(setting(from, secretsOf(text)), query === undefined ? question : { ...question, ...COPY_URL, url });
     input.value = '';
     onSaved();
+  }
+  function goOn(from: SetupEntry): void {
+    setTheirs(from);
+    change.run((apply) => save(apply, from));
   }
   const makeOne = () =>
     copy((field.current!.value = randomSecret()), 'a new secret. Give it to the sender, and save it');
@@ -60,6 +80,7 @@ export function SecretForm(props: FormProps) {
       change={change}
       task={save}
       verb={verb}
+      failure={isConflict(change.error) && <Conflict mine={base} verb="Save mine anyway" onTheirs={goOn} />}
       others={
         <>
           {isOwn && (
@@ -183,14 +204,14 @@ const button = (text: string, onClick: () => void) => (
 /** Which secrets there are, and the buttons that change them. */
 export function Secrets({ stored }: Entry) {
   const change = useChange();
-  const setting = useSecrets(stored);
+  const setting = useSecrets();
   // As it was when the dialog opened, so that another's change is noticed.
   const [edited, setEdited] = useState<SetupEntry | null>(null);
   const { count = 0, hasAuthorization = false, headerNames = [], hasClientSecret } = stored.secrets ?? {};
   const isSource = stored.kind === 'sources';
   const signsItself = !isSource && count > 0;
   const asking = (text: string, secrets: NewSecrets, question: typeof ROLL) =>
-    button(text, () => change.run((apply) => apply(setting(secrets), question)));
+    button(text, () => change.run((apply) => apply(setting(stored, secrets), question)));
   if (!isSource && stored.problem?.code === 'secrets-locked') {
     return (
       <div class="stack tight">

@@ -1,21 +1,29 @@
 // The common members of a subscription.
-import { useId } from 'preact/hooks';
-import type { EntryDefinition, SetupEntry } from '../../../client/index.ts';
+import { useId, useState } from 'preact/hooks';
+import type { SetupEntry } from '../../../client/index.ts';
 import { namesOf, useClients } from '../sources/use-clients.ts';
 import { SLOW_MS } from '../use-data.ts';
 import { Checkbox, type Options, SelectField, Tiles } from '../ui/fields.tsx';
 import { Notice } from '../ui/parts.tsx';
-import { starterFor, withBody, withDefaults } from './body-draft.ts';
 import { BodyFields } from './body-fields.tsx';
-import { knownChatAt } from './chat-address.ts';
 import { placeOf } from './conditions.ts';
 import { type DraftProps, Member } from './draft-fields.tsx';
-import { listIn, numberIn, oneOrListIn, textOf, valueAt, withValue } from './draft.ts';
+import { listIn, numberIn, oneOrListIn, textOf, timeIn, valueAt, withValue } from './draft.ts';
 import { Conditions, type Trial, usePlaces } from './filter-builder.tsx';
+import { LABELS } from './labels.ts';
+import {
+  formatOf,
+  isByArrival,
+  outdatedOf,
+  OWN_BODY,
+  PULL,
+  wayOf,
+  withArrival,
+  withOutdated,
+  withWay,
+} from './modes.ts';
 import { NEW_URL_HINT, withProtocol } from './push-address.ts';
 import { DefaultFields, RequestFields } from './request-fields.tsx';
-
-export const PULL = 'pull';
 
 const RESIGNED = 'Re-signed with the secret of the source. A handler that has the same secret works unchanged.';
 
@@ -28,36 +36,15 @@ export const waysFor = (sender: string, original = RESIGNED): Options => [
 
 const URL_HINT = 'Its path and query can have placeholders, such as {id} or {body:/order}.';
 
-const OWN_BODY = ['body', 'Pushed with my own body', 'A chat message, or what another API expects.'] as const;
+export const BODY_TILE = [OWN_BODY, 'Pushed with my own body', 'A chat message, or what another API expects.'] as const;
 
-function wayOf(entry: EntryDefinition): string {
-  if (entry['push'] === undefined) return PULL;
-  return valueAt(entry, 'push.body') === undefined ? textOf(valueAt(entry, 'push.as')) || 'item' : OWN_BODY[0];
-}
+const SECONDS = { s: 1, m: 60 };
 
-function withWay(entry: EntryDefinition, way: string): EntryDefinition {
-  if (way === PULL) return withValue(entry, 'push', undefined);
-  if (way !== OWN_BODY[0]) return withValue(withBody(entry, undefined), 'push.as', way);
-  const present = textOf(valueAt(entry, 'push.as'));
-  const chat = knownChatAt(textOf(valueAt(entry, 'push.url'))) ?? 'item';
-  const as = ['', 'item', 'original'].includes(present) ? chat : present;
-  return withBody(
-    withValue(withValue(entry, 'push.appendPath', undefined), 'push.as', as),
-    starterFor(as, entry['space'] === '_service'),
+/** People also write `15s` and `1 minute`. */
+const secondsIn = (text: string): number | string =>
+  numberIn(
+    timeIn(text).replace(/^(\d+)([sm])$/, (_, count: string, unit: 's' | 'm') => `${Number(count) * SECONDS[unit]}`),
   );
-}
-
-const isByArrival = (entry: EntryDefinition): boolean => textOf(valueAt(entry, 'outdated.version')) === 'createdAt';
-
-/** Without an order key of its own, all events of a source make one burst. */
-function withArrival(entry: EntryDefinition, isOn: boolean): EntryDefinition {
-  if (!isOn) {
-    const plain = withValue(entry, 'outdated', undefined);
-    return entry['orderKey'] === 'source' ? withValue(plain, 'orderKey', undefined) : plain;
-  }
-  const ordered = withValue(entry, 'orderKey', entry['orderKey'] ?? 'source');
-  return withValue(withValue(ordered, 'outdated.version', 'createdAt'), 'outdated.then', 'skip');
-}
 
 type Props = DraftProps & {
   /** Null for a new one. */
@@ -73,9 +60,11 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
   const places = useId();
   const suggested = usePlaces(entry);
   const way = wayOf(entry);
-  const ways = waysFor('the sender').toSpliced(-1, 0, OWN_BODY);
-  // Notices can return from a body to the format of their chat.
-  const format = (entry['space'] === '_service' && textOf(valueAt(entry, 'push.as'))) || way;
+  const ways = waysFor('the sender').toSpliced(-1, 0, BODY_TILE);
+  // What it began with stays on offer. Notices can also return from a body to the format of their chat.
+  const [first] = useState(entry);
+  const chats = entry['space'] === '_service' ? [...new Set([first, entry].map(formatOf))] : [];
+  const others = chats.filter((chat) => !ways.some(([one]) => one === chat));
   const secretOrigin = stored?.secrets?.urlOrigin ?? null;
   return (
     <>
@@ -87,19 +76,17 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
         ))}
       </datalist>
       <Tiles
-        label="Events are"
-        options={ways.some(([one]) => one === format) ? ways : [...ways, [format, `Pushed as ${format}`]]}
+        label={LABELS['push.as']}
+        options={[...ways, ...others.map((chat) => [chat, `Pushed as ${chat}`] as const)]}
         value={way}
         onChange={(to) => onChange(withWay(entry, to))}
       />
       {way !== PULL && (
         <div class="stack tight">
           <Member
-            entry={entry}
-            onChange={(next) => onChange(withDefaults(next))}
+            {...draft}
             path="push.url"
             read={withProtocol}
-            label="Address of your handler"
             inputMode="url"
             required={secretOrigin === null}
             placeholder={secretOrigin === null ? 'https://shop.example/webhooks' : `${secretOrigin}/…`}
@@ -112,7 +99,7 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
           />
         </div>
       )}
-      {way === OWN_BODY[0] && <BodyFields {...draft} places={suggested} />}
+      {way === OWN_BODY && <BodyFields {...draft} places={suggested} />}
       {way !== PULL && <RequestFields {...draft} />}
       {way !== PULL && <DefaultFields {...draft} />}
       {stored === null && <Start {...draft} />}
@@ -120,7 +107,7 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
       <Member
         {...draft}
         path="delay"
-        label="Delay"
+        read={timeIn}
         placeholder="none"
         hint={
           valueAt(entry, 'outdated.then') === 'skip'
@@ -128,7 +115,7 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
             : 'A time such as 30s or 5m. No event is delivered sooner after it was saved.'
         }
       />
-      {(entry['delay'] !== undefined || isByArrival(entry)) &&
+      {(entry['delay'] !== undefined || [first, entry].some(isByArrival)) &&
         (valueAt(entry, 'outdated.version') === undefined || isByArrival(entry)) && (
           <Checkbox
             label="The events have no version: deliver only the last one that arrives in a burst"
@@ -142,43 +129,23 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
           <Member
             {...draft}
             path="retryAfter"
-            read={listIn}
-            label="Pauses between attempts"
+            read={(text) => listIn(text).map(timeIn)}
             placeholder="5s, 5m, 30m, 2h, 5h, 10h"
             hint="The last one repeats."
           />
           <Member
             {...draft}
             path="parkAfter"
-            read={numberIn}
-            label="Park a failing event after"
+            read={(text) => numberIn(timeIn(text))}
             placeholder="8d"
             hint="A time, or a number of attempts."
           />
           {way !== PULL && (
             <>
-              <Member {...draft} path="push.concurrency" read={numberIn} label="Requests at a time" placeholder="10" />
-              <Member
-                {...draft}
-                path="push.timeoutSeconds"
-                read={numberIn}
-                label="Timeout (timeoutSeconds)"
-                placeholder="15"
-              />
-              <Member
-                {...draft}
-                path="push.perSecond"
-                read={numberIn}
-                label="Requests per second"
-                placeholder="no limit"
-              />
-              <Member
-                {...draft}
-                path="push.perMinute"
-                read={numberIn}
-                label="Or requests per minute"
-                placeholder="no limit"
-              />
+              <Member {...draft} path="push.concurrency" read={numberIn} placeholder="10" />
+              <Member {...draft} path="push.timeoutSeconds" read={secondsIn} placeholder="15" />
+              <Member {...draft} path="push.perSecond" read={numberIn} placeholder="no limit" />
+              <Member {...draft} path="push.perMinute" read={numberIn} placeholder="no limit" />
             </>
           )}
         </div>
@@ -189,6 +156,8 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
 
 function Sources({ entry, onChange, names }: DraftProps & { readonly names: readonly string[] }) {
   const chosen = listIn(textOf(entry['sources']));
+  // One that no longer exists must stay in the list when it is unticked.
+  const [first] = useState(chosen);
   const clients = useClients(SLOW_MS).value;
   // The list has no clients of other spaces.
   const clientNames = entry['space'] === undefined ? namesOf(clients) : [];
@@ -198,9 +167,9 @@ function Sources({ entry, onChange, names }: DraftProps & { readonly names: read
   }
   return (
     <fieldset class="stack tight">
-      <legend>Sources</legend>
+      <legend>{LABELS.sources}</legend>
       <div class="checks">
-        {[...new Set([...names, ...clientNames, ...chosen])].map((name) => (
+        {[...new Set([...names, ...clientNames, ...first])].map((name) => (
           <Checkbox key={name} label={name} value={chosen.includes(name)} onChange={(is) => choose(name, is)} />
         ))}
       </div>
@@ -213,14 +182,15 @@ function Sources({ entry, onChange, names }: DraftProps & { readonly names: read
 
 function Start({ entry, onChange }: DraftProps) {
   const from = textOf(entry['from']) || 'now';
+  const [first] = useState(from);
   const usual: Options = [
     ['now', 'the next event'],
     ['beginning', 'the first event that was ever saved'],
   ];
   return (
     <SelectField
-      label="Begin with"
-      options={usual.some(([one]) => one === from) ? usual : [...usual, [from, from]]}
+      label={LABELS.from}
+      options={usual.some(([one]) => one === first) ? usual : [...usual, [first, first]]}
       value={from}
       onChange={(value) => onChange(withValue(entry, 'from', value))}
     />
@@ -235,31 +205,29 @@ const OUTDATED: Options = [
 
 function Order({ places, ...draft }: DraftProps & { readonly places: string }) {
   const { entry, onChange } = draft;
-  const then = entry['outdated'] === undefined ? '' : textOf(valueAt(entry, 'outdated.then')) || 'mark';
+  const then = outdatedOf(entry);
   return (
     <>
       <Member
         {...draft}
         path="orderKey"
         read={(text) => (text.trim() === 'source' ? 'source' : placeOf(text))}
-        label="Deliver in order by"
         list={places}
         hint="The order key: a field such as /data/object/id, or the word source. Events with the same value there come one after the other. If empty, none waits for another."
       />
       {(entry['orderKey'] !== undefined || then !== '') && (
         <div class="halves">
           <SelectField
-            label="If an event is older than one that was delivered"
+            label={LABELS.outdated}
             options={OUTDATED}
             value={then}
-            onChange={(to) => onChange(withValue(entry, to === '' ? 'outdated' : 'outdated.then', to))}
+            onChange={(to) => onChange(withOutdated(entry, to))}
           />
           {then !== '' && !isByArrival(entry) && (
             <Member
               {...draft}
               path="outdated.version"
               read={(text) => oneOrListIn(listIn(text).map(placeOf).join())}
-              label="Field with its version"
               list={places}
               required={valueAt(entry, 'outdated.steps') === undefined}
               hint="A whole number or a time, such as /created for Stripe."

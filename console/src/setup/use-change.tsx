@@ -1,21 +1,24 @@
 // Makes changes of the set-up. Each is tried first, and one that could lose or double events needs a confirmation.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { ProblemError } from '../../../client/index.ts';
+import { ProblemError, type SetupResult } from '../../../client/index.ts';
+import { randomKey } from '../../../client/send.ts';
 import { sentence } from '../format.ts';
-import { isOutcomeUnknown, messageOf } from '../session.ts';
+import { failureOf, isOutcomeUnknown, messageOf } from '../session.ts';
 import { Copyable, Dialog } from '../ui/actions.tsx';
 import { useOnce } from '../ui/once.ts';
 import { Notice } from '../ui/parts.tsx';
 import { refreshAll } from '../use-data.ts';
 import type { Apply, Question } from './apply.ts';
-import { inWordsOfForm } from './conditions.ts';
+import { errorsOf, inWordsOfForm } from './labels.ts';
 import { useFocusAfterForm } from './step.tsx';
 
 /** The forms say beside a URL what its change does. */
-const USUAL: Question = { title: 'Before you save', verb: 'Save anyway', expected: /^Events that wait go to the new / };
-/** For a secret that replaces one that has never verified a webhook. */
-export const CORRECTION: Question = { ...USUAL, expected: /^A present secret is removed/ };
+export const USUAL: Question = {
+  title: 'Before you save',
+  verb: 'Save anyway',
+  expected: /^Events that wait go to the new /,
+};
 const CANCELLED = new Error('cancelled');
 
 export const isConflict = (error: unknown): boolean =>
@@ -39,17 +42,32 @@ export function useChange(): Change {
     setDialog(null);
     return isYes;
   }
+  /** With the same key, the service makes the change once, and repeats its result, also a secret that it has made. */
+  async function sendUntilKnown(send: Parameters<Apply>[0]): Promise<SetupResult> {
+    const idempotencyKey = randomKey();
+    for (;;) {
+      try {
+        return await send({ idempotencyKey });
+      } catch (failure) {
+        if (!isOutcomeUnknown(failure) || !(await ask((answer) => <Unknown error={failure} onAnswer={answer} />)))
+          throw failure;
+      }
+    }
+  }
   const apply: Apply = async (send, question = USUAL) => {
-    const warnings = (await send({ dryRun: true })).warnings.filter((one) => question.expected?.test(one) !== true);
+    const tried = await send({ dryRun: true }).catch((failure: unknown) => {
+      throw isOutcomeUnknown(failure) ? new Error(`${messageOf(failure)} This was not saved. Try it again.`) : failure;
+    });
+    const warnings = tried.warnings.filter((one) => question.expected?.test(one) !== true);
     const needsAnswer = warnings.length > 0 || question.text !== undefined;
     if (needsAnswer && !(await ask((answer) => <Confirmation {...question} warnings={warnings} onAnswer={answer} />)))
       throw CANCELLED;
-    const result = await send({});
+    const result = await sendUntilKnown(send);
     const { generatedSecret: secret } = result;
     if (secret !== null) await ask((answer) => <SecretOnce secret={secret} onClose={() => answer(true)} />);
     return result;
   };
-  const run: Change['run'] = (task) =>
+  const run = (task: (apply: Apply) => Promise<unknown>): void =>
     once(async () => {
       setError(null);
       await task(apply).catch((failure: unknown) => failure === CANCELLED || setError(failure));
@@ -63,9 +81,14 @@ type ConfirmationProps = Question & {
   readonly onAnswer: (isYes: boolean) => void;
 };
 
-const Confirmation = ({ title, verb, text, warnings, onAnswer }: ConfirmationProps) => (
+const Confirmation = ({ title, verb, text, url, warnings, onAnswer }: ConfirmationProps) => (
   <Dialog title={title} onClose={() => onAnswer(false)}>
     {text && <p>{text}</p>}
+    {url && (
+      <p class="command">
+        <Copyable text={url} what="the URL with its token" />
+      </p>
+    )}
     {warnings.map((warning) => (
       <Notice key={warning} tone="warn">
         {sentence(inWordsOfForm(warning))}
@@ -75,8 +98,26 @@ const Confirmation = ({ title, verb, text, warnings, onAnswer }: ConfirmationPro
       <button type="button" class="button" onClick={() => onAnswer(false)}>
         Cancel
       </button>
-      <button type="button" class="button danger" onClick={() => onAnswer(true)}>
+      <button
+        type="button"
+        class={url && warnings.length === 0 ? 'button primary' : 'button danger'}
+        onClick={() => onAnswer(true)}
+      >
         {verb}
+      </button>
+    </div>
+  </Dialog>
+);
+
+const Unknown = ({ error, onAnswer }: Pick<ConfirmationProps, 'onAnswer'> & { readonly error: unknown }) => (
+  <Dialog title="It is not known whether this was saved" onClose={() => onAnswer(false)}>
+    <p>{messageOf(error)} Trying again is safe: the change is made only once, and you see its result.</p>
+    <div class="row end">
+      <button type="button" class="button primary" onClick={() => onAnswer(true)}>
+        Try again
+      </button>
+      <button type="button" class="button" onClick={() => onAnswer(false)}>
+        Close
       </button>
     </div>
   </Dialog>
@@ -99,37 +140,26 @@ const SecretOnce = ({ secret, onClose }: { readonly secret: string; readonly onC
   </Dialog>
 );
 
-export function Failure({ error }: { readonly error: unknown }) {
+/** With `isJson`, fields have their names in the JSON. */
+export function Failure({ error, isJson = false }: { readonly error: unknown; readonly isJson?: boolean }) {
   if (error === null) return null;
-  if (isOutcomeUnknown(error))
-    return <Notice tone="bad">{messageOf(error)} The change may or may not be saved. Try it again.</Notice>;
-  if (!(error instanceof ProblemError) || error.errors.length === 0)
-    return <Notice tone="bad">{messageOf(error)}</Notice>;
+  if (isConflict(error))
+    return (
+      <Notice tone="bad">
+        Somebody has changed it meanwhile, so this was not saved. Check the page, and try it again.
+      </Notice>
+    );
+  const errors = errorsOf(error, isJson);
+  if (errors.length === 0) return <Notice tone="bad">{inWordsOfForm(failureOf(error))}</Notice>;
   return (
     <Notice tone="bad">
       <strong>This was not saved.</strong>
-      {error.errors.map(({ pointer, detail }) => (
-        <p key={`${pointer} ${detail}`}>{errorText(pointer ?? '', detail)}</p>
+      {errors.map((text) => (
+        <p key={text}>{text}</p>
       ))}
     </Notice>
   );
 }
-
-/** What a form has one field for needs no path. */
-const SUBJECTS = [
-  [/^\/secrets(?:\/\d+)?$/, 'The secret'],
-  [/^(?:\/push)?\/url$/, 'The URL'],
-  [/^\/authorization$/, 'The header'],
-] as const;
-
-function errorText(pointer: string, detail: string): ComponentChildren {
-  const [, subject] = SUBJECTS.find(([pattern]) => pattern.test(pointer)) ?? [];
-  if (pointer !== '' && subject === undefined) return [<code key="field">{memberAt(pointer)} </code>, detail];
-  return sentence(subject && /^(?:is|must|can|needs) /.test(detail) ? `${subject} ${detail}` : detail);
-}
-
-const memberAt = (pointer: string): string =>
-  pointer.slice(1).replaceAll('/', '.').replaceAll('~1', '/').replaceAll('~0', '~');
 
 type FormProps = {
   readonly change: Change;

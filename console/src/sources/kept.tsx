@@ -2,15 +2,15 @@
 import { useState } from 'preact/hooks';
 import type { Acceptance, KeptWebhooks, SourceState } from '../../../client/index.ts';
 import { notKeptText } from '../../../client/not-kept.ts';
-import { counted, number } from '../format.ts';
+import { counted, number, sentence } from '../format.ts';
 import { useSession } from '../session.ts';
 import { SourceSecret } from '../setup/address-step.tsx';
-import { needsSecret } from '../setup/source-fields.tsx';
+import { inWordsOfForm } from '../setup/labels.ts';
+import { needsSecret } from '../setup/modes.ts';
 import { entryIn, useSetup } from '../setup/use-setup.tsx';
 import { Action, bad, Dialog, good, type Message } from '../ui/actions.tsx';
 import { Card, Notice } from '../ui/parts.tsx';
 import { Clock } from '../ui/time.tsx';
-import { SLOW_MS, useData } from '../use-data.ts';
 import { validText } from './source-texts.ts';
 
 type Props = { readonly name: string; readonly kept: KeptWebhooks };
@@ -19,10 +19,12 @@ type Props = { readonly name: string; readonly kept: KeptWebhooks };
 export const hasKept = (source: SourceState): source is SourceState & Props =>
   source.kept != null && (source.kept.count > 0 || source.kept.notKept.some(({ reason }) => reason !== 'no-signature'));
 
-export function KeptCard({ name, kept, title }: Props & { readonly title: string }) {
+export function KeptCard({ name, kept, lastRejection, title }: SourceState & { readonly title: string }) {
   const { client, access } = useSession();
   const [isDiscarding, setDiscarding] = useState(false);
-  const { count, valid, expiresAt, notKept } = kept;
+  const { count, valid, expiresAt } = kept;
+  const changedAt = entryIn(useSetup().value, 'sources', name)?.changedAt ?? '';
+  const isOfFormat = valid === 0 && lastRejection?.reason === 'signature-format' && lastRejection.at > changedAt;
   const mayAccept = access.may.manage && access.subscriptions === null;
   const actions = (mayAccept || access.may.erase) && (
     <>
@@ -43,44 +45,42 @@ export function KeptCard({ name, kept, title }: Props & { readonly title: string
   );
   return (
     <Card title={title} note={note} actions={actions}>
-      {count > 0 && <Verdict {...kept} mayAccept={mayAccept} />}
-      {count > 0 && valid === 0 && <SecretCorrection name={name} />}
-      {notKept.length > 0 && (
-        <Notice tone={notKept.every(({ reason }) => reason === 'no-signature') ? 'plain' : 'warn'}>
-          <strong>These cannot be recovered. Only their sender can send them again:</strong>
-          {notKept.map(({ reason, count: lost, firstAt }) => (
-            <p key={reason}>
-              {counted(lost, 'request')} since <Clock at={firstAt} /> {notKeptText(reason)}.
-            </p>
-          ))}
+      {count > 0 && isOfFormat && (
+        <Notice tone="warn">
+          <strong>{counted(count, 'rejected webhook')} can be recovered once the source is corrected.</strong>
+          <p>{sentence(inWordsOfForm(lastRejection.detail))}</p>
         </Notice>
       )}
+      {count > 0 && !isOfFormat && <Verdict {...kept} mayAccept={mayAccept} />}
+      {count > 0 && valid === 0 && <SecretCorrection name={name} />}
+      <NotKept {...kept} />
       {isDiscarding && <DiscardDialog name={name} kept={kept} onClose={() => setDiscarding(false)} />}
     </Card>
   );
 }
 
+export const NotKept = ({ notKept }: KeptWebhooks) =>
+  notKept.length === 0 ? null : (
+    <Notice tone={notKept.every(({ reason }) => reason === 'no-signature') ? 'plain' : 'warn'}>
+      <strong>These cannot be recovered. Only their sender can send them again:</strong>
+      {notKept.map(({ reason, count, firstAt }) => (
+        <p key={reason}>
+          {counted(count, 'request')} since <Clock at={firstAt} /> {notKeptText(reason)}.
+        </p>
+      ))}
+    </Notice>
+  );
+
 /** Unlike a rotation, it replaces the wrong secret. */
 function SecretCorrection({ name }: { readonly name: string }) {
-  const { client } = useSession();
   const list = useSetup().value;
-  const state = useData(
-    name,
-    async (signal) => (await client.sources({ signal })).find((one) => one.name === name),
-    SLOW_MS,
-  );
   const [isOpen, setOpen] = useState(false);
   const source = entryIn(list, 'sources', name);
   if (!list?.available || source?.origin !== 'stored' || !needsSecret(source.entry)) return null;
   return (
     <div class="below-notice">
       {isOpen ? (
-        <SourceSecret
-          source={source}
-          isConnected={state.value?.lastEventAt !== null}
-          label="Correct secret"
-          onEnd={() => setOpen(false)}
-        />
+        <SourceSecret source={source} label="Correct secret" onEnd={() => setOpen(false)} />
       ) : (
         <button class="button" onClick={() => setOpen(true)}>
           Correct the secret…

@@ -1,6 +1,7 @@
 // Requests that a source has rejected, with the true reason.
 import type { Rejection } from '../../../client/index.ts';
 import { bytes, number, sentence } from '../format.ts';
+import { inWordsOfForm } from '../setup/labels.ts';
 import { Icon } from '../ui/icon.tsx';
 import { Badge, Facts } from '../ui/parts.tsx';
 import { Clock } from '../ui/time.tsx';
@@ -26,7 +27,7 @@ export function RejectionRow({ rejection }: { readonly rejection: Rejection }) {
         <span>
           {mayBeSaved
             ? `The sender got ${status}, but ${count > 1 ? 'they' : 'it'} may have been saved.`
-            : sentence(detail)}
+            : sentence(rejection.reason === 'signature-format' ? inWordsOfForm(detail) : detail)}
         </span>
       </summary>
       <RequestFacts request={rejection} />

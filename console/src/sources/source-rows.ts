@@ -21,7 +21,7 @@ function valueText(selector: string): string {
   return name === undefined ? (WHOLES[selector] ?? selector) : `the ${PARTS[part]} ${name}`;
 }
 
-const valuesText = (selectors: unknown): string => [selectors].flat().map(textOf).map(valueText).join(' and ');
+export const valuesText = (selectors: unknown): string => [selectors].flat().map(textOf).map(valueText).join(' and ');
 
 const UNITS: Readonly<Record<string, string>> = { s: 'second', m: 'minute', h: 'hour', d: 'day' };
 
@@ -38,7 +38,7 @@ function senderText({ verify, allow }: EntryDefinition): string {
   return `${SCHEMES[scheme] ?? senderName(scheme)}${where === undefined ? '' : `, in ${valuesText(where)}`}.`;
 }
 
-function duplicatesText({ dedupKey, verify }: EntryDefinition): string {
+export function duplicatesText({ dedupKey, verify }: EntryDefinition): string {
   if (dedupKey === 'delivery') return 'Not recognised: every webhook is a new event.';
   if (dedupKey !== undefined) return `Recognised by ${valuesText(dedupKey)}.`;
   const hasPreset = isObject(verify) && !Object.hasOwn(SCHEMES, textOf(verify['scheme']));

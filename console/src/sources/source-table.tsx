@@ -12,7 +12,8 @@ import { minuteAgo } from '../events/filters.tsx';
 import { checkText, isQuiet, retentionOf, type SenderState, unsavedOf } from './source-texts.ts';
 import { clientTitle } from './use-clients.ts';
 
-export const addressOf = ({ path }: SourceState, access: Access): string => publicUrlOf(access) + path;
+export const addressOf = ({ path, tokenParameter }: SourceState, access: Access): string =>
+  `${publicUrlOf(access)}${path}${tokenParameter === undefined ? '' : `?${tokenParameter}=SECRET`}`;
 
 export const lastHourPath = ({ name }: SenderState): string =>
   eventsPath({ source: name, since: minuteAgo(3_600_000) });

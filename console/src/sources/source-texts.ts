@@ -32,6 +32,7 @@ const PROOFS: Readonly<Record<string, string>> = {
 const REASONS: Readonly<Record<string, string>> = {
   'signature-missing': 'No signature',
   'signature-wrong': 'Wrong signature',
+  'signature-format': 'Signature in another format',
   'signature-stale': 'Signature too old',
   'address-not-allowed': 'IP address not allowed',
   'secret-missing': 'No secret yet',

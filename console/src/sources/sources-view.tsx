@@ -5,10 +5,10 @@ import type { Source, SourceState } from '../../../client/index.ts';
 import { duration, number, rate } from '../format.ts';
 import { isLossOfSource, toneOf } from '../overview/problems.ts';
 import { useStatus } from '../overview/use-status.ts';
-import { eventsPath, go, pathTo, type Route } from '../router.ts';
+import { eventsPath, pathTo, type Route } from '../router.ts';
 import { useSession } from '../session.ts';
 import { EntryCard, EntryProblem } from '../setup/entry-card.tsx';
-import { TestEventButton } from '../setup/test-event.tsx';
+import { showEvent, TestEventButton } from '../setup/test-event.tsx';
 import { connectPath, entryIn, formPath, HISTORY_PATH, isOwn, useSetup } from '../setup/use-setup.tsx';
 import { Copyable } from '../ui/actions.tsx';
 import { Icon } from '../ui/icon.tsx';
@@ -19,6 +19,7 @@ import { TrafficCard, useTraffic } from '../ui/traffic.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
 import { Checks } from './checks.tsx';
 import { hasKept, KeptCard } from './kept.tsx';
+import { MissingKeyOfSource } from './missing-key.tsx';
 import { RejectionRow } from './rejections.tsx';
 import { addressOf, ClientTable, lastHourPath, SourceTable } from './source-table.tsx';
 import { checkText, isQuiet, retentionOf, type SenderState, unsavedOf } from './source-texts.ts';
@@ -80,8 +81,8 @@ export function SourcesView() {
                 <ClientTable clients={clients} />
               </Card>
             )}
-            {sources.filter(hasKept).map(({ name, kept }) => (
-              <KeptCard key={name} name={name} kept={kept} title={`Recover rejected webhooks of ${name}`} />
+            {sources.filter(hasKept).map((source) => (
+              <KeptCard key={source.name} {...source} title={`Recover rejected webhooks of ${source.name}`} />
             ))}
             {withRejections(clients).map(({ name }) => (
               <Rejections key={name} of={client.client(name)} title={`Rejected posts: ${clientTitle(name)}`} />
@@ -126,13 +127,15 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
   const isTaken = list?.subscriptions
     .filter(isOwn)
     .some(({ entry }) => entry['space'] === undefined && [entry['sources'] ?? name].flat().includes(name));
-  const { origin, problem, entry: definition } = entryIn(list, 'sources', name) ?? {};
+  const configured = entryIn(list, 'sources', name);
+  const { origin, problem, entry: definition } = configured ?? {};
   const isUnfinished = origin === 'stored' && problem === null && definition?.['space'] === undefined && !isTaken;
   const source = data.value?.find((one) => one.name === name);
   const about = source && (
     <span class="row wide">
       <Copyable text={addressOf(source, access)} what="the URL" />
       {checkText(source)}
+      {source.tokenParameter && ', which takes the place of SECRET'}
     </span>
   );
   return (
@@ -142,7 +145,7 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
           View events
         </a>
         {source && list && list.unavailable?.reason !== 'not-local' && (
-          <TestEventButton source={name} onSent={(id) => id !== null && go(pathTo('events', id))} />
+          <TestEventButton sources={[name]} onSent={showEvent} />
         )}
         {source && list?.available && (
           <a class="button" href={`${formPath('subscriptions')}?source=${name}`}>
@@ -160,7 +163,7 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
       <Loaded data={data}>
         {() =>
           source === undefined ? (
-            entryIn(list, 'sources', name) ? (
+            configured ? (
               <EntryCard {...setup} />
             ) : (
               <div class="card">
@@ -171,8 +174,9 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
             )
           ) : (
             <>
-              {hasKept(source) && <KeptCard name={name} kept={source.kept} title="Recover rejected webhooks" />}
+              {hasKept(source) && <KeptCard {...source} title="Recover rejected webhooks" />}
               <LossNotices {...source} />
+              {configured?.entry['dedupKey'] !== undefined && <MissingKeyOfSource source={configured} />}
               <Figures source={source}>
                 <RejectedFigure {...source} />
                 <Retention {...source} />

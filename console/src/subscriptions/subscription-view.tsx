@@ -8,6 +8,7 @@ import { isTroubleOfHandler } from '../overview/problems.ts';
 import { eventsPath, pathTo, type Route } from '../router.ts';
 import { useSession } from '../session.ts';
 import { EntryCard, EntryProblem } from '../setup/entry-card.tsx';
+import { TestSubscriptionButton } from '../setup/test-event.tsx';
 import { entryIn, useSetup } from '../setup/use-setup.tsx';
 import { Action, good, type Message } from '../ui/actions.tsx';
 import { Help } from '../ui/help.tsx';
@@ -70,6 +71,7 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
             Replay…
           </button>
         )}
+        <TestSubscriptionButton {...entry} />
       </Heading>
       {(state === undefined || !isSetUp(state)) && <EntryProblem {...entry} />}
       {isMissing && <OtherSpace kind="subscription" name={name} />}

@@ -1,15 +1,8 @@
 // The rows of the filter builder mean the same as the filter that they come from.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import {
-  inWordsOfForm,
-  keyPlaceOf,
-  placeOf,
-  placesIn,
-  type Row,
-  rowsOf,
-  whereOf,
-} from '../../../console/src/setup/conditions.ts';
+import { keyPlaceOf, placeOf, placesIn, type Row, rowsOf, whereOf } from '../../../console/src/setup/conditions.ts';
+import { inWordsOfForm } from '../../../console/src/setup/labels.ts';
 import { warningsOf } from '../../../src/subscriptions/filter-warnings.ts';
 import { meets, where } from '../../../src/subscriptions/item-filter.ts';
 
@@ -77,6 +70,8 @@ test.each([
   ['.lines[*].a~b', '/lines/*/a~0b', 'body:/lines/*/a~0b'],
   ['/a.b', '/a.b', 'body:/a.b'],
   ['header:x.y', 'header:x.y', 'header:x.y'],
+  ['X-Event-Id', '/X-Event-Id', 'header:x-event-id'],
+  ['event-id', '/event-id', 'body:/event-id'],
   ['path', 'path', 'path'],
   ['delivery', '/delivery', 'delivery'],
 ])('%s is the field path %s, and %s in a deduplication key', (typed, place, keyPlace) => {

@@ -1,9 +1,11 @@
 // What the forms of the set-up make of the texts that people type.
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { bodyIn, pairsIn, pairsText, starterFor, withBody } from '../../../console/src/setup/body-draft.ts';
+import { bodyIn, pairsIn, pairsText, starterFor, withUsedDefaults } from '../../../console/src/setup/body-draft.ts';
 import { CHAT_FORMATS, chatFormatOf } from '../../../console/src/setup/chat-address.ts';
 import { whereOf } from '../../../console/src/setup/conditions.ts';
-import { differences, numberIn, parsed, withValue } from '../../../console/src/setup/draft.ts';
+import { differences, numberIn, parsed, timeIn, withValue } from '../../../console/src/setup/draft.ts';
+import { wayOf, withArrival, withWay } from '../../../console/src/setup/modes.ts';
 import { mayHaveSecret, withProtocol } from '../../../console/src/setup/push-address.ts';
 import { guideOf, isLocalHost, signsWithPrivateKey } from '../../../console/src/setup/sender-guides.ts';
 import { SENDER_NAMES } from '../../../src/sources/known-entries.ts';
@@ -25,19 +27,49 @@ test('a typed body is JSON or a text, and broken JSON is not taken for a text', 
   expect(() => bodyIn('{"a": {id}}')).toThrow(SyntaxError);
 });
 
-test('defaults go with their placeholders, and the type with the body', () => {
-  const entry = {
-    push: { as: 'item', url: 'a', type: 'text/xml', body: '', defaults: { 'body:/a': '', 'body:/b': 1, link: 'x' } },
-  };
-  expect(withBody(entry, ['{body:/a}'])).toMatchObject({ push: { body: ['{body:/a}'], type: 'text/xml' } });
-  expect(withBody(entry, ['{body:/a}'])).toHaveProperty('push.defaults', { 'body:/a': '' });
-  expect(withBody(entry, undefined)).toEqual({ push: { as: 'item', url: 'a' } });
+test('defaults go with their placeholders', () => {
+  const push = { url: 'a', body: ['{body:/a}'], defaults: { 'body:/a': '', 'body:/b': 1, link: 'x' } };
+  expect(withUsedDefaults({ push })).toEqual({ push: { ...push, defaults: { 'body:/a': '' } } });
+  expect(withUsedDefaults({})).toEqual({});
+});
+
+test('after any tiles, the first one has all its fields again', () => {
+  const shared = { url: 'a', timeoutSeconds: 9 };
+  const entries = [{}, { as: 'original', appendPath: true }, { as: 'slack', body: 'b' }, { body: 'b', type: 'c' }]
+    .map((own): Record<string, unknown> => ({ push: { ...shared, ...own } }))
+    .concat({ leaseSeconds: 5 });
+  const ways = fc.array(fc.constantFrom('pull', 'item', 'original', 'body'));
+  fc.assert(
+    fc.property(fc.constantFrom(...entries), ways, (entry, touched) => {
+      const last = [...touched, wayOf(entry)].reduce((draft, way) => withWay(draft, way), entry);
+      expect(JSON.parse(JSON.stringify(last))).toEqual(entry);
+    }),
+  );
+});
+
+test.each([{}, { orderKey: 'source' }, { orderKey: '/id', outdated: {} }])(
+  '%j is the same after a burst was ticked and unticked',
+  (entry) => {
+    expect(JSON.parse(JSON.stringify(withArrival(withArrival(entry, true), false)))).toEqual(entry);
+  },
+);
+
+test('a time can have its unit as a word, and a month is no minute', () => {
+  expect(['2 days', '1 Hour', '5min', '2 weeks', '30s', '1 month', '1M'].map(timeIn)).toEqual([
+    '2d',
+    '1h',
+    '5m',
+    '14d',
+    '30s',
+    '1 month',
+    '1M',
+  ]);
 });
 
 test('a default stays for a placeholder in the URL or a header, and for any while the URL is a secret', () => {
   const defaults = { 'body:/a': 1, 'body:/b': 2 };
   for (const push of [{ url: '{body:/a}', headers: { Title: '{body:/b}' } }, {}])
-    expect(withBody({ push: { ...push, defaults } }, undefined)).toHaveProperty('push.defaults', defaults);
+    expect(withUsedDefaults({ push: { ...push, defaults } })).toHaveProperty('push.defaults', defaults);
 });
 
 test('headers are lines, and none is lost', () => {
