@@ -18,6 +18,11 @@ const MAX_CELL_LENGTH = 32_000;
 
 /** Also a text that begins with the mark itself, so that a program can always remove the first one. */
 const FORMULA = /^(?:['\t\r\n]|\s*[=+\-@＝＋－＠])/;
+/**
+ * Where the semicolon is the separator, as in much of Europe, a spreadsheet ignores our quotes, and begins a cell after each
+ * semicolon and line break. A dash there is mostly that of a list, so it counts only before a call.
+ */
+const INNER_FORMULA = /[;\r\n](?=[ \t"']*(?:=|[+@-][^;\r\n]*(?:\w\(|\|)))/g;
 const CONSTANT = /^\s*(?:true|false|#[a-z/\d]+[!?]|#n\/a)\s*$/i;
 const WORDS_IN_NUMBERS = /(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]{0,6}|[ap]m?|e/gi;
 const NO_PART_OF_NUMBER = /[^\p{Nd}\p{Sc}\s.,:/%()'’+-]/u;
@@ -30,10 +35,11 @@ const looksLikeNumberOrDate = (text: string): boolean =>
   /\p{Nd}/u.test(text) && !NO_PART_OF_NUMBER.test(text.replaceAll(WORDS_IN_NUMBERS, ''));
 
 /** Quotes do not keep a spreadsheet from running or converting a cell. An apostrophe before it does. */
-const asText = (text: string): string =>
-  FORMULA.test(text) || CONSTANT.test(text) || (looksLikeNumberOrDate(text) && !SHORT_INTEGER.test(text))
-    ? `'${text}`
-    : text;
+function asText(text: string): string {
+  const isMarked =
+    FORMULA.test(text) || CONSTANT.test(text) || (looksLikeNumberOrDate(text) && !SHORT_INTEGER.test(text));
+  return (isMarked ? "'" : '') + text.replaceAll(INNER_FORMULA, "$&'");
+}
 
 type Field = readonly [name: string, json: string];
 
@@ -104,9 +110,10 @@ export class CsvTable {
     if (json === 'null') return null;
     if (json === 'true' || json === 'false' || SHORT_NUMBER.test(json)) return json;
     const text = json.startsWith('"') ? (JSON.parse(json) as string) : json;
-    if (text.length <= MAX_CELL_LENGTH) return asText(text);
+    const cell = asText(text.slice(0, MAX_CELL_LENGTH + 1));
+    if (cell.length <= MAX_CELL_LENGTH) return cell;
     this.cutCells++;
-    return asText(`${text.slice(0, MAX_CELL_LENGTH)}… (cut, of ${text.length} characters)`);
+    return `${cell.slice(0, MAX_CELL_LENGTH)}… (cut, of ${text.length} characters)`;
   }
 }
 

@@ -50,6 +50,10 @@ test.each(['4711', '#4711', 'ORD-4711', '12 Main Street', 'jo@example.com', '202
   (text) => expect(cellOf(JSON.stringify(text))).toBe(text),
 );
 
+test('a call after a semicolon or a line break is marked, and a list is not', () => {
+  expect(cellOf(JSON.stringify('a;=1;@SUM(A1)\n- milk (2)\n+49 151'))).toBe("a;'=1;'@SUM(A1)\n- milk (2)\n+49 151");
+});
+
 test('a number stays one, unless a spreadsheet would show or keep other digits', () => {
   const [short, long] = [
     ['0', '-5', '19.90', '12345678901'],
@@ -58,13 +62,14 @@ test('a number stays one, unless a spreadsheet would show or keep other digits',
   expect([...short, ...long].map(cellOf)).toEqual([...short, ...long.map((number) => `'${number}`)]);
 });
 
-test('any text is the same again without its first apostrophe, and begins no formula', () => {
+test('any text is the same again without its marks, and begins no formula, also if the file is split at semicolons', () => {
   const texts = fc.string({ unit: fc.constantFrom(...Array.from('=+-@\'",;\t\r\n 01e.aü😀')) });
   fc.assert(
     fc.property(texts, (text) => {
       const cell = cellOf(JSON.stringify(text));
       expect(cell).not.toMatch(/^\s*[=+@-]/);
-      expect(cell?.replace(/^'/, '')).toBe(text);
+      expect(cell).not.toMatch(/[;\r\n][ \t"]*=/);
+      expect(cell?.replace(/^'/, '').replaceAll(/([;\r\n])'(?=[ \t"']*=)/g, '$1')).toBe(text);
     }),
   );
 });
