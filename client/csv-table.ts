@@ -1,7 +1,7 @@
 // Items as CSV, for the command and the console: a row for each item, and a column for each field. The header comes first and
 // needs all items, so each item is given twice, to `addColumnsOf` and then to `rowsOf`. Only the columns stay in memory.
 import { stringify } from 'csv-stringify/browser/esm/sync';
-import { membersOf } from './cli/json-parts.ts';
+import { membersOf } from './json-parts.ts';
 
 /** The service writes the first two, and no spreadsheet changes them. */
 const FIRST_COLUMNS = ['id', 'createdAt', 'source', 'dedupKey'];

@@ -1,6 +1,6 @@
 // Reads and writes responses with each content as the service sent it. Parsing would lose digits and repeated members, and
 // `JSON.stringify` fails for thousands of levels.
-import { endOfValue } from './json-parts.ts';
+import { endOfValue } from '../json-parts.ts';
 
 /** The text of a content. Everything else in a response is parsed. */
 class JsonText {

@@ -8,7 +8,7 @@ import type { EqualRows } from './equal-rows.ts';
 import { type Form, isExported } from './import-form.ts';
 import type { Bytes } from './import-source.ts';
 import { opened } from './items-path.ts';
-import { hasMoreLevelsThan, partAt, partsOf, withoutSlips } from './json-parts.ts';
+import { hasMoreLevelsThan, partAt, partsOf, withoutSlips } from '../json-parts.ts';
 import { type JsonRecord as Read, jsonRecords } from './json-records.ts';
 import { contentOf, type KeyAs, keyIn } from './table/contents.ts';
 import { recordsIn } from './table/records.ts';

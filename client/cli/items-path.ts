@@ -2,7 +2,7 @@
 import { UsageError } from './command.ts';
 import { ListInDocument } from './json-list.ts';
 import { type Outline, outlinesOf } from './json-outline.ts';
-import { elementsOf, membersOf, partsOf, stepsOf } from './json-parts.ts';
+import { elementsOf, membersOf, partsOf, stepsOf } from '../json-parts.ts';
 import { COLUMNS, hasColumns, hasNumberedRecords, isOneRecord, optionFor } from './json-readings.ts';
 import { JsonSplitter } from './json-splitter.ts';
 import { isObject, parse } from './not-items.ts';

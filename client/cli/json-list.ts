@@ -2,7 +2,7 @@
 import type { Line } from '../line-splitter.ts';
 import { endOfString } from '../whole-numbers.ts';
 import { UsageError } from './command.ts';
-import { nameIn, stepsOf } from './json-parts.ts';
+import { nameIn, stepsOf } from '../json-parts.ts';
 import { optionFor } from './json-readings.ts';
 import type { JsonPart } from './json-splitter.ts';
 

@@ -1,6 +1,6 @@
 // The shape of the JSON at the beginning of a file, which can end anywhere.
 import { endOfString } from '../whole-numbers.ts';
-import { nameIn } from './json-parts.ts';
+import { nameIn } from '../json-parts.ts';
 
 export type Outline = {
   /** Its name in an object, and otherwise empty. */

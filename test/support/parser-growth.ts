@@ -15,7 +15,7 @@ const { itemsOf } = await import('../../src/sources/webhook-items.ts');
 const { meets, where } = await import('../../src/subscriptions/item-filter.ts');
 const { secretOf, sourceWith, webhook } = await import('./sources.ts');
 const { parseExactly, stringifyExactly } = await import('../../client/cli/exact-json.ts');
-const { partAt } = await import('../../client/cli/json-parts.ts');
+const { partAt } = await import('../../client/json-parts.ts');
 const { csvForm } = await import('../../client/cli/csv-form.ts');
 const { importLines } = await import('../../client/cli/import-lines.ts');
 

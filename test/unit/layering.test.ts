@@ -82,7 +82,7 @@ test('the client imports nothing else of the service, and only its command line 
     [...readFileSync(join(client, path), 'utf8').matchAll(/from '([^']+)'/g)].map(([, name = '']) => ({ path, name })),
   );
   expect(imports.length).toBeGreaterThan(10);
-  const ours = /^(\.\/[a-z-]+\.ts|eventsource-parser)$/;
+  const ours = /^(\.\/[a-z-]+\.ts|eventsource-parser|csv-stringify\/browser\/esm\/sync)$/;
   const oursOrNode =
     /^(\.\.?\/[a-z/-]+\.ts|node:.*|@exodus\/bytes\/.*|@zip\.js\/.*|csv-parse(\/sync)?|fzstd|iconv-lite|numfmt|saxen)$/;
   const foreign = imports.filter(({ path, name }) => !(path.startsWith('cli') ? oursOrNode : ours).test(name));

@@ -3,7 +3,7 @@ import { gzipSync, zstdCompressSync } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { openText } from '../../../client/cli/import-source.ts';
-import { partAt } from '../../../client/cli/json-parts.ts';
+import { partAt } from '../../../client/json-parts.ts';
 import { POSTED_MEMBERS } from '../../../client/contract.ts';
 import { newItem } from '../../../src/http/items/item-body.ts';
 import { contents, expectRead, type Options, read, utf16 } from '../../support/import-reading.ts';

@@ -1,5 +1,5 @@
 // Splits a JSON object into its members as text, because parsing would change long numbers.
-import { endOfString } from '../whole-numbers.ts';
+import { endOfString } from './whole-numbers.ts';
 
 export type JsonParts = ReadonlyMap<string, string>;
 
