@@ -19,7 +19,9 @@ type Props = { readonly name: string; readonly kept: KeptWebhooks };
 export const hasKept = (source: SourceState): source is SourceState & Props =>
   source.kept != null && (source.kept.count > 0 || source.kept.notKept.some(({ reason }) => reason !== 'no-signature'));
 
-export function KeptCard({ name, kept, lastRejection, title }: SourceState & { readonly title: string }) {
+type CardProps = Props & Partial<Pick<SourceState, 'lastRejection'>> & { readonly title: string };
+
+export function KeptCard({ name, kept, lastRejection, title }: CardProps) {
   const { client, access } = useSession();
   const [isDiscarding, setDiscarding] = useState(false);
   const { count, valid, expiresAt } = kept;
