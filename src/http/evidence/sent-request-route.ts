@@ -1,5 +1,6 @@
 // GET /v1/subscriptions/{name}/requests/{id}: what a push has sent in one attempt.
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import pLimit from 'p-limit';
 import { z } from 'zod';
 import { attemptsOf } from '../../evidence/timeline.ts';
 import { formInSlices } from '../../items/content.ts';
@@ -27,8 +28,19 @@ export const sentRequestQuery = z.object({
     .meta({ description: 'The `at` of the attempt in the timeline of the item. By default the last attempt.' }),
 });
 
+type Route = { Params: { id: string } };
+
+/** Large requests are made one after the other. Those that wait should not have their item in memory yet. */
+const MAX_READS = 2;
+
 export function sentRequestRoute(app: FastifyInstance, deps: AppDeps & SubscriptionDeps): void {
-  app.get<{ Params: { id: string } }>('/v1/subscriptions/:name/requests/:id', READ_EVIDENCE, async (request, reply) => {
+  const reads = pLimit(MAX_READS);
+  app.get<Route>('/v1/subscriptions/:name/requests/:id', READ_EVIDENCE, async (request, reply) => {
+    const body = await reads(async () => bodyOf(reply, piecesOf(await requestFor(request))));
+    return reply.headers(FRESH_HEADERS).send(body);
+  });
+
+  async function requestFor(request: FastifyRequest<Route>): Promise<MadeRequest> {
     const { at } = parseQuery(sentRequestQuery, request.query);
     const consumer = consumerOf(request, deps);
     const { name, push, space = '' } = consumer;
@@ -66,10 +78,8 @@ export function sentRequestRoute(app: FastifyInstance, deps: AppDeps & Subscript
     const made = await formInSlices(sizeOf(item), make());
     // The item lacked a value for a placeholder. The present configuration may have a default for it.
     const wasSent = attempt.error?.startsWith('Not sent') !== true;
-    const shown = wasSent ? made : { ...made, request: null, error: attempt.error ?? null, notes: [] };
-    const body = bodyOf(reply, piecesOf(shown));
-    return reply.headers(FRESH_HEADERS).send(body);
-  });
+    return wasSent ? made : { ...made, request: null, error: attempt.error ?? null, notes: [] };
+  }
 }
 
 function asPulled(item: Item, json: Buffer, { sources }: AppDeps): PulledItem {

@@ -54,7 +54,9 @@ export function timelineRoute(app: FastifyInstance, deps: AppDeps & Subscription
     });
     const mayAct = hasScope(request, 'subscriptions:manage');
     const reasons = await Promise.all(states.map((state) => whyParked(deliveries, state, position)));
-    const verdicts = await Promise.all(states.map((state) => verdictOf(consumers().get(state.subscription), item)));
+    const verdicts = await Promise.all(
+      states.map((state) => verdictOf(state, consumers().get(state.subscription), item)),
+    );
     const shown = states.map((state, index) => {
       const [consumer, verdict] = [consumers().get(state.subscription), verdicts[index]];
       const isUnwanted = isUndecided(state) && verdict?.isWanted === false;
@@ -107,11 +109,12 @@ async function whyParked(
   return found?.position.ms === ms && found.position.seq === seq ? (found.failure?.reason ?? null) : null;
 }
 
-/** What the filter says of the item today. */
+/** What the filter says of the item today, where that matters. */
 type Verdict = { readonly passes: boolean; readonly isWanted: boolean } | undefined;
 
-async function verdictOf(consumer: Consumer | undefined, item: Item | ExpiredItem): Promise<Verdict> {
-  if (consumer === undefined || 'contentExpired' in item) return undefined;
+async function verdictOf(state: ItemState, consumer: Consumer | undefined, item: Item | ExpiredItem): Promise<Verdict> {
+  const isNeeded = isUndecided(state) || (state.state === 'finished' && state.outcome !== 'done');
+  if (!isNeeded || consumer === undefined || 'contentExpired' in item) return undefined;
   const passes = await passesFilterSoon(consumer, item);
   return { passes, isWanted: passes && item.details.noDelivery !== true };
 }
