@@ -12,13 +12,10 @@ import type { Command } from '../../stack/launcher.ts';
 import { COLLECTOR_FLAGS, ROOT } from '../../stack/root.ts';
 import { Hopeless, waitFor } from '../../stack/wait.ts';
 import { Workshop } from '../workshop.ts';
-import { type Service, times, type WorstInput } from './input.ts';
+import type { Service, WorstInput } from './input.ts';
 import type { Reading } from './meter.ts';
 
 export const MEMORY_MB = 512;
-const BALLAST_BYTES = 200_000_000;
-/** Our Redis takes no value over 16 MiB. */
-const BALLAST_KEYS = times(20, (n) => `ballast-${n}`);
 const KEY_ID = '0'.repeat(12);
 const API_KEY = `items_${KEY_ID}_${'k'.repeat(43)}`;
 export const CREDENTIALS = { authorization: `Bearer ${API_KEY}` };
@@ -78,9 +75,9 @@ function serviceAt(url: string): Pick<Service, 'ask' | 'configure'> {
   };
 }
 
-async function isArchived(service: Pick<Service, 'ask'>): Promise<boolean> {
-  const { stored, archived } = await service.ask<{ stored: number; archived: number }>('GET', '/v1/stats');
-  return archived === stored;
+async function isArchived(redis: Redis): Promise<boolean> {
+  const logs = (await redis.scanStream({ type: 'stream', match: '*items:{*}' }).toArray()).flat() as string[];
+  return logs.length > 0 && (await Promise.all(logs.map((log) => redis.xlen(log)))).every((length) => length === 0);
 }
 
 export async function startInstance(
@@ -135,17 +132,13 @@ export async function startInstance(
 
   const service = serviceAt(url);
   const admin = cleanup.adopt(new Redis(redisPort, '127.0.0.1', { lazyConnect: true }), (one) => one.disconnect());
-  /** A ballast fills half of Redis, so the archiver removes every content. */
   async function archive(): Promise<void> {
     using started = new DisposableStack();
-    for (const key of BALLAST_KEYS) await admin.setrange(key, BALLAST_BYTES / BALLAST_KEYS.length, '.');
-    await admin.config('SET', 'maxmemory', 2 * BALLAST_BYTES);
     const env = { ...command.env, PORT: `${await ports.get('archiver')}` };
-    const argv = [process.execPath, 'src/archiver/main.ts'] as const;
+    const argv = [process.execPath, 'bench/worst/archiver.ts'] as const;
     const archiver = await launcher.start({ name: 'archiver', argv, env, dir: ROOT });
     started.defer(() => archiver.kill('SIGKILL'));
-    await waitFor(() => isArchived(service), { what: 'the items were not archived', everyMs: 500 });
-    await admin.del(BALLAST_KEYS);
+    await waitFor(() => isArchived(admin), { what: 'the items were not archived', everyMs: 500 });
   }
 
   const pauseWrites = async (): Promise<void> => void (await admin.call('CLIENT', 'PAUSE', 3_600_000, 'WRITE'));
