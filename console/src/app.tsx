@@ -10,6 +10,7 @@ import { isTopic } from './overview/meanings.tsx';
 import { HeldWithoutSession, OverviewView, StatusView } from './overview/overview-view.tsx';
 import { eventsPath, type Route, useRoute } from './router.ts';
 import {
+  followSignOut,
   forgetKey,
   isUnauthorized,
   KEY_REJECTED,
@@ -17,6 +18,7 @@ import {
   openSession,
   type Session,
   SessionContext,
+  signOutOtherTabs,
   storedKey,
   useSession,
 } from './session.ts';
@@ -57,8 +59,15 @@ export function App() {
   const lacksRedis = resumed.error instanceof ProblemError && resumed.error.code === 'store-unavailable';
   function signOut(wasRejected: boolean): void {
     forgetKey();
+    // Other tabs can have another key, which is still valid.
+    if (!wasRejected) signOutOtherTabs();
     setChanged({ session: null, wasRejected });
   }
+  function followOtherTabs(): void {
+    if (followSignOut()) setChanged({ session: null, wasRejected: false });
+  }
+  useWindowEvent('storage', followOtherTabs);
+  useWindowEvent('pageshow', ({ persisted }: PageTransitionEvent) => persisted && followOtherTabs());
   useWindowEvent(KEY_REJECTED, () => signOut(true));
   useSingleClicks();
 

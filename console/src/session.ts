@@ -3,6 +3,7 @@
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 import { type Access, ItemsClient, ProblemError, UnreachableError } from '../../client/index.ts';
+import { randomKey } from '../../client/send.ts';
 import { sentence } from './format.ts';
 import { ROOT, SERVICE_URL } from './root.ts';
 
@@ -15,6 +16,8 @@ export type Session = {
 
 /** Deployments below two paths of one host share the storage. */
 const KEY = `items-api-key${ROOT}`;
+/** It is stored, because a message would not reach a tab that sleeps or shows another page. */
+const LAST_SIGN_OUT = `items-last-sign-out${ROOT}`;
 /** Sent when the service no longer accepts the key. */
 export const KEY_REJECTED = 'key-rejected';
 
@@ -30,15 +33,32 @@ export function withStorage<T>(use: () => T): T | null {
   }
 }
 
-export const storedKey = (): string | null =>
-  withStorage(() => sessionStorage.getItem(KEY) ?? localStorage.getItem(KEY));
+/** Forgets the key of this tab if somebody has signed out since it last looked. Returns whether that is so. */
+export const followSignOut = (): boolean =>
+  withStorage(() => {
+    const last = localStorage.getItem(LAST_SIGN_OUT);
+    if (last === null || last === sessionStorage.getItem(LAST_SIGN_OUT)) return false;
+    sessionStorage.removeItem(KEY);
+    sessionStorage.setItem(LAST_SIGN_OUT, last);
+    return true;
+  }) === true;
+
+export function storedKey(): string | null {
+  followSignOut();
+  return withStorage(() => sessionStorage.getItem(KEY) ?? localStorage.getItem(KEY));
+}
 
 export function storeKey(key: string, isLasting: boolean): void {
+  followSignOut();
   withStorage(() => (isLasting ? localStorage : sessionStorage).setItem(KEY, key));
 }
 
 export function forgetKey(): void {
   withStorage(() => [sessionStorage, localStorage].map((storage) => storage.removeItem(KEY)));
+}
+
+export function signOutOtherTabs(): void {
+  withStorage(() => localStorage.setItem(LAST_SIGN_OUT, randomKey()));
 }
 
 /** Not the 401 of a proxy, which says nothing about the key. */
