@@ -98,6 +98,8 @@ type PageCall = EventFilter & {
 export type EventsCall = PageCall & {
   /** The `newerCursor` of a page: only events that were saved since. */
   readonly after?: string | undefined;
+  /** Only these events, up to 100. */
+  readonly ids?: readonly string[] | undefined;
 };
 
 /** Events that a page lacks, because a file of the archive cannot be read. */
@@ -234,7 +236,7 @@ export async function listEvents(connection: Connection, { signal, ...call }: Ev
   const page = (await exchange(connection, asked, signal)).body as EventPage;
   // After a filter that was ignored, somebody could drop the wrong events.
   const { filteredBy = [] } = page as Partial<EventPage>;
-  const ignored = (['status', 'type'] as const).find((name) => query.has(name) && !filteredBy.includes(name));
+  const ignored = (['status', 'type', 'ids'] as const).find((name) => query.has(name) && !filteredBy.includes(name));
   if (ignored !== undefined) throw new Error(`the service cannot filter by ${ignored}; update the service`);
   return page;
 }

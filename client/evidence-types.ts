@@ -8,6 +8,8 @@ export type Access = {
   readonly needsKey: boolean;
   /** The setting PUBLIC_URL: where senders reach the service. */
   readonly publicUrl: string | null;
+  /** By the clock of the service. */
+  readonly now: string;
   /** The client of the key, without its space. Null without keys. */
   readonly client: string | null;
   readonly keyId: string | null;

@@ -69,9 +69,22 @@ const filters = {
 
 export type Filters = Omit<z.output<z.ZodObject<typeof filters>>, 'cursor'>;
 
+const AN_ID = 'must be the id of an item';
+const itemId = z.string(AN_ID).refine((id) => parseItemId(id) !== null, AN_ID);
+/** They must fit into a URL. */
+const MAX_LISTED_IDS = 100;
+
 export const eventsQuery = z.object({
   ...filters,
   after: cursor.meta({ description: 'The `newerCursor` of an earlier page: only events that were saved since.' }),
+  ids: z
+    .string('must be ids with commas between them')
+    .transform((text) => text.split(','))
+    .pipe(z.array(itemId).max(MAX_LISTED_IDS, `must have at most ${MAX_LISTED_IDS} ids`))
+    .optional()
+    .meta({
+      description: `Only the events with these ids, up to ${MAX_LISTED_IDS} with commas between them. They are found at once.`,
+    }),
   limit: z.coerce.number(A_LIMIT).pipe(limit).default(DEFAULT_EVENTS).meta(LIMIT),
 });
 
@@ -79,7 +92,6 @@ const searchedText = z
   .string('must be a text')
   .max(MAX_TEXT_LENGTH, `must have at most ${MAX_TEXT_LENGTH} characters`)
   .regex(/\S/, 'must have more than spaces');
-const AN_ID = 'must be the id of an item';
 
 export const eventSearchBody = z
   .strictObject(
@@ -111,10 +123,7 @@ export const eventSearchBody = z
           'The `newerCursor` of an earlier search: only events that were saved since it began. `beginning` searches all events, and gets the first `newerCursor`.',
       }),
       ids: z
-        .array(
-          z.string(AN_ID).refine((id) => parseItemId(id) !== null, AN_ID),
-          'must be a list of ids',
-        )
+        .array(itemId, 'must be a list of ids')
         .max(MAX_EVENTS, `must have at most ${MAX_EVENTS} ids`)
         .optional()
         .meta({ description: 'Only the events with these ids. They are found at once.' }),

@@ -118,6 +118,9 @@ test('events are listed and searched by their type, or by its beginning', async 
   expect(await listed('type=invoice.')).toEqual([]);
   expect((await search({ text: 'paid', type: 'invoice.failed' })).json()).toMatchObject({ events: [{ id: failed }] });
   expect((await get('events?type=invoice&limit=1')).json()).toMatchObject({ filteredBy: ['type'] });
+  expect(await listed(`ids=${paid},${failed}`)).toEqual([failed, paid]);
+  expect(await listed(`ids=${paid},${failed}&type=invoice.paid`)).toEqual([paid]);
+  expect((await get(`events?ids=${paid},nonsense`)).statusCode).toBe(422);
 });
 
 test.each(['status=50', 'status=5x', 'status=error', 'status=', 'type=', `type=${'a'.repeat(301)}`])(
