@@ -12,7 +12,7 @@ export type Route = {
   /** `/status` shows the overview without the API, so it also works while Redis is away. */
   readonly isStatusPage: boolean;
 };
-type Query = Readonly<Record<string, string | null | undefined>>;
+export type Query = Readonly<Record<string, string | null | undefined>>;
 
 const MOVED = 'moved';
 export const SEARCH_AGAIN = 'search-again';

@@ -85,7 +85,7 @@ export async function startReceiver(
 export function startWorker(baseUrl: string, name: string, receiver: Receiver, shared?: LargeItems) {
   const metrics = createPushMetrics({ connections: [], buildInfo: { version: '1', node: '24' } });
   const channels = new ServiceChannels(baseUrl, PUSH_KEY);
-  const reports = new ReceiverReports(baseUrl, undefined);
+  const reports = new ReceiverReports(baseUrl, PUSH_KEY);
   const logger = createLogger('silent');
   const network = { lookup, proxy: null };
   const largeItems = shared ?? new LargeItems(channels);

@@ -1,8 +1,10 @@
 // Sends many events again, drops them or downloads them. It counts them first, and shows how far it is.
 import { useEffect, useRef, useState } from 'preact/hooks';
+import type { SubscriptionState } from '../../../client/index.ts';
 import { cutCellsText } from '../../../client/csv-table.ts';
 import { counted, localInput, number, sum } from '../format.ts';
-import { messageOf, useSession } from '../session.ts';
+import { failureOf, isOutcomeUnknown, messageOf, useSession } from '../session.ts';
+import { heldText } from '../subscriptions/backlog.tsx';
 import { announce, bad, Dialog, good } from '../ui/actions.tsx';
 import { saveFile } from '../ui/download.ts';
 import { Tiles } from '../ui/fields.tsx';
@@ -12,9 +14,19 @@ import { lookOf, StatusBadge } from '../ui/status.tsx';
 import { refreshAll } from '../use-data.ts';
 import { useWindowEvent } from '../use-window-event.ts';
 import { SEARCH_AGAIN } from '../router.ts';
+import { type Amount, amountText } from './amounts.ts';
 import { downloadSteps, type Format } from './download-file.ts';
-import { type Change, type Choice, choicesFor, chosenAtFirst, type Step, stepsFor, unchangeable } from './plan.ts';
-import { collect, MAX_SELECTED, type Selected, type Selection } from './selection.ts';
+import {
+  type Change,
+  type Choice,
+  choicesFor,
+  chosenAtFirst,
+  eventsAmong,
+  type Step,
+  stepsFor,
+  unchangeable,
+} from './plan.ts';
+import { collect, MAX_SELECTED, patiently, type Selected, type Selection } from './selection.ts';
 
 type BulkAction = Change | 'download';
 type Task = {
@@ -25,7 +37,7 @@ type Task = {
 };
 
 const WHY_LEFT_OUT = {
-  resend: 'delivered, on their way or erased meanwhile',
+  resend: 'sent again, delivered, on their way or erased meanwhile',
   drop: 'delivered, taken by a worker or erased meanwhile, or too many queued events are dropped already',
   download: 'erased or expired',
 } as const;
@@ -72,8 +84,15 @@ export function BulkDialogs() {
   return task && <BulkDialog {...task} onClose={() => setTask(null)} />;
 }
 
-/** `handled` are the deliveries or events of the steps that have ended, and `changed` those on which they had an effect. */
-type Run = { readonly steps: Step[]; readonly total: number; readonly to: string; handled: number; changed: number };
+type Run = Amount & {
+  readonly steps: Step[];
+  readonly subscriptions: ReadonlySet<string>;
+  /** The deliveries or events of the steps that have ended, and those on which they had an effect. */
+  handled: number;
+  changed: number;
+  /** Those of a step whose response was lost. */
+  unknown: number;
+};
 
 function BulkDialog({ action, selection, isConfirmed, onClose }: Task & { readonly onClose: () => void }) {
   const { client, textClient } = useSession();
@@ -86,6 +105,7 @@ function BulkDialog({ action, selection, isConfirmed, onClose }: Task & { readon
   const [format, setFormat] = useState<Format>('csv');
   const cutCells = useRef(0);
   const onCut = (cells: number): void => void (cutCells.current += cells);
+  const seen = useRef<{ readonly at: string; readonly states: readonly SubscriptionState[] }>(null);
   const run = useRef<Run | null>(null);
   const [handled, setHandled] = useState(0);
   const [isBusy, setBusy] = useState(true);
@@ -95,10 +115,16 @@ function BulkDialog({ action, selection, isConfirmed, onClose }: Task & { readon
   async function attempt(work: () => Promise<void>): Promise<void> {
     setBusy(true);
     setFailure(null);
-    await work().catch((error: unknown) => setFailure(messageOf(error)));
+    await work().catch((error: unknown) =>
+      setFailure(run.current?.unknown ? failureOf(error, 'whether the last step was done') : messageOf(error)),
+    );
     setBusy(false);
   }
   async function count(): Promise<void> {
+    if (action === 'resend') {
+      const { now } = await patiently(signal, () => client.access({ signal }));
+      seen.current = { at: now, states: await patiently(signal, () => client.subscriptions({ signal })) };
+    }
     const found = await collect(client, selection, signal, setCountedSoFar);
     const offered = action === 'download' || found.isTooMany ? [] : choicesFor(action, found.events);
     const first = chosenAtFirst(offered, 'filter' in selection ? selection.filter : {});
@@ -112,11 +138,16 @@ function BulkDialog({ action, selection, isConfirmed, onClose }: Task & { readon
     const steps =
       action === 'download'
         ? downloadSteps(events, name, { format, textClient, save: saveFile, onCut, signal })
-        : stepsFor(client, action, events, keys);
-    const names = new Set(offered.filter(({ key }) => keys.has(key)).map(({ subscription }) => subscription));
-    const where = names.size === 1 ? [...names].join() : counted(names.size, 'subscription');
-    const to = action === 'download' ? '' : ` ${action === 'drop' ? 'from' : 'to'} ${where}`;
-    return { steps, total: sum(steps.map(({ size }) => size)), to, handled: 0, changed: 0 };
+        : stepsFor(client, action, events, keys, seen.current?.at);
+    const subscriptions = new Set(offered.filter(({ key }) => keys.has(key)).map(({ subscription }) => subscription));
+    return { ...amountOf(events, offered, keys), steps, subscriptions, handled: 0, changed: 0, unknown: 0 };
+  }
+  function amountOf(events: Selected['events'], offered: readonly Choice[], keys: ReadonlySet<string>): Amount {
+    if (action === 'download') return { total: events.length, events: events.length };
+    return {
+      total: sum(offered.map(({ key, count: size }) => (keys.has(key) ? size : 0))),
+      events: eventsAmong(events, keys),
+    };
   }
   /** After an error, another call continues with the step that has failed. */
   async function perform(plan: Run): Promise<void> {
@@ -125,19 +156,36 @@ function BulkDialog({ action, selection, isConfirmed, onClose }: Task & { readon
       for (let [step] = plan.steps; step !== undefined && !signal.aborted; [step] = plan.steps) {
         plan.changed += await step.run();
         plan.handled += step.size;
+        plan.unknown = 0;
         plan.steps.shift();
         setHandled(plan.handled);
       }
+    } catch (error) {
+      if (action !== 'download' && isOutcomeUnknown(error)) plan.unknown = plan.steps[0]?.size ?? 0;
+      throw error;
     } finally {
       if (signal.aborted || plan.steps.length === 0) end(plan);
     }
   }
-  function end({ total, to, handled: done, changed }: Run): void {
-    const result = `${past} ${counted(changed, 'event')}${after}${to}.`;
+  function resultOf(plan: Run): string {
+    const { subscriptions, changed } = plan;
+    const amount = amountText(plan, changed);
+    if (action === 'download') return `${past} ${amount}.`;
+    const where = subscriptions.size === 1 ? [...subscriptions].join() : counted(subscriptions.size, 'subscription');
+    if (action === 'drop') return `${past} ${amount} from ${where}.`;
+    const held = heldText(seen.current?.states.filter(({ name }) => subscriptions.has(name)) ?? []);
+    return held === '' ? `${past} ${amount} again to ${where}.` : `Queued ${amount} again for ${where}.${held}`;
+  }
+  function end(plan: Run): void {
+    const { total, handled: done, changed, unknown } = plan;
+    const doubt =
+      unknown === 0 ? '' : ` It is not known what became of ${done > 0 ? 'another ' : ''}${amountText(plan, unknown)}.`;
+    const result = done === 0 && unknown > 0 ? '' : resultOf(plan);
     const left = done === changed ? '' : ` ${number(done - changed)} left out: ${WHY_LEFT_OUT[action]}.`;
     const cut = cutCells.current === 0 ? '' : ` ${cutCellsText(cutCells.current)}`;
     if (done === total) announce((left + cut === '' ? good : bad)(result + left + cut));
-    else announce(bad(action === 'download' ? 'The download was stopped.' : `Stopped. ${result}${left}`));
+    else
+      announce(bad(action === 'download' ? 'The download was stopped.' : `Stopped. ${(result + left + doubt).trim()}`));
     if (!signal.aborted) onClose();
     if (action === 'download') return;
     refreshAll();
@@ -155,10 +203,8 @@ function BulkDialog({ action, selection, isConfirmed, onClose }: Task & { readon
   }, []);
 
   const plan = run.current;
-  const total =
-    action === 'download'
-      ? (selected?.events.length ?? 0)
-      : sum(choices.map((choice) => (chosen.has(choice.key) ? choice.count : 0)));
+  const amount = amountOf(selected?.events ?? [], choices, chosen);
+  const { total } = amount;
   const canBegin = !isBusy && (selected === null || (total > 0 && !selected.isTooMany));
   const begin = (): Promise<void> =>
     attempt(selected === null ? count : () => perform(plan ?? planOf(selected, choices, chosen)));
@@ -210,7 +256,7 @@ function BulkDialog({ action, selection, isConfirmed, onClose }: Task & { readon
           onClick={() => canBegin && void begin()}
         >
           <Icon name={icon} />
-          {failure !== null ? 'Continue' : total === 0 ? title : `${verb} ${counted(total, 'event')}${after}`}
+          {failure !== null ? 'Continue' : total === 0 ? title : `${verb} ${amountText(amount)}${after}`}
         </button>
       </div>
     </Dialog>
@@ -269,7 +315,10 @@ function Choices({ action, choices, chosen, onChange }: ChoicesProps) {
         <p class="muted">They are not delivered. The events stay saved, and you can still send them later.</p>
       )}
       {action === 'drop' && stillDue > 0 && (
-        <Notice tone="warn">{counted(stillDue, 'event')} that you have not selected will still be delivered.</Notice>
+        <Notice tone="warn">
+          {stillDue === 1 ? '1 delivery' : `${number(stillDue)} deliveries`} that you have not selected will still be
+          made.
+        </Notice>
       )}
       {action === 'resend' && has('parked') && (
         <p class="muted">

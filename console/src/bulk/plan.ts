@@ -58,6 +58,10 @@ export function chosenAtFirst(choices: readonly Choice[], { state, status: wante
 
 const isTroubled = ({ status }: SelectedDelivery): boolean => TROUBLED.includes(status);
 
+/** An event counts once, however many of its deliveries are chosen. */
+export const eventsAmong = (events: readonly SelectedEvent[], chosen: ReadonlySet<string>): number =>
+  events.filter(({ deliveries }) => deliveries.some((one) => chosen.has(keyOf(one)))).length;
+
 /** `run` returns how many of its deliveries it has changed. It can be repeated after a lost response. */
 export type Step = { readonly size: number; readonly run: () => Promise<number> };
 
@@ -66,6 +70,8 @@ export function stepsFor(
   change: Change,
   events: readonly SelectedEvent[],
   chosen: ReadonlySet<string>,
+  /** When the events were counted, by the clock of the service. */
+  seenAt?: string,
 ): Step[] {
   // Dropping the oldest first would let the next one with its order key be delivered.
   const deliveries = (change === 'drop' ? events : events.toReversed()).flatMap(({ id, deliveries: all }) =>
@@ -83,7 +89,7 @@ export function stepsFor(
       if (change === 'resend' && isTroubled(first)) return await target.resendUnfinished(ids, { idempotencyKey });
       const results: readonly { readonly outcome: string }[] = await (change === 'drop'
         ? target.drop(ids)
-        : target.resend(ids, { idempotencyKey, keepOrder: true }));
+        : target.resend(ids, { idempotencyKey, keepOrder: true, unlessResentSince: seenAt }));
       return results.filter(({ outcome }) => outcome === 'resent' || outcome === 'dropped').length;
     };
     return Array.from({ length: Math.ceil(list.length / IDS_PER_REQUEST) }, (_, n) => {

@@ -1,10 +1,10 @@
 // What became of an event in each subscription, why, and the buttons that change it.
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import type { AttemptEntry, ItemAction, SubscriptionState, Timeline, TimelineDelivery } from '../../../client/index.ts';
 import { duration, sentence } from '../format.ts';
 import { pathTo } from '../router.ts';
 import { useSession } from '../session.ts';
-import { gathersBursts, isSetUp } from '../subscriptions/backlog.tsx';
+import { gathersBursts, heldText, isSetUp } from '../subscriptions/backlog.tsx';
 import { Action, bad, Dialog, good, type Message } from '../ui/actions.tsx';
 import { Answer } from '../ui/answer.tsx';
 import { type DeliveryStatus, statusOf } from '../ui/delivery-status.ts';
@@ -25,16 +25,21 @@ const WHY_NOT: Readonly<Record<string, string>> = {
   finished: 'it is finished already',
   'not-wanted': 'the filter of the subscription leaves it out',
   'not-found': 'it was erased, or its content has expired',
+  'already-resent': 'it has been sent again meanwhile',
+  'no-longer-open': 'it has been sent, delivered or dropped meanwhile',
   'too-many-parked': 'the subscription has too many parked events',
 };
 
 type Props = {
   readonly timeline: Timeline;
+  /** When the timeline was read, by the clock of the service. */
+  readonly seenAt: string;
   readonly states: readonly SubscriptionState[];
   readonly noDelivery: boolean | undefined;
 };
 
-export function DeliveriesCard({ timeline, states, noDelivery = false }: Props) {
+export function DeliveriesCard({ timeline, seenAt, states, noDelivery = false }: Props) {
+  const isLimited = useSession().access.subscriptions !== null;
   const removed = new Set(states.filter((state) => !isSetUp(state)).map(({ name }) => name));
   const deliveries = timeline.deliveries
     .map((delivery) => ({ ...delivery, isRemoved: removed.has(delivery.subscription) }))
@@ -47,7 +52,12 @@ export function DeliveriesCard({ timeline, states, noDelivery = false }: Props) 
   const filtered = all.filter(({ status }) => status === 'filtered').map(({ subscription }) => subscription);
   return (
     <Card title="Subscriptions">
-      {wanted.length === 0 && (
+      {wanted.length === 0 && isLimited && !noDelivery && (
+        <Empty title="No subscription that this API key may see wants this event">
+          <p>Other subscriptions may get it.</p>
+        </Empty>
+      )}
+      {wanted.length === 0 && (!isLimited || noDelivery) && (
         <Empty title={noDelivery ? 'Imported without delivery' : 'No subscription wants this event'}>
           <p>It is saved, but nobody gets it.</p>
         </Empty>
@@ -56,6 +66,7 @@ export function DeliveriesCard({ timeline, states, noDelivery = false }: Props) 
         <Delivery
           key={one.subscription}
           timeline={timeline}
+          seenAt={seenAt}
           owner={states.find(({ name }) => name === one.subscription)}
           {...one}
         />
@@ -94,11 +105,13 @@ function NextAttempt({ dueAt, isLeased }: { readonly dueAt: string; readonly isL
 type DeliveryProps = TimelineDelivery & {
   readonly status: DeliveryStatus;
   readonly timeline: Timeline;
+  readonly seenAt: string;
   readonly owner: SubscriptionState | undefined;
 };
 
 function Delivery({
   timeline,
+  seenAt,
   owner,
   state,
   parkedBecause,
@@ -110,6 +123,9 @@ function Delivery({
 }: DeliveryProps) {
   const { client } = useSession();
   const [asking, setAsking] = useState<ItemAction | null>(null);
+  // The question stays about the state in which it was asked.
+  const seen = useRef({ seenAt, state });
+  if (asking === null) seen.current = { seenAt, state };
   const needsHelp = status === 'parked' || status === 'failing';
   const holdUp =
     state === 'finished' || state === 'leased' || status === 'removed' || owner === undefined ? null : holdUpOf(owner);
@@ -117,14 +133,22 @@ function Delivery({
   const last = timeline.entries.findLast(
     (entry): entry is AttemptEntry => entry.kind === 'attempt' && entry.subscription === subscription,
   );
-  async function act(action: ItemAction): Promise<Message> {
+  async function send(action: ItemAction): Promise<string> {
     const target = client.subscription(subscription);
-    const [result] = await target[action](timeline.id).finally(() => setAsking(null));
-    const outcome = result?.outcome ?? 'not-found';
+    // Somebody else may have sent it since, and the handler must not get it twice for that.
+    if (action === 'resend' && seen.current.state !== 'finished')
+      return (await target.resendUnfinished([timeline.id])) > 0 ? 'resent' : 'no-longer-open';
+    const [result] = await (action === 'resend'
+      ? target.resend(timeline.id, { unlessResentSince: seen.current.seenAt })
+      : target[action](timeline.id));
+    return result?.outcome ?? 'not-found';
+  }
+  async function act(action: ItemAction): Promise<Message> {
+    const outcome = await send(action).finally(() => setAsking(null));
     const done = DONE[outcome];
-    return done === undefined
-      ? bad(`Nothing was changed: ${WHY_NOT[outcome] ?? outcome}.`)
-      : good(`${done} ${subscription}.`);
+    if (done === undefined) return bad(`Nothing was changed: ${WHY_NOT[outcome] ?? outcome}.`);
+    const held = outcome === 'resent' && owner ? heldText([owner]) : '';
+    return good(`${held === '' ? done : 'Queued again for'} ${subscription}.${held}`);
   }
   const ask = (action: ItemAction, icon: 'send' | 'trash', text: string) => (
     <button class="button" onClick={() => setAsking(action)}>

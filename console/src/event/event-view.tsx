@@ -1,4 +1,5 @@
 // One event on one page.
+import type { ItemsClient } from '../../../client/index.ts';
 import { dateAndTime } from '../format.ts';
 import { titleOf } from '../events/event-table.tsx';
 import { eventsPath, pathTo, type Route } from '../router.ts';
@@ -14,12 +15,22 @@ import { DeliveriesCard } from './deliveries-card.tsx';
 import { loadEvent, requestOf, type StoredEvent } from './stored-event.ts';
 import { TimelineCard } from './timeline-card.tsx';
 
-export function EventView({ id, place: { searched } }: { readonly id: string; readonly place: Route }) {
+/** `seenAt` tells the service which state an action is meant for. */
+async function loadTimeline(client: ItemsClient, id: string, signal: AbortSignal) {
+  const { now } = await client.access({ signal });
+  const timeline = await client.timeline(id, { signal });
+  return timeline && { ...timeline, seenAt: now };
+}
+
+export function EventView({ id, place: { query, searched } }: { readonly id: string; readonly place: Route }) {
   const session = useSession();
   const stored = useData(id, (signal) => loadEvent(session, id, signal), null);
-  const timeline = useData(id, (signal) => session.client.timeline(id, { signal }), LIVE_MS);
+  const timeline = useData(id, (signal) => loadTimeline(session.client, id, signal), LIVE_MS);
   const states = useData('subscriptions', (signal) => session.client.subscriptions({ signal }), 2 * LIVE_MS);
-  const parent = [searched === '' ? 'Events' : 'Search results', eventsPath({}, searched)] as const;
+  const parent = [
+    searched === '' ? 'Events' : 'Search results',
+    eventsPath(Object.fromEntries(query), searched),
+  ] as const;
   const event = stored.value;
   const pushes = (states.value ?? []).filter(({ setup }) => setup?.push).map(({ name }) => name);
   if (timeline.value === null) {
@@ -65,7 +76,12 @@ export function EventView({ id, place: { searched } }: { readonly id: string; re
                       <Loading />
                     </div>
                   ) : (
-                    <DeliveriesCard timeline={loaded} states={states.value ?? []} noDelivery={event?.noDelivery} />
+                    <DeliveriesCard
+                      timeline={loaded}
+                      seenAt={loaded.seenAt}
+                      states={states.value ?? []}
+                      noDelivery={event?.noDelivery}
+                    />
                   )}
                   <TimelineCard timeline={loaded} source={event?.summary.source} pushes={event ? pushes : []} />
                 </>

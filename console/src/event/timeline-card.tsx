@@ -35,7 +35,7 @@ export function TimelineCard({ timeline, source, pushes }: Props) {
     <Card title="Timeline">
       <ol class="timeline">
         {timeline.entries.map((entry, index) => {
-          const step = stepOf(entry, source);
+          const step = stepOf(entry, source, timeline);
           return (
             step && (
               <li key={index}>
@@ -70,7 +70,15 @@ const ACTIONS = {
   drop: ['trash', 'Dropped from'],
 } as const;
 
-function stepOf(entry: TimelineEntry, source: string | undefined): Step | null {
+/** Whether the event still waits for the attempt that this action has asked for. */
+const isUntried = (
+  { subscription, at }: Pick<AttemptEntry, 'subscription' | 'at'>,
+  { deliveries, entries }: Timeline,
+): boolean =>
+  deliveries.some((one) => one.subscription === subscription && (one.state === 'waiting' || one.state === 'unread')) &&
+  !entries.some((one) => one.kind === 'attempt' && one.subscription === subscription && one.at >= at);
+
+function stepOf(entry: TimelineEntry, source: string | undefined, timeline: Timeline): Step | null {
   switch (entry.kind) {
     case 'received':
       return receivedStep(entry, source);
@@ -79,7 +87,8 @@ function stepOf(entry: TimelineEntry, source: string | undefined): Step | null {
     case 'attempt':
       return attemptStep(entry);
     case 'action': {
-      const [icon, done] = ACTIONS[entry.action];
+      const isQueued = entry.action === 'resend' && isUntried(entry, timeline);
+      const [icon, done] = isQueued ? (['clock', 'Queued again for'] as const) : ACTIONS[entry.action];
       return { icon, tone: 'info', title: `${done} ${entry.subscription}`, note: `by ${entry.by ?? 'hand'}` };
     }
     default:

@@ -15,6 +15,7 @@ import { Clock } from '../ui/time.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
 import { EventTable, UnreadableNotice } from './event-table.tsx';
 import { isFiltered } from './filters.tsx';
+import { isUnfinished, useCurrent } from './use-current.ts';
 
 const PAGE_SIZE = 50;
 /** With a filter that few events meet, a request can return none. A person decides whether to look further than this. */
@@ -54,21 +55,27 @@ export function EventList({ filter, cursor, isLive, onError, onEvents }: Props) 
   if (isExplained && data.value === undefined) return null;
   return (
     <Loaded data={isExplained ? { ...data, error: null } : data}>
-      {(page) => <Page fresh={page} filter={filter} isFirst={cursor === undefined} />}
+      {(page) => <Page fresh={page} filter={filter} cursor={cursor} isLive={isLive} />}
     </Loaded>
   );
 }
 
-type PageProps = { readonly fresh: EventPage; readonly filter: EventFilter; readonly isFirst: boolean };
+type PageProps = Pick<Props, 'filter' | 'cursor' | 'isLive'> & { readonly fresh: EventPage };
 
-function Page({ fresh, filter, isFirst }: PageProps) {
+function Page({ fresh, filter, cursor, isLive }: PageProps) {
+  const isFirst = cursor === undefined;
   // Rows must not move away while somebody aims at one. Their states still change.
   const [isPointedAt, setPointedAt] = useState(false);
   const [hasFocus, setFocus] = useState(false);
   const shown = useRef(fresh);
   if (!(isPointedAt || hasFocus) || shown.current.events.length === 0) shown.current = fresh;
   const page = shown.current;
-  const events = page.events.map((event) => fresh.events.find(isSame(event)) ?? event);
+  const live = isLive ? fresh.events : [];
+  const held = isLive ? page.events.filter((event) => !live.some(isSame(event))) : [];
+  // A first page that somebody has paused stays as it is.
+  const watched = isFirst ? held : page.events.filter(isUnfinished);
+  const current = useCurrent(watched, filter.subscription);
+  const events = page.events.map((event) => live.find(isSame(event)) ?? current(event));
   const heldBack = fresh.events.filter((event) => !events.some(isSame(event))).length;
   return (
     <>
@@ -104,7 +111,7 @@ function Page({ fresh, filter, isFirst }: PageProps) {
           </button>
         )}
         {events.length > 0 ? (
-          <EventTable events={events} />
+          <EventTable events={events} query={{ ...filter, cursor }} />
         ) : (
           <NoEvents page={page} filter={filter} isFirst={isFirst} />
         )}
@@ -138,7 +145,11 @@ function Page({ fresh, filter, isFirst }: PageProps) {
 
 const isSame = (one: EventSummary) => (other: EventSummary) => one.id === other.id;
 
-function NoEvents({ page, filter, isFirst }: { readonly page: EventPage } & Omit<PageProps, 'fresh'>) {
+function NoEvents({
+  page,
+  filter,
+  isFirst,
+}: { readonly page: EventPage; readonly isFirst: boolean } & Pick<Props, 'filter'>) {
   if (page.nextCursor !== null) {
     return (
       <Empty icon="search" title="No such event so far">

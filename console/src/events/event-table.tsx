@@ -3,7 +3,9 @@ import { createContext } from 'preact';
 import { useContext, useEffect } from 'preact/hooks';
 import type { EventDelivery, EventSummary, FoundEvent, SubscriptionState, Unreadable } from '../../../client/index.ts';
 import { failureText } from './failure-text.ts';
-import { pathTo } from '../router.ts';
+import { rememberRow, returnToRow, rowLinks } from './opened-row.ts';
+import { pathTo, type Query } from '../router.ts';
+import { useSession } from '../session.ts';
 import { isOwn } from '../setup/use-setup.tsx';
 import { errorText } from '../ui/answer.tsx';
 import { statusOf } from '../ui/delivery-status.ts';
@@ -22,8 +24,8 @@ const STEPS: Readonly<Record<string, number>> = { j: 1, ArrowDown: 1, k: -1, Arr
 /** Moves the focus from row to row. The arrows do so only in the list and the search box, because they also scroll. */
 export function moveFocus(event: KeyboardEvent): void {
   const step = STEPS[event.key];
-  const links = [...document.querySelectorAll<HTMLElement>('.events a')];
-  const at = links.indexOf(event.target as HTMLElement);
+  const links = rowLinks();
+  const at = links.indexOf(event.target as HTMLAnchorElement);
   const target = event.target as Element;
   const leavesSearch = event.key === 'ArrowDown' && target.matches('[type=search]');
   const isTyping = !leavesSearch && target.closest('input, select, dialog') !== null;
@@ -33,25 +35,14 @@ export function moveFocus(event: KeyboardEvent): void {
   links[Math.max(0, at + step)]?.focus();
 }
 
-/** The row that was opened with the keyboard, and the address of its list. */
-let opened: { readonly list: string; readonly href: string } | null = null;
+type Props = {
+  readonly events: readonly (EventSummary | FoundEvent)[];
+  /** The filters and the page of its list. The link of a row keeps them, and the text, for the way back. */
+  readonly query?: Query;
+  readonly searched?: string;
+};
 
-function rememberRow({ detail: clicks, currentTarget }: MouseEvent): void {
-  opened = clicks === 0 ? { list: location.href, href: (currentTarget as HTMLAnchorElement).href } : null;
-}
-
-/** Gives that row the focus again when its list is back, unless something else has got it meanwhile. */
-function returnToRow(): void {
-  const { list, href } = opened ?? {};
-  const link = [...document.querySelectorAll<HTMLAnchorElement>('.events a')].find((one) => one.href === href);
-  if (list !== location.href || link === undefined) return;
-  opened = null;
-  if (document.activeElement?.matches('body, main')) link.focus();
-}
-
-type Props = { readonly events: readonly (EventSummary | FoundEvent)[]; readonly searched?: string };
-
-export function EventTable({ events, searched = '' }: Props) {
+export function EventTable({ events, query = {}, searched = '' }: Props) {
   useEffect(returnToRow, [events.length]);
   return (
     <table class="events">
@@ -72,7 +63,7 @@ export function EventTable({ events, searched = '' }: Props) {
             <td>{event.source}</td>
             <td>
               <div class="title">
-                <a href={pathTo('events', event.id, {}, searched)} onClick={rememberRow}>
+                <a href={pathTo('events', event.id, query, searched)} onClick={rememberRow}>
                   {titleOf(event)}
                 </a>
                 {event.hasDifferingRepeat && (
@@ -110,6 +101,7 @@ export const Snippet = ({ place, before, text, after }: FoundEvent['snippet']) =
 );
 
 export function Deliveries({ deliveries }: { readonly deliveries: readonly EventDelivery[] }) {
+  const isLimited = useSession().access.subscriptions !== null;
   const all = deliveries
     .filter(isConcerned)
     .map((delivery) => ({ name: delivery.subscription, status: statusOf(delivery), delivery }))
@@ -118,7 +110,8 @@ export function Deliveries({ deliveries }: { readonly deliveries: readonly Event
   // The example of `npm run up` has no worker, so it would be pending for ever beside a real subscription.
   const own = all.filter((one) => isOwn(one) || !isPending(one.status));
   const wanted = own.length > 0 ? own : all;
-  if (wanted.length === 0) return <span class="muted">No subscription wants it</span>;
+  if (wanted.length === 0)
+    return <span class="muted">{isLimited ? 'None that this API key may see' : 'No subscription wants it'}</span>;
   return (
     <div class="badges">
       {wanted.slice(0, MAX_BADGES).map(({ name, status, delivery }) => {

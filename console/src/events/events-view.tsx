@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import type { EventSummary } from '../../../client/index.ts';
 import { ReceiptsButton } from '../erasure/receipts.tsx';
 import { isRedisDown, OutageNotice, RedisDownNotice } from '../overview/holding.tsx';
-import { ofClients, problemsOfService } from '../overview/problems.ts';
+import { ofClients, problemsElsewhere, problemsOfService } from '../overview/problems.ts';
 import { useStatus } from '../overview/use-status.ts';
 import { eventsPath, type Route, SEARCH_AGAIN } from '../router.ts';
 import { useSession } from '../session.ts';
@@ -23,10 +23,11 @@ const MAX_SUGGESTED_TYPES = 200;
 
 export function EventsView({ place: { query, searched } }: { readonly place: Route }) {
   const { client, access } = useSession();
-  const subscriptions = useData('subscriptions', (signal) => client.subscriptions({ signal }), SLOW_MS).value ?? [];
+  const knownSubscriptions = useData('subscriptions', (signal) => client.subscriptions({ signal }), SLOW_MS).value;
+  const subscriptions = knownSubscriptions ?? [];
   const knownSources = useData('sources', (signal) => client.sources({ signal }), SLOW_MS).value;
   const sources = knownSources ?? [];
-  const status = useStatus(SLOW_MS);
+  const snapshot = useStatus(SLOW_MS).value ?? null;
   const clients = useClients(SLOW_MS).value;
   // Events stay when their source or client is removed.
   const [seenSources, setSeenSources] = useState<readonly string[]>([]);
@@ -74,12 +75,16 @@ export function EventsView({ place: { query, searched } }: { readonly place: Rou
           )}
         </Heading>
       )}
-      {lacksRedis ? <RedisDownNotice snapshot={status.value} /> : <OutageNotice snapshot={status.value} />}
+      {lacksRedis ? <RedisDownNotice snapshot={snapshot} /> : <OutageNotice snapshot={snapshot} />}
       {!lacksRedis && !isSearch && query.size === 0 && (
         <Attention
           subscriptions={subscriptions}
           sources={sources}
-          ofService={[...problemsOfService(status.value ?? null), ...ofClients(status.value ?? null, clients?.clients)]}
+          ofService={[
+            ...problemsOfService(snapshot),
+            ...ofClients(snapshot, clients?.clients),
+            ...problemsElsewhere(snapshot, knownSubscriptions ?? null, knownSources ?? null),
+          ]}
         />
       )}
 

@@ -11,6 +11,7 @@ import { Empty, Loading, Notice } from '../ui/parts.tsx';
 import { Clock } from '../ui/time.tsx';
 import { EventTable, UnreadableNotice } from './event-table.tsx';
 import { isFiltered } from './filters.tsx';
+import { isUnfinished, useCurrent } from './use-current.ts';
 import { type Search, useSearch } from './use-search.ts';
 
 type Props = {
@@ -30,6 +31,7 @@ export function SearchResults({ text, filter, match, onEvents }: Props) {
   }
   const { events, last, isRunning, isComplete, error, unreadable, wholeCount } = search;
   useEffect(() => onEvents(last?.events ?? []), [last]);
+  const current = useCurrent(events.filter(isUnfinished), filter.subscription);
   const mayBeInside = last?.match === 'whole' && events.length > 0 && /\d/.test(text);
   const isOnlyInside = wholeCount === 0 && events.length > 0;
   return (
@@ -70,7 +72,7 @@ export function SearchResults({ text, filter, match, onEvents }: Props) {
           </div>
           {!isComplete && <progress aria-label="Searched" value={last?.reachedAt ? last.progress : 0} />}
         </div>
-        {events.length > 0 && <EventTable events={events} searched={text} />}
+        {events.length > 0 && <EventTable events={events.map(current)} query={{ ...filter, match }} searched={text} />}
         {events.length === 0 && isRunning && <Loading />}
         {events.length === 0 && isComplete && (
           <NothingFound text={text} filter={filter} isCertain={unreadable.length === 0} />

@@ -1,6 +1,7 @@
 // Runs a search: collects its results as they come, until there are enough or somebody stops it.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { FoundEvent, ItemsClient, SearchCall, SearchPage, Unreadable } from '../../../client/index.ts';
+import { rowsToReturn } from './opened-row.ts';
 
 /** It pauses after this many further results. */
 const ENOUGH = 50;
@@ -28,7 +29,7 @@ export function useSearch(client: ItemsClient, text: string, call: SearchCall): 
   });
   const running = useRef<AbortController>(null);
 
-  async function run(cursor: string | undefined): Promise<void> {
+  async function run(cursor: string | undefined, enough = ENOUGH): Promise<void> {
     running.current = new AbortController();
     const { signal } = running.current;
     setFound((before) => ({ ...before, isRunning: true, error: null }));
@@ -47,7 +48,7 @@ export function useSearch(client: ItemsClient, text: string, call: SearchCall): 
               : before.wholeCount,
         }));
         count += page.events.length;
-        if (count >= ENOUGH) break;
+        if (count >= enough) break;
       }
     } catch (thrown) {
       if (!signal.aborted) error = thrown;
@@ -56,7 +57,7 @@ export function useSearch(client: ItemsClient, text: string, call: SearchCall): 
   }
   const stop = (): void => running.current?.abort();
   useEffect(() => {
-    void run(undefined);
+    void run(undefined, Math.max(ENOUGH, rowsToReturn()));
     return stop;
   }, []);
 

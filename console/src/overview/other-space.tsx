@@ -16,17 +16,26 @@ const KINDS = {
   },
 } as const;
 
-const CREATE_KEY = './items key create NAME --space SPACE --scopes items:read,subscriptions:manage';
+type Props = {
+  readonly kind: keyof typeof KINDS;
+  readonly name: string;
+  /** Its configuration, if the API key may read that. */
+  readonly definition?: Readonly<Record<string, unknown>> | undefined;
+};
 
-export function OtherSpace({ kind, name }: { readonly kind: keyof typeof KINDS; readonly name: string }) {
+export function OtherSpace({ kind, name, definition }: Props) {
+  const status = useStatus();
+  const space = definition?.['space'] as string | undefined;
+  // It is new, or has an error that its page shows.
+  if (definition !== undefined && space === undefined) return null;
   const { section, otherwise } = KINDS[kind];
   const path = `/console/${section}/${encodeURIComponent(name)}`;
   return (
-    <Loaded data={useStatus()}>
+    <Loaded data={status}>
       {(snapshot) => {
         const problems = snapshot?.openProblems.filter((one) => one.path === path) ?? [];
         const backlogs = snapshot?.subscriptions.filter((one) => kind === 'subscription' && one.name === name) ?? [];
-        if (problems.length + backlogs.length === 0) {
+        if (space === undefined && problems.length + backlogs.length === 0) {
           return (
             <div class="card">
               <Empty icon="search" title={`No ${kind} has this name`}>
@@ -54,7 +63,9 @@ export function OtherSpace({ kind, name }: { readonly kind: keyof typeof KINDS; 
                 This {kind} is in another space than your API key. To see its events and act on them, sign in with an
                 API key of that space:
               </p>
-              <pre class="command">{CREATE_KEY}</pre>
+              <pre class="command">
+                ./items key create NAME --space {space ?? 'SPACE'} --scopes items:read,subscriptions:manage
+              </pre>
             </div>
           </>
         );

@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Source, SourceState } from '../../../client/index.ts';
 import { duration, number, rate } from '../format.ts';
+import { OtherSpace } from '../overview/other-space.tsx';
 import { isLossOfSource, toneOf } from '../overview/problems.ts';
 import { useStatus } from '../overview/use-status.ts';
 import { eventsPath, pathTo, type Route } from '../router.ts';
@@ -163,15 +164,10 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
       <Loaded data={data}>
         {() =>
           source === undefined ? (
-            configured ? (
-              <EntryCard {...setup} />
-            ) : (
-              <div class="card">
-                <Empty icon="search" title="No source has this name">
-                  <p>It may have been removed, or belong to another space than your API key.</p>
-                </Empty>
-              </div>
-            )
+            <>
+              <OtherSpace kind="source" name={name} definition={definition} />
+              {configured && <EntryCard {...setup} />}
+            </>
           ) : (
             <>
               {hasKept(source) && <KeptCard {...source} title="Recover rejected webhooks" />}

@@ -42,8 +42,8 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
   const data = useData(name, (signal) => subscription.state({ signal }), LIVE_MS);
   const [isReplaying, setReplaying] = useState(false);
   const [isPausing, setPausing] = useState(false);
-  const state = data.value;
   const isMissing = data.error instanceof ProblemError && data.error.code === 'not-found';
+  const state = isMissing ? undefined : data.value;
   const entry = { kind: 'subscriptions', name, list: useSetup().value } as const;
   return (
     <>
@@ -74,8 +74,10 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
         <TestSubscriptionButton {...entry} />
       </Heading>
       {(state === undefined || !isSetUp(state)) && <EntryProblem {...entry} />}
-      {isMissing && <OtherSpace kind="subscription" name={name} />}
-      <Loaded data={data} isExplained={isMissing}>
+      {isMissing && (
+        <OtherSpace kind="subscription" name={name} definition={entryIn(entry.list, 'subscriptions', name)?.entry} />
+      )}
+      <Loaded data={{ ...data, value: state }} isExplained={isMissing}>
         {(loaded) => (
           <>
             {isSetUp(loaded) ? (
