@@ -89,7 +89,7 @@ export class ArchiveReconciler {
   /** Throws unless the place still has the archive. A volume can disappear, and leave an empty folder. */
   async checkLabel(): Promise<void> {
     const { files } = this.#context;
-    if (this.#archive === null || (await readLabel(files)) === this.#archive) return;
+    if ((await readLabel(files)) === this.#archive) return;
     this.#archive = null;
     throw refusal(`${files.place} no longer has the archive`);
   }

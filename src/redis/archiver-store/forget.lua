@@ -10,7 +10,7 @@ end
 
 -- The index had `call.items` entries in the range, when the partition had `call.deleted` erasures.
 function steps.forget(keys, call)
-  if markOf(keys, 'forgotten') ~= call.after or isAfter(markOf(keys, 'unfiled'), call.after) then return 0 end
+  if markOf(keys, 'forgotten') ~= call.after then return 0 end
   if isAfter(call.last, markOf(keys, 'forgettable')) or countOf(keys, 'deleted') ~= call.deleted then return 0 end
   redis.call('HSET', keys.counts, 'forgotten', call.last)
   redis.call('HINCRBY', keys.counts, 'forgottenItems', call.items)

@@ -72,7 +72,7 @@ end
 
 function resize.finishResize(keys, call)
   local isAsked = call.resizes == countOf(keys, 'resizes') and call.to == countOf(keys, 'resizeTo')
-  if not isResizing(keys) or not isAsked or countOf(keys, 'resizeAt') < countOf(keys, 'resizeEnd') then return 0 end
+  if not isAsked or countOf(keys, 'resizeAt') < countOf(keys, 'resizeEnd') then return 0 end
   redis.call('HSET', keys.counts, 'buckets', call.to)
   redis.call('HDEL', keys.counts, 'resizeAt', 'resizeEnd')
   -- The walk of erasure/forget-items.lua begins again, because entries have moved into buckets that it had passed.

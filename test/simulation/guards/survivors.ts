@@ -19,7 +19,6 @@ export const SURVIVORS: Readonly<Record<string, readonly string[]>> = {
     "archiver-store.ts confirm: state?.status !== 'current'",
     'archiver-store.ts #statesAt: checkConnection({ connection });',
     'archiver-store.ts chooseArchive: !state?.archive',
-    'reconciler.ts checkLabel: this.#archive === null',
   ],
   'Another guard asks the same in another way, and they differ only if a clock is wrong': [
     'late-files.ts isEarlier: epochOf(round) < epochOf(state.round)',
@@ -32,7 +31,6 @@ export const SURVIVORS: Readonly<Record<string, readonly string[]>> = {
   ],
   'It fires when a second process repeats a step, and the repetition writes the same again': [
     'resize.lua resize.moveEntries: not isResizing(keys)',
-    'resize.lua resize.finishResize: not isResizing(keys)',
     "resize.lua resize.beginResize: call.resizes == resizes and call.to <= countOf(keys, 'resizeTo')",
     "catch-up.lua catchUp.versions: redis.call('ZADD', confirmed, 'GT', 'CH', one[2], one[1]) == 1",
     "subscriptions.lua catchUp.subscription: call.stamp ~= '' and stampOf(keys, call.name) == call.stamp",
