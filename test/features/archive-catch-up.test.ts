@@ -142,6 +142,32 @@ test('a backup gets the newer version of a segment in place of its own, and only
   ]);
 });
 
+test('a backup takes an earlier version of a trimmed segment if its own is missing', async () => {
+  const { archiver, files, run, seal, erase, leaveLog, addJournal, catalog } = await behind();
+  const { name } = (await seal(2))[0]!;
+  const former = files.bytes.get(name)!;
+  await leaveLog('trimmed', 2);
+  await erase(1);
+  await archiver.sweeper.sweep();
+  files.bytes.clear();
+  await files.write(name, former);
+  await addJournal(2, 2, { sealed: '2-0' });
+  await run();
+  expect((await catalog()).map(shortName)).toEqual(['0-2 v0']);
+});
+
+test('an item that a backup has journaled stays, if a segment lacks it and the archive knows of no erasure', async () => {
+  const { files, keys, run, save, addJournal, indexed } = await behind();
+  await save(2);
+  await redis.hset(keys.counts, 'journaled', '2-0');
+  const writer = new FileWriter();
+  writer.add(itemOf(2));
+  await storeSegment(files, writer, { partition: 0, after: NO_ID, last: '2-0', expired: NO_ID }, 0);
+  await addJournal(2, 2, { sealed: '2-0' });
+  await run();
+  expect(await indexed()).toEqual([1, 2]);
+});
+
 test('a backup notes when it has erased an item again, because the files of Redis then have its bytes', async () => {
   const [backup, empty] = [await restoredBackup(), await behind()];
   await storeErased(empty.files, ['1-0-0']);

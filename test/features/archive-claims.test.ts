@@ -77,6 +77,19 @@ test.each(['before', 'while'])('a thread builds nothing from a Redis that loses 
   expect(goBack).toHaveBeenCalledOnce();
 });
 
+test('a thread builds nothing if another master than the one that it has read confirms the state', async () => {
+  const { store, state } = await withItems();
+  const ordered = await state();
+  const connection = { ...ordered.connection };
+  vi.spyOn(store, 'confirm')
+    .mockResolvedValueOnce({ ...ordered, connection })
+    .mockImplementationOnce(async () => {
+      connection.stream = {};
+      return ordered;
+    });
+  await expect(buildElsewhere(store, ordered, {})).rejects.toThrow('the connection to Redis has changed');
+});
+
 test('three archivers that find a backlog seal under 5 % of the items in vain', async () => {
   const limits = { journalMs: 20, segmentBytes: 1, claimMs: HOUR_MS, erasureDelayMs: HOUR_MS };
   const { rival, save, state, files } = await numberedPartition(redis, { limits });

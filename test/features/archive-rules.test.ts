@@ -8,6 +8,7 @@ import { JOURNAL, listOurs, listSegments, segmentFolder } from '../../src/archiv
 import { verifyArchive } from '../../src/archive/verify.ts';
 import { Archiver } from '../../src/archiver/archiver.ts';
 import { catchUp } from '../../src/archiver/catch-up.ts';
+import { isEarlier, LateFiles } from '../../src/archiver/late-files.ts';
 import { repair as runRepair } from '../../src/archiver/repair.ts';
 import { hasErasures } from '../../src/archiver/sweep.ts';
 import { msOf, NO_ID } from '../../src/items/log-id.ts';
@@ -296,6 +297,18 @@ describe('any readable file with an item is a source for it', () => {
     expect((await catalog()).map(shortName)).toEqual(['0-3 v0', '3-6 v0', '6-9 v0']);
   });
 
+  test('nor those of one whose items are in whole segments with other ranges', async () => {
+    const { archiver, files, seal, addFile, emptyRedis, rebuild, catalog } = await installation();
+    await seal(2, 1);
+    await archiver.sweeper.sweep();
+    const damaged = await addFile(0, 3, 1);
+    const { table } = await openSegment(files, damaged, 'parts');
+    files.bytes.get(damaged.name)![table.blocks[0]!.at + 20]! ^= 1;
+    await emptyRedis();
+    await rebuild();
+    expect((await catalog()).map(shortName)).toEqual(['0-2 v0', '2-3 v0']);
+  });
+
   test('a rebuild and verify use a segment that fits no chain', async () => {
     const { archiver, files, seal, addFile, emptyRedis, rebuild, indexed, catalog } = await installation();
     const [first] = await seal(2, 2);
@@ -419,6 +432,7 @@ describe('a file that arrives after the sweep of an erasure is found by the next
     await archiver.sweeper.sweep();
     await save(2);
     await addFile(2, 3, 0, [itemOf(3, 0, 'of a former history')]);
+    await addFile(3, 9);
     await archiver.sweeper.sweep();
     expect(await contentsIn(SEGMENTS)).toEqual([[2], [3, 4]]);
   });
@@ -433,6 +447,46 @@ describe('a file that arrives after the sweep of an erasure is found by the next
     await addFile(0, 2);
     await archiver.sweeper.sweep();
     expect((await state()).sweptMs).toBe(0);
+  });
+
+  test('it stays there also if it ends with an item that Redis has lost', async () => {
+    const { archiver, files, seal, erase, leaveLog, addFile, catalog } = await installation();
+    await seal(3);
+    await leaveLog('trimmed', 3);
+    await erase(1);
+    await archiver.sweeper.sweep();
+    await files.remove((await catalog())[0]!.name);
+    const { name } = await addFile(2, 4);
+    await archiver.sweeper.sweep();
+    expect(files.bytes.has(name)).toBe(true);
+  });
+
+  test('a damaged segment, which can have anything', async () => {
+    const { archiver, files, seal, erase, addFile } = await installation();
+    await seal(2);
+    await erase(1);
+    await archiver.sweeper.sweep();
+    const { name } = await addFile(0, 2, 2);
+    files.bytes.get(name)!.fill(0);
+    await archiver.sweeper.sweep();
+    expect(files.bytes.has(name)).toBe(false);
+  });
+
+  test('a segment with only the key of a forgotten item, which the index still has', async () => {
+    const { context, files, seal, leaveLog, state } = await installation();
+    await seal(1);
+    await leaveLog('expired', 1);
+    const writer = new FileWriter();
+    writer.addKey(itemOf(1));
+    const file = await storeSegment(files, writer, { partition: 0, after: NO_ID, last: '1-0', expired: '1-0' }, 1);
+    const now = { ...(await state()), forgotten: { last: '1-0', items: 1 } };
+    expect(await new LateFiles(context).among([file], now, [now], new Set())).toEqual([file]);
+  });
+
+  test('a journal file of a former epoch, whose clock was ahead', async () => {
+    const now = { ...(await (await installation()).state()), round: 1_000_000_000 };
+    const part = { partition: 0, round: 1, currentMs: now.currentMs + 1, after: NO_ID, last: '1-0' };
+    expect([isEarlier(part, now), isEarlier({ ...part, round: now.round }, now)]).toEqual([true, false]);
   });
 });
 

@@ -2,11 +2,14 @@
 import { expect, test, vi } from 'vitest';
 import { NO_ID, sortable } from '../../src/items/log-id.ts';
 import { readNewestParts } from '../../src/archive/journal-file.ts';
+import { writeLabel } from '../../src/archive/label.ts';
 import type { Context } from '../../src/archiver/context.ts';
 import { copyFromRedis, Overtaken } from '../../src/archiver/build-segment.ts';
+import { IndexResize } from '../../src/archiver/index-resize.ts';
 import { memberOf } from '../../src/redis/read-through/catalog.ts';
 import { bucketOf } from '../../src/redis/read-through/index-entries.ts';
 import { PartitionReader } from '../../src/redis/archiver-store/partition-reader.ts';
+import { NO_QUEUES, SubscriptionScan } from '../../src/redis/archiver-store/subscription-scan.ts';
 import {
   archiveKeys,
   countsKey,
@@ -15,9 +18,10 @@ import {
   metaKey,
   partitionLockKey,
   setupKeys,
+  subscriptionsKey,
 } from '../../src/redis/data/keys.ts';
 import { newArchivePlace, openArchiver, openStoreAt, patiently, webhook, webhooks } from '../support/archive.ts';
-import { numberedPartition } from '../support/numbered-partition.ts';
+import { itemOf, numberedPartition } from '../support/numbered-partition.ts';
 import { redisAtMaster, saved, useFormat5 } from '../support/open-store.ts';
 import { addBeforeErased, entriesAndNodes } from '../support/stream-nodes.ts';
 
@@ -129,6 +133,13 @@ test('a state counts only on the connection that has confirmed it', async () => 
   await expect(reader.left()).rejects.toThrow('has changed');
   await expect(reader.indexedKeys(all)).rejects.toThrow('has changed');
   await expect(reader.existing([])).rejects.toThrow('has changed');
+  await expect(reader.trimmed()).rejects.toThrow('has changed');
+  await expect(archiverStore.resize([former], 'beginResize', { resizes: 1, to: 4 })).rejects.toThrow('has changed');
+  const scan = new SubscriptionScan(archiverStore.keyspace, former, 'billing', 10);
+  await expect(scan.queues(new Map())).rejects.toThrow('has changed');
+  using laterReads = vi.spyOn(former.connection.redis, 'zrange');
+  await expect(scan.entries(new Map(), NO_QUEUES)).rejects.toThrow('has changed');
+  expect(laterReads).not.toHaveBeenCalled();
 });
 
 test('saves that wait for room learn of each step that makes some', async () => {
@@ -224,4 +235,109 @@ test('Redis sends the stored configuration to the archiver again only if its sta
   expect((await state()).setup).toEqual({ stamp: 'b', records: { shop: 'second' } });
   await redis.del(entries, stamp);
   expect((await state()).setup).toEqual({ stamp: '', records: {} });
+});
+
+test('a stored configuration is not restored over one that has changed since it was read', async () => {
+  const { keyspace, store, state } = await numberedPartition(redis);
+  const before = await state();
+  await redis.hset(setupKeys(keyspace).stamp, 'stamp', 'newer');
+  await expect(store.restoreSetup(before, { stamp: 'archived', records: {} })).rejects.toThrow('has changed');
+  expect((await state()).setup?.stamp).toBe('newer');
+});
+
+test('no archive is chosen while partition 0 is moved', async () => {
+  const { keyspace, store } = await numberedPartition(redis);
+  await redis.set(partitionLockKey(keyspace, 0), 'moving');
+  await expect(store.chooseArchive('another')).rejects.toThrow('partition 0 is not available');
+});
+
+test('a partition that is moved does not count as described by the journal file of the others', async () => {
+  const { archiver, keyspace } = await numberedPartition(redis, { partitions: 2 });
+  await redis.set(partitionLockKey(keyspace, 1), 'moving');
+  await expect(archiver.journal.describe(1)).rejects.toThrow('partition 1 is not available');
+});
+
+test('no journal file is written into another archive that has taken the place of this one', async () => {
+  const { archiver, files, save } = await numberedPartition(redis);
+  await archiver.reconciler.states();
+  await save(1);
+  await writeLabel(files, 'another');
+  await expect(archiver.journal.write()).rejects.toThrow('no longer has the archive');
+  expect(await readNewestParts(files)).toEqual([]);
+});
+
+test('the end of an upload leaves an empty Redis empty', async () => {
+  const { keys, store } = await numberedPartition(redis);
+  await redis.del(keys.counts);
+  await store.endUpload(0, { ticket: 'late', readMs: 1 });
+  expect(await redis.exists(keys.counts)).toBe(0);
+});
+
+test('no item is forgotten before an instance has found it old enough', async () => {
+  const { keys, store, seal, state } = await numberedPartition(redis);
+  await seal(2);
+  await redis.hset(keys.counts, 'forgettable', '1-0');
+  const forget = async (n: number) =>
+    store.step(await state(), 'forget', { after: NO_ID, last: `${n}-0`, items: n, deleted: 0 });
+  expect([await forget(2), await forget(1)]).toEqual([false, true]);
+});
+
+test('an item is not given up if it has expired, or was erased and saved again meanwhile', async () => {
+  const { keys, store, seal, leaveLog, state } = await numberedPartition(redis);
+  await seal(3);
+  await leaveLog('trimmed', 3);
+  await leaveLog('expired', 1);
+  await redis.hset(keys.index, Buffer.from(itemOf(2).digest, 'hex'), '4-0');
+  await store.step(await state(), 'lose', { items: [1, 2, 3].map((n) => ['0', itemOf(n).digest, `${n}-0`]) });
+  expect((await redis.hvals(keys.index)).toSorted()).toEqual(['1-0', '4-0']);
+});
+
+test('a slower catch-up puts no earlier confirmed version over a later one', async () => {
+  const { keyspace, store, state } = await numberedPartition(redis);
+  const before = await state();
+  for (const score of ['2', '1'])
+    await store.catchUp(before, 100, 'versions', { name: 'billing', versions: [['order', score, `version ${score}`]] });
+  expect(await redis.hget(`${subscriptionsKey(keyspace, 0)}billing:versions`, 'order')).toBe('version 2');
+});
+
+test('a catch-up removes the confirmed versions only if the archive has forgotten some of them', async () => {
+  const { keyspace, store, state } = await numberedPartition(redis);
+  const before = await state();
+  await store.catchUp(before, 100, 'versions', { name: 'billing', versions: [['order', '2', 'version']] });
+  const keptWith = async (first: string) => {
+    await store.catchUp(before, 100, 'forgetVersions', { name: 'billing', first });
+    return redis.hlen(`${subscriptionsKey(keyspace, 0)}billing:versions`);
+  };
+  expect([await keptWith('2'), await keptWith('3')]).toEqual([1, 0]);
+});
+
+test('a catch-up adds no entry to a subscription that another one has taken over', async () => {
+  const { store, state } = await numberedPartition(redis);
+  const before = await state();
+  for (const stamp of ['first', 'second'])
+    await store.catchUp(before, 100, 'subscription', { name: 'billing', saved: {}, stamp });
+  const entry = { name: 'billing', kind: 'open', type: 'zset', values: ['1-0', '0'], stamp: 'first' } as const;
+  await expect(store.catchUp(before, 100, 'subscriptionKey', entry)).rejects.toThrow('refused');
+});
+
+test('a resize ends only for its own request, when all entries have moved, and a late step then changes nothing', async () => {
+  const { keys, store, states } = await numberedPartition(redis);
+  const all = await states();
+  const run = async (step: Parameters<typeof store.resize>[1], resizes: number) =>
+    (await store.resize(all, step, { resizes, to: 4 }))[0];
+  await run('beginResize', 2);
+  expect(await run('finishResize', 2)).toBe(0);
+  await run('moveEntries', 2);
+  expect([await run('finishResize', 1), await run('finishResize', 2)]).toEqual([0, 1]);
+  await run('moveEntries', 2);
+  expect(await redis.hmget(keys.counts, 'buckets', 'resizeAt')).toEqual(['4', null]);
+});
+
+test('a resize is neither requested nor begun while a partition is away', async () => {
+  const { context, states, state } = await numberedPartition(redis, { partitions: 2 });
+  const resize = new IndexResize(context, 4);
+  expect(() => resize.isDue([], [])).toThrow('some partitions are not available');
+  expect(resize.isDue(await states(), [])).toBe(true);
+  await expect(resize.run([await state()])).rejects.toThrow('some partitions are not available');
+  expect((await state()).resizes).toBe(0);
 });

@@ -1,5 +1,5 @@
 // Which files a sweep writes again or removes, and when an erasure counts as done.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { readErased } from '../../src/archive/erased-file.ts';
 import { ColdFile } from '../../src/files/errors.ts';
 import { openSegment } from '../../src/archive/file-reader.ts';
@@ -7,10 +7,12 @@ import { FileWriter, storeSegment } from '../../src/archive/file-writer.ts';
 import { NO_ID } from '../../src/items/log-id.ts';
 import { storeJournal } from '../../src/archive/journal-file.ts';
 import { ERASED, JOURNAL, listOurs, listSegments, segmentFolder } from '../../src/archive/names.ts';
+import { SETUP } from '../../src/archive/setup-file.ts';
 import { UNFINISHED } from '../../src/files/folder-store.ts';
 import { StandbyCopy } from '../../src/archiver/site/standby-copy.ts';
 import { Archiver } from '../../src/archiver/archiver.ts';
 import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
+import { setupKeys } from '../../src/redis/data/keys.ts';
 import { MemoryFiles } from '../support/memory-files.ts';
 import { itemOf, numberedPartition, shortName } from '../support/numbered-partition.ts';
 import { waitFor } from '../../stack/wait.ts';
@@ -106,6 +108,38 @@ test('an unreadable journal file is removed, and all items are sealed in its pla
   await archiver.journal.write();
   await archiver.sweeper.sweep();
   expect([files.bytes.has(torn), (await state()).sealed]).toEqual([false, '2-0']);
+});
+
+test('the items of a journal file that has vanished are sealed', async () => {
+  const { archiver, files, state, save } = await numberedPartition(redis);
+  for (let n = 0; n < 2; n++) {
+    await save(1);
+    await archiver.journal.write();
+  }
+  await files.remove((await listOurs(files, JOURNAL))[0]!.name);
+  await archiver.sweeper.sweep();
+  expect((await state()).sealed).toBe('2-0');
+});
+
+test('all journal files go if only the error of a receiver was removed', async () => {
+  const { archiver, files, keys, save } = await numberedPartition(redis);
+  await save(1);
+  await archiver.journal.write();
+  const [former] = await listOurs(files, JOURNAL);
+  await redis.hset(keys.counts, 'redacted', 1);
+  await archiver.sweeper.sweep();
+  expect(files.bytes.has(former!.name)).toBe(false);
+});
+
+test('a configuration that Redis has lost may go only when the newest journal file no longer names it', async () => {
+  const { archiver, files, keyspace, states } = await numberedPartition(redis);
+  await redis.hset(setupKeys(keyspace).stamp, 'stamp', 'lost');
+  await archiver.journal.write();
+  const listed = await listOurs(files, SETUP);
+  await redis.hset(setupKeys(keyspace).stamp, 'stamp', 'present');
+  expect(await archiver.journal.setup.tidy(listed, await states())).toEqual([]);
+  await archiver.journal.write();
+  expect(await archiver.journal.setup.tidy(listed, await states())).toEqual([listed[0]]);
 });
 
 test('items that wait for the next journal file are no gap, and a sweep does not seal them', async () => {
@@ -215,6 +249,26 @@ test('a sweep notes when it began, so that an erasure during it does not count a
   expect([sweptMs >= beforeMs, sweptMs < duringMs]).toEqual([true, true]);
   await archiver.sweeper.sweep();
   expect((await state()).sweptMs).toBeGreaterThanOrEqual(duringMs);
+});
+
+test('an erasure after the last segment stays due, and delays no other', async () => {
+  const { archiver, keys, state, seal, erase, dueErasures } = await numberedPartition(redis);
+  await seal(2);
+  await erase(1);
+  // A catch-up with a longer plan can leave it, if one with a shorter plan finishes.
+  await redis.sadd(keys.sweep, '3-0');
+  await archiver.sweeper.sweep();
+  expect([await dueErasures(), (await state()).sweptMs]).toEqual([['3-0'], 0]);
+});
+
+test('of more erasures than one pass takes, only the last pass notes its time', async () => {
+  const { archiver, keys, store, seal } = await numberedPartition(redis);
+  await seal(2);
+  await redis.sadd(keys.sweep, ...Array.from({ length: 10_001 }, (_, n) => `1-${n + 1}`));
+  const steps = vi.spyOn(store, 'step');
+  await archiver.sweeper.sweep();
+  const passes = steps.mock.calls.filter(([, step]) => step === 'swept');
+  expect(passes.map(([, , args]) => 'sweptMs' in args)).toEqual([false, true]);
 });
 
 test('a sweep notes no time while expired contents wait in the journal', async () => {
