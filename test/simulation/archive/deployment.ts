@@ -4,6 +4,7 @@ import { readNewestParts } from '../../../src/archive/journal-file.ts';
 import { type CommandDeps, runArchiveCommand } from '../../../src/archiver/archive-command.ts';
 import { Archiver } from '../../../src/archiver/archiver.ts';
 import { type ArchiverObserver, type Context, LIMITS, type Limits } from '../../../src/archiver/context.ts';
+import type { Damage } from '../../../src/archiver/damage.ts';
 import { SealThreads } from '../../../src/archiver/seal-threads.ts';
 import { ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
 import { archiveKeys, countsKey, indexKey, itemsKey, metaKey, StoredKeyspace } from '../../../src/redis/data/keys.ts';
@@ -28,6 +29,8 @@ export type Process = {
   readonly role: string;
   readonly actor: Actor;
   archiver?: Archiver;
+  /** Of an archiver or a visit. */
+  damage?: Damage;
   threads?: SealThreads;
   onKill?: () => void;
 };
@@ -116,6 +119,15 @@ export class Deployment implements Surroundings {
     return Number(buckets ?? this.keyspace.buckets) !== this.keyspace.buckets;
   }
 
+  /** The numbers of the buckets that have an entry which so many buckets would have elsewhere. */
+  async misplacing(partition: number, buckets: number): Promise<number[]> {
+    const all = [...Array.from({ length: MAX_BUCKETS }).keys()];
+    const digests = await Promise.all(
+      all.map((bucket) => this.server.client.hkeysBuffer(indexKey(this.keyspace, partition, bucket))),
+    );
+    return all.filter((bucket) => digests[bucket]?.some((digest) => digest.readUInt32BE(2) % buckets !== bucket));
+  }
+
   async indexed(partition: number): Promise<string[]> {
     const keys = Array.from({ length: MAX_BUCKETS }, (_, bucket) => indexKey(this.keyspace, partition, bucket));
     return (await Promise.all(keys.map((key) => this.server.client.hvals(key)))).flat();
@@ -165,7 +177,8 @@ export class Deployment implements Surroundings {
   start(role: string): Process & { readonly instance: Instance } {
     const number = (this.#starts.get(role) ?? 0) + 1;
     this.#starts.set(role, number);
-    const disk = (): Disk => (this.archiverRoles.includes(role) ? this.emptyFolder : null) ?? this.disk;
+    const sharesVolume = this.archiverRoles.includes(role) || this.plan.scene !== undefined;
+    const disk = (): Disk => (sharesVolume ? this.emptyFolder : null) ?? this.disk;
     const instance = this.newInstance(`${role}${number}`, { disk });
     const process = { role, actor: instance.actor, instance };
     this.processes.add(process);
@@ -231,6 +244,7 @@ export class Deployment implements Surroundings {
     if (this.processes.values().some((process) => process.role === role)) return;
     const process = this.start(role);
     const archiver = new Archiver(this.contextOf(process), { rebuilds: false }, this.#threadsOf(process));
+    process.damage = archiver.damage;
     const failures = new Map<string, string | undefined>();
     (process.archiver = archiver).start((job, error) => {
       if (error !== null && error.message !== failures.get(job)) this.failed(process, job, error);

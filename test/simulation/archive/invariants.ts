@@ -160,6 +160,7 @@ export class Invariants {
       if (this.#at.fileWith(item) === undefined) story.violate('end-in-no-file', `no file has ${item.id}`);
     for (const partition of this.#at.partitions) {
       await this.#checkFilesOf(partition);
+      await this.#checkIndex(partition);
       await this.#checkCounts(partition);
     }
     ledger.allFiled();
@@ -184,6 +185,21 @@ export class Invariants {
     for (const name of disk.keys().filter((one) => one.startsWith(`items/00${partition}/`))) {
       if (!catalog.some((one) => one.name === name) && !mayEnter(segmentNamed(name)))
         story.violate('end-unused-file', `${name} is in no catalog`);
+    }
+  }
+
+  /** A repeat of each item in the index is refused, so the item must exist. Also one that a loss of Redis could have taken. */
+  async #checkIndex(partition: number): Promise<void> {
+    const { disk, ledger, story } = this.#at;
+    const catalog = await this.#at.catalog(partition);
+    const [expired] = await this.#at.counts(partition, 'expired');
+    const indexed = new Set((await this.#at.indexed(partition)).map((id) => `${id}-${partition}`));
+    for (const item of ledger.items.filter(({ id }) => indexed.has(id))) {
+      if (item.state === 'erased') story.violate('end-erased-returns', `the index has the erased ${item.id}`);
+      if (rankOf(item.id) <= rankOf(expired ?? '0-0') || catalog.some(({ name }) => disk.get(name)?.ids.has(item.id)))
+        continue;
+      if (!(await this.#at.isInLog(item)))
+        story.violate('end-lost', `the index has ${item.id}, and neither the log nor a segment of the catalog has it`);
     }
   }
 

@@ -48,7 +48,9 @@ export type Action =
   | ({ readonly do: 'lose at hand'; readonly isSpoiled: boolean; readonly ms: number } & Pick)
   | { readonly do: 'save'; readonly name: number; readonly count: number; readonly isLarge?: boolean }
   | ({ readonly do: 'send again' | 'erase' } & Pick)
-  | { readonly do: 'erase newest' | 'read' | 'back up' | 'snapshot' | 'try a rebuild' | 'retry parked' }
+  | {
+      readonly do: 'erase newest' | 'erase oldest' | 'read' | 'back up' | 'snapshot' | 'try a rebuild' | 'retry parked';
+    }
   | { readonly do: 'consume'; readonly count: number; readonly verdict: 'done' | 'park' | 'retry' | 'none' }
   | { readonly do: 'short of memory' | 'failover' | 'failover of an erasure' | 'unmount'; readonly ms: number }
   | TornWrite
@@ -88,6 +90,8 @@ export type PlanEvent = (Action | Fault) & { readonly atMs: number };
 
 export type Plan = {
   readonly seed: number;
+  /** See scenes.ts. In a scene, only visits and commands work, and the archivers begin after it. */
+  readonly scene?: string;
   readonly durationMs: number;
   readonly partitions: number;
   readonly archivers: number;

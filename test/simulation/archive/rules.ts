@@ -5,6 +5,7 @@ import { metaKey } from '../../../src/redis/data/keys.ts';
 import type { Actor, Call } from '../actor.ts';
 import type { Deployment } from './deployment.ts';
 import { mayEnter, rankOf, segmentNamed } from './disk.ts';
+import { MAX_BUCKETS } from './plan.ts';
 import { type Args, epochOf, type Step, stepsIn, type Sweep, Witness } from './witness.ts';
 
 /** They need no state. */
@@ -21,6 +22,7 @@ export class Rules {
   readonly #at: Deployment;
   /** The step, and the name of its segment. */
   readonly #accepted = new Set<string>();
+  #hasResized = false;
 
   constructor(deployment: Deployment) {
     this.#at = deployment;
@@ -92,10 +94,12 @@ export class Rules {
     const [seen, now] = [this.witness.seenBy(call), this.witness.partition(args.partition)];
     if (now.isCatchingUp && (status === 'current' || !(isOfCatchUp || STATELESS.test(kind))))
       this.#violate('stale-step', actor, `runs ${kind} during a catch-up`);
+    if (/^step:(begin|finish)Resize$/.test(kind) && isAccepted) await this.#checkResize(call, args);
     if (STATELESS.test(kind)) return;
+    if (this.#hasResized) await this.#checkBuckets(call, args);
     const change = this.witness.changeSince(actor, args.partition, isOfCatchUp ? 'behind' : args.round);
     if (change !== null) this.#violate('stale-step', actor, `runs ${kind} after ${change}`);
-    if (isOfCatchUp) return this.#checkMembers(call, args);
+    if (isOfCatchUp) return this.#checkPlan(call, args);
     if (kind === 'step:swept' && seen.sweep?.epochs.get(args.partition) !== epochOf(args.round))
       this.#violate('stale-step', actor, 'ends a sweep that began before a catch-up');
     if (!isAccepted) return;
@@ -110,7 +114,30 @@ export class Rules {
     if (kind === 'step:trim') await this.#checkTrim(call, args);
   }
 
-  #checkMembers(call: Call, { members = [] }: Args): void {
+  /** The latest request wins, and a number comes into use only when all entries are where it has them. */
+  async #checkResize({ kind, actor }: Call, { partition }: Args): Promise<void> {
+    this.#hasResized = true;
+    const now = this.witness.partition(partition);
+    const fields = await this.#at.counts(partition, 'resizes', 'resizeTo', 'buckets');
+    const [resizes = 0, to = 0, buckets = 0] = fields.map(Number);
+    const rank = resizes * MAX_BUCKETS + to;
+    if (rank < now.resizeRank) this.#violate('stale-step', actor, `runs ${kind} after a later request`);
+    now.resizeRank = rank;
+    for (const bucket of buckets > 0 ? await this.#at.misplacing(partition, buckets) : [])
+      this.#violate('stale-step', actor, `puts ${buckets} buckets into use, and bucket ${bucket} has other entries`);
+  }
+
+  async #checkBuckets({ kind, actor }: Call, { partition, buckets }: Args): Promise<void> {
+    const [inUse] = await this.#at.counts(partition, 'buckets');
+    if (Number(inUse ?? buckets) !== buckets)
+      this.#violate('stale-step', actor, `runs ${kind} with ${buckets} buckets, and the index has ${inUse}`);
+  }
+
+  async #checkPlan(call: Call, { partition, planEnd, members = [] }: Args): Promise<void> {
+    if (planEnd === undefined) return;
+    const [sealed] = await this.#at.counts(partition, 'sealed');
+    if (rankOf(sealed ?? '0-0') > rankOf(planEnd))
+      this.#violate('catalog-marks', call.actor, `writes a catalog that ends before the sealed ${sealed}`);
     const files = [...this.witness.seenBy(call).files];
     const condemned = new Set(files.flatMap((name) => this.#at.disk.get(name)?.condemned ?? []).map(baseOf));
     for (const name of members.map(baseOf).filter((one) => condemned.has(one)))

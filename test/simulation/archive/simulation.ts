@@ -2,12 +2,13 @@
 import type { Simulation } from '../simulation.ts';
 import { withMovingItems } from './moving-items.ts';
 import { FAULTS, type Plan, simplerPlans } from './plan.ts';
+import { sceneOf } from './scenes.ts';
 import { planOf } from './seeded-plan.ts';
 import { World } from './world.ts';
 
 export const ARCHIVE: Simulation<Plan> = {
   name: 'archive',
-  planOf: (seed) => withMovingItems(planOf(seed)),
+  planOf: (seed) => sceneOf(seed) ?? withMovingItems(planOf(seed)),
   play: (plan, server, detail) => new World(plan, server, detail).play(),
   simpler: simplerPlans,
   rarePaths: [

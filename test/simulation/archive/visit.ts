@@ -22,6 +22,7 @@ const WORK: Readonly<Record<Job, (archiver: Archiver) => Promise<unknown>>> = {
 export function visit(at: Deployment, jobs: readonly Job[]): string {
   const process = at.start('V');
   const archiver = new Archiver(at.contextOf(process), { rebuilds: true });
+  process.damage = archiver.damage;
   void (async () => {
     for (const job of jobs)
       await inNewTask(() => WORK[job](archiver)).catch((error: Error) => at.failed(process, job, error));

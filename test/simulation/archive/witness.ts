@@ -8,12 +8,14 @@ import type { Deployment } from './deployment.ts';
 export type Args = {
   readonly partition: number;
   readonly round: number;
+  readonly buckets: number;
   readonly sealed?: string;
   readonly archive?: string;
   readonly beginsCheckpoint?: boolean;
   readonly last?: string;
   readonly member?: string;
   readonly members?: readonly string[];
+  readonly planEnd?: string;
   readonly readMs?: number;
   readonly ms?: number;
 };
@@ -58,6 +60,8 @@ class Partition {
   isCatchingUp = false;
   fenceMs = 0;
   marks: readonly bigint[] = [];
+  /** Grows with each later request for a resize. */
+  resizeRank = 0;
 }
 
 type StateReply = readonly [status: string, readonly [fields: readonly (string | null)[]]];
@@ -189,7 +193,7 @@ export class Witness {
       setbacks,
       staleness: null,
       isOvertaken: false,
-      knowsOfLoss: (process?.archiver?.damage.lost.size ?? 0) > 0,
+      knowsOfLoss: (process?.damage?.lost.size ?? 0) > 0,
     });
   }
 

@@ -113,7 +113,9 @@ export class World {
     this.#every(LOOK_MS, () => this.#look());
     if (plan.retentionMs > 0) this.#every(1_500, () => this.#expire());
     for (const event of plan.events) scheduler.after(event.atMs, () => this.#happen(event));
+    if (plan.scene !== undefined) for (const process of this.#at.processes) this.#at.kill(process);
     await scheduler.run(plan.durationMs);
+    if (plan.scene !== undefined) for (const role of this.#at.archiverRoles) this.#at.startArchiver(role);
     if (await this.#calmDown()) await this.#invariants.checkEnd();
   }
 
@@ -237,6 +239,8 @@ export class World {
         return this.#erase(picked(ledger.live, action.pick));
       case 'erase newest':
         return this.#erase(ledger.live.at(-1));
+      case 'erase oldest':
+        return this.#erase(ledger.items.find(({ state }) => state === 'live'));
       case 'erase at hand': {
         const inFile = ledger.live.filter((item) => atHand !== undefined && isInRange(item, atHand));
         return this.#erase(picked(inFile, action.pick) ?? picked(ledger.live, action.pick));
