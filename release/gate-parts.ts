@@ -62,6 +62,7 @@ export const GATE: readonly Part[] = [
   script('npm run simulate -- --control only-the-journal-is-a-source --from 1'),
   script('npm run simulate -- --control a-site-needs-no-lease --from 1'),
   script('npm run simulate -- --control a-silent-target-wins --from 1'),
+  script('npm run simulate:guards'),
   script('node test/fence-model/main.ts --seeds 5000'),
   chaos('--only', GATE_SCENARIOS),
   chaos('--only', ['master-kill', 'promoted-replica'], 3),

@@ -39,6 +39,7 @@ jobs:
       - uses: ./.github/actions/node
       - run: npm run simulate -- --seeds 20000
       - run: npm run simulate -- --control all --from 1
+      - run: npm run simulate:guards
 
   without-docker:
     runs-on: ubuntu-24.04

@@ -178,10 +178,10 @@ export function edited(root: string, { file, from, to }: Edit): string {
 }
 
 /** Returns the folder of the copy. It lies in the checkout, so that it finds the packages. */
-export function copyOfProduct(): string {
+export function copyOfProduct(beside: readonly string[] = ['test/simulation']): string {
   mkdirSync(join(ROOT, '.vitest'), { recursive: true });
   const root = mkdtempSync(join(ROOT, '.vitest/control-'));
-  for (const path of ['src', 'stack', 'test/simulation', 'package.json'])
+  for (const path of ['src', 'stack', 'package.json', ...beside])
     cpSync(join(ROOT, path), join(root, path), { recursive: true, filter: (one) => !one.endsWith('node_modules') });
   if (existsSync(join(ROOT, 'src/node_modules')))
     symlinkSync(join(ROOT, 'src/node_modules'), join(root, 'src/node_modules'));

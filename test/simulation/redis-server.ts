@@ -16,8 +16,6 @@ const SCRIPT_COMMAND = /^eval/i;
 export class RedisServer implements Disposable {
   /** For checks. The product uses `send`. */
   readonly client: Redis;
-  /** Each run begins with these keys. */
-  readonly presets = new Map<string, string>();
   readonly #stop: () => void;
   #toldMs = 0;
 
@@ -55,16 +53,23 @@ export class RedisServer implements Disposable {
   async reset(): Promise<void> {
     this.#toldMs = 0;
     await Promise.all([this.client.flushall(), this.client.script('FLUSH'), this.client.config('SET', 'maxmemory', 0)]);
-    if (this.presets.size > 0) await this.client.mset(this.presets);
   }
 
   /** Calls a method of ioredis. */
   async send(method: string, args: readonly unknown[]): Promise<unknown> {
     const isScript = SCRIPT_COMMAND.test(method.startsWith('call') ? String(args[0]) : method);
+    this.#holdWrites();
     const telling = isScript && this.#toldMs !== wallMs() ? this.#tellTime() : null;
     const methods = this.client as unknown as Record<string, (...args: readonly unknown[]) => Promise<unknown>>;
     const [reply] = await Promise.all([methods[method]?.(...args), telling]);
     return method === 'srandmember' ? (reply as string[]).toSorted() : reply;
+  }
+
+  /** The commands of one turn leave in one write, which wakes the server only once. */
+  #holdWrites(): void {
+    const { stream } = this.client;
+    stream.cork();
+    process.nextTick(() => stream.uncork());
   }
 
   /** By a script, because Redis must also take it while it is full. */

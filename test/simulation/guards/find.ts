@@ -1,8 +1,9 @@
 // Lists the guards of the archiver and its scripts, and gives a copy of the product a switch for each.
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { type Edit, edited } from '../controls.ts';
 import { NO_GUARDS } from './exclusions.ts';
-import { FIRED_KEY, type Guard, REMOVED_KEY } from './guard.ts';
+import type { Guard } from './guard.ts';
 import { sitesInLua } from './in-lua.ts';
 import { sitesInTypeScript } from './in-typescript.ts';
 
@@ -10,13 +11,28 @@ const FILES = ['src/archiver/*.ts', 'src/redis/archiver-store/*.{ts,lua}'];
 /** A file that deletes, trims or replaces, or that chooses the files for that. */
 const SELECTS = /\b(needless|doomed|isEarlier|hasStamp)\b|'trim', \{/;
 
-const LUA_SWITCH = `local function guard(index, value, fires)
+const LUA_SWITCH = `local fired, removedGuard = { 'fired' }, nil
+local function guard(index, value, fires)
   if (not not value) ~= fires then return value end
-  redis.call('SADD', '${FIRED_KEY}', index)
-  if redis.call('GET', '${REMOVED_KEY}') == tostring(index) then return not fires end
+  fired[#fired + 1] = index
+  if index == removedGuard then return not fires end
   return value
 end
 `;
+
+const STORE = 'src/redis/archiver-store';
+/** Each call tells the script which guard is removed, and its reply tells which have fired. */
+const LUA_WIRING: readonly Edit[] = [
+  { file: `${STORE}/common.lua`, from: 'local step, calls =', to: `${LUA_SWITCH}local step, calls =` },
+  { file: `${STORE}/run.lua`, from: 'do replies[i] =', to: 'do removedGuard = call.removedGuard replies[i] =' },
+  { file: `${STORE}/run.lua`, from: 'return replies', to: 'replies[#replies + 1] = fired return replies' },
+  {
+    file: `${STORE}/archiver-store.ts`,
+    from: '...call, buckets,',
+    to: '...call, removedGuard: switches.removedGuard(), buckets,',
+  },
+  { file: `${STORE}/archiver-store.ts`, from: 'result.reply as Reply[]', to: 'switches.withoutFirings(result.reply)' },
+];
 
 /** With those that `NO_GUARDS` names. */
 export function candidatesIn(root: string): Guard[] {
@@ -44,8 +60,8 @@ export function guardsIn(root: string): Guard[] {
 /** A removed check still runs, and only its error is dropped. So a run is the same until the guard first fires. */
 function wrapperOf({ file, fires }: Guard, index: number): [before: string, after: string] {
   if (fires === 'throws')
-    return ['try { ', ` } catch (error) { if (globalThis.guard(${index}, true, true)) throw error; }`];
-  return [`${file.endsWith('.lua') ? '' : 'globalThis.'}guard(${index}, `, `, ${fires})`];
+    return ['try { ', ` } catch (error) { if (switches.guard(${index}, true, true)) throw error; }`];
+  return [`${file.endsWith('.lua') ? '' : 'switches.'}guard(${index}, `, `, ${fires})`];
 }
 
 /** Changes the files below `root`. Each guard then asks `guard(index, value, fires)` for its value. */
@@ -63,8 +79,8 @@ export function addSwitches(root: string, guards: readonly Guard[]): void {
     let source = readFileSync(join(root, file), 'utf8');
     for (const { at, text } of insertions.toSorted((a, b) => b.at - a.at || b.rank - a.rank))
       source = source.slice(0, at) + text + source.slice(at);
-    writeFileSync(join(root, file), source);
+    const switches = JSON.stringify(join(root, 'test/simulation/guards/switch.ts'));
+    writeFileSync(join(root, file), file.endsWith('.ts') ? `import * as switches from ${switches}; ${source}` : source);
   }
-  const common = join(root, 'src/redis/archiver-store/common.lua');
-  writeFileSync(common, readFileSync(common, 'utf8').replace(/^(?=local )/m, LUA_SWITCH));
+  for (const edit of LUA_WIRING) writeFileSync(join(root, edit.file), edited(root, edit));
 }

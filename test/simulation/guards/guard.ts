@@ -13,14 +13,3 @@ export type Guard = {
 };
 
 export type Site = Pick<Guard, 'start' | 'end' | 'fires'> & { readonly inFunction: string };
-
-/** What main.ts asks of trials.ts. The switch of a guard has its index in `names`. */
-export type Job = {
-  readonly names: readonly string[];
-  readonly from: number;
-  readonly seeds: number;
-  readonly tries: number;
-};
-
-/** The keys with which a script learns which guard is removed, and says which have fired. */
-export const [REMOVED_KEY, FIRED_KEY] = ['removed-guard', 'fired-guards'];
