@@ -656,6 +656,13 @@ describe('rounds never repeat', () => {
     await expect(store.step(former, 'swept', { ids: [], cleared: NO_ID })).rejects.toBeInstanceOf(Interrupted);
   });
 
+  test('also after one of release 1.3.1, which only begins an epoch', async () => {
+    const { store, keys, state } = await installation();
+    const former = await state();
+    await redis.hset(keys.counts, 'round', 1_000_000_000);
+    await expect(store.step(former, 'swept', { ids: [], cleared: NO_ID })).rejects.toBeInstanceOf(Interrupted);
+  });
+
   test('a catch-up is refused if another archiver has sealed since its plan', async () => {
     const { archiver, context, save, seal, states, catalog } = await installation();
     await save(1);

@@ -314,7 +314,11 @@ export class ArchiverStore {
     const shard = this.#shards.shardOf(states[0]?.partition ?? 0);
     if (states.some(({ connection }) => shard.feeds.redis.stream !== connection.stream))
       throw new Interrupted('the connection to Redis has changed');
-    const calls = states.map((state) => ({ ...argsOf(state), partition: state.partition }));
+    const calls = states.map((state) => ({
+      ...argsOf(state),
+      partition: state.partition,
+      caughtUpMs: state.caughtUpMs,
+    }));
     const replies = await this.#run(shard, step, calls);
     return calls.map(({ partition }, i) => {
       const reply = replies[i];

@@ -135,6 +135,7 @@ function catchUp.finish(keys, call)
   setCount(keys, 'round', call.round)
   noteCurrent(keys, call.currentMs)
   redis.call('HINCRBY', keys.counts, 'catchUps', 1)
+  setCount(keys, 'caughtUpMs', serverMs())
   steps.addToMeta(keys, call)
   describeResize(keys)
   if markOf(keys, 'trimmed') ~= NO_ID then steps.allowTrims(keys) end

@@ -19,6 +19,7 @@
 --   catchingUp   set from the first step of a catch-up until its last
 --   cataloguing  the ticket of the catch-up that is writing its catalog in several steps. Each new catalog resets it
 --   catchUps     how often Redis has caught up with the archive
+--   caughtUpMs   when it last did. Two catch-ups begin the same epoch if Redis is lost again before a journal file has it
 --   checkpoints  how many checkpoints have begun. Their sweeps delete the journal files that came before
 --   restoring NAME  during a catch-up: the stamp of a subscription that is restored in several steps
 --   journaled    the last id in the journal

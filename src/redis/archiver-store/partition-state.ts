@@ -18,6 +18,7 @@ const MARKS = ['journaled', 'sealed', 'trimmed', 'expired', 'cleared', 'forgetta
 const NUMBERS = [
   'round',
   'catchUps',
+  'caughtUpMs',
   'checkpoints',
   'saved',
   'deleted',

@@ -24,6 +24,7 @@ local function run(keys, call)
     -- Since the archiver has read its state, Redis was replaced by an older one, or a catch-up has begun another history.
     local isSameEpoch = math.floor(round / EPOCH_ROUNDS) == math.floor(call.round / EPOCH_ROUNDS)
     if round < call.round or not isSameEpoch or isCatchingUp(keys) then return { 'refused' } end
+    if countOf(keys, 'caughtUpMs') ~= call.caughtUpMs then return { 'refused' } end
     redis.call('HINCRBY', keys.counts, 'round', 1)
     return { 'done', steps[step](keys, call) }
   end

@@ -220,6 +220,14 @@ const SCENES: Scenes = {
     read();
     bringBack();
   },
+  'Redis is flushed again before a journal file has its epoch, and the next catch-up begins the same one'(s) {
+    s.saveAnd('journal');
+    s.lose('empty Redis');
+    const release = s.hold('step:migrated', 'sweep');
+    s.lose('flushed Redis');
+    s.catchUp();
+    release();
+  },
 };
 
 /** Null if the seed has no scene. The scenes take turns, so add a new one at the end. */

@@ -33,6 +33,9 @@ export const SURVIVORS: Readonly<Record<string, readonly string[]>> = {
     'late-files.ts isEarlier: epochOf(round) < epochOf(state.round)',
     "steps.lua statusOf: countOf(keys, 'round') < call.round",
   ],
+  'The time of the catch-up tells the same, unless an archiver of release 1.3.1 has caught up, which notes none': [
+    'run.lua run: not isSameEpoch',
+  ],
   'The caller has checked it with an earlier state. The script checks again, because the step gives up data for good': [
     "forget.lua steps.forget: isAfter(call.last, markOf(keys, 'forgettable'))",
     "steps.lua steps.trim: countOf(keys, 'raised') == 0",
