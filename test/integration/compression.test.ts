@@ -45,6 +45,15 @@ test('a page is limited by the size of the contents as they were sent', async ()
   expect([entries.length, isLast]).toEqual([2, false]);
 });
 
+test('a page is limited by the size of the requests, too', async () => {
+  await using store = await openTestStore(DECIDES_AT_ONCE);
+  const original = { method: 'POST', query: '', headers: {}, around: ['x'.repeat(100_000), ''] } as const;
+  await saved(store, ...keyed('1').map((one) => ({ ...one, item: { ...one.item, original } })));
+  const range = { partition: 0, order: 'desc', first: '+', last: '-', count: 40, maxBytes: 150_000 } as const;
+  const { entries, isLast } = await redisLogs(store.keyspace).part(redis, range);
+  expect([entries.length, isLast]).toEqual([1, false]);
+});
+
 test('the originals in the reply to one commit are limited in the same way', async () => {
   await using store = await openTestStore(DECIDES_AT_ONCE);
   await saved(store, ...keyed('x'.repeat(1_000_000)));
