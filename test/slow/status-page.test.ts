@@ -95,6 +95,34 @@ test('continues during a failover, and shows first no master, then the new one',
   expect(viewers.flatMap(({ seen }) => seen.errors)).toEqual([]);
 });
 
+test('the overview of the console says during a failover that Redis is away, and recovers by itself', async () => {
+  const { page, seen } = await openPage(`${stack.url}/console/overview`);
+  const main = page.getByRole('main');
+  await expect.poll(() => cardOf(page, 'Redis').locator('tbody .good').count()).toBe(3);
+  const master = await stack.redis.masterNode();
+  await expectText(factOf(page, 'Master'), master.address);
+  // The overview asks every few seconds, so the failover must wait for it.
+  const { sentinelNodes: sentinels } = stack.redis;
+  for (const sentinel of sentinels) sentinel.pause();
+  try {
+    await master.kill();
+    await expectText(main.locator('.notice'), /Redis is (not responding|down)/);
+    await expectText(cardOf(page, 'Redis'), /no master|not responding/);
+    expect(await main.innerText()).not.toContain('No problems');
+  } finally {
+    for (const sentinel of sentinels) sentinel.resume();
+  }
+  await expectText(factOf(page, 'Last failover'), `from ${master.address} to`);
+  await expectText(factOf(page, 'Master'), await stack.redis.master());
+  await expectText(cardOf(page, 'Problems'), `The Redis node ${master.address} is down`);
+  await expect.poll(() => main.innerText()).not.toMatch(/out of date|not responding/);
+
+  await master.start();
+  await expectText(cardOf(page, 'Redis'), new RegExp(`${master.address}\\s+in sync`));
+  await expect.poll(() => main.innerText()).not.toContain(`${master.address} is down`);
+  expect(seen.errors.filter((error) => !error.includes('503'))).toEqual([]);
+});
+
 test('shows an instance that stops, and its viewers continue at another one', async () => {
   const { page } = await openPage(PAGE);
   const instances = cardOf(page, 'Instances');
