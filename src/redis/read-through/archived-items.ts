@@ -2,12 +2,13 @@
 import type { Redis } from 'ioredis';
 import { FileError, isMissing } from '../../files/errors.ts';
 import { earliest, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, only } from '../../items/log-id.ts';
-import { type ArchivedItem, digestIn, itemIn, type ItemKey, type Line } from '../../archive/line.ts';
+import { type ArchivedItem, digestIn, itemIn, type ItemKey, itemWith, type Line } from '../../archive/line.ts';
 import type { Segment } from '../../archive/names.ts';
 import type { SegmentCache } from '../../archive/segment-cache.ts';
 import { ArchiveFailure } from '../../items/errors.ts';
+import { parseInSteps } from '../../items/json/parse-in-steps.ts';
 import type { ListOrder } from '../../items/ports.ts';
-import { giveTurn } from '../../slices.ts';
+import { aloneInSlices, giveTurn } from '../../slices.ts';
 import type { Keyspace } from '../data/keys.ts';
 import type { LogEntry } from '../data/log-reader.ts';
 import { entryOf } from './archived-entry.ts';
@@ -29,6 +30,23 @@ export type ArchiveRead = {
 /** Parsing hundreds of these, as the duplicates of one batch need, would keep others waiting. */
 const LARGE_LINE_BYTES = 32_768;
 
+/** Parsing a longer line at once would stall the instance, and take several times its size. */
+export const HUGE_LINE_BYTES = 2_097_152;
+
+/** Concurrent reads of a line have the same object, and share its parsing. */
+const parsing = new WeakMap<Line, Promise<ArchivedItem>>();
+
+function parsed(line: Line): ArchivedItem | Promise<ArchivedItem> {
+  if (line.bytes.length <= HUGE_LINE_BYTES) return itemIn(line);
+  const item =
+    parsing.get(line) ??
+    aloneInSlices(parseInSteps(line.bytes))
+      .then((members) => itemWith(line, members as object))
+      .finally(() => parsing.delete(line));
+  parsing.set(line, item);
+  return item;
+}
+
 const NOT_SET = 'items are in the archive, and ARCHIVE_URL is not set';
 
 /** All methods throw the errors of ioredis, or `ArchiveFailure` if the archive cannot be read. None returns "absent" for that. */
@@ -45,20 +63,20 @@ export class ArchivedItems {
 
   /** The first items in a range. It may stop early, but returns none only if the range has none. */
   read(redis: Redis, read: ArchiveRead): Promise<ArchivedItem[]> {
-    return this.#first(redis, read, itemIn);
+    return this.#first(redis, read, parsed);
   }
 
   /** The same as log entries. A line over `entryBytes` is not parsed, and its fields are omitted. */
   async entries(redis: Redis, read: ArchiveRead, entryBytes: number): Promise<LogEntry[]> {
-    const found = await this.#first(redis, read, (line) => {
+    const found = await this.#first<ArchivedItem | (ItemKey & { omittedBytes: number })>(redis, read, (line) => {
       const { partition, id, bytes } = line;
-      if (bytes.length <= entryBytes) return itemIn(line);
+      if (bytes.length <= entryBytes) return parsed(line);
       return { partition, id, digest: digestIn(line), source: '', omittedBytes: bytes.length };
     });
     return found.map((one) => ('omittedBytes' in one ? [one.id, [], one.omittedBytes] : entryOf(one)));
   }
 
-  #first<T extends ItemKey>(redis: Redis, read: ArchiveRead, parse: (line: Line) => T): Promise<T[]> {
+  #first<T extends ItemKey>(redis: Redis, read: ArchiveRead, parse: (line: Line) => T | Promise<T>): Promise<T[]> {
     const { partition, range, order, count, maxBytes } = read;
     return this.#reading(async (cache) => {
       for await (const segment of this.#segments(redis, partition, range, order)) {
@@ -67,7 +85,12 @@ export class ArchivedItems {
             const next = lines.splice(0, countWithin(lines, count, maxBytes));
             const turn = next.some(({ bytes }) => bytes.length > LARGE_LINE_BYTES) ? giveTurn() : undefined;
             if (turn !== undefined) await turn;
-            const items = await existing(redis, this.#keyspace, next.map(parse));
+            const all: T[] = [];
+            for (const line of next) {
+              const one = parse(line);
+              all.push(one instanceof Promise ? await one : one);
+            }
+            const items = await existing(redis, this.#keyspace, all);
             if (items.length > 0) return items;
           }
         }

@@ -16,9 +16,9 @@ import type { ItemKey } from '../../archive/line.ts';
 import { LARGE_ENTRY_BYTES, type LogEntry, type LogPage, type LogReader } from '../data/log-reader.ts';
 import type { Shards } from '../data/shards.ts';
 import type { StreamEntry } from '../data/stream-entry.ts';
-import type { LogPart, LogRange, Logs } from '../read/read-log.ts';
+import type { LogPart, LogRange, Logs, ReadEntry } from '../read/read-log.ts';
 import { entryOf } from './archived-entry.ts';
-import type { ArchivedItems } from './archived-items.ts';
+import { type ArchivedItems, HUGE_LINE_BYTES } from './archived-items.ts';
 import { divide, readAllWatermarks, readWatermarks, type Watermarks } from './watermarks.ts';
 
 /** Of the entries for subscriptions that one partition gives at a time. */
@@ -100,8 +100,8 @@ export class ReadThrough {
       if (isEmpty(archived)) {
         if (stored !== null) return stored;
       } else {
-        const items = await this.#archive.read(redis, { ...range, range: archived });
-        if (items.length > 0) return { entries: items.map(entryOf), isLast: false };
+        const entries = await this.#entriesIn(redis, range, archived);
+        if (entries.length > 0) return { entries, isLast: false };
       }
       after = latest(after, marks.trimmed);
     }
@@ -113,8 +113,17 @@ export class ReadThrough {
     const { archived } = divide(idsOf(range), marks);
     if (isEmpty(archived)) return stored;
     if (stored.entries.length > 0) return { entries: stored.entries, isLast: false };
-    const items = await this.#archive.read(redis, { ...range, range: archived });
-    return { entries: items.map(entryOf), isLast: items.length === 0 };
+    const entries = await this.#entriesIn(redis, range, archived);
+    return { entries, isLast: entries.length === 0 };
+  }
+
+  /** A huge item comes as its id, as from Redis, because a listing keeps the next entry of every partition. */
+  async #entriesIn(redis: Redis, range: LogRange, archived: IdRange): Promise<ReadEntry[]> {
+    const entryBytes = Math.max(range.maxBytes, HUGE_LINE_BYTES);
+    const entries = await this.#archive.entries(redis, { ...range, range: archived }, entryBytes);
+    return entries.map(([id, fields, omittedBytes]) =>
+      omittedBytes === undefined ? ([id, fields] as StreamEntry) : [id],
+    );
   }
 
   async #pages(

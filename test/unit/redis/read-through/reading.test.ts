@@ -52,12 +52,12 @@ function isWithin(id: string, bound: string, side: number): boolean {
 }
 
 /** The items 1 to 14. Three segments have the first 12, with one in each block. The first 8 have left the log. */
-async function partition() {
+async function partition(itemOf = itemNumber) {
   const files = new MemoryFiles();
   const segments: Segment[] = [];
   const seal = async (number: number, version = 0): Promise<void> => {
     const writer = new FileWriter({ blockBytes: 1 });
-    for (const n of from(4 * number + 1, 4 * number + 4)) writer.add(itemNumber(n));
+    for (const n of from(4 * number + 1, 4 * number + 4)) writer.add(itemOf(n));
     const about = { partition: 0, after: `${4 * number}-0`, last: `${4 * number + 4}-0`, expired: NO_ID };
     files.bytes.delete(segments[number]?.name ?? '');
     segments[number] = await storeSegment(files, writer, about, version);
@@ -148,6 +148,14 @@ test('of an archived entry over the limit, subscriptions get only the size, and 
 });
 
 describe('a page', () => {
+  test('has only the id of a huge item, which is then read whole', async () => {
+    const huge = { ...itemNumber(1), content: '€\u0001"'.repeat(300_000) };
+    const { redis, logs, through } = await partition((n) => (n === 1 ? huge : itemNumber(n)));
+    const range = { partition: 0, order: 'asc', first: '-', last: '+', count: 9, maxBytes: 10_000 } as const;
+    expect((await logs.part(redis, range)).entries).toEqual([['1-0']]);
+    expect(await through.entry(redis, { partition: 0, id: '1-0' })).toEqual(entryOf(huge));
+  });
+
   test.each<[Partial<LogRange>, number[]]>([
     [{ first: '3-0', last: '3-0' }, [3]],
     [{ first: '(3-0', last: '(4-0' }, []],
