@@ -50,6 +50,8 @@ async function run(): Promise<void> {
       const cost = await measure(instance, input);
       console.log(`| ${[input.name, ...cellsOf(cost)].join(' | ')} |`);
       if (cost.misses.length > 0) missed++;
+      // Further wrong signatures would get 429.
+      if (input.status === 401) break;
       if (input.storage !== waiting[0]?.storage) break;
       if (((await instance.read())?.peakMb ?? Infinity) > MAX_KEPT_MB) break;
     }
