@@ -35,7 +35,9 @@ const looksLikeNumberOrDate = (text: string): boolean =>
   /\p{Nd}/u.test(text) && !NO_PART_OF_NUMBER.test(text.replaceAll(WORDS_IN_NUMBERS, ''));
 
 /** Quotes do not keep a spreadsheet from running or converting a cell. An apostrophe before it does. */
-function asText(text: string): string {
+function asText(given: string): string {
+  // LibreOffice removes NUL characters before it reads a cell, which could uncover a formula.
+  const text = given.replaceAll('\0', '␀');
   const isMarked =
     FORMULA.test(text) || CONSTANT.test(text) || (looksLikeNumberOrDate(text) && !SHORT_INTEGER.test(text));
   return (isMarked ? "'" : '') + text.replaceAll(INNER_FORMULA, "$&'");

@@ -54,6 +54,10 @@ test('a call after a semicolon or a line break is marked, and a list is not', ()
   expect(cellOf(JSON.stringify('a;=1;@SUM(A1)\n- milk (2)\n+49 151'))).toBe("a;'=1;'@SUM(A1)\n- milk (2)\n+49 151");
 });
 
+test('a NUL character, which a spreadsheet would remove, hides no formula', () => {
+  expect(cellOf(JSON.stringify('\0=1;\0=2'))).toBe('␀=1;␀=2');
+});
+
 test('a number stays one, unless a spreadsheet would show or keep other digits', () => {
   const [short, long] = [
     ['0', '-5', '19.90', '12345678901'],
