@@ -146,6 +146,23 @@ test('the wizard shows no success for another URL, and keeps what its form lacks
   expect((await setup.get('subscriptions', 'docs-handler')).entry).toHaveProperty('push.timeoutSeconds', 77);
 });
 
+test('the wizard says that an event is parked, and can send it again', async () => {
+  const secret = await addGitHub('blog');
+  await addHandler('blog', { url: `${receiverUrl}/wrong` });
+  await postAsGitHub('blog', secret);
+  const { page } = await openPage(`${url}/console/connect/blog`);
+  const step = cardOf(page, 'Connect your handler');
+  await expectText(step, 'it is tried again');
+  const handler = client.subscription('blog-handler');
+  const ids = (await client.events({ source: 'blog' })).events.map(({ id }) => id);
+  await expect.poll(() => handler.park(ids)).toMatchObject([{ outcome: 'parked' }]);
+  await expectText(step, 'it is parked until you try it again');
+  await handler.pause();
+  await buttonOf(step, 'Try again now').click();
+  await expectText(page.locator('.message'), 'Delivery waits while blog-handler is paused.');
+  expect(await handler.state()).toMatchObject({ parked: 0, waiting: 1 });
+});
+
 test('the recent events of a form are never those of an earlier filter', async () => {
   await post('demo', '{"kind":"a"}');
   const { page } = await openPage(`${url}/console/setup/subscriptions?source=demo`);

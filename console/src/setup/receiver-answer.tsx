@@ -4,6 +4,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { type AttemptEntry, ProblemError } from '../../../client/index.ts';
 import { sentence, shortDuration } from '../format.ts';
 import { useSession } from '../session.ts';
+import { heldText } from '../subscriptions/backlog.tsx';
 import { Action, good, type Message } from '../ui/actions.tsx';
 import { Answer } from '../ui/answer.tsx';
 import { Notice } from '../ui/parts.tsx';
@@ -17,8 +18,12 @@ export const WATCHED_MS = 1_000;
 const STARTING_MS = 10_000;
 const NO_WORKERS = ' Run “./items doctor” to see why. The event waits until they run.';
 
-/** `isOutdated`: it was made before the last change of the configuration, and says nothing about the present one. */
-export type Attempt = AttemptEntry & { readonly isOutdated: boolean };
+export type Attempt = AttemptEntry & {
+  readonly eventId: string;
+  readonly isParked: boolean;
+  /** It was made before the last change of the configuration, and says nothing about the present one. */
+  readonly isOutdated: boolean;
+};
 
 export const isAccepted = (attempt: Attempt | undefined): boolean =>
   attempt?.result === 'delivered' && !attempt.isOutdated;
@@ -33,10 +38,13 @@ export function useAttempt(
   const changedAt = changes.reduce<string>((last, at) => (at && at > last ? at : last), '');
   async function load(signal: AbortSignal): Promise<Attempt | undefined> {
     if (subscription === undefined || id === undefined) return undefined;
-    const attempt = (await client.timeline(id, { signal }))?.entries.findLast(
+    const { entries = [], deliveries = [] } = (await client.timeline(id, { signal })) ?? {};
+    const last = entries.findLast(
       (entry): entry is AttemptEntry => entry.kind === 'attempt' && entry.subscription === subscription,
     );
-    if (attempt === undefined) return undefined;
+    if (last === undefined) return undefined;
+    const isParked = deliveries.some((one) => one.subscription === subscription && one.state === 'parked');
+    const attempt = { ...last, eventId: id, isParked };
     if (attempt.at < changedAt) return { ...attempt, isOutdated: true };
     // A push worker can use the former configuration for a moment after a change.
     const sent = await client
@@ -67,9 +75,10 @@ type Props = {
 
 export function ReceiverAnswer({ subscription, attempt, receiver, event, adviceFor, retest }: Props) {
   const { client, access } = useSession();
-  async function retry(): Promise<Message> {
-    await client.subscription(subscription).resendWaiting();
-    return good('It is sent again now.');
+  async function retry({ eventId, isParked }: Attempt): Promise<Message> {
+    const target = client.subscription(subscription);
+    await (isParked ? target.resendUnfinished([eventId]) : target.resendWaiting());
+    return good(heldText([await target.state()]).trim() || 'It is sent again now.');
   }
   const place = useRef<HTMLDivElement>(null);
   // On a small screen, the answer comes below the edge.
@@ -80,7 +89,7 @@ export function ReceiverAnswer({ subscription, attempt, receiver, event, adviceF
   const isDelivered = attempt.result === 'delivered';
   const retrying = !isDelivered && access.may.manage && (
     <div class="row">
-      <Action icon="send" run={retry}>
+      <Action icon="send" run={() => retry(attempt)}>
         Try again now
       </Action>
     </div>
@@ -100,7 +109,12 @@ export function ReceiverAnswer({ subscription, attempt, receiver, event, adviceF
           {receiver} {isDelivered ? 'has accepted' : 'has not accepted'} {event}
           {isDelivered && attempt.durationMs !== null && ` in ${shortDuration(attempt.durationMs)}`}.
         </strong>
-        {!isDelivered && <p>{adviceFor(attempt.status)} Nothing is lost: it is tried again.</p>}
+        {!isDelivered && (
+          <p>
+            {adviceFor(attempt.status)} Nothing is lost:{' '}
+            {attempt.isParked ? 'it is parked until you try it again.' : 'it is tried again.'}
+          </p>
+        )}
       </Notice>
       <Answer {...attempt} />
       {retrying}
