@@ -17,7 +17,7 @@ beforeEach((context) => context.skip(!hasBrowser, 'there is no Chromium'));
 const dir = temporaryFolder('console');
 const files = { API_KEYS_FILE: join(dir, 'api-keys.json'), SUBSCRIPTIONS_FILE: join(dir, 'subscriptions.json') };
 function keyFor(client: string, ...options: string[]): string {
-  const scopes = 'items:write,items:read,items:deliver,subscriptions:manage';
+  const scopes = 'items:write,items:read,items:delete,items:deliver,subscriptions:manage';
   const args = ['create', '--client', client, '--scopes', scopes, ...options, '--file', files.API_KEYS_FILE];
   const printed = execFileSync(process.execPath, [join(ROOT, 'src/access/main.ts'), ...args], { stdio: 'pipe' });
   return printed.toString().split('\n', 1)[0] ?? '';
@@ -105,15 +105,21 @@ test('signing out ends the other tabs, also one that shows the manual meanwhile'
   await buttonOf(tab, 'Pause').waitFor();
 });
 
-test('the second click of a double click does nothing, also if the button has changed by then', async () => {
-  const page = await pageAt('subscriptions/clicks');
+test('the second click of a double click does nothing, also if the button or the page has changed by then', async () => {
+  const page = await pageAt('subscriptions');
   const actions: string[] = [];
   page.on('request', (request) => request.method() === 'POST' && actions.push(request.url().replace(/.*\//, '')));
+  async function secondClickOn(name: string): Promise<void> {
+    // This moves the pointer there, and waits until the button works.
+    await buttonOf(page, name).click({ trial: true });
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
+  }
+  await page.getByRole('link', { name: 'clicks', exact: true }).click();
+  await secondClickOn('Replay…');
+  expect(await dialogOf(page).count()).toBe(0);
   await buttonOf(page, 'Pause').click();
-  // This moves the pointer there, and waits until the button works.
-  await buttonOf(page, 'Resume').click({ trial: true });
-  await page.mouse.down({ clickCount: 2 });
-  await page.mouse.up({ clickCount: 2 });
+  await secondClickOn('Resume');
   await buttonOf(page, 'Set an end…').click();
   await buttonOf(dialogOf(page), 'Pause').dblclick();
   await expectText(page.getByRole('main'), 'continues by itself at');
@@ -192,6 +198,8 @@ test('the admin sees the problems of all spaces, and their links say what is so'
   await expectText(page.getByRole('main'), /2 events are parked[^]*Active[^]*is in another space/);
   expect(await page.getByRole('main').innerText()).not.toMatch(/no subscription/i);
   expect(await flawsOf(page)).toEqual([]);
+  await page.goto(`${url}/console/subscriptions`);
+  await expectText(cardOf(page, 'In other spaces'), /troubled\s+Active/);
   await page.goto(`${url}/console/subscriptions/never`);
   await expectText(page.getByRole('main'), 'No subscription has this name');
 });
@@ -205,6 +213,9 @@ test('an API key for some subscriptions is not told that nobody gets an event', 
   await expectText(cardOf(page, 'Subscriptions'), 'Other subscriptions may get it');
   await page.getByRole('link', { name: 'Overview', exact: true }).click();
   await expectText(page.getByRole('main'), 'No problems that this API key may see');
+  await page.goto(`${url}/console/events#q=nobody`);
+  await buttonOf(page, 'Erase…').click();
+  await expectText(dialogOf(page), 'Nothing was found in what could be searched');
 });
 
 test('the count of a replay follows new events, and its message says that a paused subscription waits', async () => {

@@ -136,7 +136,12 @@ export function EraseDialog({ text, onClose }: Props) {
         ))}
         {/* After a failure, only a new search can say which of these events still exist. */}
         {hits?.isCut === false && step === 'review' && (
-          <Review hits={events} decisions={decisions} onChange={setDecisions} />
+          <Review
+            hits={events}
+            isAllSearched={hits.unsearched.length === 0}
+            decisions={decisions}
+            onChange={setDecisions}
+          />
         )}
         <Hidden />
         <p role="status" class="muted">

@@ -23,11 +23,13 @@ export function choiceOf(hits: readonly Hit[], decisions: Decisions): Choice {
 
 type Props = {
   readonly hits: readonly Hit[];
+  readonly isAllSearched: boolean;
   readonly decisions: Decisions;
   readonly onChange: (decisions: Decisions) => void;
 };
 
-export function Review({ hits, decisions, onChange }: Props) {
+export function Review({ hits, isAllSearched, decisions, onChange }: Props) {
+  if (hits.length === 0 && !isAllSearched) return <p>Nothing was found in what could be searched.</p>;
   if (hits.length === 0) return <p>No event has this text, in itself or in its delivery history.</p>;
   const choice = choiceOf(hits, decisions);
   const [chosen, histories] = [new Set(choice.chosen), new Set(choice.histories)];

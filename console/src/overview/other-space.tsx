@@ -1,6 +1,6 @@
 // The page of something that the API key cannot open. An operator's status has its problems if it is in another space.
 import { sectionFor } from '../../../src/status/manual-links.ts';
-import { BacklogTable } from '../subscriptions/backlog.tsx';
+import { backlogsElsewhere, BacklogTable } from '../subscriptions/backlog.tsx';
 import { HasLinks, Help } from '../ui/help.tsx';
 import { Loaded } from '../ui/loaded.tsx';
 import { Empty, Notice } from '../ui/parts.tsx';
@@ -34,7 +34,7 @@ export function OtherSpace({ kind, name, definition }: Props) {
     <Loaded data={status}>
       {(snapshot) => {
         const problems = snapshot?.openProblems.filter((one) => one.path === path) ?? [];
-        const backlogs = snapshot?.subscriptions.filter((one) => kind === 'subscription' && one.name === name) ?? [];
+        const backlogs = backlogsElsewhere(snapshot, []).filter((one) => kind === 'subscription' && one.name === name);
         if (space === undefined && problems.length + backlogs.length === 0) {
           return (
             <div class="card">

@@ -9,7 +9,7 @@ import { eventsPath } from '../router.ts';
 import { useSession } from '../session.ts';
 import { NoticesInvitation } from '../setup/notices-view.tsx';
 import { useClients } from '../sources/use-clients.ts';
-import { type Backlog, BacklogTable, isSetUp } from '../subscriptions/backlog.tsx';
+import { type Backlog, backlogsElsewhere, BacklogTable, isSetUp } from '../subscriptions/backlog.tsx';
 import { HasLinks, Help } from '../ui/help.tsx';
 import { sectionFor } from '../../../src/status/manual-links.ts';
 import { Icon } from '../ui/icon.tsx';
@@ -152,7 +152,7 @@ function Overview(props: Props) {
   const { snapshot, backlogs, subscriptions = null, sources, isKnown, isLoadingStatus, lacksRedis = false } = props;
   const hasBanner = outageIn(snapshot) !== undefined || (snapshot?.holding?.webhooks ?? 0) > 0;
   const problems = problemsOf(snapshot, subscriptions, sources, props.clients);
-  const elsewhere = snapshot?.subscriptions.filter(({ name }) => !backlogs.some((own) => own.name === name)) ?? [];
+  const elsewhere = backlogsElsewhere(snapshot, backlogs);
   const total = (state: 'parked' | 'waiting', label: string, note: string, tone: 'bad' | 'warn') => {
     const countIn = (some: readonly Backlog[]) => sum(some.filter(isSetUp).map((backlog) => backlog[state]));
     const others = countIn(elsewhere);

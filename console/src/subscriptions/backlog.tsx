@@ -1,6 +1,6 @@
 // How far subscriptions are, from the API or from the status page, and the table that shows it.
 import type { SubscriptionState } from '../../../client/index.ts';
-import type { SubscriptionCounts } from '../../../src/status/report.ts';
+import type { Snapshot, SubscriptionCounts } from '../../../src/status/report.ts';
 import { percentText, responseTimeText } from '../../../src/status/attempt-texts.ts';
 import { capitalised, duration, number } from '../format.ts';
 import { eventsPath, pathTo } from '../router.ts';
@@ -22,6 +22,13 @@ export const gathersBursts = (setup: SubscriptionState['setup']): boolean =>
 /** One that was removed from the file keeps its position, and can deliver nothing. The pause of a person is no problem. */
 export const isSetUp = ({ state, problem }: Pick<Backlog, 'state' | 'problem'>): boolean =>
   state !== 'paused' || problem === null;
+
+/** An operator's status has the subscriptions of all spaces, and `own` are those that the API key can open. */
+export const backlogsElsewhere = (snapshot: Snapshot | null | undefined, own: readonly Backlog[]): Backlog[] =>
+  (snapshot?.subscriptions ?? [])
+    .filter((one) => !own.some(({ name }) => name === one.name))
+    // That count includes the events of all spaces.
+    .map((one) => ({ ...one, estimates: ['unread'] }));
 
 /** For the message after an action: a paused or stopped subscription sends nothing now. */
 export const heldText = (states: readonly Pick<SubscriptionState, 'name' | 'state'>[]): string =>

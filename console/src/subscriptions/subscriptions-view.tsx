@@ -1,11 +1,13 @@
 // All subscriptions, and their errors.
+import { useStatus } from '../overview/use-status.ts';
 import { useSession } from '../session.ts';
 import { formPath, HISTORY_PATH, NOTICES_PATH } from '../setup/use-setup.tsx';
+import { HasLinks } from '../ui/help.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Loaded } from '../ui/loaded.tsx';
-import { Empty, Heading } from '../ui/parts.tsx';
+import { Card, Empty, Heading } from '../ui/parts.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
-import { BacklogTable, isSetUp } from './backlog.tsx';
+import { backlogsElsewhere, BacklogTable, isSetUp } from './backlog.tsx';
 import { ErrorGroupsCard } from './error-groups.tsx';
 
 /** Each asks for its groups. The others show them on their own pages. */
@@ -14,6 +16,7 @@ const MAX_WITH_ERRORS = 4;
 export function SubscriptionsView() {
   const { client, access } = useSession();
   const data = useData('subscriptions', (signal) => client.subscriptions({ signal }), LIVE_MS);
+  const elsewhere = backlogsElsewhere(useStatus().value, data.value ?? []).filter(isSetUp);
   const failing = (data.value ?? [])
     .filter(isSetUp)
     .filter(({ parked, waiting }) => parked + waiting > 0)
@@ -45,11 +48,18 @@ export function SubscriptionsView() {
           <>
             <div class="card">
               {states.length === 0 ? (
-                <NoSubscriptions isLimited={access.subscriptions !== null} />
+                <NoSubscriptions isLimited={access.subscriptions !== null || elsewhere.length > 0} />
               ) : (
                 <BacklogTable backlogs={states} />
               )}
             </div>
+            {elsewhere.length > 0 && (
+              <Card title="In other spaces" note="only an API key of their space opens them">
+                <HasLinks.Provider value={false}>
+                  <BacklogTable backlogs={elsewhere} />
+                </HasLinks.Provider>
+              </Card>
+            )}
             {failing.map((state) => (
               <ErrorGroupsCard key={state.name} state={state} title={`Errors in ${state.name}`} />
             ))}

@@ -19,12 +19,13 @@ export function useOnce(): readonly [isBusy: boolean, once: (task: () => Promise
   return [isBusy, once];
 }
 
-/** Use it once, at the top. By the second click, the button can mean the opposite, or a dialog can be in its place. */
+/** Use it once, at the top. By the second click, the button can mean the opposite, or a dialog or another page can be there. */
 export function useSingleClicks(): void {
   const beganOnButton = useRef(false);
   function onClick(event: MouseEvent): void {
-    if (event.detail <= 1) beganOnButton.current = (event.target as Element).closest('button') !== null;
-    else if (beganOnButton.current) ignore(event);
+    const isOnButton = (event.target as Element).closest('button') !== null;
+    if (event.detail <= 1) beganOnButton.current = isOnButton;
+    else if (beganOnButton.current || isOnButton) ignore(event);
   }
   useWindowEvent('click', onClick, { capture: true });
   useWindowEvent('keydown', ignoreHeldEnter, { capture: true });
