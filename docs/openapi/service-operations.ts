@@ -6,7 +6,7 @@ import { problemCodes } from '../../src/http/contract/problem-schemas.ts';
 import { ROLES } from '../../src/site/site-watch.ts';
 import { bodyOf, jsonOf } from './examples.ts';
 import { headersOf, REQUEST_HEADERS } from './headers.ts';
-import { problemResponses } from './problem-responses.ts';
+import { problemResponses, responseOf } from './problem-responses.ts';
 
 const { 'X-Request-Id': requestId, 'If-None-Match': ifNoneMatch } = REQUEST_HEADERS;
 const CACHED = headersOf(['ETag']);
@@ -23,6 +23,11 @@ const site = z
   })
   .meta({ description: 'Only with `SITE`, see docs/second-site.md.' });
 
+function noSuchPage() {
+  const { id: _, content, ...problem } = responseOf(['not-found']);
+  return { ...problem, content: { ...content, ...bodyOf('text/html', z.string(), { page: '<!doctype html>…' }) } };
+}
+
 const page = (operationId: string, summary: string, path?: z.ZodObject): ZodOpenApiOperationObject => ({
   operationId,
   tags: ['documents'],
@@ -38,7 +43,8 @@ const page = (operationId: string, summary: string, path?: z.ZodObject): ZodOpen
       content: bodyOf('text/html', z.string(), { page: '<!doctype html>…' }),
     },
     304: NOT_MODIFIED,
-    ...(path ? problemResponses('not-found') : problemResponses()),
+    ...problemResponses(),
+    ...(path && { 404: noSuchPage() }),
   },
 });
 

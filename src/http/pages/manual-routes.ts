@@ -1,6 +1,6 @@
 // The manual at /manual. console/build.mjs renders it from the Markdown files.
 import type { FastifyInstance } from 'fastify';
-import { type FixedResponse, fixedResponse, HTML, JSON_TYPE } from '../response/responses.ts';
+import { type FixedResponse, fixedResponse, JSON_TYPE } from '../response/responses.ts';
 import {
   bar,
   builtFile,
@@ -9,8 +9,8 @@ import {
   fixedPage,
   linkedAt,
   plainPage,
-  rootFor,
   scriptedHeaders,
+  sendNoSuchPage,
 } from './page.ts';
 
 export type Manual = {
@@ -28,7 +28,7 @@ const SEARCH = `<form class="search" role="search" action="/manual" hidden>
 const TOP = bar('Manual', SEARCH).replace('<div', '<a class="button skip" href="#_content">Skip to the content</a>$&');
 
 const NOT_BUILT = `<div class="card padded"><p>The manual is not built. Run <code>npm install</code>, or read the files in <code>docs/</code>.</p></div>`;
-const NOT_FOUND = `<div class="card padded"><p>The manual has no page at this URL. <a href="/manual">Go to its index and search</a>.</p></div>`;
+const NOT_FOUND = 'The manual has no page at this URL. <a href="/manual">Go to its index and search</a>.';
 
 /** By their paths below /manual. Null if it is not built. */
 function responsesOf(read: typeof builtFile): ReadonlyMap<string, FixedResponse> | null {
@@ -63,9 +63,7 @@ export function manualRoutes(app: FastifyInstance, read = builtFile): void {
   for (const url of ['/manual', '/manual/*']) {
     app.get<{ Params: { '*'?: string } }>(url, (request, reply) => {
       const response = responseAt(request.params['*'] ?? '');
-      if (response !== undefined) return response(request, reply);
-      const { html, headers } = plainPage(rootFor(request.url).root, 'No such page', NOT_FOUND);
-      return reply.code(404).type(HTML).headers(headers).send(html);
+      return response === undefined ? sendNoSuchPage(reply, NOT_FOUND) : response(request, reply);
     });
   }
 }

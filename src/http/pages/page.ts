@@ -2,6 +2,7 @@
 // script, so it never gets those of another version while instances are updated.
 import { hash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
+import type { FastifyReply } from 'fastify';
 import { MAX_PAGE_SLASHES } from '../limits/limits.ts';
 import { ProblemError } from '../response/problems.ts';
 import { type FixedResponse, fixedResponse, HTML, strongEtag } from '../response/responses.ts';
@@ -33,7 +34,7 @@ export const linkedAt = (root: string, html: string): string => html.replaceAll(
 export type Page = { readonly html: string; readonly headers: Readonly<Record<string, string>> };
 
 /** The relative path from this URL to the root of the service. `depth` counts the segments of the URL's path. */
-export function rootFor(url: string): { readonly root: string; readonly depth: number } {
+function rootFor(url: string): { readonly root: string; readonly depth: number } {
   const [, ...segments] = url.split('?', 1)[0]?.split('/') ?? [];
   // Each one makes every link of the page longer.
   if (segments.length > MAX_PAGE_SLASHES)
@@ -124,6 +125,13 @@ export function plainPage(root: string, title: string, content: string, policy =
     html: documentWith(title, `<style>${design}</style>`, body),
     headers: pageHeaders({ 'style-src': hashSource(design), ...policy }),
   };
+}
+
+/** People open these URLs in a browser, which would show them the JSON of a problem. `text` is HTML. */
+export function sendNoSuchPage(reply: FastifyReply, text: string): FastifyReply {
+  const content = `<div class="card padded"><p>${text}</p></div>`;
+  const { html, headers } = plainPage(rootFor(reply.request.url).root, 'No such page', content);
+  return reply.code(404).type(HTML).headers(headers).send(html);
 }
 
 /** A table in a card. Cells are HTML. */

@@ -3,10 +3,11 @@ import type { FastifyInstance } from 'fastify';
 import { manualPath } from '../../status/manual-links.ts';
 import { PROBLEMS, type ProblemCode, ProblemError } from '../response/problems.ts';
 import type { FixedResponse } from '../response/responses.ts';
-import { escaped, fixedPage, plainPage, tableWith } from './page.ts';
+import { escaped, fixedPage, plainPage, sendNoSuchPage, tableWith } from './page.ts';
 
 const RETRY = 'docs/api.md#retry-safely';
 const ERROR = 'docs/runbook.md#something-is-wrong';
+const NOT_FOUND = 'No problem has this name. <a href="/problems">See all problems</a>.';
 
 /** Where the manual says more. For the other problems, that is the page about the API. */
 const SECTIONS: Readonly<Partial<Record<ProblemCode, string>>> = {
@@ -50,8 +51,10 @@ export function problemPages(app: FastifyInstance): void {
   const pages = new Map<string, FixedResponse>(codes.map((code) => [code, pageOf(code)]));
   app.get<{ Params: { slug: string } }>('/problems/:slug', (request, reply) => {
     const answer = pages.get(request.params.slug);
-    if (answer === undefined) throw new ProblemError('not-found', 'no problem has this name');
-    return answer(request, reply);
+    if (answer !== undefined) return answer(request, reply);
+    // Programs get the problem that the OpenAPI document names.
+    if (request.headers.accept?.includes('text/html') === true) return sendNoSuchPage(reply, NOT_FOUND);
+    throw new ProblemError('not-found', 'no problem has this name');
   });
 }
 

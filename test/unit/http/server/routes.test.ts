@@ -83,6 +83,9 @@ test('/problems links to a page for each problem, with its status and advice', a
   for (const slug of ['nothing', '__proto__', 'constructor', 'x'.repeat(5_000), '%00']) {
     problemOf(await service.get(`/problems/${slug}`), 404, 'not-found');
   }
+  const page = await service.get('/problems/nothing', { accept: 'text/html,*/*;q=0.8' });
+  expect([page.statusCode, page.headers['content-type']]).toEqual([404, 'text/html; charset=utf-8']);
+  expect(page.body).toContain('No problem has this name');
 });
 
 describe.each([
