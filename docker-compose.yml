@@ -96,7 +96,7 @@ x-redis: &redis
   healthcheck:
     <<: *healthcheck
     test: [CMD, sh, /ops/redis/healthy.sh, node]
-    # Without the RDB preamble, a node with many millions of items loads for minutes, see docs/internals/measurements.md.
+    # Without the RDB preamble, a node with many millions of items loads for minutes, see docs/internals/testing.md#measurements.
     start_period: 20m
   depends_on: &has-secrets
     secrets: { condition: service_completed_successfully }
@@ -157,7 +157,7 @@ services:
     <<: [*service, *data-hosts, *image]
     environment:
       <<: [*archive, *site]
-      # A volume of this machine, unless .env names a bucket. See docs/holding.md.
+      # A volume of this machine, unless .env names a bucket. See docs/webhooks.md#during-an-outage.
       HOLD_URL: ${HOLD_URL:-/holding}
       HOLD_REGION: ${HOLD_REGION:-}
       HOLD_ACCESS_KEY_ID: ${HOLD_ACCESS_KEY_ID:-}
@@ -234,7 +234,7 @@ services:
       resources:
         limits: { memory: 512m, pids: 100, cpus: '1.5' }
 
-  # Completes each failover, see docs/internals/fence.md. One is enough; the second takes over when the first is down.
+  # Completes each failover, see docs/internals/architecture.md#the-fence. One is enough; the second takes over when the first is down.
   keeper:
     <<: [*service, *data-hosts, *image]
     command:
@@ -261,7 +261,7 @@ services:
       resources:
         limits: { memory: 256m, pids: 50, cpus: '0.5' }
 
-  # Copies all items to the archive, and removes old contents from Redis when memory is short. See docs/archive.md.
+  # Copies all items to the archive, and removes old contents from Redis when memory is short. See docs/backup.md.
   archiver:
     <<: [*service, *data-hosts, *image]
     command:

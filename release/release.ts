@@ -29,7 +29,7 @@ edit('CHANGELOG.md', /^## Next$/m, `## ${version}`);
 edit('Dockerfile', /(?<=image\.version=).*/g, version);
 edit('ops/kubernetes/Chart.yaml', /(?<=^(version|appVersion): ).*/gm, version);
 edit('docs/kubernetes.md', /(?<=REGISTRY\/item-integration:)[\d.]+/g, version);
-edit('docs/items.md', /(?<=-t item-integration:)[\d.]+/, version);
+edit('docs/install.md', /(?<=-t item-integration:)[\d.]+/, version);
 edit('client/README.md', /(?<=item-integration-client-)[\d.]+(?=\.tgz)/, version);
 edit('docs/openapi.json', /(?<="version": ").*(?=")/, version);
 run('npm', 'run', 'release-archive', '--', version);

@@ -147,5 +147,5 @@ const howToCorrect = (mistaken: readonly string[]): string[] => [
     `  docker cp NAME:${path} .`,
     `  docker run --rm -i --volumes-from NAME --entrypoint sh IMAGE -c 'cat >${path}' <${basename(path)}`,
   ]),
-  'On a platform without these commands, see docs/reference/container.md#correct-a-file-while-the-container-is-down.',
+  'On a platform without these commands, see docs/install.md#correct-a-file-while-the-container-is-down.',
 ];

@@ -1,4 +1,4 @@
-// How the lasting rates of saves and pushes grow with the instances. docs/internals/measurements.md has the method.
+// How the lasting rates of saves and pushes grow with the instances. docs/internals/testing.md#measurements has the method.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';

@@ -30,7 +30,7 @@ const RARE_COMPOSE_SETTINGS = {
   HOST_ADDRESS: 'On three machines: the IP address of this machine.',
   HOLD_VOLUME: 'On three machines: a shared folder for held webhooks, which the containers see as `/holding`.',
   SHARDS_BEFORE:
-    'Set it to 1 only while the items move from one Redis master to three, see docs/reference/cluster.md#several-redis-masters.',
+    'Set it to 1 only while the items move from one Redis master to three, see docs/redis.md#several-redis-masters.',
 };
 
 /** Compose gives them another meaning than the service. */
@@ -40,7 +40,7 @@ const INTRODUCTION = `All settings are environment variables. A process reads th
 
 | With | Set them |
 |---|---|
-| Docker Compose | in \`.env\`, and run \`./items apply\`. That works for [the settings of Compose](#docker-compose), and for those with "yes" in the column \`.env\`. Compose sets most of the others by itself; the rest, such as \`AUDIT_LOG\`, go into [a Compose file of your own](../items.md#files-of-your-own) |
+| Docker Compose | in \`.env\`, and run \`./items apply\`. That works for [the settings of Compose](#docker-compose), and for those with "yes" in the column \`.env\`. Compose sets most of the others by itself; the rest, such as \`AUDIT_LOG\`, go into [a Compose file of your own](../install.md#files-of-your-own) |
 | \`npm run up\` | in your shell. The command tells you if it ignores a setting that it sets itself |
 | Kubernetes | under \`settings\` in [your values](../kubernetes.md#settings) |
 
@@ -118,7 +118,7 @@ export function settingsPage(): string {
     '### Keeper',
     `The keeper lets only a Redis master save that has every acknowledged item. Start it with \`node src/keeper/main.ts\`. It reads ${sharedBy(keeperSchema)}.`,
     '### Archiver',
-    'Start it with `node src/archiver/main.ts`. It reads the settings of an instance, and requires `ARCHIVE_URL`. See [archive.md](../archive.md).',
+    'Start it with `node src/archiver/main.ts`. It reads the settings of an instance, and requires `ARCHIVE_URL`. See [archive.md](../backup.md).',
     '### The small deployment',
     '`node src/small/main.ts` runs an instance, the push workers and the archiver in one process. It reads the settings of all three, requires `REDIS_URL`, and also reads:',
     table(

@@ -34,10 +34,10 @@ else
   if [ -n "$image" ]; then prepare='docker compose pull --policy missing'; else prepare='docker compose build'; fi
 fi
 echo
-echo 'Or make a backup (docs/reference/by-hand.md#back-up-by-hand), stop all processes, and start this version:'
+echo 'Or make a backup (docs/backup.md#back-up-by-hand), stop all processes, and start this version:'
 printf '  %s\n' "$prepare" \
   'sh ops/compose/keep-redis.sh && docker compose run --rm --no-deps -T secrets' \
   "docker compose --profile '*' stop && docker compose up --wait"
 echo
-echo 'Read docs/update.md#from-an-older-release first, above all with several machines, or a handler in the network "outside".'
+echo 'Read docs/operations.md#from-an-older-release first, above all with several machines, or a handler in the network "outside".'
 exit 1

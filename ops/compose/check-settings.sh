@@ -34,7 +34,7 @@ case ${ARCHIVE:-}:${ARCHIVE_URL:-} in
   :?*) ;;
   # A volume of one machine is no default where instances on other machines must read the archive.
   :) [ -z "${HOSTS:-}" ] && [ "${SHARDS:-}" != managed ] ||
-    refuse 'choose the location of the archive: set ARCHIVE_URL in .env (docs/archive.md#set-it-up). Or set ARCHIVE=none: all contents then stay in Redis until it is full, and a lost Redis costs everything since its last backup' ;;
+    refuse 'choose the location of the archive: set ARCHIVE_URL in .env (docs/backup.md#the-archive). Or set ARCHIVE=none: all contents then stay in Redis until it is full, and a lost Redis costs everything since its last backup' ;;
   none:) [ -n "${HOSTS:-}" ] || [ "${SHARDS:-}" = managed ] ||
     refuse 'ARCHIVE=none is for three machines and a managed Redis. This deployment always has an archive: remove the line from .env' ;;
   *) refuse "ARCHIVE in .env is $ARCHIVE, and can only be \"none\". A location goes into ARCHIVE_URL" ;;
@@ -49,23 +49,23 @@ if [ -n "${SHARDS_FILE:-}" ]; then
     small:small) ;;
     small:1)
       [ -n "${GROW:-}" ] ||
-        refuse 'SMALL=1 is missing in .env: write it there again. To grow to the Sentinel deployment, run "./items grow" (docs/small.md#grow-to-a-sentinel-deployment)'
+        refuse 'SMALL=1 is missing in .env: write it there again. To grow to the Sentinel deployment, run "./items grow" (docs/scaling.md#from-the-small-deployment)'
       echo 'check-settings: the small deployment becomes a Sentinel deployment, with all its data'
       stored=1 && echo 1 >"$SHARDS_FILE"
       ;;
-    small:*) refuse 'the items of this project are in the small deployment: set SMALL=1 in .env, or grow to the Sentinel deployment first (docs/small.md#grow-to-a-sentinel-deployment)' ;;
+    small:*) refuse 'the items of this project are in the small deployment: set SMALL=1 in .env, or grow to the Sentinel deployment first (docs/scaling.md#from-the-small-deployment)' ;;
     *:small)
       grep -qsx small "${SMALL_MARK:-}" ||
-        refuse 'SMALL is set in .env, but the items of this project are not in the small deployment: remove it, or use another COMPOSE_PROJECT_NAME (docs/small.md)'
+        refuse 'SMALL is set in .env, but the items of this project are not in the small deployment: remove it, or use another COMPOSE_PROJECT_NAME (docs/install.md)'
       stored=small && echo small >"$SHARDS_FILE"
       ;;
   esac
   [ "$stored" != managed ] || [ "$SHARDS" = managed ] ||
     refuse 'REDIS_URL is missing in .env, but the items of this project are in a managed Redis'
   [ "$stored" = managed ] || [ "$SHARDS" != managed ] ||
-    refuse 'REDIS_URL is set in .env or in the shell, but the items of this project are in its own Redis: unset it, or use another COMPOSE_PROJECT_NAME (docs/managed-redis.md)'
+    refuse 'REDIS_URL is set in .env or in the shell, but the items of this project are in its own Redis: unset it, or use another COMPOSE_PROJECT_NAME (docs/redis.md)'
   advice="set SHARDS=$stored"
-  [ -n "${HOSTS:-}" ] || [ "$stored" != 1 ] || advice="$advice, or SHARDS_BEFORE=1 until they have moved (docs/reference/cluster.md#several-redis-masters)"
+  [ -n "${HOSTS:-}" ] || [ "$stored" != 1 ] || advice="$advice, or SHARDS_BEFORE=1 until they have moved (docs/redis.md#several-redis-masters)"
   [ "$stored" = "$SHARDS" ] || [ "$stored" = "${SHARDS_BEFORE:-}" ] ||
     refuse "SHARDS in .env is $SHARDS, but the items of this project are in $stored: $advice"
 fi
@@ -85,11 +85,11 @@ if [ -n "${HOSTS:-}" ]; then
   # A volume of one machine would be lost with it, and the others could not read it.
   case "${ARCHIVE_URL:-} ${ARCHIVE_VOLUME:-}" in
     ' ' | s3://* | http://* | https://* | '/archive /'*) ;;
-    *) refuse 'the archive of three machines needs a bucket in ARCHIVE_URL, or ARCHIVE_URL=/archive and a folder that they share in ARCHIVE_VOLUME (docs/archive.md)' ;;
+    *) refuse 'the archive of three machines needs a bucket in ARCHIVE_URL, or ARCHIVE_URL=/archive and a folder that they share in ARCHIVE_VOLUME (docs/backup.md)' ;;
   esac
   case ${HOLD_URL:-} in
     '' | /holding | s3://* | http://* | https://*) ;;
-    *) refuse 'HOLD_URL in .env must name a bucket. Without it, each machine holds webhooks on its own disk, or in the folder HOLD_VOLUME (docs/holding.md)' ;;
+    *) refuse 'HOLD_URL in .env must name a bucket. Without it, each machine holds webhooks on its own disk, or in the folder HOLD_VOLUME (docs/webhooks.md#during-an-outage)' ;;
   esac
   [ -n "${TLS:-}" ] ||
     refuse 'Redis needs TLS between machines: run "sh ops/tls/make-certificates.sh tls" on one of them, and copy tls/ to the others'

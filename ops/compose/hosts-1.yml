@@ -1,4 +1,4 @@
-# One Redis master on three machines, see docs/production.md#three-machines. COMPOSE_FILE in .env adds this file to docker-compose.yml.
+# One Redis master on three machines, see docs/install.md#three-machines. COMPOSE_FILE in .env adds this file to docker-compose.yml.
 
 # The same names as on one machine, with the address of their machine. No host networking: a firewall such as ufw would shut
 # out the containers of its own machine.

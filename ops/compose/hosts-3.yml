@@ -1,4 +1,4 @@
-# Three Redis masters on three machines, see docs/production.md#three-machines. Each machine has one node of each: redis-1 to redis-3.
+# Three Redis masters on three machines, see docs/install.md#three-machines. Each machine has one node of each: redis-1 to redis-3.
 
 x-cluster: &cluster # Some of the nodes; they name the others.
   REDIS_CLUSTER: ${HOST_1:?set it in .env}:6381,${HOST_2:?set it in .env}:6381,${HOST_3:?set it in .env}:6381

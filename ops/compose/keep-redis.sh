@@ -8,7 +8,7 @@ set -eu
 
 # For data of Redis 8.6. Its earlier patches lack security fixes.
 NEWEST_8_6=redis:8.6.8
-MARK=' # An older Redis cannot read the data, see docs/update.md'
+MARK=' # An older Redis cannot read the data, see docs/operations.md'
 IMAGE_SETTING="REDIS_IMAGE=\(.*\)${MARK}[[:space:]]*"
 # A rollback to 1.0.0 or earlier has left this file, which pins the image of Redis. REDIS_IMAGE takes its place.
 FILE=docker-compose.kept-redis.yml
@@ -79,7 +79,7 @@ keep_with_setting() {
   fi
   needed=$(patched "$needed")
   [ -z "$own${REDIS_IMAGE+set}" ] && [ "$(configured_with "$needed")" = "$needed" ] ||
-    fail "$offered cannot read the data. Choose $needed in REDIS_IMAGE, or in your own compose file (docs/update.md#redis-versions)"
+    fail "$offered cannot read the data. Choose $needed in REDIS_IMAGE, or in your own compose file (docs/operations.md#redis-versions)"
   [ "$needed" != "$kept" ] || return 0
   remove_setting "$IMAGE_SETTING"
   add_setting "REDIS_IMAGE=$needed$MARK"

@@ -1,4 +1,4 @@
-# A Redis that somebody else runs, with REDIS_URL in .env. See docker-compose.override.yml and docs/managed-redis.md.
+# A Redis that somebody else runs, with REDIS_URL in .env. See docker-compose.override.yml and docs/redis.md.
 
 # Compose cannot remove services of docker-compose.yml here, so they get 0 replicas.
 x-unused: &unused

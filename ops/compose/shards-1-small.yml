@@ -1,4 +1,4 @@
-# The small deployment, with SMALL=1 in .env: nginx, one Node process and one Redis. See docs/small.md.
+# The small deployment, with SMALL=1 in .env: nginx, one Node process and one Redis. See docs/install.md.
 
 # Compose cannot remove services of docker-compose.yml here, so they get 0 replicas.
 x-unused: &unused

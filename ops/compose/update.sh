@@ -6,7 +6,7 @@
 #   sh ops/compose/update.sh --apply          applies changed settings and files to the version that runs, without a backup
 #
 # First checks the settings and backs up the items. If something is wrong, it stops, and the old version continues: correct
-# that and run it again. docs/update.md describes it.
+# that and run it again. docs/operations.md describes it.
 #
 #   --yes         does not ask before a change that loses something or cannot be undone
 #   --no-backup   makes no backup; only if you have a current one

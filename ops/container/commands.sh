@@ -47,8 +47,8 @@ need_readable() { for path; do [ ! -e "$path" ] || [ -r "$path" ] || refuse_fold
 
 verb_logs() { fail 'The logs are the output of the container: run "docker logs NAME".'; }
 verb_apply() { fail 'The settings are environment variables of the container. Change them, and start a new container on the same volume.'; }
-verb_update() { fail 'To update, make a backup, and start the new image on the same volume. See docs/small.md#update-the-container.'; }
-verb_grow() { fail 'One container has no failover. To grow, restore its backup with Compose. See docs/small.md#move-to-compose.'; }
+verb_update() { fail 'To update, make a backup, and start the new image on the same volume. See docs/operations.md#update-the-container.'; }
+verb_grow() { fail 'One container has no failover. To grow, restore its backup with Compose. See docs/install.md#move-to-compose.'; }
 verb_scale() { verb_grow; }
 
 # --- for backup.sh ---

@@ -169,7 +169,7 @@ restore_text() {
     say '  docker compose run --rm -T --no-deps NODE sh /ops/redis/restore.sh <FILE'
     say
   fi
-  say "See docs/reference/by-hand.md#$section, and for a folder archive/ also docs/backup.md#restore-the-archive."
+  say "See docs/backup.md#$section, and for a folder archive/ also docs/backup.md#restore-the-archive."
 }
 
 # One node of each master. A node that is not in sync refuses, and the next one is asked.
@@ -228,10 +228,10 @@ verb_restore() {
   bucket=$(value_in "$facts" bucket) archive_id=$(value_in "$facts" archiveId)
   say "It is $backup, from $began."
   case $(value_in "$facts" deployment):$archive_id in
-    cluster:*) fail 'It is of a Redis Cluster, which this command cannot restore. Its files redis-N.tar are restored by hand, see docs/reference/by-hand.md#redis-cluster.' ;;
+    cluster:*) fail 'It is of a Redis Cluster, which this command cannot restore. Its files redis-N.tar are restored by hand, see docs/backup.md#redis-cluster.' ;;
     managed:*) fail 'It is of a managed Redis. Restore a snapshot at your provider, and take your files from settings.tar and setup.key.' ;;
-    *:) fail 'It has no archive, which this command needs. Its file redis-all.tar is restored by hand, see docs/reference/by-hand.md#restore-redis-by-hand.' ;;
-    machines:*) [ -n "$is_drill" ] || fail 'It is of three machines. Its file redis-all.tar is restored by hand, see docs/reference/by-hand.md#three-machines.' ;;
+    *:) fail 'It has no archive, which this command needs. Its file redis-all.tar is restored by hand, see docs/backup.md#restore-redis-by-hand.' ;;
+    machines:*) [ -n "$is_drill" ] || fail 'It is of three machines. Its file redis-all.tar is restored by hand, see docs/backup.md#three-machines.' ;;
   esac
   for found in "$backup/setup.key" "$keys_dir/setup.key"; do
     if [ -z "$key_file" ] && [ -s "$found" ]; then key_file=$found; fi

@@ -35,7 +35,7 @@ instance_version() { docker compose exec -T api cat package.json </dev/null | ve
 is_within_rollback() {
   set -- "$1" "$(previous_in <package.json)"
   is_before "$1" "$2" || return 0
-  echo "A rollback goes only to the previous release, $2. For $1, restore a backup that it has made (docs/update.md#when-a-rollback-is-refused)." >&2
+  echo "A rollback goes only to the previous release, $2. For $1, restore a backup that it has made (docs/operations.md#when-a-rollback-is-refused)." >&2
   return 1
 }
 

@@ -93,7 +93,7 @@ update_from_image() {
   edited=$(sed 1d ops/unpacked | while read -r sum size path; do
     [ ! -e "$path" ] || [ "$(cksum <"$path")" = "$sum $size" ] || printf ' %s' "$path"
   done)
-  [ -z "$edited" ] || fail "The update would overwrite your changes in:$edited. Move them to \"Files of your own\" (docs/items.md), and run: docker run --rm $former_image unpack | tar -x"
+  [ -z "$edited" ] || fail "The update would overwrite your changes in:$edited. Move them to \"Files of your own\" (docs/install.md), and run: docker run --rm $former_image unpack | tar -x"
 
   set --
   # Two images with one version number have no order.

@@ -192,7 +192,7 @@ pass_on() {
       if [ -n "$wants_help" ]; then with_user_files --network none -- node "/app/$(program_of archive).ts" --help </dev/null; else pass_to_archiver "$@"; fi
       ;;
     shards)
-      [ "$deployment" = cluster ] || fail '"shards" is for a Redis Cluster, see docs/reference/cluster.md#several-redis-masters.'
+      [ "$deployment" = cluster ] || fail '"shards" is for a Redis Cluster, see docs/redis.md#several-redis-masters.'
       compose run --rm -T shards "$@"
       ;;
     check-files) with_user_files --env "KEYS_DIR=$keys_dir" -- node "/app/$(program_of check-files).ts" "$@" </dev/null ;;

@@ -22,7 +22,7 @@ Or make a backup, stop all processes, and start this version with its chart:
   kubectl -n items delete deployment items-api items-keeper items-push items-archiver --ignore-not-found --cascade=foreground
   helm upgrade items ops/kubernetes -n items --reset-then-reuse-values --wait --set images.service=NEW_IMAGE
 
-Read docs/update.md#from-an-older-release first.
+Read docs/operations.md#from-an-older-release first.
 REFUSAL
   exit 1
 fi

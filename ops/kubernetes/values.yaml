@@ -6,7 +6,7 @@ images:
   service: ''
   nginx: nginx:1.30.9
   # Empty: redis:8.2.11, or redis:8.6.8 for a release that has run 8.6, whose data 8.2 cannot read. If your tool renders the
-  # chart without access to the cluster, as Argo CD does, or if you restore a backup, see docs/update.md#redis-versions.
+  # chart without access to the cluster, as Argo CD does, or if you restore a backup, see docs/operations.md#redis-versions.
   redis: ''
   redisExporter: oliver006/redis_exporter:v1.86.0
   nginxExporter: nginx/nginx-prometheus-exporter:1.5.3
@@ -22,9 +22,9 @@ sources: {}
 subscriptions: {}
 # The files that they name, such as { stripe.secret: whsec_… }.
 secretFiles: {}
-# Settings of the service, see docs/reference/settings.md. With REDIS_URL, the chart runs no Redis: see docs/managed-redis.md.
+# Settings of the service, see docs/reference/settings.md. With REDIS_URL, the chart runs no Redis: see docs/redis.md.
 # Behind a gateway, set PUBLIC_URL and TRUST_PROXY: see docs/proxy.md.
-# ARCHIVE_URL and HOLD_URL are required: a bucket, or "none". See docs/archive.md and docs/holding.md.
+# ARCHIVE_URL and HOLD_URL are required: a bucket, or "none". See docs/backup.md and docs/webhooks.md#during-an-outage.
 # With FORGET_AFTER, such as 90d, later duplicates are new items, and Redis stops growing: see docs/erasure.md#forget-old-items.
 # With both locations, SITE names this site, and STANDBY_OF makes it the standby of another one: see docs/second-site.md.
 settings:

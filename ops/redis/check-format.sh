@@ -16,6 +16,6 @@ for base in "$1"/appendonlydir/*.base.rdb; do
   echo "$ours" | grep -qE "^$too_old\." || continue
   echo "check-format: refused: this data needs $needed, and this is Redis $ours. The data is unchanged. With Compose, set \
 REDIS_IMAGE=$image in .env. With Helm, set images.redis=$image. Without containers, name that redis-server in REDIS_SERVER. \
-In place of the standalone image, use Compose. See docs/update.md#redis-versions" >&2
+In place of the standalone image, use Compose. See docs/operations.md#redis-versions" >&2
   exit 1
 done

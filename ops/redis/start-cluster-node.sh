@@ -1,6 +1,6 @@
 #!/bin/sh
 # Starts one node of a Redis Cluster. The fence keeps it from overwriting newer data, and from being overwritten with older data
-# (docs/internals/fence.md). A node that was master of slots, according to its nodes.conf, starts as a replica if another node
+# (docs/internals/architecture.md#the-fence). A node that was master of slots, according to its nodes.conf, starts as a replica if another node
 # has its slots now. If its data is gone, it waits until the cluster has promoted a replica, because Redis does not replace a
 # master while any node responds at its address. join-cluster.sh joins new nodes to a cluster.
 #

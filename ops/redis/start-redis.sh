@@ -1,6 +1,6 @@
 #!/bin/sh
 # Starts one Redis node in the role that the Sentinels give it. The fence keeps it from overwriting newer data, and from being
-# overwritten with older data (docs/internals/fence.md). It waits, and logs why, only in these cases:
+# overwritten with older data (docs/internals/architecture.md#the-fence). It waits, and logs why, only in these cases:
 #
 #   no majority of Sentinels responds    they do not need Redis to start
 #   they name this node, it is empty     unless all known replicas are empty, too. Sentinel then promotes another node.

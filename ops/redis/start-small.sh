@@ -1,5 +1,5 @@
 #!/bin/sh
-# Starts the only Redis node of the small deployment. It writes to the disk before each reply, see docs/small.md.
+# Starts the only Redis node of the small deployment. It writes to the disk before each reply, see docs/install.md.
 #
 #   REDIS_MAXMEMORY    as for "maxmemory"                                                      (128mb)
 #
@@ -24,7 +24,7 @@ printf '%s\n' "$memory" | grep -qiE '^[1-9][0-9]{0,5}[mg]b$' ||
 # Another node of a set can have newer items, and its Sentinels would later delete what is saved here.
 # shellcheck disable=SC2154 # set by run-node.sh
 if [ -e "$dir/sentinels" ] || { has_data && [ ! -e "$dir/start-as-master" ]; }; then
-  refuse "$dir belongs to a deployment with several nodes. Start that deployment, or restore a backup of it into an empty directory (docs/small.md)"
+  refuse "$dir belongs to a deployment with several nodes. Start that deployment, or restore a backup of it into an empty directory (docs/install.md)"
 fi
 
 # With this file, start-redis.sh makes the node the master of a new set, and then removes it. Its text marks the small deployment.

@@ -1,4 +1,4 @@
-// Keeps the versions that consumers have confirmed in the journal, and gives them back. docs/outdated.md is the manual.
+// Keeps the versions that consumers have confirmed in the journal, and gives them back. docs/subscriptions.md#outdated-events is the manual.
 import type { FileWriter } from '../archive/file-writer.ts';
 import type { JournalPart } from '../archive/journal-file.ts';
 import { addVersionPage, readVersions, type VersionPage } from '../archive/version-pages.ts';

@@ -26,7 +26,7 @@ const REQUEST_TIMEOUT_MS = 120_000;
 const MAX_REPLACED = 20;
 
 const GOOGLE = /(?:^|\.)storage\.googleapis\.com$/;
-const SEE_MANUAL = 'see "Buckets that keep deleted files" in docs/archive.md';
+const SEE_MANUAL = 'see "Buckets that keep deleted files" in docs/backup.md';
 
 type Version = {
   readonly key: string;

@@ -1,4 +1,4 @@
-// Which node may be master, and what the next level must be. No I/O. docs/internals/fence.md has the reasons.
+// Which node may be master, and what the next level must be. No I/O. docs/internals/architecture.md#the-fence has the reasons.
 import { type HeldLevel, isSameLevel, type Level, type Marks } from '../redis/masters/fence-marks.ts';
 import type { NodeState } from './node-state.ts';
 

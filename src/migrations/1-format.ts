@@ -51,5 +51,5 @@ export function layoutBesideFormat2(old: Meta, metas: readonly Meta[], layout: L
   // A resize cannot write the hash of format 2.
   const kept = metas.some(wasResized) ? { ...layout, buckets: oldLayout.buckets } : layout;
   if (describe(oldLayout) === describe(kept)) return layout;
-  return `the data has ${describe(oldLayout)}, but an earlier version has saved items in ${describe(layout)}: stop all instances and run ops/redis/repair.sh, see "Repair the layout" in docs/reference/older-releases.md`;
+  return `the data has ${describe(oldLayout)}, but an earlier version has saved items in ${describe(layout)}: stop all instances and run ops/redis/repair.sh, see "Repair the layout" in docs/operations.md`;
 }

@@ -24,7 +24,7 @@ export const checkUpdate: Step = async ([from = '', hostChanges], { env, readFil
   if (!/^\d+\.\d+\.\d+$/.test(from)) throw new Error(`Name the version that runs now, such as ${previous}.`);
   if (isBefore(from, previous))
     throw new Error(
-      `The version that runs is older than ${previous}, and cannot run beside this one. Either update to ${previous} first, or stop all processes and then start this version. The commands are in docs/update.md#from-an-older-release.`,
+      `The version that runs is older than ${previous}, and cannot run beside this one. Either update to ${previous} first, or stop all processes and then start this version. The commands are in docs/operations.md#from-an-older-release.`,
     );
   const config = loadConfig(env, readFile);
   // The service starts with some of these errors. The update stops by itself at the others.

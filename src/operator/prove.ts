@@ -46,7 +46,7 @@ export const checkArchive: Step = async ([id, bucket = ''], deps) => {
   if (!archive.isBucket) return 0;
   if (found === null)
     throw new Error(
-      'This backup has a copy of the archive, and ARCHIVE_URL names an empty bucket. Restore without ARCHIVE_URL, then see "Copy or move the archive" in docs/archive.md.',
+      'This backup has a copy of the archive, and ARCHIVE_URL names an empty bucket. Restore without ARCHIVE_URL, then see "Copy or move the archive" in docs/backup.md.',
     );
   deps.say('Checking that no other server writes to the bucket.');
   const before = await newestJournal(archive.files);

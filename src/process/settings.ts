@@ -100,7 +100,7 @@ export const settingsSchema = z.object({
   WANTED_PROCESSES_FILE: nonEmpty
     .optional()
     .describe(
-      'File with the number of processes that should run, see docs/reference/notices.md#a-process-is-missing. Compose and the Helm chart write it.',
+      'File with the number of processes that should run, see docs/monitoring.md#a-process-is-missing. Compose and the Helm chart write it.',
     ),
   STREAM_PORT: integer(0, 65_535).optional().describe('Separate port for streams from nginx, over HTTP/2 without TLS.'),
   LOG_LEVEL: z
@@ -112,7 +112,7 @@ export const settingsSchema = z.object({
   REDIS_URL: redisUrl
     .optional()
     .describe(
-      'URL of a managed Redis or a single node, see docs/managed-redis.md. Every instance needs this, REDIS_SENTINELS or REDIS_CLUSTER.',
+      'URL of a managed Redis or a single node, see docs/redis.md. Every instance needs this, REDIS_SENTINELS or REDIS_CLUSTER.',
     ),
   REDIS_SENTINELS: list(address)
     .optional()
@@ -120,7 +120,7 @@ export const settingsSchema = z.object({
   REDIS_CLUSTER: list(address)
     .optional()
     .describe(
-      'Nodes of a Redis Cluster as `host:port,…`. Set it together with REDIS_SENTINELS only while items move to the cluster, see docs/reference/cluster.md#several-redis-masters.',
+      'Nodes of a Redis Cluster as `host:port,…`. Set it together with REDIS_SENTINELS only while items move to the cluster, see docs/redis.md#several-redis-masters.',
     ),
   REDIS_MASTER_NAME: nonEmpty.max(100).default('items').describe('Name of the master in the Sentinels.'),
   REDIS_KEY_PREFIX: z
@@ -192,19 +192,19 @@ export const settingsSchema = z.object({
     .describe('Confirms a `FORGET_AFTER` below `30d`. Many senders let a person resend an event for 30 days.'),
   ARCHIVE_URL: place
     .optional()
-    .describe('The archive: a folder, `s3://BUCKET/PREFIX` or `https://HOST/BUCKET/PREFIX`, see docs/archive.md.'),
+    .describe('The archive: a folder, `s3://BUCKET/PREFIX` or `https://HOST/BUCKET/PREFIX`, see docs/backup.md.'),
   ARCHIVE_REGION: nonEmpty.max(64).default('us-east-1').describe('Region of the bucket.'),
   ARCHIVE_ACCESS_KEY_ID: nonEmpty.optional().describe('Access key of the bucket. Unset: the role or profile of AWS.'),
   ARCHIVE_SECRET_ACCESS_KEY: nonEmpty.optional().describe('Secret of this access key.'),
   SEAL_THREADS: integer(0, 12)
     .optional()
     .describe(
-      'How many threads the archiver may start under load, see docs/archive.md#scale-the-archiver. Unset: two for each core, up to 8, and fewer with little memory.',
+      'How many threads the archiver may start under load, see docs/scaling.md#scale-the-archiver. Unset: two for each core, up to 8, and fewer with little memory.',
     ),
   HOLD_URL: place
     .optional()
     .describe(
-      'Where webhooks are held (buffered) while Redis cannot save them: a folder or bucket, written like ARCHIVE_URL. See docs/holding.md.',
+      'Where webhooks are held (buffered) while Redis cannot save them: a folder or bucket, written like ARCHIVE_URL. See docs/webhooks.md#during-an-outage.',
     ),
   HOLD_REGION: nonEmpty.max(64).optional().describe('Region of that bucket. Unset: ARCHIVE_REGION.'),
   HOLD_ACCESS_KEY_ID: nonEmpty

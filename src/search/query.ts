@@ -1,4 +1,4 @@
-// What a typed text finds. docs/search.md has the rules.
+// What a typed text finds. docs/console.md#search has the rules.
 import { GroupedNumber } from './grouped-number.ts';
 import { readJson } from './json-tokens.ts';
 import { cleaned } from './letters.ts';

@@ -86,5 +86,5 @@ function adviceFor(url: URL, address: string | undefined, targets: readonly stri
   }
   if (url.protocol === 'https:' && host.includes('.')) return `to allow ${host}, the operator ${fix(host)}`;
   const narrows = targets.includes(host) ? 'A host name alone allows no private range. ' : '';
-  return `${host} needs https:// if it is public. ${narrows}If it is a container or in a private network, the operator ${fix(`private:${host}`)}. A container must also join the network "outside" (docs/proxy.md#a-handler-in-a-container)`;
+  return `${host} needs https:// if it is public. ${narrows}If it is a container or in a private network, the operator ${fix(`private:${host}`)}. A container must also join the network "outside" (docs/install.md#files-of-your-own)`;
 }

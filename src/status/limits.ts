@@ -35,7 +35,7 @@ export function limitsIn({ busy, backlogs, isSmall }: LimitFigures): Problem[] {
     limits.push(limit('archiver', REDIS, 'saves wait for the archiver to make room in Redis', SPEED_UP_ARCHIVER));
   } else if (foundBy('redis') > busy.length / 2) {
     const cure =
-      'More instances do not help. Give Redis faster cores and disks, or use several masters: see docs/reference/cluster.md#several-redis-masters.';
+      'More instances do not help. Give Redis faster cores and disks, or use several masters: see docs/redis.md#several-redis-masters.';
     return [limit('redis', REDIS, 'the Redis master is busy nearly all the time, or slow to confirm saves', cure)];
   } else if (foundBy('instances') > busy.length / 2) {
     const what = `${busy.length === 1 ? 'its instance is' : 'its instances are'} busy nearly all the time`;

@@ -6,32 +6,32 @@ import type { ProblemKind } from './report.ts';
 export const manualPath = (section: string): string => section.replace(/^docs\/(.+)\.md/, '/manual/$1');
 
 /** Lists every kind, also those that need no more explanation. */
-const ALL_KINDS = 'docs/reference/notices.md#kinds-of-problems';
-const MISSING_PROCESS = 'docs/reference/notices.md#a-process-is-missing';
+const ALL_KINDS = 'docs/monitoring.md#kinds-of-problems';
+const MISSING_PROCESS = 'docs/monitoring.md#a-process-is-missing';
 const FORGET_AFTER = 'docs/erasure.md#keep-the-events-of-one-source-for-a-shorter-time';
 
 const SECTIONS: Readonly<Partial<Record<ProblemKind, string>>> = {
   'redis-away': 'docs/runbook.md#something-is-wrong',
   'webhooks-held': 'docs/runbook.md#webhooksheld',
   'redis-node': 'docs/runbook.md#redisnodedown',
-  'redis-disk': 'docs/reference/notices.md#the-disk-of-redis',
+  'redis-disk': 'docs/monitoring.md#the-disk-of-redis',
   memory: 'docs/runbook.md#redis-is-full',
   'clock-ahead': 'docs/api.md#after-a-wrong-clock',
   archive: 'docs/runbook.md#archiveunreadable',
   holding: 'docs/runbook.md#webhooks-cannot-be-held-or-saved',
   backup: 'docs/backup.md#back-up',
-  expiry: 'docs/reference/notices.md#expiry-dates',
+  expiry: 'docs/monitoring.md#expiry-dates',
   site: 'docs/second-site.md#watch-it',
   'standby-lag': 'docs/second-site.md#watch-it',
-  setup: 'docs/items.md#find-a-problem',
+  setup: 'docs/runbook.md',
   'proxy-untrusted': 'docs/proxy.md#trust_proxy',
   'instance-silent': MISSING_PROCESS,
   'process-missing': MISSING_PROCESS,
-  'at-limit': 'docs/reference/notices.md#the-service-is-at-its-limit',
+  'at-limit': 'docs/monitoring.md#the-service-is-at-its-limit',
   'source-rejected': 'docs/webhooks.md#rejected-webhooks',
   'source-partly-rejected': 'docs/webhooks.md#rejected-webhooks',
   'source-rejections': 'docs/webhooks.md#rejected-webhooks',
-  'source-overloaded': 'docs/overload.md#after-a-burst',
+  'source-overloaded': 'docs/scaling.md#after-a-burst',
   'source-too-large': 'docs/webhooks.md#large-webhooks',
   'source-refusals': 'docs/webhooks.md#fill-gaps',
   'client-rejected': 'docs/runbook.md#clientrejected',
@@ -44,7 +44,7 @@ const SECTIONS: Readonly<Partial<Record<ProblemKind, string>>> = {
   'source-erasure-announced': FORGET_AFTER,
   'source-erasure-undelivered': FORGET_AFTER,
   'source-erasure-late': FORGET_AFTER,
-  'unknown-source': 'docs/reference/notices.md#webhooks-to-an-unknown-name',
+  'unknown-source': 'docs/monitoring.md#webhooks-to-an-unknown-name',
   'webhooks-kept': 'docs/webhooks.md#recover-rejected-webhooks',
   'subscription-stopped': 'docs/push.md#when-the-endpoint-keeps-failing',
   'subscription-behind': 'docs/reference/delivery.md#the-state-of-a-subscription',

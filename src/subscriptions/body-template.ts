@@ -11,7 +11,7 @@ export const bodyFields = {
   body: z
     .union([z.string(), z.array(z.unknown()), z.record(z.string(), z.unknown())], 'must be a text, an object or a list')
     .optional()
-    .describe('What is sent instead of the item, with placeholders such as `{body:/order}`. See docs/chat.md.'),
+    .describe('What is sent instead of the item, with placeholders such as `{body:/order}`. See docs/templates.md.'),
   type: z
     .string()
     .max(200)
@@ -86,7 +86,7 @@ function mistakeInShape(template: BodyTemplate): string | null {
   if (as === 'original')
     return 'cannot be used with "as": "original", which sends the request of the sender; remove "as"';
   if (as !== 'item' && as !== 'text' && (encoding !== 'json' || typeof body === 'string' || Array.isArray(body)))
-    return `must be the JSON object that ${as} expects; see docs/chat.md`;
+    return `must be the JSON object that ${as} expects; see docs/templates.md`;
   if (typeof body === 'string') {
     const isJson = encoding === 'json' || (template.type === undefined && /^\s*(?:\[\s*)?\{\s*"/.test(body));
     return isJson ? 'is JSON in a text; write it as an object, without quotes around it' : null;

@@ -35,7 +35,7 @@ export const requestFields = {
     .refine((given) => Object.keys(given).length <= MAX_HEADERS, `must be at most ${MAX_HEADERS}`)
     .optional()
     .describe(
-      'Up to 16 headers that are no secret. They can have placeholders: `{ "Title": "Order {body:/order}" }`. See docs/chat.md.',
+      'Up to 16 headers that are no secret. They can have placeholders: `{ "Title": "Order {body:/order}" }`. See docs/templates.md.',
     ),
   ...bodyFields,
 };

@@ -69,7 +69,7 @@ const subscription = z
     where: where
       .default([])
       .describe(
-        'A filter: field paths with the value that each must have, such as `{ "/type": "invoice.paid" }`. A list allows several values, and an object has operators. See docs/filters.md.',
+        'A filter: field paths with the value that each must have, such as `{ "/type": "invoice.paid" }`. A list allows several values, and an object has operators. See docs/subscriptions.md#filters.',
       ),
     from: deliveryStart
       .default('now')
@@ -77,7 +77,7 @@ const subscription = z
     delay: duration
       .optional()
       .describe(
-        'No item is delivered sooner after it was saved, such as `30s`, up to `30d`. With `outdated` and `"then": "skip"`, only the last version of a burst is delivered. See docs/delay.md.',
+        'No item is delivered sooner after it was saved, such as `30s`, up to `30d`. With `outdated` and `"then": "skip"`, only the last version of a burst is delivered. See docs/subscriptions.md#delay-delivery.',
       ),
     leaseSeconds: z
       .int()

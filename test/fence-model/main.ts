@@ -1,4 +1,4 @@
-// node test/fence-model/main.ts: the model of the fence, see docs/internals/fence.md.
+// node test/fence-model/main.ts: the model of the fence, see docs/internals/architecture.md#the-fence.
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { CONTROLS } from './controls.ts';

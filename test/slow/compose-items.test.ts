@@ -109,7 +109,7 @@ async function openServer() {
       const said = await follow('items', 'Install', edit);
       expect(said.trimEnd().split('\n').at(-1)).toBe(`The service runs at ${url}`);
       const apiKey = /items_\w{12}_\S+/.exec(said)?.[0] ?? '';
-      const own = /^```yaml\n([^]*?)^```$/m.exec(readFileSync(join(ROOT, 'docs/items.md'), 'utf8'))?.[1] ?? '';
+      const own = /^```yaml\n([^]*?)^```$/m.exec(readFileSync(join(ROOT, 'docs/install.md'), 'utf8'))?.[1] ?? '';
       writeFileSync(join(dir, 'docker-compose.own.yml'), own.replace('my-handler', handlerImage));
       writeFileSync(join(dir, 'ops/nginx/server.own.conf'), 'location = /own { return 204; }\n');
       await follow('items', 'Files of your own');
@@ -267,7 +267,7 @@ test(
       const former = await nginxDefinition();
       const output = await sender.during(() => server.run(`./items update ${args}`));
       const isSameNginx = (await nginxDefinition()) === former;
-      // A changed nginx needs a new container, and its port is closed once while that starts (docs/update.md).
+      // A changed nginx needs a new container, and its port is closed once while that starts (docs/operations.md).
       const created = await server.run(`docker inspect --format '{{.Created}}' $(docker compose ps --quiet nginx)`);
       const gap = sender.turnedAway.splice(0);
       expect(gap).toMatchObject(isSameNginx ? [] : gap.map((_, i) => ({ n: gap[0]!.n + i, status: 0 })));

@@ -1,4 +1,4 @@
-// Compose goes from one Redis master to three under load, with the commands of docs/reference/cluster.md#several-redis-masters.
+// Compose goes from one Redis master to three under load, with the commands of docs/redis.md#several-redis-masters.
 import { expect, test } from 'vitest';
 import { composeStack, dockerAnswers } from '../support/compose.ts';
 import { atEnd } from '../support/ending.ts';

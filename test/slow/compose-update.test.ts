@@ -1,4 +1,4 @@
-// docs/update.md word for word with real compose: update, go back and update again, under load and with a subscription.
+// docs/operations.md word for word with real compose: update, go back and update again, under load and with a subscription.
 import { expect, test } from 'vitest';
 import { ItemsClient } from '../../client/index.ts';
 import { SOURCES } from '../../stack/events.ts';

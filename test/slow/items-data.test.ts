@@ -1,4 +1,4 @@
-// `./items --data DIR` by docs/items.md: a service without Docker is backed up, lost and restored.
+// `./items --data DIR` by docs/install.md: a service without Docker is backed up, lost and restored.
 import { execFile } from 'node:child_process';
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-// The drill of docs/internals/site-drill.md word for word, with a ledger. Only its variables get other values.
+// The drill of docs/second-site.md word for word, with a ledger. Only its variables get other values.
 import { execFile, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { dirname, join } from 'node:path';

@@ -1,4 +1,4 @@
-// The standalone image by docs/small.md, word for word. Only names, ports and folders differ. A ledger notes every webhook.
+// The standalone image by docs/install.md, word for word. Only names, ports and folders differ. A ledger notes every webhook.
 import { execFile, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -187,7 +187,7 @@ ${commandsOf('small.md', 'Move to Compose').replace('/mnt/backup', backups)}`);
 
 test('a second container waits for the volume, and takes over', LONG, async () => {
   const { folder, name, port, url, logs, inspect, untilHealthy, untilStarted } = await openServer();
-  const file = /^```yaml\n([^]*?)^```$/m.exec(readFileSync(join(ROOT, 'docs/small.md'), 'utf8'))?.[1] ?? '';
+  const file = /^```yaml\n([^]*?)^```$/m.exec(readFileSync(join(ROOT, 'docs/install.md'), 'utf8'))?.[1] ?? '';
   const edited = file.replace('item-integration:standalone', image).replace("'8080:", `'127.0.0.1:${port}:`);
   writeFileSync(join(folder, 'compose.yaml'), edited);
   await run(`docker compose --project-name ${name} up --detach`, folder);

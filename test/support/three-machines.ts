@@ -1,4 +1,4 @@
-// The service on three machines (docs/production.md#three-machines), each with its own Docker engine.
+// The service on three machines (docs/install.md#three-machines), each with its own Docker engine.
 import { execFile, execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { chownSync, cpSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';

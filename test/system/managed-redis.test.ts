@@ -1,4 +1,4 @@
-// The promise of docs/managed-redis.md, at an imitated provider. The chaos suite tests it under load.
+// The promise of docs/redis.md, at an imitated provider. The chaos suite tests it under load.
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { join } from 'node:path';

@@ -84,7 +84,7 @@ test('one line names the version of Node', () => {
 });
 
 test('the chart and the manual name the Redis images that are tested', () => {
-  const files = ['ops/kubernetes/values.yaml', 'docs/update.md', 'docs/reference/by-hand.md', 'SECURITY.md'];
+  const files = ['ops/kubernetes/values.yaml', 'docs/operations.md', 'docs/backup.md', 'SECURITY.md'];
   const named = files.flatMap((file) => read(file).match(/redis:8\.\d+\.\d+/g) ?? []);
   expect(new Set(named)).toEqual(new Set([REDIS_IMAGE, NEWEST_8_6]));
 });

@@ -53,7 +53,7 @@ export function EventsView({ place: { query, searched } }: { readonly place: Rou
   return (
     <KnownSubscriptions.Provider value={subscriptions}>
       {isSearch ? (
-        <Heading title={`Events with “${quoted}”`} help="docs/search.md" parent={['All events', eventsPath()]}>
+        <Heading title={`Events with “${quoted}”`} help="docs/console.md#search" parent={['All events', eventsPath()]}>
           <ReceiptsButton />
         </Heading>
       ) : (

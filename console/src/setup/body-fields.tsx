@@ -55,7 +55,7 @@ export function BodyFields({ places, ...draft }: DraftProps & { readonly places:
           <>
             JSON or a text. A placeholder such as <code>{'{body:/order/id}'}</code> is replaced by that value of the
             event. <code>{'{body:/amount|cents}'}</code> and <code>{'{body:/created|time:Europe/Berlin}'}</code> write
-            an amount and a time. <Help section="docs/chat.md#placeholders" />
+            an amount and a time. <Help section="docs/templates.md#placeholders" />
           </>
         }
       >

@@ -53,7 +53,7 @@ export function Conditions({ entry, onChange, places, trial }: DraftProps & { pl
         {rows.length === 0
           ? 'Without a condition, it takes every event of its sources.'
           : 'An event must meet all conditions. Of several values with commas between them, one is enough.'}{' '}
-        <Help section="docs/filters.md">About filters</Help>
+        <Help section="docs/subscriptions.md#filters">About filters</Help>
       </p>
       {rows.map((row, index) => {
         const set = (part: Partial<Row>): void => replace(rows.with(index, { ...row, ...part }));

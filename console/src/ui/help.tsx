@@ -9,7 +9,7 @@ import { Icon } from './icon.tsx';
 export const HasLinks = createContext(true);
 
 type Props = {
-  /** Such as `docs/filters.md#conditions`. A test follows each one in this form. */
+  /** Such as `docs/subscriptions.md#conditions`. A test follows each one in this form. */
   readonly section: string | null | undefined;
   readonly children?: string;
 };

@@ -5,7 +5,7 @@
 {{- fail "settings.ARCHIVE_URL must name a bucket, or be /archive with a volume that all pods share in archiveClaim" }}
 {{- end }}
 {{- $own := .Values.archiver | default dict }}
-# Copies all items to the archive, and removes old contents from Redis when memory is short. See docs/archive.md.
+# Copies all items to the archive, and removes old contents from Redis when memory is short. See docs/backup.md.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

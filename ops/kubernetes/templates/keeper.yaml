@@ -1,5 +1,5 @@
 {{- if not (include "is-managed" .) }}
-# The keepers complete each failover (docs/internals/fence.md). One is enough; the second one takes over if the first is
+# The keepers complete each failover (docs/internals/architecture.md#the-fence). One is enough; the second one takes over if the first is
 # down.
 apiVersion: apps/v1
 kind: Deployment

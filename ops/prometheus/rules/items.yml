@@ -304,7 +304,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: Less than 15 % of the disk of the archive is free. When it is full, Redis fills.
-          description: Enlarge the disk, or move to a bucket (docs/archive.md#copy-or-move-the-archive).
+          description: Enlarge the disk, or move to a bucket (docs/backup.md#copy-or-move-the-archive).
           runbook_url: docs/runbook.md#archivediskfills
       - alert: ArchiveLags
         expr: |

@@ -196,7 +196,7 @@ export class SetupCheck {
     if (error === null) {
       this.#trial = { passedAt: nodeId };
     } else if (isRefusal(error) && !/^(NOAUTH|WRONGPASS)|DB index/.test(error.message)) {
-      const cure = 'allow it, or use another Redis (docs/managed-redis.md)';
+      const cure = 'allow it, or use another Redis (docs/redis.md)';
       this.#trial = { problem: refusal('a trial of a save at REDIS_URL failed', quoteOf(error), cure) };
     }
   }

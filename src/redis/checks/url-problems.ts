@@ -21,7 +21,7 @@ export type UrlFacts = {
 };
 
 const FAILOVER_LOSES = 'a failover can lose the items of its last seconds, although they were acknowledged';
-const SEE_PAGE = 'See docs/managed-redis.md';
+const SEE_PAGE = 'See docs/redis.md';
 
 /** What can be lost where the operator may have no way to change it. No alert fires for this kind. */
 const risk = (text: string): SetupProblem => certain('durability', 'warns', `${text}. ${SEE_PAGE}`);

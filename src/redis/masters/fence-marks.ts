@@ -1,4 +1,4 @@
-// What a node knows about the fence, see docs/internals/fence.md. Each mark is the name of a Redis user that is off. So ACL SAVE
+// What a node knows about the fence, see docs/internals/architecture.md#the-fence. Each mark is the name of a Redis user that is off. So ACL SAVE
 // writes it to the disk, it can change while Redis is full, and it is neither replicated nor in a backup.
 import type { Redis } from 'ioredis';
 import { isRefusal } from '../connection/faults.ts';

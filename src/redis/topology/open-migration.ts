@@ -1,4 +1,4 @@
-// Opens a Sentinel set and the Redis Cluster to which its partitions move, see docs/reference/cluster.md#several-redis-masters.
+// Opens a Sentinel set and the Redis Cluster to which its partitions move, see docs/redis.md#several-redis-masters.
 import { PollLoop } from '../../poll-loop.ts';
 import type { StoreTarget } from '../connection/connection-options.ts';
 import { IN_CLUSTER, partitionLockKey } from '../data/keys.ts';

@@ -1,7 +1,7 @@
 // What clients were told, and what must follow from it wherever the partition is.
 import type { Story } from '../story.ts';
 
-/** What stays behind by "State in Redis" in docs/internals/invariants.md, or lasts only minutes. */
+/** What stays behind by "State in Redis" in docs/internals/architecture.md, or lasts only minutes. */
 const NOT_MOVED = /^(lock:|new-keys:|feed-mark:|key:\{0\}:hand-over|sub:\{0\}:given:|counts:\{0\} (moving|erased) )/;
 
 /** `unsure`: a request was not confirmed. `old`: it may have expired or been forgotten. */

@@ -53,7 +53,7 @@ test('no command lets npm fetch a foreign package that has the name of one of ou
 });
 
 test('the table of faults names every scenario, and otherwise only existing test files', () => {
-  const rows = read('docs/internals/fault-tests.md').match(/^\| .*(?=\|$)/gm) ?? [];
+  const rows = read('docs/internals/testing.md').match(/^\| .*(?=\|$)/gm) ?? [];
   const named = rows.flatMap((row) => row.slice(row.lastIndexOf('|')).match(/[\w/-]+(?=`)/g) ?? []);
   const scenarios = [...SCENARIOS, ...SITE_SCENARIOS, FORGETTING].map(({ name }) => name);
   expect(scenarios.filter((name) => !named.includes(name))).toEqual([]);
@@ -68,7 +68,7 @@ test('the second set of the manual shares nothing that only one can have', () =>
   // With MONITORING=0, the services after this line are off.
   const [compose = ''] = read('docker-compose.yml').split('# --- monitoring');
   const taken = [...compose.matchAll(/\$\{(\w*PORT|DATA_NETWORK):-([^}]+)\}/g)].map(([, ...pair]) => pair.join('='));
-  const [, text = ''] = /^cat >second\.env <<'END'\n([\s\S]*?)^END$/m.exec(read('docs/reference/by-hand.md')) ?? [];
+  const [, text = ''] = /^cat >second\.env <<'END'\n([\s\S]*?)^END$/m.exec(read('docs/backup.md')) ?? [];
   const changed = text
     .trimEnd()
     .split('\n')

@@ -214,9 +214,9 @@ describe('the product leads to sections that exist', () => {
   test.each([
     ['archive', 'It is empty: see "Rebuild Redis" in docs/backup.md.', 'docs/backup.md#rebuild-redis'],
     ['setup', 'Follow DataLost in docs/runbook.md. Then go on.', 'docs/runbook.md#datalost'],
-    ['setup', 'Allow it (docs/managed-redis.md)', 'docs/managed-redis.md'],
+    ['setup', 'Allow it (docs/redis.md)', 'docs/redis.md'],
     ['proxy-untrusted', 'Set it (docs/proxy.md).', 'docs/proxy.md#trust_proxy'],
-    ['of-a-later-version', 'Wrong.', 'docs/reference/notices.md#kinds-of-problems'],
+    ['of-a-later-version', 'Wrong.', 'docs/monitoring.md#kinds-of-problems'],
   ])('a problem of the kind %s with "%s" leads to %s', (kind, text, section) => {
     expect(sectionFor({ kind, text })).toBe(section);
   });

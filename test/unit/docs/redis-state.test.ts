@@ -1,4 +1,4 @@
-// docs/internals/invariants.md lists every kind of Redis key that the code names, and says whether a rebuild restores it.
+// docs/internals/architecture.md lists every kind of Redis key that the code names, and says whether a rebuild restores it.
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -7,13 +7,13 @@ import * as keys from '../../../src/redis/data/keys.ts';
 const ROOT = join(import.meta.dirname, '../../..');
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 const ADD_ROW =
-  'These Redis keys are missing in the table "State in Redis" of docs/internals/invariants.md; * stands for what varies. Add a row with the ' +
+  'These Redis keys are missing in the table "State in Redis" of docs/internals/architecture.md; * stands for what varies. Add a row with the ' +
   'name, what it holds, and whether a rebuild restores it. If one is no Redis key, add it to NO_KEYS in this test';
 
 /** Texts that are put together like the name of a key. */
 const NO_KEYS = /\.(lua|json)$/;
 
-const ROWS = (read('docs/internals/invariants.md').split('## State in Redis')[1] ?? '')
+const ROWS = (read('docs/internals/architecture.md').split('## State in Redis')[1] ?? '')
   .split('\n')
   .filter((line) => line.startsWith('| `'))
   .map((line) => line.split('|').map((cell) => cell.trim()));

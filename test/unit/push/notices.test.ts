@@ -11,7 +11,7 @@ import { useFakeTime } from '../../support/fake-time.ts';
 
 const ORIGIN = 'https://hooks.example';
 const LINK = `${ORIGIN}/console/sources/my_shop`;
-const MANUAL = `${ORIGIN}/manual/items#find-a-problem`;
+const MANUAL = `${ORIGIN}/manual/runbook`;
 const LINKS = `Manual: ${MANUAL}\n${LINK}`;
 const MARKUP = '<!channel> @everyone *a* [b](c) & {{DATE(x)}}\n# ü';
 

@@ -98,7 +98,7 @@ function expectOnlyOwnMarkup(push: Entry['push'], eventWith: (a: string, b: stri
 const pushOf = ({ push }: Entry) => ({ ...push, url: 'https://a.example', urlFile: undefined });
 
 describe('the recipes of the manual', () => {
-  const manual = readFileSync(new URL('../../../docs/chat.md', import.meta.url), 'utf8');
+  const manual = readFileSync(new URL('../../../docs/templates.md', import.meta.url), 'utf8');
   const files = Array.from(manual.matchAll(/^```json\n(.*?)^```/gms), ([, text = '']) => text);
   const entries = files.flatMap((text) =>
     Object.values((JSON.parse(text) as { subscriptions: Record<string, Entry> }).subscriptions),

@@ -1,4 +1,4 @@
-// Filters with generated items, against a plain reading of docs/filters.md on parsed JSON.
+// Filters with generated items, against a plain reading of docs/subscriptions.md#filters on parsed JSON.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { meets, orderKeyOf, where } from '../../../src/subscriptions/item-filter.ts';
