@@ -63,7 +63,7 @@ test('a search that could not be loaded says so, and works at the next attempt',
 
 test.each([
   ['concepts', 'light', 1_280],
-  ['filters', 'dark', 360],
+  ['subscriptions', 'dark', 360],
 ] as const)(
   '%s has no flaws, also with the results of a search: %s, %i pixels wide',
   async (name, colorScheme, width) => {

@@ -1,4 +1,4 @@
-// The recipes of docs/subscriptions.md#outdated-events with signed webhooks, and the mark in pulls, pushes and commands.
+// The recipes of docs/subscriptions.md#recipes with signed webhooks, and the mark in pulls, pushes and commands.
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ type Headers = Record<string, string>;
 /** An event, how it must come, and further headers. */
 type Sent = readonly [event: object, freshness: string, headers?: Headers];
 
-const page = readFileSync(join(ROOT, 'docs/subscriptions.md#outdated-events'), 'utf8');
+const page = readFileSync(join(ROOT, 'docs/subscriptions.md'), 'utf8');
 const recipes = [...page.matchAll(/```json\n("[^`]*)```/g)].map(([, entry]) => entry);
 const RECIPES = JSON.parse(`{${recipes.join()}}`) as Record<string, { readonly sources: readonly [string] }>;
 

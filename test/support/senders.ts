@@ -15,7 +15,7 @@ const ed25519 = generateKeyPairSync('ed25519');
 const DISCORD_KEY = ed25519.publicKey.export({ type: 'spki', format: 'der' }).subarray(-32).toString('hex');
 const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 });
 
-const [, paypal = ''] = /```json\n(\{[^`]*paypal[^`]*)```/.exec(readFileSync('docs/senders.md#custom-senders', 'utf8')) ?? [];
+const [, paypal = ''] = /```json\n(\{[^`]*paypal[^`]*)```/.exec(readFileSync('docs/senders.md', 'utf8')) ?? [];
 const entries = Object.fromEntries(SENDER_NAMES.map((name) => [name, { verify: { scheme: name, secretFile: name } }]));
 const file = { sources: { ...entries, ...(JSON.parse(paypal) as { sources: object }).sources } };
 export const NAMES = Object.keys(file.sources);

@@ -147,7 +147,7 @@ describe('the search', () => {
   test('finds the page of a task first', () => {
     const inManual = searchIn(manual.sections);
     const pages = ['delete customer', 'transform', 'slack'].map((query) => inManual(query)[0]?.path.split('#')[0]);
-    expect(pages).toEqual(['erasure', 'chat', 'chat']);
+    expect(pages).toEqual(['erasure', 'templates', 'templates']);
   });
 
   test('shows the text around the words, and marks them', () => {

@@ -346,7 +346,7 @@ describe('a warning', () => {
 });
 
 test('the examples of the manual are valid, and get no warning', () => {
-  const page = readFileSync('docs/subscriptions.md#filters', 'utf8');
+  const page = readFileSync('docs/subscriptions.md', 'utf8');
   const examples = [...page.matchAll(/^\| `(\{ ".*\})` \|/gm)].map(([, where = '']) => JSON.parse(where) as object);
   expect(examples.length).toBeGreaterThan(8);
   expect(examples.flatMap((where) => warningsOf(subscriptionWith({ where }), []))).toEqual([]);

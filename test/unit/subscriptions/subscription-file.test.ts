@@ -35,10 +35,10 @@ test.each(['wait', 'continue'])('with an order key, whenParked can be %s', (when
 
 test('the examples of the documentation are right', () => {
   const page = readFileSync(new URL('../../../docs/subscriptions.md', import.meta.url), 'utf8');
-  const examples = [...page.matchAll(/```json\n(.*?)```/gs)].map(([, text = '']) => [
+  const examples = [...page.matchAll(/```json\n(\{.*?)```/gs)].map(([, text = '']) => [
     ...readSubscriptions(text).keys(),
   ]);
-  expect(examples).toEqual([['billing', 'warehouse']]);
+  expect(examples).toEqual([['billing', 'warehouse'], ['invoices'], ['build']]);
 });
 
 test('every mistake has a line with its place', () => {
