@@ -67,7 +67,7 @@ COPY --from=client /app/client/package.json /app/client/LICENSE ./client/
 COPY --from=client /app/client/dist ./client/dist
 COPY --from=commit /COMMIT ./
 
-# The small deployment in one container, see docs/install.md: docker build --target standalone .
+# The small deployment in one container, see docs/install.md#run-one-container: docker build --target standalone .
 FROM node:${NODE_VERSION}-slim AS standalone
 # A new volume gets the owner of /data. No VOLUME: Docker would make an unnamed one, which the next container does not get.
 RUN apt-get update \

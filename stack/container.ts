@@ -45,6 +45,6 @@ export function whereTheContainerIs(port: number, publicUrl: string | undefined)
   return [
     `The console is at ${publicUrl ?? `http://127.0.0.1:${port}, or at the port that you have published for ${port}`}`,
     'Sign in with your admin API key. Unless you have set ADMIN_API_KEY, it is at the top of the log of the first start.',
-    'If it is lost, see docs/install.md#the-admin-api-key, which the service has at /manual/reference/container.',
+    'If it is lost, see docs/install.md#the-admin-api-key, which the service has at /manual/install.',
   ].join('\n');
 }

@@ -1,4 +1,4 @@
-// A backup as docs/backup.md describes it: the files of a replica, and then a copy of the archive.
+// A backup as docs/backup.md#back-up-by-hand describes it: the files of a replica, and then a copy of the archive.
 import { execFile } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';

@@ -85,7 +85,7 @@ if [ -n "${HOSTS:-}" ]; then
   # A volume of one machine would be lost with it, and the others could not read it.
   case "${ARCHIVE_URL:-} ${ARCHIVE_VOLUME:-}" in
     ' ' | s3://* | http://* | https://* | '/archive /'*) ;;
-    *) refuse 'the archive of three machines needs a bucket in ARCHIVE_URL, or ARCHIVE_URL=/archive and a folder that they share in ARCHIVE_VOLUME (docs/backup.md)' ;;
+    *) refuse 'the archive of three machines needs a bucket in ARCHIVE_URL, or ARCHIVE_URL=/archive and a folder that they share in ARCHIVE_VOLUME (docs/backup.md#a-shared-volume)' ;;
   esac
   case ${HOLD_URL:-} in
     '' | /holding | s3://* | http://* | https://*) ;;

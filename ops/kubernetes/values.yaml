@@ -24,7 +24,7 @@ subscriptions: {}
 secretFiles: {}
 # Settings of the service, see docs/reference/settings.md. With REDIS_URL, the chart runs no Redis: see docs/redis.md.
 # Behind a gateway, set PUBLIC_URL and TRUST_PROXY: see docs/proxy.md.
-# ARCHIVE_URL and HOLD_URL are required: a bucket, or "none". See docs/backup.md and docs/webhooks.md#during-an-outage.
+# ARCHIVE_URL and HOLD_URL are required: a bucket, or "none". See docs/backup.md#the-archive and docs/webhooks.md#during-an-outage.
 # With FORGET_AFTER, such as 90d, later duplicates are new items, and Redis stops growing: see docs/erasure.md#forget-old-items.
 # With both locations, SITE names this site, and STANDBY_OF makes it the standby of another one: see docs/second-site.md.
 settings:

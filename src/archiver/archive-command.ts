@@ -38,7 +38,7 @@ export const ARCHIVE_HELP = `archive COMMAND, with the settings of the archiver 
   --accept-loss  for rebuild, repair, take-over and recover: give up the items whose only copy is lost
   --own-data     for take-over: a site that has stepped down goes on with its own data
 
-docs/backup.md, docs/backup.md and docs/second-site.md say when to use which.`;
+docs/backup.md and docs/second-site.md say when to use which.`;
 
 export type CommandDeps = {
   readonly env: Environment;

@@ -192,7 +192,9 @@ export const settingsSchema = z.object({
     .describe('Confirms a `FORGET_AFTER` below `30d`. Many senders let a person resend an event for 30 days.'),
   ARCHIVE_URL: place
     .optional()
-    .describe('The archive: a folder, `s3://BUCKET/PREFIX` or `https://HOST/BUCKET/PREFIX`, see docs/backup.md.'),
+    .describe(
+      'The archive: a folder, `s3://BUCKET/PREFIX` or `https://HOST/BUCKET/PREFIX`, see docs/backup.md#the-archive.',
+    ),
   ARCHIVE_REGION: nonEmpty.max(64).default('us-east-1').describe('Region of the bucket.'),
   ARCHIVE_ACCESS_KEY_ID: nonEmpty.optional().describe('Access key of the bucket. Unset: the role or profile of AWS.'),
   ARCHIVE_SECRET_ACCESS_KEY: nonEmpty.optional().describe('Secret of this access key.'),

@@ -106,13 +106,13 @@ async function openServer() {
     /** Installs, and connects a source and a handler in a container. */
     async install(edit?: (commands: string) => string) {
       const url = `http://127.0.0.1:${env['PORT']}`;
-      const said = await follow('items', 'Install', edit);
+      const said = await follow('install', 'Install from an image', edit);
       expect(said.trimEnd().split('\n').at(-1)).toBe(`The service runs at ${url}`);
       const apiKey = /items_\w{12}_\S+/.exec(said)?.[0] ?? '';
       const own = /^```yaml\n([^]*?)^```$/m.exec(readFileSync(join(ROOT, 'docs/install.md'), 'utf8'))?.[1] ?? '';
       writeFileSync(join(dir, 'docker-compose.own.yml'), own.replace('my-handler', handlerImage));
       writeFileSync(join(dir, 'ops/nginx/server.own.conf'), 'location = /own { return 204; }\n');
-      await follow('items', 'Files of your own');
+      await follow('install', 'Files of your own');
       const sender = ledgerSender(url, apiKey);
       await sender.connect('http://handler:3000/hooks');
       const expectWhole = async (): Promise<void> => {
@@ -222,7 +222,7 @@ test.skipIf(!HAS_GARAGE)(
     const check = `docker run --rm ${repository}:${LATER} update-check | docker compose exec -T api sh`;
     expect(await server.run(check)).toMatch(/^(No change since \S+ affects|\d+ changes? affects?) /m);
     await sender.during(async () => {
-      expect(await server.follow('update', 'Update')).toContain(`The service runs version ${LATER}.`);
+      expect(await server.follow('operations', 'Update')).toContain(`The service runs version ${LATER}.`);
       expect((await server.attempt('./items status')).output).toMatch(new RegExp(`^Version +${LATER}`, 'm'));
       await server.run(
         `./items update ${version} && test ! -e ops/later && grep -x IMAGE=${repository}:${version} .env`,

@@ -48,12 +48,12 @@ test('a restore after the loss of the volumes returns the backup, and what the a
   await consume(1);
   const open = (await client.save('confirmed after the backup')).item;
   await run('docker compose run --rm -T operator sh /ops/redis/settled.sh 2');
-  expect(await follow('reference/by-hand', 'Back up by hand')).toMatch(/backup: redis-2:6379, (master|replica)/);
+  expect(await follow('backup', 'Back up by hand')).toMatch(/backup: redis-2:6379, (master|replica)/);
   const late = (await client.save('saved after the backup')).item;
   await consume(2);
   await writeLastJournalFile();
 
-  await follow('reference/by-hand', 'Restore Redis by hand');
+  await follow('backup', 'Restore Redis by hand');
   const found = await Promise.all([confirmed, open, late].map(({ id }) => client.get(id)));
   expect(found).toEqual([confirmed, open, late]);
   const next = (await client.save('saved after the restore')).item;
@@ -102,7 +102,7 @@ test('the commands for finding faults work, also those under the alerts', SLOW, 
 
 test('a repair of the layout finds the master, and refuses data that is not of the first release', SLOW, async () => {
   const { item } = await client.save('saved before the repair');
-  await expect(follow('reference/older-releases', 'Repair the layout')).rejects.toThrow(
+  await expect(follow('operations', 'Repair the layout')).rejects.toThrow(
     /repair: redis-\d:6379 has no data of the first release/,
   );
   await run('docker compose up --wait');

@@ -34,7 +34,7 @@ const follow = (commands: string): Promise<string> =>
       .replaceAll('http://localhost:8081', second.url),
   );
 const inSecond = (commands: string): string => commands.replaceAll('docker compose', '$& --env-file second.env');
-const restoring = commandsOf('reference/by-hand.md', 'Restore into a second deployment').trim().split('\n');
+const restoring = commandsOf('backup.md', 'Restore into a second deployment').trim().split('\n');
 const itemsAt = async (baseUrl: string) =>
   (await Array.fromAsync(new ItemsClient({ baseUrl }).list())).flatMap(({ items }) => items);
 const contentsAt = async (url: string) => (await itemsAt(url)).map(({ content }) => JSON.stringify(content)).toSorted();
@@ -44,24 +44,24 @@ test('a second set gets the backup and a copy of the archive, and then has all i
   await follow('docker compose up --wait');
   await pour(first.url, { first: 0, count: EVENTS });
   await follow('docker compose run --rm -T operator sh /ops/redis/settled.sh 2');
-  await follow(commandsOf('reference/by-hand.md', 'Back up by hand'));
+  await follow(commandsOf('backup.md', 'Back up by hand'));
   // It writes a last journal file.
   await follow('docker compose stop archiver');
   // The files belong to the user of the container.
   onTestFinished(async () => {
     await follow(`docker compose run --rm --no-deps -v ${copy}:/copy archiver find /copy -mindepth 1 -delete`);
   });
-  await follow(commandsOf('reference/by-hand.md', 'Back up by hand', 1));
+  await follow(commandsOf('backup.md', 'Back up by hand', 1));
 
   await follow(restoring.join('\n'));
-  const checked = await follow(commandsOf('reference/by-hand.md', 'Restore into a second deployment', 1));
+  const checked = await follow(commandsOf('backup.md', 'Restore into a second deployment', 1));
   expect(checked).toContain('The archive is whole.');
   expect(checked).toContain(`Segments have ${EVENTS} items`);
   const items = await itemsAt(first.url);
   expect(items).toHaveLength(EVENTS);
   expect(await itemsAt(second.url)).toEqual(items);
 
-  const [digest, compare = ''] = commandsOf('reference/by-hand.md', 'Compare two Redis nodes').trim().split('\n');
+  const [digest, compare = ''] = commandsOf('backup.md', 'Compare two Redis nodes').trim().split('\n');
   await follow(`${digest}\n${inSecond(compare)}`);
   await new ItemsClient({ baseUrl: first.url }).save('only in the first set');
   await expect(follow(`${digest}\n${inSecond(compare)}`)).rejects.toThrow(/^[<>] /m);

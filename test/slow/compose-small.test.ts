@@ -1,4 +1,4 @@
-// The small deployment with Compose: killed under load, backed up, and grown by the commands of docs/install.md.
+// The small deployment with Compose: killed under load, backed up, and grown by the commands of docs/scaling.md.
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -21,7 +21,7 @@ writeFileSync(
 const stack = await defineStack({ keysDir, env: { MONITORING: '0' } });
 const { url } = stack;
 
-const [, growing = ''] = readFileSync(join(ROOT, 'docs/backup.md'), 'utf8').split('## Grow by hand');
+const [, growing = ''] = readFileSync(join(ROOT, 'docs/scaling.md'), 'utf8').split('## Grow by hand');
 const [commands = ''] = [...growing.matchAll(/^```sh\n([^]*?)^```$/gm)].map(([, block]) => block);
 const small = (line: string): Promise<string> => stack.shell(`set -e; export SMALL=1; ${line}`);
 const grown = (line: string): Promise<string> => stack.shell(`set -e; ${line}`);

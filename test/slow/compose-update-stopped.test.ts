@@ -45,7 +45,7 @@ test('the refusal changes nothing, and its commands bring every item along', { t
     output: expect.stringMatching(/is older than [^]*kubectl -n items delete deployment/) as string,
   });
   const printed = /and start this version:\n((?: {2}.*\n)+)/.exec(output)?.[1]?.replaceAll(/^ {2}/gm, '') ?? output;
-  expect(printed).toBe(commandsOf('update.md', 'Stop, and start the new version'));
+  expect(printed).toBe(commandsOf('operations.md', 'Stop, and start the new version'));
   await run(printed);
 
   expect(await run('docker compose ps --format "{{.Image}}" | grep ^redis: | sort -u')).toBe(`${NEWEST_8_6}\n`);

@@ -9,7 +9,7 @@ import { steadyConsumer, steadySender } from '../support/steady-senders.ts';
 
 needDocker();
 
-const UPDATE = commandsOf('update.md', 'Update with the script');
+const UPDATE = commandsOf('operations.md', 'Update with the script');
 const [LAST = ''] = VERSIONS;
 const restartsIn = (output: string): number => output.match(/^restart-redis: restarting/gm)?.length ?? 0;
 /** Until the next release, a commit has the version number of the last one. */
@@ -67,7 +67,7 @@ test('from the last release and back', { timeout: 3_600_000 }, async ({ skip }) 
   const redisImages = () => run('docker compose ps --format "{{.Image}}" | grep ^redis: | sort -u | cut -d . -f 1-2');
   const newerRedis = await redisImages();
 
-  await step(`${commandsOf('update.md', 'Roll back').trimEnd()} ${LAST}\n`);
+  await step(`${commandsOf('operations.md', 'Roll back').trimEnd()} ${LAST}\n`);
   expect(await runningVersions()).toBe(older);
   expect(await redisImages()).toBe(newerRedis);
   // The push workers that the update has started go on, with the older version.

@@ -15,7 +15,7 @@ import { postJson } from '../support/steady-senders.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const SLOW = { timeout: 900_000 };
-const block = (heading: string, number = 0): string => commandsOf('internals/site-drill.md', heading, number);
+const block = (heading: string, number = 0): string => commandsOf('second-site.md', heading, number);
 
 type Item = { readonly id: string; readonly content: { readonly id: string } };
 
@@ -29,7 +29,7 @@ async function openDrill(bucket: Readonly<Record<string, string>> = {}) {
   const ports = await opened(Ports.reserve());
   const [a, b] = [await ports.get('a'), await ports.get('b')];
   const { ARCHIVE_URL: places, ...keys } = bucket;
-  const start = block('The drill')
+  const start = block('Practise a takeover')
     .replace(/PLACES=\S+ WAY=\S+/, (given) => (places === undefined ? given : `PLACES=${places} WAY=${places}`))
     .replaceAll('/tmp/drill', join(dir, 'drill'))
     .replace('A=8080 B=8090', `A=${a} B=${b}`);

@@ -1,4 +1,4 @@
-// The standalone image by docs/install.md, word for word. Only names, ports and folders differ. A ledger notes every webhook.
+// The standalone image by the manual, word for word. Only names, ports and folders differ. A ledger notes every webhook.
 import { execFile, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -63,7 +63,7 @@ beforeAll(async () => {
   if (!dockerAnswers()) return;
   // STANDALONE_IMAGE names one that is built already.
   const built = process.env['STANDALONE_IMAGE'];
-  const build = commandsOf('small.md', 'Run one container').replace('item-integration:standalone', image);
+  const build = commandsOf('install.md', 'Run one container').replace('item-integration:standalone', image);
   await run(built === undefined ? build : `docker tag ${built} ${image}`);
   await run(`docker build --quiet --tag ${laterImage} - <<'END'
 FROM ${image}
@@ -100,8 +100,8 @@ test('it is killed, updated, restored and moved to Compose, and keeps every webh
   const { folder, giveTo, takeBack, name, port, url, logs, inspect, untilHealthy, untilStarted } = await openServer();
   const backups = join(folder, 'backup');
   const options = `--memory 512m --memory-swap 512m --network ${name} -e PUSH_TARGETS=private:handler`;
-  const commands = (heading: string, block = 0, tag = image): string =>
-    commandsOf('small.md', heading, block)
+  const commands = (page: string, heading: string, block = 0, tag = image): string =>
+    commandsOf(page, heading, block)
       .replace(/^install -d .*/m, `mkdir -p ${backups} && ${giveTo('1000:1000', 'backup')}`)
       .replace('docker run -d', `docker run -d ${options}`)
       .replace(/docker run --rm(?= -v items)/, `docker run --rm ${options}`)
@@ -110,7 +110,7 @@ test('it is killed, updated, restored and moved to Compose, and keeps every webh
       .replace('/mnt/backup:', `${backups}:`)
       .replace('item-integration:standalone', tag);
   const start = async (tag: string): Promise<void> => {
-    await run(commands('Run one container', 1, tag));
+    await run(commands('install.md', 'Run one container', 1, tag));
     await untilStarted();
   };
   const items = (words: string): Promise<string> => run(`docker exec ${name} items ${words}`);
@@ -145,7 +145,7 @@ docker run -d --name ${name}-handler --network ${name} --network-alias handler -
     expect((await logs()).match(API_KEY)).toEqual([apiKey]);
     expect(await logs()).toMatch(/^\{"time".*"request":"POST \/v1\/sources\/shop/m);
 
-    await run(commands('Update the container'));
+    await run(commands('operations.md', 'Update the container'));
     await start(laterImage);
     await acknowledgedMore();
   });
@@ -154,10 +154,10 @@ docker run -d --name ${name}-handler --network ${name} --network-alias handler -
   expect(await items('status')).toContain(LATER);
   await expectLittleMemory(Number(await inspect('.State.Pid')));
 
-  const backedUp = await run(commands('Back up the container'));
+  const backedUp = await run(commands('backup.md', 'Back up the container'));
   expect(backedUp).toContain('The drill passed');
   expect(backedUp).toContain('docker exec NAME items backup /backup --keep 14');
-  const restore = commands('Restore the container', 0, laterImage);
+  const restore = commands('backup.md', 'Restore the container', 0, laterImage);
   await expectRefusal(restore, 'A container runs on this volume');
   await run(`docker stop ${name}`);
   // Docker would have killed it after ten seconds.
@@ -174,20 +174,22 @@ docker run -d --name ${name}-handler --network ${name} --network-alias handler -
   await sender.expectAllKept();
   await expect.poll(undelivered, SLOWLY).toEqual([]);
 
-  await run(commands('Back up the container').replace(' --drill', ''));
+  await run(commands('backup.md', 'Back up the container').replace(' --drill', ''));
   await run(`docker stop ${name} && ${takeBack}`);
   const compose = await operatorsClone({ PORT: `${port}`, MONITORING: '0' });
   // The version of the backup, and its port for the ledger. The settings of the clone stand in for defaults.
   const settings = Object.entries({ ...compose.env, PORT: port }).map((pair) => pair.join('='));
   await compose.run(`sed -i.old 's/"version": "${version}"/"version": "${LATER}"/' package.json && rm .env
 export ${settings.join(' ')}
-${commandsOf('small.md', 'Move to Compose').replace('/mnt/backup', backups)}`);
+${commandsOf('install.md', 'Move to Compose').replace('/mnt/backup', backups)}`);
   await sender.expectAllKept();
 });
 
 test('a second container waits for the volume, and takes over', LONG, async () => {
   const { folder, name, port, url, logs, inspect, untilHealthy, untilStarted } = await openServer();
-  const file = /^```yaml\n([^]*?)^```$/m.exec(readFileSync(join(ROOT, 'docs/install.md'), 'utf8'))?.[1] ?? '';
+  const file =
+    /^### On a platform$[^]*?^```yaml\n([^]*?)^```$/m.exec(readFileSync(join(ROOT, 'docs/install.md'), 'utf8'))?.[1] ??
+    '';
   const edited = file.replace('item-integration:standalone', image).replace("'8080:", `'127.0.0.1:${port}:`);
   writeFileSync(join(folder, 'compose.yaml'), edited);
   await run(`docker compose --project-name ${name} up --detach`, folder);

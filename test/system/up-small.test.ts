@@ -1,4 +1,4 @@
-// `npm run up -- --small` is killed under load, and then grows by the steps of docs/install.md.
+// `npm run up -- --small` is killed under load, and then grows by the steps of docs/scaling.md.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
