@@ -18,7 +18,7 @@ import { deliveries, parked, pause, resend, resume, seek, subscriptions } from '
 import { tail } from './tail-command.ts';
 import { undoImport } from './undo-command.ts';
 
-export const COMMANDS: Readonly<Record<string, Command>> = {
+const COMMANDS: Readonly<Record<string, Command>> = {
   import: importItems,
   undo: undoImport,
   export: exportItems,

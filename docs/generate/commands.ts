@@ -1,19 +1,14 @@
 // Generates docs/reference/commands.md from the help texts.
-import { helpOf } from '../../client/cli/command.ts';
-import { COMMANDS, HELP as CLIENT_HELP } from '../../client/cli/run-items.ts';
-import { KEY_HELP } from '../../src/access/key-command.ts';
+import { HELP as CLIENT_HELP } from '../../client/cli/run-items.ts';
 import { ARCHIVE_HELP } from '../../src/archiver/archive-command.ts';
-import { HELP as CHECK_HELP } from '../../src/check/check-command.ts';
-import { SHARDS_HELP } from '../../src/reshard/shards-command.ts';
-import { UP_HELP } from '../../stack/up-flags.ts';
-import { block, code, page, readProjectFile } from './markdown.ts';
+import { block, page, readProjectFile, table } from './markdown.ts';
 
 const HOW_TO_RUN = `| Commands | Docker Compose | A checkout, without Docker | The installed package | Kubernetes |
 |---|---|---|---|---|
 | [Operate the service](#operate-the-service) | \`./items status\` | \`./items status --data DIR\` | \`npx --no-install items status\` | [\`helm\` and \`kubectl\`](../kubernetes.md) |
 | [Work with items](#work-with-items) | \`./items search 4711\` | \`npx --no-install items search 4711\` | the same | the same, from any machine, with \`ITEMS_URL\` |
-| [\`archive\`](#archive) | \`./items archive verify\` | \`./items archive verify --data DIR\` | \`npx --no-install items archive verify\` | \`kubectl -n items exec deploy/items-archiver -- node src/archiver/command.ts verify\` |
-| [\`check-files\`](#check-files) | \`./items check-files\` | \`npm run check-files\` | \`npx --no-install item-integration check-files\` | in a checkout, before you apply the files |`;
+| [\`archive\`](#operate-the-archive) | \`./items archive verify\` | \`./items archive verify --data DIR\` | \`npx --no-install items archive verify\` | \`kubectl -n items exec deploy/items-archiver -- node src/archiver/command.ts verify\` |
+| [\`check-files\`](#other-commands) | \`./items check-files\` | \`npm run check-files\` | \`npx --no-install item-integration check-files\` | in a checkout, before you apply the files |`;
 
 const CREATE_KEY = `| Deployment | Command |
 |---|---|
@@ -22,37 +17,43 @@ const CREATE_KEY = `| Deployment | Command |
 | The installed package | \`npx --no-install items key create NAME --scopes items:read\` |
 | Kubernetes | Add an entry to \`clients\` in [your values](../kubernetes.md#settings) |
 
-[\`./items key\`](#items-key) lists the scopes and the other options.`;
+[API keys](../api.md#api-keys) explains the scopes.`;
 
-const section = (title: string, help: string): string => `### ${code(title)}\n\n${block(help)}`;
+const OTHER_COMMANDS = table(
+  ['Command', 'Does'],
+  [
+    [
+      '`check-files`',
+      '[Lists every error](../setup.md#check-the-files) in the files of API keys, sources and subscriptions',
+    ],
+    ['`shards`', 'Lists, adds and removes the masters of a Redis Cluster, and moves a Sentinel deployment into one'],
+    ['`npm run up`', 'Starts the whole system as local processes'],
+    ['`npm run key`', 'Creates, lists and revokes API keys without Docker, and adds an encryption key'],
+    [
+      '`item-integration`',
+      'Runs `up`, `key`, `check-files`, `archive` and `shards` from the installed package. `start` starts one instance',
+    ],
+  ],
+);
 
-function operatorSections(): string[] {
-  const [, overview = '', ...others] = readProjectFile('ops/items/help.txt').split(/^== .*\n/m);
-  return [block(overview), ...others.map((help) => section(/^\S+ \S+( --now)?/.exec(help)?.[0] ?? '', help))];
-}
-
-/** That program runs when it is imported. */
-const packageHelp = (): string => /^const HELP = `([^`]+)`/m.exec(readProjectFile('release/command.mjs'))?.[1] ?? '';
+/** The first section of the file lists all commands. */
+const operatorHelp = (): string => readProjectFile('ops/items/help.txt').split(/^== .*\n/m)[1] ?? '';
 
 export const commandsPage = (): string =>
   page(
     'Commands',
-    'This page has the text that each command prints with `--help`.',
+    'This page lists the commands. Add `--help` to one of them for its options, as in `./items backup --help`.',
     '## How to run a command',
     HOW_TO_RUN,
     '### Create an API key',
     CREATE_KEY,
     '## Operate the service',
-    ...operatorSections(),
+    block(operatorHelp()),
     '## Work with items',
     'These commands use the HTTP API, so they work with every deployment.',
     block(CLIENT_HELP),
-    ...Object.entries(COMMANDS).map(([name, command]) => section(`items ${name}`, helpOf(name, command))),
+    '## Operate the archive',
+    block(ARCHIVE_HELP),
     '## Other commands',
-    section('archive', ARCHIVE_HELP),
-    section('check-files', CHECK_HELP),
-    section('shards', SHARDS_HELP),
-    section('npm run up', UP_HELP),
-    section('npm run key', KEY_HELP),
-    section('item-integration', packageHelp()),
+    OTHER_COMMANDS,
   );

@@ -42,6 +42,7 @@ need_own_volume() {
   done
 }
 
+# Only a later version knows whether a rollback from it is safe, and it no longer runs.
 need_known_data() {
   ours=$(version_in <"$home/package.json") last=$(setting VERSION)
   ! is_before "$ours" "${last:-$ours}" ||

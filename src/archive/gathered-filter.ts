@@ -1,5 +1,8 @@
 // A gathered filter says which of many segments can have a term, with one read. Each segment has a Bloom filter of its own in
 // it, a column, so that one can be taken out without reading the others. Each page has one slice of every column.
+//
+// A file begins with a table in JSON and its CRC-32: the version of the terms, and each column's segment and width. Each page
+// then has `width` bytes of each column in turn, and a checksum.
 import { randomBytes } from 'node:crypto';
 import type { TermLists } from '../search/query.ts';
 import { mixed, TERMS_VERSION } from '../search/terms.ts';

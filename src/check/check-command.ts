@@ -10,7 +10,7 @@ import { type AddressesOf, lookUp } from './check-addresses.ts';
 import { checkFiles, type FilePaths, type Findings } from './check-files.ts';
 import { jsonSchemas } from './json-schemas.ts';
 
-export const HELP = `${commandName('check-files')} [FOLDER] [options]
+const HELP = `${commandName('check-files')} [FOLDER] [options]
 
 Lists every error and warning in api-keys.json, sources.json, subscriptions.json and the files that they name. It needs
 no running service.

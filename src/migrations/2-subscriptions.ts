@@ -1,5 +1,9 @@
 // Adopts the subscriptions that release 0.3.0 has worked on: it makes their unfinished items findable, applies `where` to
 // them, and moves those with a rounded order key into the queue of their exact number.
+//
+// The subscription is paused while order keys are corrected. If that is interrupted within a queue, the queue waits until an
+// instance of 2.0 starts again. An item that cannot be read keeps its rounded key, so later items of its number do not wait for
+// it. An item that was leased meanwhile is delivered again if its consumer confirms it at an instance of 1.3.1.
 import { readFileSync } from 'node:fs';
 import { ReplyError } from 'ioredis';
 import pLimit from 'p-limit';

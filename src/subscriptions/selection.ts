@@ -87,7 +87,10 @@ export function refusalToResend(
   return wasWanted || (passes ?? passesFilter(subscription, item)) ? null : 'not-wanted';
 }
 
-/** The order queue that a finished item joins when it is resent. Empty for none. */
+/**
+ * The order queue that a finished item joins when it is resent. Empty for none. Without `keepOrder`, a list gets a queue of its
+ * own, because programs rely on a resend that no parked item holds up.
+ */
 export function resendQueueOf({ orderKey, outdated }: Subscription, item: Item, options: ResendOptions): string {
   const key = orderKey === undefined ? '' : orderKeyOf(orderKey, item);
   if (key === '' || options.keepOrder === true) return key;

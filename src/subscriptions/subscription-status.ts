@@ -7,7 +7,7 @@ import type { Consumer } from './subscription-file.ts';
 type SubscriptionStatus = {
   /** `paused`: by a person, or it was removed. `blocked`: too many items are unfinished. `stopped`: nothing is pushed. */
   readonly state: 'active' | 'paused' | 'blocked' | 'stopped';
-  /** One sentence, or null while it is active or a person has paused it. */
+  /** One sentence, or null while it is active or a person has paused it. Programs tell the two pauses apart by `pausedAt`. */
   readonly problem: string | null;
 };
 

@@ -1,4 +1,4 @@
-// The four rules by which several processes share the archive through losses and restores; see docs/internals/architecture.md.
+// The rules by which several processes share the archive through losses and restores; see src/archiver/README.md.
 import { describe, expect, test } from 'vitest';
 import { openSegment } from '../../src/archive/file-reader.ts';
 import { FileWriter, storeSegment } from '../../src/archive/file-writer.ts';

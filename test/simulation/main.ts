@@ -1,4 +1,4 @@
-// npm run simulate: runs seeded plans, and repeats, shrinks and tells one that fails. See docs/internals/testing.md.
+// npm run simulate: runs seeded plans, and repeats, shrinks and tells one that fails. See test/simulation/README.md.
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';

@@ -84,6 +84,7 @@ export async function takeOver(deps: TakeOverDeps): Promise<number> {
 
   await checkIsNewest(deps, newest);
   const claim = nextClaim(newest, site.name, from);
+  // The mere lack of a mark that the recovery is done would raise an alarm for old takeovers, which have no marks.
   // Before the claim, so that no interruption can lose it. A run that repeats another has it already.
   if (claim.archive !== newest?.archive)
     await writeMark(holding, { number: claim.number, archive: lacking?.archive ?? from, state: 'due' });

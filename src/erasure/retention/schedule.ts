@@ -1,7 +1,10 @@
 // Decides when the events of each source are erased. No I/O. All times are those of Redis, in ms since 1970.
 
 export const DAY_MS = 86_400_000;
-/** A schedule that nobody has kept for longer may be from a backup, or the clock has jumped. */
+/**
+ * A schedule that nobody has kept for longer may be from a backup, or the clock has jumped. Redis cannot tell these from an
+ * outage, and a late erasure can be reported, whereas an early one cannot be undone.
+ */
 export const MAX_GAP_MS = 3_600_000;
 /** Rarely, so that an idle Redis stays idle. */
 const SEEN_EVERY_MS = 300_000;

@@ -1,5 +1,5 @@
 // Reads a large subscription in steps while consumers work, and makes one state of what it finds.
-// "The journal's state of subscriptions" in docs/internals/architecture.md says why the order of the reads skips no item.
+// "The journal's state of subscriptions" in src/archiver/README.md says why the order of the reads skips no item.
 import {
   addPairs,
   type Entries,

@@ -43,7 +43,10 @@ export function compressed(content: Content, digestHint?: string): string | Buff
 /** The bytes of a stored content once it is decompressed. */
 export const plainBytes = (stored: Buffer): number => (stored[0] === MARK ? stored.readUInt32BE(1) : stored.length);
 
-/** The text of a stored content in UTF-8. Throws if it is damaged. */
+/**
+ * The text of a stored content in UTF-8. Throws if it is damaged. Frames are never joined for one call, because a damaged one
+ * could then copy bytes of another item.
+ */
 export function decompressed(stored: Buffer): Buffer {
   if (stored[0] !== MARK) return stored;
   const size = stored.readUInt32BE(1);

@@ -162,6 +162,7 @@ local function passOver(part, id, number)
 end
 
 -- unread -> finished: the contents expired before anybody read them.
+-- They are counted without the filter, or expiry would have to wait until every paused subscription has read them.
 local function passExpired(part)
   local expired = countsOf(part.log).expired
   if not isAfter(expired, part.pos) then return end

@@ -35,7 +35,10 @@ export class UrlConnections {
     for (const [client, id] of this.#nodeIds) if (id !== null && id !== nodeId) this.#reconnect(client);
   }
 
-  /** Makes this cached script the id of a node that hides its own. Empty: there is none. */
+  /**
+   * Makes this cached script the id of a node that hides its own. Empty: there is none. Replicas would copy a Redis key, but they
+   * do not copy the script cache.
+   */
   useMarker(sha1: string): void {
     const isFirst = this.#markerSha1 === '' && sha1 !== '';
     this.#markerSha1 = sha1;

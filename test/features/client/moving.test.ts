@@ -337,7 +337,7 @@ describe('a filled gap', () => {
 });
 
 describe('the commands of docs/import.md#move-from-another-gateway', () => {
-  const page = readFileSync(new URL('../../../docs/import.md#move-from-another-gateway', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/import.md', import.meta.url), 'utf8');
   const body = { action: 'opened' };
   /** A page of each API, with the fields of its OpenAPI document. */
   const PAGES = {

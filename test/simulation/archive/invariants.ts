@@ -1,4 +1,4 @@
-// The checks of a run. docs/internals/testing.md lists their names.
+// The checks of a run. test/simulation/README.md lists their names.
 import { Archiver } from '../../../src/archiver/archiver.ts';
 import { ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
 import type { StoredKeyspace } from '../../../src/redis/data/keys.ts';

@@ -1,4 +1,4 @@
-// The rules of docs/internals/architecture.md that are checked at each call. A broken one does harm only if a further fault
+// The rules of src/archiver/README.md that are checked at each call. A broken one does harm only if a further fault
 // follows at the right moment, so a check of the items alone would need thousands of seeds to notice it.
 import { FORGETTING_VERSION } from '../../../src/redis/data/data-version.ts';
 import { metaKey } from '../../../src/redis/data/keys.ts';

@@ -1,4 +1,4 @@
-// npm run simulate:guards: removes each guard of the archiver in turn, in a copy. See docs/internals/testing.md.
+// npm run simulate:guards: removes each guard of the archiver in turn, in a copy. See test/simulation/README.md.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { globSync, rmSync, writeFileSync } from 'node:fs';

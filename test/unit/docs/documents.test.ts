@@ -1,6 +1,6 @@
 // What our documents say exists: links, settings, commands, tests and versions.
 import { existsSync, globSync, readFileSync } from 'node:fs';
-import { dirname, join, normalize } from 'node:path';
+import { dirname, join, matchesGlob, normalize } from 'node:path';
 import { expect, test } from 'vitest';
 import { FORGETTING } from '../../../chaos/forgetting/names.ts';
 import { SCENARIOS } from '../../../chaos/scenarios/all.ts';
@@ -52,14 +52,15 @@ test('no command lets npm fetch a foreign package that has the name of one of ou
   expect(texts.filter((page) => /npx (items|item-integration)\b/.test(read(page)))).toEqual([]);
 });
 
-test('the table of faults names every scenario, and otherwise only existing test files', () => {
+test('"npm run chaos -- --list" describes every scenario, and the tables of faults name only what exists', () => {
+  const scenarios = [...SCENARIOS, ...SITE_SCENARIOS, FORGETTING];
+  expect(scenarios.filter(({ what }) => what.trim() === '').map(({ name }) => name)).toEqual([]);
   const rows = read('docs/internals/testing.md').match(/^\| .*(?=\|$)/gm) ?? [];
-  const named = rows.flatMap((row) => row.slice(row.lastIndexOf('|')).match(/[\w/-]+(?=`)/g) ?? []);
-  const scenarios = [...SCENARIOS, ...SITE_SCENARIOS, FORGETTING].map(({ name }) => name);
-  expect(scenarios.filter((name) => !named.includes(name))).toEqual([]);
-  const others = named.filter((name) => !scenarios.includes(name));
-  expect(others.length).toBeGreaterThan(0);
-  expect(others.filter((name) => !exists(`test/${name}.test.ts`))).toEqual([]);
+  const named = rows.flatMap((row) => row.slice(row.lastIndexOf('|')).match(/[\w/*-]+(?=`)/g) ?? []);
+  expect(named).toEqual(expect.arrayContaining(['master-kill', 'promoted-*', 'slow/three-machines']));
+  const isKnown = (pattern: string): boolean =>
+    scenarios.some(({ name }) => matchesGlob(name, pattern)) || exists(`test/${pattern}.test.ts`);
+  expect(named.filter((pattern) => !isKnown(pattern))).toEqual([]);
 });
 
 const nameOf = (line: string) => line.split('=')[0];

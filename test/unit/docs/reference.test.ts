@@ -56,10 +56,9 @@ test('the commands include every program of the package, and no help text is emp
     ...(readProjectFile('release/command.mjs').match(/(?<=^ {2}'?)[\w-]+(?='?: ')/gm) ?? []),
     ...(readProjectFile('ops/items/commands.txt').match(/^[\w-]+(?= .* src\/)/gm) ?? []),
   ];
-  // "start" has no options.
-  expect(names.filter((name) => !new RegExp(`^### \`(npm run )?${name}\``, 'm').test(PAGES.commands))).toEqual([
-    'start',
-  ]);
+  expect(
+    names.filter((name) => !new RegExp(`(\`|^)(npm run )?${name}(\`| COMMAND)`, 'm').test(PAGES.commands)),
+  ).toEqual([]);
   expect(PAGES.commands).not.toContain('```text\n\n');
 });
 
