@@ -15,7 +15,11 @@ import { temporaryFolder } from '../support/temporary-folder.ts';
 
 beforeEach((context) => context.skip(!hasBrowser, 'there is no Chromium'));
 const dir = temporaryFolder('console');
-const files = { API_KEYS_FILE: join(dir, 'api-keys.json'), SUBSCRIPTIONS_FILE: join(dir, 'subscriptions.json') };
+const files = {
+  API_KEYS_FILE: join(dir, 'api-keys.json'),
+  SUBSCRIPTIONS_FILE: join(dir, 'subscriptions.json'),
+  SOURCES_FILE: join(dir, 'sources.json'),
+};
 function keyFor(client: string, ...options: string[]): string {
   const scopes = 'items:write,items:read,items:delete,items:deliver,subscriptions:manage';
   const args = ['create', '--client', client, '--scopes', scopes, ...options, '--file', files.API_KEYS_FILE];
@@ -24,6 +28,7 @@ function keyFor(client: string, ...options: string[]): string {
 }
 const keys = {
   admin: keyFor('admin'),
+  owner: keyFor('owner', '--scopes', 'setup,items:read'),
   tenant: keyFor('tenant', '--space', 'acme'),
   narrow: keyFor('narrow', '--subscriptions', 'clicks'),
 };
@@ -44,6 +49,7 @@ const subscriptions = {
   limited: taking('limited', { push: { url: 'https://receiver.test', secretFile: 'secret' } }),
 };
 writeFileSync(files.SUBSCRIPTIONS_FILE, JSON.stringify({ subscriptions }));
+writeFileSync(files.SOURCES_FILE, JSON.stringify({ sources: { partner: { space: 'acme', verify: 'none' } } }));
 const url = await new ServiceProcess({ REDIS_URL: (await RedisServer.started()).url, PUSH_KEY, ...files }).ready();
 const admin = new ItemsClient({ baseUrl: url, apiKey: keys.admin });
 const tenant = new ItemsClient({ baseUrl: url, apiKey: keys.tenant });
@@ -216,6 +222,12 @@ test('an API key for some subscriptions is not told that nobody gets an event', 
   await page.goto(`${url}/console/events#q=nobody`);
   await buttonOf(page, 'Erase…').click();
   await expectText(dialogOf(page), 'Nothing was found in what could be searched');
+});
+
+test('the sources of other spaces are named', async () => {
+  const page = await pageAt('sources', keys.owner);
+  await cardOf(page, 'In other spaces').getByRole('link', { name: 'partner' }).click();
+  await expectText(page.getByRole('main'), 'This source is in another space');
 });
 
 test('the count of a replay follows new events, and its message says that a paused subscription waits', async () => {

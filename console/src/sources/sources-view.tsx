@@ -48,6 +48,8 @@ export function SourcesView() {
   const data = useSources();
   const list = useClients().value;
   const clients = list?.clients.filter(isInUse) ?? [];
+  // Undefined if the API key may not read the configuration.
+  const elsewhere = useSetup().value?.sources.filter(({ entry }) => entry['space'] !== undefined);
   return (
     <>
       <Heading
@@ -72,7 +74,24 @@ export function SourcesView() {
         {(sources) => (
           <>
             {(sources.length > 0 || clients.length === 0) && (
-              <div class="card">{sources.length === 0 ? <NoSources /> : <SourceTable sources={sources} />}</div>
+              <div class="card">
+                {sources.length === 0 ? (
+                  <NoSources isLimited={access.space === null && elsewhere?.length !== 0} />
+                ) : (
+                  <SourceTable sources={sources} />
+                )}
+              </div>
+            )}
+            {elsewhere !== undefined && elsewhere.length > 0 && (
+              <Card title="In other spaces" note="only an API key of their space shows their events">
+                <ul class="padded">
+                  {elsewhere.map(({ name }) => (
+                    <li key={name}>
+                      <a href={pathTo('sources', name)}>{name}</a>
+                    </li>
+                  ))}
+                </ul>
+              </Card>
             )}
             {clients.length > 0 && (
               <Card
@@ -111,8 +130,8 @@ function UnknownNames() {
   );
 }
 
-const NoSources = () => (
-  <Empty title="No sources yet">
+const NoSources = ({ isLimited }: { readonly isLimited: boolean }) => (
+  <Empty title={isLimited ? 'No sources that this API key may see' : 'No sources yet'}>
     <p>
       To receive webhooks, <a href={connectPath()}>connect a sender</a>. Its URL then appears here, and so does each
       program that posts events.
