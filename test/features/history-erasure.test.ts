@@ -1,6 +1,6 @@
 // A worker names one customer in its error about the order of another.
 import { expect, test } from 'vitest';
-import { eraseReviewed } from '../../client/erase-person.ts';
+import { eraseReviewed, proposalFor } from '../../client/erase-person.ts';
 import { findHits } from '../../client/person-search.ts';
 import { evidenceService, evidenceTextIn } from '../support/evidence-service.ts';
 
@@ -18,8 +18,9 @@ test('the order stays parked without the address, and only a kept event with the
   await expect.poll(() => evidenceTextIn(redis)).toContain(MAIL);
 
   const { signal } = new AbortController();
-  const { inHistory, progress } = await findHits(client, [MAIL], { signal });
-  const review = { texts: [MAIL], chosen: [], excluded: [order, own, similar], inHistory, progress };
+  const { events, progress } = await findHits(client, [MAIL], { signal });
+  const { histories } = proposalFor(events);
+  const review = { texts: [MAIL], chosen: [], histories, excluded: [order, own, similar], progress };
   const receipt = await eraseReviewed(client, review, { signal });
   expect(receipt).toMatchObject({ erasedHistory: [order], remaining: [own], isComplete: false });
   expect(await client.timeline(order)).toMatchObject({

@@ -4,7 +4,8 @@ import type { OpenProblem } from '../../../client/index.ts';
 import { byUrgency } from '../../../console/src/events/urgent-problems.ts';
 import { problemsOf } from '../../../console/src/overview/problems.ts';
 
-const having = (...kinds: string[]) => kinds.map((kind) => ({ problems: [{ kind, name: kind } as OpenProblem] }));
+const having = (...kinds: string[]) =>
+  kinds.map((kind) => ({ name: kind, problems: [{ kind, name: kind } as OpenProblem] }));
 const of = (name: string, ...kinds: string[]) => ({ problems: kinds.map((kind) => ({ kind, name }) as OpenProblem) });
 
 test('a handler that is down comes first, and rejected requests last', () => {

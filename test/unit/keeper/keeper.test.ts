@@ -131,7 +131,8 @@ describe('with the fence, the keeper', () => {
   });
 
   test('opens no level without a member that has just been promoted, but without one that is gone', async () => {
-    const readings = (c: Partial<NodeReading>) => ({ a: leading(2, ALL), b: holding(2), c: holding(2, c) });
+    const others = { a: leading(2, ALL), b: holding(2) };
+    const readings = (c: Partial<NodeReading>) => ({ ...others, c: holding(2, c) });
     expect(await actions(readings({ isLinked: false, follows: null }), {})).not.toContain('session at a');
     expect(await actions(readings({ isLinked: false }), { isFailingOver: true })).not.toContain('session at a');
     expect(await actions(readings({ isLinked: false }), {})).toContain('session at a');
