@@ -8,28 +8,8 @@ import type { OutageCause } from './outage-cause.ts';
 import { problemsIn, SILENT_AFTER_MS } from './problems.ts';
 import type { RoleReport } from './processes.ts';
 import { problemsOfRedis } from './redis-problems.ts';
-import {
-  type BackupReport,
-  type BusyPart,
-  type Finding,
-  type HoldingReport,
-  type InstanceReport,
-  MAX_FINDINGS,
-  MAX_PROBLEM_LENGTH,
-  MAX_PROBLEMS,
-  OUTCOMES,
-  PAST_SECONDS,
-  type PerOutcome,
-  type Problem,
-  readBusy,
-  readFindings,
-  readReport,
-  type SetReport,
-  type Snapshot,
-  type StatusChannel,
-  type StorageReport,
-  type SubscriptionCounts,
-} from './report.ts';
+import type { SetReport } from '../redis/masters/set-report.ts';
+import { type BackupReport, type BusyPart, type Finding, type HoldingReport, type InstanceReport, MAX_FINDINGS, MAX_PROBLEM_LENGTH, MAX_PROBLEMS, OUTCOMES, PAST_SECONDS, type PerOutcome, type Problem, readBusy, readFindings, readReport, type Snapshot, type StatusChannel, type StorageReport, type SubscriptionCounts } from './report.ts';
 
 /** What a store contributes. */
 export type StoreReports = {

@@ -1,5 +1,14 @@
 // How much memory the index takes. Redis keeps a hash compact up to 512 entries, and all buckets fill at the same pace.
-import type { StorageReport } from './report.ts';
+
+/** The part of a report about Redis that its index depends on. */
+type IndexFacts = {
+  readonly items: number;
+  readonly expired: number;
+  readonly forgotten?: number;
+  readonly limitBytes: number | null;
+  readonly forgetAfterMs?: number;
+  readonly layout?: { readonly partitions: number; readonly buckets: number };
+};
 
 export const DEFAULT_BUCKETS = 4_096;
 export const MAX_BUCKETS = 65_536;
@@ -29,10 +38,10 @@ export function bucketsFor(items: number, partitions: number, buckets: number): 
 export const bucketsForMemory = (limitBytes: number, partitions: number, buckets = DEFAULT_BUCKETS): number =>
   bucketsFor(limitBytes / PLANNED_ITEM_BYTES, partitions, buckets);
 
-export const indexedItemsIn = ({ items, expired, forgotten = 0 }: StorageReport): number => items + expired - forgotten;
+export const indexedItemsIn = ({ items, expired, forgotten = 0 }: IndexFacts): number => items + expired - forgotten;
 
 /** The bytes of the index of this Redis with so many items. */
-export function indexBytes(items: number, { layout, forgetAfterMs }: StorageReport): number {
+export function indexBytes(items: number, { layout, forgetAfterMs }: IndexFacts): number {
   const hashes = layout === undefined ? Infinity : layout.partitions * layout.buckets;
   if (items <= compactItems(hashes)) return items * INDEX_ENTRY_BYTES;
   // A hash that was too large once stays large. FORGET_AFTER keeps replacing its entries, so its peak counts.
@@ -46,7 +55,7 @@ export function indexBytes(items: number, { layout, forgetAfterMs }: StorageRepo
  * The buckets that the index should get, once half of its compact size is used. It does not depend on the rate, so no burst
  * raises it. Null also if Redis would be full first, or if FORGET_AFTER has stopped the growth in time.
  */
-export function bucketsNeeded(storage: StorageReport): number | null {
+export function bucketsNeeded(storage: IndexFacts): number | null {
   const { layout, limitBytes, forgotten = 0 } = storage;
   if (layout === undefined) return null;
   const { partitions, buckets } = layout;

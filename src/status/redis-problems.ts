@@ -1,7 +1,8 @@
 // What the status says while Redis or a part of it does not respond. It says "down" only if a connection has failed.
 import type { OutageCause } from './outage-cause.ts';
 import { problem, REDIS, redisAway } from './problems.ts';
-import type { DataNode, InstanceReport, Problem, SetReport } from './report.ts';
+import type { DataNode, SetReport } from '../redis/masters/set-report.ts';
+import type { InstanceReport, Problem } from './report.ts';
 
 const ADD_CPU = 'Stop other work, or add CPUs. If that does not help, read the log of Redis.';
 

@@ -1,5 +1,6 @@
 // The data of the status page. It contains no items and no names of clients.
 import { z } from 'zod';
+import type { Failover, SetReport } from '../redis/masters/set-report.ts';
 import type { FailureCause } from './attempt-texts.ts';
 import { type RoleReport, ROLES } from './processes.ts';
 
@@ -16,14 +17,7 @@ const count = z.number().nonnegative();
 const name = z.string().max(256);
 const perOutcome = z.object({ saved: count, duplicate: count, replayed: count, invalid: count, failed: count });
 
-const failover = z.object({
-  from: name,
-  to: name,
-  /** When the new master was first seen, in milliseconds since 1970. */
-  at: count,
-  /** The time from the last poll that found the former master to the first that found the new one. */
-  withoutMasterMs: count,
-});
+const failover = z.object({ from: name, to: name, at: count, withoutMasterMs: count }) satisfies z.ZodType<Failover>;
 
 const sourceCounts = z.object({
   name: z.string().max(64),
@@ -158,33 +152,8 @@ export type Finding = z.infer<typeof findingsReport>['findings'][number];
 
 /** Items by outcome, as totals or per second. */
 export type PerOutcome = z.infer<typeof perOutcome>;
-export type Failover = z.infer<typeof failover>;
 export type SourceCounts = z.infer<typeof sourceCounts>;
 export type InstanceReport = z.infer<typeof instanceReport>;
-
-/** A Redis node, as `host:port`. */
-export type DataNode = {
-  readonly address: string;
-  /** `absent`: known to the voters, but not connected to the master. `unknown`: there is no master to query. */
-  readonly state: 'master' | 'in-sync' | 'behind' | 'absent' | 'down' | 'unknown';
-  /** Bytes that the replica has not acknowledged; null if unknown. */
-  readonly lagBytes: number | null;
-  /** Whether it could be promoted, so that saves wait for it. */
-  readonly isRequired: boolean;
-};
-
-/** A master and its replicas as one instance sees them. */
-export type SetReport = {
-  /** The value of the metrics label `shard`. */
-  readonly name: string;
-  /** Null unless a majority of the voters and the node itself agree on the master. */
-  readonly master: string | null;
-  readonly isFailingOver: boolean;
-  /** The nodes that elect the next master: how many respond, and how many exist. */
-  readonly voters: { readonly kind: 'Sentinels' | 'Masters'; readonly answering: number; readonly all: number };
-  readonly nodes: readonly DataNode[];
-  readonly failover: Failover | null;
-};
 
 /** The memory use of all Redis masters. */
 export type StorageReport = {

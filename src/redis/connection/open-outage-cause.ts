@@ -2,7 +2,7 @@
 import { connect } from 'node:net';
 import { cpus, loadavg } from 'node:os';
 import { type OutageCause, watchOutageCause } from '../../status/outage-cause.ts';
-import type { SetReport } from '../../status/report.ts';
+import type { SetReport } from '../masters/set-report.ts';
 import { addressOf, type StoreTarget } from './connection-options.ts';
 
 /** Linux needs several seconds to find that nobody has an IP address, such as that of a stopped container. */

@@ -1,7 +1,7 @@
 // Reads up to when the archive and each node have cleaned their files.
 import { CLOCK_MARGIN_MS, type Reported, type StoreFacts } from '../../erasure/status.ts';
 import { ServiceFailure } from '../../items/errors.ts';
-import type { SetReport } from '../../status/report.ts';
+import type { SetReport } from '../masters/set-report.ts';
 import type { StoreTarget } from '../connection/connection-options.ts';
 import { reasonOf } from '../connection/faults.ts';
 import { readKeptCounts } from '../data/kept-counts.ts';

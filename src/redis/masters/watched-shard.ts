@@ -1,7 +1,7 @@
 // A master with its replicas, as those who elect the next master report it. Decides which replicas must confirm a save, and
 // for how long that is known.
 import { isDeepStrictEqual } from 'node:util';
-import type { DataNode, Failover, SetReport } from '../../status/report.ts';
+import type { DataNode, Failover, SetReport } from './set-report.ts';
 import { peersOf } from '../connection/peers.ts';
 import type { StoreAccess } from '../connection/connection-options.ts';
 import type { Marks } from './fence-marks.ts';

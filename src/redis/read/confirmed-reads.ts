@@ -5,22 +5,21 @@ import type { ExpiredItem, Item } from '../../items/item.ts';
 import { type ItemPosition, parseItemId, type StreamPosition } from '../../items/log-id.ts';
 import type { ItemCounts, ItemPage, ItemStore, ListCursor, ListOptions, ListOrder } from '../../items/ports.ts';
 import { retryUntil } from '../../items/retry.ts';
-import type { EventLog, ScanOptions } from '../../search/event-log.ts';
 import { type Keyspace, partitionOf } from '../data/keys.ts';
 import { allPartitions } from '../data/shards.ts';
 import type { MasterProofs } from './master-proofs.ts';
 
-type Deps = { readonly proofs: MasterProofs; readonly keyspace: Keyspace; readonly deadlineMs: number };
+export type ProofDeps = { readonly proofs: MasterProofs; readonly keyspace: Keyspace; readonly deadlineMs: number };
 
 /** The last items of an ascending list wait only for this part of the deadline, because they can be returned without a proof. */
 const SHARE_FOR_LAST_PAGE = 1 / 4;
 
-const unconfirmed = (): ServiceFailure =>
+export const unconfirmed = (): ServiceFailure =>
   new ServiceFailure('store-unavailable', 'the replicas do not confirm that the master has all items');
 
 /** Reads after a proof, and again if the connection has changed meanwhile. Undefined if there is no proof in time. */
 async function tryProven<T>(
-  { proofs, deadlineMs }: Deps,
+  { proofs, deadlineMs }: ProofDeps,
   partitions: readonly number[],
   sinceMs: number,
   read: () => Promise<T>,
@@ -32,7 +31,7 @@ async function tryProven<T>(
   return undefined;
 }
 
-async function proven<T>(...args: Parameters<typeof tryProven<T>>): Promise<T> {
+export async function proven<T>(...args: Parameters<typeof tryProven<T>>): Promise<T> {
   const result = await tryProven(...args);
   if (result === undefined) throw unconfirmed();
   return result;
@@ -41,9 +40,9 @@ async function proven<T>(...args: Parameters<typeof tryProven<T>>): Promise<T> {
 /** An item that is found needs no proof, so it can be read without replicas. */
 export class ConfirmedItems implements ItemStore {
   readonly unconfirmed: ItemStore;
-  readonly #deps: Deps;
+  readonly #deps: ProofDeps;
 
-  constructor(items: ItemStore, deps: Deps) {
+  constructor(items: ItemStore, deps: ProofDeps) {
     this.unconfirmed = items;
     this.#deps = deps;
   }
@@ -104,21 +103,4 @@ function withoutEnd(page: ItemPage, partitions: readonly number[], from: ListCur
     positions[partition] = { ms, seq };
   }
   return { ...page, next: page.next ?? { order: 'asc', positions } };
-}
-
-/** Searches go downwards, so each of their pages begins with a proof. */
-export function confirmedEventLog(log: EventLog, deps: Deps): EventLog {
-  /** The scans of one page have the same options, and share a proof. */
-  const startsMs = new WeakMap<ScanOptions, number>();
-  return {
-    ends: async () => proven(deps, allPartitions(deps.keyspace), performance.now(), () => log.ends()),
-    async *scan(range, options) {
-      const sinceMs = startsMs.get(options) ?? performance.now();
-      startsMs.set(options, sinceMs);
-      const deadlineMs = performance.now() + deps.deadlineMs;
-      if (!(await deps.proofs.obtain([range.partition], sinceMs, deadlineMs))) throw unconfirmed();
-      yield* log.scan(range, options);
-    },
-    expiredUntilMs: () => log.expiredUntilMs(),
-  };
 }

@@ -1,5 +1,6 @@
 // Opens the Redis behind a URL, a Sentinel set or a Redis Cluster: connections to its masters, and all that watches them.
-import type { SetReport, StatusChannel } from '../../status/report.ts';
+import type { SetReport } from '../masters/set-report.ts';
+import type { StatusChannel } from '../../status/report.ts';
 import type { Redis } from 'ioredis';
 import type { GuardShard, ShardGuard } from '../read-through/archive-guard.ts';
 import {

@@ -1,7 +1,8 @@
 // The data of the status page: rates, instances, and no work without viewers.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { type AggregatorDeps, StatusAggregator } from '../../../src/status/aggregator.ts';
-import { PAST_SECONDS, readReport, type SetReport, type Snapshot } from '../../../src/status/report.ts';
+import type { SetReport } from '../../../src/redis/masters/set-report.ts';
+import { PAST_SECONDS, readReport, type Snapshot } from '../../../src/status/report.ts';
 import { Roster } from '../../../src/status/roster.ts';
 import { latestSnapshots } from '../../../src/status/snapshots.ts';
 import { sourceRejected } from '../../../src/status/source-problems.ts';

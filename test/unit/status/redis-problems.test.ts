@@ -5,7 +5,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { openOutageCause } from '../../../src/redis/connection/open-outage-cause.ts';
 import { watchOutageCause } from '../../../src/status/outage-cause.ts';
 import { problemsOfRedis } from '../../../src/status/redis-problems.ts';
-import type { DataNode, InstanceReport, SetReport } from '../../../src/status/report.ts';
+import type { DataNode, SetReport } from '../../../src/redis/masters/set-report.ts';
+import type { InstanceReport } from '../../../src/status/report.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
 const WHOLE: SetReport = {
