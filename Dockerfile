@@ -20,8 +20,7 @@ COPY console/package.json ./console/
 RUN npm ci --workspace console --ignore-scripts --no-audit --no-fund
 COPY client ./client
 COPY console ./console
-COPY src/status ./src/status
-COPY src/subscriptions/secret-path.ts ./src/subscriptions/
+COPY src ./src
 # The manual.
 COPY README.md SECURITY.md CHANGELOG.md ./
 COPY examples ./examples
@@ -48,7 +47,7 @@ RUN sh /app/ops/items/pack.sh /app /deployment
 # Of git, the context has only the files that name the commit.
 FROM --platform=${BUILDPLATFORM:-linux} node:${NODE_VERSION}-slim AS commit
 COPY . /app
-RUN node --print "require('/app/src/process/commit.ts').readCommit() ?? ''" >/COMMIT
+RUN node --print "require('/app/src/app/commit.ts').readCommit() ?? ''" >/COMMIT
 
 # What both images have in /app, besides the packages.
 FROM --platform=${BUILDPLATFORM:-linux} node:${NODE_VERSION}-slim AS app

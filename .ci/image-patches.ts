@@ -1,5 +1,5 @@
 // Fails if the maker of a pinned image has a newer security release, or if that cannot be found out. npm audit sees no images.
-import { isOlder } from '../src/node-version.ts';
+import { isOlder } from '../src/lib/node-version.ts';
 import { PINNED_IMAGES } from './images.ts';
 
 type Release = { readonly tag_name: string; readonly body: string | null };

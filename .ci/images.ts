@@ -1,6 +1,6 @@
 // The images of others that we ship or build on. As a program, it prints them, one on each line.
 import { readFileSync } from 'node:fs';
-import { nodeOfImage } from '../src/node-version.ts';
+import { nodeOfImage } from '../src/lib/node-version.ts';
 
 const named = ['docker-compose.yml', 'ops/compose/keep-redis.sh'].flatMap(
   (path) => readFileSync(path, 'utf8').match(/(?<=image: |IMAGE:-|^NEWEST\w+=)[\w./-]+:v?\d+\.\d+\.\d+/gm) ?? [],

@@ -1,8 +1,8 @@
 // Opens the store of the service without the service.
-import { settingsSchema } from '../src/process/settings.ts';
+import { settingsSchema } from '../src/app/settings.ts';
 import type { Keyspace } from '../src/redis/data/keys.ts';
-import { openStore, type StoreSettings } from '../src/redis/store.ts';
-import { DEFAULT_BUCKETS } from '../src/status/index-size.ts';
+import { openStore, type StoreSettings } from '../src/app/store.ts';
+import { DEFAULT_BUCKETS } from '../src/model/index-size.ts';
 import { MASTER_NAME } from '../stack/redis-node.ts';
 import { loginAs } from '../stack/secrets.ts';
 import { waitFor } from '../stack/wait.ts';

@@ -1,7 +1,7 @@
 // Fills the store directly with the save script: millions of items in minutes.
 import { setTimeout } from 'node:timers/promises';
-import { identityOf, NO_DETAILS } from '../src/items/content.ts';
-import type { OpenStore, SaveCommand, Verdict } from '../src/items/ports.ts';
+import { identityOf, NO_DETAILS } from '../src/model/content.ts';
+import type { OpenStore, SaveCommand, Verdict } from '../src/model/ports.ts';
 
 /** Items per commit, and concurrent commits. More would not be faster. */
 const BATCH = 500;

@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startGarage } from '../chaos/system/garage.ts';
-import { addSetupKey } from '../src/access/setup-key.ts';
-import { openFileStore } from '../src/files/open-file-store.ts';
-import { parsePlace } from '../src/files/place.ts';
-import { newHeldFile } from '../src/holding/held-file.ts';
-import { ANYBODY } from '../src/holding/label.ts';
+import { addSetupKey } from '../src/features/auth/setup-key.ts';
+import { openFileStore } from '../src/lib/object-store/open-file-store.ts';
+import { parsePlace } from '../src/lib/object-store/place.ts';
+import { newHeldFile } from '../src/features/holding/held-file.ts';
+import { ANYBODY } from '../src/features/holding/label.ts';
 import { startSmallStack } from '../stack/small-stack.ts';
 
 /** The longest interval but those of an hour, so that each kind of request counts once. */

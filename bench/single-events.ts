@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { event } from '../stack/events.ts';
 import { LONGEST_MS } from '../stack/wait.ts';
-import { withTimeout } from '../src/timeout.ts';
+import { withTimeout } from '../src/lib/timeout.ts';
 import { SECRET, signatureOf } from './webhook-sender.ts';
 
 export type SingleEvents = Awaited<ReturnType<typeof openSingleEvents>>;

@@ -12,16 +12,16 @@ const DIST = join(ROOT, 'dist');
 /** Programs of the service, without `.ts`. */
 const PROGRAMS = [
   'src/main',
-  'src/access/main',
+  'src/operator/keys/main',
   'src/archiver/main',
   'src/archiver/command',
   'src/archiver/seal-thread-main',
-  'src/check/main',
-  'src/holding/write-thread-main',
+  'src/operator/check/main',
+  'src/features/holding/write-thread-main',
   'src/keeper/main',
   'src/operator/main',
   'src/push/main',
-  'src/reshard/main',
+  'src/operator/reshard/main',
   'src/small/main',
   'stack/up',
 ];

@@ -1,6 +1,6 @@
 // Process entry of the service.
-import { loadConfig } from './process/config.ts';
-import { runAsProcess } from './process/entry.ts';
-import { start } from './process/runtime.ts';
+import { loadConfig } from './app/config.ts';
+import { runAsProcess } from './app/entry.ts';
+import { start } from './app/runtime.ts';
 
 await runAsProcess(loadConfig, start);

@@ -1,8 +1,8 @@
 // Where `npm run up` holds webhooks while Redis is away.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { parsePlace } from '../src/files/place.ts';
-import { LABEL } from '../src/holding/label.ts';
+import { parsePlace } from '../src/lib/object-store/place.ts';
+import { LABEL } from '../src/features/holding/label.ts';
 
 /** HOLD_URL for the instances: that of the user, or a folder in `dir`. They run in another directory, so paths are whole. */
 export function holdingPlace(dir: string, given: string | undefined): string {

@@ -1,6 +1,6 @@
 // Fills Node's compile cache, see up.mjs. Node compiles all imports before it runs one, and an invalid setting ends the first.
 /* oxlint-disable import/no-unassigned-import */
-import '../src/files/bucket-store.ts';
+import '../src/lib/object-store/bucket-store.ts';
 import '../src/main.ts';
 import '../src/archiver/main.ts';
 import '../src/keeper/main.ts';

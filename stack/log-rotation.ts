@@ -1,7 +1,7 @@
 // Keeps the logs of `npm run up` as small as Compose does: NAME.log, and the older NAME.log.1 and NAME.log.2.
 import { closeSync, existsSync, fstatSync, ftruncateSync, openSync, readSync, renameSync, statSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { PollLoop } from '../src/poll-loop.ts';
+import { PollLoop } from '../src/lib/poll-loop.ts';
 
 const MAX_BYTES = 10_000_000;
 const POLL_MS = 5_000;

@@ -1,7 +1,7 @@
 // Applies the files that appear while `npm run up` runs. Instances notice changes only in the files that they were started with.
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { msUntilDue } from '../src/poll-loop.ts';
+import { msUntilDue } from '../src/lib/poll-loop.ts';
 import { PartError } from './part.ts';
 import type { UpFiles } from './up-files.ts';
 

@@ -1,6 +1,6 @@
 // Instances do not get ready while Redis lacks items of the archive. That can take long, or need a person.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { commandName } from '../src/access/command-name.ts';
+import { commandName } from '../src/features/auth/command-name.ts';
 import type { ArchiverPlace } from './archiver.ts';
 import type { Instance } from './instance.ts';
 import { LONGEST_MS } from './wait.ts';

@@ -24,7 +24,7 @@ async function fillCompileCache(): Promise<void> {
   const main = programAt('src/small/main');
   if (NODE_COMPILE_CACHE === undefined || !main.endsWith('.ts')) return;
   // The service loads this one only for a bucket.
-  const args = [...SMALL_FLAGS, '--import', './src/files/bucket-store.ts', main];
+  const args = [...SMALL_FLAGS, '--import', './src/lib/object-store/bucket-store.ts', main];
   await new Promise((ended) => execFile(process.execPath, args, { cwd: ROOT, env: { NODE_COMPILE_CACHE } }, ended));
 }
 

@@ -1,6 +1,6 @@
 // The output of `npm run up`: processes to kill, and requests to try. The first step comes last, where the eye ends.
-import { IS_CHECKOUT } from '../src/access/command-name.ts';
-import { nodeWarning, type Runtime, thisRuntime, whyNoBrotli } from '../src/node-version.ts';
+import { IS_CHECKOUT } from '../src/features/auth/command-name.ts';
+import { nodeWarning, type Runtime, thisRuntime, whyNoBrotli } from '../src/lib/node-version.ts';
 import type { RedisServers } from './redis-servers.ts';
 import type { Stack } from './stack.ts';
 import type { UpFiles } from './up-files.ts';

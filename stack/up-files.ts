@@ -2,12 +2,12 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { readKeyFile } from '../src/access/key-file.ts';
-import { linesOf } from '../src/check/check-command.ts';
-import { checkFiles, type FilePaths, misnamedFiles } from '../src/check/check-files.ts';
-import { FileError, readTextFile } from '../src/config/json-file.ts';
-import { readSources, type Source } from '../src/sources/source-file.ts';
-import { type Consumer, readSubscriptions } from '../src/subscriptions/subscription-file.ts';
+import { readKeyFile } from '../src/features/auth/key-file.ts';
+import { linesOf } from '../src/operator/check/check-command.ts';
+import { checkFiles, type FilePaths, misnamedFiles } from '../src/operator/check/check-files.ts';
+import { FileError, readTextFile } from '../src/lib/json-file/json-file.ts';
+import { readSources, type Source } from '../src/features/sources/source-file.ts';
+import { type Consumer, readSubscriptions } from '../src/features/delivery/subscription-file.ts';
 import { holdingPlace } from './holding-place.ts';
 
 export type UpFiles = {

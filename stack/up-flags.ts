@@ -1,7 +1,7 @@
 // The command line of `npm run up`.
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { commandName } from '../src/access/command-name.ts';
+import { commandName } from '../src/features/auth/command-name.ts';
 
 /** In the current directory. ops/items/main.sh and .gitignore name it, too. */
 const DATA_FOLDER = 'items-data';

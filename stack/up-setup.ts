@@ -1,7 +1,7 @@
 // Lets `npm run up` store sources and subscriptions from its first start.
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { addSetupKey, SETUP_KEY_NAME } from '../src/access/setup-key.ts';
+import { addSetupKey, SETUP_KEY_NAME } from '../src/features/auth/setup-key.ts';
 
 /**
  * The key is yours, or one that is made beside the data in `dir`. `folder` has your files. In a container, no handler is on a

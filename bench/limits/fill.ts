@@ -1,15 +1,15 @@
 // Fills an installation to the documented limits. Segments and unfinished items are written directly, which takes seconds.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { FileWriter, storeSegment } from '../../src/archive/file-writer.ts';
-import type { FileStore } from '../../src/files/file-store.ts';
-import { NO_ID, sortable } from '../../src/items/log-id.ts';
+import { FileWriter, storeSegment } from '../../src/features/archive/format/file-writer.ts';
+import type { FileStore } from '../../src/lib/object-store/file-store.ts';
+import { NO_ID, sortable } from '../../src/model/log-id.ts';
 import { archiveKeys, countsKey, itemsKey, keysOfSubscription, subscriptionsKey } from '../../src/redis/data/keys.ts';
 import { allPartitions } from '../../src/redis/data/shards.ts';
-import { memberOf } from '../../src/redis/read-through/catalog.ts';
-import { MAX_SOURCES } from '../../src/sources/source-schema.ts';
-import { MAX_WAITING } from '../../src/subscriptions/deliveries.ts';
-import { MAX_SUBSCRIPTIONS } from '../../src/subscriptions/subscription-file.ts';
+import { memberOf } from '../../src/features/archive/redis/catalog.ts';
+import { MAX_SOURCES } from '../../src/features/sources/source-schema.ts';
+import { MAX_WAITING } from '../../src/features/delivery/deliveries.ts';
+import { MAX_SUBSCRIPTIONS } from '../../src/features/delivery/subscription-file.ts';
 import { waitFor } from '../../stack/wait.ts';
 import type { Installation } from './installation.ts';
 
@@ -74,7 +74,7 @@ async function addSegments({ redis, archive }: Installation, partition: number, 
   await redis.xdel(itemsKey(KEYSPACE, partition), last);
 }
 
-/** As src/redis/deliver/parts.lua describes them. */
+/** As src/features/delivery/redis/parts.lua describes them. */
 async function addUnfinished({ redis }: Installation, partition: number, name: string, all: readonly string[]) {
   const keys = keysOfSubscription(KEYSPACE, partition, name);
   const ids = name.startsWith('few') ? all.slice(0, FEW_PARKED) : all;

@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
-import { ALL_SCOPES, hashOfKey } from '../../src/access/key-file.ts';
-import { addSetupKey } from '../../src/access/setup-key.ts';
+import { ALL_SCOPES, hashOfKey } from '../../src/features/auth/key-file.ts';
+import { addSetupKey } from '../../src/features/auth/setup-key.ts';
 import { engineProgram } from '../../stack/engine.ts';
 import type { Running } from '../../stack/launcher.ts';
 import { LocalLauncher } from '../../stack/local-launcher.ts';

@@ -3,8 +3,8 @@
 import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { Histogram } from 'prom-client';
-import { checkJson } from '../../src/items/body/json-check.ts';
-import { createLogger } from '../../src/observability/logger.ts';
+import { checkJson } from '../../src/model/body/json-check.ts';
+import { createLogger } from '../../src/lib/observability/logger.ts';
 
 /** The request without its body, as the text that is stored. Throws if the body is not JSON. */
 export function requestTextOf({ method, headers }: FastifyRequest, body: Buffer): string {

@@ -1,8 +1,8 @@
 // Load on our store without HTTP. Waiting saves share the next commit, as in the service. With STORES, they are spread over
 // as many stores, as if there were that many instances.
 import { randomUUID } from 'node:crypto';
-import { identityOf, NO_DETAILS } from '../../src/items/content.ts';
-import type { OpenStore, SaveCommand } from '../../src/items/ports.ts';
+import { identityOf, NO_DETAILS } from '../../src/model/content.ts';
+import type { OpenStore, SaveCommand } from '../../src/model/ports.ts';
 import { openBenchStore } from '../bench-store.ts';
 import { commitSurely } from '../fill.ts';
 import { makeStoreLoad } from '../store-load.ts';

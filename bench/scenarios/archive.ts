@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { segmentIn } from '../../src/archive/names.ts';
+import { segmentIn } from '../../src/features/archive/format/names.ts';
 import { event, SOURCES } from '../../stack/events.ts';
 import type { Part } from '../../stack/part.ts';
 import { pour } from '../../stack/pour.ts';

@@ -1,5 +1,5 @@
 // What an item takes in the memory and on the disk of each Redis node.
-import { DEFAULT_BUCKETS } from '../../src/status/index-size.ts';
+import { DEFAULT_BUCKETS } from '../../src/model/index-size.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
 import { openBenchStore } from '../bench-store.ts';
 import { instanceOf, startForEvents } from '../candidate.ts';

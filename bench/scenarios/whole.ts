@@ -1,10 +1,10 @@
 // What a user gets: posts and webhooks through nginx with every process running, compared with stores that also keep three copies.
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { listSegments } from '../../src/archive/names.ts';
+import { listSegments } from '../../src/features/archive/format/names.ts';
 import { Gatherer } from '../../src/archiver/gatherer.ts';
-import { FolderStore } from '../../src/files/folder-store.ts';
-import { NO_ID } from '../../src/items/log-id.ts';
+import { FolderStore } from '../../src/lib/object-store/folder-store.ts';
+import { NO_ID } from '../../src/model/log-id.ts';
 import { startSmallStack } from '../../stack/small-stack.ts';
 import type { Stack } from '../../stack/stack.ts';
 import { type Candidate, instanceOf, settingsForEvents, startCandidates, startOurs } from '../candidate.ts';

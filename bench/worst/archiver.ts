@@ -2,7 +2,7 @@
 import { loadArchiverConfig } from '../../src/archiver/archiver-config.ts';
 import { startArchiver } from '../../src/archiver/archiver-runtime.ts';
 import { LIMITS } from '../../src/archiver/context.ts';
-import { runAsProcess } from '../../src/process/entry.ts';
+import { runAsProcess } from '../../src/app/entry.ts';
 
 const options = { rebuilds: false, limits: { ...LIMITS, sealAfterMs: 0, memoryShare: 0 } };
 await runAsProcess(loadArchiverConfig, (config, version, logger) => startArchiver(config, version, logger, options));

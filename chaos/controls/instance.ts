@@ -1,10 +1,10 @@
 // An instance with a fault for red controls. CHAOS_CONTROL is the check to remove from the save script, or the number of
 // replicas to wait for, whichever they are: `acks-0` or `acks-1`, also with `-deliveries` or `-managed`. See also version-controls.ts.
-import { loadConfig } from '../../src/process/config.ts';
-import { runAsProcess } from '../../src/process/entry.ts';
-import { start } from '../../src/process/runtime.ts';
-import { DeliveryScript } from '../../src/redis/deliver/delivery-script.ts';
-import { SAVE_SCRIPT } from '../../src/redis/save/save-script.ts';
+import { loadConfig } from '../../src/app/config.ts';
+import { runAsProcess } from '../../src/app/entry.ts';
+import { start } from '../../src/app/runtime.ts';
+import { DeliveryScript } from '../../src/features/delivery/redis/delivery-script.ts';
+import { SAVE_SCRIPT } from '../../src/features/items/redis/save/save-script.ts';
 import { controlledScript } from './script-control.ts';
 import { VERSION_CONTROLS } from './version-controls.ts';
 

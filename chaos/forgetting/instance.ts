@@ -1,12 +1,12 @@
 // An instance for which items age by a `MovedClock`. Everything else keeps the true time.
 import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
-import { PollLoop } from '../../src/poll-loop.ts';
-import { loadConfig } from '../../src/process/config.ts';
-import { runAsProcess } from '../../src/process/entry.ts';
-import { start } from '../../src/process/runtime.ts';
-import { ContentExpiry } from '../../src/redis/erasure/content-expiry.ts';
-import { SAVE_SCRIPT } from '../../src/redis/save/save-script.ts';
+import { PollLoop } from '../../src/lib/poll-loop.ts';
+import { loadConfig } from '../../src/app/config.ts';
+import { runAsProcess } from '../../src/app/entry.ts';
+import { start } from '../../src/app/runtime.ts';
+import { ContentExpiry } from '../../src/features/erasure/redis/content-expiry.ts';
+import { SAVE_SCRIPT } from '../../src/features/items/redis/save/save-script.ts';
 import { changedOnce } from '../controls/script-control.ts';
 import { INDEX_ONLY } from './names.ts';
 

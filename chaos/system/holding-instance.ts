@@ -1,10 +1,10 @@
 // The instance of the scenarios of holding. Its folder has faults when it is told to, and a red control removes a protection.
-import { Holder } from '../../src/holding/holder.ts';
-import { HoldingPlace } from '../../src/holding/holding-place.ts';
+import { Holder } from '../../src/features/holding/holder.ts';
+import { HoldingPlace } from '../../src/features/holding/holding-place.ts';
 import { Turns } from '../../src/http/overload/turns.ts';
-import { loadConfig } from '../../src/process/config.ts';
-import { runAsProcess } from '../../src/process/entry.ts';
-import { start } from '../../src/process/runtime.ts';
+import { loadConfig } from '../../src/app/config.ts';
+import { runAsProcess } from '../../src/app/entry.ts';
+import { start } from '../../src/app/runtime.ts';
 import { LOUD_COST_MS } from '../journal/webhooks.ts';
 import { Signals } from './archiver/signals.ts';
 import { watchDisk } from './archiver/watched-disk.ts';

@@ -4,7 +4,7 @@ import { subscribe } from 'node:diagnostics_channel';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { parentPort, threadName } from 'node:worker_threads';
 import type { Report } from '../../src/archiver/seal-threads.ts';
-import { SHARE_HEADER } from '../../src/subscriptions/partition-share.ts';
+import { SHARE_HEADER } from '../../src/features/delivery/partition-share.ts';
 import { Signals } from './archiver/signals.ts';
 
 const signals = new Signals(process.env['CHAOS_SIGNALS'] as string);

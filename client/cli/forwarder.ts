@@ -1,6 +1,6 @@
 // Sends items to the handler of a developer, and prints a line for each request.
-import { credentialsIn, type Destination, requestFor } from '../../src/outgoing/outgoing-request.ts';
-import type { PulledItem } from '../../src/outgoing/pulled-items.ts';
+import { credentialsIn, type Destination, requestFor } from '../../src/features/push-request/outgoing-request.ts';
+import type { PulledItem } from '../../src/features/push-request/pulled-items.ts';
 import type { Connection } from '../../src/push/connection.ts';
 import { measuredOf, redirectIn, type Result, resultOf } from '../../src/push/result.ts';
 import type { Delivery } from '../delivery.ts';

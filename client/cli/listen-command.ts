@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { Agent as HttpAgent } from 'node:http';
 import { Agent as HttpsAgent } from 'node:https';
-import { decodeText } from '../../src/config/decode-text.ts';
-import { type Destination, keyIn } from '../../src/outgoing/outgoing-request.ts';
-import { readPulled } from '../../src/outgoing/pulled-items.ts';
+import { decodeText } from '../../src/lib/json-file/decode-text.ts';
+import { type Destination, keyIn } from '../../src/features/push-request/outgoing-request.ts';
+import { readPulled } from '../../src/features/push-request/pulled-items.ts';
 import { AGENT_OPTIONS, Connection } from '../../src/push/connection.ts';
 import { Worker } from '../worker.ts';
 import { type Command, type Context, EXIT, onlyArgument, textOf, UsageError, type Values } from './command.ts';

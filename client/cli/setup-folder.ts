@@ -2,9 +2,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { decodeText, EncodingError } from '../../src/config/decode-text.ts';
-import { childrenOf, syntaxOf, valueOf } from '../../src/config/json-syntax.ts';
-import { onlyLineIn, secretLinesIn } from '../../src/config/secret-file.ts';
+import { decodeText, EncodingError } from '../../src/lib/json-file/decode-text.ts';
+import { childrenOf, syntaxOf, valueOf } from '../../src/lib/json-file/json-syntax.ts';
+import { onlyLineIn, secretLinesIn } from '../../src/lib/json-file/secret-file.ts';
 import type { EntryDefinition, NewSecrets, SecretsState, SetupEntry, SetupKind } from '../setup.ts';
 import { UsageError } from './command.ts';
 

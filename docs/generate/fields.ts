@@ -1,6 +1,6 @@
 // Generates docs/reference/fields.md from the JSON Schemas that editors get, so that both show the same help.
 import type { z } from 'zod';
-import { jsonSchemas } from '../../src/check/json-schemas.ts';
+import { jsonSchemas } from '../../src/operator/check/json-schemas.ts';
 import { code, linked, page, table } from './markdown.ts';
 
 type Schema = z.core.JSONSchema.JSONSchema;

@@ -1,14 +1,14 @@
 // docs/reference/metrics.md, from the HELP lines of the metrics that each process creates.
 import { createArchiverMetrics } from '../../src/archiver/archiver-metrics.ts';
-import type { FileStore } from '../../src/files/file-store.ts';
+import type { FileStore } from '../../src/lib/object-store/file-store.ts';
 import { createKeeperMetrics } from '../../src/keeper/keeper-metrics.ts';
-import { createCommonMetrics } from '../../src/observability/common-metrics.ts';
-import type { MetricSet } from '../../src/observability/metric-set.ts';
-import { createMetrics } from '../../src/observability/metrics.ts';
-import { addSpanCounter } from '../../src/observability/tracing-export.ts';
-import { addUpkeepMetrics } from '../../src/observability/upkeep-metrics.ts';
-import { openHolding } from '../../src/process/open-holding.ts';
-import { addSiteGauges } from '../../src/process/open-site.ts';
+import { createCommonMetrics } from '../../src/lib/observability/common-metrics.ts';
+import type { MetricSet } from '../../src/lib/observability/metric-set.ts';
+import { createMetrics } from '../../src/lib/observability/metrics.ts';
+import { addSpanCounter } from '../../src/lib/observability/tracing-export.ts';
+import { addUpkeepMetrics } from '../../src/lib/observability/upkeep-metrics.ts';
+import { openHolding } from '../../src/app/open-holding.ts';
+import { addSiteGauges } from '../../src/app/open-site.ts';
 import { createPushMetrics } from '../../src/push/push-metrics.ts';
 import { code, page, table } from './markdown.ts';
 

@@ -1,11 +1,11 @@
 // Generates docs/reference/senders.md from the presets, and from what the console says about each secret.
 import { guideOf } from '../../console/src/setup/sender-guides.ts';
-import type { KeyPlace } from '../../src/sources/dedup-key.ts';
-import { SENDER_NAMES } from '../../src/sources/known-entries.ts';
-import { hasSlot } from '../../src/sources/signing/template.ts';
-import { isSignature, timesOf, type AuthScheme } from '../../src/sources/signing/auth-scheme.ts';
-import type { Source } from '../../src/sources/source.ts';
-import { sourceOf } from '../../src/setup/definition.ts';
+import type { KeyPlace } from '../../src/features/sources/dedup-key.ts';
+import { SENDER_NAMES } from '../../src/features/sources/known-entries.ts';
+import { hasSlot } from '../../src/features/sources/signing/template.ts';
+import { isSignature, timesOf, type AuthScheme } from '../../src/features/sources/signing/auth-scheme.ts';
+import type { Source } from '../../src/features/sources/source.ts';
+import { sourceOf } from '../../src/features/setup/definition.ts';
 import { code, page, table } from './markdown.ts';
 
 /** Other names under which people look for a sender. */

@@ -1,7 +1,7 @@
 // Generates docs/reference/settings.md from the schemas of the processes, and from the comments in .env.example.
 import type { z } from 'zod';
 import { keeperSchema } from '../../src/keeper/keeper-runtime.ts';
-import { SECRET_SETTINGS, settingsSchema } from '../../src/process/settings.ts';
+import { SECRET_SETTINGS, settingsSchema } from '../../src/app/settings.ts';
 import { pushSchema } from '../../src/push/push-config.ts';
 import { code, linked, page, readProjectFile, table } from './markdown.ts';
 

@@ -3,7 +3,7 @@ import type { ZodOpenApiPathsObject } from 'zod-openapi';
 import { sentRequest } from '../../src/http/contract/evidence-schemas.ts';
 import { itemId } from '../../src/http/contract/item-schemas.ts';
 import { sentRequestQuery } from '../../src/http/evidence/sent-request-route.ts';
-import { HIDDEN } from '../../src/outgoing/written-secrets.ts';
+import { HIDDEN } from '../../src/features/push-request/written-secrets.ts';
 import { ITEM } from './examples.ts';
 import { problemResponses } from './problem-responses.ts';
 import { inSubscription, ok, READ_CODES } from './subscription-operations.ts';

@@ -3,7 +3,7 @@ import type { ZodOpenApiOperationObject, ZodOpenApiPathsObject } from 'zod-opena
 import { z } from 'zod';
 import { itemId } from '../../src/http/contract/item-schemas.ts';
 import { problemCodes } from '../../src/http/contract/problem-schemas.ts';
-import { ROLES } from '../../src/site/site-watch.ts';
+import { ROLES } from '../../src/features/site/site-watch.ts';
 import { bodyOf, jsonOf } from './examples.ts';
 import { headersOf, REQUEST_HEADERS } from './headers.ts';
 import { problemResponses, responseOf } from './problem-responses.ts';

@@ -14,9 +14,9 @@ import {
 } from '../../src/http/contract/setup-schemas.ts';
 import { sealedQuery } from '../../src/http/setup/sealed-route.ts';
 import { changeQuery, historyQuery } from '../../src/http/setup/setup-routes.ts';
-import { newSecrets } from '../../src/setup/next-secrets.ts';
-import type { Kind } from '../../src/setup/stored-entry.ts';
-import { TEST_TYPE } from '../../src/sources/test-event.ts';
+import { newSecrets } from '../../src/features/setup/next-secrets.ts';
+import type { Kind } from '../../src/features/setup/stored-entry.ts';
+import { TEST_TYPE } from '../../src/features/sources/test-event.ts';
 import { ITEM, jsonOf } from './examples.ts';
 import { headersOf } from './headers.ts';
 import { BODY_CODES } from './item-operations.ts';

@@ -1,7 +1,7 @@
 # The steps of "update.sh --back". It reads this file, and has the functions that are not defined here.
 # shellcheck shell=sh disable=SC2034,SC2154
 
-CHECK=src/process/check-going-back.ts
+CHECK=src/app/check-going-back.ts
 
 # release_of COMMIT: the last release that it contains. Only that one says for certain what the commit can read.
 release_of() {

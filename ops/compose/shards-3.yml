@@ -45,7 +45,7 @@ services:
     entrypoint:
       - sh
       - -c
-      - node src/reshard/main.ts "$$@" && { [ "$${1:-}" != import ] || echo 3 >/run/secrets/shards; }
+      - node src/operator/reshard/main.ts "$$@" && { [ "$${1:-}" != import ] || echo 3 >/run/secrets/shards; }
       - shards
     command: []
     environment: { <<: [*cluster, *former], REDIS_USERNAME: operator, SENTINEL_USERNAME: operator }

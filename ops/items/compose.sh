@@ -131,7 +131,7 @@ sweep_archive() { pass_to_archiver sweep; }
 hides_programs() {
   case $1/ in
     // | /app/ | /app/client/* | /app/node_modules/* | /app/package.json/ | /app/src/*) ;;
-    /bin/* | /dev/* | /etc/ | /lib*/* | /proc/* | /sys/* | /usr/ | /usr/local/ | /usr/lib/*) ;;
+    /bin/* | /deployment/* | /dev/* | /etc/ | /lib*/* | /proc/* | /sys/* | /usr/ | /usr/local/ | /usr/lib/*) ;;
     *) false ;;
   esac
 }
@@ -162,8 +162,12 @@ with_user_files() {
   in_image --workdir "$workdir" "$@"
 }
 
+# For sh -c: runs the program of the command $0. The image names it, because it can be of another release than these files.
+# shellcheck disable=SC2016
+RUN_PROGRAM='exec node "/app/$(awk -v name="$0" "\$1 == name { print \$3 }" /deployment/ops/items/commands.txt).ts" "$@"'
+
 run_key() {
-  with_user_files --network none --env "KEYS_DIR=$keys_dir" -- node "/app/$(program_of key).ts" "$@" </dev/null
+  with_user_files --network none --env "KEYS_DIR=$keys_dir" -- sh -c "$RUN_PROGRAM" key "$@" </dev/null
 }
 
 # Sets $url, at which this machine reaches nginx, and $url_name and $address, which it must resolve to.
@@ -189,13 +193,13 @@ pass_on() {
   case $verb in
     archive)
       # The help needs no installation.
-      if [ -n "$wants_help" ]; then with_user_files --network none -- node "/app/$(program_of archive).ts" --help </dev/null; else pass_to_archiver "$@"; fi
+      if [ -n "$wants_help" ]; then with_user_files --network none -- sh -c "$RUN_PROGRAM" archive --help </dev/null; else pass_to_archiver "$@"; fi
       ;;
     shards)
       [ "$deployment" = cluster ] || fail '"shards" is for a Redis Cluster, see docs/redis.md#several-redis-masters.'
       compose run --rm -T shards "$@"
       ;;
-    check-files) with_user_files --env "KEYS_DIR=$keys_dir" -- node "/app/$(program_of check-files).ts" "$@" </dev/null ;;
+    check-files) with_user_files --env "KEYS_DIR=$keys_dir" -- sh -c "$RUN_PROGRAM" check-files "$@" </dev/null ;;
     *)
       find_url
       set -- -- node /app/client/dist/cli.js "$verb" "$@"

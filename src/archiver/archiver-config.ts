@@ -1,5 +1,5 @@
 // The settings of the archiver and of its command: some of those of the service.
-import { ConfigError, type Config, type Environment, loadConfig } from '../process/config.ts';
+import { ConfigError, type Config, type Environment, loadConfig } from '../app/config.ts';
 
 export type ArchiverConfig = Config & { readonly ARCHIVE_URL: NonNullable<Config['ARCHIVE_URL']> };
 

@@ -1,6 +1,6 @@
 // The metrics that only the archiver has.
-import type { FileStore } from '../files/file-store.ts';
-import { type CommonLabels, createCommonMetrics } from '../observability/common-metrics.ts';
+import type { FileStore } from '../lib/object-store/file-store.ts';
+import { type CommonLabels, createCommonMetrics } from '../lib/observability/common-metrics.ts';
 import { type Archiver, JOBS } from './archiver.ts';
 
 export type ArchiverMetrics = ReturnType<typeof createArchiverMetrics>;

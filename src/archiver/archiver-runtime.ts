@@ -1,15 +1,15 @@
 // Composition root of the archiver: opens its parts, connects them, and closes them in reverse order.
-import { explain } from '../files/errors.ts';
+import { explain } from '../lib/object-store/errors.ts';
 import { buildHealthApp } from '../http/health/health-app.ts';
 import { urlOf } from '../http/server/base-app.ts';
-import { observeConnections } from '../observability/common-metrics.ts';
-import type { Logger } from '../observability/logger.ts';
-import { Readiness } from '../observability/readiness.ts';
-import { PollLoop } from '../poll-loop.ts';
-import type { Running } from '../process/entry.ts';
-import { openArchiveFiles } from '../process/open-archive-files.ts';
-import { shutDown } from '../process/shutdown.ts';
-import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
+import { observeConnections } from '../lib/observability/common-metrics.ts';
+import type { Logger } from '../lib/observability/logger.ts';
+import { Readiness } from '../lib/observability/readiness.ts';
+import { PollLoop } from '../lib/poll-loop.ts';
+import type { Running } from '../app/entry.ts';
+import { openArchiveFiles } from '../app/open-archive-files.ts';
+import { shutDown } from '../app/shutdown.ts';
+import { Interrupted } from '../features/archive/redis/store/archiver-store.ts';
 import type { ArchiverConfig } from './archiver-config.ts';
 import { type ArchiverMetrics, createArchiverMetrics } from './archiver-metrics.ts';
 import { Archiver, type Job } from './archiver.ts';

@@ -1,9 +1,9 @@
 // Runs the four jobs of the archiver, which README.md explains. A round seals and then writes the journal; the others run beside it.
-import { MAX_GIVE_WAY_MS } from '../evidence/busy.ts';
-import { explain } from '../files/errors.ts';
-import { inTime } from '../files/in-time.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
-import { PollLoop } from '../poll-loop.ts';
+import { MAX_GIVE_WAY_MS } from '../features/history/busy.ts';
+import { explain } from '../lib/object-store/errors.ts';
+import { inTime } from '../lib/object-store/in-time.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
+import { PollLoop } from '../lib/poll-loop.ts';
 import { Overtaken } from './build-segment.ts';
 import { Completeness } from './completeness.ts';
 import type { Context } from './context.ts';

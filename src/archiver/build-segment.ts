@@ -1,14 +1,14 @@
 // Builds a segment from what Redis has. That takes nearly all CPU time of a seal, so it can run on another thread.
-import { FileWriter, finishSegment } from '../archive/file-writer.ts';
-import { forgottenAfter } from '../archive/forgotten.ts';
-import { itemIn } from '../archive/line.ts';
-import type { Segment } from '../archive/names.ts';
-import { lineFor, type Lines } from '../archive/salvage.ts';
-import { writeVerified } from '../files/file-store.ts';
-import { earliest, type IdRange, isAfter, latest, NO_ID } from '../items/log-id.ts';
-import { type ArchiverStore, checkConnection, Interrupted } from '../redis/archiver-store/archiver-store.ts';
-import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { FileWriter, finishSegment } from '../features/archive/format/file-writer.ts';
+import { forgottenAfter } from '../features/archive/format/forgotten.ts';
+import { itemIn } from '../features/archive/format/line.ts';
+import type { Segment } from '../features/archive/format/names.ts';
+import { lineFor, type Lines } from '../features/archive/format/salvage.ts';
+import { writeVerified } from '../lib/object-store/file-store.ts';
+import { earliest, type IdRange, isAfter, latest, NO_ID } from '../model/log-id.ts';
+import { type ArchiverStore, checkConnection, Interrupted } from '../features/archive/redis/store/archiver-store.ts';
+import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import type { Context } from './context.ts';
 
 /** Of items whose content expired before they were archived, in one segment. */

@@ -1,6 +1,6 @@
 // Process entry of `npm run archive`.
-import { explain } from '../files/errors.ts';
-import { readProcessConfig } from '../process/entry.ts';
+import { explain } from '../lib/object-store/errors.ts';
+import { readProcessConfig } from '../app/entry.ts';
 import { runArchiveCommand } from './archive-command.ts';
 
 const { env, readFile } = readProcessConfig((given, read) => ({ env: given, readFile: read }));

@@ -1,7 +1,7 @@
 // Finds the last time whose items are all in the archive. Under a lasting load, no round ends with all items that it began
 // with, so the tails of earlier rounds are kept until the files have reached them.
-import { isAfter, latest } from '../items/log-id.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { isAfter, latest } from '../model/log-id.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 
 /** Beyond it, every second one is dropped, which can only make the lag look longer. */
 const MAX_ROUNDS = 128;

@@ -1,10 +1,10 @@
 // Keeps the versions that consumers have confirmed in the journal, and gives them back. docs/subscriptions.md#outdated-events is the manual.
-import type { FileWriter } from '../archive/file-writer.ts';
-import type { JournalPart } from '../archive/journal-file.ts';
-import { addVersionPage, readVersions, type VersionPage } from '../archive/version-pages.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
-import { newestOf } from '../site/site-files.ts';
-import { claimsIn, isHandedOver } from '../site/site-watch.ts';
+import type { FileWriter } from '../features/archive/format/file-writer.ts';
+import type { JournalPart } from '../features/archive/format/journal-file.ts';
+import { addVersionPage, readVersions, type VersionPage } from '../features/archive/format/version-pages.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
+import { newestOf } from '../features/site/site-files.ts';
+import { claimsIn, isHandedOver } from '../features/site/site-watch.ts';
 import type { Context } from './context.ts';
 
 export type AddedVersions = {

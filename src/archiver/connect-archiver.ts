@@ -1,16 +1,16 @@
 // Opens Redis and the files for the archiver and for its command.
-import type { FileStore } from '../files/file-store.ts';
-import { readNewestParts } from '../archive/journal-file.ts';
-import { accessOf } from '../process/config.ts';
-import type { ArchiverStore } from '../redis/archiver-store/archiver-store.ts';
-import { openArchiverStore } from '../redis/archiver-store/open-archiver-store.ts';
+import type { FileStore } from '../lib/object-store/file-store.ts';
+import { readNewestParts } from '../features/archive/format/journal-file.ts';
+import { accessOf } from '../app/config.ts';
+import type { ArchiverStore } from '../features/archive/redis/store/archiver-store.ts';
+import { openArchiverStore } from '../features/archive/redis/store/open-archiver-store.ts';
 import type { AckObserver } from '../redis/confirm/confirmed-script.ts';
 import { StoredKeyspace } from '../redis/data/keys.ts';
-import { siteStoreOf } from '../redis/site/site-store.ts';
+import { siteStoreOf } from '../features/site/redis/site-store.ts';
 import { VIEW_OF_ARCHIVERS } from '../redis/masters/times.ts';
-import { openMasters, type TopologyObserver } from '../redis/topology/open-masters.ts';
-import { openMigration } from '../redis/topology/open-migration.ts';
-import type { SiteStore } from '../site/site-watch.ts';
+import { openMasters, type TopologyObserver } from '../app/topology/open-masters.ts';
+import { openMigration } from '../app/topology/open-migration.ts';
+import type { SiteStore } from '../features/site/site-watch.ts';
 import type { ArchiverConfig } from './archiver-config.ts';
 
 const REDIS_GRACE_MS = 250;

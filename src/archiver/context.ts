@@ -1,7 +1,7 @@
 // What the jobs of the archiver share.
-import type { FileStore } from '../files/file-store.ts';
-import type { Segment } from '../archive/names.ts';
-import type { ArchiverStore } from '../redis/archiver-store/archiver-store.ts';
+import type { FileStore } from '../lib/object-store/file-store.ts';
+import type { Segment } from '../features/archive/format/names.ts';
+import type { ArchiverStore } from '../features/archive/redis/store/archiver-store.ts';
 
 export type Limits = {
   /** How often new items go into the journal. A lost Redis costs the items of this time. */

@@ -1,15 +1,15 @@
 // Finds damaged and missing segments, and writes them again where Redis or any readable file still has their items.
-import { ColdFile, unlessLost } from '../files/errors.ts';
-import type { StoredFile } from '../files/file-store.ts';
-import { readWhole } from '../archive/file-reader.ts';
-import { type JournalInventory, readJournal } from '../archive/inventory.ts';
-import { idBefore, isAfter, isEmpty, NO_ID, overlaps } from '../items/log-id.ts';
-import { listSegments, type Segment } from '../archive/names.ts';
-import { type Lines, salvageLines } from '../archive/salvage.ts';
-import { memberOf } from '../redis/read-through/catalog.ts';
-import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
-import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { ColdFile, unlessLost } from '../lib/object-store/errors.ts';
+import type { StoredFile } from '../lib/object-store/file-store.ts';
+import { readWhole } from '../features/archive/format/file-reader.ts';
+import { type JournalInventory, readJournal } from '../features/archive/format/inventory.ts';
+import { idBefore, isAfter, isEmpty, NO_ID, overlaps } from '../model/log-id.ts';
+import { listSegments, type Segment } from '../features/archive/format/names.ts';
+import { type Lines, salvageLines } from '../features/archive/format/salvage.ts';
+import { memberOf } from '../features/archive/redis/catalog.ts';
+import { Interrupted } from '../features/archive/redis/store/archiver-store.ts';
+import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import type { Context } from './context.ts';
 import { noteErasuresIn } from './unlisted-erasures.ts';
 import { dropLostItems, keysWithoutLine, onlyInFiles } from './losses.ts';

@@ -1,9 +1,15 @@
 // Keeps the notes of erased webhooks in the archive for as long as Redis has them, and gives them back.
-import { DIGESTS, type ErasedDigest, hasExpired, readDigests, storeDigests } from '../archive/digest-file.ts';
-import { listOurs } from '../archive/names.ts';
-import { unlessLost } from '../files/errors.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
-import { NOTE_TTL_MS } from '../redis/save/erased-note.ts';
+import {
+  DIGESTS,
+  type ErasedDigest,
+  hasExpired,
+  readDigests,
+  storeDigests,
+} from '../features/archive/format/digest-file.ts';
+import { listOurs } from '../features/archive/format/names.ts';
+import { unlessLost } from '../lib/object-store/errors.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
+import { NOTE_TTL_MS } from '../features/items/redis/save/erased-note.ts';
 import { chunksOf, type Context } from './context.ts';
 
 const NOTES_PER_STEP = 1_000;

@@ -1,18 +1,18 @@
 // The archiver's part of FORGET_AFTER, which a sweep calls. README.md explains why its steps have this order.
-import { readErased } from '../archive/erased-file.ts';
-import { openSegment } from '../archive/file-reader.ts';
-import { FileWriter, storeSegment } from '../archive/file-writer.ts';
-import type { Forgotten } from '../archive/forgotten.ts';
-import type { ItemKey } from '../archive/line.ts';
-import { ERASED, listOurs, type Segment } from '../archive/names.ts';
-import { unlessLost } from '../files/errors.ts';
-import type { StoredFile } from '../files/file-store.ts';
-import { earliest, type IdRange, isAfter, isIn, latest, NO_ID, splitItemId } from '../items/log-id.ts';
-import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
-import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { readErased } from '../features/archive/format/erased-file.ts';
+import { openSegment } from '../features/archive/format/file-reader.ts';
+import { FileWriter, storeSegment } from '../features/archive/format/file-writer.ts';
+import type { Forgotten } from '../features/archive/format/forgotten.ts';
+import type { ItemKey } from '../features/archive/format/line.ts';
+import { ERASED, listOurs, type Segment } from '../features/archive/format/names.ts';
+import { unlessLost } from '../lib/object-store/errors.ts';
+import type { StoredFile } from '../lib/object-store/file-store.ts';
+import { earliest, type IdRange, isAfter, isIn, latest, NO_ID, splitItemId } from '../model/log-id.ts';
+import { Interrupted } from '../features/archive/redis/store/archiver-store.ts';
+import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import { FORGETTING_VERSION, versionIn } from '../redis/data/data-version.ts';
-import { memberOf } from '../redis/read-through/catalog.ts';
+import { memberOf } from '../features/archive/redis/catalog.ts';
 import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';
 

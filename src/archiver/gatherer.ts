@@ -1,7 +1,7 @@
 // Keeps the gathered filters in step with the catalog. They are derived data: a search without one is only slower.
-import { ColdFile, isLost } from '../files/errors.ts';
-import { openSegment } from '../archive/file-reader.ts';
-import type { FileStore } from '../files/file-store.ts';
+import { ColdFile, isLost } from '../lib/object-store/errors.ts';
+import { openSegment } from '../features/archive/format/file-reader.ts';
+import type { FileStore } from '../lib/object-store/file-store.ts';
 import {
   type Column,
   COLUMN_SECTION,
@@ -14,13 +14,13 @@ import {
   readGatheredTable,
   storeGathered,
   widthOf,
-} from '../archive/gathered-filter.ts';
-import { earliest, isAfter, latest, NO_ID } from '../items/log-id.ts';
-import { itemIn } from '../archive/line.ts';
-import type { Segment } from '../archive/names.ts';
-import { addTermsOf } from '../archive/search-filter.ts';
-import { TermSet } from '../archive/term-set.ts';
-import type { Catalog } from '../redis/read-through/catalog.ts';
+} from '../features/archive/format/gathered-filter.ts';
+import { earliest, isAfter, latest, NO_ID } from '../model/log-id.ts';
+import { itemIn } from '../features/archive/format/line.ts';
+import type { Segment } from '../features/archive/format/names.ts';
+import { addTermsOf } from '../features/archive/format/search-filter.ts';
+import { TermSet } from '../features/archive/format/term-set.ts';
+import type { Catalog } from '../features/archive/redis/catalog.ts';
 import { Overtaken } from './build-segment.ts';
 
 type Upload = (write: () => Promise<void>) => Promise<void>;

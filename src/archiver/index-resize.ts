@@ -1,9 +1,9 @@
 // Gives the index another number of buckets, inside Redis. README.md says why no process can use a former number.
-import type { JournalPart } from '../archive/journal-file.ts';
-import { FileError } from '../files/errors.ts';
-import { Interrupted, type ResizeRequest } from '../redis/archiver-store/archiver-store.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
-import { bucketsFor, compactItems } from '../status/index-size.ts';
+import type { JournalPart } from '../features/archive/format/journal-file.ts';
+import { FileError } from '../lib/object-store/errors.ts';
+import { Interrupted, type ResizeRequest } from '../features/archive/redis/store/archiver-store.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
+import { bucketsFor, compactItems } from '../model/index-size.ts';
 import type { Context } from './context.ts';
 
 /** Of two requests that were made at the same time, the one for more buckets wins. As in resize.lua. */

@@ -1,14 +1,14 @@
 // Writes one file with the new items of all partitions, and with what else a rebuild needs. An idle service writes none.
 import pLimit from 'p-limit';
-import { storeErased } from '../archive/erased-file.ts';
-import { FileWriter } from '../archive/file-writer.ts';
-import { forgottenAfter } from '../archive/forgotten.ts';
-import { earliest, isAfter, isEmpty, latest, msOf, NO_ID } from '../items/log-id.ts';
-import { type JournalPart, storeJournal } from '../archive/journal-file.ts';
+import { storeErased } from '../features/archive/format/erased-file.ts';
+import { FileWriter } from '../features/archive/format/file-writer.ts';
+import { forgottenAfter } from '../features/archive/format/forgotten.ts';
+import { earliest, isAfter, isEmpty, latest, msOf, NO_ID } from '../model/log-id.ts';
+import { type JournalPart, storeJournal } from '../features/archive/format/journal-file.ts';
 import { epochOf } from '../redis/data/epochs.ts';
-import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
-import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { Interrupted } from '../features/archive/redis/store/archiver-store.ts';
+import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import { VersionJournal } from './confirmed-versions.ts';
 import type { Context } from './context.ts';
 import { listDigests } from './erased-digests.ts';

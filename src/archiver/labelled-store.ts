@@ -1,8 +1,8 @@
 // A volume that is unmounted leaves an empty, writable folder. A file that is written there would be hidden when it returns.
-import { FileError } from '../files/errors.ts';
-import type { FileStore } from '../files/file-store.ts';
-import { readLabel } from '../archive/label.ts';
-import { LABEL } from '../archive/names.ts';
+import { FileError } from '../lib/object-store/errors.ts';
+import type { FileStore } from '../lib/object-store/file-store.ts';
+import { readLabel } from '../features/archive/format/label.ts';
+import { LABEL } from '../features/archive/format/names.ts';
 
 /** Throws if the place has no archive. */
 export async function requireLabel(files: FileStore): Promise<void> {

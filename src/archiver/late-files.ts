@@ -1,15 +1,15 @@
 // Recognises files that have arrived or come back after the sweep of an erasure, and that nothing else would delete in time.
-import { openSegment } from '../archive/file-reader.ts';
-import type { JournalPart } from '../archive/journal-file.ts';
-import type { Line } from '../archive/line.ts';
-import { ERASED, type Segment } from '../archive/names.ts';
-import { ColdFile, isLost, isMissing } from '../files/errors.ts';
-import { isAfter, NO_ID } from '../items/log-id.ts';
-import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { openSegment } from '../features/archive/format/file-reader.ts';
+import type { JournalPart } from '../features/archive/format/journal-file.ts';
+import type { Line } from '../features/archive/format/line.ts';
+import { ERASED, type Segment } from '../features/archive/format/names.ts';
+import { ColdFile, isLost, isMissing } from '../lib/object-store/errors.ts';
+import { isAfter, NO_ID } from '../model/log-id.ts';
+import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import { epochOf } from '../redis/data/epochs.ts';
 import type { Context } from './context.ts';
-import { hasCutNote } from '../site/cut-notes.ts';
+import { hasCutNote } from '../features/site/cut-notes.ts';
 
 export type JournalRange = Required<Pick<JournalPart, 'partition' | 'round' | 'currentMs' | 'after' | 'last'>>;
 

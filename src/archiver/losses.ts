@@ -1,13 +1,13 @@
 // Records a loss that a person has accepted: the items leave the index, so that a repeat is saved anew, and count as missed.
-import type { Forgotten } from '../archive/forgotten.ts';
-import { earliest, type IdRange, isAfter, latest, msOf } from '../items/log-id.ts';
-import type { JournalPart, SavedKey, SavedSubscriptions } from '../archive/journal-file.ts';
-import { fieldsOf } from '../archive/subscription-entries.ts';
-import type { ItemKey } from '../archive/line.ts';
-import { lineFor, type Lines } from '../archive/salvage.ts';
-import { indexEntryOf } from '../redis/archiver-store/archiver-store.ts';
-import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import type { Forgotten } from '../features/archive/format/forgotten.ts';
+import { earliest, type IdRange, isAfter, latest, msOf } from '../model/log-id.ts';
+import type { JournalPart, SavedKey, SavedSubscriptions } from '../features/archive/format/journal-file.ts';
+import { fieldsOf } from '../features/archive/format/subscription-entries.ts';
+import type { ItemKey } from '../features/archive/format/line.ts';
+import { lineFor, type Lines } from '../features/archive/format/salvage.ts';
+import { indexEntryOf } from '../features/archive/redis/store/archiver-store.ts';
+import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import { chunksOf, type Context } from './context.ts';
 
 /** A step looks for each of them in each of up to 100 subscriptions. */

@@ -1,5 +1,5 @@
 // Process entry of the archiver. With --rebuild, it also fills an empty Redis from the archive.
-import { runAsProcess } from '../process/entry.ts';
+import { runAsProcess } from '../app/entry.ts';
 import { loadArchiverConfig } from './archiver-config.ts';
 import { startArchiver } from './archiver-runtime.ts';
 

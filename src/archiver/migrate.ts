@@ -1,6 +1,6 @@
 // Runs the archiver's step of the migrations.
 import { migrateArchive } from '../migrations/3-archive.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';
 import { noteErasuresIn } from './unlisted-erasures.ts';

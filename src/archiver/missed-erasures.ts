@@ -1,13 +1,13 @@
 // Finds the erased items that an older Redis still has. Saves wait meanwhile, so the whole index is only the last resort.
-import { type Listing, readErasedList } from '../archive/erased-file.ts';
-import { openSegment } from '../archive/file-reader.ts';
-import { IdSet } from '../archive/id-set.ts';
-import type { ItemKey } from '../archive/line.ts';
-import { ERASED, listOurs } from '../archive/names.ts';
-import { FileError, unlessLost } from '../files/errors.ts';
-import { compareIds, idBefore, isAfter, isIn, latest, NO_ID, splitItemId } from '../items/log-id.ts';
-import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { type Listing, readErasedList } from '../features/archive/format/erased-file.ts';
+import { openSegment } from '../features/archive/format/file-reader.ts';
+import { IdSet } from '../features/archive/format/id-set.ts';
+import type { ItemKey } from '../features/archive/format/line.ts';
+import { ERASED, listOurs } from '../features/archive/format/names.ts';
+import { FileError, unlessLost } from '../lib/object-store/errors.ts';
+import { compareIds, idBefore, isAfter, isIn, latest, NO_ID, splitItemId } from '../model/log-id.ts';
+import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import { isOlder } from '../redis/data/epochs.ts';
 import { chunksOf, type Context } from './context.ts';
 

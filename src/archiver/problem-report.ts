@@ -1,7 +1,7 @@
 // Says what keeps the archive from working, in sentences for the status page and the console. Not everybody has Prometheus.
-import { lostFileText } from '../archive/errors.ts';
-import type { DiskSpace } from '../files/file-store.ts';
-import { cureForArchiver } from '../status/limits.ts';
+import { lostFileText } from '../features/archive/format/errors.ts';
+import type { DiskSpace } from '../lib/object-store/file-store.ts';
+import { cureForArchiver } from '../features/status/limits.ts';
 
 /** Longer than a failover. */
 export const TOLERANCE_MS = 45_000;

@@ -1,13 +1,13 @@
 // Makes sure that this Redis and this archive belong together, and that Redis is not the older one, before any job works.
 import { randomUUID } from 'node:crypto';
 import pLimit from 'p-limit';
-import { FileError } from '../files/errors.ts';
-import { latest, NO_ID } from '../items/log-id.ts';
-import { type JournalPart, readNewestParts } from '../archive/journal-file.ts';
-import { readLabel, rightId, writeLabel } from '../archive/label.ts';
-import { LABEL } from '../archive/names.ts';
-import { Interrupted, type StateQuery } from '../redis/archiver-store/archiver-store.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { FileError } from '../lib/object-store/errors.ts';
+import { latest, NO_ID } from '../model/log-id.ts';
+import { type JournalPart, readNewestParts } from '../features/archive/format/journal-file.ts';
+import { readLabel, rightId, writeLabel } from '../features/archive/format/label.ts';
+import { LABEL } from '../features/archive/format/names.ts';
+import { Interrupted, type StateQuery } from '../features/archive/redis/store/archiver-store.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import { isResizing } from '../redis/data/data-version.ts';
 import { catchUp } from './catch-up.ts';
 import type { Context } from './context.ts';

@@ -1,12 +1,12 @@
 // `archive repair`: checks every segment of the catalog, and gives up only the items that no readable file has.
-import { openSegment } from '../archive/file-reader.ts';
-import { readLabel, writeLabel } from '../archive/label.ts';
-import { digestIn } from '../archive/line.ts';
-import type { Segment } from '../archive/names.ts';
-import { unlessLost } from '../files/errors.ts';
-import { isAfter, isEmpty, isIn, NO_ID } from '../items/log-id.ts';
-import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { openSegment } from '../features/archive/format/file-reader.ts';
+import { readLabel, writeLabel } from '../features/archive/format/label.ts';
+import { digestIn } from '../features/archive/format/line.ts';
+import type { Segment } from '../features/archive/format/names.ts';
+import { unlessLost } from '../lib/object-store/errors.ts';
+import { isAfter, isEmpty, isIn, NO_ID } from '../model/log-id.ts';
+import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import type { Archiver } from './archiver.ts';
 import { type Context, counted } from './context.ts';
 import type { Damage } from './damage.ts';

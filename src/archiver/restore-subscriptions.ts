@@ -1,12 +1,12 @@
 // Gives Redis the subscriptions of the journal in a catch-up, a large one in several steps.
 import { hash } from 'node:crypto';
-import type { JournalInventory } from '../archive/inventory.ts';
-import type { SavedKeys, SavedSubscriptions } from '../archive/journal-file.ts';
-import { JOURNAL, listOurs } from '../archive/names.ts';
-import { type LargeSubscriptions, readLargeSubscriptions } from '../archive/subscription-chains.ts';
-import { fieldsOf, rewound, unfinishedIn } from '../archive/subscription-entries.ts';
-import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import type { JournalInventory } from '../features/archive/format/inventory.ts';
+import type { SavedKeys, SavedSubscriptions } from '../features/archive/format/journal-file.ts';
+import { JOURNAL, listOurs } from '../features/archive/format/names.ts';
+import { type LargeSubscriptions, readLargeSubscriptions } from '../features/archive/format/subscription-chains.ts';
+import { fieldsOf, rewound, unfinishedIn } from '../features/archive/format/subscription-entries.ts';
+import { Interrupted } from '../features/archive/redis/store/archiver-store.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import { chunksOf, type Context } from './context.ts';
 
 /** By name: a digest of what was written in several steps, or an empty text. The step `finish` checks them. */

@@ -1,6 +1,6 @@
 // Seals the items that exist now, for a sweep or a command that needs them in segments.
-import { earliest, isAfter, NO_ID } from '../items/log-id.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { earliest, isAfter, NO_ID } from '../model/log-id.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import { Overtaken } from './build-segment.ts';
 import type { ArchiveReconciler } from './reconciler.ts';
 import type { Sealer } from './seal.ts';

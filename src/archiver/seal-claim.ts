@@ -1,7 +1,7 @@
 // Tells other archivers that a partition is being sealed, so that they take another one. A claim only saves work: it lapses
 // without progress, and the step `seal` decides without looking at it.
 import { randomUUID } from 'node:crypto';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import type { Context } from './context.ts';
 
 /** Of `claimMs`. The rest is for writing the file. */

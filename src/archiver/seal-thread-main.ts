@@ -1,8 +1,8 @@
 // The program of a thread in seal-threads.ts. It has its own connections to Redis, and does not open the archive.
 import { parentPort, workerData } from 'node:worker_threads';
-import { explain } from '../files/errors.ts';
-import { retryUntil } from '../items/retry.ts';
-import type { ArchiverStore } from '../redis/archiver-store/archiver-store.ts';
+import { explain } from '../lib/object-store/errors.ts';
+import { retryUntil } from '../model/retry.ts';
+import type { ArchiverStore } from '../features/archive/redis/store/archiver-store.ts';
 import type { ArchiverConfig } from './archiver-config.ts';
 import { buildElsewhere } from './build-segment.ts';
 import { connectToRedis, UNOBSERVED } from './connect-archiver.ts';

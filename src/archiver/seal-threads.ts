@@ -2,7 +2,7 @@
 import { availableParallelism, totalmem } from 'node:os';
 import { extname } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import type { ArchiverConfig } from './archiver-config.ts';
 import type { BuiltSegment, OnProgress } from './build-segment.ts';
 

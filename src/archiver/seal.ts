@@ -1,10 +1,10 @@
 // Writes segments. Their items are read from Redis, so journal files are never merged, only deleted.
 import pLimit from 'p-limit';
-import type { Segment } from '../archive/names.ts';
-import { writeVerified } from '../files/file-store.ts';
-import { isAfter, msOf } from '../items/log-id.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
-import { memberOf } from '../redis/read-through/catalog.ts';
+import type { Segment } from '../features/archive/format/names.ts';
+import { writeVerified } from '../lib/object-store/file-store.ts';
+import { isAfter, msOf } from '../model/log-id.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
+import { memberOf } from '../features/archive/redis/catalog.ts';
 import { buildNext, type BuiltSegment, type OnProgress, Overtaken } from './build-segment.ts';
 import type { Context } from './context.ts';
 import type { Estimates } from './estimates.ts';

@@ -1,8 +1,14 @@
 // Keeps the stored sources and subscriptions in the archive, and gives them back. The archiver has no key for their secrets.
-import type { StoredFile } from '../files/file-store.ts';
-import { readNewestParts } from '../archive/journal-file.ts';
-import { hasStamp, readSetup, readSetupFile, type SavedSetup, storeSetup } from '../archive/setup-file.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import type { StoredFile } from '../lib/object-store/file-store.ts';
+import { readNewestParts } from '../features/archive/format/journal-file.ts';
+import {
+  hasStamp,
+  readSetup,
+  readSetupFile,
+  type SavedSetup,
+  storeSetup,
+} from '../features/archive/format/setup-file.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import type { Context } from './context.ts';
 
 /** `round` is that of a catch-up. */

@@ -1,8 +1,8 @@
 // Keeps the subscriptions in the journal. The table of a file has the small ones whole, and its sections the changes of the others.
 import { randomUUID } from 'node:crypto';
-import type { FileWriter } from '../archive/file-writer.ts';
-import type { Chain, JournalPart, SavedKeys } from '../archive/journal-file.ts';
-import { addChanges, Packed } from '../archive/subscription-chains.ts';
+import type { FileWriter } from '../features/archive/format/file-writer.ts';
+import type { Chain, JournalPart, SavedKeys } from '../features/archive/format/journal-file.ts';
+import { addChanges, Packed } from '../features/archive/format/subscription-chains.ts';
 import {
   type Changes,
   changesTo,
@@ -11,16 +11,16 @@ import {
   rewound,
   type Unfinished,
   unfinishedIn,
-} from '../archive/subscription-entries.ts';
-import { earliest, isAfter, NO_ID } from '../items/log-id.ts';
+} from '../features/archive/format/subscription-entries.ts';
+import { earliest, isAfter, NO_ID } from '../model/log-id.ts';
 import {
   type Glance,
   type Glances,
   partLimitsOf,
   type PartitionState,
-} from '../redis/archiver-store/partition-state.ts';
-import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
-import { NO_QUEUES, SubscriptionScan } from '../redis/archiver-store/subscription-scan.ts';
+} from '../features/archive/redis/store/partition-state.ts';
+import { Interrupted } from '../features/archive/redis/store/archiver-store.ts';
+import { NO_QUEUES, SubscriptionScan } from '../features/archive/redis/store/subscription-scan.ts';
 import { epochOf } from '../redis/data/epochs.ts';
 import { chunksOf, type Context } from './context.ts';
 

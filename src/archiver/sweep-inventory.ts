@@ -1,6 +1,6 @@
 // What the steps of a sweep know about its start.
-import type { StoredFile } from '../files/file-store.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import type { StoredFile } from '../lib/object-store/file-store.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 
 /** What a pass has found at its start. Files and erasures that come later are left to the next one. */
 export type Inventory = {

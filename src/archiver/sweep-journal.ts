@@ -1,10 +1,10 @@
 // What a sweep knows about the journal files: which items each has, and whether segments have replaced it.
-import { readJournalParts } from '../archive/journal-file.ts';
-import { JOURNAL, listOurs, type Segment } from '../archive/names.ts';
-import { unlessLost } from '../files/errors.ts';
-import type { FileStore, StoredFile } from '../files/file-store.ts';
-import { earliest, gapsIn, isAfter, isEmpty, overlaps } from '../items/log-id.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { readJournalParts } from '../features/archive/format/journal-file.ts';
+import { JOURNAL, listOurs, type Segment } from '../features/archive/format/names.ts';
+import { unlessLost } from '../lib/object-store/errors.ts';
+import type { FileStore, StoredFile } from '../lib/object-store/file-store.ts';
+import { earliest, gapsIn, isAfter, isEmpty, overlaps } from '../model/log-id.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import { isForgetting } from './forgetter.ts';
 import { isEarlier, type JournalRange } from './late-files.ts';
 import type { Inventory } from './sweep-inventory.ts';

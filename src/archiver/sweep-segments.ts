@@ -1,15 +1,15 @@
 // The part of a sweep that writes segments again without what was removed, and finds the segments that may be deleted.
-import { openSegment } from '../archive/file-reader.ts';
-import { FileWriter, storeSegment } from '../archive/file-writer.ts';
-import { type Forgotten, forgottenAfter, NOTHING_FORGOTTEN } from '../archive/forgotten.ts';
-import type { Line } from '../archive/line.ts';
-import type { Segment } from '../archive/names.ts';
-import { unlessLost } from '../files/errors.ts';
-import { earliest, idBefore, isAfter, isIn, latest, overlaps } from '../items/log-id.ts';
-import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
-import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
-import { memberOf } from '../redis/read-through/catalog.ts';
+import { openSegment } from '../features/archive/format/file-reader.ts';
+import { FileWriter, storeSegment } from '../features/archive/format/file-writer.ts';
+import { type Forgotten, forgottenAfter, NOTHING_FORGOTTEN } from '../features/archive/format/forgotten.ts';
+import type { Line } from '../features/archive/format/line.ts';
+import type { Segment } from '../features/archive/format/names.ts';
+import { unlessLost } from '../lib/object-store/errors.ts';
+import { earliest, idBefore, isAfter, isIn, latest, overlaps } from '../model/log-id.ts';
+import { Interrupted } from '../features/archive/redis/store/archiver-store.ts';
+import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
+import { memberOf } from '../features/archive/redis/catalog.ts';
 import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';
 import type { Forgetter } from './forgetter.ts';

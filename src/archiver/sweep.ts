@@ -1,12 +1,12 @@
 // Removes erased and forgotten items and expired contents from the files, and deletes the files that nobody can need any more.
-import { listOurs } from '../archive/names.ts';
-import { SETUP } from '../archive/setup-file.ts';
-import type { StoredFile } from '../files/file-store.ts';
-import { UNFINISHED } from '../files/folder-store.ts';
-import { isAfter, NO_ID } from '../items/log-id.ts';
-import { Interrupted } from '../redis/archiver-store/archiver-store.ts';
-import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { listOurs } from '../features/archive/format/names.ts';
+import { SETUP } from '../features/archive/format/setup-file.ts';
+import type { StoredFile } from '../lib/object-store/file-store.ts';
+import { UNFINISHED } from '../lib/object-store/folder-store.ts';
+import { isAfter, NO_ID } from '../model/log-id.ts';
+import { Interrupted } from '../features/archive/redis/store/archiver-store.ts';
+import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import { epochOf } from '../redis/data/epochs.ts';
 import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';

@@ -1,9 +1,9 @@
 // Keeps the memory of each master below its share: the oldest segment is read once more, and then its entries leave Redis.
-import { compareIds } from '../items/log-id.ts';
-import { memberOf } from '../redis/read-through/catalog.ts';
-import { isReadByInstances } from '../redis/read-through/archive-watch.ts';
-import type { Memory } from '../redis/archiver-store/archiver-store.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { compareIds } from '../model/log-id.ts';
+import { memberOf } from '../features/archive/redis/catalog.ts';
+import { isReadByInstances } from '../features/archive/redis/archive-watch.ts';
+import type { Memory } from '../features/archive/redis/store/archiver-store.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';
 import type { ArchiveReconciler } from './reconciler.ts';

@@ -1,12 +1,12 @@
 // Finds erasures that no list in the archive has. They show only in the counts, and as archived items that the index lacks.
-import { unlessLost } from '../files/errors.ts';
-import type { StoredFile } from '../files/file-store.ts';
-import { openFile } from '../archive/file-reader.ts';
-import type { IdSet } from '../archive/id-set.ts';
-import type { ItemKey } from '../archive/line.ts';
-import { isIn } from '../items/log-id.ts';
-import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { unlessLost } from '../lib/object-store/errors.ts';
+import type { StoredFile } from '../lib/object-store/file-store.ts';
+import { openFile } from '../features/archive/format/file-reader.ts';
+import type { IdSet } from '../features/archive/format/id-set.ts';
+import type { ItemKey } from '../features/archive/format/line.ts';
+import { isIn } from '../model/log-id.ts';
+import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import { chunksOf, type Context } from './context.ts';
 
 const IDS_PER_STEP = 1_000;

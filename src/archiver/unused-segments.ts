@@ -1,8 +1,8 @@
 // Finds the segments that a sweep may delete. It lists all each time, because the upload of any process can arrive late.
-import { listSegments, type Segment } from '../archive/names.ts';
-import { isAfter, NO_ID, overlaps } from '../items/log-id.ts';
-import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import { listSegments, type Segment } from '../features/archive/format/names.ts';
+import { isAfter, NO_ID, overlaps } from '../model/log-id.ts';
+import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';
 import { mayBecomeStub } from './forgetter.ts';

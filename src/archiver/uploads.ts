@@ -1,6 +1,6 @@
 // Tells Redis of each upload that could bring an erased item back into the archive. uploads.lua has the rules.
 import { randomUUID } from 'node:crypto';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import { Overtaken } from './build-segment.ts';
 import type { Context } from './context.ts';
 

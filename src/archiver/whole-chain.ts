@@ -1,8 +1,8 @@
 // Finds the segments of a partition among the files, and writes those that are missing up to the end of the journal.
-import { FileError, unlessLost } from '../files/errors.ts';
-import { openFile, openSegment } from '../archive/file-reader.ts';
-import { FileWriter, storeSegment } from '../archive/file-writer.ts';
-import { type Forgotten, furthest } from '../archive/forgotten.ts';
+import { FileError, unlessLost } from '../lib/object-store/errors.ts';
+import { openFile, openSegment } from '../features/archive/format/file-reader.ts';
+import { FileWriter, storeSegment } from '../features/archive/format/file-writer.ts';
+import { type Forgotten, furthest } from '../features/archive/format/forgotten.ts';
 import {
   compareIds,
   earliest,
@@ -15,14 +15,14 @@ import {
   type LogPosition,
   NO_ID,
   overlaps,
-} from '../items/log-id.ts';
-import { chainOf, type Journaled, type JournalRange } from '../archive/inventory.ts';
-import { type ItemKey, lineOf } from '../archive/line.ts';
-import { listSegments, type Segment } from '../archive/names.ts';
-import { salvageLines } from '../archive/salvage.ts';
-import type { AboutSegment } from '../archive/table.ts';
-import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
+} from '../model/log-id.ts';
+import { chainOf, type Journaled, type JournalRange } from '../features/archive/format/inventory.ts';
+import { type ItemKey, lineOf } from '../features/archive/format/line.ts';
+import { listSegments, type Segment } from '../features/archive/format/names.ts';
+import { salvageLines } from '../features/archive/format/salvage.ts';
+import type { AboutSegment } from '../features/archive/format/table.ts';
+import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import type { Context } from './context.ts';
 import { copyFromRedis, Overtaken } from './build-segment.ts';
 

@@ -1,10 +1,10 @@
 // The dependencies of the routes, with stores that return items without the secrets of their sources. So no route can forget that.
-import type { Note } from '../evidence/store.ts';
-import type { ExpiredItem, Item } from '../items/item.ts';
-import type { ItemPosition } from '../items/log-id.ts';
-import type { FeedReader } from '../items/ports.ts';
-import { giveTurn } from '../slices.ts';
-import { changesWithoutSecrets } from '../sources/item-secrets.ts';
+import type { Note } from '../features/history/store.ts';
+import type { ExpiredItem, Item } from '../model/item.ts';
+import type { ItemPosition } from '../model/log-id.ts';
+import type { FeedReader } from '../model/ports.ts';
+import { giveTurn } from '../lib/slices.ts';
+import { changesWithoutSecrets } from '../features/sources/item-secrets.ts';
 import type { AppDeps } from './app-deps.ts';
 import { shownItem, sourceOfItem } from './webhooks/shown-item.ts';
 

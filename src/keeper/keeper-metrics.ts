@@ -1,5 +1,5 @@
 // The metrics that only the keeper has.
-import { type CommonLabels, createCommonMetrics, inShard } from '../observability/common-metrics.ts';
+import { type CommonLabels, createCommonMetrics, inShard } from '../lib/observability/common-metrics.ts';
 import { type Keeper, NODE_STATES } from './keeper.ts';
 
 export type KeeperMetrics = ReturnType<typeof createKeeperMetrics>;

@@ -1,12 +1,12 @@
 // Composition root of the keeper: opens its parts, connects them, and closes them in reverse order.
 import { buildHealthApp } from '../http/health/health-app.ts';
 import { urlOf } from '../http/server/base-app.ts';
-import { observeConnections } from '../observability/common-metrics.ts';
-import type { Logger } from '../observability/logger.ts';
-import { Readiness } from '../observability/readiness.ts';
-import { accessOf, ConfigError, type Environment, readSettings } from '../process/config.ts';
-import type { Running } from '../process/entry.ts';
-import { settingsSchema } from '../process/settings.ts';
+import { observeConnections } from '../lib/observability/common-metrics.ts';
+import type { Logger } from '../lib/observability/logger.ts';
+import { Readiness } from '../lib/observability/readiness.ts';
+import { accessOf, ConfigError, type Environment, readSettings } from '../app/config.ts';
+import type { Running } from '../app/entry.ts';
+import { settingsSchema } from '../app/settings.ts';
 import { watchMasters } from '../redis/masters/master-watch.ts';
 import { VIEW_OF_KEEPERS } from '../redis/masters/times.ts';
 import type { Poll } from '../redis/masters/watched-shard.ts';

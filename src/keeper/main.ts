@@ -1,5 +1,5 @@
 // Process entry of the keeper.
-import { runAsProcess } from '../process/entry.ts';
+import { runAsProcess } from '../app/entry.ts';
 import { loadKeeperConfig, startKeeper } from './keeper-runtime.ts';
 
 await runAsProcess(loadKeeperConfig, startKeeper);

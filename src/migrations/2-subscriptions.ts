@@ -7,14 +7,14 @@
 import { readFileSync } from 'node:fs';
 import { ReplyError } from 'ioredis';
 import pLimit from 'p-limit';
-import { ArchiveFailure, ServiceFailure } from '../items/errors.ts';
-import { positionOf } from '../items/log-id.ts';
+import { ArchiveFailure, ServiceFailure } from '../model/errors.ts';
+import { positionOf } from '../model/log-id.ts';
 import { failureOf } from '../redis/connection/faults.ts';
 import { keysOfSubscription, subscriptionsKey } from '../redis/data/keys.ts';
 import { readEach, type Shard } from '../redis/data/shards.ts';
-import { DeliveryScript, isError } from '../redis/deliver/delivery-script.ts';
-import { MAX_WAITING, type Subscription } from '../subscriptions/deliveries.ts';
-import { meets, orderKeyOf } from '../subscriptions/item-filter.ts';
+import { DeliveryScript, isError } from '../features/delivery/redis/delivery-script.ts';
+import { MAX_WAITING, type Subscription } from '../features/delivery/deliveries.ts';
+import { meets, orderKeyOf } from '../features/delivery/item-filter.ts';
 import { roundedOrderKeyOf } from './rounded-order-key.ts';
 import type { MigrationDeps, Step } from './step.ts';
 

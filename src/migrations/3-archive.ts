@@ -1,13 +1,13 @@
 // Brings the archive in line with what old releases have done to Redis: it notes erasures, and repairs catalogs.
-import { readWhole } from '../archive/file-reader.ts';
-import { JOURNAL, listOurs, type Segment } from '../archive/names.ts';
-import { unlessLost } from '../files/errors.ts';
-import type { FileStore, StoredFile } from '../files/file-store.ts';
-import { NO_ID } from '../items/log-id.ts';
-import type { ArchiverStore } from '../redis/archiver-store/archiver-store.ts';
-import { PartitionReader } from '../redis/archiver-store/partition-reader.ts';
-import type { PartitionState } from '../redis/archiver-store/partition-state.ts';
-import { memberOf } from '../redis/read-through/catalog.ts';
+import { readWhole } from '../features/archive/format/file-reader.ts';
+import { JOURNAL, listOurs, type Segment } from '../features/archive/format/names.ts';
+import { unlessLost } from '../lib/object-store/errors.ts';
+import type { FileStore, StoredFile } from '../lib/object-store/file-store.ts';
+import { NO_ID } from '../model/log-id.ts';
+import type { ArchiverStore } from '../features/archive/redis/store/archiver-store.ts';
+import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
+import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
+import { memberOf } from '../features/archive/redis/catalog.ts';
 import { finishedStepIn, progressOf } from './progress.ts';
 
 const STEP = 3;

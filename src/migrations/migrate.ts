@@ -1,6 +1,6 @@
 // Runs the steps that the data in Redis lacks. The archiver runs step 3 itself, because only it can change the archive.
 import { readFileSync } from 'node:fs';
-import { ServiceFailure } from '../items/errors.ts';
+import { ServiceFailure } from '../model/errors.ts';
 import { isRefusal } from '../redis/connection/faults.ts';
 import { versionIn } from '../redis/data/data-version.ts';
 import { countsKey, metaKey, partitionLockKey } from '../redis/data/keys.ts';

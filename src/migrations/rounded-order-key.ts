@@ -1,8 +1,8 @@
 // The order key of release 0.3.0.
-import type { NewItem } from '../items/content.ts';
-import { DECIMAL } from '../subscriptions/condition.ts';
-import { digestOf } from '../subscriptions/item-filter.ts';
-import { jsonAt, placeIn } from '../subscriptions/item-places.ts';
+import type { NewItem } from '../model/content.ts';
+import { DECIMAL } from '../features/delivery/condition.ts';
+import { digestOf } from '../features/delivery/item-filter.ts';
+import { jsonAt, placeIn } from '../features/delivery/item-places.ts';
 
 /**
  * The order key that release 0.3.0 gave to this item, for queues that it has opened. It differs from `orderKeyOf` for

@@ -1,8 +1,8 @@
 // What a step of the instances gets, and what it must promise.
-import type { ItemStore } from '../items/ports.ts';
+import type { ItemStore } from '../model/ports.ts';
 import type { Meta } from '../redis/data/data-version.ts';
 import type { Shard, Shards } from '../redis/data/shards.ts';
-import type { Subscription } from '../subscriptions/deliveries.ts';
+import type { Subscription } from '../features/delivery/deliveries.ts';
 
 export type MigrationDeps = {
   readonly shards: Shards;

@@ -122,8 +122,8 @@ export async function checkBackup({ path, manifest }: Backup, version: string): 
   const found = filesBelow(join(path, ARCHIVE)).length;
   if (found < manifest.archiveFiles) throw refuse(`its archive has only ${found} of ${manifest.archiveFiles} files`);
   const [{ verifyArchive }, { FolderStore }] = await Promise.all([
-    import('../archive/verify.ts'),
-    import('../files/folder-store.ts'),
+    import('../features/archive/format/verify.ts'),
+    import('../lib/object-store/folder-store.ts'),
   ]);
   const [problem] = (await verifyArchive(new FolderStore(join(path, ARCHIVE)), () => {})).problems;
   if (problem !== undefined) throw refuse(problem);

@@ -1,13 +1,13 @@
 // What an update changes for this installation. The new version runs it with the settings of an instance, beside the old one.
-import { readKeyFile } from '../access/key-file.ts';
-import { linesOf } from '../check/check-command.ts';
-import { readTextFile } from '../config/json-file.ts';
-import { loadConfig } from '../process/config.ts';
-import { previousRelease } from '../process/previous-release.ts';
+import { readKeyFile } from '../features/auth/key-file.ts';
+import { linesOf } from './check/check-command.ts';
+import { readTextFile } from '../lib/json-file/json-file.ts';
+import { loadConfig } from '../app/config.ts';
+import { previousRelease } from '../app/previous-release.ts';
 import { isBefore } from '../redis/data/going-back.ts';
-import { readSources } from '../sources/source-file.ts';
-import { counted } from '../status/problems.ts';
-import { readSubscriptions } from '../subscriptions/subscription-file.ts';
+import { readSources } from '../features/sources/source-file.ts';
+import { counted } from '../features/status/problems.ts';
+import { readSubscriptions } from '../features/delivery/subscription-file.ts';
 import { checkOwnFiles, entriesIn } from './installation.ts';
 import type { Step } from './step.ts';
 import { CHANGES, type Effect, type Installation } from './update-changes.ts';

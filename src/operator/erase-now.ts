@@ -1,14 +1,9 @@
 // `./items erase --now`: notes a time, and waits until all locations have reported that they are clean up to it.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { retryUntil } from '../items/retry.ts';
-import { type Config, loadConfig } from '../process/config.ts';
-import {
-  CLOCK_MARGIN_MS,
-  type ErasureLocation,
-  type ErasureStatus,
-  readErasureStatus,
-} from '../process/erasure-status.ts';
-import { openFiles } from '../process/open-archive-files.ts';
+import { retryUntil } from '../model/retry.ts';
+import { type Config, loadConfig } from '../app/config.ts';
+import { CLOCK_MARGIN_MS, type ErasureLocation, type ErasureStatus, readErasureStatus } from '../app/erasure-status.ts';
+import { openFiles } from '../app/open-archive-files.ts';
 import { withStore } from './installation.ts';
 import { type Step, type StepDeps, timeText } from './step.ts';
 

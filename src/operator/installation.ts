@@ -1,15 +1,15 @@
 // Reads the sources and subscriptions of an installation: those of its files, and those configured in the console or API.
 import { existsSync } from 'node:fs';
-import { setupKeysIn } from '../access/setup-key.ts';
-import { checkFiles, type CheckResult } from '../check/check-files.ts';
-import { FileError, readTextFile } from '../config/json-file.ts';
-import type { Config } from '../process/config.ts';
-import { openArchiveFiles } from '../process/open-archive-files.ts';
-import { openCommandStore, readLayout } from '../process/open-command-store.ts';
-import { storeSettings } from '../process/store-settings.ts';
-import type { RedisStore } from '../redis/store.ts';
-import { type OpenEntry, openEntry } from '../setup/open-entry.ts';
-import { type SetupSnapshot, storedEntryIn } from '../setup/stored-entry.ts';
+import { setupKeysIn } from '../features/auth/setup-key.ts';
+import { checkFiles, type CheckResult } from './check/check-files.ts';
+import { FileError, readTextFile } from '../lib/json-file/json-file.ts';
+import type { Config } from '../app/config.ts';
+import { openArchiveFiles } from '../app/open-archive-files.ts';
+import { openCommandStore, readLayout } from '../app/open-command-store.ts';
+import { storeSettings } from '../app/store-settings.ts';
+import type { RedisStore } from '../app/store.ts';
+import { type OpenEntry, openEntry } from '../features/setup/open-entry.ts';
+import { type SetupSnapshot, storedEntryIn } from '../features/setup/stored-entry.ts';
 
 export type Records = SetupSnapshot['records'];
 

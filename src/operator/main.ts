@@ -1,6 +1,6 @@
 // Process entry of the steps of `./items` that need Node.
-import { explain } from '../files/errors.ts';
-import { readProcessConfig } from '../process/entry.ts';
+import { explain } from '../lib/object-store/errors.ts';
+import { readProcessConfig } from '../app/entry.ts';
 import { runStep } from './steps.ts';
 
 const { env, readFile } = readProcessConfig((given, read) => ({ env: given, readFile: read }));

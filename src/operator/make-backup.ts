@@ -13,17 +13,17 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { SETUP_KEY_NAME } from '../access/setup-key.ts';
-import { readLabel } from '../archive/label.ts';
-import { LABEL } from '../archive/names.ts';
-import { copyArchive, listAll, type Progress, verifyArchive } from '../archive/verify.ts';
-import { isMissing } from '../files/errors.ts';
-import type { FileStore } from '../files/file-store.ts';
-import { FolderStore } from '../files/folder-store.ts';
-import { listHeld } from '../holding/holding-place.ts';
-import { readSettings } from '../process/config.ts';
-import { settingsSchema } from '../process/settings.ts';
-import { counted } from '../status/problems.ts';
+import { SETUP_KEY_NAME } from '../features/auth/setup-key.ts';
+import { readLabel } from '../features/archive/format/label.ts';
+import { LABEL } from '../features/archive/format/names.ts';
+import { copyArchive, listAll, type Progress, verifyArchive } from '../features/archive/format/verify.ts';
+import { isMissing } from '../lib/object-store/errors.ts';
+import type { FileStore } from '../lib/object-store/file-store.ts';
+import { FolderStore } from '../lib/object-store/folder-store.ts';
+import { listHeld } from '../features/holding/holding-place.ts';
+import { readSettings } from '../app/config.ts';
+import { settingsSchema } from '../app/settings.ts';
+import { counted } from '../features/status/problems.ts';
 import {
   ARCHIVE,
   type Backup,

@@ -1,9 +1,9 @@
 // Deletes old backups, and only those that are known to be of this installation.
 import { renameSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { readLabel } from '../archive/label.ts';
-import { loadConfig } from '../process/config.ts';
-import { counted } from '../status/problems.ts';
+import { readLabel } from '../features/archive/format/label.ts';
+import { loadConfig } from '../app/config.ts';
+import { counted } from '../features/status/problems.ts';
 import { type Backup, backupsIn, dataOf, type Identity, readBackup } from './backup-folder.ts';
 import { openArchive } from './open-archive.ts';
 import type { Step, StepDeps } from './step.ts';

@@ -1,8 +1,8 @@
 // Opens the archive that the environment names.
-import type { FileStore } from '../files/file-store.ts';
-import { readSettings } from '../process/config.ts';
-import { openArchiveFiles } from '../process/open-archive-files.ts';
-import { settingsSchema } from '../process/settings.ts';
+import type { FileStore } from '../lib/object-store/file-store.ts';
+import { readSettings } from '../app/config.ts';
+import { openArchiveFiles } from '../app/open-archive-files.ts';
+import { settingsSchema } from '../app/settings.ts';
 import type { StepDeps } from './step.ts';
 
 const archiveSettings = settingsSchema.pick({

@@ -1,9 +1,9 @@
 // `./items status`: one snapshot of the status page as text.
 import { EventSourceParserStream } from 'eventsource-parser/stream';
-import { counted, durationText, SILENT_AFTER_MS } from '../status/problems.ts';
-import { missingText, roleTitle } from '../status/processes.ts';
+import { counted, durationText, SILENT_AFTER_MS } from '../features/status/problems.ts';
+import { missingText, roleTitle } from '../features/status/processes.ts';
 import type { SetReport } from '../redis/masters/set-report.ts';
-import type { BackupReport, Snapshot } from '../status/report.ts';
+import type { BackupReport, Snapshot } from '../features/status/report.ts';
 import { sizeText, type Step } from './step.ts';
 
 /** By then every instance has sent its figures, and Redis has counted the items. */

@@ -1,6 +1,6 @@
 // What all steps have in common.
 import { readFileSync } from 'node:fs';
-import type { Environment } from '../process/config.ts';
+import type { Environment } from '../app/config.ts';
 
 export type StepDeps = {
   readonly env: Environment;

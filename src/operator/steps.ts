@@ -1,6 +1,6 @@
 // The steps by name. Each loads only what it needs, because a small server has little memory to spare.
 import { join } from 'node:path';
-import type { Environment } from '../process/config.ts';
+import type { Environment } from '../app/config.ts';
 import type { Step, StepDeps } from './step.ts';
 
 const STEPS: Readonly<Record<string, () => Promise<Step>>> = {

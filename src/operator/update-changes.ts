@@ -1,8 +1,8 @@
 // The changes since the previous release that can affect an installation, and how to tell whether they do.
-import { fullNameOf, isLiveAt, type KeyRecord, OWN_SCOPE } from '../access/key-file.ts';
-import type { Config, Environment } from '../process/config.ts';
-import type { Source } from '../sources/source.ts';
-import type { Consumer } from '../subscriptions/subscription-file.ts';
+import { fullNameOf, isLiveAt, type KeyRecord, OWN_SCOPE } from '../features/auth/key-file.ts';
+import type { Config, Environment } from '../app/config.ts';
+import type { Source } from '../features/sources/source.ts';
+import type { Consumer } from '../features/delivery/subscription-file.ts';
 
 export type Installation = {
   readonly config: Config;

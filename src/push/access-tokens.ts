@@ -1,5 +1,5 @@
 // Sends the requests of one push with an OAuth 2 token. They share the token, and at most one request for a new one runs.
-import type { OutgoingRequest } from '../outgoing/outgoing-request.ts';
+import type { OutgoingRequest } from '../features/push-request/outgoing-request.ts';
 import type { Answer } from './connection.ts';
 import type { Granted, NotGranted } from './token-request.ts';
 

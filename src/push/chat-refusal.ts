@@ -1,5 +1,5 @@
 // Some chats respond with 200 to a message that they refuse, and say so only in the body.
-import type { ChatFormat } from '../subscriptions/push-target.ts';
+import type { ChatFormat } from '../features/delivery/push-target.ts';
 import type { Answer } from './connection.ts';
 import { type Result, resultOf } from './result.ts';
 

@@ -3,7 +3,7 @@
 import { type Agent, type ClientRequest, type IncomingMessage, request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { TLSSocket } from 'node:tls';
-import type { OutgoingRequest } from '../outgoing/outgoing-request.ts';
+import type { OutgoingRequest } from '../features/push-request/outgoing-request.ts';
 import { reasonOf } from './failure-reasons.ts';
 
 export type Answer =

@@ -1,5 +1,5 @@
 // Learns the URL of the console from an instance, for the placeholder `{link}`.
-import type { Outage } from '../notices/notice.ts';
+import type { Outage } from '../features/notices/notice.ts';
 
 const KEPT_MS = 60_000;
 

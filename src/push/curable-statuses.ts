@@ -1,6 +1,6 @@
 // Which failures a new `push` entry may have cured, so that their items need not wait for the end of their pauses.
-import type { Receiver } from '../outgoing/read-receivers.ts';
-import { hasValueOfEvent, namesInUrl } from '../subscriptions/url-template.ts';
+import type { Receiver } from '../features/push-request/read-receivers.ts';
+import { hasValueOfEvent, namesInUrl } from '../features/delivery/templates/url-template.ts';
 
 /** A wrong address or wrong credentials. The entry can also change while no worker runs, so each start tries these. */
 const WRONG_ENTRY = [301, 302, 303, 307, 308, 401, 403, 404, 405, 407, 410, 421];

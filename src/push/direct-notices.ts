@@ -1,14 +1,14 @@
 // Posts the notices that cannot be saved, because Redis or all instances are away. Only this process remembers them.
 import { randomUUID } from 'node:crypto';
-import { type Item, itemJson } from '../items/item.ts';
-import { nameIn } from '../items/space.ts';
-import { keyOf } from '../notices/ledger.ts';
-import { itemOf, type Notice, NOTICES, noticeOf, type Outage, type Subject } from '../notices/notice.ts';
-import type { PulledItem } from '../outgoing/pulled-items.ts';
-import { PollLoop } from '../poll-loop.ts';
-import { durationText, problem } from '../status/problems.ts';
-import type { Condition } from '../subscriptions/condition.ts';
-import { meets } from '../subscriptions/item-filter.ts';
+import { type Item, itemJson } from '../model/item.ts';
+import { nameIn } from '../model/space.ts';
+import { keyOf } from '../features/notices/ledger.ts';
+import { itemOf, type Notice, NOTICES, noticeOf, type Outage, type Subject } from '../features/notices/notice.ts';
+import type { PulledItem } from '../features/push-request/pulled-items.ts';
+import { PollLoop } from '../lib/poll-loop.ts';
+import { durationText, problem } from '../features/status/problems.ts';
+import type { Condition } from '../features/delivery/condition.ts';
+import { meets } from '../features/delivery/item-filter.ts';
 
 const INTERVAL_MS = 10_000;
 /** Longer than a failover or a restart. */

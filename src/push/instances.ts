@@ -3,8 +3,8 @@
 import { isIP } from 'node:net';
 import { crc32 } from 'node:zlib';
 import { UnreachableError } from '../../client/errors.ts';
-import { PollLoop } from '../poll-loop.ts';
-import type { Share } from '../subscriptions/partition-share.ts';
+import { PollLoop } from '../lib/poll-loop.ts';
+import type { Share } from '../features/delivery/partition-share.ts';
 
 /** Together, these three let pushes leave a hung instance within two seconds. */
 const CHECK_EVERY_MS = 500;

@@ -1,8 +1,8 @@
 // Fetches the contents of large items within the budget of the process. The worker extends their leases while they wait.
 import type { Delivery } from '../../client/delivery.ts';
-import type { PulledItem } from '../outgoing/pulled-items.ts';
-import { BUDGET_BYTES, ByteBudget } from '../subscriptions/byte-budget.ts';
-import type { ContentPart } from '../subscriptions/deferred-content.ts';
+import type { PulledItem } from '../features/push-request/pulled-items.ts';
+import { BUDGET_BYTES, ByteBudget } from '../features/delivery/byte-budget.ts';
+import type { ContentPart } from '../features/delivery/deferred-content.ts';
 import type { ServiceChannels } from './service-channel.ts';
 
 /** After a longer wait, the instance checks whether the subscription was paused meanwhile. */

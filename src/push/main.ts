@@ -1,5 +1,5 @@
 // Process entry of the push workers.
-import { runAsProcess } from '../process/entry.ts';
+import { runAsProcess } from '../app/entry.ts';
 import { loadPushConfig } from './push-config.ts';
 import { startPush } from './push-runtime.ts';
 

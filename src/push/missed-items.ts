@@ -1,5 +1,5 @@
 // Keeps the pauses of items short while their requests cannot reach the handler. The pauses are in the store, so they outlast this process.
-import { pauseAfter } from '../subscriptions/retry-rules.ts';
+import { pauseAfter } from '../features/delivery/retry-rules.ts';
 
 /** The longest pause of an item that has missed its receiver. */
 export const EXTRA_ATTEMPT_MS = 5_000;

@@ -1,15 +1,15 @@
 // Keeps the receivers of the push workers up to date: those of the subscriptions file, and the stored ones.
 import { existsSync } from 'node:fs';
-import type { SetupKeys } from '../access/setup-key.ts';
-import type { ReadFile } from '../config/json-file.ts';
-import { type Mistake, readReceivers, type Receiver, signersIn } from '../outgoing/read-receivers.ts';
-import { readSigners, type Signers } from '../outgoing/signers.ts';
-import { isLoopback } from '../process/config.ts';
-import { type FileReporting, openEntries } from '../process/open-file.ts';
-import { openSetupKeys } from '../process/open-setup-keys.ts';
-import { openEntry } from '../setup/open-entry.ts';
-import type { StoredEntry } from '../setup/stored-entry.ts';
-import { type Consumer, readSubscriptions } from '../subscriptions/subscription-file.ts';
+import type { SetupKeys } from '../features/auth/setup-key.ts';
+import type { ReadFile } from '../lib/json-file/json-file.ts';
+import { type Mistake, readReceivers, type Receiver, signersIn } from '../features/push-request/read-receivers.ts';
+import { readSigners, type Signers } from '../features/push-request/signers.ts';
+import { isLoopback } from '../app/config.ts';
+import { type FileReporting, openEntries } from '../app/open-file.ts';
+import { openSetupKeys } from '../app/open-setup-keys.ts';
+import { openEntry } from '../features/setup/open-entry.ts';
+import type { StoredEntry } from '../features/setup/stored-entry.ts';
+import { type Consumer, readSubscriptions } from '../features/delivery/subscription-file.ts';
 import type { PushConfig } from './push-config.ts';
 import type { ServiceChannels } from './service-channel.ts';
 import { followStored, storedReceivers, storedSigners } from './stored-entries.ts';

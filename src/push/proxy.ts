@@ -4,7 +4,7 @@ import { request as httpsRequest } from 'node:https';
 import { isIP, type Socket } from 'node:net';
 import { unescape } from 'node:querystring';
 import ipaddr from 'ipaddr.js';
-import { addressIn } from '../subscriptions/push-target.ts';
+import { addressIn } from '../features/delivery/push-target.ts';
 import { NotConnected } from './failure-reasons.ts';
 
 export type Proxy = {

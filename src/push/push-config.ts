@@ -1,7 +1,7 @@
 // The settings of the push workers.
 import { z } from 'zod';
-import { type Environment, readSettings } from '../process/config.ts';
-import { settingsSchema } from '../process/settings.ts';
+import { type Environment, readSettings } from '../app/config.ts';
+import { settingsSchema } from '../app/settings.ts';
 import { type Proxy, proxyIn } from './proxy.ts';
 
 const INSTANCES = 'must be up to 64 http:// or https:// URLs, separated by commas';

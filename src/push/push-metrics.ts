@@ -1,5 +1,5 @@
 // The metrics that only push workers have.
-import { type CommonLabels, createCommonMetrics } from '../observability/common-metrics.ts';
+import { type CommonLabels, createCommonMetrics } from '../lib/observability/common-metrics.ts';
 
 /** Fine from half a second to the default timeout of 15 s, and up to the longest one. */
 const SECONDS = [

@@ -1,14 +1,14 @@
 // Composition root of the push workers: one for each subscription with a receiver.
 import { lookup } from 'node:dns';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { pushMarkOf } from '../access/keyring.ts';
+import { pushMarkOf } from '../features/auth/keyring.ts';
 import { buildHealthApp } from '../http/health/health-app.ts';
 import { urlOf } from '../http/server/base-app.ts';
 import type { LocalPull } from '../http/subscriptions/pull-routes.ts';
-import type { Logger } from '../observability/logger.ts';
-import { Readiness } from '../observability/readiness.ts';
-import type { Mistake, Receiver } from '../outgoing/read-receivers.ts';
-import type { Running } from '../process/entry.ts';
+import type { Logger } from '../lib/observability/logger.ts';
+import { Readiness } from '../lib/observability/readiness.ts';
+import type { Mistake, Receiver } from '../features/push-request/read-receivers.ts';
+import type { Running } from '../app/entry.ts';
 import { curableStatuses, isRequestNew } from './curable-statuses.ts';
 import { LargeItems } from './large-items.ts';
 import { openReceivers } from './open-receivers.ts';

@@ -1,7 +1,7 @@
 // Learns from the results of requests whether a receiver is down or wants a pause, and what it can be sent now.
 import type { Wanted } from '../../client/leases.ts';
 import type { Load } from '../../client/worker.ts';
-import { placesOfRetries } from '../subscriptions/retry-rules.ts';
+import { placesOfRetries } from '../features/delivery/retry-rules.ts';
 import type { Result } from './result.ts';
 
 export const FAILURES_WHEN_DOWN = 20;

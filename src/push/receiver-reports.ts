@@ -1,7 +1,7 @@
 // Tells the instances what is wrong with each receiver. Their reports end with this process, so silence is a problem, too.
 import { performance } from 'node:perf_hooks';
-import { PollLoop } from '../poll-loop.ts';
-import { BUSY_HEADER, BUSY_SHARE } from '../status/load-watch.ts';
+import { PollLoop } from '../lib/poll-loop.ts';
+import { BUSY_HEADER, BUSY_SHARE } from '../features/status/load-watch.ts';
 
 /** The instances reject a longer report. */
 const MAX_PROBLEM_LENGTH = 500;

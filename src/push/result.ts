@@ -1,6 +1,6 @@
 // What the answer of a receiver means.
 import type { Measured } from '../../client/delivery.ts';
-import { charsetOf } from '../items/body/media-type.ts';
+import { charsetOf } from '../model/body/media-type.ts';
 import { readRetryAfterMs } from '../../client/retry-after.ts';
 import type { Answer } from './connection.ts';
 import { withoutCredentials } from './withhold.ts';

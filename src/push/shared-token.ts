@@ -2,9 +2,9 @@
 // one before. Their slot has the encrypted token, or the claim of the push that is fetching the next one.
 import { createHmac, randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Receiver } from '../outgoing/read-receivers.ts';
-import { decrypt, encrypt } from '../setup/sealing.ts';
-import { localTokenSlots, MAX_SLOT_SECONDS, type SwapToken } from '../subscriptions/token-slots.ts';
+import type { Receiver } from '../features/push-request/read-receivers.ts';
+import { decrypt, encrypt } from '../features/setup/sealing.ts';
+import { localTokenSlots, MAX_SLOT_SECONDS, type SwapToken } from '../features/delivery/token-slots.ts';
 import { type Grant, renewAfterMs, type TokenSupply } from './access-tokens.ts';
 import { type Granted, type NotGranted, TOKEN_TIMEOUT_SECONDS } from './token-request.ts';
 

@@ -1,7 +1,7 @@
 // Decides when the pulls of one subscription go to several instances in turn. Without a backlog, one instance costs less.
 import type { Wanted } from '../../client/leases.ts';
-import type { PulledItem } from '../outgoing/pulled-items.ts';
-import type { Receiver } from '../outgoing/read-receivers.ts';
+import type { PulledItem } from '../features/push-request/pulled-items.ts';
+import type { Receiver } from '../features/push-request/read-receivers.ts';
 import type { Turn } from './instances.ts';
 
 /** So many items in one response show a backlog, for this long. */

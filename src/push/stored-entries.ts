@@ -1,14 +1,14 @@
 // Follows the stored sources and subscriptions at the instances, and makes receivers of them.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { FileError } from '../config/json-file.ts';
-import { inSpace } from '../items/space.ts';
-import type { Logger } from '../observability/logger.ts';
-import { type Mistake, type Receiver, receiverOf } from '../outgoing/read-receivers.ts';
-import type { Signers } from '../outgoing/signers.ts';
-import { addressOf, filesOf } from '../setup/definition.ts';
-import type { OpenEntry } from '../setup/open-entry.ts';
-import { addTarget, rulesFor, whyNotAllowed } from '../setup/push-targets.ts';
-import type { StoredEntry } from '../setup/stored-entry.ts';
+import { FileError } from '../lib/json-file/json-file.ts';
+import { inSpace } from '../model/space.ts';
+import type { Logger } from '../lib/observability/logger.ts';
+import { type Mistake, type Receiver, receiverOf } from '../features/push-request/read-receivers.ts';
+import type { Signers } from '../features/push-request/signers.ts';
+import { addressOf, filesOf } from '../features/setup/definition.ts';
+import type { OpenEntry } from '../features/setup/open-entry.ts';
+import { addTarget, rulesFor, whyNotAllowed } from '../features/setup/push-targets.ts';
+import type { StoredEntry } from '../features/setup/stored-entry.ts';
 import type { ServiceChannels } from './service-channel.ts';
 
 const RETRY_MS = 500;

@@ -1,9 +1,9 @@
 // Asks an authorization server for an access token, with the client credentials grant (RFC 6749, section 4.4).
 import tls from 'node:tls';
 import { readRetryAfterMs } from '../../client/retry-after.ts';
-import { PUSH_HEADER } from '../access/keyring.ts';
-import type { OutgoingRequest } from '../outgoing/outgoing-request.ts';
-import type { Receiver } from '../outgoing/read-receivers.ts';
+import { PUSH_HEADER } from '../features/auth/keyring.ts';
+import type { OutgoingRequest } from '../features/push-request/outgoing-request.ts';
+import type { Receiver } from '../features/push-request/read-receivers.ts';
 import { type Answer, Connection, MAX_BODY_BYTES } from './connection.ts';
 import { agentFor, type Network } from './receiver-agent.ts';
 import { withoutCredentials } from './withhold.ts';

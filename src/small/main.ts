@@ -1,5 +1,5 @@
 // Process entry of the small deployment. With --rebuild, its archiver also fills an empty Redis from the archive.
-import { runAsProcess } from '../process/entry.ts';
+import { runAsProcess } from '../app/entry.ts';
 import { loadSmallConfig } from './small-config.ts';
 import { startSmall } from './small-runtime.ts';
 

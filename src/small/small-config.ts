@@ -1,6 +1,6 @@
 // The settings of the small deployment: one environment, from which each role reads what it would read as a process.
 import { type ArchiverConfig, loadArchiverConfig } from '../archiver/archiver-config.ts';
-import { type Config, ConfigError, type Environment, loadConfig } from '../process/config.ts';
+import { type Config, ConfigError, type Environment, loadConfig } from '../app/config.ts';
 import { loadPushConfig, type PushConfig } from '../push/push-config.ts';
 
 export type SmallConfig = {

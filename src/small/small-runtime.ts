@@ -1,9 +1,9 @@
 // Composition root of the small deployment: starts the three roles as their own processes would, and stops them in reverse order.
 import { type ArchiverOptions, startArchiver } from '../archiver/archiver-runtime.ts';
 import { LIMITS } from '../archiver/context.ts';
-import type { Logger } from '../observability/logger.ts';
-import type { Running } from '../process/entry.ts';
-import { start } from '../process/runtime.ts';
+import type { Logger } from '../lib/observability/logger.ts';
+import type { Running } from '../app/entry.ts';
+import { start } from '../app/runtime.ts';
 import { startPush } from '../push/push-runtime.ts';
 import type { SmallConfig } from './small-config.ts';
 

@@ -1,11 +1,11 @@
 // Made-up counts for the hours before the demo, so that its charts show a day. No request can save an event in the past.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { roundedMs } from '../../src/evidence/attempt-tally.ts';
-import { RANGES, type Tally } from '../../src/evidence/store.ts';
-import { type Environment, loadConfig } from '../../src/process/config.ts';
-import { openCommandStore, readLayout } from '../../src/process/open-command-store.ts';
-import { storeSettings } from '../../src/process/store-settings.ts';
+import { roundedMs } from '../../src/features/history/attempt-tally.ts';
+import { RANGES, type Tally } from '../../src/features/history/store.ts';
+import { type Environment, loadConfig } from '../../src/app/config.ts';
+import { openCommandStore, readLayout } from '../../src/app/open-command-store.ts';
+import { storeSettings } from '../../src/app/store-settings.ts';
 
 const PEAK = { hour: 16, ordersPerStep: 60 };
 const WEBHOOKS_PER_ORDER = { stripe: 1, shopify: 2, warehouse: 1 };

@@ -26,7 +26,7 @@ beforeEach((context) => context.skip(!hasBrowser, 'there is no Chromium'));
 const dir = temporaryFolder('console');
 const files = { API_KEYS_FILE: join(dir, 'api-keys.json'), SUBSCRIPTIONS_FILE: join(dir, 'subscriptions.json') };
 const keyCommand = (...args: string[]): string =>
-  execFileSync(process.execPath, [join(ROOT, 'src/access/main.ts'), ...args, '--file', files.API_KEYS_FILE], {
+  execFileSync(process.execPath, [join(ROOT, 'src/operator/keys/main.ts'), ...args, '--file', files.API_KEYS_FILE], {
     encoding: 'utf8',
     stdio: 'pipe',
   });

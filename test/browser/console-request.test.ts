@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ItemsClient, type SentRequest } from '../../client/index.ts';
-import { addSetupKey } from '../../src/access/setup-key.ts';
+import { addSetupKey } from '../../src/features/auth/setup-key.ts';
 import { ROOT } from '../../stack/root.ts';
 import { buttonOf, cardOf, expectText, flawsOf, hasBrowser, openPage } from '../support/browser.ts';
 import { atEnd } from '../support/ending.ts';

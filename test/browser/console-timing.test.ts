@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { Workshop } from '../../bench/workshop.ts';
 import { ItemsClient } from '../../client/index.ts';
-import { addSetupKey } from '../../src/access/setup-key.ts';
+import { addSetupKey } from '../../src/features/auth/setup-key.ts';
 import { buttonOf, expectText, flawsOf, hasBrowser, openPage } from '../support/browser.ts';
 import { opened } from '../support/ending.ts';
 import { RedisServer } from '../support/redis-server.ts';

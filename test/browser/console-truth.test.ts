@@ -23,7 +23,7 @@ const files = {
 function keyFor(client: string, ...options: string[]): string {
   const scopes = 'items:write,items:read,items:delete,items:deliver,subscriptions:manage';
   const args = ['create', '--client', client, '--scopes', scopes, ...options, '--file', files.API_KEYS_FILE];
-  const printed = execFileSync(process.execPath, [join(ROOT, 'src/access/main.ts'), ...args], { stdio: 'pipe' });
+  const printed = execFileSync(process.execPath, [join(ROOT, 'src/operator/keys/main.ts'), ...args], { stdio: 'pipe' });
   return printed.toString().split('\n', 1)[0] ?? '';
 }
 const keys = {

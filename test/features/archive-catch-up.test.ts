@@ -1,15 +1,15 @@
 // What an empty or older Redis gets from the files, step by step.
 import { expect, test, vi } from 'vitest';
-import { storeErased } from '../../src/archive/erased-file.ts';
-import { FileWriter, storeSegment } from '../../src/archive/file-writer.ts';
-import { msOf, NO_ID } from '../../src/items/log-id.ts';
-import { type JournalPart, storeJournal } from '../../src/archive/journal-file.ts';
-import { JOURNAL, listSegments, segmentFolder } from '../../src/archive/names.ts';
-import { readJournal } from '../../src/archive/inventory.ts';
+import { storeErased } from '../../src/features/archive/format/erased-file.ts';
+import { FileWriter, storeSegment } from '../../src/features/archive/format/file-writer.ts';
+import { msOf, NO_ID } from '../../src/model/log-id.ts';
+import { type JournalPart, storeJournal } from '../../src/features/archive/format/journal-file.ts';
+import { JOURNAL, listSegments, segmentFolder } from '../../src/features/archive/format/names.ts';
+import { readJournal } from '../../src/features/archive/format/inventory.ts';
 import { findLargeSubscriptions } from '../../src/archiver/restore-subscriptions.ts';
 import { catchUp } from '../../src/archiver/catch-up.ts';
-import { ArchiverStore, Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
-import { memberOf } from '../../src/redis/read-through/catalog.ts';
+import { ArchiverStore, Interrupted } from '../../src/features/archive/redis/store/archiver-store.ts';
+import { memberOf } from '../../src/features/archive/redis/catalog.ts';
 import { itemOf, numberedPartition, shortName } from '../support/numbered-partition.ts';
 import { redisAtMaster } from '../support/open-store.ts';
 

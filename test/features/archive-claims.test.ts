@@ -1,6 +1,6 @@
 // Each item is sealed once, by the jobs of one archiver and by several archivers, and a claim never keeps it from being sealed.
 import { expect, test, vi } from 'vitest';
-import { listOurs, listSegments, segmentFolder } from '../../src/archive/names.ts';
+import { listOurs, listSegments, segmentFolder } from '../../src/features/archive/format/names.ts';
 import { buildElsewhere } from '../../src/archiver/build-segment.ts';
 import { atEnd } from '../support/ending.ts';
 import { numberedPartition } from '../support/numbered-partition.ts';

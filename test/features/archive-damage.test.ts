@@ -1,10 +1,10 @@
 // A lost file needs a person only if it has the last copy of a content.
 import { appendFileSync, existsSync, rmSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { FileError } from '../../src/files/errors.ts';
-import { listSegments, segmentFolder } from '../../src/archive/names.ts';
-import { verifyArchive } from '../../src/archive/verify.ts';
-import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
+import { FileError } from '../../src/lib/object-store/errors.ts';
+import { listSegments, segmentFolder } from '../../src/features/archive/format/names.ts';
+import { verifyArchive } from '../../src/features/archive/format/verify.ts';
+import { Interrupted } from '../../src/features/archive/redis/store/archiver-store.ts';
 import { countsKey } from '../../src/redis/data/keys.ts';
 import { event } from '../../stack/events.ts';
 import {

@@ -2,8 +2,8 @@
 // time out, and the new segment could not be entered into the catalog.
 import { rmSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { FilterWriter } from '../../src/archive/search-filter.ts';
-import { verifyArchive } from '../../src/archive/verify.ts';
+import { FilterWriter } from '../../src/features/archive/format/search-filter.ts';
+import { verifyArchive } from '../../src/features/archive/format/verify.ts';
 import { newArchivePlace, openArchiver, openStoreAt, pathsIn, webhooks } from '../support/archive.ts';
 import { saved } from '../support/open-store.ts';
 

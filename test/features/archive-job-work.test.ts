@@ -1,12 +1,12 @@
 // Jobs that repeat read what has changed: their counts are the same in an archive that is ten times as large.
 import { expect, test, vi } from 'vitest';
-import { storeGathered } from '../../src/archive/gathered-filter.ts';
-import { writeLabel } from '../../src/archive/label.ts';
-import { JOURNAL, listSegments, newSegment } from '../../src/archive/names.ts';
-import { verifyArchive } from '../../src/archive/verify.ts';
+import { storeGathered } from '../../src/features/archive/format/gathered-filter.ts';
+import { writeLabel } from '../../src/features/archive/format/label.ts';
+import { JOURNAL, listSegments, newSegment } from '../../src/features/archive/format/names.ts';
+import { verifyArchive } from '../../src/features/archive/format/verify.ts';
 import { StandbyCopy } from '../../src/archiver/site/standby-copy.ts';
-import { Catalog } from '../../src/redis/read-through/catalog.ts';
-import { GatheredFiles, GatheredScan } from '../../src/redis/read-through/gathered-scan.ts';
+import { Catalog } from '../../src/features/archive/redis/catalog.ts';
+import { GatheredFiles, GatheredScan } from '../../src/features/archive/redis/gathered-scan.ts';
 import { MemoryFiles } from '../support/memory-files.ts';
 import { numberedPartition } from '../support/numbered-partition.ts';
 import { redisAtMaster } from '../support/open-store.ts';

@@ -1,20 +1,20 @@
 // The rules by which several processes share the archive through losses and restores; see src/archiver/README.md.
 import { describe, expect, test } from 'vitest';
-import { openSegment } from '../../src/archive/file-reader.ts';
-import { FileWriter, storeSegment } from '../../src/archive/file-writer.ts';
-import { readNewestParts } from '../../src/archive/journal-file.ts';
-import type { ArchivedItem } from '../../src/archive/line.ts';
-import { JOURNAL, listOurs, listSegments, segmentFolder } from '../../src/archive/names.ts';
-import { verifyArchive } from '../../src/archive/verify.ts';
+import { openSegment } from '../../src/features/archive/format/file-reader.ts';
+import { FileWriter, storeSegment } from '../../src/features/archive/format/file-writer.ts';
+import { readNewestParts } from '../../src/features/archive/format/journal-file.ts';
+import type { ArchivedItem } from '../../src/features/archive/format/line.ts';
+import { JOURNAL, listOurs, listSegments, segmentFolder } from '../../src/features/archive/format/names.ts';
+import { verifyArchive } from '../../src/features/archive/format/verify.ts';
 import { Archiver } from '../../src/archiver/archiver.ts';
 import { catchUp } from '../../src/archiver/catch-up.ts';
 import { isEarlier, LateFiles } from '../../src/archiver/late-files.ts';
 import { repair as runRepair } from '../../src/archiver/repair.ts';
 import { hasErasures } from '../../src/archiver/sweep.ts';
-import { msOf, NO_ID } from '../../src/items/log-id.ts';
-import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
+import { msOf, NO_ID } from '../../src/model/log-id.ts';
+import { Interrupted } from '../../src/features/archive/redis/store/archiver-store.ts';
 import { StoredKeyspace } from '../../src/redis/data/keys.ts';
-import { ArchiveComparison } from '../../src/redis/read-through/archive-comparison.ts';
+import { ArchiveComparison } from '../../src/features/archive/redis/archive-comparison.ts';
 import { itemOf, numberedPartition, shortName } from '../support/numbered-partition.ts';
 import { redisAtMaster } from '../support/open-store.ts';
 

@@ -1,15 +1,15 @@
 // Redis refuses an archiver's step if the data has changed since the archiver read it.
 import { expect, test, vi } from 'vitest';
-import { NO_ID, sortable } from '../../src/items/log-id.ts';
-import { readNewestParts } from '../../src/archive/journal-file.ts';
-import { writeLabel } from '../../src/archive/label.ts';
+import { NO_ID, sortable } from '../../src/model/log-id.ts';
+import { readNewestParts } from '../../src/features/archive/format/journal-file.ts';
+import { writeLabel } from '../../src/features/archive/format/label.ts';
 import type { Context } from '../../src/archiver/context.ts';
 import { copyFromRedis, Overtaken } from '../../src/archiver/build-segment.ts';
 import { IndexResize } from '../../src/archiver/index-resize.ts';
-import { memberOf } from '../../src/redis/read-through/catalog.ts';
-import { bucketOf } from '../../src/redis/read-through/index-entries.ts';
-import { PartitionReader } from '../../src/redis/archiver-store/partition-reader.ts';
-import { NO_QUEUES, SubscriptionScan } from '../../src/redis/archiver-store/subscription-scan.ts';
+import { memberOf } from '../../src/features/archive/redis/catalog.ts';
+import { bucketOf } from '../../src/features/archive/redis/index-entries.ts';
+import { PartitionReader } from '../../src/features/archive/redis/store/partition-reader.ts';
+import { NO_QUEUES, SubscriptionScan } from '../../src/features/archive/redis/store/subscription-scan.ts';
 import {
   archiveKeys,
   countsKey,

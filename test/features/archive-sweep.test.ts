@@ -1,17 +1,17 @@
 // Which files a sweep writes again or removes, and when an erasure counts as done.
 import { expect, test, vi } from 'vitest';
-import { readErased } from '../../src/archive/erased-file.ts';
-import { ColdFile } from '../../src/files/errors.ts';
-import { openSegment } from '../../src/archive/file-reader.ts';
-import { FileWriter, storeSegment } from '../../src/archive/file-writer.ts';
-import { NO_ID } from '../../src/items/log-id.ts';
-import { storeJournal } from '../../src/archive/journal-file.ts';
-import { ERASED, JOURNAL, listOurs, listSegments, segmentFolder } from '../../src/archive/names.ts';
-import { SETUP } from '../../src/archive/setup-file.ts';
-import { UNFINISHED } from '../../src/files/folder-store.ts';
+import { readErased } from '../../src/features/archive/format/erased-file.ts';
+import { ColdFile } from '../../src/lib/object-store/errors.ts';
+import { openSegment } from '../../src/features/archive/format/file-reader.ts';
+import { FileWriter, storeSegment } from '../../src/features/archive/format/file-writer.ts';
+import { NO_ID } from '../../src/model/log-id.ts';
+import { storeJournal } from '../../src/features/archive/format/journal-file.ts';
+import { ERASED, JOURNAL, listOurs, listSegments, segmentFolder } from '../../src/features/archive/format/names.ts';
+import { SETUP } from '../../src/features/archive/format/setup-file.ts';
+import { UNFINISHED } from '../../src/lib/object-store/folder-store.ts';
 import { StandbyCopy } from '../../src/archiver/site/standby-copy.ts';
 import { Archiver } from '../../src/archiver/archiver.ts';
-import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
+import { Interrupted } from '../../src/features/archive/redis/store/archiver-store.ts';
 import { setupKeys } from '../../src/redis/data/keys.ts';
 import { MemoryFiles } from '../support/memory-files.ts';
 import { itemOf, numberedPartition, shortName } from '../support/numbered-partition.ts';

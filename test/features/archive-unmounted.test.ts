@@ -1,7 +1,7 @@
 // A volume that is unmounted leaves an empty folder. What is written there is hidden when the volume returns.
 import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import type { FileStore } from '../../src/files/file-store.ts';
+import type { FileStore } from '../../src/lib/object-store/file-store.ts';
 import type { FaultPoint } from '../../src/archiver/context.ts';
 import { event } from '../../stack/events.ts';
 import { listAll, newArchivePlace, openArchiver, openStoreAt, textOfFiles, webhooks } from '../support/archive.ts';

@@ -1,10 +1,10 @@
 // Saves wait during a catch-up, so what it reads of the index must follow the erasures that Redis lacks, not the items.
 import { expect, test, vi } from 'vitest';
-import { storeErased } from '../../src/archive/erased-file.ts';
-import { ERASED, listOurs } from '../../src/archive/names.ts';
+import { storeErased } from '../../src/features/archive/format/erased-file.ts';
+import { ERASED, listOurs } from '../../src/features/archive/format/names.ts';
 import { catchUp } from '../../src/archiver/catch-up.ts';
-import { msOf } from '../../src/items/log-id.ts';
-import { PartitionReader } from '../../src/redis/archiver-store/partition-reader.ts';
+import { msOf } from '../../src/model/log-id.ts';
+import { PartitionReader } from '../../src/features/archive/redis/store/partition-reader.ts';
 import { numberedPartition } from '../support/numbered-partition.ts';
 import { redisAtMaster } from '../support/open-store.ts';
 

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ItemsClient } from '../../client/index.ts';
-import type { AttemptTally } from '../../src/evidence/attempt-tally.ts';
+import type { AttemptTally } from '../../src/features/history/attempt-tally.ts';
 import { evidenceService, evidenceTextIn } from '../support/evidence-service.ts';
 
 const keyOf = (name: string): string => `items_${name.padEnd(12, '0')}_${'k'.repeat(43)}`;

@@ -1,7 +1,7 @@
 // Thousands of clients with `expectEvery` are watched with a few scripts, and the list of their problems has a limit.
 import { expect, test, vi } from 'vitest';
-import type { KeyRecord } from '../../src/access/key-file.ts';
-import { Recorder } from '../../src/evidence/recorder.ts';
+import type { KeyRecord } from '../../src/features/auth/key-file.ts';
+import { Recorder } from '../../src/features/history/recorder.ts';
 import { ClientHealth } from '../../src/http/clients/client-health.ts';
 import { KnownClients, seriesOfClient } from '../../src/http/clients/known-clients.ts';
 import type { AppDeps } from '../../src/http/app-deps.ts';

@@ -2,8 +2,8 @@
 // delivery-examples.test.ts for the states of an item.
 import { Redis } from 'ioredis';
 import { describe, expect, test, vi } from 'vitest';
-import { ServiceFailure } from '../../src/items/errors.ts';
-import { itemAt } from '../../src/items/item.ts';
+import { ServiceFailure } from '../../src/model/errors.ts';
+import { itemAt } from '../../src/model/item.ts';
 import {
   countsKey,
   givenKey,
@@ -14,9 +14,9 @@ import {
   subscriptionsKey,
 } from '../../src/redis/data/keys.ts';
 import { type LogReader, redisLogReader } from '../../src/redis/data/log-reader.ts';
-import { DeliveryScript } from '../../src/redis/deliver/delivery-script.ts';
-import { Dispatcher, type Report } from '../../src/subscriptions/dispatcher.ts';
-import { readSubscriptions } from '../../src/subscriptions/subscription-file.ts';
+import { DeliveryScript } from '../../src/features/delivery/redis/delivery-script.ts';
+import { Dispatcher, type Report } from '../../src/features/delivery/dispatcher.ts';
+import { readSubscriptions } from '../../src/features/delivery/subscription-file.ts';
 import {
   AT_ONCE,
   DONE,

@@ -1,9 +1,9 @@
 // Subscriptions on logs and queues in the shape that earlier releases gave them.
 import { describe, expect, test } from 'vitest';
-import { sortable } from '../../src/items/log-id.ts';
+import { sortable } from '../../src/model/log-id.ts';
 import { itemsKey, keysOfSubscription } from '../../src/redis/data/keys.ts';
-import { DeliveryScript } from '../../src/redis/deliver/delivery-script.ts';
-import { MAX_WAITING } from '../../src/subscriptions/deliveries.ts';
+import { DeliveryScript } from '../../src/features/delivery/redis/delivery-script.ts';
+import { MAX_WAITING } from '../../src/features/delivery/deliveries.ts';
 import { DONE, idsOf, numbered, ORDERED, PARK, positionAt, subscribe } from '../support/delivery-examples.ts';
 import { openRedisStore } from '../support/redis-deliveries.ts';
 

@@ -3,11 +3,11 @@
 import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { itemAt } from '../../src/items/item.ts';
-import { formatItemId, type ItemPosition } from '../../src/items/log-id.ts';
-import type { AttemptResult, Deliveries, Subscription } from '../../src/subscriptions/deliveries.ts';
-import { where } from '../../src/subscriptions/item-filter.ts';
-import { decide } from '../../src/subscriptions/selection.ts';
+import { itemAt } from '../../src/model/item.ts';
+import { formatItemId, type ItemPosition } from '../../src/model/log-id.ts';
+import type { AttemptResult, Deliveries, Subscription } from '../../src/features/delivery/deliveries.ts';
+import { where } from '../../src/features/delivery/item-filter.ts';
+import { decide } from '../../src/features/delivery/selection.ts';
 import { THOROUGH } from '../support/delivery-examples.ts';
 import { MemoryDeliveries } from '../support/memory-deliveries.ts';
 import { command, DECIDES_AT_ONCE, openTestStore, saved } from '../support/open-store.ts';

@@ -12,7 +12,7 @@ local function command(name, _, a, b, c, d)
   state[a], state[c] = b, d
 end
 local function setField(_, field, value) state[field] = value end
-${readFileSync(new URL('../../src/redis/deliver/rate.lua', import.meta.url), 'utf8')}
+${readFileSync(new URL('../../src/features/delivery/redis/rate.lua', import.meta.url), 'utf8')}
 local plan, takes, start = cjson.decode(ARGV[1]), {}, now
 while now - start < plan.forMs do
   local step = plan.steps[#takes % #plan.steps + 1]

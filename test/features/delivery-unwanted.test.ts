@@ -1,8 +1,8 @@
 // Items that a waiting subscription does not want: Redis learns of them late, and nobody may notice that.
 import { expect, test, vi } from 'vitest';
-import { formatItemId } from '../../src/items/log-id.ts';
+import { formatItemId } from '../../src/model/log-id.ts';
 import { redisLogReader } from '../../src/redis/data/log-reader.ts';
-import { WorkWatch } from '../../src/redis/deliver/work-watch.ts';
+import { WorkWatch } from '../../src/features/delivery/redis/work-watch.ts';
 import { idsOf, numbered, ofType, positionAt, subscribe } from '../support/delivery-examples.ts';
 import { command, onlyShard, openTestStore, saved } from '../support/open-store.ts';
 import { openRedisStore } from '../support/redis-deliveries.ts';

@@ -1,7 +1,7 @@
 // Counts over time and rejected webhooks in Redis, which have a fixed size.
 import { describe, expect, test } from 'vitest';
-import { type AttemptTally, sumOfAttempts } from '../../src/evidence/attempt-tally.ts';
-import { MAX_AGE_MS, type Range, type Rejection } from '../../src/evidence/store.ts';
+import { type AttemptTally, sumOfAttempts } from '../../src/features/history/attempt-tally.ts';
+import { MAX_AGE_MS, type Range, type Rejection } from '../../src/features/history/store.ts';
 import { openTestStore } from '../support/open-store.ts';
 
 const MINUTE_MS = 60_000;

@@ -1,11 +1,11 @@
 // FORGET_AFTER in the index and in the files. test/system/forgetting.test.ts has the crashes, and the way through the API.
 import { randomUUID } from 'node:crypto';
 import { describe, expect, test, vi } from 'vitest';
-import { listSegments } from '../../src/archive/names.ts';
-import { verifyArchive } from '../../src/archive/verify.ts';
+import { listSegments } from '../../src/features/archive/format/names.ts';
+import { verifyArchive } from '../../src/features/archive/format/verify.ts';
 import { Archiver } from '../../src/archiver/archiver.ts';
 import { countsKey, expiredSourcesKey, indexKey, partitionLockKey } from '../../src/redis/data/keys.ts';
-import { Forgetting } from '../../src/redis/erasure/forgetting.ts';
+import { Forgetting } from '../../src/features/erasure/redis/forgetting.ts';
 import { forget, forgettingPartition, PERIOD_MS } from '../support/forgetting.ts';
 import { shortName } from '../support/numbered-partition.ts';
 import { expire, onlyShard, redisAtMaster, saveAged } from '../support/open-store.ts';

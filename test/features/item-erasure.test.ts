@@ -1,13 +1,13 @@
 // Erasing: index and log stay consistent, and the replicas confirm it.
 import { randomUUID } from 'node:crypto';
 import { describe, expect, test, vi } from 'vitest';
-import { identityOfEvent } from '../../src/items/content.ts';
-import type { ServiceFailure } from '../../src/items/errors.ts';
-import type { SaveCommand } from '../../src/items/ports.ts';
+import { identityOfEvent } from '../../src/model/content.ts';
+import type { ServiceFailure } from '../../src/model/errors.ts';
+import type { SaveCommand } from '../../src/model/ports.ts';
 import type { UnconfirmedReason } from '../../src/redis/connection/faults.ts';
 import { archiveKeys, countsKey, indexKey, itemsKey, keysOfSubscription, placeOf } from '../../src/redis/data/keys.ts';
-import { RedisItemErasure } from '../../src/redis/erasure/item-erasure.ts';
-import { erasedKeyStart } from '../../src/redis/save/erased-note.ts';
+import { RedisItemErasure } from '../../src/features/erasure/redis/item-erasure.ts';
+import { erasedKeyStart } from '../../src/features/items/redis/save/erased-note.ts';
 import { Hopeless, waitFor } from '../../stack/wait.ts';
 import { PARK, subscribe } from '../support/delivery-examples.ts';
 import {

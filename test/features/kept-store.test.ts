@@ -2,9 +2,9 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { Redis } from 'ioredis';
 import { describe, expect, test } from 'vitest';
-import { KeptQueue } from '../../src/evidence/kept-queue.ts';
-import { KEPT_AGE_MS, type KeptStore, type ToKeep } from '../../src/evidence/kept-store.ts';
-import { RedisKeptStore } from '../../src/redis/evidence/kept.ts';
+import { KeptQueue } from '../../src/features/rejected/kept-queue.ts';
+import { KEPT_AGE_MS, type KeptStore, type ToKeep } from '../../src/features/rejected/kept-store.ts';
+import { RedisKeptStore } from '../../src/features/rejected/redis/kept.ts';
 import { atEnd } from '../support/ending.ts';
 import { evidenceKeysIn } from '../support/evidence-service.ts';
 import { onlyShard, openTestStore, redisAtMaster } from '../support/open-store.ts';

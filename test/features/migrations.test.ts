@@ -3,16 +3,16 @@ import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ArchiveFailure, ServiceFailure } from '../../src/items/errors.ts';
-import { expiredItemAt } from '../../src/items/item.ts';
+import { ArchiveFailure, ServiceFailure } from '../../src/model/errors.ts';
+import { expiredItemAt } from '../../src/model/item.ts';
 import { migrate } from '../../src/migrations/migrate.ts';
 import { roundedOrderKeyOf } from '../../src/migrations/rounded-order-key.ts';
 import type { MigrationDeps, Step } from '../../src/migrations/step.ts';
 import { countsKey, keysOfSubscription, metaKey, partitionLockKey } from '../../src/redis/data/keys.ts';
 import { allPartitions } from '../../src/redis/data/shards.ts';
-import { DeliveryScript } from '../../src/redis/deliver/delivery-script.ts';
-import type { Delivery, Subscription } from '../../src/subscriptions/deliveries.ts';
-import { orderKeyOf } from '../../src/subscriptions/item-filter.ts';
+import { DeliveryScript } from '../../src/features/delivery/redis/delivery-script.ts';
+import type { Delivery, Subscription } from '../../src/features/delivery/deliveries.ts';
+import { orderKeyOf } from '../../src/features/delivery/item-filter.ts';
 import { backUp, newArchivePlace, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
 import {
   AT_ONCE,

@@ -13,15 +13,15 @@ import {
   recordKey,
   repeatsKey,
 } from '../../src/redis/data/keys.ts';
-import { RedisItemErasure } from '../../src/redis/erasure/item-erasure.ts';
-import { RedisKeptStore } from '../../src/redis/evidence/kept.ts';
+import { RedisItemErasure } from '../../src/features/erasure/redis/item-erasure.ts';
+import { RedisKeptStore } from '../../src/features/rejected/redis/kept.ts';
 import { slotOf } from '../../src/redis/masters/cluster-nodes.ts';
 import type { WatchedShard } from '../../src/redis/masters/watched-shard.ts';
-import { KeyClaims } from '../../src/redis/save/key-claims.ts';
-import { RedisSaveStore } from '../../src/redis/save/save-store.ts';
-import { RedisSetupStore } from '../../src/redis/stored-setup/setup-store.ts';
-import { clearPartition, ERASED, MOVING, PartitionCopy } from '../../src/reshard/partition-copy.ts';
-import { begin, copyAndHandOver, type Move, unlock } from '../../src/reshard/transfer.ts';
+import { KeyClaims } from '../../src/features/items/redis/save/key-claims.ts';
+import { RedisSaveStore } from '../../src/features/items/redis/save/save-store.ts';
+import { RedisSetupStore } from '../../src/features/setup/redis/setup-store.ts';
+import { clearPartition, ERASED, MOVING, PartitionCopy } from '../../src/operator/reshard/partition-copy.ts';
+import { begin, copyAndHandOver, type Move, unlock } from '../../src/operator/reshard/transfer.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { atEnd } from '../support/ending.ts';
 import { numbered } from '../support/feed-reading.ts';

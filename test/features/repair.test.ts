@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { ItemsClient } from '../../client/items-client.ts';
 import { metaOf } from '../../src/redis/data/data-version.ts';
 import { metaKey } from '../../src/redis/data/keys.ts';
-import { RedisSaveStore } from '../../src/redis/save/save-store.ts';
+import { RedisSaveStore } from '../../src/features/items/redis/save/save-store.ts';
 import { allPartitions } from '../../src/redis/data/shards.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { atEnd } from '../support/ending.ts';

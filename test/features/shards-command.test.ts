@@ -9,7 +9,7 @@ import { atEnd } from '../support/ending.ts';
 import { RedisServer } from '../support/redis-server.ts';
 import { ServiceProcess } from '../support/service-process.ts';
 
-const MAIN = join(import.meta.dirname, '../../src/reshard/main.ts');
+const MAIN = join(import.meta.dirname, '../../src/operator/reshard/main.ts');
 
 test('the command prints its lines, and ends by itself with 0', async () => {
   const [server, bus] = [await RedisServer.reserve(), await RedisServer.reserve()];

@@ -1,7 +1,7 @@
 // When a save counts: only when every member of the open level has it.
 import { expect, test, vi } from 'vitest';
-import type { ItemPosition } from '../../src/items/log-id.ts';
-import { BEGINNING, justAfter } from '../../src/search/event-log.ts';
+import type { ItemPosition } from '../../src/model/log-id.ts';
+import { BEGINNING, justAfter } from '../../src/features/search/event-log.ts';
 import { accessTo, command, confirmed, openTestStore, saved, unconfirmed } from '../support/open-store.ts';
 import { ownSetWithoutKeeper, pauseAll, resumeAll } from '../support/own-redis-set.ts';
 

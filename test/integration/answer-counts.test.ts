@@ -1,9 +1,9 @@
 // The totals in Redis equal the responses of two instances.
 import { randomUUID } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
-import { formatItemId, type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
+import { formatItemId, type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
 import { countsKey, placeOf, repeatsKey } from '../../src/redis/data/keys.ts';
-import { RedisAnswerTally } from '../../src/redis/save/answer-tally.ts';
+import { RedisAnswerTally } from '../../src/features/items/redis/save/answer-tally.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { command, DECIDES_AT_ONCE, onlyShard, openTestStore, redisAtMaster } from '../support/open-store.ts';
 

@@ -1,11 +1,11 @@
 // What goes into journal files and segments, and what Redis learns of them.
 import { expect, test } from 'vitest';
-import { openSegment } from '../../src/archive/file-reader.ts';
-import { NO_ID } from '../../src/items/log-id.ts';
-import { readNewestParts } from '../../src/archive/journal-file.ts';
-import { ERASED, JOURNAL } from '../../src/archive/names.ts';
+import { openSegment } from '../../src/features/archive/format/file-reader.ts';
+import { NO_ID } from '../../src/model/log-id.ts';
+import { readNewestParts } from '../../src/features/archive/format/journal-file.ts';
+import { ERASED, JOURNAL } from '../../src/features/archive/format/names.ts';
 import { Overtaken } from '../../src/archiver/build-segment.ts';
-import { PartitionReader } from '../../src/redis/archiver-store/partition-reader.ts';
+import { PartitionReader } from '../../src/features/archive/redis/store/partition-reader.ts';
 import { keysOfSubscription, subscriptionsKey } from '../../src/redis/data/keys.ts';
 import { numberedPartition } from '../support/numbered-partition.ts';
 import { redisAtMaster } from '../support/open-store.ts';

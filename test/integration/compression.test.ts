@@ -1,8 +1,8 @@
 // Contents are compressed, and programs cannot tell.
 import { expect, test } from 'vitest';
-import type { ItemPosition } from '../../src/items/log-id.ts';
+import type { ItemPosition } from '../../src/model/log-id.ts';
 import { itemsKey } from '../../src/redis/data/keys.ts';
-import { redisLogs } from '../../src/redis/read/read-log.ts';
+import { redisLogs } from '../../src/features/items/redis/read/read-log.ts';
 import { event } from '../../stack/events.ts';
 import { webhook } from '../support/archive.ts';
 import {

@@ -1,6 +1,6 @@
 // Unfinished items whose contents have expired count as missed, wherever they wait.
 import { expect, test } from 'vitest';
-import { idOf } from '../../src/items/log-id.ts';
+import { idOf } from '../../src/model/log-id.ts';
 import { ownItemsKey } from '../../src/redis/data/keys.ts';
 import { DONE, idsOf, LATER, numbered, ORDERED, PARK, positionAt, subscribe } from '../support/delivery-examples.ts';
 import { openRedisStore } from '../support/redis-deliveries.ts';

@@ -1,7 +1,7 @@
 // Limits inside the delivery script: its local names, the filters that it remembers, and how long a trial holds up others.
 import { expect, test } from 'vitest';
 import { keysOfSubscription } from '../../src/redis/data/keys.ts';
-import { SOURCE } from '../../src/redis/deliver/delivery-script.ts';
+import { SOURCE } from '../../src/features/delivery/redis/delivery-script.ts';
 import { DONE, ENDED, idsOf, numbered, ofType, subscribe } from '../support/delivery-examples.ts';
 import { openRedisStore } from '../support/redis-deliveries.ts';
 

@@ -1,6 +1,6 @@
 // Subscriptions whose items are not in the log of Redis, as those of the archive.
 import { describe, expect, test } from 'vitest';
-import { ServiceFailure } from '../../src/items/errors.ts';
+import { ServiceFailure } from '../../src/model/errors.ts';
 import { itemsKey } from '../../src/redis/data/keys.ts';
 import { type LogReader, redisLogReader } from '../../src/redis/data/log-reader.ts';
 import { AT_ONCE, DONE, ENDED, idsOf, numbered, ORDERED, subscribe } from '../support/delivery-examples.ts';

@@ -1,9 +1,9 @@
 // An item that comes alone is taken without a look at the other partitions. Nothing in those may be missed.
 import { Redis } from 'ioredis';
 import { expect, test, vi } from 'vitest';
-import type { TakeArgs } from '../../src/redis/deliver/delivery-calls.ts';
-import { DeliveryScript } from '../../src/redis/deliver/delivery-script.ts';
-import { Passed, WorkWatch } from '../../src/redis/deliver/work-watch.ts';
+import type { TakeArgs } from '../../src/features/delivery/redis/delivery-calls.ts';
+import { DeliveryScript } from '../../src/features/delivery/redis/delivery-script.ts';
+import { Passed, WorkWatch } from '../../src/features/delivery/redis/work-watch.ts';
 import { DONE, idsOf, ofType, subscribe } from '../support/delivery-examples.ts';
 import { atEnd } from '../support/ending.ts';
 import { openRedisStore } from '../support/redis-deliveries.ts';

@@ -2,9 +2,9 @@
 import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { identityOf, identityOfEvent, PLACE_HEX_DIGITS } from '../../src/items/content.ts';
-import { type ItemPosition } from '../../src/items/log-id.ts';
-import type { SaveCommand } from '../../src/items/ports.ts';
+import { identityOf, identityOfEvent, PLACE_HEX_DIGITS } from '../../src/model/content.ts';
+import { type ItemPosition } from '../../src/model/log-id.ts';
+import type { SaveCommand } from '../../src/model/ports.ts';
 import { countsKey, expiredSourcesKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { finalVerdicts, underSharedDigest, webhook } from '../support/archive.ts';
 import { newItem } from '../support/new-item.ts';
@@ -17,7 +17,7 @@ import {
   redisAtMaster,
   useOldDigests,
 } from '../support/open-store.ts';
-import { RedisSaveStore } from '../../src/redis/save/save-store.ts';
+import { RedisSaveStore } from '../../src/features/items/redis/save/save-store.ts';
 
 const redis = await redisAtMaster();
 const openOld = async (...settings: Parameters<typeof openTestStore>) =>

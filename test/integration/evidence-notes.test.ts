@@ -1,7 +1,7 @@
 // Notes in Redis as time passes: which are shown, which leave, and what a reader learns of those that are missing.
 import { expect, test } from 'vitest';
-import { type ItemNote, MAX_AGE_MS, type Rejection } from '../../src/evidence/store.ts';
-import type { ItemPosition } from '../../src/items/log-id.ts';
+import { type ItemNote, MAX_AGE_MS, type Rejection } from '../../src/features/history/store.ts';
+import type { ItemPosition } from '../../src/model/log-id.ts';
 import { countsKey, evidenceKeyStart, partitionLockKey } from '../../src/redis/data/keys.ts';
 import { evidenceKeysIn, evidenceTextIn } from '../support/evidence-service.ts';
 import { openTestStore, redisAtMaster } from '../support/open-store.ts';

@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, inject, test } from 'vitest';
-import { FAULT_POINTS } from '../../src/redis/save/save-store.ts';
+import { FAULT_POINTS } from '../../src/features/items/redis/save/save-store.ts';
 import { loginSettings } from '../../stack/secrets.ts';
 import { post as postTo } from '../support/http-load.ts';
 import { ServiceProcess } from '../support/service-process.ts';

@@ -1,11 +1,11 @@
 // A full Redis, over HTTP: duplicates are still recognized, and new items are rejected.
 import { randomBytes, randomUUID } from 'node:crypto';
 import { afterEach, expect, inject, test, vi } from 'vitest';
-import { compareIds, idOf, parseItemId } from '../../src/items/log-id.ts';
-import { systemClock, type Verdict } from '../../src/items/ports.ts';
-import { saveConfirmed } from '../../src/items/save.ts';
-import { SaveQueue } from '../../src/items/save-queue.ts';
-import { RoomWait } from '../../src/redis/read-through/room-wait.ts';
+import { compareIds, idOf, parseItemId } from '../../src/model/log-id.ts';
+import { systemClock, type Verdict } from '../../src/model/ports.ts';
+import { saveConfirmed } from '../../src/model/save.ts';
+import { SaveQueue } from '../../src/features/items/save-queue.ts';
+import { RoomWait } from '../../src/features/archive/redis/room-wait.ts';
 import { readMemory } from '../../src/redis/connection/node-info.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import { loginSettings } from '../../stack/secrets.ts';

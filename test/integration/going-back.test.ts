@@ -1,6 +1,6 @@
 // What keeps the previous release away from the stored data. Add a test for each obstacle.
 import { expect, test } from 'vitest';
-import { previousRelease } from '../../src/process/previous-release.ts';
+import { previousRelease } from '../../src/app/previous-release.ts';
 import { metaKey } from '../../src/redis/data/keys.ts';
 import { openTestStore, redisAtMaster } from '../support/open-store.ts';
 

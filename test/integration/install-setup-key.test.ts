@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { addSetupKey, setupKeysIn } from '../../src/access/setup-key.ts';
+import { addSetupKey, setupKeysIn } from '../../src/features/auth/setup-key.ts';
 import { ROOT } from '../../stack/root.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 

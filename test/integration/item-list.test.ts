@@ -1,13 +1,13 @@
 // Paging through all partitions: complete, in order, both ways, and stable while items are saved.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Item } from '../../src/items/item.ts';
-import { decodeCursor, encodeCursor } from '../../src/items/list-cursor.ts';
-import { comparePositions, formatItemId, parseItemId } from '../../src/items/log-id.ts';
-import type { ListCursor, ListOrder } from '../../src/items/ports.ts';
+import type { Item } from '../../src/model/item.ts';
+import { decodeCursor, encodeCursor } from '../../src/model/list-cursor.ts';
+import { comparePositions, formatItemId, parseItemId } from '../../src/model/log-id.ts';
+import type { ListCursor, ListOrder } from '../../src/model/ports.ts';
 import { itemsKey } from '../../src/redis/data/keys.ts';
-import { listItems } from '../../src/redis/read/item-list.ts';
-import { redisLogs } from '../../src/redis/read/read-log.ts';
+import { listItems } from '../../src/features/items/redis/read/item-list.ts';
+import { redisLogs } from '../../src/features/items/redis/read/read-log.ts';
 import { entryFieldsOf } from '../support/entry-fields.ts';
 import { command, confirmed, onlyShard, openTestStore, redisAtMaster, saved } from '../support/open-store.ts';
 

@@ -1,9 +1,9 @@
 // Reading items from a real Redis: by content, by id and in a listing.
 import { expect, test } from 'vitest';
-import type { Content } from '../../src/items/content.ts';
-import type { Item } from '../../src/items/item.ts';
-import { formatItemId, type ItemPosition } from '../../src/items/log-id.ts';
-import type { SaveCommand } from '../../src/items/ports.ts';
+import type { Content } from '../../src/model/content.ts';
+import type { Item } from '../../src/model/item.ts';
+import { formatItemId, type ItemPosition } from '../../src/model/log-id.ts';
+import type { SaveCommand } from '../../src/model/ports.ts';
 import { indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { command, openTestStore, redisAtMaster, saved } from '../support/open-store.ts';
 

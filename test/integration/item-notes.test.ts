@@ -1,14 +1,14 @@
 // The script that keeps notes, with little room, and as items are erased, contents expire and days pass.
 import { randomUUID } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
-import type { AttemptNote, ItemNote } from '../../src/evidence/store.ts';
-import type { Item } from '../../src/items/item.ts';
-import type { ItemPosition } from '../../src/items/log-id.ts';
-import type { ItemStore } from '../../src/items/ports.ts';
+import type { AttemptNote, ItemNote } from '../../src/features/history/store.ts';
+import type { Item } from '../../src/model/item.ts';
+import type { ItemPosition } from '../../src/model/log-id.ts';
+import type { ItemStore } from '../../src/model/ports.ts';
 import { countsKey, evidenceKeyStart, partitionLockKey } from '../../src/redis/data/keys.ts';
-import { RedisItemErasure } from '../../src/redis/erasure/item-erasure.ts';
-import type { Budget } from '../../src/redis/evidence/budget.ts';
-import { RedisNotes } from '../../src/redis/evidence/notes.ts';
+import { RedisItemErasure } from '../../src/features/erasure/redis/item-erasure.ts';
+import type { Budget } from '../../src/features/history/redis/budget.ts';
+import { RedisNotes } from '../../src/features/history/redis/notes.ts';
 import { onlyShard, recordingObservers, redisAtMaster, saveAged } from '../support/open-store.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,7 +1,7 @@
 // The save script and its acknowledgement with a real Redis set.
 import { describe, expect, test } from 'vitest';
-import { formatItemId, type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
-import type { SaveCommand, Verdict } from '../../src/items/ports.ts';
+import { formatItemId, type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
+import type { SaveCommand, Verdict } from '../../src/model/ports.ts';
 import { indexKey, itemsKey, placeOf, recordKey } from '../../src/redis/data/keys.ts';
 import { command, decided, DECIDES_AT_ONCE, openTestStore, redisAtMaster } from '../support/open-store.ts';
 

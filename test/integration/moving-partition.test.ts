@@ -1,15 +1,15 @@
 // While a partition moves, nothing changes it: the change could be missing at its new master.
 import { randomUUID } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
-import { parseItemId } from '../../src/items/log-id.ts';
+import { parseItemId } from '../../src/model/log-id.ts';
 import { countsKey, itemsKey, partitionLockKey, recordKey, setLockKey } from '../../src/redis/data/keys.ts';
 import { allPartitions } from '../../src/redis/data/shards.ts';
-import { ContentExpiry } from '../../src/redis/erasure/content-expiry.ts';
-import { RedisItemErasure } from '../../src/redis/erasure/item-erasure.ts';
-import { MasterProofs } from '../../src/redis/read/master-proofs.ts';
-import { RedisAnswerTally } from '../../src/redis/save/answer-tally.ts';
-import { KeyClaims } from '../../src/redis/save/key-claims.ts';
-import { RedisSaveStore } from '../../src/redis/save/save-store.ts';
+import { ContentExpiry } from '../../src/features/erasure/redis/content-expiry.ts';
+import { RedisItemErasure } from '../../src/features/erasure/redis/item-erasure.ts';
+import { MasterProofs } from '../../src/features/items/redis/read/master-proofs.ts';
+import { RedisAnswerTally } from '../../src/features/items/redis/save/answer-tally.ts';
+import { KeyClaims } from '../../src/features/items/redis/save/key-claims.ts';
+import { RedisSaveStore } from '../../src/features/items/redis/save/save-store.ts';
 import { idsOf, numbered, PARK, subscribe } from '../support/delivery-examples.ts';
 import { command, onlyShard, recordingObservers, redisAtMaster, sameData, saveAged } from '../support/open-store.ts';
 import { openRedisStore } from '../support/redis-deliveries.ts';

@@ -1,12 +1,12 @@
 // Reads in rare states: a log that is empty or ends with large items, contents that have expired, a Redis that fails once.
 import { randomUUID } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
-import { RedisEventLog } from '../../src/redis/read-through/event-log.ts';
+import { RedisEventLog } from '../../src/features/archive/redis/event-log.ts';
 import { countsKey, feedMarkKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
-import { FeedTails } from '../../src/redis/read/feed-tails.ts';
-import { RedisItemFeed } from '../../src/redis/read/item-feed.ts';
-import { readStorage, RedisItemStore } from '../../src/redis/read/item-store.ts';
-import { redisLogs } from '../../src/redis/read/read-log.ts';
+import { FeedTails } from '../../src/features/items/redis/read/feed-tails.ts';
+import { RedisItemFeed } from '../../src/features/items/redis/read/item-feed.ts';
+import { readStorage, RedisItemStore } from '../../src/features/items/redis/read/item-store.ts';
+import { redisLogs } from '../../src/features/items/redis/read/read-log.ts';
 import { event } from '../../stack/events.ts';
 import { atEnd } from '../support/ending.ts';
 import { command, onlyShard, redisAtMaster } from '../support/open-store.ts';

@@ -1,11 +1,11 @@
 // What the save script stores beside a content, and what a duplicate is told about the item that was there first.
 import { randomUUID } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
-import { identityOfEvent, type NewItem, NO_DETAILS, type Original } from '../../src/items/content.ts';
-import type { ItemPosition } from '../../src/items/log-id.ts';
-import type { SaveCommand } from '../../src/items/ports.ts';
+import { identityOfEvent, type NewItem, NO_DETAILS, type Original } from '../../src/model/content.ts';
+import type { ItemPosition } from '../../src/model/log-id.ts';
+import type { SaveCommand } from '../../src/model/ports.ts';
 import { countsKey, itemsKey, partitionOf, recordKey, recordKeyInSet } from '../../src/redis/data/keys.ts';
-import { RedisSaveStore } from '../../src/redis/save/save-store.ts';
+import { RedisSaveStore } from '../../src/features/items/redis/save/save-store.ts';
 import { newItem } from '../support/new-item.ts';
 import {
   command,

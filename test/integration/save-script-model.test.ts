@@ -4,8 +4,8 @@ import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
 import type { Lock } from 'redlock';
 import { expect, test } from 'vitest';
-import { identityOfEvent } from '../../src/items/content.ts';
-import { formatItemId, type ItemPosition, positionOf } from '../../src/items/log-id.ts';
+import { identityOfEvent } from '../../src/model/content.ts';
+import { formatItemId, type ItemPosition, positionOf } from '../../src/model/log-id.ts';
 import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
 import { finalVerdicts, underSharedDigest } from '../support/archive.ts';
 import { FakeRedis } from '../support/fake-store.ts';
@@ -21,7 +21,7 @@ import {
   useOldDigests,
 } from '../support/open-store.ts';
 import { ownRedisSet } from '../support/own-redis-set.ts';
-import type { Verdict } from '../../src/items/ports.ts';
+import type { Verdict } from '../../src/model/ports.ts';
 
 const own = await ownRedisSet({ downAfterMs: 20_000 });
 const isWebhookSource = (source: string): boolean => source === 'shop' || source === 'bank';

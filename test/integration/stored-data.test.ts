@@ -2,7 +2,7 @@
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import * as fc from 'fast-check';
 import { Redis } from 'ioredis';
-import { requestToken } from '../../src/items/request-token.ts';
+import { requestToken } from '../../src/model/request-token.ts';
 import {
   IMPORTING,
   partitionLockKey,
@@ -13,7 +13,7 @@ import {
 } from '../../src/redis/data/keys.ts';
 import type { Shards } from '../../src/redis/data/shards.ts';
 import { StoredData } from '../../src/redis/data/stored-data.ts';
-import { spreadRecords } from '../../src/reshard/import-set.ts';
+import { spreadRecords } from '../../src/operator/reshard/import-set.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { command, confirmed, onlyShard, openUncheckedStore, type TestStore } from '../support/open-store.ts';

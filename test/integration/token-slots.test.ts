@@ -1,6 +1,6 @@
 // The slot of a shared OAuth 2 token, in memory, and in Redis with the permissions of an instance.
 import { expect, test } from 'vitest';
-import { localTokenSlots } from '../../src/subscriptions/token-slots.ts';
+import { localTokenSlots } from '../../src/features/delivery/token-slots.ts';
 import { openTestStore } from '../support/open-store.ts';
 
 test.each(['Redis', 'memory'])('a slot in %s is changed only by who knows its value, and expires', async (place) => {

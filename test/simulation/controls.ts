@@ -13,7 +13,7 @@ const inMoves = (...edits: Edit[]): Control => ({ simulation: 'moves', edits });
 
 export const CONTROLS: Readonly<Record<string, Control>> = {
   'two-segments-for-a-range': inArchive({
-    file: 'src/redis/archiver-store/catch-up.lua',
+    file: 'src/features/archive/redis/store/catch-up.lua',
     from: "do redis.call('ZREM', keys.catalog, member) end",
     to: "do if redis.call('HGET', keys.counts, 'catchingUp') == '1' then redis.call('ZREM', keys.catalog, member) end end",
   }),
@@ -36,10 +36,14 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
       to: 'Math.max(...rounds) + 1',
     },
     { file: 'src/redis/data/epochs.ts', from: ' || (redis.currentMs ?? 0) < (journal.currentMs ?? 0)', to: '' },
-    { file: 'src/redis/archiver-store/steps.lua', from: " or countOf(keys, 'currentMs') < call.currentMs", to: '' },
+    {
+      file: 'src/features/archive/redis/store/steps.lua',
+      from: " or countOf(keys, 'currentMs') < call.currentMs",
+      to: '',
+    },
   ),
   'saves-miss-a-resize': inArchive({
-    file: 'src/redis/save/save-items.lua',
+    file: 'src/features/items/redis/save/save-items.lua',
     from: 'kept[2] and kept[2] ~= buckets',
     to: 'false',
   }),
@@ -49,12 +53,12 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     to: 'checkpoint([])',
   }),
   'receipts-ignore-uploads': inArchive({
-    file: 'src/redis/archiver-store/steps.lua',
+    file: 'src/features/archive/redis/store/steps.lua',
     from: ' and #lateUploadsIn(keys) == 0',
     to: '',
   }),
   'moving-items-are-missed': inArchive({
-    file: 'src/redis/archiver-store/subscription-scan.ts',
+    file: 'src/features/archive/redis/store/subscription-scan.ts',
     from: 'else if (!placed.has(id)) open.set(id, DUE);',
     to: '',
   }),
@@ -74,7 +78,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     to: 'false',
   }),
   'no-read-back': inArchive({
-    file: 'src/files/file-store.ts',
+    file: 'src/lib/object-store/file-store.ts',
     from: 'stored?.equals(bytes) === true',
     to: 'true',
   }),
@@ -89,27 +93,27 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     to: 'false',
   }),
   'a-step-takes-any-connection': inArchive({
-    file: 'src/redis/archiver-store/archiver-store.ts',
+    file: 'src/features/archive/redis/store/archiver-store.ts',
     from: 'states.some(({ connection }) => shard.feeds.redis.stream !== connection.stream)',
     to: 'false',
   }),
   'new-items-overtake': inSaves({
-    file: 'src/items/commit-queue.ts',
+    file: 'src/features/items/commit-queue.ts',
     from: 'if (!this.#withoutRoom.addIfSenderWaits(save)) this.#enqueue(save);',
     to: 'this.#enqueue(save);',
   }),
   'large-items-need-all-room': inSaves({
-    file: 'src/items/room-queue.ts',
+    file: 'src/features/items/room-queue.ts',
     from: ' && !(isFirst && this.#tryOversize(save, freeBytes))',
     to: '',
   }),
   'a-steady-sender-is-always-first': inSaves({
-    file: 'src/items/room-queue.ts',
+    file: 'src/features/items/room-queue.ts',
     from: 'this.#lastTurns.set(save.sender, this.#turns);',
     to: '',
   }),
   'the-next-commit-overtakes': inSaves({
-    file: 'src/items/commit-queue.ts',
+    file: 'src/features/items/commit-queue.ts',
     from: 'before && overtakingIn(batch, before)',
     to: 'undefined',
   }),
@@ -124,32 +128,32 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     to: '(): boolean => false;',
   }),
   'a-held-file-goes-early': inSaves({
-    file: 'src/holding/hand-in.ts',
+    file: 'src/features/holding/hand-in.ts',
     from: '.saved.add(index).size === file.webhooks)',
     to: '.saved.add(index).size === 1)',
   }),
   'a-silent-target-wins': inMoves({
-    file: 'src/reshard/pinned-lock.ts',
+    file: 'src/operator/reshard/pinned-lock.ts',
     from: "OFFERED_TO + targetId, 'XX']",
     to: "OFFERED_TO + targetId, 'PX', 10_000]",
   }),
   'a-pinned-lock-needs-no-answer': inMoves({
-    file: 'src/reshard/pinned-lock.ts',
+    file: 'src/operator/reshard/pinned-lock.ts',
     from: 'if (target !== undefined) {',
     to: 'if (false) {',
   }),
   'a-target-needs-no-election': inMoves({
-    file: 'src/reshard/epochs.ts',
+    file: 'src/operator/reshard/epochs.ts',
     from: 'if (mayRaise && !hasReplicas(shard)) {',
     to: 'if (true) {',
   }),
   'a-copy-needs-no-replica': inMoves({
-    file: 'src/reshard/transfer.ts',
+    file: 'src/operator/reshard/transfer.ts',
     from: 'await confirm(target, to, ',
     to: 'void (',
   }),
   'a-site-needs-no-lease': inSites({
-    file: 'src/site/site-watch.ts',
+    file: 'src/features/site/site-watch.ts',
     from: ' && performance.now() - this.#lookedMs < LEASE_MS',
     to: '',
   }),
@@ -159,7 +163,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     to: '.some(() => true)',
   }),
   'a-late-label-stays': inSites({
-    file: 'src/archive/label.ts',
+    file: 'src/features/archive/format/label.ts',
     from: '(label === null || label === from)',
     to: 'false',
   }),

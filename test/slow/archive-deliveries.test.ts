@@ -2,8 +2,8 @@
 import { expect } from 'vitest';
 import { itemsKey } from '../../src/redis/data/keys.ts';
 import { allPartitions } from '../../src/redis/data/shards.ts';
-import { ContentExpiry } from '../../src/redis/erasure/content-expiry.ts';
-import { openArchive } from '../../src/redis/read-through/open-archive.ts';
+import { ContentExpiry } from '../../src/features/erasure/redis/content-expiry.ts';
+import { openArchive } from '../../src/features/archive/redis/open-archive.ts';
 import { newArchivePlace, openArchiver, openStoreAt } from '../support/archive.ts';
 import { type OpenExampleStore, positionAt, transitionExamples } from '../support/delivery-examples.ts';
 import { ruleExamples } from '../support/delivery-rule-examples.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { ItemsClient } from '../../client/items-client.ts';
-import { runKeyCommand } from '../../src/access/key-command.ts';
+import { runKeyCommand } from '../../src/operator/keys/key-command.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import { event } from '../../stack/events.ts';
 import { pour } from '../../stack/pour.ts';

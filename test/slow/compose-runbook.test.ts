@@ -11,7 +11,7 @@ import { postJson } from '../support/steady-senders.ts';
 
 needDocker();
 
-const KEY_COMMAND = `'${process.execPath}' '${join(import.meta.dirname, '../../src/access/main.ts')}'`;
+const KEY_COMMAND = `'${process.execPath}' '${join(import.meta.dirname, '../../src/operator/keys/main.ts')}'`;
 const ITEMS_COMMAND = `'${process.execPath}' '${join(import.meta.dirname, '../../client/cli/main.ts')}'`;
 const SLOW = { timeout: 1_800_000 };
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Receipt } from '../../client/erase-person.ts';
 import { ItemsClient } from '../../client/index.ts';
-import { verifyArchive } from '../../src/archive/verify.ts';
+import { verifyArchive } from '../../src/features/archive/format/verify.ts';
 import { event } from '../../stack/events.ts';
 import { archiveCommand, archiveStack, trimmedItems } from '../support/archive-stack.ts';
 import { buttonOf, downloadWith, expectText, hasBrowser, openPage, searchFor } from '../support/browser.ts';

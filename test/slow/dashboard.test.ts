@@ -53,7 +53,7 @@ async function startService() {
     writeFileSync(join(cwd, 'keys', name), text);
     return join(cwd, 'keys', name);
   };
-  const create = [join(ROOT, 'src/access/main.ts'), 'create', '--client'];
+  const create = [join(ROOT, 'src/operator/keys/main.ts'), 'create', '--client'];
   const keyOf = (client: string) => String(execFileSync(process.execPath, [...create, client], { cwd })).split('\n')[0];
   const keys = { crm: keyOf('crm'), billing: keyOf('billing'), nightly: keyOf('nightly') };
   const receiver = await startReceiver((response, { url, body }) => {

@@ -1,6 +1,6 @@
 // The feed and erasures when a master is killed, or cut off together with clients.
 import { expect, test } from 'vitest';
-import type { ItemPosition } from '../../src/items/log-id.ts';
+import type { ItemPosition } from '../../src/model/log-id.ts';
 import { read, saveAll, textsOf, withReader } from '../support/feed-reading.ts';
 import { accessTo, command, openTestStore, saved, unconfirmed } from '../support/open-store.ts';
 import { ownRedisSet, pauseAll, resumeAll } from '../support/own-redis-set.ts';

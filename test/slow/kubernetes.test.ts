@@ -16,7 +16,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ArchiveReader } from '../../chaos/check/read-archive.ts';
 import { ItemsClient } from '../../client/items-client.ts';
-import { CLOCK_MARGIN_MS } from '../../src/erasure/status.ts';
+import { CLOCK_MARGIN_MS } from '../../src/features/erasure/status.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { NO_LOCATIONS } from '../support/helm.ts';
 import { pushOfEverything } from '../support/push-of-everything.ts';

@@ -1,7 +1,7 @@
 // Many parallel reads of the largest items keep the connection, and other requests are served.
 import { randomBytes, randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
-import type { FeedEvent } from '../../src/items/ports.ts';
+import type { FeedEvent } from '../../src/model/ports.ts';
 import { numbered, read, saveAll, withReader } from '../support/feed-reading.ts';
 import { accessTo, command, confirmed, openTestStore, redisAtMaster } from '../support/open-store.ts';
 import { ownRedisSet } from '../support/own-redis-set.ts';

@@ -28,7 +28,7 @@ async function startService() {
   const dir = temporaryFolder('shipped');
   const env = { SOURCES_FILE: join(dir, 'sources.json'), API_KEYS_FILE: join(dir, 'api-keys.json') };
   writeFileSync(env.SOURCES_FILE, sources);
-  const create = ['src/access/main.ts', 'create', '--client', 'shipper', '--file', env.API_KEYS_FILE];
+  const create = ['src/operator/keys/main.ts', 'create', '--client', 'shipper', '--file', env.API_KEYS_FILE];
   const [apiKey = ''] = /items_\S+/.exec(execFileSync(process.execPath, create, { cwd: ROOT, encoding: 'utf8' })) ?? [];
   return { stack: await openStack({ dir: join(dir, 'stack'), instances: 2, downAfterMs: 1_000, env }), apiKey };
 }

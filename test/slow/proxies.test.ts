@@ -13,7 +13,7 @@ import { Part } from '../../stack/part.ts';
 import { Ports } from '../../stack/ports.ts';
 import { ROOT } from '../../stack/root.ts';
 import { startSmallStack } from '../../stack/small-stack.ts';
-import { addSetupKey } from '../../src/access/setup-key.ts';
+import { addSetupKey } from '../../src/features/auth/setup-key.ts';
 import { buttonOf, expectText, hasBrowser, openPage } from '../support/browser.ts';
 import { atEnd, opened } from '../support/ending.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -35,7 +35,16 @@ const env = {
 };
 addSetupKey(env.SETUP_KEY_FILE);
 const scopes = 'setup,items:read,items:write,subscriptions:manage';
-const create = ['src/access/main.ts', 'create', '--client', 'admin', '--scopes', scopes, '--file', env.API_KEYS_FILE];
+const create = [
+  'src/operator/keys/main.ts',
+  'create',
+  '--client',
+  'admin',
+  '--scopes',
+  scopes,
+  '--file',
+  env.API_KEYS_FILE,
+];
 const [apiKey = ''] = /items_\S+/.exec(execFileSync(process.execPath, create, { cwd: ROOT, encoding: 'utf8' })) ?? [];
 const authorization = `Bearer ${apiKey}`;
 const stack = await opened(startSmallStack({ dir: join(dir, 'stack'), archivers: 0, metricsPorts: true, env }));

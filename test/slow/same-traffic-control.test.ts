@@ -3,8 +3,12 @@ import { expect, test } from 'vitest';
 import { lossesSince } from '../support/same-traffic/compare.ts';
 
 const FAULTS = [
-  { file: 'src/sources/source.ts', from: 'holds: entry.hold ??', to: 'holds: entry.hold ?? false ??' },
-  { file: 'src/sources/webhook-events.ts', from: 'of elements.entries()', to: 'of elements.toReversed().entries()' },
+  { file: 'src/features/sources/source.ts', from: 'holds: entry.hold ??', to: 'holds: entry.hold ?? false ??' },
+  {
+    file: 'src/features/sources/webhook-events.ts',
+    from: 'of elements.entries()',
+    to: 'of elements.toReversed().entries()',
+  },
 ];
 
 test('it finds a source that does not hold, and pushes out of order', { timeout: 900_000 }, async () => {

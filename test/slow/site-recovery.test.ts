@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ALL_SCOPES, createKey, EMPTY_KEY_FILE } from '../../src/access/key-file.ts';
-import { addSetupKey } from '../../src/access/setup-key.ts';
+import { ALL_SCOPES, createKey, EMPTY_KEY_FILE } from '../../src/features/auth/key-file.ts';
+import { addSetupKey } from '../../src/features/auth/setup-key.ts';
 import { runArchiveCommand } from '../../src/archiver/archive-command.ts';
 import { loginSettings } from '../../stack/secrets.ts';
 import { startSmallStack } from '../../stack/small-stack.ts';

@@ -2,7 +2,7 @@
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { TransientMap } from '../../src/items/transient-map.ts';
+import { TransientMap } from '../../src/model/transient-map.ts';
 
 const LIVE = 1_000;
 

@@ -1,5 +1,5 @@
 // The arguments of a status aggregator for an idle instance with one Redis node.
-import type { AggregatorDeps } from '../../src/status/aggregator.ts';
+import type { AggregatorDeps } from '../../src/features/status/aggregator.ts';
 
 export const aggregatorDeps = (name: string, version = '1.2.3'): AggregatorDeps => ({
   measure: async () => ({

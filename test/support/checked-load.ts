@@ -110,7 +110,7 @@ export async function shardsCommand(
   onMove: OnMove = () => {},
   env: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  const child = spawnForTest(process.execPath, ['src/reshard/main.ts', ...args], {
+  const child = spawnForTest(process.execPath, ['src/operator/reshard/main.ts', ...args], {
     env: { ...process.env, ...loginSettings(secrets, 'operator'), REDIS_CLUSTER: settings['REDIS_CLUSTER'], ...env },
     stdio: ['ignore', 'pipe', 'inherit'],
   });

@@ -1,14 +1,14 @@
-// One example for each transition and each limit of src/redis/deliver/README.md. They run against Redis and the store in memory.
+// One example for each transition and each limit of src/features/delivery/redis/README.md. They run against Redis and the store in memory.
 import { describe, expect, test } from 'vitest';
-import { type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
+import { type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
 import type {
   AttemptResult,
   Deliveries,
   Delivery,
   Subscription,
   TakeOptions,
-} from '../../src/subscriptions/deliveries.ts';
-import { where } from '../../src/subscriptions/item-filter.ts';
+} from '../../src/features/delivery/deliveries.ts';
+import { where } from '../../src/features/delivery/item-filter.ts';
 
 export type ExampleStore = {
   readonly deliveries: Deliveries;

@@ -1,8 +1,8 @@
 // Entry of a service that kills its own process at a fault point: `node dying-service.ts <point> <nth visit>`.
 import { readFileSync, writeSync } from 'node:fs';
-import { loadConfig } from '../../src/process/config.ts';
-import { createLogger } from '../../src/observability/logger.ts';
-import { start } from '../../src/process/runtime.ts';
+import { loadConfig } from '../../src/app/config.ts';
+import { createLogger } from '../../src/lib/observability/logger.ts';
+import { start } from '../../src/app/runtime.ts';
 
 const [, , diesAt, nthVisit] = process.argv;
 const config = loadConfig(process.env, (path) => readFileSync(path, 'utf8'));

@@ -1,6 +1,6 @@
 // Log entries for tests without Redis.
-import type { NewItem } from '../../src/items/content.ts';
-import { originalText } from '../../src/items/original.ts';
+import type { NewItem } from '../../src/model/content.ts';
+import { originalText } from '../../src/model/original.ts';
 import { detailsText, type EntryFields, kindCode } from '../../src/redis/data/stream-entry.ts';
 
 /** The fields that save-items.lua writes for this item. */

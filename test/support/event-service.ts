@@ -1,12 +1,12 @@
 // The routes of lists and searches, with real Redis and an archive.
 import { expect } from 'vitest';
 import type { EventPage, SearchPage } from '../../client/events.ts';
-import type { KeyCheck } from '../../src/access/keyring.ts';
-import { formatItemId } from '../../src/items/log-id.ts';
-import type { SaveCommand } from '../../src/items/ports.ts';
-import { EventFinder } from '../../src/search/event-finder.ts';
-import type { Subscription } from '../../src/subscriptions/deliveries.ts';
-import type { Consumer } from '../../src/subscriptions/subscription-file.ts';
+import type { KeyCheck } from '../../src/features/auth/keyring.ts';
+import { formatItemId } from '../../src/model/log-id.ts';
+import type { SaveCommand } from '../../src/model/ports.ts';
+import { EventFinder } from '../../src/features/search/event-finder.ts';
+import type { Subscription } from '../../src/features/delivery/deliveries.ts';
+import type { Consumer } from '../../src/features/delivery/subscription-file.ts';
 import { newArchivePlace, openArchiver, openStoreAt, webhook } from './archive.ts';
 import { atEnd } from './ending.ts';
 import { saved } from './open-store.ts';

@@ -1,8 +1,8 @@
 // An in-memory store with content locks that decides like Redis and fails on demand.
-import type { Identity, NewItem } from '../../src/items/content.ts';
-import type { ItemPosition } from '../../src/items/log-id.ts';
-import type { Probe } from '../../src/redis/save/save-store.ts';
-import type { Claim, Clock, EraseOutcome, Overtaking, SaveCommand, SaveStore, Verdict } from '../../src/items/ports.ts';
+import type { Identity, NewItem } from '../../src/model/content.ts';
+import type { ItemPosition } from '../../src/model/log-id.ts';
+import type { Probe } from '../../src/features/items/redis/save/save-store.ts';
+import type { Claim, Clock, EraseOutcome, Overtaking, SaveCommand, SaveStore, Verdict } from '../../src/model/ports.ts';
 
 /** How a commit fails: before it had an effect, or after. */
 export type CommitFault = {

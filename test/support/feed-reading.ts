@@ -1,7 +1,7 @@
 // Saves to a store and reads its feed.
 import { expect } from 'vitest';
-import { comparePositions, formatItemId, type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
-import type { FeedEvent, FeedReader, FeedStart } from '../../src/items/ports.ts';
+import { comparePositions, formatItemId, type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
+import type { FeedEvent, FeedReader, FeedStart } from '../../src/model/ports.ts';
 import { command, confirmed, type TestStore } from './open-store.ts';
 
 export const saveAll = (target: TestStore, ...texts: readonly string[]) =>

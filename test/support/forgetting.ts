@@ -1,13 +1,13 @@
 // A numbered partition that can forget: its ids are from 1970, so each item is old enough as soon as it has expired.
 import type { Redis } from 'ioredis';
-import { openFile } from '../../src/archive/file-reader.ts';
-import { ERASED, JOURNAL, listOurs } from '../../src/archive/names.ts';
+import { openFile } from '../../src/features/archive/format/file-reader.ts';
+import { ERASED, JOURNAL, listOurs } from '../../src/features/archive/format/names.ts';
 import { Archiver } from '../../src/archiver/archiver.ts';
-import { msOf } from '../../src/items/log-id.ts';
+import { msOf } from '../../src/model/log-id.ts';
 import { countsKey } from '../../src/redis/data/keys.ts';
 import { allPartitions, type Shards } from '../../src/redis/data/shards.ts';
-import { Forgetting } from '../../src/redis/erasure/forgetting.ts';
-import { entryOf } from '../../src/redis/read-through/archived-entry.ts';
+import { Forgetting } from '../../src/features/erasure/redis/forgetting.ts';
+import { entryOf } from '../../src/features/archive/redis/archived-entry.ts';
 import { itemOf, numberedPartition } from './numbered-partition.ts';
 import { onlyShard } from './open-store.ts';
 

@@ -1,8 +1,8 @@
 // A bucket of Garage for a test.
 import { startGarage } from '../../chaos/system/garage.ts';
-import type { FileStore } from '../../src/files/file-store.ts';
-import { parsePlace } from '../../src/files/place.ts';
-import { openFileStore } from '../../src/archive/place.ts';
+import type { FileStore } from '../../src/lib/object-store/file-store.ts';
+import { parsePlace } from '../../src/lib/object-store/place.ts';
+import { openFileStore } from '../../src/features/archive/format/place.ts';
 import type { Part } from '../../stack/part.ts';
 import { atEnd, opened } from './ending.ts';
 import { temporaryFolder } from './temporary-folder.ts';

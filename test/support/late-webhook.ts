@@ -1,6 +1,6 @@
 // Webhooks to hold, for tests that need no request.
-import { NO_DETAILS } from '../../src/items/content.ts';
-import type { LateWebhook } from '../../src/items/late-webhook.ts';
+import { NO_DETAILS } from '../../src/model/content.ts';
+import type { LateWebhook } from '../../src/model/late-webhook.ts';
 
 export const lateWebhook = (text: string, receivedMs = Date.now()): LateWebhook => ({
   source: 'shop',

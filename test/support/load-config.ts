@@ -1,6 +1,6 @@
 // Loads settings from an environment in memory.
 import { expect } from 'vitest';
-import { type Config, ConfigError, loadConfig } from '../../src/process/config.ts';
+import { type Config, ConfigError, loadConfig } from '../../src/app/config.ts';
 
 export type Env = Record<string, string | undefined>;
 

@@ -1,8 +1,8 @@
 // Subscriptions in memory, for tests of what is above the store. They behave like those in Redis with one partition:
 // delivery-examples.ts runs against both, and delivery-model.test.ts compares them. They have no rate and no versions.
-import { ServiceFailure } from '../../src/items/errors.ts';
-import { type Item, itemAt } from '../../src/items/item.ts';
-import { comparePositions, formatItemId, type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
+import { ServiceFailure } from '../../src/model/errors.ts';
+import { type Item, itemAt } from '../../src/model/item.ts';
+import { comparePositions, formatItemId, type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
 import {
   type Deliveries,
   type Delivery,
@@ -14,9 +14,9 @@ import {
   type Subscription,
   type SubscriptionState,
   type TakeOptions,
-} from '../../src/subscriptions/deliveries.ts';
-import type { ItemRepeat, Replayed, ResendOutcome } from '../../src/subscriptions/item-delivery.ts';
-import { refusalToResend, resendQueueOf } from '../../src/subscriptions/selection.ts';
+} from '../../src/features/delivery/deliveries.ts';
+import type { ItemRepeat, Replayed, ResendOutcome } from '../../src/features/delivery/item-delivery.ts';
+import { refusalToResend, resendQueueOf } from '../../src/features/delivery/selection.ts';
 import { MemorySubscription } from './memory-subscription.ts';
 
 const START_MS = Date.UTC(2027, 0, 1);

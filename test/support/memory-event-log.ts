@@ -1,7 +1,7 @@
 // The log for lists and searches of the test application.
-import type { Item } from '../../src/items/item.ts';
-import { type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
-import { BEGINNING, compareInPartition, type EventLog, justAfter } from '../../src/search/event-log.ts';
+import type { Item } from '../../src/model/item.ts';
+import { type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
+import { BEGINNING, compareInPartition, type EventLog, justAfter } from '../../src/features/search/event-log.ts';
 
 const positionOf = ({ id }: Item): ItemPosition => parseItemId(id) as ItemPosition;
 

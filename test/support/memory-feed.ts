@@ -1,5 +1,5 @@
 // A feed in memory, filled by the test.
-import type { FeedEvent, FeedReader, FeedStart, ItemFeed, ListCursor } from '../../src/items/ports.ts';
+import type { FeedEvent, FeedReader, FeedStart, ItemFeed, ListCursor } from '../../src/model/ports.ts';
 
 export class MemoryFeed implements ItemFeed {
   /** Where each consumer began. */

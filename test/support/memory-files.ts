@@ -1,6 +1,6 @@
 // The files of an archive in memory.
-import { missing } from '../../src/files/errors.ts';
-import type { FileStore, StoredFile } from '../../src/files/file-store.ts';
+import { missing } from '../../src/lib/object-store/errors.ts';
+import type { FileStore, StoredFile } from '../../src/lib/object-store/file-store.ts';
 
 export class MemoryFiles implements FileStore {
   readonly place = 'memory';

@@ -1,6 +1,6 @@
-// One subscription of `MemoryDeliveries`. src/redis/deliver/README.md draws the states.
-import type { Item } from '../../src/items/item.ts';
-import { formatItemId, type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
+// One subscription of `MemoryDeliveries`. src/features/delivery/redis/README.md draws the states.
+import type { Item } from '../../src/model/item.ts';
+import { formatItemId, type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
 import type {
   Blockage,
   Delivery,
@@ -10,7 +10,7 @@ import type {
   Subscription,
   SubscriptionState,
   TakeOptions,
-} from '../../src/subscriptions/deliveries.ts';
+} from '../../src/features/delivery/deliveries.ts';
 import type {
   ItemDelivery,
   ItemState,
@@ -18,8 +18,8 @@ import type {
   ResendOutcome,
   SetAsideOutcome,
   Trouble,
-} from '../../src/subscriptions/item-delivery.ts';
-import { decide } from '../../src/subscriptions/selection.ts';
+} from '../../src/features/delivery/item-delivery.ts';
+import { decide } from '../../src/features/delivery/selection.ts';
 
 type Store = {
   readonly items: readonly Item[];

@@ -1,5 +1,5 @@
 // A bucket in memory that counts what it would charge for.
-import type { ListingTurn } from '../../src/files/listing-turn.ts';
+import type { ListingTurn } from '../../src/lib/object-store/listing-turn.ts';
 import type { MemoryFiles } from './memory-files.ts';
 
 /** Makes the files a bucket, and returns the folders that were listed and the names that were written. */

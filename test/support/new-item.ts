@@ -1,5 +1,5 @@
 // Items without details, for tests and benchmarks.
-import { type Content, type Identity, identityOf, type NewItem, NO_DETAILS } from '../../src/items/content.ts';
+import { type Content, type Identity, identityOf, type NewItem, NO_DETAILS } from '../../src/model/content.ts';
 
 /** An item with this text, or this content. */
 export const newItem = (what: string | Content): NewItem => ({

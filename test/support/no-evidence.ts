@@ -1,5 +1,5 @@
 // A store of evidence that keeps nothing, as when Redis is short of memory. Tests of evidence use Redis.
-import type { EvidenceStore } from '../../src/evidence/store.ts';
+import type { EvidenceStore } from '../../src/features/history/store.ts';
 
 export const NO_EVIDENCE: EvidenceStore = {
   addNotes: async () => {},

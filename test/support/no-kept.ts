@@ -1,5 +1,5 @@
 // A store of rejected webhooks that keeps nothing. Tests of keeping use Redis.
-import type { KeptStore } from '../../src/evidence/kept-store.ts';
+import type { KeptStore } from '../../src/features/rejected/kept-store.ts';
 
 export const NO_KEPT: KeptStore = {
   add: async () => new Map(),

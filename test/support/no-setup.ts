@@ -1,9 +1,9 @@
 // The set-up of a test application: no key, and nothing stored.
 import { EventEmitter } from 'node:events';
 import type { SetupDeps, SourceRetention } from '../../src/http/app-deps.ts';
-import { SetupEditor } from '../../src/setup/editor.ts';
-import { KnownSetup } from '../../src/setup/known-setup.ts';
-import type { SetupStore } from '../../src/setup/stored-entry.ts';
+import { SetupEditor } from '../../src/features/setup/editor.ts';
+import { KnownSetup } from '../../src/features/setup/known-setup.ts';
+import type { SetupStore } from '../../src/features/setup/stored-entry.ts';
 import { MemoryDeliveries } from './memory-deliveries.ts';
 
 const store: SetupStore = {

@@ -1,6 +1,6 @@
 // Lets the code under test see another version of Node, until the test ends.
 import { onTestFinished } from 'vitest';
-import { whyNoBrotli } from '../../src/node-version.ts';
+import { whyNoBrotli } from '../../src/lib/node-version.ts';
 
 export function pretendNode20(): void {
   const { versions } = process;

@@ -3,10 +3,10 @@ import { randomUUID } from 'node:crypto';
 import { inject } from 'vitest';
 import { Redis } from 'ioredis';
 import Redlock, { type Lock } from 'redlock';
-import { type Content, type Identity, identityOf, type ItemDetails, NO_DETAILS } from '../../src/items/content.ts';
-import { type ItemPosition, positionOf } from '../../src/items/log-id.ts';
-import type { Claim } from '../../src/items/ports.ts';
-import type { OpenStore, SaveCommand, Verdict } from '../../src/items/ports.ts';
+import { type Content, type Identity, identityOf, type ItemDetails, NO_DETAILS } from '../../src/model/content.ts';
+import { type ItemPosition, positionOf } from '../../src/model/log-id.ts';
+import type { Claim } from '../../src/model/ports.ts';
+import type { OpenStore, SaveCommand, Verdict } from '../../src/model/ports.ts';
 import { findLayoutOfFormat2 } from '../../src/migrations/1-format.ts';
 import type { StoreAccess } from '../../src/redis/connection/connection-options.ts';
 import { OLD_DIGESTS } from '../../src/redis/data/data-version.ts';
@@ -20,8 +20,8 @@ import {
   placeOf,
 } from '../../src/redis/data/keys.ts';
 import { allPartitions, type Shard, type Shards } from '../../src/redis/data/shards.ts';
-import { ContentExpiry } from '../../src/redis/erasure/content-expiry.ts';
-import { openStore, type StoreObservers, type StoreSettings } from '../../src/redis/store.ts';
+import { ContentExpiry } from '../../src/features/erasure/redis/content-expiry.ts';
+import { openStore, type StoreObservers, type StoreSettings } from '../../src/app/store.ts';
 import { MASTER_NAME } from '../../stack/redis-node.ts';
 import { loginAs, type Role } from '../../stack/secrets.ts';
 import { Hopeless, waitFor } from '../../stack/wait.ts';

@@ -1,8 +1,8 @@
 // Fills the body of a push, as a push worker does.
-import type { Item } from '../../src/items/item.ts';
-import { bodyWriter } from '../../src/subscriptions/body-writer.ts';
-import { linkTo } from '../../src/subscriptions/placeholder-values.ts';
-import { pushTarget } from '../../src/subscriptions/push-target.ts';
+import type { Item } from '../../src/model/item.ts';
+import { bodyWriter } from '../../src/features/delivery/templates/body-writer.ts';
+import { linkTo } from '../../src/features/delivery/templates/placeholder-values.ts';
+import { pushTarget } from '../../src/features/delivery/push-target.ts';
 
 /** A text is the JSON of the content. */
 export const itemWith = (content: object | string): Item => ({

@@ -2,17 +2,17 @@
 // one takes.
 import { stepsOf } from './steps.ts';
 
-const { canonicalJson } = await import('../../src/items/json/canonical-json.ts');
-const { hasMoreValues, partsOf } = await import('../../src/items/json/json-scan.ts');
-const { decodeCursor } = await import('../../src/items/list-cursor.ts');
+const { canonicalJson } = await import('../../src/model/json/canonical-json.ts');
+const { hasMoreValues, partsOf } = await import('../../src/model/json/json-scan.ts');
+const { decodeCursor } = await import('../../src/model/list-cursor.ts');
 const { readBatch, readItem } = await import('../../src/http/items/item-body.ts');
-const { atOnce } = await import('../../src/slices.ts');
+const { atOnce } = await import('../../src/lib/slices.ts');
 const { NdjsonLines } = await import('../../src/http/items/ndjson-lines.ts');
 const { idempotencyKeyOf } = await import('../../src/http/request/request-headers.ts');
 const { readPreferences } = await import('../../src/http/request/prefer.ts');
-const { keyOfRest } = await import('../../src/sources/dedup-key.ts');
-const { itemsOf } = await import('../../src/sources/webhook-items.ts');
-const { meets, where } = await import('../../src/subscriptions/item-filter.ts');
+const { keyOfRest } = await import('../../src/features/sources/dedup-key.ts');
+const { itemsOf } = await import('../../src/features/sources/webhook-items.ts');
+const { meets, where } = await import('../../src/features/delivery/item-filter.ts');
 const { secretOf, sourceWith, webhook } = await import('./sources.ts');
 const { parseExactly, stringifyExactly } = await import('../../client/cli/exact-json.ts');
 const { partAt } = await import('../../client/json-parts.ts');

@@ -5,10 +5,10 @@ import { createServer, type IncomingHttpHeaders, type Server, type ServerRespons
 import { createServer as createTlsServer, type ServerOptions } from 'node:https';
 import type { AddressInfo, Server as NetServer } from 'node:net';
 import { buffer } from 'node:stream/consumers';
-import { FileError } from '../../src/config/json-file.ts';
-import { createLogger } from '../../src/observability/logger.ts';
-import { readReceivers, type Receiver } from '../../src/outgoing/read-receivers.ts';
-import { readSigners } from '../../src/outgoing/signers.ts';
+import { FileError } from '../../src/lib/json-file/json-file.ts';
+import { createLogger } from '../../src/lib/observability/logger.ts';
+import { readReceivers, type Receiver } from '../../src/features/push-request/read-receivers.ts';
+import { readSigners } from '../../src/features/push-request/signers.ts';
 import { LargeItems } from '../../src/push/large-items.ts';
 import { createPushMetrics } from '../../src/push/push-metrics.ts';
 import { PushWorker } from '../../src/push/push-worker.ts';

@@ -1,8 +1,8 @@
 // Subscriptions in the shared Redis set, with a key prefix of their own.
 import { randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
-import { formatItemId } from '../../src/items/log-id.ts';
-import { RedisDeliveries } from '../../src/redis/deliver/deliveries.ts';
+import { formatItemId } from '../../src/model/log-id.ts';
+import { RedisDeliveries } from '../../src/features/delivery/redis/deliveries.ts';
 import { positionAt } from './delivery-examples.ts';
 import { atEnd } from './ending.ts';
 import { command, expire, onlyShard, openTestStore, redisAtMaster, saved, singleShard } from './open-store.ts';

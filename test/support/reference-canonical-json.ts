@@ -1,5 +1,5 @@
 // The canonical form as releases up to 1.2.2 made it. Stored identities depend on it, so never change what it returns.
-import { canonicalNumber } from '../../src/items/json/canonical-number.ts';
+import { canonicalNumber } from '../../src/model/json/canonical-number.ts';
 
 const codeOf = (char: string): number => char.charCodeAt(0);
 const QUOTE = codeOf('"');

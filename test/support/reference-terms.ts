@@ -1,6 +1,6 @@
 // The terms of a text in their plainest form, as release 1.2 found them. Files keep their filters, so the product must find the same.
-import { GAP, MAX_RUN_LENGTH } from '../../src/search/digit-groups.ts';
-import { groupedTermOf, MANY_GROUPS, mixed, type TermSink } from '../../src/search/terms.ts';
+import { GAP, MAX_RUN_LENGTH } from '../../src/features/search/digit-groups.ts';
+import { groupedTermOf, MANY_GROUPS, mixed, type TermSink } from '../../src/features/search/terms.ts';
 
 const MIN_NUMBER_DIGITS = 4;
 const MIN_CODE_LENGTH = 6;

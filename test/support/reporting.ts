@@ -1,6 +1,6 @@
 // Metrics and a logger whose output a test can read.
-import { createLogger } from '../../src/observability/logger.ts';
-import { createMetrics, type MetricLabels } from '../../src/observability/metrics.ts';
+import { createLogger } from '../../src/lib/observability/logger.ts';
+import { createMetrics, type MetricLabels } from '../../src/lib/observability/metrics.ts';
 import { readSeries } from './metrics-text.ts';
 import { type LogLine, METRIC_LABELS } from './test-app.ts';
 

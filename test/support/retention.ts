@@ -1,9 +1,9 @@
 // The job of forgetAfter on a real store, with clocks that the test moves. Its saves are ten days old at first.
-import type { RetentionStore } from '../../src/erasure/retention/ports.ts';
-import { Retention, type RetentionDeps } from '../../src/erasure/retention/retention.ts';
-import { DAY_MS, type Rule } from '../../src/erasure/retention/schedule.ts';
-import { formatItemId } from '../../src/items/log-id.ts';
-import type { Subscription } from '../../src/subscriptions/deliveries.ts';
+import type { RetentionStore } from '../../src/features/erasure/retention/ports.ts';
+import { Retention, type RetentionDeps } from '../../src/features/erasure/retention/retention.ts';
+import { DAY_MS, type Rule } from '../../src/features/erasure/retention/schedule.ts';
+import { formatItemId } from '../../src/model/log-id.ts';
+import type { Subscription } from '../../src/features/delivery/deliveries.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { atEnd } from './ending.ts';
 import type { TestStore } from './open-store.ts';

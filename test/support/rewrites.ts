@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { zstdDecompressSync } from 'node:zlib';
 import { expect, inject } from 'vitest';
-import type { ItemPosition } from '../../src/items/log-id.ts';
+import type { ItemPosition } from '../../src/model/log-id.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import type { Launcher } from '../../stack/launcher.ts';
 import { LocalLauncher } from '../../stack/local-launcher.ts';

@@ -1,9 +1,9 @@
 // A save queue with simulated store and clock.
-import { identityOf, NO_DETAILS } from '../../src/items/content.ts';
-import type { Probe } from '../../src/redis/save/save-store.ts';
-import type { SaveOutcome, SaveRequest, SaveTrace } from '../../src/items/save.ts';
-import type { TokenKind } from '../../src/items/request-token.ts';
-import { type QueueStore, SaveQueue } from '../../src/items/save-queue.ts';
+import { identityOf, NO_DETAILS } from '../../src/model/content.ts';
+import type { Probe } from '../../src/features/items/redis/save/save-store.ts';
+import type { SaveOutcome, SaveRequest, SaveTrace } from '../../src/model/save.ts';
+import type { TokenKind } from '../../src/model/request-token.ts';
+import { type QueueStore, SaveQueue } from '../../src/features/items/save-queue.ts';
 import { type CommitFault, FakeRedis, FakeStore } from './fake-store.ts';
 import { VirtualClock } from './virtual-clock.ts';
 

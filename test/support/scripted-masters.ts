@@ -3,7 +3,7 @@ import { vi } from 'vitest';
 import type { Keyspace } from '../../src/redis/data/keys.ts';
 import type { MasterWatch } from '../../src/redis/masters/master-watch.ts';
 import type { WatchedShard } from '../../src/redis/masters/watched-shard.ts';
-import type { Resharding } from '../../src/reshard/transfer.ts';
+import type { Resharding } from '../../src/operator/reshard/transfer.ts';
 import { answerForRedis } from './answering-redis.ts';
 import { useFakeTime } from './fake-time.ts';
 import { settle } from './virtual-clock.ts';

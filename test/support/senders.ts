@@ -2,7 +2,7 @@
 import { createHmac, generateKeyPairSync, sign } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
-import { SENDER_NAMES } from '../../src/sources/known-entries.ts';
+import { SENDER_NAMES } from '../../src/features/sources/known-entries.ts';
 import { sourcesIn } from './sources.ts';
 import type { Headers } from './test-app.ts';
 

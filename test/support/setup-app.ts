@@ -1,17 +1,17 @@
 // A test application that stores its set-up in memory, wired as in an instance.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { addSetupKey } from '../../src/access/setup-key.ts';
-import type { FileStore } from '../../src/files/file-store.ts';
+import { addSetupKey } from '../../src/features/auth/setup-key.ts';
+import type { FileStore } from '../../src/lib/object-store/file-store.ts';
 import type { AppDeps } from '../../src/http/app-deps.ts';
-import { ServiceFailure } from '../../src/items/errors.ts';
-import { createLogger } from '../../src/observability/logger.ts';
-import { createMetrics } from '../../src/observability/metrics.ts';
-import { openSetup } from '../../src/process/open-setup.ts';
-import { openSources } from '../../src/process/open-sources.ts';
-import { openSubscriptions } from '../../src/process/open-subscriptions.ts';
-import type { ForgetAfterDeps } from '../../src/setup/forget-after.ts';
-import type { Change, Commit, SetupSnapshot, SetupStore } from '../../src/setup/stored-entry.ts';
+import { ServiceFailure } from '../../src/model/errors.ts';
+import { createLogger } from '../../src/lib/observability/logger.ts';
+import { createMetrics } from '../../src/lib/observability/metrics.ts';
+import { openSetup } from '../../src/app/open-setup.ts';
+import { openSources } from '../../src/app/open-sources.ts';
+import { openSubscriptions } from '../../src/app/open-subscriptions.ts';
+import type { ForgetAfterDeps } from '../../src/features/setup/forget-after.ts';
+import type { Change, Commit, SetupSnapshot, SetupStore } from '../../src/features/setup/stored-entry.ts';
 import { atEnd } from './ending.ts';
 import { load, SENTINELS } from './load-config.ts';
 import { MemoryDeliveries } from './memory-deliveries.ts';

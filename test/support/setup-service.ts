@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { Workshop } from '../../bench/workshop.ts';
 import { ItemsClient } from '../../client/index.ts';
-import { addSetupKey } from '../../src/access/setup-key.ts';
+import { addSetupKey } from '../../src/features/auth/setup-key.ts';
 import { ROOT } from '../../stack/root.ts';
 import { atEnd, opened } from './ending.ts';
 import { RedisServer } from './redis-server.ts';

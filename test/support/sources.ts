@@ -1,9 +1,9 @@
 // Sources and webhooks for tests, without files.
-import { FileError } from '../../src/config/json-file.ts';
-import { Body } from '../../src/items/body/body.ts';
-import { verify } from '../../src/sources/signing/verify.ts';
-import { readSources, type Source } from '../../src/sources/source-file.ts';
-import type { Webhook } from '../../src/sources/webhook.ts';
+import { FileError } from '../../src/lib/json-file/json-file.ts';
+import { Body } from '../../src/model/body/body.ts';
+import { verify } from '../../src/features/sources/signing/verify.ts';
+import { readSources, type Source } from '../../src/features/sources/source-file.ts';
+import type { Webhook } from '../../src/features/sources/webhook.ts';
 
 /** The sources in a file with this text; `secrets` are the other files. Throws `FileError`. */
 export function sourcesIn(text: string, secrets: Readonly<Record<string, string>> = {}, needsVerify = false) {

@@ -1,6 +1,6 @@
 // Records of the stored set-up, for tests of what only carries them.
 import { randomUUID } from 'node:crypto';
-import { type Action, NO_SECRETS, type SetupStore, stateOfSecrets } from '../../src/setup/stored-entry.ts';
+import { type Action, NO_SECRETS, type SetupStore, stateOfSecrets } from '../../src/features/setup/stored-entry.ts';
 import { waitFor } from '../../stack/wait.ts';
 
 /** The field and the record of a source. */

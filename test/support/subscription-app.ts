@@ -1,8 +1,8 @@
 // An application with subscriptions in memory, and the requests of workers and operators.
 import { beforeEach, expect } from 'vitest';
-import { createKey, EMPTY_KEY_FILE, type Scope } from '../../src/access/key-file.ts';
-import { isPushKey, Keyring, PUSH_CALLER } from '../../src/access/keyring.ts';
-import { readSubscriptions } from '../../src/subscriptions/subscription-file.ts';
+import { createKey, EMPTY_KEY_FILE, type Scope } from '../../src/features/auth/key-file.ts';
+import { isPushKey, Keyring, PUSH_CALLER } from '../../src/features/auth/keyring.ts';
+import { readSubscriptions } from '../../src/features/delivery/subscription-file.ts';
 import { MemoryDeliveries } from './memory-deliveries.ts';
 import { PUSH_KEY } from './push.ts';
 import { type Headers, sharedTestApp } from './test-app.ts';

@@ -15,7 +15,7 @@ import { Journal } from '../../chaos/journal/journal.ts';
 import { type Load, startLoad } from '../../chaos/load/load.ts';
 import { ArchiveReader } from '../../chaos/check/read-archive.ts';
 import { readCopy } from '../../chaos/check/read-node.ts';
-import { CLOCK_MARGIN_MS, type ErasureStatus } from '../../src/erasure/status.ts';
+import { CLOCK_MARGIN_MS, type ErasureStatus } from '../../src/features/erasure/status.ts';
 import { caOf, makeCertificates } from '../../stack/certificates.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { dockerAnswers } from './compose.ts';

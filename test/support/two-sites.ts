@@ -1,13 +1,13 @@
 // Sites whose archives and holding place are in memory, for tests that move the clock.
 import { vi } from 'vitest';
-import { FileWriter } from '../../src/archive/file-writer.ts';
-import { storeJournal } from '../../src/archive/journal-file.ts';
-import { writeLabel } from '../../src/archive/label.ts';
-import type { FileStore } from '../../src/files/file-store.ts';
-import { writeLabel as writeHoldingLabel } from '../../src/holding/label.ts';
-import { NO_ID } from '../../src/items/log-id.ts';
-import { seal } from '../../src/setup/sealing.ts';
-import { NO_SECRETS, stateOfSecrets, type StoredEntry } from '../../src/setup/stored-entry.ts';
+import { FileWriter } from '../../src/features/archive/format/file-writer.ts';
+import { storeJournal } from '../../src/features/archive/format/journal-file.ts';
+import { writeLabel } from '../../src/features/archive/format/label.ts';
+import type { FileStore } from '../../src/lib/object-store/file-store.ts';
+import { writeLabel as writeHoldingLabel } from '../../src/features/holding/label.ts';
+import { NO_ID } from '../../src/model/log-id.ts';
+import { seal } from '../../src/features/setup/sealing.ts';
+import { NO_SECRETS, stateOfSecrets, type StoredEntry } from '../../src/features/setup/stored-entry.ts';
 import { MemoryFiles } from './memory-files.ts';
 
 export const FIRST = 'aaaa';

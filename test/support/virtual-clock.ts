@@ -1,6 +1,6 @@
 // A clock that the test controls.
 import { setImmediate } from 'node:timers/promises';
-import type { Clock } from '../../src/items/ports.ts';
+import type { Clock } from '../../src/model/ports.ts';
 
 export class VirtualClock implements Clock {
   #nowMs = 0;

@@ -12,7 +12,7 @@ import { RedisServer } from '../support/redis-server.ts';
 import { ServiceProcess } from '../support/service-process.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
-const COMMAND = fileURLToPath(new URL('../../src/access/main.ts', import.meta.url));
+const COMMAND = fileURLToPath(new URL('../../src/operator/keys/main.ts', import.meta.url));
 const dir = temporaryFolder('keys');
 const path = join(dir, 'api-keys.json');
 const redis = await RedisServer.started();

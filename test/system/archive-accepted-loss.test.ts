@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import type { Context } from '../../src/archiver/context.ts';
 import { copyFromRedis } from '../../src/archiver/build-segment.ts';
 import { repair } from '../../src/archiver/repair.ts';
-import { formatItemId } from '../../src/items/log-id.ts';
-import { memberOf } from '../../src/redis/read-through/catalog.ts';
+import { formatItemId } from '../../src/model/log-id.ts';
+import { memberOf } from '../../src/features/archive/redis/catalog.ts';
 import {
   finalVerdicts,
   listAll,

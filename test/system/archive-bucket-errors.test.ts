@@ -7,10 +7,10 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, test, vi } from 'vitest';
-import { ColdFile, explain } from '../../src/files/errors.ts';
-import { overwrite } from '../../src/files/file-store.ts';
-import { type BucketAccess, parsePlace } from '../../src/files/place.ts';
-import { openFileStore } from '../../src/archive/place.ts';
+import { ColdFile, explain } from '../../src/lib/object-store/errors.ts';
+import { overwrite } from '../../src/lib/object-store/file-store.ts';
+import { type BucketAccess, parsePlace } from '../../src/lib/object-store/place.ts';
+import { openFileStore } from '../../src/features/archive/format/place.ts';
 import { atEnd } from '../support/ending.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 

@@ -1,10 +1,10 @@
 // The archive in a bucket of a real S3 server.
 import pLimit from 'p-limit';
 import { describe, expect, test } from 'vitest';
-import { explain } from '../../src/files/errors.ts';
-import { parsePlace } from '../../src/files/place.ts';
-import { openFileStore } from '../../src/archive/place.ts';
-import { verifyArchive } from '../../src/archive/verify.ts';
+import { explain } from '../../src/lib/object-store/errors.ts';
+import { parsePlace } from '../../src/lib/object-store/place.ts';
+import { openFileStore } from '../../src/features/archive/format/place.ts';
+import { verifyArchive } from '../../src/features/archive/format/verify.ts';
 import { listAll, newArchivePlace, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
 import { atEnd } from '../support/ending.ts';
 import { type Garage, HAS_GARAGE, openGarage } from '../support/garage.ts';

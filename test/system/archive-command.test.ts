@@ -2,14 +2,14 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, inject, onTestFinished, test, vi } from 'vitest';
-import { FolderStore } from '../../src/files/folder-store.ts';
-import { readLabel } from '../../src/archive/label.ts';
-import { LABEL, segmentFolder } from '../../src/archive/names.ts';
+import { FolderStore } from '../../src/lib/object-store/folder-store.ts';
+import { readLabel } from '../../src/features/archive/format/label.ts';
+import { LABEL, segmentFolder } from '../../src/features/archive/format/names.ts';
 import { ARCHIVE_HELP, runArchiveCommand } from '../../src/archiver/archive-command.ts';
 import { copyFromRedis } from '../../src/archiver/build-segment.ts';
 import { Damage } from '../../src/archiver/damage.ts';
-import * as archiveFiles from '../../src/process/open-archive-files.ts';
-import { memberOf } from '../../src/redis/read-through/catalog.ts';
+import * as archiveFiles from '../../src/app/open-archive-files.ts';
+import { memberOf } from '../../src/features/archive/redis/catalog.ts';
 import { event } from '../../stack/events.ts';
 import { loginAs } from '../../stack/secrets.ts';
 import {

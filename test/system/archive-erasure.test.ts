@@ -1,15 +1,15 @@
 // Erasures and CONTENT_RETENTION reach the files.
 import { expect, test } from 'vitest';
 import { hasErasures } from '../../src/archiver/sweep.ts';
-import { DIGESTS, storeDigests } from '../../src/archive/digest-file.ts';
-import { readJournalParts } from '../../src/archive/journal-file.ts';
-import { JOURNAL, listOursBackwards } from '../../src/archive/names.ts';
-import { copyArchive, verifyArchive } from '../../src/archive/verify.ts';
-import { formatItemId } from '../../src/items/log-id.ts';
-import { isReadByInstances } from '../../src/redis/read-through/archive-watch.ts';
+import { DIGESTS, storeDigests } from '../../src/features/archive/format/digest-file.ts';
+import { readJournalParts } from '../../src/features/archive/format/journal-file.ts';
+import { JOURNAL, listOursBackwards } from '../../src/features/archive/format/names.ts';
+import { copyArchive, verifyArchive } from '../../src/features/archive/format/verify.ts';
+import { formatItemId } from '../../src/model/log-id.ts';
+import { isReadByInstances } from '../../src/features/archive/redis/archive-watch.ts';
 import type { FaultPoint } from '../../src/archiver/context.ts';
 import { archiveKeys, countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
-import { erasedKeyStart } from '../../src/redis/save/erased-note.ts';
+import { erasedKeyStart } from '../../src/features/items/redis/save/erased-note.ts';
 import { event } from '../../stack/events.ts';
 import { waitFor } from '../../stack/wait.ts';
 import {

@@ -1,9 +1,9 @@
 // An instance knows when the archive does not work, and an archiver that stops leaves nothing behind in silence.
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { FolderStore } from '../../src/files/folder-store.ts';
-import { verifyArchive } from '../../src/archive/verify.ts';
-import { ArchiveHealth } from '../../src/redis/read-through/archive-health.ts';
+import { FolderStore } from '../../src/lib/object-store/folder-store.ts';
+import { verifyArchive } from '../../src/features/archive/format/verify.ts';
+import { ArchiveHealth } from '../../src/features/archive/redis/archive-health.ts';
 import {
   listAll,
   newArchivePlace,

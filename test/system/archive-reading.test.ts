@@ -2,11 +2,11 @@
 import { readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { segmentFolder } from '../../src/archive/names.ts';
-import { verifyArchive } from '../../src/archive/verify.ts';
-import { ServiceFailure } from '../../src/items/errors.ts';
-import type { Item } from '../../src/items/item.ts';
-import { formatItemId, idOf } from '../../src/items/log-id.ts';
+import { segmentFolder } from '../../src/features/archive/format/names.ts';
+import { verifyArchive } from '../../src/features/archive/format/verify.ts';
+import { ServiceFailure } from '../../src/model/errors.ts';
+import type { Item } from '../../src/model/item.ts';
+import { formatItemId, idOf } from '../../src/model/log-id.ts';
 import { archiveKeys, countsKey, itemsKey, metaKey } from '../../src/redis/data/keys.ts';
 import { allPartitions } from '../../src/redis/data/shards.ts';
 import { waitFor } from '../../stack/wait.ts';

@@ -2,10 +2,10 @@
 import { copyFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { FolderStore } from '../../src/files/folder-store.ts';
-import { copyArchive, verifyArchive } from '../../src/archive/verify.ts';
+import { FolderStore } from '../../src/lib/object-store/folder-store.ts';
+import { copyArchive, verifyArchive } from '../../src/features/archive/format/verify.ts';
 import { FAULT_POINTS } from '../../src/archiver/context.ts';
-import { LABEL } from '../../src/archive/names.ts';
+import { LABEL } from '../../src/features/archive/format/names.ts';
 import { archiveKeys, countsKey, type Keyspace, metaKey } from '../../src/redis/data/keys.ts';
 import { event } from '../../stack/events.ts';
 import { waitFor } from '../../stack/wait.ts';

@@ -1,11 +1,11 @@
 // Stored sources and subscriptions go into the archive, and come back into an empty or older Redis.
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { FolderStore } from '../../src/files/folder-store.ts';
-import { copyArchive, verifyArchive } from '../../src/archive/verify.ts';
+import { FolderStore } from '../../src/lib/object-store/folder-store.ts';
+import { copyArchive, verifyArchive } from '../../src/features/archive/format/verify.ts';
 import { StandbyCopy } from '../../src/archiver/site/standby-copy.ts';
 import { setupKeys } from '../../src/redis/data/keys.ts';
-import { readSetup } from '../../src/archive/setup-file.ts';
+import { readSetup } from '../../src/features/archive/format/setup-file.ts';
 import {
   type ArchivePlace,
   backUp,

@@ -2,17 +2,17 @@
 import { copyFileSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { readNewestParts } from '../../src/archive/journal-file.ts';
-import { LABEL } from '../../src/archive/names.ts';
-import { UNFINISHED } from '../../src/files/folder-store.ts';
-import { verifyArchive } from '../../src/archive/verify.ts';
+import { readNewestParts } from '../../src/features/archive/format/journal-file.ts';
+import { LABEL } from '../../src/features/archive/format/names.ts';
+import { UNFINISHED } from '../../src/lib/object-store/folder-store.ts';
+import { verifyArchive } from '../../src/features/archive/format/verify.ts';
 import { loadArchiverConfig } from '../../src/archiver/archiver-config.ts';
 import { startArchiver } from '../../src/archiver/archiver-runtime.ts';
 import type { Job } from '../../src/archiver/archiver.ts';
 import { LIMITS, type Limits } from '../../src/archiver/context.ts';
-import type { ItemPosition } from '../../src/items/log-id.ts';
-import { createLogger } from '../../src/observability/logger.ts';
-import { isReadByInstances } from '../../src/redis/read-through/archive-watch.ts';
+import type { ItemPosition } from '../../src/model/log-id.ts';
+import { createLogger } from '../../src/lib/observability/logger.ts';
+import { isReadByInstances } from '../../src/features/archive/redis/archive-watch.ts';
 import { archiveKeys, partitionLockKey } from '../../src/redis/data/keys.ts';
 import { event } from '../../stack/events.ts';
 import {

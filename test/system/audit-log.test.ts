@@ -44,7 +44,7 @@ test('waiting lines are written even when the process ends at once', async () =>
   const code = `
     import { readFileSync } from 'node:fs';
     const { waitFor } = await import('${new URL('../../stack/wait.ts', import.meta.url).href}');
-    const { openAuditLog } = await import('${new URL('../../src/observability/audit-log.ts', import.meta.url).href}');
+    const { openAuditLog } = await import('${new URL('../../src/lib/observability/audit-log.ts', import.meta.url).href}');
     const log = openAuditLog('${path}', { auditLinesLost: { inc() {} } }, { error() {} });
     log.record({ outcome: 'first' });
     await waitFor(() => readFileSync('${path}', 'utf8') !== '', { everyMs: 5, what: 'the first line was not written' });

@@ -2,7 +2,7 @@
 import { connect } from 'node:net';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { buildStreamApp } from '../../src/http/app.ts';
-import { ServiceFailure } from '../../src/items/errors.ts';
+import { ServiceFailure } from '../../src/model/errors.ts';
 import { LocalLauncher } from '../../stack/local-launcher.ts';
 import { Nginx } from '../../stack/nginx.ts';
 import { Ports } from '../../stack/ports.ts';

@@ -4,8 +4,8 @@ import { generateKeyPairSync } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { runKeyCommand } from '../../src/access/key-command.ts';
-import { runCheckCommand, runWithLookups } from '../../src/check/check-command.ts';
+import { runKeyCommand } from '../../src/operator/keys/key-command.ts';
+import { runCheckCommand, runWithLookups } from '../../src/operator/check/check-command.ts';
 import { ROOT } from '../../stack/root.ts';
 import { COMPILE_CACHE } from '../support/compile-cache.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -146,7 +146,7 @@ test.each([
   ['a folder that cannot be made', ['keys/sources.json/schemas', '--schemas'], 'ENOTDIR'],
 ])('the command ends with 2 for %s, and says why as an error', (_name, args, text) => {
   const { cwd } = project({ 'sources.json': '' }).shell;
-  const ended = spawnSync(process.execPath, [join(ROOT, 'src/check/main.ts'), ...args], {
+  const ended = spawnSync(process.execPath, [join(ROOT, 'src/operator/check/main.ts'), ...args], {
     cwd,
     env: COMPILE_CACHE,
     encoding: 'utf8',
@@ -179,7 +179,8 @@ test.each(['API_KEYS_FILE', 'SOURCES_FILE', 'SUBSCRIPTIONS_FILE'])(
       env: { ...COMPILE_CACHE, [setting]: 'keys/other.json' },
       encoding: 'utf8',
     } as const;
-    const run = (...args: string[]) => spawnSync(process.execPath, [join(ROOT, 'src/check/main.ts'), ...args], options);
+    const run = (...args: string[]) =>
+      spawnSync(process.execPath, [join(ROOT, 'src/operator/check/main.ts'), ...args], options);
     expect(run()).toMatchObject({
       status: 1,
       stdout: expect.stringContaining('other.json:1: it is not valid') as string,

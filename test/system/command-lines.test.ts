@@ -16,27 +16,35 @@ async function run(entry: string, args: string[], settings: Record<string, strin
 const containing = (text: string): unknown => expect.stringContaining(text);
 
 test('the help of the shards needs no settings', async () => {
-  expect(await run('reshard/main.ts', ['add', '--help'])).toEqual([0, containing('add NODE,NODE'), '']);
+  expect(await run('operator/reshard/main.ts', ['add', '--help'])).toEqual([0, containing('add NODE,NODE'), '']);
 });
 
 test('the shards need a cluster', async () => {
-  expect(await run('reshard/main.ts', [])).toEqual([1, '', expect.stringMatching(/^item-integration: REDIS_CLUSTER/)]);
+  expect(await run('operator/reshard/main.ts', [])).toEqual([
+    1,
+    '',
+    expect.stringMatching(/^item-integration: REDIS_CLUSTER/),
+  ]);
 });
 
 test('a command for the shards that fails ends with 1, and says why', async () => {
   await using server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const REDIS_CLUSTER = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  expect(await run('reshard/main.ts', ['list'], { REDIS_CLUSTER })).toEqual([
+  expect(await run('operator/reshard/main.ts', ['list'], { REDIS_CLUSTER })).toEqual([
     1,
     '',
     expect.stringMatching(/^\S+ does not respond: .*\n$/),
   ]);
-  expect(await run('reshard/main.ts', ['move'], { REDIS_CLUSTER })).toEqual([1, '', containing('add NODE,NODE')]);
+  expect(await run('operator/reshard/main.ts', ['move'], { REDIS_CLUSTER })).toEqual([
+    1,
+    '',
+    containing('add NODE,NODE'),
+  ]);
 });
 
 test.each([[['v2.0.0']], [['2.0.0-rc']]])('a rollback to %j is neither allowed nor refused', async (args) => {
-  expect(await run('process/check-going-back.ts', args)).toEqual([2, '', containing('Name the release')]);
+  expect(await run('app/check-going-back.ts', args)).toEqual([2, '', containing('Name the release')]);
 });
 
 test('the archive command ends with 1 for a problem that it finds, and for an error', async () => {

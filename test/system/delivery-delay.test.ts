@@ -1,10 +1,10 @@
 // Delays, low rates, timed pauses and replays of a span in Redis. The items are minutes apart, and a shorter delay stands for time that passes.
 import { describe, expect, test, vi } from 'vitest';
 import { countsKey, itemsKey, keysOfSubscription } from '../../src/redis/data/keys.ts';
-import { DeliveryScript } from '../../src/redis/deliver/delivery-script.ts';
-import type { Delivery, Subscription } from '../../src/subscriptions/deliveries.ts';
-import { orderKeyOf } from '../../src/subscriptions/item-filter.ts';
-import { outdatedRule } from '../../src/subscriptions/outdated-rule.ts';
+import { DeliveryScript } from '../../src/features/delivery/redis/delivery-script.ts';
+import type { Delivery, Subscription } from '../../src/features/delivery/deliveries.ts';
+import { orderKeyOf } from '../../src/features/delivery/item-filter.ts';
+import { outdatedRule } from '../../src/features/delivery/outdated-rule.ts';
 import { AT_ONCE, DONE, idsOf, numbered, PARK, positionAt, subscribe } from '../support/delivery-examples.ts';
 import { atEnd } from '../support/ending.ts';
 import { entryFieldsOf } from '../support/entry-fields.ts';

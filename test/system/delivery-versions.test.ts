@@ -2,9 +2,9 @@
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { subscriptionsKey } from '../../src/redis/data/keys.ts';
-import { DeliveryScript } from '../../src/redis/deliver/delivery-script.ts';
-import type { AttemptResult, Delivery, Subscription } from '../../src/subscriptions/deliveries.ts';
-import { outdatedRule } from '../../src/subscriptions/outdated-rule.ts';
+import { DeliveryScript } from '../../src/features/delivery/redis/delivery-script.ts';
+import type { AttemptResult, Delivery, Subscription } from '../../src/features/delivery/deliveries.ts';
+import { outdatedRule } from '../../src/features/delivery/outdated-rule.ts';
 import { AT_ONCE, DONE, ENDED, LATER, PARK, positionAt, subscribe } from '../support/delivery-examples.ts';
 import { atEnd } from '../support/ending.ts';
 import { openRedisStore } from '../support/redis-deliveries.ts';

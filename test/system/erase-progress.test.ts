@@ -4,7 +4,7 @@ import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { Receipt } from '../../client/erase-person.ts';
 import { ItemsClient } from '../../client/index.ts';
 import { findHits } from '../../client/person-search.ts';
-import { Query } from '../../src/search/query.ts';
+import { Query } from '../../src/features/search/query.ts';
 import { webhooks } from '../support/archive.ts';
 import { keyOf, NO_TIME, openEvents } from '../support/event-service.ts';
 import { evidenceService } from '../support/evidence-service.ts';

@@ -1,8 +1,8 @@
 // The list of events: its live view, and its filter by state.
 import { expect, test } from 'vitest';
-import { type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
-import { withPoster } from '../../src/items/original.ts';
-import type { Subscription } from '../../src/subscriptions/deliveries.ts';
+import { type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
+import { withPoster } from '../../src/model/original.ts';
+import type { Subscription } from '../../src/features/delivery/deliveries.ts';
 import { listAll, webhook, webhooks } from '../support/archive.ts';
 import { keyOf, NO_TIME, ofShop, openEvents } from '../support/event-service.ts';
 

@@ -3,17 +3,17 @@ import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { SearchPage } from '../../client/events.ts';
-import { openFile } from '../../src/archive/file-reader.ts';
-import type { Item } from '../../src/items/item.ts';
-import { type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
-import type { SaveCommand } from '../../src/items/ports.ts';
-import { nameIn } from '../../src/items/space.ts';
-import { PAGE_TIMES } from '../../src/search/event-finder.ts';
+import { openFile } from '../../src/features/archive/format/file-reader.ts';
+import type { Item } from '../../src/model/item.ts';
+import { type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
+import type { SaveCommand } from '../../src/model/ports.ts';
+import { nameIn } from '../../src/model/space.ts';
+import { PAGE_TIMES } from '../../src/features/search/event-finder.ts';
 import { event } from '../../stack/events.ts';
 import { damage, listAll, pathsIn, webhook, webhooks } from '../support/archive.ts';
 import { follow, keyOf, openEvents } from '../support/event-service.ts';
 import { command, expire, redisAtMaster } from '../support/open-store.ts';
-import { atOnce } from '../../src/search/work.ts';
+import { atOnce } from '../../src/features/search/work.ts';
 import { queryOf } from '../support/query.ts';
 
 const positionOf = (id: string | undefined): ItemPosition => parseItemId(id ?? '') as ItemPosition;

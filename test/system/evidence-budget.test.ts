@@ -1,7 +1,7 @@
 // Evidence stays within its budget, leaves with its item, and never fails a save or a delivery.
 import { describe, expect, test } from 'vitest';
-import { type AttemptNote, type ItemNote, MAX_AGE_MS } from '../../src/evidence/store.ts';
-import { type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
+import { type AttemptNote, type ItemNote, MAX_AGE_MS } from '../../src/features/history/store.ts';
+import { type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
 import { countsKey, evidenceKeyStart, itemsKey } from '../../src/redis/data/keys.ts';
 import { newArchivePlace, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
 import { evidenceKeysIn, evidenceService, evidenceTextIn } from '../support/evidence-service.ts';

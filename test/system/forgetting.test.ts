@@ -1,8 +1,8 @@
 // FORGET_AFTER with a crash at each step, and through the store of an instance with the rights of its roles.
 import { expect, test } from 'vitest';
-import { verifyArchive } from '../../src/archive/verify.ts';
-import { type ItemPosition, msOf } from '../../src/items/log-id.ts';
-import { entryOf } from '../../src/redis/read-through/archived-entry.ts';
+import { verifyArchive } from '../../src/features/archive/format/verify.ts';
+import { type ItemPosition, msOf } from '../../src/model/log-id.ts';
+import { entryOf } from '../../src/features/archive/redis/archived-entry.ts';
 import { countsKey, indexKey, itemsKey, metaKey, placeOf } from '../../src/redis/data/keys.ts';
 import { backUp, finalVerdicts, newArchivePlace, openArchiver, openStoreAt, webhook } from '../support/archive.ts';
 import { subscribe } from '../support/delivery-examples.ts';

@@ -2,11 +2,11 @@
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { FolderStore } from '../../src/files/folder-store.ts';
-import { listGathered } from '../../src/archive/gathered-filter.ts';
-import { copyArchive, verifyArchive } from '../../src/archive/verify.ts';
-import { parseItemId } from '../../src/items/log-id.ts';
-import { PAGE_TIMES } from '../../src/search/event-finder.ts';
+import { FolderStore } from '../../src/lib/object-store/folder-store.ts';
+import { listGathered } from '../../src/features/archive/format/gathered-filter.ts';
+import { copyArchive, verifyArchive } from '../../src/features/archive/format/verify.ts';
+import { parseItemId } from '../../src/model/log-id.ts';
+import { PAGE_TIMES } from '../../src/features/search/event-finder.ts';
 import { pathsIn, patiently, webhooks } from '../support/archive.ts';
 import { openEvents } from '../support/event-service.ts';
 import { command } from '../support/open-store.ts';

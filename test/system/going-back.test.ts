@@ -2,13 +2,13 @@
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import { runKeyCommand } from '../../src/access/key-command.ts';
-import { previousRelease } from '../../src/process/previous-release.ts';
+import { runKeyCommand } from '../../src/operator/keys/key-command.ts';
+import { previousRelease } from '../../src/app/previous-release.ts';
 import { LAST_RELEASE, startReleasedRedis } from '../support/released/archive.ts';
 import { ServiceProcess } from '../support/service-process.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
-const CHECK = join(import.meta.dirname, '../../src/process/check-going-back.ts');
+const CHECK = join(import.meta.dirname, '../../src/app/check-going-back.ts');
 
 async function check(settings: Record<string, string>, ...args: string[]) {
   const program = new ServiceProcess(settings, undefined, [CHECK, ...args]);

@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { nodeOfImage } from '../../src/node-version.ts';
+import { nodeOfImage } from '../../src/lib/node-version.ts';
 import { ROOT } from '../../stack/root.ts';
 import { COMPILE_CACHE } from '../support/compile-cache.ts';
 import { NEWEST_8_6, REDIS_IMAGE } from '../support/redis-versions.ts';

@@ -1,7 +1,7 @@
 // The import of a Sentinel set into a Redis Cluster stops or waits wherever it could lose an item or save one twice.
 import { Redis } from 'ioredis';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
-import { requestToken } from '../../src/items/request-token.ts';
+import { requestToken } from '../../src/model/request-token.ts';
 import { UNOBSERVED } from '../../src/redis/connection/connect.ts';
 import type { StoreAccess } from '../../src/redis/connection/connection-options.ts';
 import {
@@ -20,9 +20,9 @@ import {
 } from '../../src/redis/data/keys.ts';
 import { watchMasters } from '../../src/redis/masters/master-watch.ts';
 import { VIEW_OF_INSTANCES } from '../../src/redis/masters/times.ts';
-import { openMigration } from '../../src/redis/topology/open-migration.ts';
-import { importSet } from '../../src/reshard/import-set.ts';
-import { keysLike } from '../../src/reshard/node-connection.ts';
+import { openMigration } from '../../src/app/topology/open-migration.ts';
+import { importSet } from '../../src/operator/reshard/import-set.ts';
+import { keysLike } from '../../src/operator/reshard/node-connection.ts';
 import { clientOptions } from '../../stack/ask-redis.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { atEnd } from '../support/ending.ts';

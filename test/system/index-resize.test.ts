@@ -1,12 +1,12 @@
 // `archive rebuild --buckets N`: the index gets another number of buckets, and nobody uses it with a former one.
 import { expect, test } from 'vitest';
 import { runArchiveCommand } from '../../src/archiver/archive-command.ts';
-import { idOf } from '../../src/items/log-id.ts';
-import { Interrupted } from '../../src/redis/archiver-store/archiver-store.ts';
-import { PartitionReader } from '../../src/redis/archiver-store/partition-reader.ts';
+import { idOf } from '../../src/model/log-id.ts';
+import { Interrupted } from '../../src/features/archive/redis/store/archiver-store.ts';
+import { PartitionReader } from '../../src/features/archive/redis/store/partition-reader.ts';
 import { decideLayout } from '../../src/redis/data/data-version.ts';
 import { countsKey, metaKey } from '../../src/redis/data/keys.ts';
-import { existing } from '../../src/redis/read-through/index-entries.ts';
+import { existing } from '../../src/features/archive/redis/index-entries.ts';
 import { waitFor } from '../../stack/wait.ts';
 import {
   type ArchivePlace,

@@ -1,8 +1,8 @@
 // The feed with a real Redis set: every acknowledged item once and in order.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type ItemPosition, parseItemId } from '../../src/items/log-id.ts';
-import type { FeedEvent, ListCursor } from '../../src/items/ports.ts';
-import { decodeCursor, encodeCursor } from '../../src/items/list-cursor.ts';
+import { type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
+import type { FeedEvent, ListCursor } from '../../src/model/ports.ts';
+import { decodeCursor, encodeCursor } from '../../src/model/list-cursor.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { expectOrder, numbered, read, saveAll, textsOf, withReader } from '../support/feed-reading.ts';
 import { accessTo, command, openTestStore, redisAtMaster, unconfirmed } from '../support/open-store.ts';

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { setupKeysIn } from '../../src/access/setup-key.ts';
+import { setupKeysIn } from '../../src/features/auth/setup-key.ts';
 import { hasHelm, type Manifest, manifestsOf } from '../support/helm.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 

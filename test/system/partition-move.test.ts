@@ -1,17 +1,17 @@
 // A partition moves to another master of a Redis Cluster, while its keys are used or another command moves it, too.
 import { Redis } from 'ioredis';
 import { describe, expect, test, vi } from 'vitest';
-import { identityOfEvent } from '../../src/items/content.ts';
+import { identityOfEvent } from '../../src/model/content.ts';
 import { countsKey, indexKey, itemsKey, partitionLockKey, placeOf } from '../../src/redis/data/keys.ts';
-import { RedisDeliveries } from '../../src/redis/deliver/deliveries.ts';
+import { RedisDeliveries } from '../../src/features/delivery/redis/deliveries.ts';
 import { hasSlot, slotOf } from '../../src/redis/masters/cluster-nodes.ts';
-import { NOT_LATEST } from '../../src/reshard/epochs.ts';
-import { handOver, idOf, setSlot } from '../../src/reshard/hand-over.ts';
-import { movePartition } from '../../src/reshard/move-partition.ts';
-import { connectToOne, keysLike, nodesSeenBy, sendAll } from '../../src/reshard/node-connection.ts';
-import { clearPartition, MOVING, PartitionCopy } from '../../src/reshard/partition-copy.ts';
-import { pinLock, reopenPartition } from '../../src/reshard/pinned-lock.ts';
-import { begin, copyAndHandOver, MAX_LOCKED_MS, openMove, unlock } from '../../src/reshard/transfer.ts';
+import { NOT_LATEST } from '../../src/operator/reshard/epochs.ts';
+import { handOver, idOf, setSlot } from '../../src/operator/reshard/hand-over.ts';
+import { movePartition } from '../../src/operator/reshard/move-partition.ts';
+import { connectToOne, keysLike, nodesSeenBy, sendAll } from '../../src/operator/reshard/node-connection.ts';
+import { clearPartition, MOVING, PartitionCopy } from '../../src/operator/reshard/partition-copy.ts';
+import { pinLock, reopenPartition } from '../../src/operator/reshard/pinned-lock.ts';
+import { begin, copyAndHandOver, MAX_LOCKED_MS, openMove, unlock } from '../../src/operator/reshard/transfer.ts';
 import { askRedis, clientOptions } from '../../stack/ask-redis.ts';
 import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
 import { identityOfContent, newItem } from '../support/new-item.ts';

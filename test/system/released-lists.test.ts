@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { settingsSchema } from '../../src/process/settings.ts';
+import { settingsSchema } from '../../src/app/settings.ts';
 import { LAST_RELEASE } from '../support/released/archive.ts';
 import { unexplained } from '../support/released/changes.ts';
 import { contractIn } from '../support/released/contract.ts';

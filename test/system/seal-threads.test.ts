@@ -1,7 +1,7 @@
 // An archiver with real sealing threads, which die or hang, and its stop under a backlog.
 import type { Worker } from 'node:worker_threads';
 import { expect, test, vi } from 'vitest';
-import { verifyArchive } from '../../src/archive/verify.ts';
+import { verifyArchive } from '../../src/features/archive/format/verify.ts';
 import { loadArchiverConfig } from '../../src/archiver/archiver-config.ts';
 import { buildNext } from '../../src/archiver/build-segment.ts';
 import { SealThreads, startSealThread } from '../../src/archiver/seal-threads.ts';

@@ -1,15 +1,15 @@
 // No search does much between two pauses, whatever the text and the items are. Steps are counted, because times vary.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { FileWriter, storeSegment } from '../../src/archive/file-writer.ts';
-import { NO_ID } from '../../src/items/log-id.ts';
-import { itemAt } from '../../src/items/item.ts';
-import { scanSegment } from '../../src/redis/read-through/segment-scan.ts';
-import { EventFinder } from '../../src/search/event-finder.ts';
-import { fieldIn } from '../../src/search/form-field.ts';
-import { readJson, stringsIn } from '../../src/search/json-tokens.ts';
-import { Query } from '../../src/search/query.ts';
-import { atOnce, bytesIn, textOf, trimmed } from '../../src/search/work.ts';
+import { FileWriter, storeSegment } from '../../src/features/archive/format/file-writer.ts';
+import { NO_ID } from '../../src/model/log-id.ts';
+import { itemAt } from '../../src/model/item.ts';
+import { scanSegment } from '../../src/features/archive/redis/segment-scan.ts';
+import { EventFinder } from '../../src/features/search/event-finder.ts';
+import { fieldIn } from '../../src/features/search/form-field.ts';
+import { readJson, stringsIn } from '../../src/features/search/json-tokens.ts';
+import { Query } from '../../src/features/search/query.ts';
+import { atOnce, bytesIn, textOf, trimmed } from '../../src/features/search/work.ts';
 import { memoryEventLog } from '../support/memory-event-log.ts';
 import { MemoryFiles } from '../support/memory-files.ts';
 

@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ItemsClient } from '../../client/index.ts';
-import { DAY_MS, type Schedule } from '../../src/erasure/retention/schedule.ts';
-import { formatItemId, type ItemPosition } from '../../src/items/log-id.ts';
+import { DAY_MS, type Schedule } from '../../src/features/erasure/retention/schedule.ts';
+import { formatItemId, type ItemPosition } from '../../src/model/log-id.ts';
 import { archiveKeys, countsKey, keysOfSubscription, metaKey } from '../../src/redis/data/keys.ts';
 import { allPartitions } from '../../src/redis/data/shards.ts';
-import type { RedisDeliveries } from '../../src/redis/deliver/deliveries.ts';
-import { erasedKeyStart } from '../../src/redis/save/erased-note.ts';
-import type { Subscription } from '../../src/subscriptions/deliveries.ts';
+import type { RedisDeliveries } from '../../src/features/delivery/redis/deliveries.ts';
+import { erasedKeyStart } from '../../src/features/items/redis/save/erased-note.ts';
+import type { Subscription } from '../../src/features/delivery/deliveries.ts';
 import { event } from '../../stack/events.ts';
 import { waitFor } from '../../stack/wait.ts';
 import {

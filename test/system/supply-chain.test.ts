@@ -4,7 +4,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { nodeOfImage } from '../../src/node-version.ts';
+import { nodeOfImage } from '../../src/lib/node-version.ts';
 import { runWith } from '../support/fake-programs.ts';
 import { NEWEST_8_6, REDIS_IMAGE } from '../support/redis-versions.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';

@@ -14,7 +14,7 @@ const ROOT = join(import.meta.dirname, '../..');
 const statusOf = async (url: string, headers = {}): Promise<number> => (await fetch(url, { headers })).status;
 
 const keyCommand = (cwd: string, ...args: string[]): string =>
-  execFileSync(process.execPath, [join(ROOT, 'src/access/main.ts'), ...args], { cwd, encoding: 'utf8' });
+  execFileSync(process.execPath, [join(ROOT, 'src/operator/keys/main.ts'), ...args], { cwd, encoding: 'utf8' });
 const createKey = (cwd: string): string => keyCommand(cwd, 'create', '--client', 'acme').split('\n')[0] ?? '';
 
 const otherPort = async (): Promise<number> => (await opened(Ports.reserve())).get('up');

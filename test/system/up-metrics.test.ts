@@ -14,7 +14,7 @@ test.each([
 ])('npm run up $flags serves the metrics of $jobs beside its status page', async ({ flags, jobs }) => {
   const cwd = temporaryFolder('metrics');
   mkdirSync(join(cwd, 'keys'));
-  execFileSync(process.execPath, [join(ROOT, 'src/access/main.ts'), 'create', '--client', 'acme'], { cwd });
+  execFileSync(process.execPath, [join(ROOT, 'src/operator/keys/main.ts'), 'create', '--client', 'acme'], { cwd });
   const { said } = await startUp(cwd, flags);
   const [statusUrl] = /http:\S+(?=\/status$)/m.exec(await said('Ctrl-C')) ?? [];
   const responding = async () =>

@@ -28,7 +28,7 @@ case "$*" in
   'exec a cat package.json' | 'compose exec -T api cat package.json') echo '"version": "'"$RUNNING"'"'; exit ;;
   'compose ps --all --format {{.Name}}') echo "$NAMES"; exit ;;
   'compose ps --all --format '*) sed 's/.*/& id-&/' "$DIR/services"; exit ;;
-  *' node src/process/check-going-back.ts '*) for release; do step="data for $release"; done ;;
+  *' node src/app/check-going-back.ts '*) for release; do step="data for $release"; done ;;
   *' build api') step='build of api' ;;
   'stop '* | 'rm '*) step=$* ;;
   'compose ps --quiet api') printf 'a\\nb\\n'; exit ;;

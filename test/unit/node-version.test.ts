@@ -1,6 +1,6 @@
 // Which runtimes may decode Brotli, and which get a warning.
 import { expect, test } from 'vitest';
-import { nodeOfImage, nodeWarning, whyNoBrotli } from '../../src/node-version.ts';
+import { nodeOfImage, nodeWarning, whyNoBrotli } from '../../src/lib/node-version.ts';
 
 const decodes = (node: string, brotli: string, sharesBrotli = false) =>
   whyNoBrotli({ node, brotli, sharesBrotli }) === null;

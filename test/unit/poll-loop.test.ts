@@ -1,6 +1,6 @@
 // When a poll loop polls.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { msUntilDue, PollLoop } from '../../src/poll-loop.ts';
+import { msUntilDue, PollLoop } from '../../src/lib/poll-loop.ts';
 import { useFakeTime } from '../support/fake-time.ts';
 
 beforeEach(useFakeTime);

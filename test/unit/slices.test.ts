@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { atOnce, inSlices, type Steps } from '../../src/slices.ts';
+import { atOnce, inSlices, type Steps } from '../../src/lib/slices.ts';
 
 function* until(isDone: () => boolean, eachStep = (): void => {}): Steps<string> {
   while (!isDone()) yield eachStep();

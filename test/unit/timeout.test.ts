@@ -1,6 +1,6 @@
 // A time limit ends the wait, not the work, and leaves no timer behind.
 import { beforeEach, expect, test, vi } from 'vitest';
-import { waitAtMost, withTimeout } from '../../src/timeout.ts';
+import { waitAtMost, withTimeout } from '../../src/lib/timeout.ts';
 import { useFakeTime } from '../support/fake-time.ts';
 
 beforeEach(useFakeTime);

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { zstdDecompressSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { checksum, compress, compressFast, decompress, skippableHeader } from '../../src/zstd.ts';
+import { checksum, compress, compressFast, decompress, skippableHeader } from '../../src/lib/zstd.ts';
 import { event } from '../../stack/events.ts';
 
 const BYTES = Buffer.from(event(1).body);
@@ -27,7 +27,7 @@ test('a Node without zstd reads the frames of one with it, and writes frames tha
     import { readFileSync } from 'node:fs';
     import zlib from 'node:zlib';
     for (const name of ['zstdCompressSync', 'zstdDecompressSync', 'crc32']) delete zlib[name];
-    const { compress, compressFast, decompress, HAS_CHECKSUM } = await import('./src/zstd.ts');
+    const { compress, compressFast, decompress, HAS_CHECKSUM } = await import('./src/lib/zstd.ts');
     const [first, second] = JSON.parse(readFileSync(0)).map((hex) => decompress(Buffer.from(hex, 'hex'), ${BYTES.length}));
     const frames = [compress(first), compressFast(second)].map((frame) => frame.toString('hex'));
     console.log(JSON.stringify({ text: first.toString(), frames, HAS_CHECKSUM }));`;

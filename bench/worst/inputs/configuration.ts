@@ -1,10 +1,10 @@
 // The costliest requests to /v1/setup, and what a full configuration costs.
 import { MAX_BODY_BYTES } from '../../../src/http/limits/limits.ts';
 import { SETUP_BODY } from '../../../src/http/setup/setup-routes.ts';
-import { MAX_STORED_LENGTH } from '../../../src/setup/entry-rules.ts';
-import { MAX_SECRETS } from '../../../src/setup/next-secrets.ts';
-import { MAX_SOURCES } from '../../../src/sources/source-schema.ts';
-import { MAX_SUBSCRIPTIONS } from '../../../src/subscriptions/subscription-file.ts';
+import { MAX_STORED_LENGTH } from '../../../src/features/setup/entry-rules.ts';
+import { MAX_SECRETS } from '../../../src/features/setup/next-secrets.ts';
+import { MAX_SOURCES } from '../../../src/features/sources/source-schema.ts';
+import { MAX_SUBSCRIPTIONS } from '../../../src/features/delivery/subscription-file.ts';
 import { filled, once, times, type WorstInput } from '../input.ts';
 
 const { maxBytes } = SETUP_BODY;

@@ -2,13 +2,13 @@
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { MAX_BODY_BYTES } from '../../../src/http/limits/limits.ts';
 import { MAX_FORM_FIELDS } from '../../../src/http/webhooks/webhook-body.ts';
-import { MAX_WEBHOOK_ITEMS } from '../../../src/items/body/json-lines.ts';
-import { MAX_HEAD_ENTRIES, MAX_HEADS_LENGTH, MAX_PARTS } from '../../../src/items/body/multipart.ts';
+import { MAX_WEBHOOK_ITEMS } from '../../../src/model/body/json-lines.ts';
+import { MAX_HEAD_ENTRIES, MAX_HEADS_LENGTH, MAX_PARTS } from '../../../src/model/body/multipart.ts';
 import {
   MAX_UNVERIFIED_FIELDS,
   MAX_UNVERIFIED_GROWTH_BYTES,
   MAX_UNVERIFIED_VALUES,
-} from '../../../src/sources/signing/signed-text.ts';
+} from '../../../src/features/sources/signing/signed-text.ts';
 import { filled, times, type WorstInput, type WorstRequest } from '../input.ts';
 import { filters } from './filters.ts';
 

@@ -2,7 +2,7 @@
 import { loadArchiverConfig } from '../../../src/archiver/archiver-config.ts';
 import { startArchiver } from '../../../src/archiver/archiver-runtime.ts';
 import { LIMITS } from '../../../src/archiver/context.ts';
-import { runAsProcess } from '../../../src/process/entry.ts';
+import { runAsProcess } from '../../../src/app/entry.ts';
 import { Signals } from './signals.ts';
 import { watchDisk } from './watched-disk.ts';
 

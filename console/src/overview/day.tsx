@@ -8,7 +8,7 @@ import type {
   SubscriptionState,
   TrafficRange,
 } from '../../../client/index.ts';
-import { isFaultOfClient } from '../../../src/status/client-problems.ts';
+import { isFaultOfClient } from '../../../src/features/status/client-problems.ts';
 import { minuteAgo } from '../events/filters.tsx';
 import { counted, minuteText, sentence } from '../format.ts';
 import { eventsPath, pathTo } from '../router.ts';

@@ -1,9 +1,9 @@
 // The details behind the overview's figures of Redis and of the instances.
-import type { Snapshot, StorageReport } from '../../../src/status/report.ts';
+import type { Snapshot, StorageReport } from '../../../src/features/status/report.ts';
 import { bytes, duration, number } from '../format.ts';
 import { pathTo, type Route } from '../router.ts';
 import { Help } from '../ui/help.tsx';
-import { sectionIn } from '../../../src/status/manual-links.ts';
+import { sectionIn } from '../../../src/features/status/manual-links.ts';
 import { Loaded } from '../ui/loaded.tsx';
 import { Card, Facts, Heading, Notice, Table } from '../ui/parts.tsx';
 import { MeaningsCard, type Topic } from './meanings.tsx';

@@ -1,7 +1,7 @@
 // Webhooks that wait on disk for Redis.
 import { ProblemError } from '../../../client/index.ts';
-import { sectionFor } from '../../../src/status/manual-links.ts';
-import type { Snapshot } from '../../../src/status/report.ts';
+import { sectionFor } from '../../../src/features/status/manual-links.ts';
+import type { Snapshot } from '../../../src/features/status/report.ts';
 import { counted } from '../format.ts';
 import { pathTo } from '../router.ts';
 import { Help } from '../ui/help.tsx';

@@ -1,5 +1,5 @@
 // The page of something that the API key cannot open. An operator's status has its problems if it is in another space.
-import { sectionFor } from '../../../src/status/manual-links.ts';
+import { sectionFor } from '../../../src/features/status/manual-links.ts';
 import { backlogsElsewhere, BacklogTable } from '../subscriptions/backlog.tsx';
 import { HasLinks, Help } from '../ui/help.tsx';
 import { Loaded } from '../ui/loaded.tsx';

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { useContext, useEffect, useState } from 'preact/hooks';
 import type { ClientState, OpenProblem, SourceState, SubscriptionState } from '../../../client/index.ts';
-import type { Snapshot } from '../../../src/status/report.ts';
+import type { Snapshot } from '../../../src/features/status/report.ts';
 import { duration, number, sum } from '../format.ts';
 import { rooted } from '../root.ts';
 import { eventsPath } from '../router.ts';
@@ -11,7 +11,7 @@ import { NoticesInvitation } from '../setup/notices-view.tsx';
 import { useClients } from '../sources/use-clients.ts';
 import { type Backlog, backlogsElsewhere, BacklogTable, isSetUp } from '../subscriptions/backlog.tsx';
 import { HasLinks, Help } from '../ui/help.tsx';
-import { sectionFor } from '../../../src/status/manual-links.ts';
+import { sectionFor } from '../../../src/features/status/manual-links.ts';
 import { Icon } from '../ui/icon.tsx';
 import { Loaded } from '../ui/loaded.tsx';
 import { Badge, Card, Figure, Heading, Loading, Notice } from '../ui/parts.tsx';

@@ -1,6 +1,6 @@
 // Which of the service's problems the console shows, the most urgent first. The service writes their texts.
 import type { OpenProblem } from '../../../client/index.ts';
-import type { Snapshot } from '../../../src/status/report.ts';
+import type { Snapshot } from '../../../src/features/status/report.ts';
 
 /** Instances that are silent for longer are not in the sums. */
 export const SILENT_MS = 3_500;

@@ -1,8 +1,8 @@
 // The parts of the overview that are about the whole service: rates, storage, Redis and instances.
 import type { ComponentChildren } from 'preact';
-import { missingText, roleTitle } from '../../../src/status/processes.ts';
+import { missingText, roleTitle } from '../../../src/features/status/processes.ts';
 import type { DataNode, SetReport } from '../../../src/redis/masters/set-report.ts';
-import type { Snapshot } from '../../../src/status/report.ts';
+import type { Snapshot } from '../../../src/features/status/report.ts';
 import { minuteAgo } from '../events/filters.tsx';
 import { bytes, duration, number } from '../format.ts';
 import { eventsPath, pathTo } from '../router.ts';

@@ -1,5 +1,5 @@
 // The status of the whole service, for keys that may see it.
-import type { Snapshot } from '../../../src/status/report.ts';
+import type { Snapshot } from '../../../src/features/status/report.ts';
 import { useSession } from '../session.ts';
 import { type Data, LIVE_MS, useData } from '../use-data.ts';
 

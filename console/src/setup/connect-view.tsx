@@ -1,7 +1,7 @@
 // Leads from a sender to a handler. All that it shows is read from the service, so a reload continues at the same step.
 import { useEffect } from 'preact/hooks';
 import type { ItemsClient, SetupEntry, SetupList } from '../../../client/index.ts';
-import { manualPath } from '../../../src/status/manual-links.ts';
+import { manualPath } from '../../../src/features/status/manual-links.ts';
 import { problemsOfService } from '../overview/problems.ts';
 import { useStatus } from '../overview/use-status.ts';
 import { ownSegments, rooted } from '../root.ts';

@@ -1,6 +1,6 @@
 // Saves a subscription together with the address of its push. An address with a secret in it is stored as a secret.
 import type { EntryDefinition, ItemsClient, SetupCall, SetupEntry, SetupResult } from '../../../client/index.ts';
-import { hasSecretPath } from '../../../src/subscriptions/secret-path.ts';
+import { hasSecretPath } from '../../../src/features/delivery/secret-path.ts';
 import type { Apply } from './apply.ts';
 import { withValue } from './draft.ts';
 

@@ -5,7 +5,7 @@ import { sentence } from '../format.ts';
 import { pathTo } from '../router.ts';
 import { useSession } from '../session.ts';
 import { Help } from '../ui/help.tsx';
-import { sectionIn } from '../../../src/status/manual-links.ts';
+import { sectionIn } from '../../../src/features/status/manual-links.ts';
 import { Loaded } from '../ui/loaded.tsx';
 import { Empty, Notice } from '../ui/parts.tsx';
 import { type Data, SLOW_MS, useData } from '../use-data.ts';

@@ -1,7 +1,7 @@
 // The attempts of a subscription over time: how many failed and why, and how long its handler took.
 import type { ComponentChildren } from 'preact';
 import type { AttemptFigures, SubscriptionState } from '../../../client/index.ts';
-import { percentText, responseTimeText } from '../../../src/status/attempt-texts.ts';
+import { percentText, responseTimeText } from '../../../src/features/status/attempt-texts.ts';
 import { number } from '../format.ts';
 import { useSession } from '../session.ts';
 import { Badge, Card, Loading } from '../ui/parts.tsx';

@@ -1,7 +1,7 @@
 // How far subscriptions are, from the API or from the status page, and the table that shows it.
 import type { SubscriptionState } from '../../../client/index.ts';
-import type { Snapshot, SubscriptionCounts } from '../../../src/status/report.ts';
-import { percentText, responseTimeText } from '../../../src/status/attempt-texts.ts';
+import type { Snapshot, SubscriptionCounts } from '../../../src/features/status/report.ts';
+import { percentText, responseTimeText } from '../../../src/features/status/attempt-texts.ts';
 import { capitalised, duration, number } from '../format.ts';
 import { eventsPath, pathTo } from '../router.ts';
 import { Badge, Link, Table, type Tone } from '../ui/parts.tsx';

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { FailedAttempts, FailureSpan } from '../../../client/index.ts';
-import { causeText } from '../../../src/status/attempt-texts.ts';
+import { causeText } from '../../../src/features/status/attempt-texts.ts';
 import { capitalised, counted, minuteText, number } from '../format.ts';
 import { eventsPath } from '../router.ts';
 import { useSession } from '../session.ts';

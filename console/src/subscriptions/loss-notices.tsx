@@ -1,6 +1,6 @@
 // The events of a subscription that are about to expire, and those that it has missed.
 import type { SubscriptionState } from '../../../client/index.ts';
-import { sectionFor } from '../../../src/status/manual-links.ts';
+import { sectionFor } from '../../../src/features/status/manual-links.ts';
 import { useSession } from '../session.ts';
 import { Action, good, type Message } from '../ui/actions.tsx';
 import { Help } from '../ui/help.tsx';

@@ -12,7 +12,7 @@ import { TestSubscriptionButton } from '../setup/test-event.tsx';
 import { entryIn, useSetup } from '../setup/use-setup.tsx';
 import { Action, good, type Message } from '../ui/actions.tsx';
 import { Help } from '../ui/help.tsx';
-import { sectionFor } from '../../../src/status/manual-links.ts';
+import { sectionFor } from '../../../src/features/status/manual-links.ts';
 import { Icon } from '../ui/icon.tsx';
 import { Loaded } from '../ui/loaded.tsx';
 import { Figure, Heading, Notice, type Tone } from '../ui/parts.tsx';

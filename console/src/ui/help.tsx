@@ -1,7 +1,7 @@
 // A link to a section of the manual.
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import { manualPath } from '../../../src/status/manual-links.ts';
+import { manualPath } from '../../../src/features/status/manual-links.ts';
 import { rooted } from '../root.ts';
 import { Icon } from './icon.tsx';
 

@@ -1,7 +1,7 @@
 // A plot over time, as lines or as stacked bars.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
-import { responseTimeText } from '../../../src/status/attempt-texts.ts';
+import { responseTimeText } from '../../../src/features/status/attempt-texts.ts';
 import { clock, minuteText, number, sum, tickText } from '../format.ts';
 import { Link } from './parts.tsx';
 

@@ -1,5 +1,5 @@
 // A row of docs/reference/limits.md. Its value comes from the constant or setting that the code enforces.
-import { settingsSchema } from '../../../src/process/settings.ts';
+import { settingsSchema } from '../../../src/app/settings.ts';
 
 export type Limit = {
   /** What is limited, such as "Items in a batch". */

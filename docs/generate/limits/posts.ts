@@ -15,8 +15,8 @@ import {
 } from '../../../src/http/limits/limits.ts';
 import { MAX_ZSTD_FRAMES } from '../../../src/http/request/content-coding.ts';
 import { MAX_UNPACKED_BYTES, MAX_UNPACKED_LINES } from '../../../src/http/request/packed-stream.ts';
-import { MAX_RESTORED_BYTES } from '../../../src/sources/item-secrets.ts';
-import { MAX_STORED_BODY_BYTES } from '../../../src/sources/original.ts';
+import { MAX_RESTORED_BYTES } from '../../../src/features/sources/item-secrets.ts';
+import { MAX_STORED_BODY_BYTES } from '../../../src/features/sources/original.ts';
 import { bytes, count, DEFAULTS, type LimitGroup, seconds } from './limit.ts';
 
 const operationIds = ['saveItem', 'lookUpItem', 'saveItems', 'importItems'];

@@ -1,5 +1,5 @@
 // The limits of the routes that read items, deliver them, and change the configuration.
-import { MAX_ANSWER_LENGTH } from '../../../src/evidence/attempts.ts';
+import { MAX_ANSWER_LENGTH } from '../../../src/features/history/attempts.ts';
 import { ENDLESS_TIMES, MAX_BODY_BYTES, MAX_LISTED_CLIENTS } from '../../../src/http/limits/limits.ts';
 import { MAX_STATUS_VIEWERS } from '../../../src/http/pages/status-routes.ts';
 import { MAX_LIMIT } from '../../../src/http/request/queries.ts';
@@ -8,12 +8,12 @@ import { MAX_WAIT_MS } from '../../../src/http/subscriptions/pull-routes.ts';
 import { MAX_REPLAYED } from '../../../src/http/subscriptions/replay-span.ts';
 import * as bodies from '../../../src/http/subscriptions/subscription-bodies.ts';
 import { MAX_PULLS } from '../../../src/http/subscriptions/waiting-pulls.ts';
-import { PAGE_BYTES } from '../../../src/redis/read/item-list.ts';
-import { MAX_WAITING_LISTINGS } from '../../../src/redis/read/item-store.ts';
-import { MAX_STORED_LENGTH } from '../../../src/setup/entry-rules.ts';
-import { MAX_SECRET_LENGTH, MAX_SECRETS } from '../../../src/setup/next-secrets.ts';
-import { MAX_SOURCES } from '../../../src/sources/source-schema.ts';
-import { MAX_LEASE_SECONDS, MAX_SUBSCRIPTIONS } from '../../../src/subscriptions/subscription-file.ts';
+import { PAGE_BYTES } from '../../../src/features/items/redis/read/item-list.ts';
+import { MAX_WAITING_LISTINGS } from '../../../src/features/items/redis/read/item-store.ts';
+import { MAX_STORED_LENGTH } from '../../../src/features/setup/entry-rules.ts';
+import { MAX_SECRET_LENGTH, MAX_SECRETS } from '../../../src/features/setup/next-secrets.ts';
+import { MAX_SOURCES } from '../../../src/features/sources/source-schema.ts';
+import { MAX_LEASE_SECONDS, MAX_SUBSCRIPTIONS } from '../../../src/features/delivery/subscription-file.ts';
 import { bytes, count, DEFAULTS, type LimitGroup, seconds } from './limit.ts';
 
 const form = ['findItem'];

@@ -1,10 +1,10 @@
 // Waits until the archive of a site that has stepped down has all that this site has acknowledged.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { FileStore } from '../../files/file-store.ts';
-import { readNewestParts } from '../../archive/journal-file.ts';
-import { inTime } from '../../files/in-time.ts';
-import { type Claim, newestOf } from '../../site/site-files.ts';
-import { claimsIn, isHandedOver } from '../../site/site-watch.ts';
+import type { FileStore } from '../../lib/object-store/file-store.ts';
+import { readNewestParts } from '../../features/archive/format/journal-file.ts';
+import { inTime } from '../../lib/object-store/in-time.ts';
+import { type Claim, newestOf } from '../../features/site/site-files.ts';
+import { claimsIn, isHandedOver } from '../../features/site/site-watch.ts';
 
 /** A site that runs has written a journal file with the claim by then. */
 export const HAND_OVER_MS = 20_000;

@@ -1,13 +1,19 @@
 // Reads the items that an archive has after a cut, from its segments and its journal.
-import { unlessLost } from '../../files/errors.ts';
-import { openFile } from '../../archive/file-reader.ts';
-import type { FileStore } from '../../files/file-store.ts';
-import { chainOf, describeRange, type Journaled, type JournalRange, readJournal } from '../../archive/inventory.ts';
-import { type ArchivedItem, itemIn } from '../../archive/line.ts';
-import { listSegments } from '../../archive/names.ts';
-import type { AboutSegment } from '../../archive/table.ts';
-import { compareIds, earliest, type IdRange, isAfter, isIn, latest, type LogId, NO_ID } from '../../items/log-id.ts';
-import type { SharedUpTo } from '../../site/history.ts';
+import { unlessLost } from '../../lib/object-store/errors.ts';
+import { openFile } from '../../features/archive/format/file-reader.ts';
+import type { FileStore } from '../../lib/object-store/file-store.ts';
+import {
+  chainOf,
+  describeRange,
+  type Journaled,
+  type JournalRange,
+  readJournal,
+} from '../../features/archive/format/inventory.ts';
+import { type ArchivedItem, itemIn } from '../../features/archive/format/line.ts';
+import { listSegments } from '../../features/archive/format/names.ts';
+import type { AboutSegment } from '../../features/archive/format/table.ts';
+import { compareIds, earliest, type IdRange, isAfter, isIn, latest, type LogId, NO_ID } from '../../model/log-id.ts';
+import type { SharedUpTo } from '../../features/site/history.ts';
 
 /** Gets a sentence about items that cannot be read. The others go on. */
 type OnLoss = (text: string) => void;

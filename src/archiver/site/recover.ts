@@ -1,19 +1,19 @@
 // `archive recover`: repeats here what the old site has erased and saved after the cut. Its items take the way of any save.
-import { readErased } from '../../archive/erased-file.ts';
-import { explain, FileError, unlessLost } from '../../files/errors.ts';
-import type { FileStore } from '../../files/file-store.ts';
-import { IdSet } from '../../archive/id-set.ts';
-import { readLabel } from '../../archive/label.ts';
-import type { ArchivedItem } from '../../archive/line.ts';
-import { ERASED, listOurs } from '../../archive/names.ts';
-import { Identity, identityOf, identityOfEvent, type NewItem, spareDigestOf } from '../../items/content.ts';
-import { msOf, parseItemId, splitItemId } from '../../items/log-id.ts';
-import type { ItemErasure } from '../../items/ports.ts';
-import { saveConfirmed, type StoredOutcome, type Submit } from '../../items/save.ts';
+import { readErased } from '../../features/archive/format/erased-file.ts';
+import { explain, FileError, unlessLost } from '../../lib/object-store/errors.ts';
+import type { FileStore } from '../../lib/object-store/file-store.ts';
+import { IdSet } from '../../features/archive/format/id-set.ts';
+import { readLabel } from '../../features/archive/format/label.ts';
+import type { ArchivedItem } from '../../features/archive/format/line.ts';
+import { ERASED, listOurs } from '../../features/archive/format/names.ts';
+import { Identity, identityOf, identityOfEvent, type NewItem, spareDigestOf } from '../../model/content.ts';
+import { msOf, parseItemId, splitItemId } from '../../model/log-id.ts';
+import type { ItemErasure } from '../../model/ports.ts';
+import { saveConfirmed, type StoredOutcome, type Submit } from '../../model/save.ts';
 import { savedItem } from '../../redis/data/stream-entry.ts';
-import { entryOf } from '../../redis/read-through/archived-entry.ts';
-import { isShared, type SharedUpTo, sharedUpTo } from '../../site/history.ts';
-import { dueRecoveries } from '../../site/recovery.ts';
+import { entryOf } from '../../features/archive/redis/archived-entry.ts';
+import { isShared, type SharedUpTo, sharedUpTo } from '../../features/site/history.ts';
+import { dueRecoveries } from '../../features/site/recovery.ts';
 import {
   type Claim,
   type Cut,
@@ -24,7 +24,7 @@ import {
   type RecoveryState,
   writeMark,
   writeRecovered,
-} from '../../site/site-files.ts';
+} from '../../features/site/site-files.ts';
 import { untilHandedOver } from './hand-over.ts';
 import { lateItems } from './late-items.ts';
 import type { SitePlaces } from './site-places.ts';

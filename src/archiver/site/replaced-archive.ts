@@ -1,9 +1,9 @@
 // Keeps a standby from using an archive that a takeover has replaced, which lacks all that was saved since.
-import { readNewestParts } from '../../archive/journal-file.ts';
-import { readLabel } from '../../archive/label.ts';
-import { isReplaced } from '../../site/history.ts';
-import { type Claim, listSites, newestOf, type SiteListing } from '../../site/site-files.ts';
-import { claimsIn } from '../../site/site-watch.ts';
+import { readNewestParts } from '../../features/archive/format/journal-file.ts';
+import { readLabel } from '../../features/archive/format/label.ts';
+import { isReplaced } from '../../features/site/history.ts';
+import { type Claim, listSites, newestOf, type SiteListing } from '../../features/site/site-files.ts';
+import { claimsIn } from '../../features/site/site-watch.ts';
 import type { SitePlaces } from './site-places.ts';
 
 export type Takeovers = { readonly newest: Claim | null; readonly listing: SiteListing };

@@ -1,11 +1,11 @@
 // Wires `archive take-over` and `archive recover`. The first has the Redis user of the archiver, the second that of an instance.
-import type { FileStore } from '../../files/file-store.ts';
-import type { FileLocation } from '../../files/place.ts';
-import { systemClock } from '../../items/ports.ts';
-import { SaveQueue } from '../../items/save-queue.ts';
-import { type Config, ConfigError } from '../../process/config.ts';
-import { openCommandStore, readLayout } from '../../process/open-command-store.ts';
-import { storeSettings } from '../../process/store-settings.ts';
+import type { FileStore } from '../../lib/object-store/file-store.ts';
+import type { FileLocation } from '../../lib/object-store/place.ts';
+import { systemClock } from '../../model/ports.ts';
+import { SaveQueue } from '../../features/items/save-queue.ts';
+import { type Config, ConfigError } from '../../app/config.ts';
+import { openCommandStore, readLayout } from '../../app/open-command-store.ts';
+import { storeSettings } from '../../app/store-settings.ts';
 import { recover, type RecoverDeps } from './recover.ts';
 import { openSitePlaces, type SitePlaces } from './site-places.ts';
 import { takeOver, type TakeOverDeps } from './take-over.ts';

@@ -1,13 +1,13 @@
 // What the archiver does for its site: as a standby it copies the other archive, and after stepping down it completes its own.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { explain, isMissing, unlessLost } from '../../files/errors.ts';
-import { readLabel } from '../../archive/label.ts';
-import { LABEL as HOLDING_LABEL, readLabel as readHoldingLabel } from '../../holding/label.ts';
-import { PollLoop } from '../../poll-loop.ts';
-import { ConfigError } from '../../process/config.ts';
-import { readReport, reportName, type SiteReport, writeReport } from '../../site/site-files.ts';
-import { claimsIn, handOverNote, LEASE_MS, type SiteStore, SiteWatch } from '../../site/site-watch.ts';
-import { waitAtMost } from '../../timeout.ts';
+import { explain, isMissing, unlessLost } from '../../lib/object-store/errors.ts';
+import { readLabel } from '../../features/archive/format/label.ts';
+import { LABEL as HOLDING_LABEL, readLabel as readHoldingLabel } from '../../features/holding/label.ts';
+import { PollLoop } from '../../lib/poll-loop.ts';
+import { ConfigError } from '../../app/config.ts';
+import { readReport, reportName, type SiteReport, writeReport } from '../../features/site/site-files.ts';
+import { claimsIn, handOverNote, LEASE_MS, type SiteStore, SiteWatch } from '../../features/site/site-watch.ts';
+import { waitAtMost } from '../../lib/timeout.ts';
 import type { Archiver } from '../archiver.ts';
 import { readTakeovers, whyReplaced } from './replaced-archive.ts';
 import type { SitePlaces } from './site-places.ts';

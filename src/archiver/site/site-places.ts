@@ -1,9 +1,9 @@
 // Opens the places that the archiver of a site needs besides its own archive.
-import type { FileStore } from '../../files/file-store.ts';
-import type { FileLocation } from '../../files/place.ts';
-import { type Config, siteOf } from '../../process/config.ts';
-import { openFiles } from '../../process/open-archive-files.ts';
-import type { Site } from '../../site/site-watch.ts';
+import type { FileStore } from '../../lib/object-store/file-store.ts';
+import type { FileLocation } from '../../lib/object-store/place.ts';
+import { type Config, siteOf } from '../../app/config.ts';
+import { openFiles } from '../../app/open-archive-files.ts';
+import type { Site } from '../../features/site/site-watch.ts';
 
 export type SitePlaces = {
   readonly site: Site;

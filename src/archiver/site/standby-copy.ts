@@ -1,12 +1,23 @@
 // Keeps the copy of a standby current. Most passes copy only new journal files and segments, because a whole one lists both archives.
-import { readWhole } from '../../archive/file-reader.ts';
-import { type FileStore, type StoredFile, writeVerified } from '../../files/file-store.ts';
-import { UNFINISHED } from '../../files/folder-store.ts';
-import { type JournalPart, readAboutJournal, readJournalParts, readNewestParts } from '../../archive/journal-file.ts';
-import { readLabel } from '../../archive/label.ts';
-import { JOURNAL, listOurs, listOursBackwards, listSegments, type Segment } from '../../archive/names.ts';
-import { copyArchive } from '../../archive/verify.ts';
-import { gapsIn, isAfter, latest, NO_ID } from '../../items/log-id.ts';
+import { readWhole } from '../../features/archive/format/file-reader.ts';
+import { type FileStore, type StoredFile, writeVerified } from '../../lib/object-store/file-store.ts';
+import { UNFINISHED } from '../../lib/object-store/folder-store.ts';
+import {
+  type JournalPart,
+  readAboutJournal,
+  readJournalParts,
+  readNewestParts,
+} from '../../features/archive/format/journal-file.ts';
+import { readLabel } from '../../features/archive/format/label.ts';
+import {
+  JOURNAL,
+  listOurs,
+  listOursBackwards,
+  listSegments,
+  type Segment,
+} from '../../features/archive/format/names.ts';
+import { copyArchive } from '../../features/archive/format/verify.ts';
+import { gapsIn, isAfter, latest, NO_ID } from '../../model/log-id.ts';
 import { epochOf } from '../../redis/data/epochs.ts';
 import { LIMITS } from '../context.ts';
 

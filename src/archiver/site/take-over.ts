@@ -1,23 +1,23 @@
 // `archive take-over`: makes the standby the active site. ../../site/README.md says why it can be repeated after each step.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { FileError, explain, isMissing } from '../../files/errors.ts';
-import type { FileStore } from '../../files/file-store.ts';
-import { chainOf, readJournal } from '../../archive/inventory.ts';
-import { readNewestParts } from '../../archive/journal-file.ts';
-import { giveNewId, readLabel, readRightId } from '../../archive/label.ts';
-import { JOURNAL, listOursBackwards, listSegments, timeOfJournal } from '../../archive/names.ts';
-import { inTime } from '../../files/in-time.ts';
-import { readSetup } from '../../archive/setup-file.ts';
-import { copyArchive, hasNoGaps, type Progress } from '../../archive/verify.ts';
-import { LABEL as HOLDING_LABEL, readLabel as readHoldingLabel } from '../../holding/label.ts';
-import { SetupCopy } from '../../holding/setup-copy.ts';
-import { latest, NO_ID } from '../../items/log-id.ts';
-import { retryUntil } from '../../items/retry.ts';
-import type { PartitionState } from '../../redis/archiver-store/partition-state.ts';
-import { isReadByInstances } from '../../redis/read-through/archive-watch.ts';
-import { storedEntryIn } from '../../setup/stored-entry.ts';
-import { isUnfinished } from '../../site/history.ts';
-import { dueRecoveries, recoveryOf } from '../../site/recovery.ts';
+import { FileError, explain, isMissing } from '../../lib/object-store/errors.ts';
+import type { FileStore } from '../../lib/object-store/file-store.ts';
+import { chainOf, readJournal } from '../../features/archive/format/inventory.ts';
+import { readNewestParts } from '../../features/archive/format/journal-file.ts';
+import { giveNewId, readLabel, readRightId } from '../../features/archive/format/label.ts';
+import { JOURNAL, listOursBackwards, listSegments, timeOfJournal } from '../../features/archive/format/names.ts';
+import { inTime } from '../../lib/object-store/in-time.ts';
+import { readSetup } from '../../features/archive/format/setup-file.ts';
+import { copyArchive, hasNoGaps, type Progress } from '../../features/archive/format/verify.ts';
+import { LABEL as HOLDING_LABEL, readLabel as readHoldingLabel } from '../../features/holding/label.ts';
+import { SetupCopy } from '../../features/holding/setup-copy.ts';
+import { latest, NO_ID } from '../../model/log-id.ts';
+import { retryUntil } from '../../model/retry.ts';
+import type { PartitionState } from '../../features/archive/redis/store/partition-state.ts';
+import { isReadByInstances } from '../../features/archive/redis/archive-watch.ts';
+import { storedEntryIn } from '../../features/setup/stored-entry.ts';
+import { isUnfinished } from '../../features/site/history.ts';
+import { dueRecoveries, recoveryOf } from '../../features/site/recovery.ts';
 import {
   type Claim,
   listSites,
@@ -27,8 +27,8 @@ import {
   writeClaim,
   writeCut,
   writeMark,
-} from '../../site/site-files.ts';
-import { whyLocked } from '../../site/standby-keys.ts';
+} from '../../features/site/site-files.ts';
+import { whyLocked } from '../../features/site/standby-keys.ts';
 import { untilHandedOver } from './hand-over.ts';
 import { readTakeovers, type Takeovers, whyReplaced } from './replaced-archive.ts';
 import type { SitePlaces } from './site-places.ts';

@@ -1,6 +1,6 @@
 // Writes the audit events of routes.
 import type { FastifyRequest } from 'fastify';
-import type { AuditEvent, AuditLog } from '../../observability/audit-log.ts';
+import type { AuditEvent, AuditLog } from '../../lib/observability/audit-log.ts';
 
 type What = Omit<AuditEvent, 'requestId' | 'address' | 'keyId'>;
 

@@ -1,12 +1,12 @@
 // Authenticates requests by API key and checks the scope of the route.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { ANONYMOUS, type Scope } from '../../access/key-file.ts';
-import { type Caller, PUSH_CALLER } from '../../access/keyring.ts';
-import { ServiceFailure } from '../../items/errors.ts';
-import type { ExpiredItem, Item } from '../../items/item.ts';
-import type { ItemPosition } from '../../items/log-id.ts';
-import { compact } from '../../items/original.ts';
-import { SERVICE_SPACE, spaceOf } from '../../items/space.ts';
+import { ANONYMOUS, type Scope } from '../../features/auth/key-file.ts';
+import { type Caller, PUSH_CALLER } from '../../features/auth/keyring.ts';
+import { ServiceFailure } from '../../model/errors.ts';
+import type { ExpiredItem, Item } from '../../model/item.ts';
+import type { ItemPosition } from '../../model/log-id.ts';
+import { compact } from '../../model/original.ts';
+import { SERVICE_SPACE, spaceOf } from '../../model/space.ts';
 import type { AppDeps } from '../app-deps.ts';
 import type { Check } from '../checks.ts';
 import { MAX_TRACKED_CLIENTS } from '../limits/limits.ts';

@@ -1,7 +1,7 @@
 // Without API keys, a proxy or tunnel that was opened for webhooks must not publish the items, too.
 import type { FastifyRequest } from 'fastify';
-import { commandName } from '../../access/command-name.ts';
-import { SETUP_SCOPE } from '../../access/key-file.ts';
+import { commandName } from '../../features/auth/command-name.ts';
+import { SETUP_SCOPE } from '../../features/auth/key-file.ts';
 import type { AppDeps } from '../app-deps.ts';
 import type { Check } from '../checks.ts';
 import { ProblemError } from '../response/problems.ts';

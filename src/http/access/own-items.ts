@@ -1,9 +1,9 @@
 // What an API key sees that may read only the items of its own client.
 import type { FastifyRequest } from 'fastify';
-import { OWN_SCOPE } from '../../access/key-file.ts';
-import { readsOnlyOwn } from '../../access/keyring.ts';
-import { type ExpiredItem, isSavedBy, type Item } from '../../items/item.ts';
-import { spaceOf } from '../../items/space.ts';
+import { OWN_SCOPE } from '../../features/auth/key-file.ts';
+import { readsOnlyOwn } from '../../features/auth/keyring.ts';
+import { type ExpiredItem, isSavedBy, type Item } from '../../model/item.ts';
+import { spaceOf } from '../../model/space.ts';
 
 type Asking = Pick<FastifyRequest, 'caller'>;
 

@@ -1,6 +1,6 @@
 // Notices requests that come through a proxy which TRUST_PROXY does not name.
 import type { FastifyRequest } from 'fastify';
-import type { Finding } from '../../status/report.ts';
+import type { Finding } from '../../features/status/report.ts';
 import { forwarderOf, type ProxyDeps } from './forwarded.ts';
 import { isNearby, trustedProxies } from './trusted-proxy.ts';
 

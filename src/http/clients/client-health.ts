@@ -1,5 +1,5 @@
 // Reads what Redis has kept about a client, for its state and for the list of problems. All methods throw `ServiceFailure`.
-import { type Counts, DIFFERING } from '../../evidence/store.ts';
+import { type Counts, DIFFERING } from '../../features/history/store.ts';
 import {
   type ClientFacts,
   lossProblems,
@@ -8,8 +8,8 @@ import {
   RECENT_MINUTES,
   REJECTED_FOR_MS,
   rejectionProblems,
-} from '../../status/client-problems.ts';
-import type { Problem } from '../../status/report.ts';
+} from '../../features/status/client-problems.ts';
+import type { Problem } from '../../features/status/report.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { MAX_CLOCK_DIFFERENCE_MS, QuietSince } from '../evidence/quiet-since.ts';
 import { sumAt } from '../evidence/source-health.ts';

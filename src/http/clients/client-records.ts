@@ -1,7 +1,7 @@
 // What the routes report about the posts of clients. `ClientWatch` implements it.
 import type { FastifyRequest } from 'fastify';
-import type { NewItem } from '../../items/content.ts';
-import type { StoredOutcome } from '../../items/save.ts';
+import type { NewItem } from '../../model/content.ts';
+import type { StoredOutcome } from '../../model/save.ts';
 import type { ProblemCode, ProblemDetail } from '../response/problems.ts';
 import type { KnownClients } from './known-clients.ts';
 

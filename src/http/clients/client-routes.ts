@@ -1,7 +1,7 @@
 // What the clients of a space have posted, and what was rejected.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { RANGES, type Rejection, sumOf } from '../../evidence/store.ts';
-import { inSpace, nameIn, spaceOf } from '../../items/space.ts';
+import { RANGES, type Rejection, sumOf } from '../../features/history/store.ts';
+import { inSpace, nameIn, spaceOf } from '../../model/space.ts';
 import { isOperator, spaceIn } from '../access/authentication.ts';
 import { onlyClientOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';

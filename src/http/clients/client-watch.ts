@@ -1,13 +1,13 @@
 // Counts the posts of each client, and keeps why they were rejected. The recorder writes them at most once a second.
 import type { FastifyRequest } from 'fastify';
-import { ANONYMOUS, keyIdIn, type KeyRecord } from '../../access/key-file.ts';
-import type { Recorder } from '../../evidence/recorder.ts';
-import { cut, DIFFERING } from '../../evidence/store.ts';
-import type { NewItem } from '../../items/content.ts';
-import { isEmptyValue, isTypeName } from '../../items/placeholder.ts';
-import type { StoredOutcome } from '../../items/save.ts';
-import { type Metrics, SOURCE_OUTCOMES } from '../../observability/metrics.ts';
-import { isFaultOfClient, UNKNOWN_CLIENT } from '../../status/client-problems.ts';
+import { ANONYMOUS, keyIdIn, type KeyRecord } from '../../features/auth/key-file.ts';
+import type { Recorder } from '../../features/history/recorder.ts';
+import { cut, DIFFERING } from '../../features/history/store.ts';
+import type { NewItem } from '../../model/content.ts';
+import { isEmptyValue, isTypeName } from '../../model/placeholder.ts';
+import type { StoredOutcome } from '../../model/save.ts';
+import { type Metrics, SOURCE_OUTCOMES } from '../../lib/observability/metrics.ts';
+import { isFaultOfClient, UNKNOWN_CLIENT } from '../../features/status/client-problems.ts';
 import { failureResult } from '../items/batch-result.ts';
 import { toProblem } from '../response/error-handler.ts';
 import { describeWith, MAX_DETAIL_LENGTH } from '../webhooks/rejections.ts';

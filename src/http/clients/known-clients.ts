@@ -1,8 +1,8 @@
 // The clients of the key file. No other name gets into Redis or a metric, so no request can make either grow.
-import { ANONYMOUS, fullNameOf, isLiveAt, type KeyRecord } from '../../access/key-file.ts';
-import { durationMs } from '../../config/duration.ts';
-import { type Counts, DIFFERING, type Series } from '../../evidence/store.ts';
-import { UNKNOWN_CLIENT } from '../../status/client-problems.ts';
+import { ANONYMOUS, fullNameOf, isLiveAt, type KeyRecord } from '../../features/auth/key-file.ts';
+import { durationMs } from '../../lib/json-file/duration.ts';
+import { type Counts, DIFFERING, type Series } from '../../features/history/store.ts';
+import { UNKNOWN_CLIENT } from '../../features/status/client-problems.ts';
 
 /** `name` includes the space. */
 export type Client = { readonly name: string; readonly mayWrite: boolean; readonly expectEveryMs: number | null };

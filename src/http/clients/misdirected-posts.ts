@@ -1,6 +1,6 @@
 // Counts posts that miss their route, so that a program with a wrong URL or method is named like any other rejected one.
 import type { FastifyInstance } from 'fastify';
-import { keyIdIn } from '../../access/key-file.ts';
+import { keyIdIn } from '../../features/auth/key-file.ts';
 import { ProblemError } from '../response/problems.ts';
 import type { ClientRecords } from './client-records.ts';
 

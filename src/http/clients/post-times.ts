@@ -1,9 +1,9 @@
 // Keeps the response times of the posts of each space, for the overview of the console.
 import type { FastifyInstance } from 'fastify';
-import { ANONYMOUS } from '../../access/key-file.ts';
-import type { Recorder } from '../../evidence/recorder.ts';
-import type { Series } from '../../evidence/store.ts';
-import { spaceOf } from '../../items/space.ts';
+import { ANONYMOUS } from '../../features/auth/key-file.ts';
+import type { Recorder } from '../../features/history/recorder.ts';
+import type { Series } from '../../features/history/store.ts';
+import { spaceOf } from '../../model/space.ts';
 
 const ROUTES: ReadonlySet<string | undefined> = new Set(['/v1/items', '/v1/items/batch']);
 

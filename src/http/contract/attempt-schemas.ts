@@ -1,6 +1,6 @@
 // The failure rate and the response times of a subscription.
 import { z } from 'zod';
-import { CAUSES } from '../../evidence/failure-causes.ts';
+import { CAUSES } from '../../features/history/failure-causes.ts';
 import { count } from './common-schemas.ts';
 import { itemId } from './item-schemas.ts';
 

@@ -1,6 +1,6 @@
 // The schema of the status of an erasure.
 import { z } from 'zod';
-import { LOCATION_KINDS, LOCATION_STATES } from '../../erasure/status.ts';
+import { LOCATION_KINDS, LOCATION_STATES } from '../../features/erasure/status.ts';
 import { count, text, time } from './common-schemas.ts';
 
 const location = z

@@ -1,9 +1,9 @@
 // Schemas of what has happened to an item: its timeline, its errors and its requests.
 import { z } from 'zod';
-import { MAX_CHANGES } from '../../evidence/differences.ts';
-import { ACTIONS, ATTEMPT_RESULTS } from '../../evidence/store.ts';
-import { HIDDEN } from '../../outgoing/written-secrets.ts';
-import { OUTCOMES } from '../../subscriptions/item-delivery.ts';
+import { MAX_CHANGES } from '../../features/history/differences.ts';
+import { ACTIONS, ATTEMPT_RESULTS } from '../../features/history/store.ts';
+import { HIDDEN } from '../../features/push-request/written-secrets.ts';
+import { OUTCOMES } from '../../features/delivery/item-delivery.ts';
 import { count, text, time } from './common-schemas.ts';
 import { itemId } from './item-schemas.ts';
 import { name, outdatedBy } from './subscription-schemas.ts';

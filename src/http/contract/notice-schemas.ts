@@ -1,6 +1,6 @@
 // The schema of the list of open problems.
 import { z } from 'zod';
-import { PROBLEM_KINDS } from '../../status/report.ts';
+import { PROBLEM_KINDS } from '../../features/status/report.ts';
 import { text } from './common-schemas.ts';
 
 const openProblem = z

@@ -1,6 +1,6 @@
 // Schemas of the status of the service, and of what an API key may do.
 import { z } from 'zod';
-import { KNOWN_SCOPES } from '../../access/key-file.ts';
+import { KNOWN_SCOPES } from '../../features/auth/key-file.ts';
 import { text, time } from './common-schemas.ts';
 import { itemId } from './item-schemas.ts';
 import { openProblems } from './notice-schemas.ts';

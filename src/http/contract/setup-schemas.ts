@@ -1,7 +1,7 @@
 // Schemas of stored sources and subscriptions.
 import { z } from 'zod';
-import { ENTRY_PROBLEMS } from '../../setup/open-entry.ts';
-import { ACTIONS, KINDS } from '../../setup/stored-entry.ts';
+import { ENTRY_PROBLEMS } from '../../features/setup/open-entry.ts';
+import { ACTIONS, KINDS } from '../../features/setup/stored-entry.ts';
 import { count, text, time, nextPage } from './common-schemas.ts';
 
 export const definition = z.record(z.string(), z.unknown()).meta({

@@ -1,9 +1,9 @@
 // Schemas of subscriptions, their deliveries and their parked items.
 import { z } from 'zod';
-import { FRESHNESS } from '../../subscriptions/deliveries.ts';
-import { OUTCOMES, RESEND_OUTCOMES, SET_ASIDE_OUTCOMES } from '../../subscriptions/item-delivery.ts';
-import { CHAT_FORMATS } from '../../subscriptions/push-target.ts';
-import { LIMITS } from '../../subscriptions/subscription-status.ts';
+import { FRESHNESS } from '../../features/delivery/deliveries.ts';
+import { OUTCOMES, RESEND_OUTCOMES, SET_ASIDE_OUTCOMES } from '../../features/delivery/item-delivery.ts';
+import { CHAT_FORMATS } from '../../features/delivery/push-target.ts';
+import { LIMITS } from '../../features/delivery/subscription-status.ts';
 import { attemptFigures } from './attempt-schemas.ts';
 import { count, time, nextPage } from './common-schemas.ts';
 import { item, itemId } from './item-schemas.ts';

@@ -1,11 +1,11 @@
 // What a push with placeholders would send for recent events. Nothing is sent.
-import type { Item } from '../../items/item.ts';
-import { giveTurn } from '../../slices.ts';
-import { typeWarningsOf } from '../../subscriptions/content-type.ts';
-import { linkTo } from '../../subscriptions/placeholder-values.ts';
-import { placeholderNamesOf, type RequestTemplate } from '../../subscriptions/request-template.ts';
-import { templateWriter } from '../../subscriptions/template-writer.ts';
-import { namesInUrl } from '../../subscriptions/url-template.ts';
+import type { Item } from '../../model/item.ts';
+import { giveTurn } from '../../lib/slices.ts';
+import { typeWarningsOf } from '../../features/delivery/templates/content-type.ts';
+import { linkTo } from '../../features/delivery/templates/placeholder-values.ts';
+import { placeholderNamesOf, type RequestTemplate } from '../../features/delivery/templates/request-template.ts';
+import { templateWriter } from '../../features/delivery/templates/template-writer.ts';
+import { namesInUrl } from '../../features/delivery/templates/url-template.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { sourceOfItem } from '../webhooks/shown-item.ts';
 

@@ -1,14 +1,14 @@
 // The parameters of lists and searches.
 import { z } from 'zod';
-import { clientName } from '../../access/key-file.ts';
-import { readBy } from '../../config/json-file.ts';
-import { MAX_CURSOR_LENGTH } from '../../items/list-cursor.ts';
-import { parseItemId } from '../../items/log-id.ts';
-import { SERVICE_SPACE } from '../../items/space.ts';
-import { EVENT_STATES } from '../../search/event-states.ts';
-import { STATUS_FILTER } from '../../search/last-attempts.ts';
-import { CHAT_FORMATS, pushUrlIn } from '../../subscriptions/push-target.ts';
-import { checkRequest, requestFields } from '../../subscriptions/request-template.ts';
+import { clientName } from '../../features/auth/key-file.ts';
+import { readBy } from '../../lib/json-file/json-file.ts';
+import { MAX_CURSOR_LENGTH } from '../../model/list-cursor.ts';
+import { parseItemId } from '../../model/log-id.ts';
+import { SERVICE_SPACE } from '../../model/space.ts';
+import { EVENT_STATES } from '../../features/search/event-states.ts';
+import { STATUS_FILTER } from '../../features/search/last-attempts.ts';
+import { CHAT_FORMATS, pushUrlIn } from '../../features/delivery/push-target.ts';
+import { checkRequest, requestFields } from '../../features/delivery/templates/request-template.ts';
 import { NO_CURSOR } from '../request/cursors.ts';
 
 export const DEFAULT_EVENTS = 50;

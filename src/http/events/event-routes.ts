@@ -1,6 +1,6 @@
 // The list of events, newest first, and one of its rows.
 import type { FastifyInstance } from 'fastify';
-import { parseItemId } from '../../items/log-id.ts';
+import { parseItemId } from '../../model/log-id.ts';
 import { findVisible } from '../access/authentication.ts';
 import { onlyClientOf, READ_OWN, viewOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';

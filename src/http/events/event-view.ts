@@ -1,10 +1,10 @@
 // What a client may see of events, and what pages of lists and searches have in common.
 import type { FastifyRequest } from 'fastify';
-import { lastAttemptsIn } from '../../evidence/last-attempts.ts';
-import type { StreamPosition } from '../../items/log-id.ts';
-import { inSpace, SERVICE_SPACE } from '../../items/space.ts';
-import type { EventFilter, EventPage } from '../../search/event-finder.ts';
-import type { VisibleSubscriptions } from '../../search/event-states.ts';
+import { lastAttemptsIn } from '../../features/history/last-attempts.ts';
+import type { StreamPosition } from '../../model/log-id.ts';
+import { inSpace, SERVICE_SPACE } from '../../model/space.ts';
+import type { EventFilter, EventPage } from '../../features/search/event-finder.ts';
+import type { VisibleSubscriptions } from '../../features/search/event-states.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { onlyClientOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';

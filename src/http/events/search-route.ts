@@ -1,11 +1,11 @@
 // The search. Its text is in the body, because addresses are logged, and no cursor or message contains it.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { parseItemId, type StreamPosition } from '../../items/log-id.ts';
-import type { EventSummary, PageRequest } from '../../search/event-finder.ts';
-import { BEGINNING, compareInPartition, justAfter } from '../../search/event-log.ts';
-import { cleaned } from '../../search/letters.ts';
-import { Query } from '../../search/query.ts';
-import { trimmed } from '../../search/work.ts';
+import { parseItemId, type StreamPosition } from '../../model/log-id.ts';
+import type { EventSummary, PageRequest } from '../../features/search/event-finder.ts';
+import { BEGINNING, compareInPartition, justAfter } from '../../features/search/event-log.ts';
+import { cleaned } from '../../features/search/letters.ts';
+import { Query } from '../../features/search/query.ts';
+import { trimmed } from '../../features/search/work.ts';
 import { READ_OWN, viewOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import type { BodyOf } from '../contract/body-of.ts';

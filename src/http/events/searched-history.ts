@@ -1,11 +1,11 @@
 // The texts of the delivery history that a client may search: all that a sender, a handler or a worker has written.
 import type { FastifyRequest } from 'fastify';
-import { mayUse } from '../../access/keyring.ts';
-import { shownChange } from '../../evidence/differences.ts';
-import type { Note } from '../../evidence/store.ts';
-import { idOf } from '../../items/log-id.ts';
-import type { Unreadable } from '../../search/event-log.ts';
-import type { History } from '../../search/history-scan.ts';
+import { mayUse } from '../../features/auth/keyring.ts';
+import { shownChange } from '../../features/history/differences.ts';
+import type { Note } from '../../features/history/store.ts';
+import { idOf } from '../../model/log-id.ts';
+import type { Unreadable } from '../../features/search/event-log.ts';
+import type { History } from '../../features/search/history-scan.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { onlyClientOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';

@@ -1,8 +1,8 @@
 // GET /v1/access: what an API key may do. GET /v1/status: the figures of the status page, for the key of an operator.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { KNOWN_SCOPES, OWN_SCOPE, type Scope, SCOPES } from '../../access/key-file.ts';
-import { nameIn } from '../../items/space.ts';
-import { originAt } from '../../notices/console-origin.ts';
+import { KNOWN_SCOPES, OWN_SCOPE, type Scope, SCOPES } from '../../features/auth/key-file.ts';
+import { nameIn } from '../../model/space.ts';
+import { originAt } from '../../features/notices/console-origin.ts';
 import { isOperator, spaceIn } from '../access/authentication.ts';
 import { type ProxyDeps, reachedAt } from '../access/forwarded.ts';
 import type { AppDeps } from '../app-deps.ts';

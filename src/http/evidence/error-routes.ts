@@ -1,7 +1,7 @@
 // What fails in a subscription, and its attempts over time.
 import type { FastifyInstance } from 'fastify';
-import { type ErrorGroup, errorGroups } from '../../evidence/error-groups.ts';
-import { formatItemId } from '../../items/log-id.ts';
+import { type ErrorGroup, errorGroups } from '../../features/history/error-groups.ts';
+import { formatItemId } from '../../model/log-id.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import type * as schemas from '../contract/evidence-schemas.ts';
 import type { subscriptionTraffic } from '../contract/traffic-schemas.ts';

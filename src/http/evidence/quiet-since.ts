@@ -1,5 +1,5 @@
 // Since when a source or client with `expectEvery` has sent nothing.
-import type { Series } from '../../evidence/store.ts';
+import type { Series } from '../../features/history/store.ts';
 import type { AppDeps } from '../app-deps.ts';
 
 const RENEW_EVERY_MS = 86_400_000;

@@ -1,8 +1,15 @@
 // What the responses of this folder have in common.
 import type { FastifyReply } from 'fastify';
 import { z } from 'zod';
-import { responseTimesOf } from '../../evidence/attempt-figures.ts';
-import { COUNTED, type Counts, type EvidenceStore, type Range, RANGES, type Series } from '../../evidence/store.ts';
+import { responseTimesOf } from '../../features/history/attempt-figures.ts';
+import {
+  COUNTED,
+  type Counts,
+  type EvidenceStore,
+  type Range,
+  RANGES,
+  type Series,
+} from '../../features/history/store.ts';
 import { READ_OWN } from '../access/own-items.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import { JSON_TYPE } from '../response/responses.ts';

@@ -1,12 +1,12 @@
 // Reads what Redis has kept about a source, for its state and for the list of problems.
-import { readMark } from '../../evidence/marks.ts';
-import { type Counts, DIFFERING, type Rejection, SAVED_LATE, type Series } from '../../evidence/store.ts';
-import { inSpace } from '../../items/space.ts';
-import { fieldOf } from '../../sources/signing/auth-scheme.ts';
-import type { Source } from '../../sources/source.ts';
-import { spellingsOf } from '../../sources/webhook.ts';
-import type { Problem } from '../../status/report.ts';
-import { problemsOfSource, problemsOfUnknownNames, type SourceFacts } from '../../status/source-problems.ts';
+import { readMark } from '../../features/history/marks.ts';
+import { type Counts, DIFFERING, type Rejection, SAVED_LATE, type Series } from '../../features/history/store.ts';
+import { inSpace } from '../../model/space.ts';
+import { fieldOf } from '../../features/sources/signing/auth-scheme.ts';
+import type { Source } from '../../features/sources/source.ts';
+import { spellingsOf } from '../../features/sources/webhook.ts';
+import type { Problem } from '../../features/status/report.ts';
+import { problemsOfSource, problemsOfUnknownNames, type SourceFacts } from '../../features/status/source-problems.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { KeptStates } from '../webhooks/kept-states.ts';
 import { SIGNED, UNKNOWN_LIST } from '../webhooks/unknown-sources.ts';

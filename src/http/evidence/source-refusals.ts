@@ -1,8 +1,8 @@
 // Reads which webhooks a source has refused in the last day.
-import { REFUSAL_REASONS, refusalsIn } from '../../evidence/refusals.ts';
-import { RANGES, type Rejection, type SeriesReading } from '../../evidence/store.ts';
-import type { Source } from '../../sources/source.ts';
-import type { Refusals } from '../../status/refusal-problems.ts';
+import { REFUSAL_REASONS, refusalsIn } from '../../features/history/refusals.ts';
+import { RANGES, type Rejection, type SeriesReading } from '../../features/history/store.ts';
+import type { Source } from '../../features/sources/source.ts';
+import type { Refusals } from '../../features/status/refusal-problems.ts';
 
 const DAY_MS = 86_400_000;
 

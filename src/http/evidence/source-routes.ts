@@ -1,9 +1,9 @@
 // What came to the webhook sources of a space, and what was rejected.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { KEPT_AGE_MS } from '../../evidence/kept-store.ts';
-import { RANGES, type Rejection, type SeriesReading } from '../../evidence/store.ts';
-import { nameIn } from '../../items/space.ts';
-import type { Source } from '../../sources/source.ts';
+import { KEPT_AGE_MS } from '../../features/rejected/kept-store.ts';
+import { RANGES, type Rejection, type SeriesReading } from '../../features/history/store.ts';
+import { nameIn } from '../../model/space.ts';
+import type { Source } from '../../features/sources/source.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { onlyClientOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';

@@ -1,8 +1,8 @@
 // GET /v1/traffic: what all sources, clients and subscriptions of an API key have done in an hour, a day or a week.
 import type { FastifyInstance } from 'fastify';
-import { figuresOf, type Points, responseTimesOf } from '../../evidence/attempt-figures.ts';
-import { type Counts, RANGES, type Series, sumOf } from '../../evidence/store.ts';
-import { nameIn } from '../../items/space.ts';
+import { figuresOf, type Points, responseTimesOf } from '../../features/history/attempt-figures.ts';
+import { type Counts, RANGES, type Series, sumOf } from '../../features/history/store.ts';
+import { nameIn } from '../../model/space.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { onlyClientOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';

@@ -1,7 +1,7 @@
 // Health checks and metrics.
 import type { FastifyInstance } from 'fastify';
-import type { Scope } from '../../access/key-file.ts';
-import type { ReadinessReport } from '../../observability/readiness.ts';
+import type { Scope } from '../../features/auth/key-file.ts';
+import type { ReadinessReport } from '../../lib/observability/readiness.ts';
 import { isOperator, rejectInSpace } from '../access/authentication.ts';
 import { checkHost } from '../access/known-hosts.ts';
 import type { AppDeps, OpsDeps } from '../app-deps.ts';

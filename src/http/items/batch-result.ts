@@ -1,7 +1,7 @@
 // Results and counts of batches and streams.
-import { type ExpiredItem, type Item, itemJson, itemPieces, joinPieces, withMember } from '../../items/item.ts';
-import type { SaveOutcome } from '../../items/save.ts';
-import type { Steps } from '../../slices.ts';
+import { type ExpiredItem, type Item, itemJson, itemPieces, joinPieces, withMember } from '../../model/item.ts';
+import type { SaveOutcome } from '../../model/save.ts';
+import type { Steps } from '../../lib/slices.ts';
 import type { Preferences } from '../request/prefer.ts';
 import { type ProblemCode, type ProblemDetail, type ProblemError, PROBLEMS } from '../response/problems.ts';
 import { unsavedProblem } from './save-request.ts';

@@ -1,10 +1,10 @@
 // POST /v1/items/batch: saves many items, as one JSON body or as a stream of lines. …/import takes a stream.
 import { Readable } from 'node:stream';
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify';
-import { ServiceFailure } from '../../items/errors.ts';
-import { inSlices } from '../../slices.ts';
-import type { Source } from '../../sources/source-file.ts';
-import { waitAtMost } from '../../timeout.ts';
+import { ServiceFailure } from '../../model/errors.ts';
+import { inSlices } from '../../lib/slices.ts';
+import type { Source } from '../../features/sources/source-file.ts';
+import { waitAtMost } from '../../lib/timeout.ts';
 import { spaceIn } from '../access/authentication.ts';
 import type { AppDeps } from '../app-deps.ts';
 import type * as schemas from '../contract/batch-schemas.ts';

@@ -1,8 +1,8 @@
 // Saves the items of one batch or stream independently.
-import { oldFormsIn } from '../../old-digests/forms.ts';
+import { oldFormsIn } from '../../features/old-digests/forms.ts';
 import type { FastifyRequest } from 'fastify';
 import pLimit from 'p-limit';
-import { MAX_WEBHOOK_ITEMS } from '../../items/body/json-lines.ts';
+import { MAX_WEBHOOK_ITEMS } from '../../model/body/json-lines.ts';
 import {
   contentDiffersSoon,
   formInSlices,
@@ -12,25 +12,25 @@ import {
   lengthOf,
   type NewItem,
   prepareIdentity,
-} from '../../items/content.ts';
-import { ServiceFailure } from '../../items/errors.ts';
-import type { Item } from '../../items/item.ts';
-import { prepareOriginal, withPoster } from '../../items/original.ts';
-import { itemTokens } from '../../items/request-token.ts';
-import type { SaveOutcome, SaveRequest, Waiter } from '../../items/save.ts';
-import { inSpace } from '../../items/space.ts';
-import type { SaveMetricOutcome } from '../../observability/metrics.ts';
-import { giveTurn, inSlices, type Steps } from '../../slices.ts';
-import { importedItem, importedList } from '../../sources/imported-item.ts';
-import { insteadOf } from '../../sources/same-event.ts';
-import type { Source } from '../../sources/source-file.ts';
-import type { WebhookItem } from '../../sources/webhook-items.ts';
+} from '../../model/content.ts';
+import { ServiceFailure } from '../../model/errors.ts';
+import type { Item } from '../../model/item.ts';
+import { prepareOriginal, withPoster } from '../../model/original.ts';
+import { itemTokens } from '../../model/request-token.ts';
+import type { SaveOutcome, SaveRequest, Waiter } from '../../model/save.ts';
+import { inSpace } from '../../model/space.ts';
+import type { SaveMetricOutcome } from '../../lib/observability/metrics.ts';
+import { giveTurn, inSlices, type Steps } from '../../lib/slices.ts';
+import { importedItem, importedList } from '../../features/sources/imported-item.ts';
+import { insteadOf } from '../../features/sources/same-event.ts';
+import type { Source } from '../../features/sources/source-file.ts';
+import type { WebhookItem } from '../../features/sources/webhook-items.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { senderOfClient } from '../overload/senders.ts';
 import type { Preferences } from '../request/prefer.ts';
 import { toProblem } from '../response/error-handler.ts';
 import { ProblemError } from '../response/problems.ts';
-import { eventsToSave, formToSave, storedEvent, storedPost } from '../../old-digests/lookups.ts';
+import { eventsToSave, formToSave, storedEvent, storedPost } from '../../features/old-digests/lookups.ts';
 import { PART_EVENTS } from '../webhooks/save-each.ts';
 import {
   type BatchCounts,

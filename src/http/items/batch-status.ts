@@ -1,6 +1,6 @@
 // The status of a batch or stream as a whole. Many programs read nothing else, and forget their items after a 2xx.
 import type { FastifyRequest } from 'fastify';
-import { withMember } from '../../items/item.ts';
+import { withMember } from '../../model/item.ts';
 import type { Preferences } from '../request/prefer.ts';
 import {
   hasRetryAfter,

@@ -1,9 +1,9 @@
 // GET /v1/items/export: pages of items, oldest first, also with their requests and from all spaces.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { z } from 'zod';
-import type { Item } from '../../items/item.ts';
-import type { ListCursor } from '../../items/ports.ts';
-import { nameIn, SERVICE_SPACE, spaceOf } from '../../items/space.ts';
+import type { Item } from '../../model/item.ts';
+import type { ListCursor } from '../../model/ports.ts';
+import { nameIn, SERVICE_SPACE, spaceOf } from '../../model/space.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { onlyClientOf, READ_OWN, viewOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';

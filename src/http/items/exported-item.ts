@@ -1,16 +1,16 @@
 // An item with its space and its request, as a line of a complete export. Reading the line gives the same bytes again.
 import { z } from 'zod';
-import { clientName } from '../../access/key-file.ts';
-import { checkJsonSteps } from '../../items/body/json-check.ts';
-import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type Original } from '../../items/content.ts';
-import { onOneLine } from '../../items/item.ts';
-import { canonicalSteps } from '../../items/json/canonical-json.ts';
-import { decoded, encoded } from '../../items/long-text.ts';
-import { inSpace } from '../../items/space.ts';
-import type { Steps } from '../../slices.ts';
-import { MAX_RESTORED_BYTES, withSecretsOf } from '../../sources/item-secrets.ts';
-import { fitsStore, MAX_STORED_BODY_BYTES, OF_CONNECTION, withBody } from '../../sources/original.ts';
-import { prepareFrame } from '../../zstd.ts';
+import { clientName } from '../../features/auth/key-file.ts';
+import { checkJsonSteps } from '../../model/body/json-check.ts';
+import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type Original } from '../../model/content.ts';
+import { onOneLine } from '../../model/item.ts';
+import { canonicalSteps } from '../../model/json/canonical-json.ts';
+import { decoded, encoded } from '../../model/long-text.ts';
+import { inSpace } from '../../model/space.ts';
+import type { Steps } from '../../lib/slices.ts';
+import { MAX_RESTORED_BYTES, withSecretsOf } from '../../features/sources/item-secrets.ts';
+import { fitsStore, MAX_STORED_BODY_BYTES, OF_CONNECTION, withBody } from '../../features/sources/original.ts';
+import { prepareFrame } from '../../lib/zstd.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { MAX_BODY_BYTES, MAX_HEADER_BYTES } from '../limits/limits.ts';
 import type { ProblemError } from '../response/problems.ts';

@@ -1,10 +1,10 @@
 // Writes an item as a line of a complete export. exported-item.ts reads it.
 import { isUtf8 } from 'node:buffer';
-import type { Original } from '../../items/content.ts';
-import { type Item, onOneLine } from '../../items/item.ts';
-import { requestOf } from '../../items/original.ts';
-import { nameIn, spaceOf } from '../../items/space.ts';
-import { atOnce } from '../../slices.ts';
+import type { Original } from '../../model/content.ts';
+import { type Item, onOneLine } from '../../model/item.ts';
+import { requestOf } from '../../model/original.ts';
+import { nameIn, spaceOf } from '../../model/space.ts';
+import { atOnce } from '../../lib/slices.ts';
 import { escapedWith, type Piece, stringPieces } from '../response/long-response.ts';
 import { spellingIn } from './exported-item.ts';
 

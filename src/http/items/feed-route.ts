@@ -2,11 +2,11 @@
 import { finished, Readable } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
-import { ServiceFailure } from '../../items/errors.ts';
-import { isSavedBy, type Item, onOneLine } from '../../items/item.ts';
-import type { FeedEvent, FeedReader, FeedStart, ListCursor } from '../../items/ports.ts';
-import { inSpace, spaceOf } from '../../items/space.ts';
-import { giveTurn } from '../../slices.ts';
+import { ServiceFailure } from '../../model/errors.ts';
+import { isSavedBy, type Item, onOneLine } from '../../model/item.ts';
+import type { FeedEvent, FeedReader, FeedStart, ListCursor } from '../../model/ports.ts';
+import { inSpace, spaceOf } from '../../model/space.ts';
+import { giveTurn } from '../../lib/slices.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { onlyClientOf, READ_OWN, viewOf } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';

@@ -1,16 +1,16 @@
 // POST /v1/items/batch/import: what it adds to a stream of saves, and who may ask for that.
 import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
-import { SETUP_SCOPE } from '../../access/key-file.ts';
-import { formInSlices } from '../../items/content.ts';
-import type { Item } from '../../items/item.ts';
-import { withPoster } from '../../items/original.ts';
-import { nameIn, spaceOf } from '../../items/space.ts';
-import { inSlices, type Steps } from '../../slices.ts';
-import { typeHeaderOf } from '../../sources/imported-item.ts';
-import type { Source } from '../../sources/source.ts';
-import { meetsAll } from '../../subscriptions/item-filter.ts';
-import { passesFilter } from '../../subscriptions/selection.ts';
+import { SETUP_SCOPE } from '../../features/auth/key-file.ts';
+import { formInSlices } from '../../model/content.ts';
+import type { Item } from '../../model/item.ts';
+import { withPoster } from '../../model/original.ts';
+import { nameIn, spaceOf } from '../../model/space.ts';
+import { inSlices, type Steps } from '../../lib/slices.ts';
+import { typeHeaderOf } from '../../features/sources/imported-item.ts';
+import type { Source } from '../../features/sources/source.ts';
+import { meetsAll } from '../../features/delivery/item-filter.ts';
+import { passesFilter } from '../../features/delivery/selection.ts';
 import { spaceIn } from '../access/authentication.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { MAX_BODY_BYTES, MAX_EXPORTED_LINE_BYTES, MAX_HEADER_BYTES } from '../limits/limits.ts';

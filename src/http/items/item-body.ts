@@ -1,9 +1,9 @@
 // Reads posted items: single ones, and those of a batch in one JSON body.
 import { z } from 'zod';
-import { JsonValue } from '../../items/body/json-value.ts';
-import { type Content, EncodedContent, type NewItem, NO_DETAILS } from '../../items/content.ts';
-import { charactersOf } from '../../items/json/parse-in-steps.ts';
-import type { Steps } from '../../slices.ts';
+import { JsonValue } from '../../model/body/json-value.ts';
+import { type Content, EncodedContent, type NewItem, NO_DETAILS } from '../../model/content.ts';
+import { charactersOf } from '../../model/json/parse-in-steps.ts';
+import type { Steps } from '../../lib/slices.ts';
 import { MAX_BATCH_ITEMS } from '../limits/limits.ts';
 import { isBlank, notJson } from '../request/malformed.ts';
 import { parseBody, pointerTo } from '../request/validation.ts';

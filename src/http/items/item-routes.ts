@@ -10,16 +10,16 @@ import {
   eventWith,
   identityOf,
   type NewItem,
-} from '../../items/content.ts';
-import type { ExpiredItem, Item } from '../../items/item.ts';
-import { formatItemId, parseItemId } from '../../items/log-id.ts';
-import type { ListCursor, ListOrder } from '../../items/ports.ts';
-import { inSpace, sourceCalled, spaceOf } from '../../items/space.ts';
-import type { EraseMetricOutcome } from '../../observability/metrics.ts';
+} from '../../model/content.ts';
+import type { ExpiredItem, Item } from '../../model/item.ts';
+import { formatItemId, parseItemId } from '../../model/log-id.ts';
+import type { ListCursor, ListOrder } from '../../model/ports.ts';
+import { inSpace, sourceCalled, spaceOf } from '../../model/space.ts';
+import type { EraseMetricOutcome } from '../../lib/observability/metrics.ts';
 import { audit } from '../access/audit.ts';
 import { findVisible, rejectInSpace, sourceOf, spaceIn } from '../access/authentication.ts';
 import { ifCertainlyOwn, onlyClientOf, READ_OWN, unlessOfOthers, viewOf } from '../access/own-items.ts';
-import { inSlices } from '../../slices.ts';
+import { inSlices } from '../../lib/slices.ts';
 import type { AppDeps } from '../app-deps.ts';
 import type { BodyOf, RestOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/item-schemas.ts';
@@ -29,7 +29,7 @@ import { parseQuery } from '../request/validation.ts';
 import { bodyOf, etagOfPieces, jsonPieces, separated } from '../response/long-response.ts';
 import { ProblemError } from '../response/problems.ts';
 import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown } from '../response/responses.ts';
-import { storedPost } from '../../old-digests/lookups.ts';
+import { storedPost } from '../../features/old-digests/lookups.ts';
 import { exportRoute } from './export-route.ts';
 import { readLookupSteps } from './item-body.ts';
 

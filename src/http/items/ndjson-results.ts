@@ -1,5 +1,5 @@
 // Formats the results of a stream: one for each line, or only those that need attention, and totals.
-import { onOneLine } from '../../items/item.ts';
+import { onOneLine } from '../../model/item.ts';
 import type { ProblemError } from '../response/problems.ts';
 import { type BatchCounts, type BatchResult, doubtOf, failureResult, resultJson } from './batch-result.ts';
 

@@ -1,6 +1,6 @@
 // Saves lines while they arrive, and sends a result for each: in order, in bounded memory, at the pace of the slower end.
 import type { Readable, Writable } from 'node:stream';
-import { giveTurn, inSlices } from '../../slices.ts';
+import { giveTurn, inSlices } from '../../lib/slices.ts';
 import { MAX_BODY_BYTES, STREAM_IDLE_MS, STREAM_UNREAD_MS } from '../limits/limits.ts';
 import { ProblemError } from '../response/problems.ts';
 import {

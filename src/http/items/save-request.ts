@@ -1,18 +1,18 @@
 // What all routes that save have in common: the request to the save queue, and the records of its outcome.
 import type { FastifyRequest } from 'fastify';
-import { type Caller, readsOnlyOwn } from '../../access/keyring.ts';
-import type { NewItem } from '../../items/content.ts';
-import { hiddenItem, isSavedBy, withoutOrigin } from '../../items/item.ts';
-import type { RequestToken } from '../../items/request-token.ts';
-import type { SaveOutcome, SaveRequest, StoredOutcome, Waiter } from '../../items/save.ts';
-import type { SAVE_MODES, SaveMetricOutcome } from '../../observability/metrics.ts';
+import { type Caller, readsOnlyOwn } from '../../features/auth/keyring.ts';
+import type { NewItem } from '../../model/content.ts';
+import { hiddenItem, isSavedBy, withoutOrigin } from '../../model/item.ts';
+import type { RequestToken } from '../../model/request-token.ts';
+import type { SaveOutcome, SaveRequest, StoredOutcome, Waiter } from '../../model/save.ts';
+import type { SAVE_MODES, SaveMetricOutcome } from '../../lib/observability/metrics.ts';
 import { audit } from '../access/audit.ts';
 import { sourceOf } from '../access/authentication.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { attemptIdOf, idempotencyKeyOf } from '../request/request-headers.ts';
 import { ProblemError } from '../response/problems.ts';
 import { saveTraceOf } from '../server/request-trace.ts';
-import { storedPost } from '../../old-digests/lookups.ts';
+import { storedPost } from '../../features/old-digests/lookups.ts';
 import type { SentItem } from './item-body.ts';
 
 /** The client and the ids that identify a retry. Throws a `bad-request` problem for an invalid header. */

@@ -1,10 +1,10 @@
-// POST /v1/items: saves one item. `saveItem` queues it, and redis/save/save-store.ts then takes its lock and runs the script.
+// POST /v1/items: saves one item. `saveItem` queues it, and features/items/redis/save/save-store.ts then takes its lock and runs the script.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { identityOf, prepareIdentity } from '../../items/content.ts';
-import { type ExpiredItem, type Item, itemBytes, itemJson, withMember } from '../../items/item.ts';
-import { requestToken } from '../../items/request-token.ts';
-import type { SaveOutcome } from '../../items/save.ts';
-import { inSlices } from '../../slices.ts';
+import { identityOf, prepareIdentity } from '../../model/content.ts';
+import { type ExpiredItem, type Item, itemBytes, itemJson, withMember } from '../../model/item.ts';
+import { requestToken } from '../../model/request-token.ts';
+import type { SaveOutcome } from '../../model/save.ts';
+import { inSlices } from '../../lib/slices.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { awaitTurn, senderOfClient } from '../overload/senders.ts';
 import { hasRandomKey, preferenceApplied, readPreferences } from '../request/prefer.ts';

@@ -1,6 +1,6 @@
 // Reads the JSON of a request in steps, and only as far as somebody asks. The bytes must be valid UTF-8.
-import { checkJsonSteps, type Outline, skipSpace } from '../../items/body/json-check.ts';
-import type { Steps } from '../../slices.ts';
+import { checkJsonSteps, type Outline, skipSpace } from '../../model/body/json-check.ts';
+import type { Steps } from '../../lib/slices.ts';
 import { isBlank, notJson } from '../request/malformed.ts';
 import { ProblemError } from '../response/problems.ts';
 

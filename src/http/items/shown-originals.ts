@@ -1,6 +1,6 @@
 // Limits how much larger than its request the response to a batch or stream can be. A short line can repeat the deduplication key of a large item.
-import { lengthOf, type NewItem } from '../../items/content.ts';
-import { contentJson } from '../../items/item.ts';
+import { lengthOf, type NewItem } from '../../model/content.ts';
+import { contentJson } from '../../model/item.ts';
 import type { ItemOutcome } from './batch-result.ts';
 
 /** An original that is at most this much longer than the sent item is always shown. */

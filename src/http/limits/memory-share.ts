@@ -1,6 +1,6 @@
 // Limits the memory that slow clients use: bodies that arrive slowly and responses that are read slowly.
 import type { FastifyInstance } from 'fastify';
-import { ServiceFailure } from '../../items/errors.ts';
+import { ServiceFailure } from '../../model/errors.ts';
 import type { Check } from '../checks.ts';
 import { MAX_BODY_BYTES, RESPONSE_TIMEOUT_MS } from './limits.ts';
 

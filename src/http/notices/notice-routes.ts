@@ -1,6 +1,6 @@
 // POST /v1/notices/test saves a harmless notice. GET /v1/notices/outage tells the push workers what cannot be saved.
 import type { FastifyInstance } from 'fastify';
-import { PUSH_CALLER } from '../../access/keyring.ts';
+import { PUSH_CALLER } from '../../features/auth/keyring.ts';
 import { unlessPush } from '../access/authentication.ts';
 import { rejectOtherWebsites } from '../access/other-websites.ts';
 import type { AppDeps } from '../app-deps.ts';

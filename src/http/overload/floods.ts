@@ -1,9 +1,9 @@
 // Notices a flood of requests that fail verification. Until it ends, the requests to that source take turns to be verified.
 import type { IncomingHttpHeaders } from 'node:http';
-import { fieldOf } from '../../sources/signing/auth-scheme.ts';
-import { MAX_SOURCES } from '../../sources/source-schema.ts';
-import type { Source } from '../../sources/source.ts';
-import { spellingsOf } from '../../sources/webhook.ts';
+import { fieldOf } from '../../features/sources/signing/auth-scheme.ts';
+import { MAX_SOURCES } from '../../features/sources/source-schema.ts';
+import type { Source } from '../../features/sources/source.ts';
+import { spellingsOf } from '../../features/sources/webhook.ts';
 import { TokenBuckets } from '../limits/token-buckets.ts';
 import type { Sender } from './turns.ts';
 

@@ -2,8 +2,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { unescape } from 'node:querystring';
 import type { FastifyInstance } from 'fastify';
-import { costOfBytes } from '../../items/fair-queue.ts';
-import type { Source } from '../../sources/source.ts';
+import { costOfBytes } from '../../features/items/fair-queue.ts';
+import type { Source } from '../../features/sources/source.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { MAX_BODY_BYTES } from '../limits/limits.ts';
 import { requestIdOf } from '../request/request-headers.ts';

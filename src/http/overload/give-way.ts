@@ -1,8 +1,8 @@
 // Slows pushes down while webhooks wait. An event that is pushed later is only late, and a refused one can be lost.
 import { setTimeout } from 'node:timers/promises';
-import { MAX_GIVE_WAY_MS } from '../../evidence/busy.ts';
-import { SERVICE_SPACE } from '../../items/space.ts';
-import type { Consumer } from '../../subscriptions/subscription-file.ts';
+import { MAX_GIVE_WAY_MS } from '../../features/history/busy.ts';
+import { SERVICE_SPACE } from '../../model/space.ts';
+import type { Consumer } from '../../features/delivery/subscription-file.ts';
 import type { Turns } from './turns.ts';
 
 /** Pushes do not stop, so those of a quiet source are hardly late. */

@@ -1,7 +1,7 @@
 // Counts the 5xx that nginx sends by itself, and reports afterwards, in the metric of the instance's own responses.
 import type { IncomingMessage } from 'node:http';
 import type { FastifyInstance } from 'fastify';
-import type { CommonMetrics } from '../../observability/common-metrics.ts';
+import type { CommonMetrics } from '../../lib/observability/common-metrics.ts';
 import { labelsOf, PROXY_ERRORS, UNKNOWN_ROUTE } from '../server/request-log.ts';
 import { routedUrl } from '../webhooks/sub-path.ts';
 

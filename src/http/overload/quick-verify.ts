@@ -1,11 +1,11 @@
 // Rejects a wrong signature before Fastify sees the request. That is cheap enough to find a real sender within a flood.
 import type { IncomingMessage } from 'node:http';
-import { inSpace } from '../../items/space.ts';
-import { isSignature } from '../../sources/signing/auth-scheme.ts';
-import { hasSlot } from '../../sources/signing/template.ts';
-import { verify } from '../../sources/signing/verify.ts';
-import type { Source } from '../../sources/source.ts';
-import { bodyOf, type Webhook } from '../../sources/webhook.ts';
+import { inSpace } from '../../model/space.ts';
+import { isSignature } from '../../features/sources/signing/auth-scheme.ts';
+import { hasSlot } from '../../features/sources/signing/template.ts';
+import { verify } from '../../features/sources/signing/verify.ts';
+import type { Source } from '../../features/sources/source.ts';
+import { bodyOf, type Webhook } from '../../features/sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { type Described, noteRefusal } from '../webhooks/rejections.ts';
 import { queryOf } from '../webhooks/webhook-request.ts';

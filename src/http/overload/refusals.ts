@@ -1,9 +1,9 @@
 // Refuses requests, and counts refused webhooks for their source. In a burst, this runs more often than a save.
 import type { ServerResponse } from 'node:http';
-import { countsOfRefusal, type RefusalReason } from '../../evidence/refusals.ts';
-import { ServiceFailure } from '../../items/errors.ts';
-import { inSpace } from '../../items/space.ts';
-import type { Source } from '../../sources/source.ts';
+import { countsOfRefusal, type RefusalReason } from '../../features/history/refusals.ts';
+import { ServiceFailure } from '../../model/errors.ts';
+import { inSpace } from '../../model/space.ts';
+import type { Source } from '../../features/sources/source.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { toProblem } from '../response/error-handler.ts';
 import { type Problem, problemBody, PROBLEMS } from '../response/problems.ts';

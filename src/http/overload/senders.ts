@@ -1,7 +1,7 @@
 // How long the requests of a source or an API client may wait for their turn, see turns.ts.
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { costOfBytes } from '../../items/fair-queue.ts';
-import type { Source } from '../../sources/source.ts';
+import { costOfBytes } from '../../features/items/fair-queue.ts';
+import type { Source } from '../../features/sources/source.ts';
 import { clientOf } from '../limits/rate-limit.ts';
 import { TOO_MANY } from './refusals.ts';
 import type { Sender, Turns } from './turns.ts';

@@ -1,5 +1,5 @@
 // The `rateLimit` of each source.
-import type { Source } from '../../sources/source.ts';
+import type { Source } from '../../features/sources/source.ts';
 import { OverLimit } from '../limits/rate-limit.ts';
 import { TokenBuckets } from '../limits/token-buckets.ts';
 

@@ -2,7 +2,7 @@
 //
 // Each iteration of the event loop begins only a little work. So all requests are read as they come, and none waits unseen in the
 // kernel, where nobody could refuse it or let another sender pass.
-import { FairQueue, type Lane } from '../../items/fair-queue.ts';
+import { FairQueue, type Lane } from '../../features/items/fair-queue.ts';
 import { Overloads } from './overloads.ts';
 import { OVERLOAD_AFTER_MS, Pace } from './pace.ts';
 

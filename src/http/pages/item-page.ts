@@ -1,8 +1,8 @@
 // /item: subscriptions and items on pages that need no JavaScript. Browsers ask for the API key as a password.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { formatItemId, type ItemPosition, parseItemId } from '../../items/log-id.ts';
-import { compact } from '../../items/original.ts';
-import { fieldIn } from '../../search/form-field.ts';
+import { formatItemId, type ItemPosition, parseItemId } from '../../model/log-id.ts';
+import { compact } from '../../model/original.ts';
+import { fieldIn } from '../../features/search/form-field.ts';
 import { spaceIn } from '../access/authentication.ts';
 import { reachedAt } from '../access/forwarded.ts';
 import { rejectFormsOfOtherWebsites } from '../access/other-websites.ts';

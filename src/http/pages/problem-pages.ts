@@ -1,6 +1,6 @@
 // A page for each problem at the URL in its `type`, and their index.
 import type { FastifyInstance } from 'fastify';
-import { manualPath } from '../../status/manual-links.ts';
+import { manualPath } from '../../features/status/manual-links.ts';
 import { PROBLEMS, type ProblemCode, ProblemError } from '../response/problems.ts';
 import type { FixedResponse } from '../response/responses.ts';
 import { escaped, fixedPage, plainPage, sendNoSuchPage, tableWith } from './page.ts';

@@ -1,7 +1,7 @@
 // GET /status: the overview of the console. GET /status/events: its data, once a second as server-sent events.
 import { finished, Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
-import type { Watch } from '../../status/aggregator.ts';
+import type { Watch } from '../../features/status/aggregator.ts';
 import { checkHost } from '../access/known-hosts.ts';
 import type { StatusDeps } from '../app-deps.ts';
 import { installChecks } from '../checks.ts';

@@ -2,8 +2,8 @@
 import { finished, type Readable, Transform } from 'node:stream';
 import zlib from 'node:zlib';
 import type { FastifyRequest } from 'fastify';
-import { isCharsetLabel } from '../../items/body/media-type.ts';
-import { whyNoBrotli } from '../../node-version.ts';
+import { isCharsetLabel } from '../../model/body/media-type.ts';
+import { whyNoBrotli } from '../../lib/node-version.ts';
 import { ProblemError } from '../response/problems.ts';
 import { ZstdFrames } from './zstd-frames.ts';
 

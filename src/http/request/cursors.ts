@@ -1,8 +1,8 @@
 // Cursors as text. Clients in a space get encrypted ones, because the positions would reveal when other spaces saved items.
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
-import { decodeCursor, encodeCursor } from '../../items/list-cursor.ts';
-import { earliest, idOf, type LogId, positionOf, type StreamPosition } from '../../items/log-id.ts';
-import type { ListCursor } from '../../items/ports.ts';
+import { decodeCursor, encodeCursor } from '../../model/list-cursor.ts';
+import { earliest, idOf, type LogId, positionOf, type StreamPosition } from '../../model/log-id.ts';
+import type { ListCursor } from '../../model/ports.ts';
 import { ProblemError } from '../response/problems.ts';
 
 export type Cursors = {

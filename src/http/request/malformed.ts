@@ -1,6 +1,6 @@
 // Says where a body or line stops being JSON or UTF-8. It quotes nothing, because problems are logged.
 import { isUtf8 } from 'node:buffer';
-import { jsonErrorOffset, skipSpace } from '../../items/body/json-check.ts';
+import { jsonErrorOffset, skipSpace } from '../../model/body/json-check.ts';
 import { ProblemError } from '../response/problems.ts';
 
 const LINE_FEED = 0x0a;

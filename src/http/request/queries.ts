@@ -1,7 +1,7 @@
 // The query parameters. A list takes `cursor` and responds with `nextCursor`. known-parameters.ts deals with other names.
 import { z } from 'zod';
-import { MAX_CURSOR_LENGTH } from '../../items/list-cursor.ts';
-import { parseItemId } from '../../items/log-id.ts';
+import { MAX_CURSOR_LENGTH } from '../../model/list-cursor.ts';
+import { parseItemId } from '../../model/log-id.ts';
 import { NO_CURSOR } from './cursors.ts';
 
 const DEFAULT_LIMIT = 50;

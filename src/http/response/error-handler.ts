@@ -1,7 +1,7 @@
 // Converts every error into a problem, and decides its status.
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { ArchiveFailure, ServiceFailure } from '../../items/errors.ts';
-import { SetupRefusal } from '../../setup/refusal.ts';
+import { ArchiveFailure, ServiceFailure } from '../../model/errors.ts';
+import { SetupRefusal } from '../../features/setup/refusal.ts';
 import type { Check } from '../checks.ts';
 import { MAX_BODY_BYTES } from '../limits/limits.ts';
 import { ProblemError, sendProblem } from './problems.ts';

@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
-import { type ExpiredItem, type Item, itemPieces, joinPieces } from '../../items/item.ts';
-import { inJsonString } from '../../items/long-text.ts';
-import { giveTurn, type Steps } from '../../slices.ts';
+import { type ExpiredItem, type Item, itemPieces, joinPieces } from '../../model/item.ts';
+import { inJsonString } from '../../model/long-text.ts';
+import { giveTurn, type Steps } from '../../lib/slices.ts';
 import { RESPONSE_TIMEOUT_MS } from '../limits/limits.ts';
 import type { MemoryShare } from '../limits/memory-share.ts';
 

@@ -1,6 +1,6 @@
 // All problem responses (RFC 9457), and the error that carries one.
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { type ExpiredItem, type Item, itemPieces, joinPieces } from '../../items/item.ts';
+import { type ExpiredItem, type Item, itemPieces, joinPieces } from '../../model/item.ts';
 
 const kindOf = (status: number, title: string, advice: string) => ({ status, title, advice });
 

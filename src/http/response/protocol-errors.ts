@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { FastifyInstance, FastifyReply } from 'fastify';
-import type { Logger } from '../../observability/logger.ts';
+import type { Logger } from '../../lib/observability/logger.ts';
 import type { Check } from '../checks.ts';
 import { HEADERS_TIMEOUT_MS, LINGER_MS, MAX_HEADER_BYTES, MAX_HEADERS, REQUEST_TIMEOUT_MS } from '../limits/limits.ts';
 import { requestIdOf } from '../request/request-headers.ts';

@@ -1,8 +1,8 @@
 // Logs and measures each request.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { PUSH_CALLER } from '../../access/keyring.ts';
-import type { CommonMetrics } from '../../observability/common-metrics.ts';
-import type { Logger } from '../../observability/logger.ts';
+import { PUSH_CALLER } from '../../features/auth/keyring.ts';
+import type { CommonMetrics } from '../../lib/observability/common-metrics.ts';
+import type { Logger } from '../../lib/observability/logger.ts';
 import type { BatchCounts } from '../items/batch-result.ts';
 import type { Problem } from '../response/problems.ts';
 import { endTrace } from './request-trace.ts';

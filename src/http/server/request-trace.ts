@@ -1,7 +1,7 @@
 // Starts and ends the traces of requests.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import type { SaveTrace } from '../../items/save.ts';
-import type { RequestSpan, SpanTracer } from '../../observability/tracing-spans.ts';
+import type { SaveTrace } from '../../model/save.ts';
+import type { RequestSpan, SpanTracer } from '../../lib/observability/tracing-spans.ts';
 import type { Check } from '../checks.ts';
 
 declare module 'fastify' {

@@ -1,7 +1,7 @@
 // Asks the store before a request is told that a name does not exist: another instance may have stored it just now.
 import { callbackify } from 'node:util';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { waitAtMost } from '../../timeout.ts';
+import { waitAtMost } from '../../lib/timeout.ts';
 import type { AppDeps, SetupDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
 

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import type { FastifyInstance } from 'fastify';
 import { z } from 'zod';
-import { PUSH_CALLER } from '../../access/keyring.ts';
+import { PUSH_CALLER } from '../../features/auth/keyring.ts';
 import { unlessPush } from '../access/authentication.ts';
 import type { AppDeps, SetupDeps } from '../app-deps.ts';
 import type * as schemas from '../contract/setup-schemas.ts';

@@ -1,5 +1,5 @@
 // Validates the body of PUT …/secrets.
-import { type NewSecrets, newSecrets, replacesSecrets } from '../../setup/next-secrets.ts';
+import { type NewSecrets, newSecrets, replacesSecrets } from '../../features/setup/next-secrets.ts';
 import { nullFieldsOf, nullProblem } from '../request/null-fields.ts';
 import { parseBody } from '../request/validation.ts';
 

@@ -1,8 +1,8 @@
 // Decides who may set up: a key with the scope, or without API keys somebody at this machine.
 import type { FastifyRequest } from 'fastify';
-import { commandName } from '../../access/command-name.ts';
-import { SETUP_SCOPE } from '../../access/key-file.ts';
-import { PUSH_HEADER } from '../../access/keyring.ts';
+import { commandName } from '../../features/auth/command-name.ts';
+import { SETUP_SCOPE } from '../../features/auth/key-file.ts';
+import { PUSH_HEADER } from '../../features/auth/keyring.ts';
 import { hasHeaderOfProxy, hopsOf } from '../access/forwarded.ts';
 import { trustedProxies } from '../access/trusted-proxy.ts';
 import type { AppDeps } from '../app-deps.ts';

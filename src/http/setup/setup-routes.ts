@@ -1,16 +1,16 @@
 // /v1/setup: creates, reads, changes and deletes the sources and subscriptions that the service stores.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
-import { SETUP_SCOPE } from '../../access/key-file.ts';
-import { FileError, jsonIn } from '../../config/json-file.ts';
-import { requestToken } from '../../items/request-token.ts';
-import { objectIn } from '../../setup/definition.ts';
-import { type Author, type ChangeRequest, type ChangeResult, noEntry } from '../../setup/editor.ts';
-import { invalid, SetupRefusal } from '../../setup/refusal.ts';
-import { type Definition, type Kind, KINDS } from '../../setup/stored-entry.ts';
-import { type EntryView, fileView, storedView } from '../../setup/view.ts';
-import { SENDER_NAMES } from '../../sources/known-entries.ts';
-import { waitAtMost } from '../../timeout.ts';
+import { SETUP_SCOPE } from '../../features/auth/key-file.ts';
+import { FileError, jsonIn } from '../../lib/json-file/json-file.ts';
+import { requestToken } from '../../model/request-token.ts';
+import { objectIn } from '../../features/setup/definition.ts';
+import { type Author, type ChangeRequest, type ChangeResult, noEntry } from '../../features/setup/editor.ts';
+import { invalid, SetupRefusal } from '../../features/setup/refusal.ts';
+import { type Definition, type Kind, KINDS } from '../../features/setup/stored-entry.ts';
+import { type EntryView, fileView, storedView } from '../../features/setup/view.ts';
+import { SENDER_NAMES } from '../../features/sources/known-entries.ts';
+import { waitAtMost } from '../../lib/timeout.ts';
 import { audit } from '../access/audit.ts';
 import { sourceOf } from '../access/authentication.ts';
 import type { AppDeps, SetupDeps } from '../app-deps.ts';

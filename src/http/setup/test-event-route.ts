@@ -1,11 +1,11 @@
 // POST /v1/setup/sources/{name}/test: saves a signed test event. That forges one, so it needs the right to set up.
 import { hash, randomUUID } from 'node:crypto';
 import type { FastifyInstance, RouteShorthandOptions } from 'fastify';
-import { inSpace } from '../../items/space.ts';
-import type { Source } from '../../sources/source.ts';
-import { TEST_TYPE, testEventFor } from '../../sources/test-event.ts';
-import { itemsOf } from '../../sources/webhook-items.ts';
-import { waitAtMost } from '../../timeout.ts';
+import { inSpace } from '../../model/space.ts';
+import type { Source } from '../../features/sources/source.ts';
+import { TEST_TYPE, testEventFor } from '../../features/sources/test-event.ts';
+import { itemsOf } from '../../features/sources/webhook-items.ts';
+import { waitAtMost } from '../../lib/timeout.ts';
 import { audit } from '../access/audit.ts';
 import type { AppDeps } from '../app-deps.ts';
 import type * as schemas from '../contract/setup-schemas.ts';

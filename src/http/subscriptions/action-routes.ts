@@ -1,14 +1,14 @@
 // Operators: send items again, park and drop them, and pause, move or delete a subscription. Each action is in the audit log.
 import { hash, randomUUID } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { type Mark, setMark } from '../../evidence/marks.ts';
-import type { Action } from '../../evidence/store.ts';
-import { comparePositions, formatItemId, type ItemPosition, parseItemId } from '../../items/log-id.ts';
-import { nameIn } from '../../items/space.ts';
-import type { ResendOptions } from '../../subscriptions/item-delivery.ts';
-import { wants } from '../../subscriptions/selection.ts';
-import type { Consumer } from '../../subscriptions/subscription-file.ts';
-import { waitAtMost } from '../../timeout.ts';
+import { type Mark, setMark } from '../../features/history/marks.ts';
+import type { Action } from '../../features/history/store.ts';
+import { comparePositions, formatItemId, type ItemPosition, parseItemId } from '../../model/log-id.ts';
+import { nameIn } from '../../model/space.ts';
+import type { ResendOptions } from '../../features/delivery/item-delivery.ts';
+import { wants } from '../../features/delivery/selection.ts';
+import type { Consumer } from '../../features/delivery/subscription-file.ts';
+import { waitAtMost } from '../../lib/timeout.ts';
 import { audit } from '../access/audit.ts';
 import { findInSpace } from '../access/authentication.ts';
 import { rejectOtherWebsites } from '../access/other-websites.ts';

@@ -1,8 +1,8 @@
 // POST …/content: the content of a large item that a push worker has pulled without it.
 import type { FastifyInstance } from 'fastify';
-import { requestOf } from '../../items/original.ts';
-import { spaceOf } from '../../items/space.ts';
-import { readReceipt } from '../../subscriptions/receipt.ts';
+import { requestOf } from '../../model/original.ts';
+import { spaceOf } from '../../model/space.ts';
+import { readReceipt } from '../../features/delivery/receipt.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { bodyOf, jsonPieces } from '../response/long-response.ts';
 import { ProblemError } from '../response/problems.ts';

@@ -1,6 +1,6 @@
 // Ends the pause that a 410 has begun, when somebody wants items to be sent again.
-import type { Deliveries } from '../../subscriptions/deliveries.ts';
-import { GONE } from '../../subscriptions/subscription-status.ts';
+import type { Deliveries } from '../../features/delivery/deliveries.ts';
+import { GONE } from '../../features/delivery/subscription-status.ts';
 
 /** Other pauses stay. */
 export async function continueAfterGone(name: string, { deliveries }: { deliveries: Deliveries }): Promise<void> {

@@ -1,10 +1,10 @@
 // Finds past items that a subscription would get, to try a changed filter before `seek`, and to replay a span of time.
-import { type ItemPosition, parseItemId } from '../../items/log-id.ts';
-import type { ItemStore, ListCursor } from '../../items/ports.ts';
-import { giveTurn } from '../../slices.ts';
-import type { Replayed } from '../../subscriptions/item-delivery.ts';
-import { decideSoon } from '../../subscriptions/selection.ts';
-import type { Consumer } from '../../subscriptions/subscription-file.ts';
+import { type ItemPosition, parseItemId } from '../../model/log-id.ts';
+import type { ItemStore, ListCursor } from '../../model/ports.ts';
+import { giveTurn } from '../../lib/slices.ts';
+import type { Replayed } from '../../features/delivery/item-delivery.ts';
+import { decideSoon } from '../../features/delivery/selection.ts';
+import type { Consumer } from '../../features/delivery/subscription-file.ts';
 
 const PAGE_ITEMS = 1_000;
 /** A long log is counted in several requests. */

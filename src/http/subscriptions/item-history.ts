@@ -1,8 +1,8 @@
 // One item: how often it was sent again, and what became of it in each subscription.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import type { Note } from '../../evidence/store.ts';
-import { notesFor } from '../../evidence/timeline.ts';
-import { JsonValue } from '../../items/body/json-value.ts';
+import type { Note } from '../../features/history/store.ts';
+import { notesFor } from '../../features/history/timeline.ts';
+import { JsonValue } from '../../model/body/json-value.ts';
 import {
   eventWith,
   Identity,
@@ -11,12 +11,12 @@ import {
   type NewItem,
   prepareIdentity,
   spareDigestOf,
-} from '../../items/content.ts';
-import type { ExpiredItem, Item } from '../../items/item.ts';
-import { formatItemId, type ItemPosition, parseItemId } from '../../items/log-id.ts';
-import { spaceOf } from '../../items/space.ts';
-import { dueMsWithDelay } from '../../subscriptions/delay.ts';
-import type { ItemDelivery } from '../../subscriptions/item-delivery.ts';
+} from '../../model/content.ts';
+import type { ExpiredItem, Item } from '../../model/item.ts';
+import { formatItemId, type ItemPosition, parseItemId } from '../../model/log-id.ts';
+import { spaceOf } from '../../model/space.ts';
+import { dueMsWithDelay } from '../../features/delivery/delay.ts';
+import type { ItemDelivery } from '../../features/delivery/item-delivery.ts';
 import { findInSpace, findVisible, spaceIn } from '../access/authentication.ts';
 import { ifCertainlyOwn, onlyClientOf, READ_OWN, seesRepeatsOf, unlessOfOthers } from '../access/own-items.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';

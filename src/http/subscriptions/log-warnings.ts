@@ -1,8 +1,8 @@
 // Writes the warnings about subscriptions to the log, each once for each version of the file.
-import type { Logger } from '../../observability/logger.ts';
-import { PollLoop } from '../../poll-loop.ts';
-import type { Consumer } from '../../subscriptions/subscription-file.ts';
-import type { SubscriptionWarnings } from '../../subscriptions/subscription-warnings.ts';
+import type { Logger } from '../../lib/observability/logger.ts';
+import { PollLoop } from '../../lib/poll-loop.ts';
+import type { Consumer } from '../../features/delivery/subscription-file.ts';
+import type { SubscriptionWarnings } from '../../features/delivery/subscription-warnings.ts';
 
 const INTERVAL_MS = 2_000;
 

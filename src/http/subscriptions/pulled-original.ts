@@ -1,10 +1,10 @@
 // The request that an item came with, for workers that pass it on.
 import type { FastifyRequest } from 'fastify';
-import { PUSH_CALLER } from '../../access/keyring.ts';
-import { type Item, itemJson, itemPieces, withMember } from '../../items/item.ts';
-import { requestOf } from '../../items/original.ts';
-import type { PulledOriginal } from '../../outgoing/pulled-items.ts';
-import type { DeferredBytes } from '../../subscriptions/deferred-content.ts';
+import { PUSH_CALLER } from '../../features/auth/keyring.ts';
+import { type Item, itemJson, itemPieces, withMember } from '../../model/item.ts';
+import { requestOf } from '../../model/original.ts';
+import type { PulledOriginal } from '../../features/push-request/pulled-items.ts';
+import type { DeferredBytes } from '../../features/delivery/deferred-content.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { sourceOfItem } from '../webhooks/shown-item.ts';
 

@@ -1,7 +1,7 @@
 // Delivers the items of a span of time again, and leaves the position of the subscription where it is.
-import { MAX_WAITING } from '../../subscriptions/deliveries.ts';
-import type { Replayed } from '../../subscriptions/item-delivery.ts';
-import type { Consumer } from '../../subscriptions/subscription-file.ts';
+import { MAX_WAITING } from '../../features/delivery/deliveries.ts';
+import type { Replayed } from '../../features/delivery/item-delivery.ts';
+import type { Consumer } from '../../features/delivery/subscription-file.ts';
 import type { AppDeps, SubscriptionDeps } from '../app-deps.ts';
 import { ProblemError } from '../response/problems.ts';
 import { countMatches } from './count-matches.ts';

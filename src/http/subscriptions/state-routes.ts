@@ -1,11 +1,11 @@
 // Operators: what each subscription has left to do, and its parked items.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { PUSH_CALLER } from '../../access/keyring.ts';
-import { failuresOf } from '../../evidence/error-groups.ts';
-import { statusIn } from '../../evidence/error-pattern.ts';
-import { formatItemId } from '../../items/log-id.ts';
-import { BUSY_HEADER } from '../../status/load-watch.ts';
-import type { ParkedItem } from '../../subscriptions/deliveries.ts';
+import { PUSH_CALLER } from '../../features/auth/keyring.ts';
+import { failuresOf } from '../../features/history/error-groups.ts';
+import { statusIn } from '../../features/history/error-pattern.ts';
+import { formatItemId } from '../../model/log-id.ts';
+import { BUSY_HEADER } from '../../features/status/load-watch.ts';
+import type { ParkedItem } from '../../features/delivery/deliveries.ts';
 import { READ_OWN } from '../access/own-items.ts';
 import type { BodyOf, RestOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/subscription-schemas.ts';

@@ -1,10 +1,10 @@
 // Finds the subscription of a request.
 import type { FastifyRequest } from 'fastify';
-import { mayUse, PUSH_CALLER } from '../../access/keyring.ts';
-import { seriesOf } from '../../evidence/attempts.ts';
-import type { Series } from '../../evidence/store.ts';
-import { SERVICE_SPACE } from '../../items/space.ts';
-import type { Consumer } from '../../subscriptions/subscription-file.ts';
+import { mayUse, PUSH_CALLER } from '../../features/auth/keyring.ts';
+import { seriesOf } from '../../features/history/attempts.ts';
+import type { Series } from '../../features/history/store.ts';
+import { SERVICE_SPACE } from '../../model/space.ts';
+import type { Consumer } from '../../features/delivery/subscription-file.ts';
 import type { SubscriptionDeps } from '../app-deps.ts';
 import { isOperator, spaceIn } from '../access/authentication.ts';
 import { ProblemError } from '../response/problems.ts';

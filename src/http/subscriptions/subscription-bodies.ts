@@ -1,11 +1,11 @@
 // The request bodies of subscription routes.
 import { z } from 'zod';
-import { MAX_ANSWER_LENGTH } from '../../evidence/attempts.ts';
-import { hasMoreValues } from '../../items/json/json-scan.ts';
-import { CONTENT_PARTS } from '../../subscriptions/deferred-content.ts';
-import type { HaltEnd } from '../../subscriptions/deliveries.ts';
-import { MAX_RECEIPT_LENGTH } from '../../subscriptions/receipt.ts';
-import { deliveryStart, duration, MAX_LEASE_SECONDS, MAX_PAUSE_MS } from '../../subscriptions/subscription-file.ts';
+import { MAX_ANSWER_LENGTH } from '../../features/history/attempts.ts';
+import { hasMoreValues } from '../../model/json/json-scan.ts';
+import { CONTENT_PARTS } from '../../features/delivery/deferred-content.ts';
+import type { HaltEnd } from '../../features/delivery/deliveries.ts';
+import { MAX_RECEIPT_LENGTH } from '../../features/delivery/receipt.ts';
+import { deliveryStart, duration, MAX_LEASE_SECONDS, MAX_PAUSE_MS } from '../../features/delivery/subscription-file.ts';
 import { readJson } from '../items/item-body.ts';
 import { itemPosition } from '../request/queries.ts';
 import { parseBody } from '../request/validation.ts';

@@ -1,6 +1,6 @@
 // All routes of subscriptions.
 import type { FastifyInstance } from 'fastify';
-import { SubscriptionWarnings } from '../../subscriptions/subscription-warnings.ts';
+import { SubscriptionWarnings } from '../../features/delivery/subscription-warnings.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { errorRoutes } from '../evidence/error-routes.ts';
 import { sentRequestRoute } from '../evidence/sent-request-route.ts';

@@ -1,8 +1,8 @@
 // PUT /v1/receivers/token: the push workers share their encrypted OAuth 2 tokens, and have no access to Redis.
 import type { FastifyInstance } from 'fastify';
 import { z } from 'zod';
-import { PUSH_CALLER } from '../../access/keyring.ts';
-import { localTokenSlots, MAX_SLOT_SECONDS } from '../../subscriptions/token-slots.ts';
+import { PUSH_CALLER } from '../../features/auth/keyring.ts';
+import { localTokenSlots, MAX_SLOT_SECONDS } from '../../features/delivery/token-slots.ts';
 import type { SubscriptionDeps } from '../app-deps.ts';
 import type * as schemas from '../contract/subscription-schemas.ts';
 import { sendFresh } from '../evidence/responses.ts';

@@ -1,7 +1,7 @@
 // Keeps the requests that were neither an event nor a rejected webhook, so that people see if an event was taken for a check.
 import type { FastifyRequest } from 'fastify';
-import { inSpace } from '../../items/space.ts';
-import type { Source } from '../../sources/source.ts';
+import { inSpace } from '../../model/space.ts';
+import type { Source } from '../../features/sources/source.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { describeRequest } from './rejections.ts';
 

@@ -1,14 +1,14 @@
 // Keeps a webhook with a wrong signature, so that it can be accepted when the secret is corrected.
 import { hash } from 'node:crypto';
-import type { NotKeptReason } from '../../evidence/kept-store.ts';
-import { inSpace } from '../../items/space.ts';
-import { packWebhook } from '../../sources/kept-webhook.ts';
-import { otherFormatOf, ownSignatureOf } from '../../sources/signature-format.ts';
-import { isPresent } from '../../sources/signing/signed-text.ts';
-import { looksSigned, type Verifier } from '../../sources/signing/verify.ts';
-import { isSignature } from '../../sources/signing/auth-scheme.ts';
-import type { Source } from '../../sources/source.ts';
-import type { Webhook } from '../../sources/webhook.ts';
+import type { NotKeptReason } from '../../features/rejected/kept-store.ts';
+import { inSpace } from '../../model/space.ts';
+import { packWebhook } from '../../features/sources/kept-webhook.ts';
+import { otherFormatOf, ownSignatureOf } from '../../features/sources/signature-format.ts';
+import { isPresent } from '../../features/sources/signing/signed-text.ts';
+import { looksSigned, type Verifier } from '../../features/sources/signing/verify.ts';
+import { isSignature } from '../../features/sources/signing/auth-scheme.ts';
+import type { Source } from '../../features/sources/source.ts';
+import type { Webhook } from '../../features/sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { MAX_BODY_BYTES } from '../limits/limits.ts';
 import { isAlwaysNew } from './webhook-save.ts';

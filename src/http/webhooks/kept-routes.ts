@@ -1,7 +1,7 @@
 // /v1/sources/{source}/kept: accepts or discards the rejected webhooks that a source has kept. No route returns one.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { z } from 'zod';
-import { inSpace } from '../../items/space.ts';
+import { inSpace } from '../../model/space.ts';
 import { audit } from '../access/audit.ts';
 import { rejectOtherWebsites } from '../access/other-websites.ts';
 import type { AppDeps } from '../app-deps.ts';

@@ -1,9 +1,9 @@
 // How many kept webhooks of a source are valid now. Consoles ask every few seconds, so each is verified only once.
-import type { KeptState } from '../../evidence/kept-store.ts';
-import { inSpace } from '../../items/space.ts';
-import { inSlices } from '../../slices.ts';
-import type { Source } from '../../sources/source.ts';
-import { waitAtMost } from '../../timeout.ts';
+import type { KeptState } from '../../features/rejected/kept-store.ts';
+import { inSpace } from '../../model/space.ts';
+import { inSlices } from '../../lib/slices.ts';
+import type { Source } from '../../features/sources/source.ts';
+import { waitAtMost } from '../../lib/timeout.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { type KeptDeps, verifyKept } from './accept-kept.ts';
 

@@ -1,17 +1,17 @@
 // A few kilobytes of gzip can become a webhook that takes many times its size while it is read and divided. Such webhooks
 // wait for a share of memory, in turns by source. Other webhooks pay nothing for this.
 import { isUtf8 } from 'node:buffer';
-import { Body } from '../../items/body/body.ts';
-import { STEP_BYTES } from '../../items/body/charsets.ts';
-import { charsetOf, kindOf } from '../../items/body/media-type.ts';
-import { aloneInSlices, type Steps } from '../../slices.ts';
-import { pathsOfWholeKey, prepareKey } from '../../sources/dedup-key.ts';
-import { readsFieldsEarly } from '../../sources/echo.ts';
-import type { Element } from '../../sources/elements.ts';
-import { readMembers, readsMembers } from '../../sources/signing/signed-text.ts';
-import type { Source } from '../../sources/source.ts';
-import { MAX_REPEATED_BYTES, maxEnvelopesBytes } from '../../sources/webhook-items.ts';
-import { ByteBudget } from '../../subscriptions/byte-budget.ts';
+import { Body } from '../../model/body/body.ts';
+import { STEP_BYTES } from '../../model/body/charsets.ts';
+import { charsetOf, kindOf } from '../../model/body/media-type.ts';
+import { aloneInSlices, type Steps } from '../../lib/slices.ts';
+import { pathsOfWholeKey, prepareKey } from '../../features/sources/dedup-key.ts';
+import { readsFieldsEarly } from '../../features/sources/echo.ts';
+import type { Element } from '../../features/sources/elements.ts';
+import { readMembers, readsMembers } from '../../features/sources/signing/signed-text.ts';
+import type { Source } from '../../features/sources/source.ts';
+import { MAX_REPEATED_BYTES, maxEnvelopesBytes } from '../../features/sources/webhook-items.ts';
+import { ByteBudget } from '../../features/delivery/byte-budget.ts';
 import { MAX_BODY_BYTES } from '../limits/limits.ts';
 import { TOO_MANY } from '../overload/refusals.ts';
 import { envelopeBytesOf } from './webhook-body.ts';

@@ -1,13 +1,13 @@
 // Saves a webhook without its request: one that was held, or that was rejected and is valid now.
-import { identityOfEvent, type NewItem } from '../../items/content.ts';
-import type { LateItem, LateWebhook } from '../../items/late-webhook.ts';
-import { saveConfirmed, type SaveRequest, type StoredOutcome } from '../../items/save.ts';
-import { inSpace, nameIn, sourceCalled } from '../../items/space.ts';
-import { insteadOf } from '../../sources/same-event.ts';
-import { TEST_TYPE } from '../../sources/test-event.ts';
+import { identityOfEvent, type NewItem } from '../../model/content.ts';
+import type { LateItem, LateWebhook } from '../../model/late-webhook.ts';
+import { saveConfirmed, type SaveRequest, type StoredOutcome } from '../../model/save.ts';
+import { inSpace, nameIn, sourceCalled } from '../../model/space.ts';
+import { insteadOf } from '../../features/sources/same-event.ts';
+import { TEST_TYPE } from '../../features/sources/test-event.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { noteDifferences } from '../items/save-request.ts';
-import { eventsToSave, formToSave } from '../../old-digests/lookups.ts';
+import { eventsToSave, formToSave } from '../../features/old-digests/lookups.ts';
 import { saveEach } from './save-each.ts';
 import { countStored } from './webhook-records.ts';
 

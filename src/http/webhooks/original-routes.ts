@@ -1,9 +1,9 @@
 // The request that an item came with: GET /v1/items/{id}/original returns its body, and …/request the rest.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { IMPORTED } from '../../items/content.ts';
-import type { Item } from '../../items/item.ts';
-import { parseItemId } from '../../items/log-id.ts';
-import { requestOf } from '../../items/original.ts';
+import { IMPORTED } from '../../model/content.ts';
+import type { Item } from '../../model/item.ts';
+import { parseItemId } from '../../model/log-id.ts';
+import { requestOf } from '../../model/original.ts';
 import { findVisible } from '../access/authentication.ts';
 import { READ_OWN } from '../access/own-items.ts';
 import type { AppDeps } from '../app-deps.ts';

@@ -1,6 +1,6 @@
 // Recognises a webhook that nginx has passed on to another instance. That one answers and counts it.
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { Source } from '../../sources/source.ts';
+import type { Source } from '../../features/sources/source.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { proxyAttemptOf } from '../items/save-request.ts';
 

@@ -1,6 +1,6 @@
 // Gives a webhook that is refused for now a status that its sender retries.
-import { needs503 } from '../../sources/retried-statuses.ts';
-import type { Source } from '../../sources/source.ts';
+import { needs503 } from '../../features/sources/retried-statuses.ts';
+import type { Source } from '../../features/sources/source.ts';
 import { OverLimit } from '../limits/rate-limit.ts';
 import { type ProblemCode, ProblemError, PROBLEMS } from '../response/problems.ts';
 

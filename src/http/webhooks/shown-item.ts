@@ -1,10 +1,10 @@
 // What clients get of a stored item.
-import type { Item } from '../../items/item.ts';
-import type { SaveOutcome } from '../../items/save.ts';
-import { nameIn, spaceOf } from '../../items/space.ts';
-import { withoutSecrets } from '../../sources/item-secrets.ts';
-import { withoutCredentials } from '../../sources/original.ts';
-import type { Source } from '../../sources/source.ts';
+import type { Item } from '../../model/item.ts';
+import type { SaveOutcome } from '../../model/save.ts';
+import { nameIn, spaceOf } from '../../model/space.ts';
+import { withoutSecrets } from '../../features/sources/item-secrets.ts';
+import { withoutCredentials } from '../../features/sources/original.ts';
+import type { Source } from '../../features/sources/source.ts';
 import type { AppDeps } from '../app-deps.ts';
 
 /** Undefined if the file no longer has it, or has it in another space. */

@@ -1,7 +1,7 @@
 // Notes webhooks to a name that no source has. Strangers choose these names, so they share one short list.
 import type { FastifyRequest } from 'fastify';
-import type { Recorder } from '../../evidence/recorder.ts';
-import { cut } from '../../evidence/store.ts';
+import type { Recorder } from '../../features/history/recorder.ts';
+import { cut } from '../../features/history/store.ts';
 
 /** They are kept like the rejections of a source, with the name as the reason. No source has a colon in its name. */
 export const UNKNOWN_LIST = ':unknown';

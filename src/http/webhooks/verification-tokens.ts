@@ -1,13 +1,13 @@
 // Takes the secret that Notion posts in its handshake. It never becomes an item: only who may change the configuration sees it.
 import { randomUUID } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
-import { inSpace } from '../../items/space.ts';
-import { SetupRefusal } from '../../setup/refusal.ts';
-import { decrypt, encrypt } from '../../setup/sealing.ts';
-import { etagOf } from '../../setup/view.ts';
-import type { Source } from '../../sources/source.ts';
-import { verificationTokenIn } from '../../sources/verification-token.ts';
-import type { Webhook } from '../../sources/webhook.ts';
+import { inSpace } from '../../model/space.ts';
+import { SetupRefusal } from '../../features/setup/refusal.ts';
+import { decrypt, encrypt } from '../../features/setup/sealing.ts';
+import { etagOf } from '../../features/setup/view.ts';
+import type { Source } from '../../features/sources/source.ts';
+import { verificationTokenIn } from '../../features/sources/verification-token.ts';
+import type { Webhook } from '../../features/sources/webhook.ts';
 import { audit } from '../access/audit.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { describeRequest } from './rejections.ts';

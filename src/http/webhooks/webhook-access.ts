@@ -1,15 +1,15 @@
 // Decides who may post to a source.
 import type { FastifyRequest } from 'fastify';
-import { SETUP_SCOPE } from '../../access/key-file.ts';
-import { PUSH_HEADER } from '../../access/keyring.ts';
-import type { Proof } from '../../items/content.ts';
-import { nameIn } from '../../items/space.ts';
-import type { Steps } from '../../slices.ts';
-import { answerToCheck } from '../../sources/echo.ts';
-import { exceededLimit } from '../../sources/signing/signed-text.ts';
-import { type Refusal, verifySteps } from '../../sources/signing/verify.ts';
-import { mayPost, type Source } from '../../sources/source.ts';
-import type { Webhook } from '../../sources/webhook.ts';
+import { SETUP_SCOPE } from '../../features/auth/key-file.ts';
+import { PUSH_HEADER } from '../../features/auth/keyring.ts';
+import type { Proof } from '../../model/content.ts';
+import { nameIn } from '../../model/space.ts';
+import type { Steps } from '../../lib/slices.ts';
+import { answerToCheck } from '../../features/sources/echo.ts';
+import { exceededLimit } from '../../features/sources/signing/signed-text.ts';
+import { type Refusal, verifySteps } from '../../features/sources/signing/verify.ts';
+import { mayPost, type Source } from '../../features/sources/source.ts';
+import type { Webhook } from '../../features/sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { sourceOf, spaceIn } from '../access/authentication.ts';
 import { ProblemError } from '../response/problems.ts';

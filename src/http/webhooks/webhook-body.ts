@@ -1,15 +1,15 @@
 // The body of a webhook, and its limits.
 import type { FastifyRequest } from 'fastify';
-import type { Body } from '../../items/body/body.ts';
-import { hasMoreFields } from '../../items/body/form.ts';
-import { STEP_BYTES } from '../../items/body/charsets.ts';
-import { MAX_WEBHOOK_ITEMS } from '../../items/body/json-lines.ts';
-import type { Steps } from '../../slices.ts';
-import type { Element } from '../../sources/elements.ts';
-import type { Source } from '../../sources/source.ts';
-import { findListed, isLines } from '../../sources/webhook-events.ts';
-import { MAX_REPEATED_BYTES } from '../../sources/webhook-items.ts';
-import { headerOf, type Webhook } from '../../sources/webhook.ts';
+import type { Body } from '../../model/body/body.ts';
+import { hasMoreFields } from '../../model/body/form.ts';
+import { STEP_BYTES } from '../../model/body/charsets.ts';
+import { MAX_WEBHOOK_ITEMS } from '../../model/body/json-lines.ts';
+import type { Steps } from '../../lib/slices.ts';
+import type { Element } from '../../features/sources/elements.ts';
+import type { Source } from '../../features/sources/source.ts';
+import { findListed, isLines } from '../../features/sources/webhook-events.ts';
+import { MAX_REPEATED_BYTES } from '../../features/sources/webhook-items.ts';
+import { headerOf, type Webhook } from '../../features/sources/webhook.ts';
 import { ProblemError } from '../response/problems.ts';
 
 /** The received bytes, and the decompressed ones. */

@@ -1,8 +1,8 @@
 // Records what became of a webhook in the metrics, the watch of its source and the log line.
 import type { FastifyRequest } from 'fastify';
-import type { StoredOutcome } from '../../items/save.ts';
-import { inSpace } from '../../items/space.ts';
-import type { Source } from '../../sources/source.ts';
+import type { StoredOutcome } from '../../model/save.ts';
+import { inSpace } from '../../model/space.ts';
+import type { Source } from '../../features/sources/source.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { isFailureOfService } from '../response/error-handler.ts';
 import { wasPassedOn } from './passed-on.ts';

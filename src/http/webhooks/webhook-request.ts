@@ -1,11 +1,11 @@
 // Turns an HTTP request into a webhook.
 import { randomUUID } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
-import { Body, FORM_TYPE } from '../../items/body/body.ts';
-import { isSignature } from '../../sources/signing/auth-scheme.ts';
-import { isPresent } from '../../sources/signing/signed-text.ts';
-import type { Source } from '../../sources/source.ts';
-import { filteredQuery, type Webhook } from '../../sources/webhook.ts';
+import { Body, FORM_TYPE } from '../../model/body/body.ts';
+import { isSignature } from '../../features/sources/signing/auth-scheme.ts';
+import { isPresent } from '../../features/sources/signing/signed-text.ts';
+import type { Source } from '../../features/sources/source.ts';
+import { filteredQuery, type Webhook } from '../../features/sources/webhook.ts';
 import { firstOf, reachedAt } from '../access/forwarded.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { proxyAttemptOf } from '../items/save-request.ts';

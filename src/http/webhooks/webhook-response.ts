@@ -1,8 +1,8 @@
 // Responds to the sender of a webhook.
 import type { FastifyReply } from 'fastify';
-import type { StoredOutcome } from '../../items/save.ts';
-import type { Answer } from '../../sources/response-template.ts';
-import type { Source } from '../../sources/source.ts';
+import type { StoredOutcome } from '../../model/save.ts';
+import type { Answer } from '../../features/sources/response-template.ts';
+import type { Source } from '../../features/sources/source.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/webhook-schemas.ts';
 import { pathOf } from '../response/responses.ts';

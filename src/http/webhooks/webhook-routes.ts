@@ -1,15 +1,15 @@
 // /v1/sources/{source}: webhooks of senders that cannot be changed.
-import { oldFormsIn } from '../../old-digests/forms.ts';
+import { oldFormsIn } from '../../features/old-digests/forms.ts';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify';
-import { Body } from '../../items/body/body.ts';
-import { ServiceFailure } from '../../items/errors.ts';
-import { withPoster } from '../../items/original.ts';
-import { inSlices } from '../../slices.ts';
-import { answerToCheck, answerToEvent } from '../../sources/echo.ts';
-import type { Answer } from '../../sources/response-template.ts';
-import type { Source } from '../../sources/source.ts';
-import { eachItemOf, type WebhookItem } from '../../sources/webhook-items.ts';
-import { typeOfBody } from '../../sources/webhook.ts';
+import { Body } from '../../model/body/body.ts';
+import { ServiceFailure } from '../../model/errors.ts';
+import { withPoster } from '../../model/original.ts';
+import { inSlices } from '../../lib/slices.ts';
+import { answerToCheck, answerToEvent } from '../../features/sources/echo.ts';
+import type { Answer } from '../../features/sources/response-template.ts';
+import type { Source } from '../../features/sources/source.ts';
+import { eachItemOf, type WebhookItem } from '../../features/sources/webhook-items.ts';
+import { typeOfBody } from '../../features/sources/webhook.ts';
 import type { AppDeps } from '../app-deps.ts';
 import { visibleTo } from '../items/save-request.ts';
 import { MemoryShare } from '../limits/memory-share.ts';

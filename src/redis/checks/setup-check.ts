@@ -1,5 +1,5 @@
 // Checks whether Redis is set up safely: at the start, after changes of the set, and regularly.
-import { PollLoop } from '../../poll-loop.ts';
+import { PollLoop } from '../../lib/poll-loop.ts';
 import { nodeIn, type StoreAccess } from '../connection/connection-options.ts';
 import type { Poll } from '../masters/watched-shard.ts';
 import { askInfo, lacksWaitAof, type NodeInfo } from '../connection/node-info.ts';

@@ -1,5 +1,5 @@
 // Setup problems of Redis. Each message names the setting and the fix.
-import type { StoreProblem } from '../../items/ports.ts';
+import type { StoreProblem } from '../../model/ports.ts';
 
 /** Used as metric labels. */
 export const SETUP_PROBLEMS = [

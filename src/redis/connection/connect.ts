@@ -1,7 +1,7 @@
 // Opens and closes Redis connections, and keeps them connected to the master.
 import type { ChainableCommander, Redis } from 'ioredis';
-import { PollLoop } from '../../poll-loop.ts';
-import { waitAtMost } from '../../timeout.ts';
+import { PollLoop } from '../../lib/poll-loop.ts';
+import { waitAtMost } from '../../lib/timeout.ts';
 import { clientOptions, type ConnectionName, newClient, nodeIn, type StoreAccess } from './connection-options.ts';
 import { QUERY_OPTIONS } from './query-options.ts';
 import { GatedRedis } from './gated-redis.ts';

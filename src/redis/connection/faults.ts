@@ -1,5 +1,5 @@
 // Maps errors of Redis and of connections to what they mean for a write.
-import type { FailureCode } from '../../items/errors.ts';
+import type { FailureCode } from '../../model/errors.ts';
 
 /**
  * All reasons for unconfirmed commits, used as metric labels. `short_wait` and `not_on_disk` are a replica or a disk that is

@@ -1,7 +1,7 @@
 // The one command that an instance sends each second to learn whether its Redis still has the same data. Only if not, it
 // checks the layout and the archive, which takes several commands for each partition.
 import { readFileSync } from 'node:fs';
-import { waitAtMost } from '../../timeout.ts';
+import { waitAtMost } from '../../lib/timeout.ts';
 import { countsKey, keyLine, metaKey, partitionLockKey } from './keys.ts';
 import type { Shard, Shards } from './shards.ts';
 

@@ -1,6 +1,6 @@
 // Ids contain a time, and never go back. So after the clock of Redis was ahead once, new items are dated in the future.
-import { positionOf } from '../../items/log-id.ts';
-import type { SaveCommand, Verdict } from '../../items/ports.ts';
+import { positionOf } from '../../model/log-id.ts';
+import type { SaveCommand, Verdict } from '../../model/ports.ts';
 import { countsKey, itemsKey } from './keys.ts';
 import { allPartitions, readEach, type Shards } from './shards.ts';
 

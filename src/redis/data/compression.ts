@@ -1,6 +1,6 @@
 // Contents in the log, compressed or not. Three nodes then receive, keep and write a quarter of a real event.
-import type { Content } from '../../items/content.ts';
-import { compressFast, decompress, release, skippableHeader } from '../../zstd.ts';
+import type { Content } from '../../model/content.ts';
+import { compressFast, decompress, release, skippableHeader } from '../../lib/zstd.ts';
 
 /**
  * A compressed content is this byte, which UTF-8 never has, then its size in four bytes, big-endian, then a zstd frame.

@@ -1,8 +1,8 @@
 // Notices that acknowledged items have vanished: Redis came back empty, from a snapshot, or as a replica that lagged.
 import { randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
-import { isBefore, type ItemPosition, positionOf } from '../../items/log-id.ts';
-import type { Verdict } from '../../items/ports.ts';
+import { isBefore, type ItemPosition, positionOf } from '../../model/log-id.ts';
+import type { Verdict } from '../../model/ports.ts';
 import type { Meta } from './data-version.ts';
 import { countsKey, type Keyspace, metaKey } from './keys.ts';
 import { addToMeta } from './meta-hash.ts';

@@ -29,7 +29,7 @@ export function isMetaOf(layout: Layout, meta: Meta): boolean {
 /** 0 if the hash has none. */
 export const versionIn = (meta: Meta): number => Number(meta['version'] ?? 0);
 
-/** Data that began with these fields has each item under the digest that it would get today, see old-digests/README.md. */
+/** Data that began with these fields has each item under the digest that it would get today, see features/old-digests/README.md. */
 export const NEW_DIGESTS: Meta = { digests: 'new' };
 export const OLD_DIGESTS: Meta = { digests: 'old' };
 export const mayHaveOldDigests = (meta: Meta): boolean => meta['digests'] !== NEW_DIGESTS['digests'];

@@ -1,4 +1,4 @@
--- Compares the ids of a log. ids-in-lua.ts puts it into each script that needs it; items/log-id.ts has the same for TypeScript.
+-- Compares the ids of a log. ids-in-lua.ts puts it into each script that needs it; model/log-id.ts has the same for TypeScript.
 
 local function numbersOf(id)
   local ms, seq = id:match('(%d+)-(%d+)')

@@ -1,6 +1,6 @@
 // All Redis keys. `{p}` is the hash tag that keeps a partition in one slot of a Redis Cluster.
-import type { Identity } from '../../items/content.ts';
-import { ServiceFailure } from '../../items/errors.ts';
+import type { Identity } from '../../model/content.ts';
+import { ServiceFailure } from '../../model/errors.ts';
 
 /** How the data is divided. Stored with the data, see `data-version.ts`. */
 export type Layout = {

@@ -1,7 +1,7 @@
 // See `ListingTurn`.
 import { hash, randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
-import type { ListingTurn } from '../../files/listing-turn.ts';
+import type { ListingTurn } from '../../lib/object-store/listing-turn.ts';
 import { GatedRedis } from '../connection/gated-redis.ts';
 import { partitionLockKey } from './keys.ts';
 import type { Shards } from './shards.ts';

@@ -1,7 +1,7 @@
 // How subscriptions read the logs. Scripts get only ids, so entries can also come from elsewhere.
 import { readFileSync } from 'node:fs';
 import type { Redis } from 'ioredis';
-import { type LogPosition, positionOf } from '../../items/log-id.ts';
+import { type LogPosition, positionOf } from '../../model/log-id.ts';
 import { holdWrites } from '../connection/connect.ts';
 import { plainBytes } from './compression.ts';
 import { itemsKey } from './keys.ts';

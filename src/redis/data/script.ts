@@ -1,6 +1,6 @@
 // Runs a script at the master of a partition, without waiting for replicas.
 import { hash } from 'node:crypto';
-import { ServiceFailure } from '../../items/errors.ts';
+import { ServiceFailure } from '../../model/errors.ts';
 import { holdWrites } from '../connection/connect.ts';
 import { reasonOf } from '../connection/faults.ts';
 import type { Shard, Shards } from './shards.ts';

@@ -1,6 +1,6 @@
 // Reads the layout of the data, and writes it where it is missing.
 import type { Redis } from 'ioredis';
-import { bucketsForMemory } from '../../status/index-size.ts';
+import { bucketsForMemory } from '../../model/index-size.ts';
 import { allPartitions, type Shards } from './shards.ts';
 import { holdWrites } from '../connection/connect.ts';
 import type { StoreTarget } from '../connection/connection-options.ts';

@@ -1,10 +1,10 @@
 // Reads and writes the fields of log entries, in the order of save-items.lua.
 import type { Redis } from 'ioredis';
-import { type Content, EncodedContent, type ItemDetails, type NewItem, NO_DETAILS } from '../../items/content.ts';
-import { type Item, itemAt } from '../../items/item.ts';
-import { positionOf, type StreamPosition } from '../../items/log-id.ts';
-import { originalIn } from '../../items/original.ts';
-import { giveTurn } from '../../slices.ts';
+import { type Content, EncodedContent, type ItemDetails, type NewItem, NO_DETAILS } from '../../model/content.ts';
+import { type Item, itemAt } from '../../model/item.ts';
+import { positionOf, type StreamPosition } from '../../model/log-id.ts';
+import { originalIn } from '../../model/original.ts';
+import { giveTurn } from '../../lib/slices.ts';
 import { decompressed, plainBytes } from './compression.ts';
 import { countsKey, type Keyspace } from './keys.ts';
 import { allPartitions, readEach, type Shards } from './shards.ts';

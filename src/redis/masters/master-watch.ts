@@ -1,6 +1,6 @@
 // Finds the masters and their replicas. Regularly polls those who elect a new master: Sentinels, or the masters of a cluster.
 import type { SetReport } from './set-report.ts';
-import { PollLoop } from '../../poll-loop.ts';
+import { PollLoop } from '../../lib/poll-loop.ts';
 import type { ConnectionObserver } from '../connection/connect.ts';
 import { nodeIn, type StoreAccess } from '../connection/connection-options.ts';
 import { slotOf } from './cluster-nodes.ts';

@@ -2,7 +2,7 @@
 // because providers offer no Sentinels, and often refuse ROLE.
 import { randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
-import { PollLoop } from '../../poll-loop.ts';
+import { PollLoop } from '../../lib/poll-loop.ts';
 import { newClient, type StoreAccess } from '../connection/connection-options.ts';
 import { quoteOf, isRefusal } from '../connection/faults.ts';
 import { type NodeInfo, ONE_ATTEMPT, parseInfo } from '../connection/node-info.ts';

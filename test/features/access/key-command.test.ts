@@ -4,11 +4,11 @@ import { copyFileSync, readFileSync, readdirSync, renameSync, statSync, writeFil
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { KeyUsageError, runKeyCommand } from '../../../src/access/key-command.ts';
-import { readKeyFile } from '../../../src/access/key-file.ts';
-import { keysFolder } from '../../../src/access/key-path.ts';
-import { Keyring, mayUse } from '../../../src/access/keyring.ts';
-import { FileError } from '../../../src/config/json-file.ts';
+import { KeyUsageError, runKeyCommand } from '../../../src/operator/keys/key-command.ts';
+import { readKeyFile } from '../../../src/features/auth/key-file.ts';
+import { keysFolder } from '../../../src/features/auth/key-path.ts';
+import { Keyring, mayUse } from '../../../src/features/auth/keyring.ts';
+import { FileError } from '../../../src/lib/json-file/json-file.ts';
 import { ROOT } from '../../../stack/root.ts';
 import { COMPILE_CACHE } from '../../support/compile-cache.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
@@ -316,7 +316,7 @@ test.each([
   [[], 2, /--expires-days/, /^$/],
 ])('the command %j ends with %i, and only its result is on standard output', (args, status, stdout, stderr) => {
   const options = { cwd: dir, env: COMPILE_CACHE, encoding: 'utf8' } as const;
-  const ended = spawnSync(process.execPath, [join(ROOT, 'src/access/main.ts'), ...args], options);
+  const ended = spawnSync(process.execPath, [join(ROOT, 'src/operator/keys/main.ts'), ...args], options);
   expect([ended.status, ended.stdout, ended.stderr]).toEqual([
     status,
     expect.stringMatching(stdout),

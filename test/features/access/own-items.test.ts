@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { runKeyCommand } from '../../../src/access/key-command.ts';
-import { ALL_SCOPES } from '../../../src/access/key-file.ts';
+import { runKeyCommand } from '../../../src/operator/keys/key-command.ts';
+import { ALL_SCOPES } from '../../../src/features/auth/key-file.ts';
 import { assertContract } from '../../support/contract.ts';
 import { EventStream } from '../../support/event-stream.ts';
 import { evidenceService } from '../../support/evidence-service.ts';

@@ -1,24 +1,31 @@
 // The format of the files: what is written comes back, and no change of a file goes unnoticed.
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { readErased, storeErased } from '../../../src/archive/erased-file.ts';
-import { FileError } from '../../../src/files/errors.ts';
-import { FileReader, openSegment } from '../../../src/archive/file-reader.ts';
-import { writeVerified } from '../../../src/files/file-store.ts';
-import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
-import { earliest, gapsIn, idBefore, isAfter, isEmpty, isIn, latest, NO_ID } from '../../../src/items/log-id.ts';
-import { chainOf } from '../../../src/archive/inventory.ts';
-import { storeJournal } from '../../../src/archive/journal-file.ts';
-import { type ArchivedItem, itemIn, lineOf } from '../../../src/archive/line.ts';
-import { ERASED, listOurs, listSegments, newSegment, type Segment, segmentIn } from '../../../src/archive/names.ts';
-import { parsePlace } from '../../../src/files/place.ts';
-import { PAGE_BYTES } from '../../../src/archive/search-filter.ts';
-import { SegmentCache } from '../../../src/archive/segment-cache.ts';
-import { FOOTER_BYTES, FORMAT } from '../../../src/archive/table.ts';
-import { checksum, compress, skippableHeader } from '../../../src/zstd.ts';
-import { archivedItemOf, entryOf } from '../../../src/redis/read-through/archived-entry.ts';
+import { readErased, storeErased } from '../../../src/features/archive/format/erased-file.ts';
+import { FileError } from '../../../src/lib/object-store/errors.ts';
+import { FileReader, openSegment } from '../../../src/features/archive/format/file-reader.ts';
+import { writeVerified } from '../../../src/lib/object-store/file-store.ts';
+import { FileWriter, storeSegment } from '../../../src/features/archive/format/file-writer.ts';
+import { earliest, gapsIn, idBefore, isAfter, isEmpty, isIn, latest, NO_ID } from '../../../src/model/log-id.ts';
+import { chainOf } from '../../../src/features/archive/format/inventory.ts';
+import { storeJournal } from '../../../src/features/archive/format/journal-file.ts';
+import { type ArchivedItem, itemIn, lineOf } from '../../../src/features/archive/format/line.ts';
+import {
+  ERASED,
+  listOurs,
+  listSegments,
+  newSegment,
+  type Segment,
+  segmentIn,
+} from '../../../src/features/archive/format/names.ts';
+import { parsePlace } from '../../../src/lib/object-store/place.ts';
+import { PAGE_BYTES } from '../../../src/features/archive/format/search-filter.ts';
+import { SegmentCache } from '../../../src/features/archive/format/segment-cache.ts';
+import { FOOTER_BYTES, FORMAT } from '../../../src/features/archive/format/table.ts';
+import { checksum, compress, skippableHeader } from '../../../src/lib/zstd.ts';
+import { archivedItemOf, entryOf } from '../../../src/features/archive/redis/archived-entry.ts';
 import type { StreamEntry } from '../../../src/redis/data/stream-entry.ts';
-import { termOfOrigin, TERMS_VERSION } from '../../../src/search/terms.ts';
+import { termOfOrigin, TERMS_VERSION } from '../../../src/features/search/terms.ts';
 import { event } from '../../../stack/events.ts';
 import { anyCharacter } from '../../support/any-character.ts';
 import { entryFieldsOf } from '../../support/entry-fields.ts';

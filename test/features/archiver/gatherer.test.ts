@@ -1,13 +1,18 @@
 // Gathered filters follow the catalog, never rule out a segment with the term, and keep nothing of a replaced one.
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { FileError } from '../../../src/files/errors.ts';
-import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
-import { listGathered, readColumns, readGatheredTable, segmentsWithout } from '../../../src/archive/gathered-filter.ts';
-import type { Segment } from '../../../src/archive/names.ts';
+import { FileError } from '../../../src/lib/object-store/errors.ts';
+import { FileWriter, storeSegment } from '../../../src/features/archive/format/file-writer.ts';
+import {
+  listGathered,
+  readColumns,
+  readGatheredTable,
+  segmentsWithout,
+} from '../../../src/features/archive/format/gathered-filter.ts';
+import type { Segment } from '../../../src/features/archive/format/names.ts';
 import { Gatherer } from '../../../src/archiver/gatherer.ts';
-import { NO_ID } from '../../../src/items/log-id.ts';
-import { GatheredFiles, GatheredScan } from '../../../src/redis/read-through/gathered-scan.ts';
+import { NO_ID } from '../../../src/model/log-id.ts';
+import { GatheredFiles, GatheredScan } from '../../../src/features/archive/redis/gathered-scan.ts';
 import { event } from '../../../stack/events.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
 import { queryOf } from '../../support/query.ts';

@@ -5,7 +5,7 @@ import { parse } from 'csv-parse/sync';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { urlOf } from '../../../src/http/app.ts';
-import { Identity } from '../../../src/items/content.ts';
+import { Identity } from '../../../src/model/content.ts';
 import { itemsInProcess } from '../../support/items-in-process.ts';
 import { choices, jsonValues, spell } from '../../support/json-spelling.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';

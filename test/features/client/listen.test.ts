@@ -7,7 +7,7 @@ import { Webhook } from 'standardwebhooks';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { urlOf } from '../../../src/http/app.ts';
 import { Connection } from '../../../src/push/connection.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { atEnd } from '../../support/ending.ts';
 import { startInProcess } from '../../support/items-in-process.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';

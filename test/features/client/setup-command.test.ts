@@ -4,10 +4,10 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { addSetupKey } from '../../../src/access/setup-key.ts';
-import { readTextFile } from '../../../src/config/json-file.ts';
-import { readReceivers } from '../../../src/outgoing/read-receivers.ts';
-import { readSources } from '../../../src/sources/source-file.ts';
+import { addSetupKey } from '../../../src/features/auth/setup-key.ts';
+import { readTextFile } from '../../../src/lib/json-file/json-file.ts';
+import { readReceivers } from '../../../src/features/push-request/read-receivers.ts';
+import { readSources } from '../../../src/features/sources/source-file.ts';
 import { waitFor } from '../../../stack/wait.ts';
 import { itemsInProcess } from '../../support/items-in-process.ts';
 import { newKeyFile, openSetupApp } from '../../support/setup-app.ts';

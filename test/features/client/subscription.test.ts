@@ -8,7 +8,7 @@ import type { Delivery } from '../../../client/delivery.ts';
 import { ItemsClient } from '../../../client/items-client.ts';
 import { recordOnce, RECORDS_TABLE } from '../../../client/record-once.ts';
 import { urlOf } from '../../../src/http/app.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { itemsInProcess } from '../../support/items-in-process.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';

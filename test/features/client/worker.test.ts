@@ -5,7 +5,7 @@ import { ItemsClient } from '../../../client/items-client.ts';
 import { Leases } from '../../../client/leases.ts';
 import type { Subscription } from '../../../client/subscription.ts';
 import { urlOf } from '../../../src/http/app.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { sharedTestApp } from '../../support/test-app.ts';
 

@@ -1,17 +1,17 @@
 // Holding and handing in, with files and a store in memory, and a clock that the test moves.
 import fc from 'fast-check';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { FileError } from '../../../src/files/errors.ts';
-import type { FileStore } from '../../../src/files/file-store.ts';
-import { FolderStore } from '../../../src/files/folder-store.ts';
-import { ThreadShare } from '../../../src/files/thread-share.ts';
-import { lineOf, newHeldFile } from '../../../src/holding/held-file.ts';
-import { Holding } from '../../../src/holding/holding.ts';
-import { LIMITS } from '../../../src/holding/holding-place.ts';
-import { LABEL } from '../../../src/holding/label.ts';
-import type { HoldingStore } from '../../../src/holding/ports.ts';
-import { ServiceFailure } from '../../../src/items/errors.ts';
-import type { LateWebhook } from '../../../src/items/late-webhook.ts';
+import { FileError } from '../../../src/lib/object-store/errors.ts';
+import type { FileStore } from '../../../src/lib/object-store/file-store.ts';
+import { FolderStore } from '../../../src/lib/object-store/folder-store.ts';
+import { ThreadShare } from '../../../src/lib/object-store/thread-share.ts';
+import { lineOf, newHeldFile } from '../../../src/features/holding/held-file.ts';
+import { Holding } from '../../../src/features/holding/holding.ts';
+import { LIMITS } from '../../../src/features/holding/holding-place.ts';
+import { LABEL } from '../../../src/features/holding/label.ts';
+import type { HoldingStore } from '../../../src/features/holding/ports.ts';
+import { ServiceFailure } from '../../../src/model/errors.ts';
+import type { LateWebhook } from '../../../src/model/late-webhook.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { lateWebhook, textOf } from '../../support/late-webhook.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';

@@ -1,13 +1,13 @@
 // The rounds of the reporter, while its store fails and others report, too.
 import fc from 'fast-check';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { ServiceFailure } from '../../../src/items/errors.ts';
-import { itemAt } from '../../../src/items/item.ts';
-import { bestOrigin, originAt } from '../../../src/notices/console-origin.ts';
-import type { Notice } from '../../../src/notices/notice.ts';
-import { Reporter, type ReporterDeps, ROUND_MS } from '../../../src/notices/reporter.ts';
-import { problem, redisAway } from '../../../src/status/problems.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { ServiceFailure } from '../../../src/model/errors.ts';
+import { itemAt } from '../../../src/model/item.ts';
+import { bestOrigin, originAt } from '../../../src/features/notices/console-origin.ts';
+import type { Notice } from '../../../src/features/notices/notice.ts';
+import { Reporter, type ReporterDeps, ROUND_MS } from '../../../src/features/notices/reporter.ts';
+import { problem, redisAway } from '../../../src/features/status/problems.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
 const PARKED = problem('items-parked', 'crm', '/console/subscriptions/crm', 'Parked.');

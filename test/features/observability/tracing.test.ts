@@ -2,10 +2,10 @@
 import { SpanStatusCode } from '@opentelemetry/api';
 import { type ReadableSpan, TracerProvider } from '@opentelemetry/sdk-trace';
 import { expect, test } from 'vitest';
-import { createLogger } from '../../../src/observability/logger.ts';
-import { MetricSet } from '../../../src/observability/metric-set.ts';
-import { type SpanTracer, spanTracer } from '../../../src/observability/tracing-spans.ts';
-import { openTracing } from '../../../src/observability/tracing-export.ts';
+import { createLogger } from '../../../src/lib/observability/logger.ts';
+import { MetricSet } from '../../../src/lib/observability/metric-set.ts';
+import { type SpanTracer, spanTracer } from '../../../src/lib/observability/tracing-spans.ts';
+import { openTracing } from '../../../src/lib/observability/tracing-export.ts';
 import { readSeries } from '../../support/metrics-text.ts';
 import { startReceiver } from '../../support/push.ts';
 import { createTestApp } from '../../support/test-app.ts';

@@ -2,15 +2,15 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
-import { storeJournal } from '../../../src/archive/journal-file.ts';
-import { writeLabel } from '../../../src/archive/label.ts';
-import { FolderStore } from '../../../src/files/folder-store.ts';
-import { lineOf, newHeldFile } from '../../../src/holding/held-file.ts';
-import { NO_ID } from '../../../src/items/log-id.ts';
+import { FileWriter, storeSegment } from '../../../src/features/archive/format/file-writer.ts';
+import { storeJournal } from '../../../src/features/archive/format/journal-file.ts';
+import { writeLabel } from '../../../src/features/archive/format/label.ts';
+import { FolderStore } from '../../../src/lib/object-store/folder-store.ts';
+import { lineOf, newHeldFile } from '../../../src/features/holding/held-file.ts';
+import { NO_ID } from '../../../src/model/log-id.ts';
 import { checkBackup, chooseBackup, filesBelow, nameOf } from '../../../src/operator/backup-folder.ts';
 import { runStep } from '../../../src/operator/steps.ts';
-import { previousRelease } from '../../../src/process/previous-release.ts';
+import { previousRelease } from '../../../src/app/previous-release.ts';
 import { lateWebhook } from '../../support/late-webhook.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 

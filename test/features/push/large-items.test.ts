@@ -2,12 +2,12 @@
 import type { ServerResponse } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { urlOf } from '../../../src/http/server/base-app.ts';
-import { ServiceFailure } from '../../../src/items/errors.ts';
-import { itemJson } from '../../../src/items/item.ts';
-import { inSpace } from '../../../src/items/space.ts';
+import { ServiceFailure } from '../../../src/model/errors.ts';
+import { itemJson } from '../../../src/model/item.ts';
+import { inSpace } from '../../../src/model/space.ts';
 import { LargeItems } from '../../../src/push/large-items.ts';
 import { ServiceChannels } from '../../../src/push/service-channel.ts';
-import { DEFERS_HEADER } from '../../../src/subscriptions/deferred-content.ts';
+import { DEFERS_HEADER } from '../../../src/features/delivery/deferred-content.ts';
 import { receiverOf, startReceiver, startWorker } from '../../support/push.ts';
 import { sharedSubscriptionApp } from '../../support/subscription-app.ts';
 

@@ -2,12 +2,12 @@
 import { Webhook } from 'standardwebhooks';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { urlOf } from '../../../src/http/app.ts';
-import { itemJson } from '../../../src/items/item.ts';
-import { itemOf, NOTICES, noticeOf, type Outage } from '../../../src/notices/notice.ts';
-import { requestWriter } from '../../../src/outgoing/request-writer.ts';
+import { itemJson } from '../../../src/model/item.ts';
+import { itemOf, NOTICES, noticeOf, type Outage } from '../../../src/features/notices/notice.ts';
+import { requestWriter } from '../../../src/features/push-request/request-writer.ts';
 import { ConsoleOrigin } from '../../../src/push/console-origin.ts';
 import { curableStatuses } from '../../../src/push/curable-statuses.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { itemWith } from '../../support/own-body.ts';
 import { type Received, receiverOf, SECRET, startReceiver, startWorker } from '../../support/push.ts';

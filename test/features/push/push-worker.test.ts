@@ -3,12 +3,12 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { ProblemError } from '../../../client/errors.ts';
 import type { Channel } from '../../../client/leases.ts';
 import { DEFAULT_RETRY } from '../../../client/retry.ts';
-import { createLogger } from '../../../src/observability/logger.ts';
+import { createLogger } from '../../../src/lib/observability/logger.ts';
 import { type Answer, Connection } from '../../../src/push/connection.ts';
 import { createPushMetrics } from '../../../src/push/push-metrics.ts';
 import { PushWorker } from '../../../src/push/push-worker.ts';
 import { FAILURES_WHEN_DOWN } from '../../../src/push/receiver-health.ts';
-import { GONE } from '../../../src/subscriptions/subscription-status.ts';
+import { GONE } from '../../../src/features/delivery/subscription-status.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { receiverOf, SECRET } from '../../support/push.ts';
 

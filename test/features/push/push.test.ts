@@ -2,10 +2,10 @@
 import type { ServerResponse } from 'node:http';
 import { Webhook } from 'standardwebhooks';
 import { afterAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { PUSH_CALLER } from '../../../src/access/keyring.ts';
+import { PUSH_CALLER } from '../../../src/features/auth/keyring.ts';
 import { urlOf } from '../../../src/http/app.ts';
-import { itemJson } from '../../../src/items/item.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { itemJson } from '../../../src/model/item.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { type Received, receiverOf, SECRET, secretOf, startReceiver, startWorker } from '../../support/push.ts';
 import { sharedTestApp } from '../../support/test-app.ts';

@@ -1,10 +1,10 @@
 // What a typed text finds, and that the filters of the archive never rule out an item that it finds.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Match, type Query } from '../../../src/search/query.ts';
-import { type Searchable, searchedTexts } from '../../../src/search/searched-texts.ts';
-import { findTerms } from '../../../src/search/terms.ts';
-import { atOnce, STEP_LENGTH } from '../../../src/search/work.ts';
+import { type Match, type Query } from '../../../src/features/search/query.ts';
+import { type Searchable, searchedTexts } from '../../../src/features/search/searched-texts.ts';
+import { findTerms } from '../../../src/features/search/terms.ts';
+import { atOnce, STEP_LENGTH } from '../../../src/features/search/work.ts';
 import { event } from '../../../stack/events.ts';
 import { queryOf } from '../../support/query.ts';
 

@@ -2,12 +2,12 @@
 import { createHmac, hash } from 'node:crypto';
 import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { IMPORTED, type NewItem, NO_DETAILS } from '../../../src/items/content.ts';
-import { type OriginalRequest, requestOf } from '../../../src/items/original.ts';
-import { atOnce } from '../../../src/slices.ts';
-import { importedItem } from '../../../src/sources/imported-item.ts';
-import { signAnew, type SignedRequest } from '../../../src/sources/signing/sign-anew.ts';
-import type { Source } from '../../../src/sources/source.ts';
+import { IMPORTED, type NewItem, NO_DETAILS } from '../../../src/model/content.ts';
+import { type OriginalRequest, requestOf } from '../../../src/model/original.ts';
+import { atOnce } from '../../../src/lib/slices.ts';
+import { importedItem } from '../../../src/features/sources/imported-item.ts';
+import { signAnew, type SignedRequest } from '../../../src/features/sources/signing/sign-anew.ts';
+import type { Source } from '../../../src/features/sources/source.ts';
 import {
   FORM,
   hmac,

@@ -1,12 +1,12 @@
 // The parts of a simulated installation: Redis, the files, an instance, and the archivers and commands that run.
 import type { Worker } from 'node:worker_threads';
-import { readNewestParts } from '../../../src/archive/journal-file.ts';
+import { readNewestParts } from '../../../src/features/archive/format/journal-file.ts';
 import { type CommandDeps, runArchiveCommand } from '../../../src/archiver/archive-command.ts';
 import { Archiver } from '../../../src/archiver/archiver.ts';
 import { type ArchiverObserver, type Context, LIMITS, type Limits } from '../../../src/archiver/context.ts';
 import type { Damage } from '../../../src/archiver/damage.ts';
 import { SealThreads } from '../../../src/archiver/seal-threads.ts';
-import { ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
+import { ArchiverStore } from '../../../src/features/archive/redis/store/archiver-store.ts';
 import { archiveKeys, countsKey, indexKey, itemsKey, metaKey, StoredKeyspace } from '../../../src/redis/data/keys.ts';
 import { Actor, type Call, type Surroundings, UNOBSERVED } from '../actor.ts';
 import type { RedisServer } from '../redis-server.ts';

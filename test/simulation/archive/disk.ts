@@ -1,7 +1,7 @@
 // The files of an archive in memory. It reads them by docs/reference/file-formats.md, and not with the code of the product.
 import { zstdDecompressSync } from 'node:zlib';
-import { missing } from '../../../src/files/errors.ts';
-import type { FileStore } from '../../../src/files/file-store.ts';
+import { missing } from '../../../src/lib/object-store/errors.ts';
+import type { FileStore } from '../../../src/lib/object-store/file-store.ts';
 import type { Actor } from '../actor.ts';
 import { wallMs } from '../virtual-time.ts';
 

@@ -1,5 +1,5 @@
 // Performs the calls of the processes, and lets each fault of a plan meet the next call of its kind.
-import { FileError } from '../../../src/files/errors.ts';
+import { FileError } from '../../../src/lib/object-store/errors.ts';
 import type { Actor, Call } from '../actor.ts';
 import { Random } from '../random.ts';
 import type { Scheduler } from '../scheduler.ts';

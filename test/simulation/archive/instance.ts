@@ -1,20 +1,25 @@
 // What an instance does with Redis and the archive, by the real scripts and readers. A script is atomic, so it needs no scheduling.
-import type { FileStore } from '../../../src/files/file-store.ts';
-import { identityOf } from '../../../src/items/content.ts';
-import { formatItemId, type ItemPosition, parseItemId } from '../../../src/items/log-id.ts';
+import type { FileStore } from '../../../src/lib/object-store/file-store.ts';
+import { identityOf } from '../../../src/model/content.ts';
+import { formatItemId, type ItemPosition, parseItemId } from '../../../src/model/log-id.ts';
 import { DATA_VERSION, metaOf } from '../../../src/redis/data/data-version.ts';
 import { metaKey, partitionOf, type StoredKeyspace } from '../../../src/redis/data/keys.ts';
 import { allPartitions } from '../../../src/redis/data/shards.ts';
-import { RedisDeliveries } from '../../../src/redis/deliver/deliveries.ts';
-import { ContentExpiry } from '../../../src/redis/erasure/content-expiry.ts';
-import { Forgetting } from '../../../src/redis/erasure/forgetting.ts';
-import { RedisItemErasure } from '../../../src/redis/erasure/item-erasure.ts';
-import { RedisItemStore } from '../../../src/redis/read/item-store.ts';
-import { openArchive } from '../../../src/redis/read-through/open-archive.ts';
-import { decisionIn, SAVE_SCRIPT, saveCall, type SaveReply } from '../../../src/redis/save/save-script.ts';
+import { RedisDeliveries } from '../../../src/features/delivery/redis/deliveries.ts';
+import { ContentExpiry } from '../../../src/features/erasure/redis/content-expiry.ts';
+import { Forgetting } from '../../../src/features/erasure/redis/forgetting.ts';
+import { RedisItemErasure } from '../../../src/features/erasure/redis/item-erasure.ts';
+import { RedisItemStore } from '../../../src/features/items/redis/read/item-store.ts';
+import { openArchive } from '../../../src/features/archive/redis/open-archive.ts';
+import {
+  decisionIn,
+  SAVE_SCRIPT,
+  saveCall,
+  type SaveReply,
+} from '../../../src/features/items/redis/save/save-script.ts';
 import { ConfirmedScript } from '../../../src/redis/confirm/confirmed-script.ts';
-import { RedisSetupStore } from '../../../src/redis/stored-setup/setup-store.ts';
-import type { AttemptResult, Freshness, Subscription } from '../../../src/subscriptions/deliveries.ts';
+import { RedisSetupStore } from '../../../src/features/setup/redis/setup-store.ts';
+import type { AttemptResult, Freshness, Subscription } from '../../../src/features/delivery/deliveries.ts';
 import { type Actor, UNOBSERVED } from '../actor.ts';
 import { versionOf } from './versions.ts';
 

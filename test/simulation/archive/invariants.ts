@@ -1,6 +1,6 @@
 // The checks of a run. test/simulation/README.md lists their names.
 import { Archiver } from '../../../src/archiver/archiver.ts';
-import { ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
+import { ArchiverStore } from '../../../src/features/archive/redis/store/archiver-store.ts';
 import type { StoredKeyspace } from '../../../src/redis/data/keys.ts';
 import { UNOBSERVED } from '../actor.ts';
 import { copyOf, rankOf, type SegmentName, segmentNamed } from './disk.ts';

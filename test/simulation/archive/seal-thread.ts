@@ -2,7 +2,7 @@
 import { EventEmitter } from 'node:events';
 import { buildElsewhere } from '../../../src/archiver/build-segment.ts';
 import type { Order, Report } from '../../../src/archiver/seal-threads.ts';
-import { ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
+import { ArchiverStore } from '../../../src/features/archive/redis/store/archiver-store.ts';
 import { type Actor, UNOBSERVED } from '../actor.ts';
 
 export class SealThread extends EventEmitter {

@@ -1,5 +1,5 @@
 // What each task has seen, and what has happened to Redis since. The checks of rules.ts ask it.
-import { STATE_FIELDS } from '../../../src/redis/archiver-store/partition-state.ts';
+import { STATE_FIELDS } from '../../../src/features/archive/redis/store/partition-state.ts';
 import type { Actor, Call } from '../actor.ts';
 import type { Task } from '../task.ts';
 import type { Deployment } from './deployment.ts';

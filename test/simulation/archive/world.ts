@@ -1,10 +1,10 @@
 // Plays a plan: clients, an operator who follows docs/backup.md, and the losses of Redis and of the archive.
-import { copyArchive, verifyArchive } from '../../../src/archive/verify.ts';
-import { explain } from '../../../src/files/errors.ts';
-import { ServiceFailure } from '../../../src/items/errors.ts';
+import { copyArchive, verifyArchive } from '../../../src/features/archive/format/verify.ts';
+import { explain } from '../../../src/lib/object-store/errors.ts';
+import { ServiceFailure } from '../../../src/model/errors.ts';
 import type { GatedRedis } from '../../../src/redis/connection/gated-redis.ts';
 import { metaKey, partitionLockKey } from '../../../src/redis/data/keys.ts';
-import { ArchiveComparison } from '../../../src/redis/read-through/archive-comparison.ts';
+import { ArchiveComparison } from '../../../src/features/archive/redis/archive-comparison.ts';
 import type { Call } from '../actor.ts';
 import { Random } from '../random.ts';
 import type { RedisServer, Snapshot } from '../redis-server.ts';

@@ -7,7 +7,7 @@ import type { Guard } from './guard.ts';
 import { sitesInLua } from './in-lua.ts';
 import { sitesInTypeScript } from './in-typescript.ts';
 
-const FILES = ['src/archiver/*.ts', 'src/redis/archiver-store/*.{ts,lua}'];
+const FILES = ['src/archiver/*.ts', 'src/features/archive/redis/store/*.{ts,lua}'];
 /** A file that deletes, trims or replaces, or that chooses the files for that. */
 const SELECTS = /\b(needless|doomed|isEarlier|hasStamp)\b|'trim', \{/;
 
@@ -20,7 +20,7 @@ local function guard(index, value, fires)
 end
 `;
 
-const STORE = 'src/redis/archiver-store';
+const STORE = 'src/features/archive/redis/store';
 /** Each call tells the script which guard is removed, and its reply tells which have fired. */
 const LUA_WIRING: readonly Edit[] = [
   { file: `${STORE}/common.lua`, from: 'local step, calls =', to: `${LUA_SWITCH}local step, calls =` },

@@ -1,11 +1,16 @@
 // The requests of clients, by the real scripts, at a master that an instance can take for the owner of the slot.
 import { hash } from 'node:crypto';
-import { identityOf, identityOfEvent, type NewItem, NO_DETAILS } from '../../../src/items/content.ts';
-import { formatItemId } from '../../../src/items/log-id.ts';
+import { identityOf, identityOfEvent, type NewItem, NO_DETAILS } from '../../../src/model/content.ts';
+import { formatItemId } from '../../../src/model/log-id.ts';
 import { ConfirmedScript } from '../../../src/redis/confirm/confirmed-script.ts';
 import { itemsKey, partitionLockKey } from '../../../src/redis/data/keys.ts';
-import { KeyClaims } from '../../../src/redis/save/key-claims.ts';
-import { decisionIn, SAVE_SCRIPT, saveCall, type SaveReply } from '../../../src/redis/save/save-script.ts';
+import { KeyClaims } from '../../../src/features/items/redis/save/key-claims.ts';
+import {
+  decisionIn,
+  SAVE_SCRIPT,
+  saveCall,
+  type SaveReply,
+} from '../../../src/features/items/redis/save/save-script.ts';
 import { UNOBSERVED } from '../actor.ts';
 import type { Instance } from '../archive/instance.ts';
 import type { Scheduler } from '../scheduler.ts';

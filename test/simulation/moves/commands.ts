@@ -1,7 +1,7 @@
 // How a node of the model responds to the commands of a move. Those with keys go to the real Redis.
 import { slotOf } from '../../../src/redis/masters/cluster-nodes.ts';
-import { IF_LATEST_EPOCH } from '../../../src/reshard/hand-over.ts';
-import type { Command } from '../../../src/reshard/node-connection.ts';
+import { IF_LATEST_EPOCH } from '../../../src/operator/reshard/hand-over.ts';
+import type { Command } from '../../../src/operator/reshard/node-connection.ts';
 import { wallMs } from '../virtual-time.ts';
 import type { Cluster, Node, Session } from './cluster.ts';
 

@@ -1,5 +1,5 @@
 // The data of the nodes of a cluster: each has one database of the real Redis.
-import type { Command } from '../../../src/reshard/node-connection.ts';
+import type { Command } from '../../../src/operator/reshard/node-connection.ts';
 import type { RedisServer } from '../redis-server.ts';
 import { START_MS, wallMs } from '../virtual-time.ts';
 

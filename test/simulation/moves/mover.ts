@@ -1,7 +1,7 @@
 // One run of `npm run shards` that moves the partition: the real move and watch of the masters, on connections to the model.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
-import { retryUntil } from '../../../src/items/retry.ts';
+import { retryUntil } from '../../../src/model/retry.ts';
 import type { Keyspace } from '../../../src/redis/data/keys.ts';
 import { parseClusterNodes } from '../../../src/redis/masters/cluster-nodes.ts';
 import { parseRole } from '../../../src/redis/masters/in-sync.ts';
@@ -9,10 +9,10 @@ import { MasterWatch } from '../../../src/redis/masters/master-watch.ts';
 import { ShardRoster } from '../../../src/redis/masters/shard-roster.ts';
 import { VIEW_OF_INSTANCES } from '../../../src/redis/masters/times.ts';
 import type { Election, WatchedShard } from '../../../src/redis/masters/watched-shard.ts';
-import { removeCopies } from '../../../src/reshard/move-partition.ts';
-import { type Command, COMMAND_SILENCE_MS, type NodeAccess } from '../../../src/reshard/node-connection.ts';
-import { stopOrphanedImports } from '../../../src/reshard/orphaned-imports.ts';
-import { moveUntilThere, reopenPartitions } from '../../../src/reshard/shards-command.ts';
+import { removeCopies } from '../../../src/operator/reshard/move-partition.ts';
+import { type Command, COMMAND_SILENCE_MS, type NodeAccess } from '../../../src/operator/reshard/node-connection.ts';
+import { stopOrphanedImports } from '../../../src/operator/reshard/orphaned-imports.ts';
+import { moveUntilThere, reopenPartitions } from '../../../src/operator/reshard/shards-command.ts';
 import type { Actor } from '../actor.ts';
 import type { Cluster, Node, Shard } from './cluster.ts';
 import { Commands, nodesSeenBy, type Result, roleOf } from './commands.ts';

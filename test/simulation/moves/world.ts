@@ -1,9 +1,9 @@
 // Plays a plan: a cluster, its clients, an archiver, and an operator who repeats a move that was interrupted.
 import { Archiver } from '../../../src/archiver/archiver.ts';
 import { type ArchiverObserver, LIMITS } from '../../../src/archiver/context.ts';
-import { ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
+import { ArchiverStore } from '../../../src/features/archive/redis/store/archiver-store.ts';
 import { itemsKey, metaKey, StoredKeyspace } from '../../../src/redis/data/keys.ts';
-import { NOT_LATEST } from '../../../src/reshard/epochs.ts';
+import { NOT_LATEST } from '../../../src/operator/reshard/epochs.ts';
 import { Actor, type Call, type Surroundings, UNOBSERVED } from '../actor.ts';
 import { type Disk, filesOf } from '../archive/disk.ts';
 import { Faults } from '../archive/faults.ts';

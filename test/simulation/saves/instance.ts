@@ -1,12 +1,12 @@
 // The way of a save in one instance, from the real parts. Its two connections are actors, so each keeps only its own order.
 import type { Redis } from 'ioredis';
-import type { Clock, SaveCommand, SaveStore, Verdict } from '../../../src/items/ports.ts';
-import { SaveQueue } from '../../../src/items/save-queue.ts';
+import type { Clock, SaveCommand, SaveStore, Verdict } from '../../../src/model/ports.ts';
+import { SaveQueue } from '../../../src/features/items/save-queue.ts';
 import { countRule } from '../../../src/redis/confirm/acknowledgement.ts';
 import type { Keyspace } from '../../../src/redis/data/keys.ts';
 import { allPartitions, type Shard, type Shards } from '../../../src/redis/data/shards.ts';
-import { RoomWait } from '../../../src/redis/read-through/room-wait.ts';
-import { RedisSaveStore } from '../../../src/redis/save/save-store.ts';
+import { RoomWait } from '../../../src/features/archive/redis/room-wait.ts';
+import { RedisSaveStore } from '../../../src/features/items/redis/save/save-store.ts';
 import { Actor, type Surroundings, UNOBSERVED } from '../actor.ts';
 import { Random } from '../random.ts';
 import { wallMs } from '../virtual-time.ts';

@@ -1,8 +1,8 @@
 // Knows what senders have asked and were told, and compares it with the logs in Redis.
 import type { Redis } from 'ioredis';
-import { ServiceFailure } from '../../../src/items/errors.ts';
-import type { Verdict } from '../../../src/items/ports.ts';
-import type { SaveOutcome } from '../../../src/items/save.ts';
+import { ServiceFailure } from '../../../src/model/errors.ts';
+import type { Verdict } from '../../../src/model/ports.ts';
+import type { SaveOutcome } from '../../../src/model/save.ts';
 import { decompressed } from '../../../src/redis/data/compression.ts';
 import { itemsKey, type Keyspace } from '../../../src/redis/data/keys.ts';
 import { allPartitions } from '../../../src/redis/data/shards.ts';

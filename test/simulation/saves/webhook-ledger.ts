@@ -1,5 +1,5 @@
 // Knows what the senders of webhooks were told, and compares it with the logs in Redis.
-import type { Verdict } from '../../../src/items/ports.ts';
+import type { Verdict } from '../../../src/model/ports.ts';
 import type { Scheduler } from '../scheduler.ts';
 import type { Story } from '../story.ts';
 import { isBefore, nameIn, type Stored } from './ledger.ts';

@@ -1,11 +1,11 @@
 // One run: plays the events of a plan, lets calls meet their faults, and ends with a healthy service.
 import { hash } from 'node:crypto';
-import { FileError } from '../../../src/files/errors.ts';
-import { identityOf, type NewItem, NO_DETAILS } from '../../../src/items/content.ts';
-import { ServiceFailure } from '../../../src/items/errors.ts';
-import type { SaveCommand, Verdict } from '../../../src/items/ports.ts';
-import { requestToken } from '../../../src/items/request-token.ts';
-import type { SaveRequest } from '../../../src/items/save.ts';
+import { FileError } from '../../../src/lib/object-store/errors.ts';
+import { identityOf, type NewItem, NO_DETAILS } from '../../../src/model/content.ts';
+import { ServiceFailure } from '../../../src/model/errors.ts';
+import type { SaveCommand, Verdict } from '../../../src/model/ports.ts';
+import { requestToken } from '../../../src/model/request-token.ts';
+import type { SaveRequest } from '../../../src/model/save.ts';
 import { compressed } from '../../../src/redis/data/compression.ts';
 import type { Keyspace } from '../../../src/redis/data/keys.ts';
 import type { Actor, Call } from '../actor.ts';

@@ -1,9 +1,9 @@
 // The requests of clients to the instance of a site, and the checks that ask it.
 import { Archiver } from '../../../src/archiver/archiver.ts';
-import { explain } from '../../../src/files/errors.ts';
-import { identityOf, identityOfEvent, type NewItem, NO_DETAILS } from '../../../src/items/content.ts';
-import { saveConfirmed } from '../../../src/items/save.ts';
-import { ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
+import { explain } from '../../../src/lib/object-store/errors.ts';
+import { identityOf, identityOfEvent, type NewItem, NO_DETAILS } from '../../../src/model/content.ts';
+import { saveConfirmed } from '../../../src/model/save.ts';
+import { ArchiverStore } from '../../../src/features/archive/redis/store/archiver-store.ts';
 import { UNOBSERVED } from '../actor.ts';
 import { copyOf } from '../archive/disk.ts';
 import type { Instance } from '../archive/instance.ts';

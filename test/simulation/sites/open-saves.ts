@@ -1,14 +1,19 @@
 // The save queue and the save script, without the locks, which the simulation of saves has.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { FileStore } from '../../../src/files/file-store.ts';
-import type { Clock, SaveStore, Verdict } from '../../../src/items/ports.ts';
-import { SaveQueue } from '../../../src/items/save-queue.ts';
-import type { Submit } from '../../../src/items/save.ts';
+import type { FileStore } from '../../../src/lib/object-store/file-store.ts';
+import type { Clock, SaveStore, Verdict } from '../../../src/model/ports.ts';
+import { SaveQueue } from '../../../src/features/items/save-queue.ts';
+import type { Submit } from '../../../src/model/save.ts';
 import { ConfirmedScript } from '../../../src/redis/confirm/confirmed-script.ts';
 import { partitionOf } from '../../../src/redis/data/keys.ts';
-import { ArchivedOriginals } from '../../../src/redis/read-through/archived-originals.ts';
-import { openArchive } from '../../../src/redis/read-through/open-archive.ts';
-import { decisionIn, SAVE_SCRIPT, saveCall, type SaveReply } from '../../../src/redis/save/save-script.ts';
+import { ArchivedOriginals } from '../../../src/features/archive/redis/archived-originals.ts';
+import { openArchive } from '../../../src/features/archive/redis/open-archive.ts';
+import {
+  decisionIn,
+  SAVE_SCRIPT,
+  saveCall,
+  type SaveReply,
+} from '../../../src/features/items/redis/save/save-script.ts';
 import { type Actor, UNOBSERVED } from '../actor.ts';
 
 const CLOCK: Clock = { nowMs: () => performance.now(), delay: (ms) => sleep(ms), afterArrivals: queueMicrotask };

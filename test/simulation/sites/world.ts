@@ -1,8 +1,8 @@
 // Plays a plan: two sites, their clients, and an operator who follows docs/second-site.md.
 import { LIMITS, type Limits } from '../../../src/archiver/context.ts';
-import { explain } from '../../../src/files/errors.ts';
-import { writeLabel } from '../../../src/holding/label.ts';
-import { ServiceFailure } from '../../../src/items/errors.ts';
+import { explain } from '../../../src/lib/object-store/errors.ts';
+import { writeLabel } from '../../../src/features/holding/label.ts';
+import { ServiceFailure } from '../../../src/model/errors.ts';
 import { metaKey } from '../../../src/redis/data/keys.ts';
 import type { Actor, Call } from '../actor.ts';
 import { type Disk, filesOf } from '../archive/disk.ts';

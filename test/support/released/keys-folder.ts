@@ -1,7 +1,7 @@
 // The API keys, sources and subscriptions with which the data of a release is written. All secrets are for tests only.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { runKeyCommand } from '../../../src/access/key-command.ts';
+import { runKeyCommand } from '../../../src/operator/keys/key-command.ts';
 
 export const SPACES = ['acme', 'globex'];
 /** Of all sources, in all releases. */

@@ -23,7 +23,7 @@ export type Flags = Readonly<Record<string, readonly string[]>>;
 export async function readLists(root: string): Promise<ReleaseLists> {
   const read = (path: string): string => readFileSync(join(root, path), 'utf8');
   const readAll = (pattern: string): string[] => globSync(pattern, { cwd: root }).map(read);
-  const config = (await import(join(root, 'src/process/settings.ts'))) as { settingsSchema: Settings };
+  const config = (await import(join(root, 'src/app/settings.ts'))) as { settingsSchema: Settings };
   const pages = [read('README.md'), ...readAll('docs/*.md')].join('\n');
   return {
     settings: settingsIn(config.settingsSchema),

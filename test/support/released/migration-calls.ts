@@ -1,5 +1,5 @@
 // Lets a test act between the parts of a migration in another process.
-const SCRIPT = new URL('../../../src/redis/deliver/delivery-script.ts', import.meta.url);
+const SCRIPT = new URL('../../../src/features/delivery/redis/delivery-script.ts', import.meta.url);
 
 /** A `preload` for `ServiceProcess`. `code` runs before each call of the migration of subscriptions, with `call` and a counter `seen`. */
 export const beforeMigrationCall = (code: string): string => `

@@ -7,9 +7,9 @@ import {
   parseKeyFile,
   revokeKey,
   SCOPES,
-} from '../../../src/access/key-file.ts';
-import { isPushKey, Keyring, pushMarkOf } from '../../../src/access/keyring.ts';
-import { FileError } from '../../../src/config/json-file.ts';
+} from '../../../src/features/auth/key-file.ts';
+import { isPushKey, Keyring, pushMarkOf } from '../../../src/features/auth/keyring.ts';
+import { FileError } from '../../../src/lib/json-file/json-file.ts';
 
 const NOW = new Date('2026-11-21T12:00:00Z');
 const nowMs = NOW.getTime();

@@ -2,8 +2,8 @@
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { runKeyCommand } from '../../../src/access/key-command.ts';
-import { setupKeysIn } from '../../../src/access/setup-key.ts';
+import { runKeyCommand } from '../../../src/operator/keys/key-command.ts';
+import { setupKeysIn } from '../../../src/features/auth/setup-key.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 test('the command creates a private file, adds a key at its end, and shows none', () => {

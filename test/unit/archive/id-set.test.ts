@@ -1,8 +1,8 @@
 // The compact set of item ids, compared with a `Set`.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { IdSet } from '../../../src/archive/id-set.ts';
-import { isAfter } from '../../../src/items/log-id.ts';
+import { IdSet } from '../../../src/features/archive/format/id-set.ts';
+import { isAfter } from '../../../src/model/log-id.ts';
 
 /** Around the borders of its groups, and the largest. */
 const number = fc.constantFrom(0, 1, 9, 10, 2 ** 26 - 1, 2 ** 26, 2 ** 26 + 1, 1_800_000_000_000, 10 ** 15 - 1);

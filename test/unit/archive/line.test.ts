@@ -1,7 +1,7 @@
 // A line is the same, whether it is made from the text of its content or from the bytes.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { lineOf } from '../../../src/archive/line.ts';
+import { lineOf } from '../../../src/features/archive/format/line.ts';
 import { event } from '../../../stack/events.ts';
 import { anyCharacter } from '../../support/any-character.ts';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { TermSet } from '../../../src/archive/term-set.ts';
+import { TermSet } from '../../../src/features/archive/format/term-set.ts';
 
 test('it holds each term once, also 0, beyond its first size, and after it was emptied', () => {
   const set = new TermSet();

@@ -1,15 +1,15 @@
 // A check of an archive misses no problem, and a copy never destroys the last good file.
 import { expect, test } from 'vitest';
-import { storeErased } from '../../../src/archive/erased-file.ts';
-import { FileError } from '../../../src/files/errors.ts';
-import { FileWriter, storeSegment } from '../../../src/archive/file-writer.ts';
-import { NO_ID } from '../../../src/items/log-id.ts';
-import { readJournal } from '../../../src/archive/inventory.ts';
-import { type JournalPart, readNewestParts, storeJournal } from '../../../src/archive/journal-file.ts';
-import { readLabel, writeLabel } from '../../../src/archive/label.ts';
-import { JOURNAL, LABEL } from '../../../src/archive/names.ts';
-import { FORMAT } from '../../../src/archive/table.ts';
-import { copyArchive, verifyArchive } from '../../../src/archive/verify.ts';
+import { storeErased } from '../../../src/features/archive/format/erased-file.ts';
+import { FileError } from '../../../src/lib/object-store/errors.ts';
+import { FileWriter, storeSegment } from '../../../src/features/archive/format/file-writer.ts';
+import { NO_ID } from '../../../src/model/log-id.ts';
+import { readJournal } from '../../../src/features/archive/format/inventory.ts';
+import { type JournalPart, readNewestParts, storeJournal } from '../../../src/features/archive/format/journal-file.ts';
+import { readLabel, writeLabel } from '../../../src/features/archive/format/label.ts';
+import { JOURNAL, LABEL } from '../../../src/features/archive/format/names.ts';
+import { FORMAT } from '../../../src/features/archive/format/table.ts';
+import { copyArchive, verifyArchive } from '../../../src/features/archive/format/verify.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
 
 const LAST = '7-0';

@@ -1,12 +1,12 @@
 // What `npm run archive` does when Redis fails.
 import { readFileSync } from 'node:fs';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { writeLabel } from '../../../src/archive/label.ts';
+import { writeLabel } from '../../../src/features/archive/format/label.ts';
 import { ARCHIVE_HELP, runArchiveCommand } from '../../../src/archiver/archive-command.ts';
 import * as connections from '../../../src/archiver/connect-archiver.ts';
-import { FileError } from '../../../src/files/errors.ts';
-import * as archiveFiles from '../../../src/process/open-archive-files.ts';
-import { type ArchiverStore, Interrupted } from '../../../src/redis/archiver-store/archiver-store.ts';
+import { FileError } from '../../../src/lib/object-store/errors.ts';
+import * as archiveFiles from '../../../src/app/open-archive-files.ts';
+import { type ArchiverStore, Interrupted } from '../../../src/features/archive/redis/store/archiver-store.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { SENTINELS } from '../../support/load-config.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';

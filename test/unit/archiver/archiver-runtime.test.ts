@@ -4,16 +4,20 @@ import { get, type IncomingMessage } from 'node:http';
 import { createServer, Server } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { writeLabel } from '../../../src/archive/label.ts';
-import type { Segment } from '../../../src/archive/names.ts';
+import { writeLabel } from '../../../src/features/archive/format/label.ts';
+import type { Segment } from '../../../src/features/archive/format/names.ts';
 import { loadArchiverConfig } from '../../../src/archiver/archiver-config.ts';
 import { startArchiver } from '../../../src/archiver/archiver-runtime.ts';
 import * as archivers from '../../../src/archiver/archiver.ts';
-import * as archiveFiles from '../../../src/process/open-archive-files.ts';
-import { type ArchiverStore, Interrupted, type StateQuery } from '../../../src/redis/archiver-store/archiver-store.ts';
-import * as stores from '../../../src/redis/archiver-store/open-archiver-store.ts';
-import * as masters from '../../../src/redis/topology/open-masters.ts';
-import * as migrations from '../../../src/redis/topology/open-migration.ts';
+import * as archiveFiles from '../../../src/app/open-archive-files.ts';
+import {
+  type ArchiverStore,
+  Interrupted,
+  type StateQuery,
+} from '../../../src/features/archive/redis/store/archiver-store.ts';
+import * as stores from '../../../src/features/archive/redis/store/open-archiver-store.ts';
+import * as masters from '../../../src/app/topology/open-masters.ts';
+import * as migrations from '../../../src/app/topology/open-migration.ts';
 import { atEnd } from '../../support/ending.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { type Env, SENTINELS } from '../../support/load-config.ts';

@@ -1,11 +1,11 @@
 // When an archiver runs its jobs, and what it tells an operator about them.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import type { FileStore } from '../../../src/files/file-store.ts';
-import type { Segment } from '../../../src/archive/names.ts';
+import type { FileStore } from '../../../src/lib/object-store/file-store.ts';
+import type { Segment } from '../../../src/features/archive/format/names.ts';
 import { createArchiverMetrics } from '../../../src/archiver/archiver-metrics.ts';
 import { Archiver } from '../../../src/archiver/archiver.ts';
 import { type Context, LIMITS } from '../../../src/archiver/context.ts';
-import type { PartitionState } from '../../../src/redis/archiver-store/partition-state.ts';
+import type { PartitionState } from '../../../src/features/archive/redis/store/partition-state.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
 import { readSeries } from '../../support/metrics-text.ts';

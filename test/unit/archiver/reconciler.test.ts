@@ -1,12 +1,12 @@
 // Which partitions an archiver works on, and when it begins an archive.
 import { expect, test, vi } from 'vitest';
-import { FileWriter } from '../../../src/archive/file-writer.ts';
-import { NO_ID } from '../../../src/items/log-id.ts';
-import { type JournalPart, storeJournal } from '../../../src/archive/journal-file.ts';
-import { giveNewId, readLabel, writeLabel } from '../../../src/archive/label.ts';
+import { FileWriter } from '../../../src/features/archive/format/file-writer.ts';
+import { NO_ID } from '../../../src/model/log-id.ts';
+import { type JournalPart, storeJournal } from '../../../src/features/archive/format/journal-file.ts';
+import { giveNewId, readLabel, writeLabel } from '../../../src/features/archive/format/label.ts';
 import type { Context } from '../../../src/archiver/context.ts';
 import { ArchiveReconciler } from '../../../src/archiver/reconciler.ts';
-import { Interrupted, type StateQuery } from '../../../src/redis/archiver-store/archiver-store.ts';
+import { Interrupted, type StateQuery } from '../../../src/features/archive/redis/store/archiver-store.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
 
 /** Redis has two partitions, and responds for those that are given. Their round is the one that it was asked about. */

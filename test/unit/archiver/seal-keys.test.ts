@@ -1,11 +1,11 @@
 // Items whose contents expired before they were sealed: their keys fill segments of a limited size, and none is left out.
 import { expect, test, vi } from 'vitest';
-import { NOTHING_FORGOTTEN } from '../../../src/archive/forgotten.ts';
-import type { ItemKey } from '../../../src/archive/line.ts';
+import { NOTHING_FORGOTTEN } from '../../../src/features/archive/format/forgotten.ts';
+import type { ItemKey } from '../../../src/features/archive/format/line.ts';
 import type { Context } from '../../../src/archiver/context.ts';
 import { copyFromRedis } from '../../../src/archiver/build-segment.ts';
-import { PartitionReader } from '../../../src/redis/archiver-store/partition-reader.ts';
-import type { PartitionState } from '../../../src/redis/archiver-store/partition-state.ts';
+import { PartitionReader } from '../../../src/features/archive/redis/store/partition-reader.ts';
+import type { PartitionState } from '../../../src/features/archive/redis/store/partition-state.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
 
 const COUNT = 100_002;

@@ -5,7 +5,7 @@ import { Estimates } from '../../../src/archiver/estimates.ts';
 import { type SealContext, Sealer } from '../../../src/archiver/seal.ts';
 import type { SealThreads } from '../../../src/archiver/seal-threads.ts';
 import { ThreadDemand } from '../../../src/archiver/thread-demand.ts';
-import type { PartitionState } from '../../../src/redis/archiver-store/partition-state.ts';
+import type { PartitionState } from '../../../src/features/archive/redis/store/partition-state.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
 const savedAgo = (hours: number): string => `${Date.now() - hours * 3_600_000}-0`;

@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { type Context, LIMITS } from '../../../src/archiver/context.ts';
 import { Trimmer } from '../../../src/archiver/trim.ts';
-import { ArchiverStore } from '../../../src/redis/archiver-store/archiver-store.ts';
+import { ArchiverStore } from '../../../src/features/archive/redis/store/archiver-store.ts';
 import type { Shards } from '../../../src/redis/data/shards.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 

@@ -1,7 +1,7 @@
 // The scripts without a check differ from the real one in that check only.
 import { expect, test } from 'vitest';
 import { controlledScript, SCRIPT_CONTROLS } from '../../../chaos/controls/script-control.ts';
-import { SAVE_SCRIPT } from '../../../src/redis/save/save-script.ts';
+import { SAVE_SCRIPT } from '../../../src/features/items/redis/save/save-script.ts';
 
 const script = SAVE_SCRIPT.split('\n');
 

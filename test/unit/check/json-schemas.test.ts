@@ -3,10 +3,10 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Ajv } from 'ajv';
 import { expect, test } from 'vitest';
-import { createKey, EMPTY_KEY_FILE } from '../../../src/access/key-file.ts';
-import { jsonSchemas } from '../../../src/check/json-schemas.ts';
-import { jsonIn } from '../../../src/config/json-file.ts';
-import { SENDER_NAMES } from '../../../src/sources/known-entries.ts';
+import { createKey, EMPTY_KEY_FILE } from '../../../src/features/auth/key-file.ts';
+import { jsonSchemas } from '../../../src/operator/check/json-schemas.ts';
+import { jsonIn } from '../../../src/lib/json-file/json-file.ts';
+import { SENDER_NAMES } from '../../../src/features/sources/known-entries.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const schemas = jsonSchemas();

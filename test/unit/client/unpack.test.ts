@@ -2,7 +2,7 @@
 import { gzipSync, constants, zstdCompressSync } from 'node:zlib';
 import { zipSync, unzipSync } from 'fflate';
 import { expect, test } from 'vitest';
-import { skippableHeader } from '../../../src/zstd.ts';
+import { skippableHeader } from '../../../src/lib/zstd.ts';
 import { contents, read, readRows } from '../../support/import-reading.ts';
 import { workbook } from '../../support/workbook.ts';
 

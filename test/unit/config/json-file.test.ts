@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
-import { doubtsAbout } from '../../../src/config/file-findings.ts';
-import { FileError, jsonIn, parseFile, readTextFile, secretsIn } from '../../../src/config/json-file.ts';
-import { nearest } from '../../../src/config/schema-messages.ts';
-import { secretLinesIn } from '../../../src/config/secret-file.ts';
+import { doubtsAbout } from '../../../src/lib/json-file/file-findings.ts';
+import { FileError, jsonIn, parseFile, readTextFile, secretsIn } from '../../../src/lib/json-file/json-file.ts';
+import { nearest } from '../../../src/lib/json-file/schema-messages.ts';
+import { secretLinesIn } from '../../../src/lib/json-file/secret-file.ts';
 import { anyCharacter } from '../../support/any-character.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 

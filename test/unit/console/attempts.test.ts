@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { byHour } from '../../../console/src/overview/by-hour.ts';
 import { slowdownOf } from '../../../console/src/subscriptions/slowdown.ts';
-import { percentText } from '../../../src/status/attempt-texts.ts';
+import { percentText } from '../../../src/features/status/attempt-texts.ts';
 
 test('a failure rate is 0% or 100% only if it is exactly so', () => {
   const shares = [0, 0.000_01, 0.012_3, 0.1, 0.999_9, 1];

@@ -3,8 +3,8 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { keyPlaceOf, placeOf, placesIn, type Row, rowsOf, whereOf } from '../../../console/src/setup/conditions.ts';
 import { inWordsOfForm } from '../../../console/src/setup/labels.ts';
-import { warningsOf } from '../../../src/subscriptions/filter-warnings.ts';
-import { meets, where } from '../../../src/subscriptions/item-filter.ts';
+import { warningsOf } from '../../../src/features/delivery/filter-warnings.ts';
+import { meets, where } from '../../../src/features/delivery/item-filter.ts';
 
 const value = fc.constantFrom('a', 'a.b', 'a,b', ' a', '', '17', 17, 2.5, true);
 const oneOrMore = <T>(one: fc.Arbitrary<T>) => fc.oneof(one, fc.array(one, { minLength: 1, maxLength: 3 }));

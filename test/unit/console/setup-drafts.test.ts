@@ -8,7 +8,7 @@ import { differences, numberIn, parsed, timeIn, withValue } from '../../../conso
 import { wayOf, withArrival, withWay } from '../../../console/src/setup/modes.ts';
 import { mayHaveSecret, withProtocol } from '../../../console/src/setup/push-address.ts';
 import { guideOf, isLocalHost, signsWithPrivateKey } from '../../../console/src/setup/sender-guides.ts';
-import { SENDER_NAMES } from '../../../src/sources/known-entries.ts';
+import { SENDER_NAMES } from '../../../src/features/sources/known-entries.ts';
 import { bodyOf } from '../../support/own-body.ts';
 import { senderSources } from '../../support/senders.ts';
 

@@ -1,7 +1,7 @@
 // A notice about refused webhooks links to the page of their source, which must repeat it.
 import { expect, test } from 'vitest';
 import { isLossOfSource } from '../../../console/src/overview/problems.ts';
-import { problemsOfRefusals } from '../../../src/status/refusal-problems.ts';
+import { problemsOfRefusals } from '../../../src/features/status/refusal-problems.ts';
 
 test.each([60_000, 3_600_000])('too many and too large webhooks have a banner after %i ms', (nowMs) => {
   const spans = [{ fromMs: 0, toMs: 60_000, overloaded: 1, limited: 0 }];

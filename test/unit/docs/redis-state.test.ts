@@ -44,20 +44,22 @@ function builtNames(): Named[] {
 
 /** What any code that can reach Redis appends to the beginning of a name: `${start}stamp`, or `start .. 'stamp'` in Lua. */
 function appendedNames(): Named[] {
-  return globSync('src/{redis,reshard}/**/*.{ts,lua}', { cwd: ROOT }).flatMap((where) => {
-    const source = read(where).replaceAll('\\n', ' ');
-    const pattern = where.endsWith('.lua') ? /[\w\])] \.\. '([^'\n]*)'/g : /`\$\{[^{}`]*\}([^`\n]*)`/g;
-    return [...source.matchAll(pattern)]
-      .map(([, text = '']) => text.replaceAll(/\$\{[^{}]*\}/g, '*'))
-      .filter((text) => /^[\w*{}:.-]+$/.test(text) && /[a-z]{2}/.test(text) && !NO_KEYS.test(text))
-      .filter((text) => `prefix/${text}` !== keys.statusChannel({ prefix: 'prefix/' }))
-      .map((text) => ({ text, where, isWhole: false }));
-  });
+  return globSync('src/{redis,features/*/redis,app/topology,operator/reshard}/**/*.{ts,lua}', { cwd: ROOT }).flatMap(
+    (where) => {
+      const source = read(where).replaceAll('\\n', ' ');
+      const pattern = where.endsWith('.lua') ? /[\w\])] \.\. '([^'\n]*)'/g : /`\$\{[^{}`]*\}([^`\n]*)`/g;
+      return [...source.matchAll(pattern)]
+        .map(([, text = '']) => text.replaceAll(/\$\{[^{}]*\}/g, '*'))
+        .filter((text) => /^[\w*{}:.-]+$/.test(text) && /[a-z]{2}/.test(text) && !NO_KEYS.test(text))
+        .filter((text) => `prefix/${text}` !== keys.statusChannel({ prefix: 'prefix/' }))
+        .map((text) => ({ text, where, isWhole: false }));
+    },
+  );
 }
 
 /** The keys that are deleted with a subscription. */
 function namesOfSubscription(): Named[] {
-  const where = 'src/redis/deliver/parts.lua';
+  const where = 'src/features/delivery/redis/parts.lua';
   const [, list = ''] = /KEY_NAMES = \{([^}]*)\}/.exec(read(where)) ?? [];
   return [...list.matchAll(/'(\w+)'/g)].map(([, kind]) => ({ text: `sub:{*}:*:${kind}`, where, isWhole: true }));
 }

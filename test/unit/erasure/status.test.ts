@@ -1,11 +1,11 @@
 // A location counts as clean only on its own report of work that began after the erasure.
 import { describe, expect, test } from 'vitest';
-import { CLOCK_MARGIN_MS, type ErasureStatus, type StoreFacts } from '../../../src/erasure/status.ts';
-import type { KeptRemains } from '../../../src/evidence/kept-store.ts';
-import { lineOf, newHeldFile } from '../../../src/holding/held-file.ts';
-import { LABEL, writeLabel } from '../../../src/holding/label.ts';
-import { readErasureStatus } from '../../../src/process/erasure-status.ts';
-import { nextClaim, writeClaim, writeReport } from '../../../src/site/site-files.ts';
+import { CLOCK_MARGIN_MS, type ErasureStatus, type StoreFacts } from '../../../src/features/erasure/status.ts';
+import type { KeptRemains } from '../../../src/features/rejected/kept-store.ts';
+import { lineOf, newHeldFile } from '../../../src/features/holding/held-file.ts';
+import { LABEL, writeLabel } from '../../../src/features/holding/label.ts';
+import { readErasureStatus } from '../../../src/app/erasure-status.ts';
+import { nextClaim, writeClaim, writeReport } from '../../../src/features/site/site-files.ts';
 import { lateWebhook } from '../../support/late-webhook.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
 import { NO_KEPT } from '../../support/no-kept.ts';

@@ -1,16 +1,16 @@
 // The failure rate and the response times of a subscription, from the reports of its workers to its problems.
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { figuresOf, type Points } from '../../../src/evidence/attempt-figures.ts';
-import { roundedMs } from '../../../src/evidence/attempt-tally.ts';
-import { troubleOf } from '../../../src/evidence/attempt-trouble.ts';
-import { countAttempts } from '../../../src/evidence/attempts.ts';
-import { causeOf } from '../../../src/evidence/failure-causes.ts';
-import { Recorder } from '../../../src/evidence/recorder.ts';
-import type { EvidenceStore } from '../../../src/evidence/store.ts';
+import { figuresOf, type Points } from '../../../src/features/history/attempt-figures.ts';
+import { roundedMs } from '../../../src/features/history/attempt-tally.ts';
+import { troubleOf } from '../../../src/features/history/attempt-trouble.ts';
+import { countAttempts } from '../../../src/features/history/attempts.ts';
+import { causeOf } from '../../../src/features/history/failure-causes.ts';
+import { Recorder } from '../../../src/features/history/recorder.ts';
+import type { EvidenceStore } from '../../../src/features/history/store.ts';
 import { reasonOf } from '../../../src/push/failure-reasons.ts';
-import { problemsOfSubscription } from '../../../src/status/problems.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { problemsOfSubscription } from '../../../src/features/status/problems.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { NO_EVIDENCE } from '../../support/no-evidence.ts';
 
 const push = { url: 'https://crm.example/hooks', secretFile: 'crm.secret', timeoutSeconds: 15 };

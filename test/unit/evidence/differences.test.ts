@@ -1,9 +1,9 @@
 // What a timeline shows of a repeated request.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { differences, MAX_CHANGES } from '../../../src/evidence/differences.ts';
-import { contentDiffers, type NewItem } from '../../../src/items/content.ts';
-import { atOnce } from '../../../src/slices.ts';
+import { differences, MAX_CHANGES } from '../../../src/features/history/differences.ts';
+import { contentDiffers, type NewItem } from '../../../src/model/content.ts';
+import { atOnce } from '../../../src/lib/slices.ts';
 import { event } from '../../../stack/events.ts';
 
 const itemOf = (text: string, kind: 'json' | 'string' = 'json'): NewItem => ({

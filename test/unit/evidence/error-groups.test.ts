@@ -1,9 +1,9 @@
 // Groups of errors show the last failure of each item, and say if they lack items.
 import { expect, test } from 'vitest';
-import { errorGroups, failuresOf } from '../../../src/evidence/error-groups.ts';
-import type { AttemptNote } from '../../../src/evidence/store.ts';
-import type { Deliveries } from '../../../src/subscriptions/deliveries.ts';
-import { PARKED_BY_OPERATOR, type Trouble } from '../../../src/subscriptions/item-delivery.ts';
+import { errorGroups, failuresOf } from '../../../src/features/history/error-groups.ts';
+import type { AttemptNote } from '../../../src/features/history/store.ts';
+import type { Deliveries } from '../../../src/features/delivery/deliveries.ts';
+import { PARKED_BY_OPERATOR, type Trouble } from '../../../src/features/delivery/item-delivery.ts';
 import { NO_EVIDENCE } from '../../support/no-evidence.ts';
 
 const troubleAt = (ms: number): Trouble => ({

@@ -1,6 +1,6 @@
 // Which errors are one group.
 import { expect, test } from 'vitest';
-import { groupIdOf } from '../../../src/evidence/error-pattern.ts';
+import { groupIdOf } from '../../../src/features/history/error-pattern.ts';
 
 const idOf = (answer: string, status = 500): string => groupIdOf({ error: `status ${status}`, status, answer });
 const page = (text: string): string =>

@@ -1,8 +1,8 @@
 // Rejected webhooks wait for their store within a limit, and each is written or counted.
 import { expect, test, vi } from 'vitest';
-import { KeptQueue } from '../../../src/evidence/kept-queue.ts';
-import type { KeptWrite } from '../../../src/evidence/kept-store.ts';
-import { ServiceFailure } from '../../../src/items/errors.ts';
+import { KeptQueue } from '../../../src/features/rejected/kept-queue.ts';
+import type { KeptWrite } from '../../../src/features/rejected/kept-store.ts';
+import { ServiceFailure } from '../../../src/model/errors.ts';
 
 const LARGE = Buffer.alloc(1_750_000);
 

@@ -1,10 +1,10 @@
 // A flood costs bounded work and memory, also while the store does not respond.
 import { beforeEach, expect, test, vi } from 'vitest';
-import { countAttempts, noteAttempts } from '../../../src/evidence/attempts.ts';
-import { Recorder } from '../../../src/evidence/recorder.ts';
-import { countSourceTraffic } from '../../../src/evidence/source-traffic.ts';
-import type { AttemptNote, EvidenceStore, ItemNote, Rejection, Tallies } from '../../../src/evidence/store.ts';
-import { itemAt } from '../../../src/items/item.ts';
+import { countAttempts, noteAttempts } from '../../../src/features/history/attempts.ts';
+import { Recorder } from '../../../src/features/history/recorder.ts';
+import { countSourceTraffic } from '../../../src/features/history/source-traffic.ts';
+import type { AttemptNote, EvidenceStore, ItemNote, Rejection, Tallies } from '../../../src/features/history/store.ts';
+import { itemAt } from '../../../src/model/item.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { NO_EVIDENCE } from '../../support/no-evidence.ts';
 

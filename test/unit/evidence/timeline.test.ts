@@ -1,8 +1,8 @@
 // A timeline says when something may be missing, and shows counted attempts also without their notes.
 import { expect, test } from 'vitest';
-import { type ActionNote, type AttemptNote, MAX_AGE_MS, type Note } from '../../../src/evidence/store.ts';
-import { timelineOf } from '../../../src/evidence/timeline.ts';
-import type { ItemDelivery } from '../../../src/subscriptions/item-delivery.ts';
+import { type ActionNote, type AttemptNote, MAX_AGE_MS, type Note } from '../../../src/features/history/store.ts';
+import { timelineOf } from '../../../src/features/history/timeline.ts';
+import type { ItemDelivery } from '../../../src/features/delivery/item-delivery.ts';
 
 const kept = { notes: [], mayLackSome: false };
 const KNOWN = { createdMs: 1_000, nowMs: 9_000, hasExpired: false, deliveries: [], repeats: [], kept };

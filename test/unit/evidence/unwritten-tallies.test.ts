@@ -1,7 +1,7 @@
 // What a source rejects while the store is away is counted when it is back.
 import { beforeEach, expect, test, vi } from 'vitest';
-import { Recorder } from '../../../src/evidence/recorder.ts';
-import type { Rejection, Tallies } from '../../../src/evidence/store.ts';
+import { Recorder } from '../../../src/features/history/recorder.ts';
+import type { Rejection, Tallies } from '../../../src/features/history/store.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { NO_EVIDENCE } from '../../support/no-evidence.ts';
 

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { explain } from '../../../src/files/errors.ts';
-import { FolderStore } from '../../../src/files/folder-store.ts';
-import { UNFINISHED } from '../../../src/files/folder-store.ts';
-import { HUNG_AFTER_MS, MAX_WAITING } from '../../../src/files/thread-share.ts';
+import { explain } from '../../../src/lib/object-store/errors.ts';
+import { FolderStore } from '../../../src/lib/object-store/folder-store.ts';
+import { UNFINISHED } from '../../../src/lib/object-store/folder-store.ts';
+import { HUNG_AFTER_MS, MAX_WAITING } from '../../../src/lib/object-store/thread-share.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 

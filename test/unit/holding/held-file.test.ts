@@ -1,14 +1,14 @@
 // The files of held webhooks give back what was written, or say that they cannot.
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { heldFileIn, lineOf, newHeldFile, plainOf, webhooksIn } from '../../../src/holding/held-file.ts';
-import { Holder } from '../../../src/holding/holder.ts';
-import { identityOfEvent } from '../../../src/items/content.ts';
-import type { LateWebhook } from '../../../src/items/late-webhook.ts';
-import { requestOf } from '../../../src/items/original.ts';
-import { OLD_FORMS } from '../../../src/old-digests/forms.ts';
-import { itemsOf } from '../../../src/sources/webhook-items.ts';
-import { compressAside } from '../../../src/zstd.ts';
+import { heldFileIn, lineOf, newHeldFile, plainOf, webhooksIn } from '../../../src/features/holding/held-file.ts';
+import { Holder } from '../../../src/features/holding/holder.ts';
+import { identityOfEvent } from '../../../src/model/content.ts';
+import type { LateWebhook } from '../../../src/model/late-webhook.ts';
+import { requestOf } from '../../../src/model/original.ts';
+import { OLD_FORMS } from '../../../src/features/old-digests/forms.ts';
+import { itemsOf } from '../../../src/features/sources/webhook-items.ts';
+import { compressAside } from '../../../src/lib/zstd.ts';
 import { anyCharacter } from '../../support/any-character.ts';
 import { lateWebhook } from '../../support/late-webhook.ts';
 import { sourceWith, webhook } from '../../support/sources.ts';

@@ -2,10 +2,10 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { FolderStore } from '../../../src/files/folder-store.ts';
-import { ThreadShare } from '../../../src/files/thread-share.ts';
-import { LABEL } from '../../../src/holding/label.ts';
-import { WriteThread } from '../../../src/holding/write-thread.ts';
+import { FolderStore } from '../../../src/lib/object-store/folder-store.ts';
+import { ThreadShare } from '../../../src/lib/object-store/thread-share.ts';
+import { LABEL } from '../../../src/features/holding/label.ts';
+import { WriteThread } from '../../../src/features/holding/write-thread.ts';
 import { LONGEST_MS } from '../../../stack/wait.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 

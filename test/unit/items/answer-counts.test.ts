@@ -1,7 +1,7 @@
 // The counts of duplicates and replays equal the responses, also for joined requests.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Repeat } from '../../../src/items/ports.ts';
+import type { Repeat } from '../../../src/model/ports.ts';
 import { holdCommits, saveIn, setUp } from '../../support/save-queue.ts';
 import { settle } from '../../support/virtual-clock.ts';
 

@@ -1,7 +1,7 @@
 // What counts as binary data.
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { isBinary } from '../../../src/items/body/binary.ts';
+import { isBinary } from '../../../src/model/body/binary.ts';
 
 const packed = gzipSync('order 4711').toString('latin1');
 

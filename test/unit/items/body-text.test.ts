@@ -1,6 +1,6 @@
 // Examples of bodies whose text or fields are easy to misread. body.test.ts has the rules that hold for all.
 import { expect, test } from 'vitest';
-import { Body, FORM_TYPE } from '../../../src/items/body/body.ts';
+import { Body, FORM_TYPE } from '../../../src/model/body/body.ts';
 import { newItem } from '../../support/new-item.ts';
 
 const MULTIPART = 'multipart/form-data; boundary=b0';

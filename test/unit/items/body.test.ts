@@ -1,9 +1,9 @@
 // The reader of bodies: it agrees with the parsers of Node, decodes by the named charset, and never throws.
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { Body } from '../../../src/items/body/body.ts';
-import { JsonValue } from '../../../src/items/body/json-value.ts';
-import { pathOf } from '../../../src/items/json/json-pointer.ts';
+import { Body } from '../../../src/model/body/body.ts';
+import { JsonValue } from '../../../src/model/body/json-value.ts';
+import { pathOf } from '../../../src/model/json/json-pointer.ts';
 import { anyBodies, damaged, jsonTexts } from '../../support/bodies.ts';
 
 /** Counts the brackets outside of strings, because parsing would drop the first of two members with one name. */

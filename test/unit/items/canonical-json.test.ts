@@ -2,7 +2,7 @@
 import canonicalize from 'canonicalize';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { canonicalJson } from '../../../src/items/json/canonical-json.ts';
+import { canonicalJson } from '../../../src/model/json/canonical-json.ts';
 import { choices, jsonValues, spell } from '../../support/json-spelling.ts';
 
 test('a JSON value has the form of RFC 8785, however it is spelled', () => {

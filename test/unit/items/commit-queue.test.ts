@@ -1,8 +1,8 @@
 // Group commit: when a commit leaves, and how long a new save is expected to wait.
 import { expect, test } from 'vitest';
-import { CommitQueue } from '../../../src/items/commit-queue.ts';
-import { PendingSave } from '../../../src/items/pending-save.ts';
-import type { Verdict } from '../../../src/items/ports.ts';
+import { CommitQueue } from '../../../src/features/items/commit-queue.ts';
+import { PendingSave } from '../../../src/features/items/pending-save.ts';
+import type { Verdict } from '../../../src/model/ports.ts';
 import { setUp } from '../../support/save-queue.ts';
 import { settle, VirtualClock } from '../../support/virtual-clock.ts';
 

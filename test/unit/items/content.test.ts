@@ -10,8 +10,8 @@ import {
   type ItemDetails,
   NO_DETAILS,
   type Original,
-} from '../../../src/items/content.ts';
-import { itemTokens, requestToken } from '../../../src/items/request-token.ts';
+} from '../../../src/model/content.ts';
+import { itemTokens, requestToken } from '../../../src/model/request-token.ts';
 
 const text = (value: string): Content => ({ kind: 'string', text: value });
 const json = (value: string): Content => ({ kind: 'json', text: value });

@@ -1,6 +1,6 @@
 // The names of headers and parameters whose values are never stored.
 import { expect, test } from 'vitest';
-import { isCredentialName, isCredentialParameter } from '../../../src/items/credentials.ts';
+import { isCredentialName, isCredentialParameter } from '../../../src/model/credentials.ts';
 
 test.each(['clientSecret', 'client_secret', 'refreshToken', 'X-Functions-Key'])('%s is a credential', (name) => {
   expect(isCredentialName(name)).toBe(true);

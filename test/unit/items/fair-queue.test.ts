@@ -1,7 +1,7 @@
 // Senders take turns, by the cost of their entries and by their weight.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { FairQueue } from '../../../src/items/fair-queue.ts';
+import { FairQueue } from '../../../src/features/items/fair-queue.ts';
 
 function drain<T>(queue: FairQueue<T>, mayGoOn?: (sender: string) => boolean): T[] {
   const all: T[] = [];

@@ -1,8 +1,8 @@
 // The selectors that signatures, deduplication keys and filters accept.
 import { expect, test } from 'vitest';
-import { keyPlace } from '../../../src/sources/dedup-key.ts';
-import { placeIn as signedPlace } from '../../../src/sources/signing/template.ts';
-import { placeIn as filterPlace } from '../../../src/subscriptions/item-places.ts';
+import { keyPlace } from '../../../src/features/sources/dedup-key.ts';
+import { placeIn as signedPlace } from '../../../src/features/sources/signing/template.ts';
+import { placeIn as filterPlace } from '../../../src/features/delivery/item-places.ts';
 
 const LONG = 'a'.repeat(200);
 

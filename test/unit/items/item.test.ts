@@ -1,11 +1,11 @@
 // Parsing of item ids and cursors: only valid ones are accepted.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { EncodedContent } from '../../../src/items/content.ts';
-import { itemAt, itemBytes, itemJson, onOneLine, withoutOrigin } from '../../../src/items/item.ts';
-import { decodeCursor, encodeCursor, MAX_CURSOR_LENGTH } from '../../../src/items/list-cursor.ts';
-import { comparePositions, formatItemId, parseItemId } from '../../../src/items/log-id.ts';
-import type { ListCursor } from '../../../src/items/ports.ts';
+import { EncodedContent } from '../../../src/model/content.ts';
+import { itemAt, itemBytes, itemJson, onOneLine, withoutOrigin } from '../../../src/model/item.ts';
+import { decodeCursor, encodeCursor, MAX_CURSOR_LENGTH } from '../../../src/model/list-cursor.ts';
+import { comparePositions, formatItemId, parseItemId } from '../../../src/model/log-id.ts';
+import type { ListCursor } from '../../../src/model/ports.ts';
 import { newItem } from '../../support/new-item.ts';
 
 const position = fc.record({

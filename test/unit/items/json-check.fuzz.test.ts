@@ -1,9 +1,9 @@
 // Our check of JSON agrees with JSON.parse, wherever it pauses.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { checkJson, checkJsonSteps } from '../../../src/items/body/json-check.ts';
-import { charactersOf, parseInSteps } from '../../../src/items/json/parse-in-steps.ts';
-import { atOnce } from '../../../src/slices.ts';
+import { checkJson, checkJsonSteps } from '../../../src/model/body/json-check.ts';
+import { charactersOf, parseInSteps } from '../../../src/model/json/parse-in-steps.ts';
+import { atOnce } from '../../../src/lib/slices.ts';
 import { expectLinearTime, fuzzRuns } from '../../support/fuzz.ts';
 import { choices, jsonValues, spell } from '../../support/json-spelling.ts';
 

@@ -1,6 +1,6 @@
 // Examples of JSON that is easy to misread without parsing it. test/unit/http/items/body-scan.test.ts has random ones.
 import { expect, test } from 'vitest';
-import { hasMoreValues, partsOf } from '../../../src/items/json/json-scan.ts';
+import { hasMoreValues, partsOf } from '../../../src/model/json/json-scan.ts';
 
 test.each([
   ['1', 1],

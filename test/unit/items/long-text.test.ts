@@ -1,10 +1,10 @@
 // Long texts and requests are converted in parts, with the same result as at once.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type NewItem, NO_DETAILS, type Original } from '../../../src/items/content.ts';
-import { decoded, encodedParts, joined } from '../../../src/items/long-text.ts';
-import { originalIn, originalText, prepareOriginal, storedOriginal } from '../../../src/items/original.ts';
-import { atOnce } from '../../../src/slices.ts';
+import { type NewItem, NO_DETAILS, type Original } from '../../../src/model/content.ts';
+import { decoded, encodedParts, joined } from '../../../src/model/long-text.ts';
+import { originalIn, originalText, prepareOriginal, storedOriginal } from '../../../src/model/original.ts';
+import { atOnce } from '../../../src/lib/slices.ts';
 
 const unit = fc.string({ unit: fc.constantFrom('a', '"', '\\', '\n', '\u0001', 'ä', '€', '😀'), minLength: 1 });
 const textsOf = (length: number) =>

@@ -1,9 +1,9 @@
 // Which requests a command speaks for, and what each verdict means for them.
 import { expect, test } from 'vitest';
-import { EncodedContent, identityOf, type NewItem } from '../../../src/items/content.ts';
-import { PendingSave } from '../../../src/items/pending-save.ts';
-import type { Verdict } from '../../../src/items/ports.ts';
-import type { SaveRequest } from '../../../src/items/save.ts';
+import { EncodedContent, identityOf, type NewItem } from '../../../src/model/content.ts';
+import { PendingSave } from '../../../src/features/items/pending-save.ts';
+import type { Verdict } from '../../../src/model/ports.ts';
+import type { SaveRequest } from '../../../src/model/save.ts';
 
 const ITEM: NewItem = { content: { kind: 'string', text: '1' }, details: { dedupKey: 'k' } };
 const POSITION = { ms: 1, seq: 0, partition: 0 };

@@ -1,6 +1,6 @@
 // What programs send when their conversion to JSON fails, and what only looks like it.
 import { expect, test } from 'vitest';
-import { isEmptyValue, isTypeName } from '../../../src/items/placeholder.ts';
+import { isEmptyValue, isTypeName } from '../../../src/model/placeholder.ts';
 
 function kindOf(value: unknown): string {
   const content =

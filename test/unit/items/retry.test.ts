@@ -1,6 +1,6 @@
 // Retries end with a success, a final error or the deadline.
 import { beforeEach, expect, test, vi } from 'vitest';
-import { retryDelayMs, retryUntil } from '../../../src/items/retry.ts';
+import { retryDelayMs, retryUntil } from '../../../src/model/retry.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
 beforeEach(useFakeTime);

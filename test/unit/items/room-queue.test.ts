@@ -1,7 +1,7 @@
 // Saves that wait while a full store makes room: their order, and how often they are sent.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Room, SaveCommand, Verdict } from '../../../src/items/ports.ts';
+import type { Room, SaveCommand, Verdict } from '../../../src/model/ports.ts';
 import { DEADLINE_MS, outcomeOf, saveIn, setUp } from '../../support/save-queue.ts';
 
 const nameOf = ({ item }: Pick<SaveCommand, 'item'>): string => item.content.text.trimEnd();

@@ -1,6 +1,6 @@
 // The save path over a store in memory: unknown results, deadlines, commits that throw.
 import { describe, expect, test } from 'vitest';
-import type { SaveStep } from '../../../src/items/save.ts';
+import type { SaveStep } from '../../../src/model/save.ts';
 import { DEADLINE_MS, holdCommits, setUp, UNREPLICATED } from '../../support/save-queue.ts';
 import { settle } from '../../support/virtual-clock.ts';
 

@@ -1,6 +1,6 @@
 // The save path over a store in memory: contents that another instance has locked.
 import { describe, expect, test } from 'vitest';
-import type { FaultPoint } from '../../../src/redis/save/save-store.ts';
+import type { FaultPoint } from '../../../src/features/items/redis/save/save-store.ts';
 import { LOCK_TTL_MS } from '../../support/fake-store.ts';
 import { newItem } from '../../support/new-item.ts';
 import { holdCommits, LOCK_WAIT_MS, saveIn, setUp } from '../../support/save-queue.ts';

@@ -1,7 +1,7 @@
 // The save path over several shards in memory: some stop responding, and items move between them.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { SaveCommand, Verdict } from '../../../src/items/ports.ts';
+import type { SaveCommand, Verdict } from '../../../src/model/ports.ts';
 import { DEADLINE_MS, holdCommits, outcomeOf, saveIn, setUp } from '../../support/save-queue.ts';
 import { settle } from '../../support/virtual-clock.ts';
 

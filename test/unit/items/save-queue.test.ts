@@ -1,9 +1,9 @@
 // The save path over a store in memory: batching and joining.
 import { describe, expect, test, vi } from 'vitest';
-import type { ItemDetails } from '../../../src/items/content.ts';
-import { ServiceFailure } from '../../../src/items/errors.ts';
-import type { OpenStore, Verdict } from '../../../src/items/ports.ts';
-import type { SaveOutcome } from '../../../src/items/save.ts';
+import type { ItemDetails } from '../../../src/model/content.ts';
+import { ServiceFailure } from '../../../src/model/errors.ts';
+import type { OpenStore, Verdict } from '../../../src/model/ports.ts';
+import type { SaveOutcome } from '../../../src/model/save.ts';
 import { holdCommits, saveIn, setUp } from '../../support/save-queue.ts';
 import { settle, VirtualClock } from '../../support/virtual-clock.ts';
 

@@ -7,9 +7,9 @@ import {
   MAX_CONTENT_LEVELS,
   type NewItem,
   spareDigestOf,
-} from '../../../src/items/content.ts';
-import { decodeCursor, encodeCursor } from '../../../src/items/list-cursor.ts';
-import { itemTokens, requestToken } from '../../../src/items/request-token.ts';
+} from '../../../src/model/content.ts';
+import { decodeCursor, encodeCursor } from '../../../src/model/list-cursor.ts';
+import { itemTokens, requestToken } from '../../../src/model/request-token.ts';
 
 // All from the code of 0.3.0.
 const DIGESTS = [

@@ -1,6 +1,6 @@
 // Maps whose entries come and go: nothing is lost.
 import { expect, test } from 'vitest';
-import { TransientMap } from '../../../src/items/transient-map.ts';
+import { TransientMap } from '../../../src/model/transient-map.ts';
 
 const LIVE = 1_000;
 

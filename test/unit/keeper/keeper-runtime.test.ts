@@ -4,7 +4,7 @@ import { get, type IncomingMessage, Server } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { expect, test, vi } from 'vitest';
 import { loadKeeperConfig, startKeeper } from '../../../src/keeper/keeper-runtime.ts';
-import { createLogger } from '../../../src/observability/logger.ts';
+import { createLogger } from '../../../src/lib/observability/logger.ts';
 import * as connections from '../../../src/redis/connection/connect.ts';
 import { answerForRedis, infoText } from '../../support/answering-redis.ts';
 import { atEnd } from '../../support/ending.ts';

@@ -1,10 +1,10 @@
 // Which ends of a problem count as resolved. `open`: it is too early to say.
 import { expect, test } from 'vitest';
-import { lostFileText } from '../../../src/archive/errors.ts';
-import { endingOf, type Seen, type SourceSeen, type SubscriptionSeen } from '../../../src/notices/endings.ts';
-import { problem, sourcePath, subscriptionPath } from '../../../src/status/problems.ts';
-import type { ProblemKind, SubscriptionCounts } from '../../../src/status/report.ts';
-import { statusOf } from '../../../src/subscriptions/subscription-status.ts';
+import { lostFileText } from '../../../src/features/archive/format/errors.ts';
+import { endingOf, type Seen, type SourceSeen, type SubscriptionSeen } from '../../../src/features/notices/endings.ts';
+import { problem, sourcePath, subscriptionPath } from '../../../src/features/status/problems.ts';
+import type { ProblemKind, SubscriptionCounts } from '../../../src/features/status/report.ts';
+import { statusOf } from '../../../src/features/delivery/subscription-status.ts';
 
 const minute = (n: number): number => 1_800_000_000_000 + 60_000 * n;
 /** The problem was found from minute 10 to minute 20. */

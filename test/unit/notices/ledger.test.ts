@@ -1,6 +1,6 @@
 // Which notices are due, over hours and days.
 import { expect, test } from 'vitest';
-import type { Ending } from '../../../src/notices/endings.ts';
+import type { Ending } from '../../../src/features/notices/endings.ts';
 import {
   EMPTY_LEDGER,
   goneIn,
@@ -9,9 +9,9 @@ import {
   nextLedger,
   type Outgoing,
   type Round,
-} from '../../../src/notices/ledger.ts';
-import { problem, webhooksHeld } from '../../../src/status/problems.ts';
-import type { Problem, ProblemKind } from '../../../src/status/report.ts';
+} from '../../../src/features/notices/ledger.ts';
+import { problem, webhooksHeld } from '../../../src/features/status/problems.ts';
+import type { Problem, ProblemKind } from '../../../src/features/status/report.ts';
 
 const START_MS = 1_800_000_000_000;
 const [MINUTE, HOUR, DAY] = [60, 3_600, 86_400];

@@ -2,7 +2,7 @@
 import fs, { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { openAuditLog } from '../../../src/observability/audit-log.ts';
+import { openAuditLog } from '../../../src/lib/observability/audit-log.ts';
 import { recordedReporting } from '../../support/reporting.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 

@@ -1,7 +1,7 @@
 // The gauges of the event loop's delay.
 import { expect, test, vi } from 'vitest';
-import { addEventLoopDelay } from '../../../src/observability/event-loop-delay.ts';
-import { MetricSet } from '../../../src/observability/metric-set.ts';
+import { addEventLoopDelay } from '../../../src/lib/observability/event-loop-delay.ts';
+import { MetricSet } from '../../../src/lib/observability/metric-set.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { readSeries } from '../../support/metrics-text.ts';
 

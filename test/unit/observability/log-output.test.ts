@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { expect, test } from 'vitest';
-import { LogOutput } from '../../../src/observability/log-output.ts';
+import { LogOutput } from '../../../src/lib/observability/log-output.ts';
 import { COMPILE_CACHE } from '../../support/compile-cache.ts';
 
 /** A file that takes `room` bytes, and then fails with `code`. */
@@ -51,7 +51,7 @@ test('it waits for a reader that is behind, but only once for one that has stopp
   expect([file.pausedMs, output.lostLines]).toEqual([1_000, 3]);
 });
 
-const pathOf = (name: string): string => new URL(`../../../src/observability/${name}.ts`, import.meta.url).href;
+const pathOf = (name: string): string => new URL(`../../../src/lib/observability/${name}.ts`, import.meta.url).href;
 
 test('a process whose standard output rejects everything goes on, and its metrics have the count', () => {
   const program = `

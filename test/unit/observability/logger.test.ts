@@ -1,6 +1,6 @@
 // The logger: omitted fields, and when lines are written.
 import { expect, test } from 'vitest';
-import { createLogger, LineGatherer } from '../../../src/observability/logger.ts';
+import { createLogger, LineGatherer } from '../../../src/lib/observability/logger.ts';
 
 const MARK = 'hunter2';
 

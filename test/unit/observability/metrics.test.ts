@@ -1,11 +1,11 @@
 // Metrics: what each request counts, and that none can create new series.
 import { describe, expect, test } from 'vitest';
-import { ServiceFailure } from '../../../src/items/errors.ts';
-import { inShard } from '../../../src/observability/common-metrics.ts';
-import { createMetrics, type MetricLabels } from '../../../src/observability/metrics.ts';
+import { ServiceFailure } from '../../../src/model/errors.ts';
+import { inShard } from '../../../src/lib/observability/common-metrics.ts';
+import { createMetrics, type MetricLabels } from '../../../src/lib/observability/metrics.ts';
 import { UNCONFIRMED_REASONS } from '../../../src/redis/connection/faults.ts';
-import { LOCK_OUTCOMES } from '../../../src/redis/save/content-locks.ts';
-import { CONNECTIONS } from '../../../src/redis/store.ts';
+import { LOCK_OUTCOMES } from '../../../src/features/items/redis/save/content-locks.ts';
+import { CONNECTIONS } from '../../../src/app/store.ts';
 import { readSeries as read } from '../../support/metrics-text.ts';
 import { createTestApp, sharedTestApp } from '../../support/test-app.ts';
 

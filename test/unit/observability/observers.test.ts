@@ -1,6 +1,6 @@
 // What the store and the save queue report becomes the series and log lines that alerts and operators rely on.
 import { expect, test, vi } from 'vitest';
-import { observeSaves, observeStore } from '../../../src/observability/metrics.ts';
+import { observeSaves, observeStore } from '../../../src/lib/observability/metrics.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { recordedReporting } from '../../support/reporting.ts';
 

@@ -1,9 +1,9 @@
 // Readiness, and the regular check of the store.
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { createLogger } from '../../../src/observability/logger.ts';
-import { Readiness } from '../../../src/observability/readiness.ts';
-import { Findings } from '../../../src/process/findings.ts';
-import { watchStore } from '../../../src/process/store-watch.ts';
+import { createLogger } from '../../../src/lib/observability/logger.ts';
+import { Readiness } from '../../../src/lib/observability/readiness.ts';
+import { Findings } from '../../../src/app/findings.ts';
+import { watchStore } from '../../../src/app/store-watch.ts';
 import { certain, type SetupProblem } from '../../../src/redis/checks/setup-problem.ts';
 
 const TOLERANCE_MS = 15_000;

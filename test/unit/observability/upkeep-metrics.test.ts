@@ -6,8 +6,8 @@ import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { MetricSet } from '../../../src/observability/metric-set.ts';
-import { addUpkeepMetrics } from '../../../src/observability/upkeep-metrics.ts';
+import { MetricSet } from '../../../src/lib/observability/metric-set.ts';
+import { addUpkeepMetrics } from '../../../src/lib/observability/upkeep-metrics.ts';
 import { readSeries } from '../../support/metrics-text.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 

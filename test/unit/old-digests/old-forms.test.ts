@@ -2,9 +2,9 @@
 import { createHmac } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { Identity, identityOf, identityOfEvent, type NewItem, spareDigestOf } from '../../../src/items/content.ts';
-import { ServiceFailure } from '../../../src/items/errors.ts';
-import { keyOfRest } from '../../../src/sources/dedup-key.ts';
+import { Identity, identityOf, identityOfEvent, type NewItem, spareDigestOf } from '../../../src/model/content.ts';
+import { ServiceFailure } from '../../../src/model/errors.ts';
+import { keyOfRest } from '../../../src/features/sources/dedup-key.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { sourcesIn } from '../../support/sources.ts';
 import { type Headers, sharedTestApp } from '../../support/test-app.ts';

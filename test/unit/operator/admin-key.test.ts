@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { runKeyCommand } from '../../../src/access/key-command.ts';
-import { ALL_SCOPES, hashOfKey, readKeyFile } from '../../../src/access/key-file.ts';
+import { runKeyCommand } from '../../../src/operator/keys/key-command.ts';
+import { ALL_SCOPES, hashOfKey, readKeyFile } from '../../../src/features/auth/key-file.ts';
 import { runStep } from '../../../src/operator/steps.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 

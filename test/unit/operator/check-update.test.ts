@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { runKeyCommand } from '../../../src/access/key-command.ts';
+import { runKeyCommand } from '../../../src/operator/keys/key-command.ts';
 import { checkUpdate } from '../../../src/operator/check-update.ts';
-import { previousRelease } from '../../../src/process/previous-release.ts';
+import { previousRelease } from '../../../src/app/previous-release.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const PREVIOUS = previousRelease();

@@ -1,6 +1,6 @@
 // When `./items erase --now` stops waiting, and what it says then.
 import { expect, test, vi } from 'vitest';
-import type { ErasureLocation } from '../../../src/erasure/status.ts';
+import type { ErasureLocation } from '../../../src/features/erasure/status.ts';
 import { followErasure, STALL_MS } from '../../../src/operator/erase-now.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 

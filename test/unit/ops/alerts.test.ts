@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { createKeeperMetrics } from '../../../src/keeper/keeper-metrics.ts';
-import { addUpkeepMetrics } from '../../../src/observability/upkeep-metrics.ts';
-import { addHoldingGauges } from '../../../src/process/open-holding.ts';
-import { addSiteGauges } from '../../../src/process/open-site.ts';
+import { addUpkeepMetrics } from '../../../src/lib/observability/upkeep-metrics.ts';
+import { addHoldingGauges } from '../../../src/app/open-holding.ts';
+import { addSiteGauges } from '../../../src/app/open-site.ts';
 import { ALERTS } from '../../support/alerts.ts';
-import { createMetrics } from '../../../src/observability/metrics.ts';
+import { createMetrics } from '../../../src/lib/observability/metrics.ts';
 
 const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../..', path), 'utf8');
 

@@ -1,6 +1,6 @@
 // The id under which an item is pushed, and which parts of a receiver's address are withheld from its answers.
 import { expect, test } from 'vitest';
-import { credentialsIn, requestFor } from '../../../src/outgoing/outgoing-request.ts';
+import { credentialsIn, requestFor } from '../../../src/features/push-request/outgoing-request.ts';
 
 test('a token in the path or the query is a credential, also as it is written, and a word of the path is none', () => {
   const url = new URL('https://hooks.example/services/T0123456789abcdefghijklm?code=a%2Fsecret%3D&v=2');

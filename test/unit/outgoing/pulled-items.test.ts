@@ -1,7 +1,7 @@
 // The response to a pull, read as bytes.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { readPulled } from '../../../src/outgoing/pulled-items.ts';
+import { readPulled } from '../../../src/features/push-request/pulled-items.ts';
 import { anyCharacter } from '../../support/any-character.ts';
 
 const itemOf = (content: string): string =>

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { settingsSchema } from '../../../src/process/settings.ts';
+import { settingsSchema } from '../../../src/app/settings.ts';
 
 const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../..', path), 'utf8');
 const COMPOSE = read('docker-compose.yml') + read('docker-compose.override.yml');

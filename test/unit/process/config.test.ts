@@ -1,7 +1,7 @@
 // The settings: defaults, invalid values, and no secrets in messages.
 import { describe, expect, test } from 'vitest';
-import { accessOf } from '../../../src/process/config.ts';
-import { SECRET_SETTINGS, settingsSchema } from '../../../src/process/settings.ts';
+import { accessOf } from '../../../src/app/config.ts';
+import { SECRET_SETTINGS, settingsSchema } from '../../../src/app/settings.ts';
 import { type Env, load, refusal, SENTINELS } from '../../support/load-config.ts';
 
 const STANDALONE = { REDIS_URL: 'redis://127.0.0.1:6379' };

@@ -1,7 +1,7 @@
 // Tests the start and the shutdown of a process. Small programs stand in for the service.
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { nodeWarning } from '../../../src/node-version.ts';
+import { nodeWarning } from '../../../src/lib/node-version.ts';
 import { ServiceProcess } from '../../support/service-process.ts';
 
 const ROOT = new URL('../../../', import.meta.url);
@@ -20,7 +20,7 @@ const CLOCK = `
 /** Runs a program with this function for its start, until it ends. */
 async function run(start: string, LOG_LEVEL = 'info') {
   const code = `
-    import { runAsProcess } from '${new URL('src/process/entry.ts', ROOT).href}';
+    import { runAsProcess } from '${new URL('src/app/entry.ts', ROOT).href}';
     setInterval(() => {}, 60_000);
     await runAsProcess(() => (${JSON.stringify({ LOG_LEVEL, SHUTDOWN_GRACE_MS: GRACE_MS })}), ${start});`;
   const program = new ServiceProcess({}, CLOCK, ['--input-type=module', '--eval', code]);

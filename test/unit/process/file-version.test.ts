@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { haveChanged, versionOf } from '../../../src/process/file-version.ts';
+import { haveChanged, versionOf } from '../../../src/app/file-version.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 test.each([true, false])('a file that appears, changes or goes is noticed once; local: %s', async (isLocal) => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Findings, findingsOf } from '../../../src/process/findings.ts';
+import { Findings, findingsOf } from '../../../src/app/findings.ts';
 import { recordedReporting } from '../../support/reporting.ts';
 
 test('the problems of all features make one list, and each is logged once unless its feature does that', async () => {

@@ -2,11 +2,11 @@
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { ReadFile } from '../../../src/config/json-file.ts';
-import { createLogger } from '../../../src/observability/logger.ts';
-import { createMetrics } from '../../../src/observability/metrics.ts';
-import { openFile } from '../../../src/process/open-file.ts';
-import { readSources } from '../../../src/sources/source-file.ts';
+import type { ReadFile } from '../../../src/lib/json-file/json-file.ts';
+import { createLogger } from '../../../src/lib/observability/logger.ts';
+import { createMetrics } from '../../../src/lib/observability/metrics.ts';
+import { openFile } from '../../../src/app/open-file.ts';
+import { readSources } from '../../../src/features/sources/source-file.ts';
 import { atEnd } from '../../support/ending.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { METRIC_LABELS } from '../../support/test-app.ts';

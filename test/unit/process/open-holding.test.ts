@@ -1,11 +1,11 @@
 // Held webhooks are saved like those of one more sender, so that thousands of them do not delay the ones that senders wait for.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { lineOf, newHeldFile } from '../../../src/holding/held-file.ts';
-import { writeLabel } from '../../../src/holding/label.ts';
+import { lineOf, newHeldFile } from '../../../src/features/holding/held-file.ts';
+import { writeLabel } from '../../../src/features/holding/label.ts';
 import { Turns } from '../../../src/http/overload/turns.ts';
-import type { LateWebhook } from '../../../src/items/late-webhook.ts';
-import { senderOf } from '../../../src/items/save.ts';
-import { openHolding } from '../../../src/process/open-holding.ts';
+import type { LateWebhook } from '../../../src/model/late-webhook.ts';
+import { senderOf } from '../../../src/model/save.ts';
+import { openHolding } from '../../../src/app/open-holding.ts';
 import { lateWebhook } from '../../support/late-webhook.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
 import { createTestApp } from '../../support/test-app.ts';

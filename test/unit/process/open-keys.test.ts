@@ -2,11 +2,11 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { createKey, EMPTY_KEY_FILE } from '../../../src/access/key-file.ts';
-import { isPushKey, PUSH_CALLER } from '../../../src/access/keyring.ts';
-import type { OpenStore } from '../../../src/items/ports.ts';
-import { findLostFile } from '../../../src/process/open-file.ts';
-import { openKeys } from '../../../src/process/open-keys.ts';
+import { createKey, EMPTY_KEY_FILE } from '../../../src/features/auth/key-file.ts';
+import { isPushKey, PUSH_CALLER } from '../../../src/features/auth/keyring.ts';
+import type { OpenStore } from '../../../src/model/ports.ts';
+import { findLostFile } from '../../../src/app/open-file.ts';
+import { openKeys } from '../../../src/app/open-keys.ts';
 import { atEnd } from '../../support/ending.ts';
 import { type Env, load, SENTINELS } from '../../support/load-config.ts';
 import { recordedReporting } from '../../support/reporting.ts';

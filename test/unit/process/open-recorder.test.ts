@@ -1,8 +1,8 @@
 // The traffic of sources comes from the metrics.
 import { expect, test } from 'vitest';
-import type { Tallies } from '../../../src/evidence/store.ts';
-import { createMetrics } from '../../../src/observability/metrics.ts';
-import { openRecorder } from '../../../src/process/open-recorder.ts';
+import type { Tallies } from '../../../src/features/history/store.ts';
+import { createMetrics } from '../../../src/lib/observability/metrics.ts';
+import { openRecorder } from '../../../src/app/open-recorder.ts';
 import { NO_EVIDENCE } from '../../support/no-evidence.ts';
 import { sourcesIn } from '../../support/sources.ts';
 import { METRIC_LABELS } from '../../support/test-app.ts';

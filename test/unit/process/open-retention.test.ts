@@ -1,10 +1,10 @@
 // Which rules an instance takes from its sources, and that it costs nothing without one.
 import { EventEmitter } from 'node:events';
 import { expect, test, vi } from 'vitest';
-import type { RetentionStore } from '../../../src/erasure/retention/ports.ts';
-import { createLogger } from '../../../src/observability/logger.ts';
-import { openRetention } from '../../../src/process/open-retention.ts';
-import { sourceOf } from '../../../src/setup/definition.ts';
+import type { RetentionStore } from '../../../src/features/erasure/retention/ports.ts';
+import { createLogger } from '../../../src/lib/observability/logger.ts';
+import { openRetention } from '../../../src/app/open-retention.ts';
+import { sourceOf } from '../../../src/features/setup/definition.ts';
 import { atEnd } from '../../support/ending.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';

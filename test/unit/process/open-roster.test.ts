@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { openRoster } from '../../../src/process/open-roster.ts';
+import { openRoster } from '../../../src/app/open-roster.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { type Env, load, SENTINELS } from '../../support/load-config.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';

@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { openSources, watchSources } from '../../../src/process/open-sources.ts';
+import { openSources, watchSources } from '../../../src/app/open-sources.ts';
 import { atEnd } from '../../support/ending.ts';
 import { type Env, load, SENTINELS } from '../../support/load-config.ts';
 import { recordedReporting } from '../../support/reporting.ts';

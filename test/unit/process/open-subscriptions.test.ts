@@ -2,11 +2,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import type { EvidenceStore } from '../../../src/evidence/store.ts';
-import { createLogger } from '../../../src/observability/logger.ts';
-import { createMetrics } from '../../../src/observability/metrics.ts';
-import type { Config } from '../../../src/process/config.ts';
-import { openSubscriptions } from '../../../src/process/open-subscriptions.ts';
+import type { EvidenceStore } from '../../../src/features/history/store.ts';
+import { createLogger } from '../../../src/lib/observability/logger.ts';
+import { createMetrics } from '../../../src/lib/observability/metrics.ts';
+import type { Config } from '../../../src/app/config.ts';
+import { openSubscriptions } from '../../../src/app/open-subscriptions.ts';
 import { atEnd } from '../../support/ending.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { useFakeTime } from '../../support/fake-time.ts';

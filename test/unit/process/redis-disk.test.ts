@@ -1,6 +1,6 @@
 // When the disk of Redis is a problem.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { watchRedisDisk } from '../../../src/process/redis-disk.ts';
+import { watchRedisDisk } from '../../../src/app/redis-disk.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
 beforeEach(useFakeTime);

@@ -1,7 +1,7 @@
 // Settings of Redis, nginx and ioredis that our guarantees need.
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { loadConfig } from '../../../src/process/config.ts';
+import { loadConfig } from '../../../src/app/config.ts';
 import * as limits from '../../../src/http/limits/limits.ts';
 import { commonOptions } from '../../../src/redis/connection/connection-options.ts';
 import { renderNginxConfig } from '../../../stack/nginx-config.ts';

@@ -1,7 +1,7 @@
 // The order of a shutdown, and its time limit.
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { createLogger } from '../../../src/observability/logger.ts';
-import { shutDown } from '../../../src/process/shutdown.ts';
+import { createLogger } from '../../../src/lib/observability/logger.ts';
+import { shutDown } from '../../../src/app/shutdown.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
 const GRACE_MS = 15_000;

@@ -1,7 +1,7 @@
 // The totals of the status page come from the metrics.
 import { expect, test } from 'vitest';
-import { createMetrics } from '../../../src/observability/metrics.ts';
-import { fileProblems, saveTotals, sourceTotals } from '../../../src/process/status-totals.ts';
+import { createMetrics } from '../../../src/lib/observability/metrics.ts';
+import { fileProblems, saveTotals, sourceTotals } from '../../../src/app/status-totals.ts';
 import { METRIC_LABELS } from '../../support/test-app.ts';
 
 const newMetrics = () => createMetrics({ ...METRIC_LABELS, pendingSaves: () => 0 });

@@ -1,7 +1,7 @@
 // What the store and the archive get from the settings.
 import { expect, test } from 'vitest';
-import { openArchiveFiles } from '../../../src/process/open-archive-files.ts';
-import { storeSettings } from '../../../src/process/store-settings.ts';
+import { openArchiveFiles } from '../../../src/app/open-archive-files.ts';
+import { storeSettings } from '../../../src/app/store-settings.ts';
 import { load, SENTINELS } from '../../support/load-config.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 

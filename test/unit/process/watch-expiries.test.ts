@@ -1,19 +1,19 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { KeyRecord } from '../../../src/access/key-file.ts';
+import type { KeyRecord } from '../../../src/features/auth/key-file.ts';
 import {
   authoritiesEndMs,
   chainEndMs,
   expiriesOfKeys,
   expiryFindings,
   tokenEndMs,
-} from '../../../src/notices/credential-expiry.ts';
-import { watchExpiries } from '../../../src/process/watch-expiries.ts';
-import { consumerOf } from '../../../src/setup/definition.ts';
-import type { OpenEntry } from '../../../src/setup/open-entry.ts';
-import { NO_SECRETS } from '../../../src/setup/stored-entry.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+} from '../../../src/features/notices/credential-expiry.ts';
+import { watchExpiries } from '../../../src/app/watch-expiries.ts';
+import { consumerOf } from '../../../src/features/setup/definition.ts';
+import type { OpenEntry } from '../../../src/features/setup/open-entry.ts';
+import { NO_SECRETS } from '../../../src/features/setup/stored-entry.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { certifyIn } from '../../support/certificates.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 

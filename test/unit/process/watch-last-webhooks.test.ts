@@ -1,6 +1,6 @@
 // The gauge of a source's last webhook follows Redis, and not the start of the instance.
 import { expect, test, vi } from 'vitest';
-import { watchLastWebhooks } from '../../../src/process/watch-last-webhooks.ts';
+import { watchLastWebhooks } from '../../../src/app/watch-last-webhooks.ts';
 import { atEnd } from '../../support/ending.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { recordedReporting } from '../../support/reporting.ts';

@@ -1,11 +1,11 @@
 // When a push fetches a token, and when it does not.
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import type { OutgoingRequest } from '../../../src/outgoing/outgoing-request.ts';
+import type { OutgoingRequest } from '../../../src/features/push-request/outgoing-request.ts';
 import { AccessTokens } from '../../../src/push/access-tokens.ts';
 import type { Answer } from '../../../src/push/connection.ts';
 import { SharedToken, sharingThrough } from '../../../src/push/shared-token.ts';
-import { localTokenSlots, type SwapToken } from '../../../src/subscriptions/token-slots.ts';
+import { localTokenSlots, type SwapToken } from '../../../src/features/delivery/token-slots.ts';
 import { receiverOf } from '../../support/push.ts';
 
 const REQUEST = { method: 'POST', url: new URL('https://a.example'), headers: {}, body: Buffer.alloc(0) };

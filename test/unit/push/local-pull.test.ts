@@ -1,8 +1,8 @@
 // Push workers in the process of their instance pull without HTTP, as long as the route would accept the pull.
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { UnreachableError } from '../../../client/errors.ts';
-import { Recorder } from '../../../src/evidence/recorder.ts';
-import { ServiceFailure } from '../../../src/items/errors.ts';
+import { Recorder } from '../../../src/features/history/recorder.ts';
+import { ServiceFailure } from '../../../src/model/errors.ts';
 import { ServiceChannels } from '../../../src/push/service-channel.ts';
 import { startReceiver } from '../../support/push.ts';
 import { sharedSubscriptionApp } from '../../support/subscription-app.ts';

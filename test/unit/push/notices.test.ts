@@ -1,12 +1,12 @@
 // Notices as messages of chats, and those that a push worker posts without Redis.
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { type Notice, noticeOf, type Outage } from '../../../src/notices/notice.ts';
-import { chatRequestFor } from '../../../src/outgoing/chat-formats.ts';
+import { type Notice, noticeOf, type Outage } from '../../../src/features/notices/notice.ts';
+import { chatRequestFor } from '../../../src/features/push-request/chat-formats.ts';
 import { DirectNotices } from '../../../src/push/direct-notices.ts';
-import { problem, redisAway, webhooksHeld } from '../../../src/status/problems.ts';
-import { where } from '../../../src/subscriptions/item-filter.ts';
-import type { ChatFormat } from '../../../src/subscriptions/push-target.ts';
+import { problem, redisAway, webhooksHeld } from '../../../src/features/status/problems.ts';
+import { where } from '../../../src/features/delivery/item-filter.ts';
+import type { ChatFormat } from '../../../src/features/delivery/push-target.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
 const ORIGIN = 'https://hooks.example';

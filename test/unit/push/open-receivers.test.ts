@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { FileReporting } from '../../../src/process/open-file.ts';
+import type { FileReporting } from '../../../src/app/open-file.ts';
 import { openReceivers } from '../../../src/push/open-receivers.ts';
 import type { PushConfig } from '../../../src/push/push-config.ts';
 import type { ServiceChannels } from '../../../src/push/service-channel.ts';

@@ -1,7 +1,7 @@
 // Only the parsers: a misread URL names a host that no test may connect to.
 import { expect, test } from 'vitest';
 import { proxyIn } from '../../../src/push/proxy.ts';
-import { addressOf } from '../../../src/setup/definition.ts';
+import { addressOf } from '../../../src/features/setup/definition.ts';
 import { receiverOf } from '../../support/push.ts';
 
 test.each(['\u00a0', '\u200b', '\ufeff\u3000\u200e'])('%j around a URL is no part of it', (extra) => {

@@ -4,7 +4,7 @@ import { Server } from 'node:http';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { expect, test, vi } from 'vitest';
-import { createLogger } from '../../../src/observability/logger.ts';
+import { createLogger } from '../../../src/lib/observability/logger.ts';
 import { loadPushConfig } from '../../../src/push/push-config.ts';
 import { startPush } from '../../../src/push/push-runtime.ts';
 import { atEnd } from '../../support/ending.ts';

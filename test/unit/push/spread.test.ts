@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ServiceChannels } from '../../../src/push/service-channel.ts';
 import { Spread } from '../../../src/push/spread.ts';
-import { SHARE_HEADER } from '../../../src/subscriptions/partition-share.ts';
+import { SHARE_HEADER } from '../../../src/features/delivery/partition-share.ts';
 import { startReceiver } from '../../support/push.ts';
 
 const AT_ONE = ['a: all, 100 items, 20 s'];

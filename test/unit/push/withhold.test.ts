@@ -1,7 +1,7 @@
 // No spelling of a credential stays in the answer of a receiver.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { credentialsIn } from '../../../src/outgoing/outgoing-request.ts';
+import { credentialsIn } from '../../../src/features/push-request/outgoing-request.ts';
 import { withoutCredentials } from '../../../src/push/withhold.ts';
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');

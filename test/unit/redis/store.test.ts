@@ -2,16 +2,16 @@
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { DataLoss } from '../../../src/redis/data/data-loss.ts';
 import { StoredData } from '../../../src/redis/data/stored-data.ts';
-import { RedisDeliveries } from '../../../src/redis/deliver/deliveries.ts';
-import { ContentExpiry } from '../../../src/redis/erasure/content-expiry.ts';
-import { RedisNotes } from '../../../src/redis/evidence/notes.ts';
-import { ArchiveWatch } from '../../../src/redis/read-through/archive-watch.ts';
-import { RedisItemFeed } from '../../../src/redis/read/item-feed.ts';
-import { RedisAnswerTally } from '../../../src/redis/save/answer-tally.ts';
-import { KeyClaims } from '../../../src/redis/save/key-claims.ts';
-import { RedisSaveStore } from '../../../src/redis/save/save-store.ts';
-import { openStore, type StoreSettings } from '../../../src/redis/store.ts';
-import * as masters from '../../../src/redis/topology/open-masters.ts';
+import { RedisDeliveries } from '../../../src/features/delivery/redis/deliveries.ts';
+import { ContentExpiry } from '../../../src/features/erasure/redis/content-expiry.ts';
+import { RedisNotes } from '../../../src/features/history/redis/notes.ts';
+import { ArchiveWatch } from '../../../src/features/archive/redis/archive-watch.ts';
+import { RedisItemFeed } from '../../../src/features/items/redis/read/item-feed.ts';
+import { RedisAnswerTally } from '../../../src/features/items/redis/save/answer-tally.ts';
+import { KeyClaims } from '../../../src/features/items/redis/save/key-claims.ts';
+import { RedisSaveStore } from '../../../src/features/items/redis/save/save-store.ts';
+import { openStore, type StoreSettings } from '../../../src/app/store.ts';
+import * as masters from '../../../src/app/topology/open-masters.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { recordingObservers } from '../../support/open-store.ts';
 

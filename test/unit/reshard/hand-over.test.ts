@@ -2,9 +2,9 @@
 import { describe, expect, test, vi } from 'vitest';
 import { feedMarkKey } from '../../../src/redis/data/keys.ts';
 import { slotOf } from '../../../src/redis/masters/cluster-nodes.ts';
-import { NOT_LATEST } from '../../../src/reshard/epochs.ts';
-import { handOver, IF_LATEST_EPOCH } from '../../../src/reshard/hand-over.ts';
-import { openMove } from '../../../src/reshard/transfer.ts';
+import { NOT_LATEST } from '../../../src/operator/reshard/epochs.ts';
+import { handOver, IF_LATEST_EPOCH } from '../../../src/operator/reshard/hand-over.ts';
+import { openMove } from '../../../src/operator/reshard/transfer.ts';
 import { replyError } from '../../support/answering-redis.ts';
 import {
   epochs,

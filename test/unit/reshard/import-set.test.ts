@@ -2,10 +2,10 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { IMPORTING, IN_CLUSTER, partitionLockKey, setLockKey } from '../../../src/redis/data/keys.ts';
 import { slotOf } from '../../../src/redis/masters/cluster-nodes.ts';
-import { LOCKS_MAX_AGE_MS } from '../../../src/redis/topology/open-migration.ts';
-import { importSet, spreadRecords } from '../../../src/reshard/import-set.ts';
-import { connectToOne } from '../../../src/reshard/node-connection.ts';
-import { PartitionCopy } from '../../../src/reshard/partition-copy.ts';
+import { LOCKS_MAX_AGE_MS } from '../../../src/app/topology/open-migration.ts';
+import { importSet, spreadRecords } from '../../../src/operator/reshard/import-set.ts';
+import { connectToOne } from '../../../src/operator/reshard/node-connection.ts';
+import { PartitionCopy } from '../../../src/operator/reshard/partition-copy.ts';
 import { replyError } from '../../support/answering-redis.ts';
 import { KEYSPACE, outcomeOf, scriptedMasters, SOURCE, TARGET, THIRD } from '../../support/scripted-masters.ts';
 

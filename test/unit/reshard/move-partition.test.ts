@@ -2,10 +2,10 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { countsKey, indexKey, itemsKey, metaKey, partitionLockKey } from '../../../src/redis/data/keys.ts';
 import { slotOf } from '../../../src/redis/masters/cluster-nodes.ts';
-import * as slots from '../../../src/reshard/hand-over.ts';
-import { movePartition, removeCopies } from '../../../src/reshard/move-partition.ts';
-import { connectToOne } from '../../../src/reshard/node-connection.ts';
-import { clearPartition, MOVING, PartitionCopy } from '../../../src/reshard/partition-copy.ts';
+import * as slots from '../../../src/operator/reshard/hand-over.ts';
+import { movePartition, removeCopies } from '../../../src/operator/reshard/move-partition.ts';
+import { connectToOne } from '../../../src/operator/reshard/node-connection.ts';
+import { clearPartition, MOVING, PartitionCopy } from '../../../src/operator/reshard/partition-copy.ts';
 import { replyError } from '../../support/answering-redis.ts';
 import { KEYSPACE, outcomeOf, scriptedMasters, SOURCE, TARGET, THIRD } from '../../support/scripted-masters.ts';
 

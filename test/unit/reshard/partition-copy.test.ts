@@ -1,9 +1,9 @@
 // What a copy does before the partition is locked, and that it overlooks no failure. test/integration compares real data.
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { StoredEntry } from '../../../src/redis/data/stream-entry.ts';
-import * as log from '../../../src/redis/read/read-log.ts';
-import { clearPartition, ERASED, PartitionCopy } from '../../../src/reshard/partition-copy.ts';
-import { openMove } from '../../../src/reshard/transfer.ts';
+import * as log from '../../../src/features/items/redis/read/read-log.ts';
+import { clearPartition, ERASED, PartitionCopy } from '../../../src/operator/reshard/partition-copy.ts';
+import { openMove } from '../../../src/operator/reshard/transfer.ts';
 import { replyError } from '../../support/answering-redis.ts';
 import { entryFieldsOf } from '../../support/entry-fields.ts';
 import { newItem } from '../../support/new-item.ts';

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { partitionLockKey } from '../../../src/redis/data/keys.ts';
 import { slotOf } from '../../../src/redis/masters/cluster-nodes.ts';
-import { reopenPartition } from '../../../src/reshard/pinned-lock.ts';
+import { reopenPartition } from '../../../src/operator/reshard/pinned-lock.ts';
 import { KEYSPACE, outcomeOf, replicaOf, scriptedMasters, SOURCE, TARGET } from '../../support/scripted-masters.ts';
 
 const LOCK = `${SOURCE} ${partitionLockKey(KEYSPACE, 0)}`;

@@ -1,8 +1,8 @@
 // The steps that every move of a partition has: who may move it, and what must be confirmed before it is handed over.
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { countsKey, newRecordsKey, partitionLockKey } from '../../../src/redis/data/keys.ts';
-import { ask, connectToOne } from '../../../src/reshard/node-connection.ts';
-import { MOVING, PartitionCopy } from '../../../src/reshard/partition-copy.ts';
+import { ask, connectToOne } from '../../../src/operator/reshard/node-connection.ts';
+import { MOVING, PartitionCopy } from '../../../src/operator/reshard/partition-copy.ts';
 import {
   begin,
   confirm,
@@ -11,7 +11,7 @@ import {
   moveWithRetries,
   openMove,
   unlock,
-} from '../../../src/reshard/transfer.ts';
+} from '../../../src/operator/reshard/transfer.ts';
 import { KEYSPACE, outcomeOf, scriptedMasters, SOURCE, TARGET } from '../../support/scripted-masters.ts';
 
 const CLOSED = new Error('Connection is closed.');

@@ -1,8 +1,8 @@
 // Searches and filters read forms, queries and headers in the charset that they have.
 import { expect, test } from 'vitest';
-import type { NewItem } from '../../../src/items/content.ts';
-import { atOnce } from '../../../src/search/work.ts';
-import { placeIn, valuesAt } from '../../../src/subscriptions/item-places.ts';
+import type { NewItem } from '../../../src/model/content.ts';
+import { atOnce } from '../../../src/features/search/work.ts';
+import { placeIn, valuesAt } from '../../../src/features/delivery/item-places.ts';
 import { queryOf } from '../../support/query.ts';
 
 const FORM = 'application/x-www-form-urlencoded';

@@ -1,9 +1,9 @@
 // A page of events ends at a size, because all its items are in memory at once.
 import { expect, test } from 'vitest';
-import { NO_DETAILS } from '../../../src/items/content.ts';
-import { itemAt } from '../../../src/items/item.ts';
-import { BEGINNING, type Slice } from '../../../src/search/event-log.ts';
-import { mergePage } from '../../../src/search/event-page.ts';
+import { NO_DETAILS } from '../../../src/model/content.ts';
+import { itemAt } from '../../../src/model/item.ts';
+import { BEGINNING, type Slice } from '../../../src/features/search/event-log.ts';
+import { mergePage } from '../../../src/features/search/event-page.ts';
 
 const original = { method: 'POST', query: '', headers: {}, around: ['x'.repeat(1_048_576), ''] } as const;
 const event = { content: { kind: 'json', text: '1' }, details: NO_DETAILS, original } as const;

@@ -1,12 +1,12 @@
 // What a page of events is made of.
 import { expect, test, vi } from 'vitest';
-import { type Item, itemAt } from '../../../src/items/item.ts';
-import { type ItemPosition, parseItemId } from '../../../src/items/log-id.ts';
-import type { ItemStore } from '../../../src/items/ports.ts';
-import { EventFinder, type PageRequest } from '../../../src/search/event-finder.ts';
-import type { EventLog } from '../../../src/search/event-log.ts';
-import type { VisibleSubscriptions } from '../../../src/search/event-states.ts';
-import { termOfOrigin } from '../../../src/search/terms.ts';
+import { type Item, itemAt } from '../../../src/model/item.ts';
+import { type ItemPosition, parseItemId } from '../../../src/model/log-id.ts';
+import type { ItemStore } from '../../../src/model/ports.ts';
+import { EventFinder, type PageRequest } from '../../../src/features/search/event-finder.ts';
+import type { EventLog } from '../../../src/features/search/event-log.ts';
+import type { VisibleSubscriptions } from '../../../src/features/search/event-states.ts';
+import { termOfOrigin } from '../../../src/features/search/terms.ts';
 import { memoryEventLog } from '../../support/memory-event-log.ts';
 import { queryOf } from '../../support/query.ts';
 

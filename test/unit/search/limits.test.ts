@@ -1,10 +1,10 @@
 // Searches leave the instance to saves: they rest, end in time, and only a few run at once.
 import { expect, test, vi } from 'vitest';
-import { NO_DETAILS } from '../../../src/items/content.ts';
-import { itemAt } from '../../../src/items/item.ts';
-import { EventFinder, type PageRequest } from '../../../src/search/event-finder.ts';
-import type { EventLog } from '../../../src/search/event-log.ts';
-import { createPace } from '../../../src/search/pace.ts';
+import { NO_DETAILS } from '../../../src/model/content.ts';
+import { itemAt } from '../../../src/model/item.ts';
+import { EventFinder, type PageRequest } from '../../../src/features/search/event-finder.ts';
+import type { EventLog } from '../../../src/features/search/event-log.ts';
+import { createPace } from '../../../src/features/search/pace.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { memoryEventLog } from '../../support/memory-event-log.ts';
 import { queryOf } from '../../support/query.ts';

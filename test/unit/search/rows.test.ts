@@ -1,11 +1,11 @@
 // What a row of the list shows of an event.
 import { expect, test, vi } from 'vitest';
-import { JsonValue } from '../../../src/items/body/json-value.ts';
-import type { NewItem } from '../../../src/items/content.ts';
-import { eventTypeOf } from '../../../src/search/event-type.ts';
-import { previewOf } from '../../../src/search/preview.ts';
-import { membersOf } from '../../../src/search/row-members.ts';
-import { atOnce } from '../../../src/search/work.ts';
+import { JsonValue } from '../../../src/model/body/json-value.ts';
+import type { NewItem } from '../../../src/model/content.ts';
+import { eventTypeOf } from '../../../src/features/search/event-type.ts';
+import { previewOf } from '../../../src/features/search/preview.ts';
+import { membersOf } from '../../../src/features/search/row-members.ts';
+import { atOnce } from '../../../src/features/search/work.ts';
 import { event } from '../../../stack/events.ts';
 import { newItem } from '../../support/new-item.ts';
 

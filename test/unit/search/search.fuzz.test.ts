@@ -1,9 +1,9 @@
 // Searches with generated texts: against `includes` on what Node's parsers decode, and for time that grows too fast.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { fieldIn } from '../../../src/search/form-field.ts';
-import { type Match } from '../../../src/search/query.ts';
-import { atOnce, STEP_LENGTH } from '../../../src/search/work.ts';
+import { fieldIn } from '../../../src/features/search/form-field.ts';
+import { type Match } from '../../../src/features/search/query.ts';
+import { atOnce, STEP_LENGTH } from '../../../src/features/search/work.ts';
 import { expectLinearTime, fuzzRuns } from '../../support/fuzz.ts';
 import { newItem } from '../../support/new-item.ts';
 import { queryOf } from '../../support/query.ts';

@@ -2,10 +2,10 @@
 import { hash } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { addTermsOf, FilterWriter } from '../../../src/archive/search-filter.ts';
-import { searchedTexts } from '../../../src/search/searched-texts.ts';
-import { findTerms, TERMS_VERSION, type TermSink } from '../../../src/search/terms.ts';
-import { atOnce } from '../../../src/search/work.ts';
+import { addTermsOf, FilterWriter } from '../../../src/features/archive/format/search-filter.ts';
+import { searchedTexts } from '../../../src/features/search/searched-texts.ts';
+import { findTerms, TERMS_VERSION, type TermSink } from '../../../src/features/search/terms.ts';
+import { atOnce } from '../../../src/features/search/work.ts';
 import { event } from '../../../stack/events.ts';
 import { anyCharacter } from '../../support/any-character.ts';
 import * as reference from '../../support/reference-terms.ts';

@@ -1,7 +1,7 @@
 // Which records count when Redis catches up with the archive.
 import { expect, test } from 'vitest';
-import { restoredSetup } from '../../../src/setup/restored.ts';
-import { MAX_DELETED } from '../../../src/setup/stored-entry.ts';
+import { restoredSetup } from '../../../src/features/setup/restored.ts';
+import { MAX_DELETED } from '../../../src/features/setup/stored-entry.ts';
 import { recordOf } from '../../support/stored-records.ts';
 
 test('secrets that were encrypted with a new key after a backup come back with that key', () => {

@@ -1,13 +1,13 @@
 // What idle sites ask of a bucket, and that the times of the manual hold all the same.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { SiteJob } from '../../../src/archiver/site/site-job.ts';
-import { cutNote } from '../../../src/site/cut-notes.ts';
-import { FileError } from '../../../src/files/errors.ts';
-import type { FileStore } from '../../../src/files/file-store.ts';
-import type { Config } from '../../../src/process/config.ts';
-import { openSite } from '../../../src/process/open-site.ts';
-import { nextClaim, readReport, reportName, writeClaim, writeCut } from '../../../src/site/site-files.ts';
-import { type SiteStore, SiteWatch } from '../../../src/site/site-watch.ts';
+import { cutNote } from '../../../src/features/site/cut-notes.ts';
+import { FileError } from '../../../src/lib/object-store/errors.ts';
+import type { FileStore } from '../../../src/lib/object-store/file-store.ts';
+import type { Config } from '../../../src/app/config.ts';
+import { openSite } from '../../../src/app/open-site.ts';
+import { nextClaim, readReport, reportName, writeClaim, writeCut } from '../../../src/features/site/site-files.ts';
+import { type SiteStore, SiteWatch } from '../../../src/features/site/site-watch.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { asBucket, listingTurns } from '../../support/metered-bucket.ts';
 import { addJournal, FIRST, newArchive, newHoldingPlace, placeNamed } from '../../support/two-sites.ts';

@@ -2,11 +2,11 @@
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { FolderStore } from '../../../src/files/folder-store.ts';
-import { listHeld } from '../../../src/holding/holding-place.ts';
+import { FolderStore } from '../../../src/lib/object-store/folder-store.ts';
+import { listHeld } from '../../../src/features/holding/holding-place.ts';
 import { acrossTakeovers, cursorsFor } from '../../../src/http/request/cursors.ts';
-import { MAX_ID, positionOf } from '../../../src/items/log-id.ts';
-import { sharedUpTo } from '../../../src/site/history.ts';
+import { MAX_ID, positionOf } from '../../../src/model/log-id.ts';
+import { sharedUpTo } from '../../../src/features/site/history.ts';
 import {
   listSites,
   newestOf,
@@ -15,9 +15,15 @@ import {
   type RecoveryState,
   writeClaim,
   writeCut,
-} from '../../../src/site/site-files.ts';
-import { handOverNote, isHandedOver, roleOf, type SiteStore, SiteWatch } from '../../../src/site/site-watch.ts';
-import { lagSecondsIn, MAX_LAG_MS, siteProblemsIn, type SiteView } from '../../../src/site/standby-lag.ts';
+} from '../../../src/features/site/site-files.ts';
+import {
+  handOverNote,
+  isHandedOver,
+  roleOf,
+  type SiteStore,
+  SiteWatch,
+} from '../../../src/features/site/site-watch.ts';
+import { lagSecondsIn, MAX_LAG_MS, siteProblemsIn, type SiteView } from '../../../src/features/site/standby-lag.ts';
 import { atEnd } from '../../support/ending.ts';
 import { listingTurns } from '../../support/metered-bucket.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';

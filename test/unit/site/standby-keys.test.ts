@@ -1,11 +1,11 @@
 // What the active site finds out from the holding place: a standby that lacks an encryption key, and a lost way to the claims.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import type { FileStore } from '../../../src/files/file-store.ts';
-import { openEntry } from '../../../src/setup/open-entry.ts';
-import { reportName, writeReport } from '../../../src/site/site-files.ts';
-import { SiteSurvey } from '../../../src/site/site-survey.ts';
-import { SiteWatch } from '../../../src/site/site-watch.ts';
-import { siteProblemsIn } from '../../../src/site/standby-lag.ts';
+import type { FileStore } from '../../../src/lib/object-store/file-store.ts';
+import { openEntry } from '../../../src/features/setup/open-entry.ts';
+import { reportName, writeReport } from '../../../src/features/site/site-files.ts';
+import { SiteSurvey } from '../../../src/features/site/site-survey.ts';
+import { SiteWatch } from '../../../src/features/site/site-watch.ts';
+import { siteProblemsIn } from '../../../src/features/site/standby-lag.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { asBucket, listingTurns } from '../../support/metered-bucket.ts';
 import { entriesWith, FIRST, NEW_KEY, newHoldingPlace, OLD_KEY } from '../../support/two-sites.ts';

@@ -1,17 +1,17 @@
 // Which archives a takeover and a standby accept, and what a takeover leaves to do. test/slow/site-recovery has real items.
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { readLabel, writeLabel } from '../../../src/archive/label.ts';
-import { TAKEOVER } from '../../../src/archive/names.ts';
-import { storeSetup } from '../../../src/archive/setup-file.ts';
+import { readLabel, writeLabel } from '../../../src/features/archive/format/label.ts';
+import { TAKEOVER } from '../../../src/features/archive/format/names.ts';
+import { storeSetup } from '../../../src/features/archive/format/setup-file.ts';
 import { recover, type RecoverDeps } from '../../../src/archiver/site/recover.ts';
 import { SiteJob } from '../../../src/archiver/site/site-job.ts';
 import type { SitePlaces } from '../../../src/archiver/site/site-places.ts';
 import { takeOver, type TakeOverDeps } from '../../../src/archiver/site/take-over.ts';
-import { FileError } from '../../../src/files/errors.ts';
-import { SetupCopy } from '../../../src/holding/setup-copy.ts';
-import { idOf } from '../../../src/setup/sealing.ts';
-import { fieldOf } from '../../../src/setup/stored-entry.ts';
-import { dueRecoveries, recoveryOf } from '../../../src/site/recovery.ts';
+import { FileError } from '../../../src/lib/object-store/errors.ts';
+import { SetupCopy } from '../../../src/features/holding/setup-copy.ts';
+import { idOf } from '../../../src/features/setup/sealing.ts';
+import { fieldOf } from '../../../src/features/setup/stored-entry.ts';
+import { dueRecoveries, recoveryOf } from '../../../src/features/site/recovery.ts';
 import {
   listSites,
   nextClaim,
@@ -20,8 +20,8 @@ import {
   writeClaim,
   writeKeyIds,
   writeMark,
-} from '../../../src/site/site-files.ts';
-import { handOverNote } from '../../../src/site/site-watch.ts';
+} from '../../../src/features/site/site-files.ts';
+import { handOverNote } from '../../../src/features/site/site-watch.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { listingTurns } from '../../support/metered-bucket.ts';
 import {

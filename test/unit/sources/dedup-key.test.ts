@@ -1,9 +1,9 @@
 // Deduplication keys of sources: from a rule, or from the body without its ignored members.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Body } from '../../../src/items/body/body.ts';
-import { pathOf } from '../../../src/items/json/json-pointer.ts';
-import { keyAt, keyOfRest, keyPlace } from '../../../src/sources/dedup-key.ts';
+import { Body } from '../../../src/model/body/body.ts';
+import { pathOf } from '../../../src/model/json/json-pointer.ts';
+import { keyAt, keyOfRest, keyPlace } from '../../../src/features/sources/dedup-key.ts';
 import { anyCharacter } from '../../support/any-character.ts';
 
 const key = (rules: readonly string[], json: string | null, headers: Record<string, string> = {}) =>

@@ -1,6 +1,6 @@
 // An event is not taken for the check of an address, because it would be answered and not saved.
 import { expect, test } from 'vitest';
-import { answerToCheck } from '../../../src/sources/echo.ts';
+import { answerToCheck } from '../../../src/features/sources/echo.ts';
 import { sourceWith, webhook } from '../../support/sources.ts';
 
 const answerTo = (query: string) =>

@@ -1,9 +1,9 @@
 // Items that an earlier release has stored note no secrets, and their source can have another one by now.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { NewItem } from '../../../src/items/content.ts';
-import { changesWithoutSecrets, withoutSecrets } from '../../../src/sources/item-secrets.ts';
-import { probedIn } from '../../../src/sources/probes.ts';
+import type { NewItem } from '../../../src/model/content.ts';
+import { changesWithoutSecrets, withoutSecrets } from '../../../src/features/sources/item-secrets.ts';
+import { probedIn } from '../../../src/features/sources/probes.ts';
 import { sourceWith } from '../../support/sources.ts';
 
 const stored = (text: string, way?: string): NewItem => ({

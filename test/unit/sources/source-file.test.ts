@@ -1,7 +1,7 @@
 // The sources file: valid entries, and a line for each mistake.
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { FileError } from '../../../src/config/json-file.ts';
+import { FileError } from '../../../src/lib/json-file/json-file.ts';
 import { sourcesIn, sourceWith } from '../../support/sources.ts';
 
 test('the example of the documentation is right', () => {

@@ -1,8 +1,8 @@
 // Signatures of deliveries: valid ones from the documentation or libraries of senders, and invalid ones.
 import { createHash, createHmac, generateKeyPairSync, sign } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
-import { answerToCheck } from '../../../src/sources/echo.ts';
-import { verify as proofOf, type Verifier } from '../../../src/sources/signing/verify.ts';
+import { answerToCheck } from '../../../src/features/sources/echo.ts';
+import { verify as proofOf, type Verifier } from '../../../src/features/sources/signing/verify.ts';
 import { secretOf, sourceWith, webhook } from '../../support/sources.ts';
 
 type Sent = Parameters<typeof webhook>[0];

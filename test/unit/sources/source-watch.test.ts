@@ -1,6 +1,6 @@
 // Sources whose rule makes different events equal, and senders that are rejected, are named.
 import { beforeEach, expect, test } from 'vitest';
-import { SourceWatch } from '../../../src/sources/source-watch.ts';
+import { SourceWatch } from '../../../src/features/sources/source-watch.ts';
 import { sourceWith } from '../../support/sources.ts';
 
 let nowMs = 1e12;

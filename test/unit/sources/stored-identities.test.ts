@@ -2,9 +2,9 @@
 // One kind is left out: a multipart form with half a line break in the headers of a part, in which 0.3.0 sometimes found fields.
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { identityOfEvent, type NewItem } from '../../../src/items/content.ts';
-import { OLD_FORMS } from '../../../src/old-digests/forms.ts';
-import { itemsOf } from '../../../src/sources/webhook-items.ts';
+import { identityOfEvent, type NewItem } from '../../../src/model/content.ts';
+import { OLD_FORMS } from '../../../src/features/old-digests/forms.ts';
+import { itemsOf } from '../../../src/features/sources/webhook-items.ts';
 import { sourceWith, webhook } from '../../support/sources.ts';
 
 /** The body has one character for each byte. `digests` are the beginnings of those of its items. */

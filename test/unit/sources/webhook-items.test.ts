@@ -1,11 +1,11 @@
 // The items of a webhook or an import: their keys, and what they keep of the request.
 import { describe, expect, test } from 'vitest';
-import { originalText, requestOf } from '../../../src/items/original.ts';
-import { OLD_FORMS } from '../../../src/old-digests/forms.ts';
-import { atOnce } from '../../../src/slices.ts';
-import { importedItem } from '../../../src/sources/imported-item.ts';
-import type { Source } from '../../../src/sources/source.ts';
-import { eachItemOf } from '../../../src/sources/webhook-items.ts';
+import { originalText, requestOf } from '../../../src/model/original.ts';
+import { OLD_FORMS } from '../../../src/features/old-digests/forms.ts';
+import { atOnce } from '../../../src/lib/slices.ts';
+import { importedItem } from '../../../src/features/sources/imported-item.ts';
+import type { Source } from '../../../src/features/sources/source.ts';
+import { eachItemOf } from '../../../src/features/sources/webhook-items.ts';
 import { event } from '../../../stack/events.ts';
 import { sourceWith, webhook } from '../../support/sources.ts';
 

@@ -1,11 +1,11 @@
 // The data of the status page: rates, instances, and no work without viewers.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { type AggregatorDeps, StatusAggregator } from '../../../src/status/aggregator.ts';
+import { type AggregatorDeps, StatusAggregator } from '../../../src/features/status/aggregator.ts';
 import type { SetReport } from '../../../src/redis/masters/set-report.ts';
-import { PAST_SECONDS, readReport, type Snapshot } from '../../../src/status/report.ts';
-import { Roster } from '../../../src/status/roster.ts';
-import { latestSnapshots } from '../../../src/status/snapshots.ts';
-import { sourceRejected } from '../../../src/status/source-problems.ts';
+import { PAST_SECONDS, readReport, type Snapshot } from '../../../src/features/status/report.ts';
+import { Roster } from '../../../src/features/status/roster.ts';
+import { latestSnapshots } from '../../../src/features/status/snapshots.ts';
+import { sourceRejected } from '../../../src/features/status/source-problems.ts';
 import { aggregatorDeps } from '../../support/aggregator-deps.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 

@@ -1,7 +1,7 @@
 // When a client has a problem, and how that ends.
 import { expect, test } from 'vitest';
-import { endingOf, type Seen } from '../../../src/notices/endings.ts';
-import { type ClientFacts, problemsOfClient } from '../../../src/status/client-problems.ts';
+import { endingOf, type Seen } from '../../../src/features/notices/endings.ts';
+import { type ClientFacts, problemsOfClient } from '../../../src/features/status/client-problems.ts';
 
 const hour = (n: number): number => 1_800_000_000_000 + 3_600_000 * n;
 const INVALID = { atMs: hour(-8), status: 422, reason: 'validation-failed', detail: '/content is missing', count: 3 };

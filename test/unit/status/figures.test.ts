@@ -1,8 +1,8 @@
 // The forecast of full memory, compared with a simulated Redis.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { latest, sumBySource, sumOfHistories } from '../../../src/status/figures.ts';
-import { forecastOf, secondsUntilFull } from '../../../src/status/forecast.ts';
+import { latest, sumBySource, sumOfHistories } from '../../../src/features/status/figures.ts';
+import { forecastOf, secondsUntilFull } from '../../../src/features/status/forecast.ts';
 
 const EXPIRED_BYTES = 50;
 

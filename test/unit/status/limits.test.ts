@@ -2,9 +2,9 @@
 import { EventEmitter } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { readWorkedMs } from '../../../src/redis/connection/node-info.ts';
-import { StatusAggregator } from '../../../src/status/aggregator.ts';
-import { LoadWatch, type PushProgress } from '../../../src/status/load-watch.ts';
-import type { StatusChannel } from '../../../src/status/report.ts';
+import { StatusAggregator } from '../../../src/features/status/aggregator.ts';
+import { LoadWatch, type PushProgress } from '../../../src/features/status/load-watch.ts';
+import type { StatusChannel } from '../../../src/features/status/report.ts';
 import { aggregatorDeps } from '../../support/aggregator-deps.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 

@@ -1,8 +1,8 @@
 // What the status lists as needing a person.
 import { describe, expect, test } from 'vitest';
-import { problemsIn, problemsOfSubscription, redisAway } from '../../../src/status/problems.ts';
-import type { Problem } from '../../../src/status/report.ts';
-import { problemsOfSource, type SourceFacts, sourceRejected } from '../../../src/status/source-problems.ts';
+import { problemsIn, problemsOfSubscription, redisAway } from '../../../src/features/status/problems.ts';
+import type { Problem } from '../../../src/features/status/report.ts';
+import { problemsOfSource, type SourceFacts, sourceRejected } from '../../../src/features/status/source-problems.ts';
 
 const NOW_MS = 1_800_000_000_000;
 const HOUR_MS = 3_600_000;

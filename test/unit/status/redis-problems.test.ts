@@ -2,11 +2,11 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { openOutageCause } from '../../../src/redis/connection/open-outage-cause.ts';
-import { watchOutageCause } from '../../../src/status/outage-cause.ts';
-import { problemsOfRedis } from '../../../src/status/redis-problems.ts';
+import { openOutageCause } from '../../../src/app/open-outage-cause.ts';
+import { watchOutageCause } from '../../../src/features/status/outage-cause.ts';
+import { problemsOfRedis } from '../../../src/features/status/redis-problems.ts';
 import type { DataNode, SetReport } from '../../../src/redis/masters/set-report.ts';
-import type { InstanceReport } from '../../../src/status/report.ts';
+import type { InstanceReport } from '../../../src/features/status/report.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
 const WHOLE: SetReport = {

@@ -1,6 +1,6 @@
 // What the operator is told about refused webhooks.
 import { expect, test } from 'vitest';
-import { problemsOfRefusals, type Refusals, tooManyText } from '../../../src/status/refusal-problems.ts';
+import { problemsOfRefusals, type Refusals, tooManyText } from '../../../src/features/status/refusal-problems.ts';
 
 const minute = (n: number): number => Date.UTC(2026, 10, 27, 12, n);
 const span = (n: number, overloaded: number, limited = 0) => ({

@@ -1,7 +1,7 @@
 // Which processes the roster misses, and which changes raise no alarm.
 import { beforeEach, expect, test, vi } from 'vitest';
-import type { RollCall } from '../../../src/status/report.ts';
-import { Roster } from '../../../src/status/roster.ts';
+import type { RollCall } from '../../../src/features/status/report.ts';
+import { Roster } from '../../../src/features/status/roster.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
 beforeEach(() => useFakeTime());

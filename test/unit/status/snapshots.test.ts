@@ -1,7 +1,7 @@
 // The status for clients that ask again and again.
 import { expect, test, vi } from 'vitest';
-import type { Snapshot } from '../../../src/status/report.ts';
-import { latestSnapshots } from '../../../src/status/snapshots.ts';
+import type { Snapshot } from '../../../src/features/status/report.ts';
+import { latestSnapshots } from '../../../src/features/status/snapshots.ts';
 import { settle } from '../../support/virtual-clock.ts';
 
 function watchedBoard() {

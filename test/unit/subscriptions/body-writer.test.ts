@@ -1,9 +1,9 @@
 // The body of a push with the values of an item: types, escapes, missing values, and the mistakes of an entry.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { doubtsAbout } from '../../../src/config/file-findings.ts';
-import { MAX_LISTED_VALUES } from '../../../src/subscriptions/placeholder-values.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { doubtsAbout } from '../../../src/lib/json-file/file-findings.ts';
+import { MAX_LISTED_VALUES } from '../../../src/features/delivery/templates/placeholder-values.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { anyCharacter } from '../../support/any-character.ts';
 import { bodyOf, itemWith, writtenFor } from '../../support/own-body.ts';
 

@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { ByteBudget } from '../../../src/subscriptions/byte-budget.ts';
+import { ByteBudget } from '../../../src/features/delivery/byte-budget.ts';
 
 function budgetOf(maxBytes: number) {
   const budget = new ByteBudget(maxBytes);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { bodyWriter } from '../../../src/subscriptions/body-writer.ts';
+import { bodyWriter } from '../../../src/features/delivery/templates/body-writer.ts';
 import { bodyOf } from '../../support/own-body.ts';
 
 const A = '{body:/a}';

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { itemOf, NOTICES, noticeOf } from '../../../src/notices/notice.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { itemOf, NOTICES, noticeOf } from '../../../src/features/notices/notice.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { bodyOf, itemWith } from '../../support/own-body.ts';
 
 type Message = Record<string, unknown>;

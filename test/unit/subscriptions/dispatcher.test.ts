@@ -1,8 +1,8 @@
 // The dispatcher reads the secret of receipts again after a failure, and turns reports of workers into outcomes.
 import { expect, test, vi } from 'vitest';
 import { DEFAULT_RETRY } from '../../../client/retry.ts';
-import { Dispatcher, type EndedAttempt } from '../../../src/subscriptions/dispatcher.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { Dispatcher, type EndedAttempt } from '../../../src/features/delivery/dispatcher.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 

@@ -1,9 +1,9 @@
 // When a subscription warns of events that expire, and what it says of those that it has missed.
 import { expect, test } from 'vitest';
-import { problemsOfSubscription } from '../../../src/status/problems.ts';
-import type { SubscriptionState } from '../../../src/subscriptions/deliveries.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
-import { countsOf } from '../../../src/subscriptions/subscription-status.ts';
+import { problemsOfSubscription } from '../../../src/features/status/problems.ts';
+import type { SubscriptionState } from '../../../src/features/delivery/deliveries.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
+import { countsOf } from '../../../src/features/delivery/subscription-status.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,7 +1,7 @@
 // Filters with generated items, against a plain reading of docs/subscriptions.md#filters on parsed JSON.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { meets, orderKeyOf, where } from '../../../src/subscriptions/item-filter.ts';
+import { meets, orderKeyOf, where } from '../../../src/features/delivery/item-filter.ts';
 import { expectLinearTime, fuzzRuns } from '../../support/fuzz.ts';
 import { newItem } from '../../support/new-item.ts';
 

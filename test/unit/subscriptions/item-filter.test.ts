@@ -3,14 +3,20 @@ import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import type { Item } from '../../../src/items/item.ts';
-import type { ItemStore } from '../../../src/items/ports.ts';
-import { spaceOf } from '../../../src/items/space.ts';
-import { warningsOf } from '../../../src/subscriptions/filter-warnings.ts';
-import { meets, orderKeyOf } from '../../../src/subscriptions/item-filter.ts';
-import { decide, decideSoon, filterText, outcomeUnder, refusalToResend } from '../../../src/subscriptions/selection.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
-import { SubscriptionWarnings } from '../../../src/subscriptions/subscription-warnings.ts';
+import type { Item } from '../../../src/model/item.ts';
+import type { ItemStore } from '../../../src/model/ports.ts';
+import { spaceOf } from '../../../src/model/space.ts';
+import { warningsOf } from '../../../src/features/delivery/filter-warnings.ts';
+import { meets, orderKeyOf } from '../../../src/features/delivery/item-filter.ts';
+import {
+  decide,
+  decideSoon,
+  filterText,
+  outcomeUnder,
+  refusalToResend,
+} from '../../../src/features/delivery/selection.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
+import { SubscriptionWarnings } from '../../../src/features/delivery/subscription-warnings.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
 const subscriptionWith = (one: object) =>

@@ -1,7 +1,7 @@
 // How the partitions are divided among instances.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { partitionsIn, shareIn, shareText } from '../../../src/subscriptions/partition-share.ts';
+import { partitionsIn, shareIn, shareText } from '../../../src/features/delivery/partition-share.ts';
 
 const upTo = (length: number) => Array.from({ length }, (_, i) => i);
 

@@ -1,6 +1,6 @@
 // A receipt proves one attempt in one subscription, at every instance with the same secret.
 import { expect, test } from 'vitest';
-import { readReceipt, receiptOf } from '../../../src/subscriptions/receipt.ts';
+import { readReceipt, receiptOf } from '../../../src/features/delivery/receipt.ts';
 
 const SECRET = Buffer.alloc(32, 7);
 const ATTEMPT = { attempt: '3-1000-0.2.0.c0ffee', attemptNumber: 12, failingSinceMs: 1_800_000_000_000 };

@@ -1,6 +1,6 @@
 // The pauses between the attempts of an item, and when it gets no more.
 import { expect, test } from 'vitest';
-import { isHopeless, isLastAttempt, pauseAfter } from '../../../src/subscriptions/retry-rules.ts';
+import { isHopeless, isLastAttempt, pauseAfter } from '../../../src/features/delivery/retry-rules.ts';
 
 test('the last pause of the list holds for all further attempts', () => {
   const rules = { retryAfterMs: [10_000, 60_000], parkAfter: { attempts: 100 } };

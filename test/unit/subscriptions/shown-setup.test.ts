@@ -1,8 +1,8 @@
 // What is shown of the entry of a subscription.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { shownAddress, shownSetup } from '../../../src/subscriptions/shown-setup.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { shownAddress, shownSetup } from '../../../src/features/delivery/shown-setup.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 
 const setupOf = (entry: object) =>
   shownSetup(readSubscriptions(JSON.stringify({ subscriptions: { shop: entry } })).get('shop')!);

@@ -1,9 +1,9 @@
 // The subscriptions file: valid entries, a line for each mistake, and which items a filter selects.
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { FileError } from '../../../src/config/json-file.ts';
-import { meets } from '../../../src/subscriptions/item-filter.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import { FileError } from '../../../src/lib/json-file/json-file.ts';
+import { meets } from '../../../src/features/delivery/item-filter.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 
 const subscriptionsIn = (subscriptions: object) => readSubscriptions(JSON.stringify({ subscriptions }));
 const subscriptionWith = (entry: object) => subscriptionsIn({ one: entry }).get('one') ?? expect.fail('missing');

@@ -1,10 +1,10 @@
 // The limit that the state of a subscription names, and whether its backlog is a problem.
 import { expect, test } from 'vitest';
-import { problemsOfSubscription } from '../../../src/status/problems.ts';
-import type { SubscriptionState } from '../../../src/subscriptions/deliveries.ts';
-import type { PushTarget } from '../../../src/subscriptions/push-target.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
-import { countsOf, limitOf, statusOf } from '../../../src/subscriptions/subscription-status.ts';
+import { problemsOfSubscription } from '../../../src/features/status/problems.ts';
+import type { SubscriptionState } from '../../../src/features/delivery/deliveries.ts';
+import type { PushTarget } from '../../../src/features/delivery/push-target.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
+import { countsOf, limitOf, statusOf } from '../../../src/features/delivery/subscription-status.ts';
 import { EXAMPLES } from '../../../stack/up-files.ts';
 
 const BEHIND = { blockedBy: null, pausedUntilMs: null, unread: 1, waiting: 0, leased: 0, isAtRate: false };

@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { previewOf } from '../../../src/http/events/body-preview.ts';
-import type { Source } from '../../../src/sources/source.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
+import type { Source } from '../../../src/features/sources/source.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { bodyOf, itemWith, writtenFor } from '../../support/own-body.ts';
 
 test.each<readonly [string, object, string]>([

@@ -1,10 +1,10 @@
 // Which object and version an item has, the member `outdated` that says where, and warnings about it.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Item, itemAt } from '../../../src/items/item.ts';
-import { warningsOf } from '../../../src/subscriptions/filter-warnings.ts';
-import { readSubscriptions } from '../../../src/subscriptions/subscription-file.ts';
-import { versionedOf } from '../../../src/subscriptions/versions.ts';
+import { type Item, itemAt } from '../../../src/model/item.ts';
+import { warningsOf } from '../../../src/features/delivery/filter-warnings.ts';
+import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
+import { versionedOf } from '../../../src/features/delivery/versions.ts';
 
 const SAVED = { ms: Date.parse('2027-01-31T12:00:00Z'), seq: 0, partition: 0 };
 

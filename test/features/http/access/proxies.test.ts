@@ -1,13 +1,13 @@
 // Behind a proxy: which forwarding headers count, the URL that signatures cover, and the second header for the API key.
 import { createHmac } from 'node:crypto';
 import { describe, expect, test, vi } from 'vitest';
-import { Recorder } from '../../../../src/evidence/recorder.ts';
+import { Recorder } from '../../../../src/features/history/recorder.ts';
 import { ProxyWatch } from '../../../../src/http/access/proxy-watch.ts';
 import type { AppDeps } from '../../../../src/http/app-deps.ts';
 import { verifyKept } from '../../../../src/http/webhooks/accept-kept.ts';
-import { atOnce } from '../../../../src/slices.ts';
-import { allowedHostsOf } from '../../../../src/process/config.ts';
-import { packWebhook } from '../../../../src/sources/kept-webhook.ts';
+import { atOnce } from '../../../../src/lib/slices.ts';
+import { allowedHostsOf } from '../../../../src/app/config.ts';
+import { packWebhook } from '../../../../src/features/sources/kept-webhook.ts';
 import { load, SENTINELS } from '../../../support/load-config.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 import { sourceWith, webhook } from '../../../support/sources.ts';

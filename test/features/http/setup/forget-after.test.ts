@@ -1,10 +1,10 @@
 // Saving a source's forgetAfter: who may, what they are told first, and how it is stored.
 import { expect, test, vi } from 'vitest';
-import { createKey, EMPTY_KEY_FILE } from '../../../../src/access/key-file.ts';
-import { Keyring } from '../../../../src/access/keyring.ts';
-import type { ForgetAfterDeps } from '../../../../src/setup/forget-after.ts';
-import { unseal } from '../../../../src/setup/sealing.ts';
-import type { StoredEntry } from '../../../../src/setup/stored-entry.ts';
+import { createKey, EMPTY_KEY_FILE } from '../../../../src/features/auth/key-file.ts';
+import { Keyring } from '../../../../src/features/auth/keyring.ts';
+import type { ForgetAfterDeps } from '../../../../src/features/setup/forget-after.ts';
+import { unseal } from '../../../../src/features/setup/sealing.ts';
+import type { StoredEntry } from '../../../../src/features/setup/stored-entry.ts';
 import { openSetupApp } from '../../../support/setup-app.ts';
 
 const DAY_MS = 86_400_000;

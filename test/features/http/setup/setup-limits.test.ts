@@ -1,13 +1,13 @@
 // Who may set up, and what a stored entry may not do. No test here opens a connection.
 import { describe, expect, test } from 'vitest';
-import { createKey, EMPTY_KEY_FILE, SCOPES } from '../../../../src/access/key-file.ts';
-import { Keyring } from '../../../../src/access/keyring.ts';
+import { createKey, EMPTY_KEY_FILE, SCOPES } from '../../../../src/features/auth/key-file.ts';
+import { Keyring } from '../../../../src/features/auth/keyring.ts';
 import { SETUP_BODY } from '../../../../src/http/setup/setup-routes.ts';
 import { storedReceivers } from '../../../../src/push/stored-entries.ts';
 import { refusal as refusalOfPush } from '../../../../src/push/address-check.ts';
-import { MAX_STORED_LENGTH } from '../../../../src/setup/entry-rules.ts';
-import { rulesFor } from '../../../../src/setup/push-targets.ts';
-import { mayConnect } from '../../../../src/subscriptions/receiver-address.ts';
+import { MAX_STORED_LENGTH } from '../../../../src/features/setup/entry-rules.ts';
+import { rulesFor } from '../../../../src/features/setup/push-targets.ts';
+import { mayConnect } from '../../../../src/features/delivery/receiver-address.ts';
 import { openSetupApp } from '../../../support/setup-app.ts';
 
 const pushTo = (url: string, more = {}) => ({ push: { url, ...more } });

@@ -4,10 +4,10 @@ import { request as httpRequest, type ServerResponse } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { describe, expect, test, vi } from 'vitest';
 import { WaitingPulls } from '../../../../src/http/subscriptions/waiting-pulls.ts';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
-import { itemAt } from '../../../../src/items/item.ts';
-import type { SubscriptionState } from '../../../../src/subscriptions/deliveries.ts';
-import { Dispatcher } from '../../../../src/subscriptions/dispatcher.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
+import { itemAt } from '../../../../src/model/item.ts';
+import type { SubscriptionState } from '../../../../src/features/delivery/deliveries.ts';
+import { Dispatcher } from '../../../../src/features/delivery/dispatcher.ts';
 import { PUSH_KEY, sharedSubscriptionApp } from '../../../support/subscription-app.ts';
 
 const { service, deliveries, post, pull, take, settle, read, remove, keyWith, changeFile } =

@@ -1,16 +1,16 @@
 // What operators do to items, what is recorded of it, and what a timeline offers them.
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import type { Timeline } from '../../../../client/index.ts';
-import { Recorder } from '../../../../src/evidence/recorder.ts';
-import type { EvidenceStore, ItemNote } from '../../../../src/evidence/store.ts';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
-import { expiredItemAt } from '../../../../src/items/item.ts';
-import { formatItemId } from '../../../../src/items/log-id.ts';
-import type { ItemStore } from '../../../../src/items/ports.ts';
-import type { AuditEvent } from '../../../../src/observability/audit-log.ts';
-import type { Deliveries } from '../../../../src/subscriptions/deliveries.ts';
-import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
-import { GONE } from '../../../../src/subscriptions/subscription-status.ts';
+import { Recorder } from '../../../../src/features/history/recorder.ts';
+import type { EvidenceStore, ItemNote } from '../../../../src/features/history/store.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
+import { expiredItemAt } from '../../../../src/model/item.ts';
+import { formatItemId } from '../../../../src/model/log-id.ts';
+import type { ItemStore } from '../../../../src/model/ports.ts';
+import type { AuditEvent } from '../../../../src/lib/observability/audit-log.ts';
+import type { Deliveries } from '../../../../src/features/delivery/deliveries.ts';
+import { readSubscriptions } from '../../../../src/features/delivery/subscription-file.ts';
+import { GONE } from '../../../../src/features/delivery/subscription-status.ts';
 import { event } from '../../../../stack/events.ts';
 import { positionAt } from '../../../support/delivery-examples.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';

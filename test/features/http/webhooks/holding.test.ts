@@ -1,10 +1,10 @@
 // What a sender gets while its save is not confirmed.
 import { describe, expect, test, vi } from 'vitest';
-import { lineOf, newHeldFile, webhooksIn } from '../../../../src/holding/held-file.ts';
-import type { Hold } from '../../../../src/holding/ports.ts';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
-import { Readiness } from '../../../../src/observability/readiness.ts';
-import { sourceTotals } from '../../../../src/process/status-totals.ts';
+import { lineOf, newHeldFile, webhooksIn } from '../../../../src/features/holding/held-file.ts';
+import type { Hold } from '../../../../src/features/holding/ports.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
+import { Readiness } from '../../../../src/lib/observability/readiness.ts';
+import { sourceTotals } from '../../../../src/app/status-totals.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { sign } from '../../../support/source-app.ts';
 import { sourcesIn } from '../../../support/sources.ts';

@@ -3,17 +3,17 @@ import { createHmac } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { MAX_FORM_FIELDS } from '../../../../src/http/webhooks/webhook-body.ts';
-import { MAX_WEBHOOK_ITEMS } from '../../../../src/items/body/json-lines.ts';
-import { MAX_HEAD_ENTRIES, MAX_HEADS_LENGTH, MAX_PARTS } from '../../../../src/items/body/multipart.ts';
-import { keyOfRest } from '../../../../src/sources/dedup-key.ts';
-import { MAX_HASHED_BODIES } from '../../../../src/sources/signing/attempts.ts';
+import { MAX_WEBHOOK_ITEMS } from '../../../../src/model/body/json-lines.ts';
+import { MAX_HEAD_ENTRIES, MAX_HEADS_LENGTH, MAX_PARTS } from '../../../../src/model/body/multipart.ts';
+import { keyOfRest } from '../../../../src/features/sources/dedup-key.ts';
+import { MAX_HASHED_BODIES } from '../../../../src/features/sources/signing/attempts.ts';
 import {
   MAX_UNVERIFIED_FIELDS,
   MAX_UNVERIFIED_GROWTH_BYTES,
   MAX_UNVERIFIED_VALUES,
-} from '../../../../src/sources/signing/signed-text.ts';
-import { verifySteps } from '../../../../src/sources/signing/verify.ts';
-import { MAX_REPEATED_BYTES } from '../../../../src/sources/webhook-items.ts';
+} from '../../../../src/features/sources/signing/signed-text.ts';
+import { verifySteps } from '../../../../src/features/sources/signing/verify.ts';
+import { MAX_REPEATED_BYTES } from '../../../../src/features/sources/webhook-items.ts';
 import { sourcesIn, sourceWith, webhook } from '../../../support/sources.ts';
 import { type Headers, sharedTestApp } from '../../../support/test-app.ts';
 

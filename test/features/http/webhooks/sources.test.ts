@@ -2,9 +2,9 @@
 import { createHmac } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test, vi } from 'vitest';
-import { PUSH_HEADER } from '../../../../src/access/keyring.ts';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
-import type { AuditEvent } from '../../../../src/observability/audit-log.ts';
+import { PUSH_HEADER } from '../../../../src/features/auth/keyring.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
+import type { AuditEvent } from '../../../../src/lib/observability/audit-log.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
 import { problemOf } from '../../../support/problem-of.ts';

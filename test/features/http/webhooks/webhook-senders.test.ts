@@ -2,7 +2,7 @@
 import { createHmac } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
 import {
   FORM,
   hmac,

@@ -3,7 +3,7 @@
 //   node test/support/released/responses/record.ts CHECKOUT >responses.json
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { engineProgram } from '../../../../stack/engine.ts';
@@ -28,8 +28,10 @@ function fileWith(dir: string, name: string, text: string): string {
 
 function withKeys(dir: string, root: string): ReturnType<Part> {
   const API_KEYS_FILE = join(dir, 'keys.json');
+  // Its path differs between releases.
+  const [keyCommand = ''] = globSync('src/{access,operator/keys}/main.ts', { cwd: root });
   const create = (client: string, scopes: string) => {
-    const args = ['src/access/main.ts', 'create', '--client', client, '--scopes', scopes, '--file', API_KEYS_FILE];
+    const args = [keyCommand, 'create', '--client', client, '--scopes', scopes, '--file', API_KEYS_FILE];
     const output = execFileSync(process.execPath, args, { cwd: root, encoding: 'utf8', stdio: 'pipe' });
     return { authorization: `Bearer ${output.split('\n')[0]}` };
   };

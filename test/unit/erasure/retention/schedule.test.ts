@@ -9,7 +9,7 @@ import {
   runsDue,
   type Schedule,
   scheduleFor,
-} from '../../../../src/erasure/retention/schedule.ts';
+} from '../../../../src/features/erasure/retention/schedule.ts';
 
 const NOW_MS = Date.parse('2030-01-10T09:00:00Z');
 const MIDNIGHT_MS = Date.parse('2030-01-11T00:00:00Z');

@@ -1,7 +1,7 @@
 // The audit log: client, action and digest, but no content.
 import { beforeEach, expect, test } from 'vitest';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
-import type { AuditEvent } from '../../../../src/observability/audit-log.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
+import type { AuditEvent } from '../../../../src/lib/observability/audit-log.ts';
 import { createTestApp, keysFor, PROXY_ADDRESS, sharedTestApp } from '../../../support/test-app.ts';
 
 const events: AuditEvent[] = [];

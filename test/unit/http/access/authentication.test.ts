@@ -1,8 +1,8 @@
 // Authentication by API key. No response or log contains a key.
 import { beforeEach, describe, expect, test } from 'vitest';
-import { createKey, EMPTY_KEY_FILE, revokeKey, type Scope, SCOPES } from '../../../../src/access/key-file.ts';
-import { Keyring } from '../../../../src/access/keyring.ts';
-import { itemAt } from '../../../../src/items/item.ts';
+import { createKey, EMPTY_KEY_FILE, revokeKey, type Scope, SCOPES } from '../../../../src/features/auth/key-file.ts';
+import { Keyring } from '../../../../src/features/auth/keyring.ts';
+import { itemAt } from '../../../../src/model/item.ts';
 import { openApiDocument } from '../../../../docs/openapi/document.ts';
 import { newItem } from '../../../support/new-item.ts';
 import { problemOf } from '../../../support/problem-of.ts';

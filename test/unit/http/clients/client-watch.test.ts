@@ -1,12 +1,12 @@
 // The series of clients stay few, and follow the key file.
 import type { FastifyRequest } from 'fastify';
 import { expect, test, vi } from 'vitest';
-import { createKey, EMPTY_KEY_FILE, type KeyRecord } from '../../../../src/access/key-file.ts';
-import { Recorder } from '../../../../src/evidence/recorder.ts';
-import type { EvidenceStore } from '../../../../src/evidence/store.ts';
+import { createKey, EMPTY_KEY_FILE, type KeyRecord } from '../../../../src/features/auth/key-file.ts';
+import { Recorder } from '../../../../src/features/history/recorder.ts';
+import type { EvidenceStore } from '../../../../src/features/history/store.ts';
 import { unauthorized } from '../../../../src/http/access/authentication.ts';
 import { ClientWatch } from '../../../../src/http/clients/client-watch.ts';
-import { MetricSet } from '../../../../src/observability/metric-set.ts';
+import { MetricSet } from '../../../../src/lib/observability/metric-set.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 

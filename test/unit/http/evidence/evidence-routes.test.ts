@@ -1,11 +1,11 @@
 // What the routes of evidence pass on from the stores.
 import { beforeEach, expect, test, vi } from 'vitest';
 import type { Timeline } from '../../../../client/index.ts';
-import { Recorder } from '../../../../src/evidence/recorder.ts';
-import { type EvidenceStore, MAX_AGE_MS } from '../../../../src/evidence/store.ts';
-import { expiredItemAt } from '../../../../src/items/item.ts';
-import type { ItemStore } from '../../../../src/items/ports.ts';
-import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
+import { Recorder } from '../../../../src/features/history/recorder.ts';
+import { type EvidenceStore, MAX_AGE_MS } from '../../../../src/features/history/store.ts';
+import { expiredItemAt } from '../../../../src/model/item.ts';
+import type { ItemStore } from '../../../../src/model/ports.ts';
+import { readSubscriptions } from '../../../../src/features/delivery/subscription-file.ts';
 import { event } from '../../../../stack/events.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';

@@ -1,14 +1,14 @@
 // Who may see what a push has sent, and what the route says if it has nothing to show.
 import { beforeEach, expect, test } from 'vitest';
 import type { SentRequest, Timeline } from '../../../../client/index.ts';
-import { createKey, EMPTY_KEY_FILE, type Scope } from '../../../../src/access/key-file.ts';
-import { Keyring } from '../../../../src/access/keyring.ts';
-import { Recorder } from '../../../../src/evidence/recorder.ts';
-import type { AttemptNote } from '../../../../src/evidence/store.ts';
-import { expiredItemAt } from '../../../../src/items/item.ts';
-import { formatItemId } from '../../../../src/items/log-id.ts';
-import type { ItemStore } from '../../../../src/items/ports.ts';
-import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
+import { createKey, EMPTY_KEY_FILE, type Scope } from '../../../../src/features/auth/key-file.ts';
+import { Keyring } from '../../../../src/features/auth/keyring.ts';
+import { Recorder } from '../../../../src/features/history/recorder.ts';
+import type { AttemptNote } from '../../../../src/features/history/store.ts';
+import { expiredItemAt } from '../../../../src/model/item.ts';
+import { formatItemId } from '../../../../src/model/log-id.ts';
+import type { ItemStore } from '../../../../src/model/ports.ts';
+import { readSubscriptions } from '../../../../src/features/delivery/subscription-file.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 import { MemoryItems, sharedTestApp } from '../../../support/test-app.ts';

@@ -1,7 +1,7 @@
 // GET /v1/sources, and the traffic of a source.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Recorder } from '../../../../src/evidence/recorder.ts';
-import type { EvidenceStore, Rejection } from '../../../../src/evidence/store.ts';
+import { Recorder } from '../../../../src/features/history/recorder.ts';
+import type { EvidenceStore, Rejection } from '../../../../src/features/history/store.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 import { createTestApp, keysFor, sharedTestApp } from '../../../support/test-app.ts';

@@ -2,8 +2,8 @@
 import { describe, expect, test, vi } from 'vitest';
 import { BatchAdmission } from '../../../../src/http/items/batch-admission.ts';
 import { MemoryShare, SMALL_BODY_BYTES } from '../../../../src/http/limits/memory-share.ts';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
-import { itemTokens } from '../../../../src/items/request-token.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
+import { itemTokens } from '../../../../src/model/request-token.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import {
   createTestApp,

@@ -4,7 +4,7 @@ import { gzipSync } from 'node:zlib';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { ItemsClient } from '../../../../client/items-client.ts';
 import { urlOf } from '../../../../src/http/app.ts';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { LineClient } from '../../../support/line-client.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { type Headers, sharedTestApp } from '../../../support/test-app.ts';

@@ -3,8 +3,8 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readBatch } from '../../../../src/http/items/item-body.ts';
 import { MAX_BODY_BYTES } from '../../../../src/http/limits/limits.ts';
-import { partsOf } from '../../../../src/items/json/json-scan.ts';
-import { atOnce } from '../../../../src/slices.ts';
+import { partsOf } from '../../../../src/model/json/json-scan.ts';
+import { atOnce } from '../../../../src/lib/slices.ts';
 import { anyCharacter } from '../../../support/any-character.ts';
 import { choices, jsonValues, spell } from '../../../support/json-spelling.ts';
 

@@ -1,6 +1,6 @@
 // POST /v1/items: invalid bodies, and the largest valid ones.
 import { describe, expect, test } from 'vitest';
-import { whyNoBrotli } from '../../../../src/node-version.ts';
+import { whyNoBrotli } from '../../../../src/lib/node-version.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { MAX_CONTENT_BYTES, sharedTestApp } from '../../../support/test-app.ts';
 

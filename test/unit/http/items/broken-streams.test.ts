@@ -2,7 +2,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { urlOf } from '../../../../src/http/app.ts';
 import { STREAM_IDLE_MS } from '../../../../src/http/limits/limits.ts';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { opened } from '../../../support/ending.ts';
 import { LineClient } from '../../../support/line-client.ts';
 import { createTestApp } from '../../../support/test-app.ts';

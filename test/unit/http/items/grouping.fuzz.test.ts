@@ -7,7 +7,7 @@ import { NdjsonLines } from '../../../../src/http/items/ndjson-lines.ts';
 import { unpack } from '../../../../src/http/request/content-coding.ts';
 import { ZstdFrames } from '../../../../src/http/request/zstd-frames.ts';
 import { ProblemError } from '../../../../src/http/response/problems.ts';
-import { skippableHeader } from '../../../../src/zstd.ts';
+import { skippableHeader } from '../../../../src/lib/zstd.ts';
 import { expectLinearTime, fuzzRuns } from '../../../support/fuzz.ts';
 import { MAX_CONTENT_BYTES, sharedTestApp } from '../../../support/test-app.ts';
 

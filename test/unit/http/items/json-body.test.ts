@@ -1,6 +1,6 @@
 // POST /v1/items with JSON values and deduplication keys: duplicates, and the returned content.
 import { describe, expect, test } from 'vitest';
-import { identityOf } from '../../../../src/items/content.ts';
+import { identityOf } from '../../../../src/model/content.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createTestApp, sharedTestApp } from '../../../support/test-app.ts';
 

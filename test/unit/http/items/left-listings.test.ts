@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { expect, test } from 'vitest';
-import type { ItemPage, ListOptions } from '../../../../src/items/ports.ts';
-import { EventFinder } from '../../../../src/search/event-finder.ts';
-import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
+import type { ItemPage, ListOptions } from '../../../../src/model/ports.ts';
+import { EventFinder } from '../../../../src/features/search/event-finder.ts';
+import { readSubscriptions } from '../../../../src/features/delivery/subscription-file.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
 import { MemoryItems, createTestApp } from '../../../support/test-app.ts';
 

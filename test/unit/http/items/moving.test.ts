@@ -1,10 +1,10 @@
 // Who may export and import what, and which lines an import rejects.
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
-import type { Scope } from '../../../../src/access/key-file.ts';
-import type { Caller } from '../../../../src/access/keyring.ts';
-import { nameOf } from '../../../../src/sources/signing/auth-scheme.ts';
-import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
+import type { Scope } from '../../../../src/features/auth/key-file.ts';
+import type { Caller } from '../../../../src/features/auth/keyring.ts';
+import { nameOf } from '../../../../src/features/sources/signing/auth-scheme.ts';
+import { readSubscriptions } from '../../../../src/features/delivery/subscription-file.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';

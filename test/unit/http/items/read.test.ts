@@ -1,9 +1,9 @@
 // Items that are read, listed, looked up, erased and counted.
 import { createHash } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { ArchiveFailure, ServiceFailure } from '../../../../src/items/errors.ts';
-import type { Item } from '../../../../src/items/item.ts';
-import { encodeCursor } from '../../../../src/items/list-cursor.ts';
+import { ArchiveFailure, ServiceFailure } from '../../../../src/model/errors.ts';
+import type { Item } from '../../../../src/model/item.ts';
+import { encodeCursor } from '../../../../src/model/list-cursor.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';
 

@@ -1,7 +1,7 @@
 // POST /v1/items: the status, headers and body of every outcome, and what makes a request a retry.
 import { describe, expect, test, vi } from 'vitest';
-import { Recorder } from '../../../../src/evidence/recorder.ts';
-import { type FailureCode, ServiceFailure } from '../../../../src/items/errors.ts';
+import { Recorder } from '../../../../src/features/history/recorder.ts';
+import { type FailureCode, ServiceFailure } from '../../../../src/model/errors.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import {
   createTestApp,

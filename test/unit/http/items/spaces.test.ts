@@ -1,13 +1,13 @@
 // Clients in a space know nothing of the items of others.
 import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest';
-import { createKey, EMPTY_KEY_FILE, SCOPES } from '../../../../src/access/key-file.ts';
-import { Keyring } from '../../../../src/access/keyring.ts';
+import { createKey, EMPTY_KEY_FILE, SCOPES } from '../../../../src/features/auth/key-file.ts';
+import { Keyring } from '../../../../src/features/auth/keyring.ts';
 import { ENDLESS_TIMES } from '../../../../src/http/limits/limits.ts';
-import { identityOf, identityOfEvent } from '../../../../src/items/content.ts';
-import { itemAt } from '../../../../src/items/item.ts';
-import { expiredItemAt } from '../../../../src/items/item.ts';
-import { isMarkedFor, spaceOf } from '../../../../src/items/space.ts';
-import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
+import { identityOf, identityOfEvent } from '../../../../src/model/content.ts';
+import { itemAt } from '../../../../src/model/item.ts';
+import { expiredItemAt } from '../../../../src/model/item.ts';
+import { isMarkedFor, spaceOf } from '../../../../src/model/space.ts';
+import { readSubscriptions } from '../../../../src/features/delivery/subscription-file.ts';
 import { EventStream } from '../../../support/event-stream.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
 import { MemoryFeed } from '../../../support/memory-feed.ts';

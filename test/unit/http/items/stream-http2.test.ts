@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, constants, type Settings } from 'node:http2';
 import { expect, test } from 'vitest';
 import { buildStreamApp } from '../../../../src/http/app.ts';
-import { Readiness } from '../../../../src/observability/readiness.ts';
+import { Readiness } from '../../../../src/lib/observability/readiness.ts';
 import { event } from '../../../../stack/events.ts';
 import { atEnd, opened } from '../../../support/ending.ts';
 import { soon } from '../../../support/raw-socket.ts';

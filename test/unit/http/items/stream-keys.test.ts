@@ -1,7 +1,7 @@
 // A stream whose key is revoked saves nothing more.
 import { beforeEach, expect, test } from 'vitest';
 import { RateLimit } from '../../../../src/http/limits/rate-limit.ts';
-import { itemAt } from '../../../../src/items/item.ts';
+import { itemAt } from '../../../../src/model/item.ts';
 import { createTestApp, sharedTestApp } from '../../../support/test-app.ts';
 
 const caller = { client: 'acme', keyId: 'a'.repeat(12), scopes: new Set(['items:write'] as const) };

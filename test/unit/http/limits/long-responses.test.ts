@@ -7,8 +7,8 @@ import { expect, test } from 'vitest';
 import { MAX_PAGE_SLASHES } from '../../../../src/http/limits/limits.ts';
 import { MAX_RESPONSES_BYTES } from '../../../../src/http/limits/memory-share.ts';
 import { escapedWith, jsonPieces, streamOf } from '../../../../src/http/response/long-response.ts';
-import { NO_DETAILS } from '../../../../src/items/content.ts';
-import { itemAt, itemJson, onOneLine } from '../../../../src/items/item.ts';
+import { NO_DETAILS } from '../../../../src/model/content.ts';
+import { itemAt, itemJson, onOneLine } from '../../../../src/model/item.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';
 

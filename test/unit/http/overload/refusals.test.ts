@@ -1,6 +1,6 @@
 // What senders get while one of them has too much waiting, over real connections.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Hold } from '../../../../src/holding/ports.ts';
+import type { Hold } from '../../../../src/features/holding/ports.ts';
 import { Floods } from '../../../../src/http/overload/floods.ts';
 import { senderOfClient, senderOfSource } from '../../../../src/http/overload/senders.ts';
 import { type Sender, Turns } from '../../../../src/http/overload/turns.ts';

@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { senderOfClient, senderOfSource } from '../../../../src/http/overload/senders.ts';
 import { type Sender, Turns } from '../../../../src/http/overload/turns.ts';
-import { costOfBytes } from '../../../../src/items/fair-queue.ts';
+import { costOfBytes } from '../../../../src/features/items/fair-queue.ts';
 import { sourceWith } from '../../../support/sources.ts';
 
 const senderOf = (name: string, entry = {}, canHold = false) =>

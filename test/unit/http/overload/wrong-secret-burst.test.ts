@@ -1,8 +1,8 @@
 // A burst with a wrong secret is kept for recovery. A flood that cannot be kept is refused cheaply.
 import { request } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { KeptQueue } from '../../../../src/evidence/kept-queue.ts';
-import type { KeptStore } from '../../../../src/evidence/kept-store.ts';
+import { KeptQueue } from '../../../../src/features/rejected/kept-queue.ts';
+import type { KeptStore } from '../../../../src/features/rejected/kept-store.ts';
 import { Floods } from '../../../../src/http/overload/floods.ts';
 import { Turns } from '../../../../src/http/overload/turns.ts';
 import { NO_KEPT } from '../../../support/no-kept.ts';

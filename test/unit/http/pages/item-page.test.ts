@@ -1,7 +1,7 @@
 // The pages below /item, which show items and subscriptions without JavaScript.
 import { describe, expect, test, vi } from 'vitest';
-import { itemAt } from '../../../../src/items/item.ts';
-import { parseItemId } from '../../../../src/items/log-id.ts';
+import { itemAt } from '../../../../src/model/item.ts';
+import { parseItemId } from '../../../../src/model/log-id.ts';
 import { event } from '../../../../stack/events.ts';
 import { newItem } from '../../../support/new-item.ts';
 import { sourcesIn } from '../../../support/sources.ts';

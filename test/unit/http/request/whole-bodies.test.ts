@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { unpack } from '../../../../src/http/request/content-coding.ts';
 import { ZstdFrames } from '../../../../src/http/request/zstd-frames.ts';
-import { skippableHeader } from '../../../../src/zstd.ts';
+import { skippableHeader } from '../../../../src/lib/zstd.ts';
 import { decodable, pretendNode20 } from '../../../support/node-version.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { sourceWith } from '../../../support/sources.ts';

@@ -1,7 +1,7 @@
 // An instance that is not ready leaves the requests of nginx to others.
 import { beforeEach, expect, test } from 'vitest';
 import { urlOf } from '../../../../src/http/app.ts';
-import { Readiness } from '../../../../src/observability/readiness.ts';
+import { Readiness } from '../../../../src/lib/observability/readiness.ts';
 import { createTestApp } from '../../../support/test-app.ts';
 
 const TOLERANCE_MS = 15_000;

@@ -1,9 +1,9 @@
 // One log line for each request with its outcome, and without data of the client.
 import { describe, expect, test } from 'vitest';
-import { PUSH_CALLER } from '../../../../src/access/keyring.ts';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
-import { itemAt } from '../../../../src/items/item.ts';
-import type { SaveOutcome } from '../../../../src/items/save.ts';
+import { PUSH_CALLER } from '../../../../src/features/auth/keyring.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
+import { itemAt } from '../../../../src/model/item.ts';
+import type { SaveOutcome } from '../../../../src/model/save.ts';
 import { identityOfContent, newItem } from '../../../support/new-item.ts';
 import { createTestApp, type LogLine, sharedTestApp } from '../../../support/test-app.ts';
 

@@ -1,9 +1,9 @@
 // Stored subscriptions can have the field "needsReleaseAfter", which the schema rejects.
 import { expect, test } from 'vitest';
-import { setupKeysIn } from '../../../../src/access/setup-key.ts';
-import { readTextFile } from '../../../../src/config/json-file.ts';
-import { seal } from '../../../../src/setup/sealing.ts';
-import { NO_SECRETS, type StoredEntry } from '../../../../src/setup/stored-entry.ts';
+import { setupKeysIn } from '../../../../src/features/auth/setup-key.ts';
+import { readTextFile } from '../../../../src/lib/json-file/json-file.ts';
+import { seal } from '../../../../src/features/setup/sealing.ts';
+import { NO_SECRETS, type StoredEntry } from '../../../../src/features/setup/stored-entry.ts';
 import { MemorySetupStore, newKeyFile, openSetupApp } from '../../../support/setup-app.ts';
 
 const [PATH, FIELD] = ['/subscriptions/erp', 'subscriptions/erp'];

@@ -1,6 +1,6 @@
 // What push workers get from the route at a site that is not active, such as a standby.
 import { expect, test } from 'vitest';
-import { PUSH_CALLER } from '../../../../src/access/keyring.ts';
+import { PUSH_CALLER } from '../../../../src/features/auth/keyring.ts';
 import { openSetupApp } from '../../../support/setup-app.ts';
 
 test('a standby lets its push workers wait for a change, instead of failing each request', async () => {

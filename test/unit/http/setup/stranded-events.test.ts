@@ -1,7 +1,7 @@
 // A source that goes, or gets another scheme, while its events are not delivered.
 import { expect, test, vi } from 'vitest';
-import { FolderStore } from '../../../../src/files/folder-store.ts';
-import { newHeldFile } from '../../../../src/holding/held-file.ts';
+import { FolderStore } from '../../../../src/lib/object-store/folder-store.ts';
+import { newHeldFile } from '../../../../src/features/holding/held-file.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { openSetupApp } from '../../../support/setup-app.ts';
 import { temporaryFolder } from '../../../support/temporary-folder.ts';

@@ -1,10 +1,10 @@
 // A count that takes several requests has each item once.
 import { expect, test, vi } from 'vitest';
 import { countMatches } from '../../../../src/http/subscriptions/count-matches.ts';
-import { itemAt } from '../../../../src/items/item.ts';
-import type { ItemStore } from '../../../../src/items/ports.ts';
-import { compareInPartition } from '../../../../src/search/event-log.ts';
-import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
+import { itemAt } from '../../../../src/model/item.ts';
+import type { ItemStore } from '../../../../src/model/ports.ts';
+import { compareInPartition } from '../../../../src/features/search/event-log.ts';
+import { readSubscriptions } from '../../../../src/features/delivery/subscription-file.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
 import { createTestApp, MemoryItems } from '../../../support/test-app.ts';

@@ -1,9 +1,9 @@
 // Warnings about subscriptions in the log.
 import { expect, test, vi } from 'vitest';
-import { createLogger } from '../../../../src/observability/logger.ts';
+import { createLogger } from '../../../../src/lib/observability/logger.ts';
 import { logWarnings } from '../../../../src/http/subscriptions/log-warnings.ts';
-import { readSubscriptions } from '../../../../src/subscriptions/subscription-file.ts';
-import { SubscriptionWarnings } from '../../../../src/subscriptions/subscription-warnings.ts';
+import { readSubscriptions } from '../../../../src/features/delivery/subscription-file.ts';
+import { SubscriptionWarnings } from '../../../../src/features/delivery/subscription-warnings.ts';
 import { atEnd } from '../../../support/ending.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';

@@ -1,7 +1,7 @@
 // What a worker learns about the source of an item.
 import { expect, test } from 'vitest';
 import { pulledOriginalOf } from '../../../../src/http/subscriptions/pulled-original.ts';
-import { itemAt } from '../../../../src/items/item.ts';
+import { itemAt } from '../../../../src/model/item.ts';
 import { sourceWith } from '../../../support/sources.ts';
 
 const CONTENT = { content: { kind: 'json', text: '{}' }, details: {} } as const;

@@ -1,6 +1,6 @@
 // Requests that bend HTTP are saved, or are among the rejections of their source.
 import { beforeEach, expect, test, vi } from 'vitest';
-import { Recorder } from '../../../../src/evidence/recorder.ts';
+import { Recorder } from '../../../../src/features/history/recorder.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 import { CLOSE, parse, sharedSocketApp, soon } from '../../../support/raw-socket.ts';
 import { sourcesIn } from '../../../support/sources.ts';

@@ -2,8 +2,8 @@
 import { createHmac } from 'node:crypto';
 import type { InjectOptions } from 'fastify';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { Recorder } from '../../../../src/evidence/recorder.ts';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
+import { Recorder } from '../../../../src/features/history/recorder.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';

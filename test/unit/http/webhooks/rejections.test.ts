@@ -1,11 +1,11 @@
 // What is kept of a rejected webhook.
 import { createHmac } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
-import { Recorder } from '../../../../src/evidence/recorder.ts';
-import type { EvidenceStore } from '../../../../src/evidence/store.ts';
+import { Recorder } from '../../../../src/features/history/recorder.ts';
+import type { EvidenceStore } from '../../../../src/features/history/store.ts';
 import { MemoryShare, SMALL_BODY_BYTES } from '../../../../src/http/limits/memory-share.ts';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
-import { SourceWatch } from '../../../../src/sources/source-watch.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
+import { SourceWatch } from '../../../../src/features/sources/source-watch.ts';
 import { readSeries } from '../../../support/metrics-text.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 import { sourceWith } from '../../../support/sources.ts';

@@ -1,12 +1,12 @@
 // A webhook that is refused for now gets a status that its sender retries, and is counted.
 import { readFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { Recorder } from '../../../../src/evidence/recorder.ts';
+import { Recorder } from '../../../../src/features/history/recorder.ts';
 import { RateLimit } from '../../../../src/http/limits/rate-limit.ts';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
-import { sourceTotals } from '../../../../src/process/status-totals.ts';
-import { SENDER_NAMES } from '../../../../src/sources/known-entries.ts';
-import { needs503 } from '../../../../src/sources/retried-statuses.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
+import { sourceTotals } from '../../../../src/app/status-totals.ts';
+import { SENDER_NAMES } from '../../../../src/features/sources/known-entries.ts';
+import { needs503 } from '../../../../src/features/sources/retried-statuses.ts';
 import { HEAD, holdTimers, parse, sharedSocketApp, soon } from '../../../support/raw-socket.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 import { createTestApp } from '../../../support/test-app.ts';

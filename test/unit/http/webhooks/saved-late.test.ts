@@ -1,9 +1,9 @@
 // A webhook that got 503 can be saved afterwards. Its source then counts it.
 import { expect, test, vi } from 'vitest';
-import { Recorder } from '../../../../src/evidence/recorder.ts';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
-import { itemAt } from '../../../../src/items/item.ts';
-import type { SaveOutcome } from '../../../../src/items/save.ts';
+import { Recorder } from '../../../../src/features/history/recorder.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
+import { itemAt } from '../../../../src/model/item.ts';
+import type { SaveOutcome } from '../../../../src/model/save.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 import { sourceWith } from '../../../support/sources.ts';
 import { createTestApp } from '../../../support/test-app.ts';

@@ -1,10 +1,10 @@
 // A secret that was pasted with more than itself is named as the cause: in the warnings about its file, and in the rejection.
 import { createHmac } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
-import { doubtsAbout } from '../../../../src/config/file-findings.ts';
-import { secretLinesIn } from '../../../../src/config/secret-file.ts';
-import { Recorder } from '../../../../src/evidence/recorder.ts';
-import type { Source } from '../../../../src/sources/source.ts';
+import { doubtsAbout } from '../../../../src/lib/json-file/file-findings.ts';
+import { secretLinesIn } from '../../../../src/lib/json-file/secret-file.ts';
+import { Recorder } from '../../../../src/features/history/recorder.ts';
+import type { Source } from '../../../../src/features/sources/source.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 import { sourceWith } from '../../../support/sources.ts';
 import { type Headers, sharedTestApp } from '../../../support/test-app.ts';

@@ -1,12 +1,12 @@
 // Which requests to a source cause a problem, and which end one.
 import { createHmac, generateKeyPairSync } from 'node:crypto';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { KeptQueue } from '../../../../src/evidence/kept-queue.ts';
-import { Recorder } from '../../../../src/evidence/recorder.ts';
-import type { EvidenceStore, Tallies } from '../../../../src/evidence/store.ts';
+import { KeptQueue } from '../../../../src/features/rejected/kept-queue.ts';
+import { Recorder } from '../../../../src/features/history/recorder.ts';
+import type { EvidenceStore, Tallies } from '../../../../src/features/history/store.ts';
 import { SourceHealth } from '../../../../src/http/evidence/source-health.ts';
-import { createMetrics } from '../../../../src/observability/metrics.ts';
-import { SourceWatch } from '../../../../src/sources/source-watch.ts';
+import { createMetrics } from '../../../../src/lib/observability/metrics.ts';
+import { SourceWatch } from '../../../../src/features/sources/source-watch.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
 import { NO_KEPT } from '../../../support/no-kept.ts';
 import { NO_RETENTION } from '../../../support/no-setup.ts';

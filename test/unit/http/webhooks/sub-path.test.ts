@@ -1,10 +1,10 @@
 // A path after the name of a source is kept, and tells events apart.
 import { expect, test } from 'vitest';
-import { differences } from '../../../../src/evidence/differences.ts';
-import { contentDiffers } from '../../../../src/items/content.ts';
-import { atOnce } from '../../../../src/slices.ts';
-import { packWebhook, unpackWebhook } from '../../../../src/sources/kept-webhook.ts';
-import { meets, where } from '../../../../src/subscriptions/item-filter.ts';
+import { differences } from '../../../../src/features/history/differences.ts';
+import { contentDiffers } from '../../../../src/model/content.ts';
+import { atOnce } from '../../../../src/lib/slices.ts';
+import { packWebhook, unpackWebhook } from '../../../../src/features/sources/kept-webhook.ts';
+import { meets, where } from '../../../../src/features/delivery/item-filter.ts';
 import { hmac, HOST, SECRET } from '../../../support/senders.ts';
 import { sourcesIn, webhook } from '../../../support/sources.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';

@@ -1,7 +1,7 @@
 // A test event is what its source would accept from its sender, and is a new event each time.
 import { expect, test } from 'vitest';
-import { requestOf } from '../../../../src/items/original.ts';
-import { signAnew } from '../../../../src/sources/signing/sign-anew.ts';
+import { requestOf } from '../../../../src/model/original.ts';
+import { signAnew } from '../../../../src/features/sources/signing/sign-anew.ts';
 import { NAMES, SECRET, senderSources } from '../../../support/senders.ts';
 import { sources as ownSources } from '../../../support/source-app.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';

@@ -1,7 +1,7 @@
 // The archiver works only with what a master has confirmed, and with data that it knows.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Interrupted, ArchiverStore } from '../../../../src/redis/archiver-store/archiver-store.ts';
-import { openArchiverStore } from '../../../../src/redis/archiver-store/open-archiver-store.ts';
+import { Interrupted, ArchiverStore } from '../../../../src/features/archive/redis/store/archiver-store.ts';
+import { openArchiverStore } from '../../../../src/features/archive/redis/store/open-archiver-store.ts';
 import { ConfirmedScript, type ScriptResult } from '../../../../src/redis/confirm/confirmed-script.ts';
 import { StoredKeyspace } from '../../../../src/redis/data/keys.ts';
 import type { Shard, Shards } from '../../../../src/redis/data/shards.ts';

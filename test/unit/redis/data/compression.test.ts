@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EncodedContent } from '../../../../src/items/content.ts';
+import { EncodedContent } from '../../../../src/model/content.ts';
 import { compressed, decompressed, digestHintIn, withDecompressed } from '../../../../src/redis/data/compression.ts';
 import { event } from '../../../../stack/events.ts';
 import { anyCharacter } from '../../../support/any-character.ts';

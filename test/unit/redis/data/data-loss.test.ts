@@ -1,7 +1,7 @@
 // When an instance says that acknowledged items have vanished, and for how long.
 import type { Redis } from 'ioredis';
 import { beforeEach, expect, test, vi } from 'vitest';
-import type { Verdict } from '../../../../src/items/ports.ts';
+import type { Verdict } from '../../../../src/model/ports.ts';
 import { DataLoss } from '../../../../src/redis/data/data-loss.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 

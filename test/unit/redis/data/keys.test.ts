@@ -1,6 +1,6 @@
 // Where an item is stored. Existing items are found only if this never changes.
 import { expect, test } from 'vitest';
-import { Identity } from '../../../../src/items/content.ts';
+import { Identity } from '../../../../src/model/content.ts';
 import {
   archiveKeys,
   contentLockKey,

@@ -2,8 +2,8 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { LogReader } from '../../../../src/redis/data/log-reader.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
-import { LogCache } from '../../../../src/redis/deliver/log-cache.ts';
-import { readCandidates } from '../../../../src/redis/deliver/candidates.ts';
+import { LogCache } from '../../../../src/features/delivery/redis/log-cache.ts';
+import { readCandidates } from '../../../../src/features/delivery/redis/candidates.ts';
 import { event } from '../../../../stack/events.ts';
 import { entryFieldsOf } from '../../../support/entry-fields.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';

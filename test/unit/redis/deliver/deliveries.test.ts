@@ -2,8 +2,8 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { LogReader } from '../../../../src/redis/data/log-reader.ts';
 import type { Shard, Shards } from '../../../../src/redis/data/shards.ts';
-import { RedisDeliveries } from '../../../../src/redis/deliver/deliveries.ts';
-import { DeliveryScript } from '../../../../src/redis/deliver/delivery-script.ts';
+import { RedisDeliveries } from '../../../../src/features/delivery/redis/deliveries.ts';
+import { DeliveryScript } from '../../../../src/features/delivery/redis/delivery-script.ts';
 
 type Call = { kind: string; master: number; partition: number; isFirst?: boolean; most: number };
 

@@ -2,8 +2,8 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
-import { DeliveryQueue, TryAgain } from '../../../../src/redis/deliver/delivery-queue.ts';
-import type { DeliveryScript } from '../../../../src/redis/deliver/delivery-script.ts';
+import { DeliveryQueue, TryAgain } from '../../../../src/features/delivery/redis/delivery-queue.ts';
+import type { DeliveryScript } from '../../../../src/features/delivery/redis/delivery-script.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 
 type Call = { readonly kind: string; readonly name?: string; readonly since?: number };

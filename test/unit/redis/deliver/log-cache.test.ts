@@ -2,8 +2,8 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import type { LogReader } from '../../../../src/redis/data/log-reader.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
-import type { LogState } from '../../../../src/redis/deliver/delivery-calls.ts';
-import { LogCache } from '../../../../src/redis/deliver/log-cache.ts';
+import type { LogState } from '../../../../src/features/delivery/redis/delivery-calls.ts';
+import { LogCache } from '../../../../src/features/delivery/redis/log-cache.ts';
 import { entryFieldsOf } from '../../../support/entry-fields.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 

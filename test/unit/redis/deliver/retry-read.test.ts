@@ -1,7 +1,7 @@
 // Reads of the logs outlast a failover, and end with an error that a client can be given.
 import { beforeEach, expect, test, vi } from 'vitest';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
-import { retryRead } from '../../../../src/redis/deliver/retry-read.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
+import { retryRead } from '../../../../src/features/delivery/redis/retry-read.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 
 beforeEach(useFakeTime);

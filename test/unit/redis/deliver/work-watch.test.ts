@@ -1,11 +1,11 @@
 // What wakes the pulls of several subscriptions that wait at one master.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { type LogPosition, positionOf } from '../../../../src/items/log-id.ts';
+import { type LogPosition, positionOf } from '../../../../src/model/log-id.ts';
 import type { Shard, Shards } from '../../../../src/redis/data/shards.ts';
-import type { LogState } from '../../../../src/redis/deliver/delivery-calls.ts';
-import type { Entry, LogCache, Page } from '../../../../src/redis/deliver/log-cache.ts';
-import { type Awaited, Passed, WorkWatch } from '../../../../src/redis/deliver/work-watch.ts';
+import type { LogState } from '../../../../src/features/delivery/redis/delivery-calls.ts';
+import type { Entry, LogCache, Page } from '../../../../src/features/delivery/redis/log-cache.ts';
+import { type Awaited, Passed, WorkWatch } from '../../../../src/features/delivery/redis/work-watch.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 
 beforeEach(() => useFakeTime());

@@ -1,9 +1,9 @@
 // When contents are removed, and what happens if that fails. test/features/content-expiry.test.ts tests the script.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
 import type { Shards } from '../../../../src/redis/data/shards.ts';
-import type { TrimmedKeys } from '../../../../src/redis/data/trimmed-keys.ts';
-import { ContentExpiry } from '../../../../src/redis/erasure/content-expiry.ts';
+import type { TrimmedKeys } from '../../../../src/features/archive/redis/trimmed-keys.ts';
+import { ContentExpiry } from '../../../../src/features/erasure/redis/content-expiry.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,7 +1,7 @@
 // How much memory the notes of a partition get, and when nothing is written.
 import { expect, test, vi } from 'vitest';
 import type { Shards } from '../../../../src/redis/data/shards.ts';
-import { Budget, roomFor } from '../../../../src/redis/evidence/budget.ts';
+import { Budget, roomFor } from '../../../../src/features/history/redis/budget.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 
 const MIB = 1_048_576;

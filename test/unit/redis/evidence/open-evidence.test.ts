@@ -1,11 +1,11 @@
 // Evidence while Redis fails or is short of memory: writes never throw, and a reader learns what may be missing.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { type AttemptNote, type ItemNote, MAX_AGE_MS } from '../../../../src/evidence/store.ts';
-import type { Item } from '../../../../src/items/item.ts';
-import type { ItemPosition } from '../../../../src/items/log-id.ts';
+import { type AttemptNote, type ItemNote, MAX_AGE_MS } from '../../../../src/features/history/store.ts';
+import type { Item } from '../../../../src/model/item.ts';
+import type { ItemPosition } from '../../../../src/model/log-id.ts';
 import type { Shards } from '../../../../src/redis/data/shards.ts';
-import { lineOf } from '../../../../src/redis/evidence/note-lines.ts';
-import { openEvidence } from '../../../../src/redis/evidence/open-evidence.ts';
+import { lineOf } from '../../../../src/features/history/redis/note-lines.ts';
+import { openEvidence } from '../../../../src/features/history/redis/open-evidence.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 
 beforeEach(() => useFakeTime());

@@ -1,11 +1,11 @@
 // When the connections of an instance may be used: only at a Redis that is not older than the archive.
 import { EventEmitter } from 'node:events';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { FileError } from '../../../../src/files/errors.ts';
-import { FileWriter } from '../../../../src/archive/file-writer.ts';
-import { type JournalPart, storeJournal } from '../../../../src/archive/journal-file.ts';
-import { writeLabel } from '../../../../src/archive/label.ts';
-import { ArchiveGuard } from '../../../../src/redis/read-through/archive-guard.ts';
+import { FileError } from '../../../../src/lib/object-store/errors.ts';
+import { FileWriter } from '../../../../src/features/archive/format/file-writer.ts';
+import { type JournalPart, storeJournal } from '../../../../src/features/archive/format/journal-file.ts';
+import { writeLabel } from '../../../../src/features/archive/format/label.ts';
+import { ArchiveGuard } from '../../../../src/features/archive/redis/archive-guard.ts';
 import type { GatedRedis } from '../../../../src/redis/connection/gated-redis.ts';
 import { StoredKeyspace } from '../../../../src/redis/data/keys.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';

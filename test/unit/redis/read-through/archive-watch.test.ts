@@ -1,8 +1,8 @@
 // Whether an instance tells the archiver that it can read the archive.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { FileError } from '../../../../src/files/errors.ts';
-import { writeLabel } from '../../../../src/archive/label.ts';
-import { ArchiveWatch, isReadByInstances } from '../../../../src/redis/read-through/archive-watch.ts';
+import { FileError } from '../../../../src/lib/object-store/errors.ts';
+import { writeLabel } from '../../../../src/features/archive/format/label.ts';
+import { ArchiveWatch, isReadByInstances } from '../../../../src/features/archive/redis/archive-watch.ts';
 import { countsKey } from '../../../../src/redis/data/keys.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
 import { MEMORY_CURE } from '../../../../src/redis/checks/node-problems.ts';

@@ -1,11 +1,11 @@
 // The verdict about a duplicate whose original has left Redis. It must never hide an event that is not saved.
 import { expect, test, vi } from 'vitest';
-import { TooLate } from '../../../../src/files/in-time.ts';
-import { ServiceFailure } from '../../../../src/items/errors.ts';
-import type { SaveCommand, SaveStore, Verdict } from '../../../../src/items/ports.ts';
-import { OldDigestSaves } from '../../../../src/redis/old-digests/old-digest-saves.ts';
-import type { ArchivedItems } from '../../../../src/redis/read-through/archived-items.ts';
-import { ArchivedOriginals } from '../../../../src/redis/read-through/archived-originals.ts';
+import { TooLate } from '../../../../src/lib/object-store/in-time.ts';
+import { ServiceFailure } from '../../../../src/model/errors.ts';
+import type { SaveCommand, SaveStore, Verdict } from '../../../../src/model/ports.ts';
+import { OldDigestSaves } from '../../../../src/features/old-digests/redis/old-digest-saves.ts';
+import type { ArchivedItems } from '../../../../src/features/archive/redis/archived-items.ts';
+import { ArchivedOriginals } from '../../../../src/features/archive/redis/archived-originals.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
 import { webhook } from '../../../support/archive.ts';
 import { command as post, singleShard } from '../../../support/open-store.ts';

@@ -1,13 +1,13 @@
 // When a new item waits for the archiver to make room in a full Redis.
 import { expect, test, vi } from 'vitest';
-import type { SaveStore, Verdict } from '../../../../src/items/ports.ts';
-import { openArchive } from '../../../../src/redis/read-through/open-archive.ts';
-import { RoomWait } from '../../../../src/redis/read-through/room-wait.ts';
+import type { SaveStore, Verdict } from '../../../../src/model/ports.ts';
+import { openArchive } from '../../../../src/features/archive/redis/open-archive.ts';
+import { RoomWait } from '../../../../src/features/archive/redis/room-wait.ts';
 import { ClockAhead } from '../../../../src/redis/data/clock-ahead.ts';
 import { countsKey } from '../../../../src/redis/data/keys.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
-import { openSaveLayers } from '../../../../src/redis/save-layers.ts';
-import { RedisSaveStore } from '../../../../src/redis/save/save-store.ts';
+import { openSaveLayers } from '../../../../src/app/save-layers.ts';
+import { RedisSaveStore } from '../../../../src/features/items/redis/save/save-store.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { MemoryFiles } from '../../../support/memory-files.ts';
 import { command, recordingObservers, sameData, singleShard } from '../../../support/open-store.ts';

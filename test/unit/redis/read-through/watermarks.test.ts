@@ -1,8 +1,8 @@
 // Each id of a range is in exactly one place.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isAfter, isIn } from '../../../../src/items/log-id.ts';
-import { divide } from '../../../../src/redis/read-through/watermarks.ts';
+import { isAfter, isIn } from '../../../../src/model/log-id.ts';
+import { divide } from '../../../../src/features/archive/redis/watermarks.ts';
 
 const ids = fc.tuple(fc.nat(11), fc.nat(1)).map(([ms, seq]) => `${ms}-${seq}`);
 

@@ -1,7 +1,7 @@
 // Responses for existing items are always counted, also when their notes are left out.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { Shards } from '../../../../src/redis/data/shards.ts';
-import { RedisAnswerTally } from '../../../../src/redis/save/answer-tally.ts';
+import { RedisAnswerTally } from '../../../../src/features/items/redis/save/answer-tally.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { identityOfContent } from '../../../support/new-item.ts';
 

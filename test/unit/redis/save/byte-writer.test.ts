@@ -1,6 +1,6 @@
 // Packed script arguments: format, growth and limits.
 import { expect, test } from 'vitest';
-import { ByteWriter } from '../../../../src/redis/save/byte-writer.ts';
+import { ByteWriter } from '../../../../src/features/items/redis/save/byte-writer.ts';
 
 test('values are written in the format that struct.unpack reads', () => {
   const writer = new ByteWriter(64);

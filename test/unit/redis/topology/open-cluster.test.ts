@@ -5,7 +5,7 @@ import { UNOBSERVED } from '../../../../src/redis/connection/connect.ts';
 import { StoredKeyspace } from '../../../../src/redis/data/keys.ts';
 import { slotOf } from '../../../../src/redis/masters/cluster-nodes.ts';
 import { ClusterVoters } from '../../../../src/redis/masters/cluster-voters.ts';
-import { openMasters } from '../../../../src/redis/topology/open-masters.ts';
+import { openMasters } from '../../../../src/app/topology/open-masters.ts';
 import { answerForRedis, infoText } from '../../../support/answering-redis.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { info } from '../../../support/setup-info.ts';

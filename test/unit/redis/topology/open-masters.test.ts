@@ -7,7 +7,7 @@ import type { StoreTarget } from '../../../../src/redis/connection/connection-op
 import { StoredKeyspace } from '../../../../src/redis/data/keys.ts';
 import { UrlConnections } from '../../../../src/redis/masters/url-connections.ts';
 import type { UrlView } from '../../../../src/redis/masters/url-watch.ts';
-import { ackRuleOf, openMasters, type TopologySettings } from '../../../../src/redis/topology/open-masters.ts';
+import { ackRuleOf, openMasters, type TopologySettings } from '../../../../src/app/topology/open-masters.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 
 const BY_URL: StoreTarget = { kind: 'standalone', url: 'redis://127.0.0.1:7000' };

@@ -2,8 +2,8 @@
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { UNOBSERVED } from '../../../../src/redis/connection/connect.ts';
 import { IN_CLUSTER, StoredKeyspace } from '../../../../src/redis/data/keys.ts';
-import * as masters from '../../../../src/redis/topology/open-masters.ts';
-import { LOCKS_MAX_AGE_MS, openMigration } from '../../../../src/redis/topology/open-migration.ts';
+import * as masters from '../../../../src/app/topology/open-masters.ts';
+import { LOCKS_MAX_AGE_MS, openMigration } from '../../../../src/app/topology/open-migration.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 
 type Locks = (string | null)[];

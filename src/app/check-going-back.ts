@@ -1,0 +1,63 @@
+// Process entry: `node src/app/check-going-back.ts [VERSION]`, with the settings of an instance. Exits with code 1, and says
+// why, if that release is older than the previous one, or would expose or misread the stored data. `update.sh --back` runs it.
+import { existsSync } from 'node:fs';
+import { OWN_SCOPE, readKeyFile } from '../features/auth/key-file.ts';
+import { isBefore } from '../redis/data/going-back.ts';
+import { storedEntryIn } from '../features/setup/stored-entry.ts';
+import { type Config, loadConfig } from './config.ts';
+import { readProcessConfig } from './entry.ts';
+import { openCommandStore, readLayout } from './open-command-store.ts';
+import { previousRelease } from './previous-release.ts';
+import { storeSettings } from './store-settings.ts';
+
+const previous = previousRelease();
+const [version = previous] = process.argv.slice(2);
+if (/^\d+\.\d+\.\d+$/.test(version)) {
+  const reasons = isBefore(version, previous)
+    ? [
+        `A rollback goes only to the previous release, ${previous}. For an older one, restore a backup that it has made.`,
+      ]
+    : await obstaclesInData();
+  if (reasons.length === 0) console.log(`${version} can use the stored data.`);
+  else console.error([`Do not roll back to ${version}:`, ...reasons].join('\n- '));
+  process.exitCode = reasons.length === 0 ? 0 : 1;
+} else {
+  console.error(`Name the release to roll back to, such as ${previous}.`);
+  process.exitCode = 2;
+}
+
+async function obstaclesInData(): Promise<string[]> {
+  const config = readProcessConfig(loadConfig);
+  const store = openCommandStore(storeSettings(config));
+  try {
+    await readLayout(store);
+    const records = Object.values((await store.storedSetup.read(null))?.records ?? {});
+    const ofAccess = isBefore(version, '2.0.0') ? [...unknownScopes(config), ...unknownFields(records)] : [];
+    return [...(await store.obstaclesFor({ version })), ...ofAccess];
+  } catch (error) {
+    const causes = [(error as Error).message, ...store.checks.problems.map(({ text }) => text)];
+    return [`The data could not be checked: ${causes.join('; ')}`];
+  } finally {
+    await store.close(0);
+  }
+}
+
+function unknownScopes({ API_KEYS_FILE: path }: Config): string[] {
+  const { keys = [] } = path !== undefined && existsSync(path) ? readKeyFile(path) : {};
+  const names = keys.filter(({ scopes }) => scopes.includes(OWN_SCOPE)).map(({ id, client }) => `${id} (${client})`);
+  return names.length === 0
+    ? []
+    : [
+        `That release does not start with the scope ${OWN_SCOPE}, which these API keys have: ${names.join(', ')}. Remove the scope in ${path}. The keys then still save items, but read none.`,
+      ];
+}
+
+function unknownFields(records: readonly string[]): string[] {
+  return records
+    .flatMap((text) => storedEntryIn(text) ?? [])
+    .filter(({ kind, action, entry }) => kind === 'sources' && action !== 'deleted' && 'clients' in entry)
+    .map(
+      ({ name }) =>
+        `That release would reject all posts to the source ${name}, because it does not know "clients". Remove that field in the console. Every API key with items:write can then post there.`,
+    );
+}

@@ -1,0 +1,53 @@
+// Gathers what a round of notices needs: the problems of now, and the facts that show how the others have ended.
+import { seriesOf } from '../features/history/attempts.ts';
+import { readMark } from '../features/history/marks.ts';
+import type { EvidenceStore } from '../features/history/store.ts';
+import type { ClientHealth } from '../http/clients/client-health.ts';
+import type { SourceHealth } from '../http/evidence/source-health.ts';
+import { endingOf, type Seen } from '../features/notices/endings.ts';
+import type { ReporterDeps } from '../features/notices/reporter.ts';
+import type { Readiness } from '../lib/observability/readiness.ts';
+import type { Source } from '../features/sources/source.ts';
+import type { StatusAggregator } from '../features/status/aggregator.ts';
+import type { Config } from './config.ts';
+
+export type LookNeeds = Pick<ReporterDeps, 'consumers'> & {
+  readonly status: Pick<StatusAggregator, 'current'>;
+  readonly sources: () => ReadonlyMap<string, Source>;
+  readonly sourceHealth: Pick<SourceHealth, 'read'>;
+  readonly clientHealth: Pick<ClientHealth, 'factsOf'>;
+  readonly evidence: Pick<EvidenceStore, 'read'>;
+  readonly readiness: Pick<Readiness, 'site'>;
+};
+
+export async function lookForNotices(config: Config, needs: LookNeeds): ReturnType<ReporterDeps['look']> {
+  const { status, sources, sourceHealth, clientHealth, consumers, evidence, readiness } = needs;
+  const snapshot = await status.current();
+  if (snapshot === null) return null;
+  const seen: Seen = {
+    ...snapshot,
+    problems: snapshot.openProblems,
+    site: readiness.site?.() ?? null,
+    hasArchive: config.ARCHIVE_URL !== undefined,
+    watchesDisk: config.REDIS_DISK_PATH !== undefined,
+    async source(name) {
+      const source = sources().get(name);
+      return source === undefined
+        ? null
+        : { ...(await sourceHealth.read(source)).facts, hasEventId: source.hasEventId };
+    },
+    client: (name) => clientHealth.factsOf(name),
+    async subscription(name) {
+      const consumer = consumers().get(name);
+      if (consumer === undefined) return null;
+      const [{ lastEventMs: deliveredMs }, retriedMs, skippedMs] = await Promise.all([
+        evidence.read(seriesOf(consumer), 'hour', Date.now()),
+        readMark(evidence, { kind: 'subscription', name }, 'retried'),
+        readMark(evidence, { kind: 'subscription', name }, 'skipped'),
+      ]);
+      const counts = snapshot.subscriptions.find((one) => one.name === name);
+      return { counts, isPushed: consumer.push !== undefined, deliveredMs, retriedMs, skippedMs };
+    },
+  };
+  return { problems: seen.problems, endingOf: (gone) => endingOf(gone, seen) };
+}

@@ -1,0 +1,18 @@
+// Keeps the rejected webhooks of this instance.
+import { KeptQueue } from '../features/rejected/kept-queue.ts';
+import type { KeptStore } from '../features/rejected/kept-store.ts';
+import { isSignature } from '../features/sources/signing/auth-scheme.ts';
+import type { Source } from '../features/sources/source.ts';
+import { waitAtMost } from '../lib/timeout.ts';
+
+/** A shutdown does not wait longer for the last ones. */
+const GRACE_MS = 1_500;
+
+const needsRoom = ({ keepsRejected, signer }: Source): boolean =>
+  keepsRejected && signer?.ways.some(isSignature) === true;
+
+export function openKept(store: KeptStore, sources: () => ReadonlyMap<string, Source>) {
+  const queue = new KeptQueue(store, () => [...sources().values()].filter(needsRoom).length);
+  const close = (): Promise<void> => waitAtMost(queue.close(), GRACE_MS);
+  return { queue, store, close };
+}

@@ -1,0 +1,110 @@
+// A burst can fill Redis faster than the archiver empties it. New items then wait for room instead of being rejected.
+// This file tells whether an archiver makes room, and how much there is. features/items/room-queue.ts decides who gets it.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Identity } from '../../../model/content.ts';
+import type { Overtaking, Room, SaveCommand, SaveStore, Verdict } from '../../../model/ports.ts';
+import { readMemory } from '../../../redis/connection/node-info.ts';
+import { countsKey, partitionOf } from '../../../redis/data/keys.ts';
+import type { Shard, Shards } from '../../../redis/data/shards.ts';
+
+/** An archiver that has made no progress for so long is down, or cannot trim. Then nobody waits for it. */
+const MAX_SILENCE_MS = 10_000;
+/** Between two looks at the memory of a master. */
+const PAUSE_MS = 100;
+
+export class RoomWait implements SaveStore {
+  readonly #saves: SaveStore;
+  readonly #shards: Shards;
+  readonly #watch: RoomWatch;
+
+  constructor(saves: SaveStore, shards: Shards, watch = new RoomWatch(shards)) {
+    this.#saves = saves;
+    this.#shards = shards;
+    this.#watch = watch;
+  }
+
+  shardOf(identity: Identity): string {
+    return this.#saves.shardOf(identity);
+  }
+
+  async commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly Verdict[]> {
+    const verdicts = await this.#saves.commit(commands, overtaking);
+    const isRefused = (verdict: Verdict, i: number): boolean => needsRoom(verdict, commands[i] as SaveCommand);
+    const refused = commands[verdicts.findIndex(isRefused)];
+    if (refused === undefined) return verdicts;
+    const partition = partitionOf(this.#shards.keyspace, refused.identity);
+    // Before the commit ends, so that no later save of these senders is sent meanwhile.
+    const mayWait = await this.#watch.mayWait(partition);
+    // After a wait, only a new commit may decide: the item can have been saved or erased meanwhile.
+    const waiting: Verdict = { kind: 'making_room', nextRoom: () => this.#watch.next(partition) };
+    return verdicts.map((verdict, i) => {
+      if (!isRefused(verdict, i)) return verdict;
+      return mayWait ? waiting : withoutWaiting(verdict);
+    });
+  }
+}
+
+/** Looks at the memory of the masters. All who wait for one master share each look. */
+export class RoomWatch {
+  /** How many looks have found an archiver at work. */
+  waits = 0;
+  readonly #shards: Shards;
+  readonly #looks = new Map<Shard, Promise<Room>>();
+
+  constructor(shards: Shards) {
+    this.#shards = shards;
+  }
+
+  /** Whether an archiver works at the master of this partition. Also true if Redis does not say, because it may be failing over. */
+  async mayWait(partition: number): Promise<boolean> {
+    try {
+      return await this.#isMakingRoom(this.#shards.shardOf(partition));
+    } catch {
+      return true;
+    }
+  }
+
+  /** At the master of this partition, after a short pause. Never rejects. */
+  async next(partition: number): Promise<Room> {
+    try {
+      const shard = this.#shards.shardOf(partition);
+      const look = this.#looks.get(shard) ?? this.#look(shard).finally(() => this.#looks.delete(shard));
+      this.#looks.set(shard, look);
+      return await look;
+    } catch {
+      // Redis may be failing over, so let the save try again.
+      await sleep(PAUSE_MS);
+      return { freeBytes: Infinity };
+    }
+  }
+
+  async #look(shard: Shard): Promise<Room> {
+    await sleep(PAUSE_MS);
+    const [isMakingRoom, { usedBytes, limitBytes }] = await Promise.all([
+      this.#isMakingRoom(shard),
+      readMemory(shard.commands),
+    ]);
+    if (!isMakingRoom) return null;
+    this.waits++;
+    return { freeBytes: limitBytes === 0 ? Infinity : limitBytes - usedBytes };
+  }
+
+  /** By the clock of this master. */
+  async #isMakingRoom(shard: Shard): Promise<boolean> {
+    const { keyspace } = this.#shards;
+    const relievedAt = (partition: number) => shard.commands.hget(countsKey(keyspace, partition), 'relieved');
+    const [[seconds], times] = await Promise.all([
+      shard.commands.time(),
+      Promise.all(this.#shards.partitionsOf(shard).map(relievedAt)),
+    ]);
+    return times.some((ms) => Math.abs(Number(seconds) * 1_000 - Number(ms)) < MAX_SILENCE_MS);
+  }
+}
+
+/** A new item, or a duplicate whose requests all have a new idempotency key, which Redis must remember. */
+const needsRoom = (verdict: Verdict, { claims }: SaveCommand): boolean =>
+  verdict.kind === 'full' || (verdict.kind === 'duplicate' && verdict.unrecorded.length === claims.length);
+
+/** A duplicate still answers requests that have joined, unless its original would have to be read from the archive. */
+const withoutWaiting = (verdict: Verdict): Verdict =>
+  'item' in verdict && verdict.item !== null ? verdict : { kind: 'full' };

@@ -1,0 +1,136 @@
+// Finds sources, filters, order keys and versions of a subscription that cannot match, or that probably mean something else.
+import { isCredentialName } from '../../model/credentials.ts';
+import type { ItemSelector } from '../../model/field-selector.ts';
+import type { Item } from '../../model/item.ts';
+import { nameIn, SERVICE_SPACE, spaceOf } from '../../model/space.ts';
+import { type Choice, comparisonsIn, type Condition, difference, type Operators } from './condition.ts';
+import { typeWarningsOf } from './templates/content-type.ts';
+import { meets } from './item-filter.ts';
+import { placeIn, type Value, valuesAt } from './item-places.ts';
+import type { OutdatedRule } from './outdated-rule.ts';
+import type { RequestTemplate } from './templates/request-template.ts';
+import { MAX_VERSION_DIGITS, stepOf, versionAt } from './versions.ts';
+
+type Selection = {
+  readonly space?: string | undefined;
+  /** With their space. */
+  readonly sources?: readonly string[] | undefined;
+  readonly where: readonly Condition[];
+  readonly orderKey?: string | undefined;
+  readonly outdated?: OutdatedRule | undefined;
+  readonly push?: RequestTemplate | undefined;
+};
+
+/**
+ * One sentence for each mistake. `senders` are the names of all sources and clients, with their spaces. `recent` are the
+ * newest items: a place that none of them has is probably misspelt.
+ */
+export function warningsOf(selection: Selection, senders: readonly string[], recent: readonly Item[] = []): string[] {
+  const { space = '', sources, where, orderKey, outdated } = selection;
+  const own = recent.filter(({ source }) => sources?.includes(source) ?? spaceOf(source) === space);
+  const items = affordable(own, where);
+  const orderPlace = orderKey === undefined ? null : placeIn(orderKey);
+  const wanted = orderKey === undefined ? [] : items.filter((item) => meets(where, item));
+  const isKnown = (source: string): boolean => senders.includes(source) || own.some((item) => item.source === source);
+  return [
+    ...(sources ?? [])
+      .filter((source) => space !== SERVICE_SPACE && !isKnown(source))
+      .map((source) => `sources: there is no webhook source or API client named "${nameIn(source)}"`),
+    ...where.flatMap((condition) => ofCondition(condition, items).map((text) => `where "${condition.text}": ${text}`)),
+    ...(orderPlace === null ? [] : ofOrderKey(orderPlace, wanted)).map((text) => `orderKey "${orderKey}": ${text}`),
+    ...(outdated === undefined ? [] : ofOutdated(outdated, wanted)),
+    ...typeWarningsOf(selection.push),
+  ];
+}
+
+/** Warnings are only hints, and are made without a pause. So they read no more than this, counted once for each condition. */
+export const MAX_BYTES_FOR_WARNINGS = 524_288;
+/** So many take about as long as reading a value. */
+const COMPARISONS_OF_READ = 50;
+
+function affordable(items: readonly Item[], where: readonly Condition[]): readonly Item[] {
+  const reads = where.reduce((sum, condition) => sum + 1 + comparisonsIn(condition) / COMPARISONS_OF_READ, 0);
+  let bytes = 0;
+  const end = items.findIndex(
+    ({ content }) => (bytes += (content.bytes ?? content.text).length * Math.max(1, reads)) > MAX_BYTES_FOR_WARNINGS,
+  );
+  return end === -1 ? items : items.slice(0, end);
+}
+
+function ofCondition({ place, choices }: Condition, items: readonly Item[]): string[] {
+  const warnings = choices.flatMap(ofChoice);
+  // A condition that asks for a missing value knows that it can be missing.
+  const allowsMissing = choices.some((choice) => typeof choice === 'object' && choice.exists !== undefined);
+  const missing = whyMissing(place, allowsMissing ? [] : items);
+  if (missing !== null) warnings.push(missing);
+  else if (!allowsMissing && isAlwaysObject(place, items)) warnings.push(ONLY_OBJECTS);
+  return [...new Set(warnings)];
+}
+
+const ONLY_OBJECTS = 'recent items have an object there; name one of its fields';
+
+function ofOrderKey(place: ItemSelector, items: readonly Item[]): string[] {
+  const missing = whyMissing(place, items) ?? (isAlwaysObject(place, items) ? ONLY_OBJECTS : null);
+  if (missing !== null) return [`${missing}. Items without an order key have no order`];
+  const hasSeveral =
+    ('path' in place && place.path.includes('*')) || items.some((item) => valuesAt(place, item, 2).length > 1);
+  return hasSeveral ? ['an item can have several values there, and only the first one counts'] : [];
+}
+
+const NO_VERSION = `recent items have no version there: one whole number of up to ${MAX_VERSION_DIGITS} digits, or a time that is not in the future`;
+
+function ofOutdated(rule: OutdatedRule, items: readonly Item[]): string[] {
+  const { version, steps = {}, per = [] } = rule;
+  /** One of the places is enough. `unread` is the warning if values are there, but `isRead` holds for no item. */
+  const check = (member: string, places: readonly string[], isRead: (item: Item) => boolean, unread: string) => {
+    const missing = places.flatMap((place) => placeIn(place) ?? []).map((place) => whyMissing(place, items));
+    const isUnread = items.length > 0 && !items.some(isRead);
+    const text = missing.includes(null) ? (isUnread ? unread : null) : missing[0];
+    return text ? [`outdated.${member} ${places.map((place) => `"${place}"`).join(', ')}: ${text}`] : [];
+  };
+  return [
+    ...(version === undefined
+      ? []
+      : check('version', version, (item) => versionAt(version, item) !== null, NO_VERSION)),
+    ...Object.keys(steps).flatMap((place) =>
+      check('steps', [place], (item) => stepOf(rule, item) !== '', 'recent items have none of these values'),
+    ),
+    ...per.flatMap((place) =>
+      check('per', [place], () => !isAlwaysObject(placeIn(place) as ItemSelector, items), ONLY_OBJECTS),
+    ),
+  ];
+}
+
+function whyMissing(place: ItemSelector, items: readonly Item[]): string | null {
+  if (items.some((item) => valuesAt(place, item, 1).length > 0)) return null;
+  const name = 'name' in place ? place.name : null;
+  if (name !== null && isCredentialName(name)) return 'this looks like a credential, and those are not stored';
+  if (items.length === 0) return null;
+  const which = items.length === 1 ? 'the newest item has no' : `none of the newest ${items.length} items has a`;
+  return `${which} value there`;
+}
+
+const isObject = ({ scalar }: Value): boolean => scalar === undefined;
+
+function isAlwaysObject(place: ItemSelector, items: readonly Item[]): boolean {
+  const first = items.flatMap((item) => valuesAt(place, item, 1));
+  return first.length > 0 && first.every(isObject) && items.every((item) => valuesAt(place, item).every(isObject));
+}
+
+function ofChoice(choice: Choice): string[] {
+  if (typeof choice === 'string' && choice.includes('*'))
+    return [`the * in "${choice}" stands only for itself; for the beginning of a text, use {"prefix": "…"}`];
+  if (typeof choice !== 'object') return [];
+  const { prefix = [], contains = [], not = [], gt, gte, lt, lte } = choice;
+  const inner = [...prefix, ...contains, ...not, gt, gte, lt, lte].flatMap((one) =>
+    one === undefined ? [] : ofChoice(one),
+  );
+  return isImpossible(choice) ? [...inner, 'no value can meet all of its operators'] : inner;
+}
+
+function isImpossible({ exists, not: _not, ...tests }: Operators): boolean {
+  if (exists === false) return Object.keys(tests).length > 0;
+  // Comparisons with NaN, a missing limit, are false.
+  const { gt, gte, lt, lte } = tests;
+  return difference(gt, lt) >= 0 || difference(gt, lte) >= 0 || difference(gte, lt) >= 0 || difference(gte, lte) > 0;
+}

@@ -1,0 +1,100 @@
+// Decides whether a subscription wants an item, and what became of one that it has decided about.
+import { hash } from 'node:crypto';
+import type { ExpiredItem, Item } from '../../model/item.ts';
+import { spaceOf } from '../../model/space.ts';
+import { atOnce, inSlices, type Steps } from '../../lib/slices.ts';
+import type { Subscription } from './deliveries.ts';
+import type { Outcome, ResendOptions, ResendOutcome } from './item-delivery.ts';
+import { findOrderKey, meets, meetsAll, orderKeyOf, where as whereSchema } from './item-filter.ts';
+
+type Filter = Pick<Subscription, 'space' | 'sources' | 'where'>;
+
+/** The digest of the order key of a wanted item, or empty. */
+export type Wanted = { readonly key: string };
+
+export type Decision = Wanted | null | Promise<Wanted | null>;
+
+const isOfSources = ({ space = '', sources }: Filter, item: Item): boolean =>
+  spaceOf(item.source) === space && sources?.includes(item.source) !== false;
+
+export const passesFilter = (filter: Filter, item: Item): boolean =>
+  isOfSources(filter, item) && meets(filter.where ?? [], item);
+
+/** The same as `passesFilter`. Other work goes on meanwhile, if the item is large. */
+export const passesFilterSoon = async (filter: Filter, item: Item): Promise<boolean> =>
+  isOfSources(filter, item) && inSlices(meetsAll(filter.where ?? [], item));
+
+export const wants = (filter: Filter, item: Item): boolean =>
+  item.details.noDelivery !== true && passesFilter(filter, item);
+
+/** Whether it leaves out items of its own space. */
+export const isSelective = ({ sources, where = [] }: Filter): boolean => sources !== undefined || where.length > 0;
+
+/** Null if the subscription does not want the item. */
+export const decide = (subscription: Subscription, item: Item): Wanted | null => atOnce(deciding(subscription, item));
+
+/** The same as `decide`, but a promise if it takes long. Other work goes on meanwhile. */
+export function decideSoon(subscription: Subscription, item: Item): Decision {
+  const steps = deciding(subscription, item);
+  const first = steps.next();
+  return first.done === true ? first.value : inSlices(steps);
+}
+
+function* deciding(subscription: Subscription, item: Item): Steps<Wanted | null> {
+  const { where = [], orderKey } = subscription;
+  if (item.details.noDelivery === true || !isOfSources(subscription, item)) return null;
+  if (where.length > 0 && !(yield* meetsAll(where, item))) return null;
+  return { key: orderKey === undefined ? '' : yield* findOrderKey(orderKey, item) };
+}
+
+/** The filter as it is stored, once for each change. That costs less than a note about each item. */
+export const filterText = ({ space, sources, where = [] }: Filter): string =>
+  JSON.stringify({
+    space,
+    sources,
+    where: Object.fromEntries(where.map(({ text, choices }) => [text, choices])),
+  });
+
+/** `where` has the form of the subscriptions file, which every later version can read. Null if it is of a later one. */
+function filterIn(text: string): Filter | null {
+  const { where, ...rest } = JSON.parse(text) as Omit<Filter, 'where'> & { readonly where: unknown };
+  const { data } = whereSchema.safeParse(where);
+  return data === undefined ? null : { ...rest, where: data };
+}
+
+/** The outcome of an item that was finished in the usual way under this stored filter. Null if it cannot be known any more. */
+export async function outcomeUnder(text: string, item: Item | ExpiredItem | null): Promise<Outcome | null> {
+  const filter = filterIn(text);
+  if (item === null || filter === null) return null;
+  if ('contentExpired' in item) return isSelective(filter) ? null : 'done';
+  return item.details.noDelivery !== true && (await passesFilterSoon(filter, item)) ? 'done' : 'filtered';
+}
+
+/**
+ * Why a finished item cannot be sent again, or null. Workers get no item that their subscription has never wanted,
+ * but a person can send them one that was imported without delivery. `passes` is the result of `passesFilter`, if that is known.
+ */
+export function refusalToResend(
+  subscription: Subscription,
+  item: Item | ExpiredItem | null,
+  outcome: Outcome | null,
+  passes?: boolean,
+): ResendOutcome | null {
+  if (item === null || 'contentExpired' in item || spaceOf(item.source) !== (subscription.space ?? '')) {
+    return 'not-found';
+  }
+  const wasWanted = outcome === 'done' || outcome === 'dropped' || outcome === 'outdated';
+  return wasWanted || (passes ?? passesFilter(subscription, item)) ? null : 'not-wanted';
+}
+
+/**
+ * The order queue that a finished item joins when it is resent. Empty for none. Without `keepOrder`, a list gets a queue of its
+ * own, because programs rely on a resend that no parked item holds up.
+ */
+export function resendQueueOf({ orderKey, outdated }: Subscription, item: Item, options: ResendOptions): string {
+  const key = orderKey === undefined ? '' : orderKeyOf(orderKey, item);
+  if (key === '' || options.keepOrder === true) return key;
+  // compare.lua keeps versions apart, and knows only one queue for each object.
+  if (options.batch === undefined || outdated !== undefined) return '';
+  return hash('sha1', key + options.batch).slice(0, key.length);
+}

@@ -1,0 +1,45 @@
+// The store of evidence in Redis.
+import type { EvidenceStore } from '../store.ts';
+import type { ItemStore } from '../../../model/ports.ts';
+import { PollLoop } from '../../../lib/poll-loop.ts';
+import type { Shards } from '../../../redis/data/shards.ts';
+import { Budget } from './budget.ts';
+import { RedisNotes } from './notes.ts';
+import { RedisTallies } from './tallies.ts';
+
+/** Each write tidies its own partition, too. */
+const TIDY_EVERY_MS = 30_000;
+/** The notes of an item should leave soon after its content. */
+const TIDY_WITH_RETENTION_EVERY_MS = 5_000;
+
+export type OpenEvidence = EvidenceStore & {
+  /** Tidies regularly. Call it when the layout of the data is known. */
+  run(hasRetention: boolean): void;
+  close(): void;
+};
+
+export function openEvidence(shards: Shards, items: Pick<ItemStore, 'find'>): OpenEvidence {
+  const budget = new Budget(shards);
+  const notes = new RedisNotes({ shards, budget, items });
+  const tallies = new RedisTallies(shards);
+  let tidying: PollLoop | null = null;
+  return {
+    addNotes: (some) => notes.add(some),
+    markLost: (position) => notes.markLost(position),
+    addTallies: (some) => tallies.add(some),
+    notesOf: (position) => notes.notesOf(position),
+    redact: (position, text) => notes.redact(position, text),
+    withNotes: (partition) => notes.withNotes(partition),
+    notesIn: (partition, positions) => notes.notesIn(partition, positions),
+    lastFailures: (subscription, positions) => notes.lastFailures(subscription, positions),
+    haveDifferingRepeat: (positions) => notes.haveDifferingRepeat(positions),
+    withDifferingRepeat: (partition) => notes.withDifferingRepeat(partition),
+    read: (series, range, nowMs) => tallies.read(series, range, nowMs),
+    lastEvents: (series) => tallies.lastEvents(series),
+    rejectionsOf: (source) => tallies.rejectionsOf(source),
+    run(hasRetention) {
+      tidying ??= new PollLoop(() => notes.tidy(), hasRetention ? TIDY_WITH_RETENTION_EVERY_MS : TIDY_EVERY_MS);
+    },
+    close: () => tidying?.close(),
+  };
+}

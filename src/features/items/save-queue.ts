@@ -1,0 +1,229 @@
+// Saves items. Requests for the same item share a save. It goes through these steps until each of them has its response:
+//
+//   step    ends when                                         next     the client gets
+//   queue   its shard commits the next batch, see commit-queue.ts     commit
+//   commit  the store has decided                                      201, 409 duplicate, or 422 key reused
+//           … but not about a request that came later         queue
+//           another instance is saving the item               busy
+//           … for longer than LOCK_WAIT_MS                             409 save in progress
+//           it is not confirmed, so it may be saved or not    retry
+//           the store is full                                          507; after a retry 503
+//           … but it is making room                           retry    503 at the deadline
+//   busy    25 to 100 ms have passed                          queue
+//   retry   the same; or it gets room, see room-queue.ts      queue
+//
+// Requests whose deadline passes get a 503 when their save leaves the queue, or would wait again. A full or closed queue
+// accepts none (503). `PendingSave.settle` decides what follows a commit.
+import type { Identity } from '../../model/content.ts';
+import { ServiceFailure } from '../../model/errors.ts';
+import { CommitQueue } from './commit-queue.ts';
+import { PendingSave } from './pending-save.ts';
+import type { Clock, OpenStore, Verdict } from '../../model/ports.ts';
+import { retryDelayMs } from '../../model/retry.ts';
+import { type SaveOutcome, type SaveRequest, senderOf, type Waiter } from '../../model/save.ts';
+import { TransientMap } from '../../model/transient-map.ts';
+
+type SaveObserver = {
+  joined(): void;
+  /** A commit is over. */
+  committed(batchSize: number, durationMs: number): void;
+};
+
+/** What the queue needs of the store. */
+export type QueueStore = Pick<OpenStore, 'saves' | 'claimKey' | 'tally'> & {
+  readonly checks: Pick<OpenStore['checks'], 'savesForbiddenBy'>;
+};
+
+type SaveQueueDeps = {
+  readonly store: QueueStore;
+  readonly clock: Clock;
+  readonly observer: SaveObserver;
+  /** Uniform in [0, 1). */
+  readonly random: () => number;
+};
+
+type SaveQueueOptions = {
+  readonly maxPendingSaves: number;
+  /** How long to wait for an item that another instance is saving. */
+  readonly maxBusyMs: number;
+};
+
+/** Queues that were idle for this long can be removed. The names of shards change with their nodes. */
+const MAX_IDLE_MS = 60_000;
+/** The share of the queue that shards without a master can fill. The rest is for the others. */
+const MAX_FAILING_SHARE = 0.75;
+/** In a full queue, a sender can still have this share, up to `MAX_RESERVE_SHARE` for all of them. */
+const RESERVED_SHARE = 0.01;
+const MAX_RESERVE_SHARE = 0.25;
+/** While the store makes room, more saves of one sender would only be held and saved once more, which slows the archiver down. */
+const ENOUGH_WITHOUT_ROOM = 32;
+/** If making room takes longer, it is a fault like a failover. */
+const MAX_ROOM_WAIT_MS = 3_000;
+
+/** Whether the sender sent the item again. A webhook that is saved late can find its own first save, which is no repeat. */
+function isRepeat({ item, isWithdrawn }: SaveRequest, outcome: SaveOutcome): boolean {
+  if (outcome.kind === 'replayed') return item.original?.receivedMs === undefined;
+  return outcome.kind === 'duplicate' && outcome.isErased !== true && isWithdrawn?.() !== true;
+}
+
+export class SaveQueue {
+  readonly #deps: SaveQueueDeps;
+  readonly #options: SaveQueueOptions;
+  readonly #byIdentity = new TransientMap<string, PendingSave>();
+  /** By the name of their shard. */
+  readonly #queues = new Map<string, CommitQueue>();
+  /** Saves that wait for their retry. */
+  readonly #retries: PendingSave[] = [];
+  #pending = 0;
+  #arrivals = 0;
+  readonly #pendingOf = new Map<string, number>();
+  #lacksRoom = false;
+  #savedMs = Number.NEGATIVE_INFINITY;
+  #closed = false;
+  readonly #idle = new Set<() => void>();
+
+  constructor(deps: SaveQueueDeps, options: SaveQueueOptions) {
+    this.#deps = deps;
+    this.#options = options;
+  }
+
+  get pending(): number {
+    return this.#pending;
+  }
+
+  /**
+   * Whether the store works, but this sender has so much waiting that it should add no more now. Never in a failover, in
+   * which webhooks must go on to be held.
+   */
+  isBehind(sender: string): boolean {
+    const isMakingRoom = this.#lacksRoom && this.#deps.clock.nowMs() - this.#savedMs < MAX_ROOM_WAIT_MS;
+    if (isMakingRoom && (this.#pendingOf.get(sender) ?? 0) >= ENOUGH_WITHOUT_ROOM) return true;
+    return this.#queues.values().some((queue) => queue.isBehind(sender));
+  }
+
+  /**
+   * Saves an item. The waiter can get a `ServiceFailure`, even before this returns: `overloaded` if too many saves wait,
+   * `draining` after `close`, or the last failure of the store at the deadline. Repeating the request is safe.
+   */
+  submit(request: SaveRequest, waiter: Waiter): void {
+    const { claimKey } = this.#deps.store;
+    if (claimKey === null || request.tokenKind !== 'key') return this.#add(request, waiter);
+    const refusal = this.#refusal();
+    if (refusal !== null) return waiter(refusal);
+    claimKey(request).then((isFree) => (isFree ? this.#add(request, waiter) : waiter({ kind: 'key_reused' })), waiter);
+  }
+
+  #add(request: SaveRequest, waiter: Waiter): void {
+    const refusal = this.#refusal();
+    if (refusal !== null) return waiter(refusal);
+    if (this.#isFullFor(request)) return waiter(new ServiceFailure('overloaded', 'too many saves are waiting'));
+    const inFlight = this.#byIdentity.get(request.identity.hex);
+    // A held webhook must not inherit the place of its withdrawn save, because it would overtake older held ones from there.
+    const isAbandoned = inFlight?.isWaitingForRoom === true && inFlight.expire(this.#deps.clock.nowMs());
+    if (inFlight !== undefined && !isAbandoned) {
+      this.#count(request, 1);
+      this.#deps.observer.joined();
+      inFlight.join(request, waiter);
+      return;
+    }
+    const queue = this.#queueOf(request.identity);
+    // Reject at once what would fail at its deadline.
+    if (queue.waitMsOf(senderOf(request)) > request.deadlineMs - this.#deps.clock.nowMs())
+      return waiter(new ServiceFailure('overloaded', 'so many saves are waiting that this one would be too late'));
+    this.#count(request, 1);
+    const save = new PendingSave(request, waiter, this.#onAnswer, this.#arrivals++);
+    this.#byIdentity.set(save.identity.hex, save);
+    queue.add(save);
+  }
+
+  /** Rejects new saves and resolves when all accepted ones are finished. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    if (this.#pending > 0) await new Promise<void>((resolve) => this.#idle.add(resolve));
+  }
+
+  /** Why no save is accepted, or null. */
+  #refusal(): ServiceFailure | null {
+    if (this.#closed) return new ServiceFailure('draining', 'this instance is shutting down');
+    // Fail at once, because only an operator can solve these problems.
+    const { savesForbiddenBy } = this.#deps.store.checks;
+    return savesForbiddenBy && new ServiceFailure('store-unavailable', `nothing is saved: ${savesForbiddenBy.text}`);
+  }
+
+  #count(request: SaveRequest, change: 1 | -1): void {
+    const sender = senderOf(request);
+    const count = (this.#pendingOf.get(sender) ?? 0) + change;
+    if (count === 0) this.#pendingOf.delete(sender);
+    else this.#pendingOf.set(sender, count);
+    this.#pending += change;
+  }
+
+  #isFullFor(request: SaveRequest): boolean {
+    const { maxPendingSaves } = this.#options;
+    if (this.#pending < maxPendingSaves * MAX_FAILING_SHARE) return false;
+    const isQuiet = (this.#pendingOf.get(senderOf(request)) ?? 0) < Math.floor(maxPendingSaves * RESERVED_SHARE);
+    if (isQuiet) return this.#pending >= maxPendingSaves * (1 + MAX_RESERVE_SHARE);
+    return this.#pending >= maxPendingSaves || (this.#queues.size > 1 && this.#queueOf(request.identity).isFailing);
+  }
+
+  readonly #onAnswer = (request: SaveRequest, result: SaveOutcome | Error, waiter: Waiter): boolean => {
+    const other = ('item' in result && result.kind === 'duplicate' && request.instead?.(result)) || null;
+    if (other !== null) this.#add({ ...request, ...other }, waiter);
+    else if ('item' in result && isRepeat(request, result)) {
+      const answer = result.kind === 'duplicate' ? 'duplicates' : 'replayed';
+      const contentDiffers = 'contentDiffers' in result && result.contentDiffers === true;
+      this.#deps.store.tally.add(request.identity, answer, { id: result.item.id, contentDiffers });
+    }
+    this.#count(request, -1);
+    if (this.#pending === 0) for (const wake of this.#idle) wake();
+    return other !== null;
+  };
+
+  readonly #end = (save: PendingSave): void => {
+    if (this.#byIdentity.get(save.identity.hex) === save) this.#byIdentity.delete(save.identity.hex);
+  };
+
+  #queueOf(identity: Identity): CommitQueue {
+    const shard = this.#deps.store.saves.shardOf(identity);
+    return this.#queues.get(shard) ?? this.#openQueue(shard);
+  }
+
+  #openQueue(shard: string): CommitQueue {
+    const idleSinceMs = this.#deps.clock.nowMs() - MAX_IDLE_MS;
+    for (const [name, queue] of this.#queues) if (queue.isIdleSince(idleSinceMs)) this.#queues.delete(name);
+    const { store, clock, observer } = this.#deps;
+    const queue = new CommitQueue({
+      store: store.saves,
+      clock,
+      committed: (batchSize, durationMs) => observer.committed(batchSize, durationMs),
+      settled: this.#settled,
+      expired: this.#end,
+    });
+    this.#queues.set(shard, queue);
+    return queue;
+  }
+
+  readonly #settled = (save: PendingSave, result: Verdict | Error, sentMs: number): void => {
+    if (!(result instanceof Error)) this.#noteRoom(result);
+    if ('later' in result) return void result.later.then((final) => this.#settled(save, final, sentMs));
+    const { clock, random } = this.#deps;
+    const next = save.settle(result, sentMs, clock.nowMs(), this.#options.maxBusyMs);
+    if (next === null) return this.#end(save);
+    if (next === 'queue') return this.#queueOf(save.identity).add(save);
+    if ('nextRoom' in result) return this.#queueOf(save.identity).waitForRoom(save, result.nextRoom);
+    // One retry for all. Thousands of single ones would keep the process too busy to reconnect.
+    if (this.#retries.push(save) > 1) return;
+    void clock.delay(retryDelayMs(random())).then(() => this.#retryAll());
+  };
+
+  #noteRoom(verdict: Verdict): void {
+    if (verdict.kind === 'saved') this.#savedMs = this.#deps.clock.nowMs();
+    if (verdict.kind === 'saved' || verdict.kind === 'unknown' || verdict.kind === 'full') this.#lacksRoom = false;
+    if (verdict.kind === 'making_room') this.#lacksRoom = true;
+  }
+
+  #retryAll(): void {
+    // Their items may have moved to other shards.
+    for (const save of this.#retries.splice(0)) this.#queueOf(save.identity).add(save);
+  }
+}

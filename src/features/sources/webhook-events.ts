@@ -1,0 +1,105 @@
+// Divides a webhook into its events, each with its content and its deduplication key.
+import { isAscii } from 'node:buffer';
+import { Body } from '../../model/body/body.ts';
+import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type NewItem } from '../../model/content.ts';
+import { atOnce, type Steps } from '../../lib/slices.ts';
+import { comparedMembers, hasAddress, type Head, keyAt, keyOfParts, keyOfBody, keyWithAddress } from './dedup-key.ts';
+import { type Element, elementsOf, elementsOfLines } from './elements.ts';
+import type { Comparison } from './source.ts';
+import { webhookPrefix } from './webhook.ts';
+
+export type WebhookEvent = NewItem & {
+  readonly content: Content & { readonly bytes: Buffer };
+  /** Null if the event is the whole body. */
+  readonly element: Element | null;
+  /** The key of the source is missing, so that the next rule compares the event. */
+  readonly lacksKey: boolean;
+};
+
+/** Each one has the whole envelope. The senders that need this send fewer; a longer list stays one item. */
+export const MAX_EVENTS_IN_ENVELOPES = 100;
+/** Each webhook is another event. */
+const EACH = [{ place: 'delivery' }] as const;
+const WHOLE = [{ place: 'whole' }] as const;
+/** Identifies an event whose data is the body (https://github.com/cloudevents/spec, HTTP binding, binary mode). */
+const CLOUD_EVENT = [
+  { place: 'header', name: 'ce-source' },
+  { place: 'header', name: 'ce-id' },
+] as const;
+
+/** The elements that become items. None if the whole body is one. */
+export const listedIn = (rules: Comparison, body: Body): readonly Element[] => atOnce(findListed(rules, body));
+
+/** The same as `listedIn`. */
+export function* findListed(rules: Comparison, body: Body): Steps<readonly Element[]> {
+  if (rules.items === null || rules.keepsEnvelope) return yield* findInDocument(rules, body);
+  if ((yield* body.readJson()) === null) yield* body.readLines();
+  const elements = isLines(body) ? [] : yield* findInDocument(rules, body);
+  return elements.length > 0 ? elements : yield* elementsOfLines(body, rules.items);
+}
+
+/** Lines that are declared as a form are none, even if one of them has `&name=` in a string. */
+export const isLines = (body: Body): boolean => body.json === null && body.lines.length > 0;
+
+/** The same as `listedIn`, without JSON lines. */
+export const listedInDocument = (rules: Comparison, body: Body): readonly Element[] =>
+  atOnce(findInDocument(rules, body));
+
+function* findInDocument({ items, keepsEnvelope }: Comparison, body: Body): Steps<readonly Element[]> {
+  const elements = items === null ? [] : yield* elementsOf(body, items);
+  return keepsEnvelope && elements.length > MAX_EVENTS_IN_ENVELOPES ? [] : elements;
+}
+
+export const eventsOf = (...of: Parameters<typeof eachEventOf>): WebhookEvent[] => [...eachEventOf(...of)];
+
+export function* eachEventOf(
+  rules: Comparison,
+  head: Head,
+  body: Body,
+  elements = listedIn(rules, body),
+): Generator<WebhookEvent> {
+  const eventOf = (compared: Body, shown: Body, element: Element | null, index?: number): WebhookEvent => {
+    const { dedupKey, lacksKey } = keyOf(rules, head, compared, index);
+    const content = contentOf(shown);
+    const hasRawBytes = (element?.line ?? body).hasRawBytes && !isAscii(content.bytes);
+    const details = { ...(dedupKey !== null && { dedupKey }), ...(hasRawBytes && { hasRawBytes }) };
+    return { content, details, element, lacksKey };
+  };
+  if (elements.length === 0) yield eventOf(body, body, null);
+  for (const [index, element] of elements.entries()) {
+    const compared = Body.ofText(element.bytes, '');
+    const shown = rules.keepsEnvelope ? Body.ofText(Buffer.from(element.alone()), body.type) : compared;
+    yield eventOf(compared, shown, element, index);
+  }
+}
+
+/** The first rule that applies gives the key. Without one, the content is compared. */
+export function keyOf(rules: Comparison, head: Head, body: Body, index?: number) {
+  const { ignored, isNotice, spareKey, keyFor } = rules;
+  const key = keyFor === undefined ? rules.key : keyFor(rules.key, (at) => keyAt([at], head, body));
+  const members = isNotice === undefined ? null : comparedMembers(body);
+  const places = members !== null && isNotice?.(members, head) === true ? EACH : key;
+  const ownKey = places && keyAt(places, head, body, index);
+  const dedupKey =
+    ownKey ??
+    (ignored.length === 0 ? null : keyWithAddress(head, keyOfBody(body, ignored))) ??
+    keyAt([{ place: 'header', name: `${webhookPrefix(head)}-id` }], head, body, index) ??
+    keyAt(CLOUD_EVENT, head, body, index) ??
+    (spareKey === undefined || index !== undefined ? null : keyAt(spareKey, head, body)) ??
+    keyWithAddress(head, keyOfParts(body)) ??
+    // Two webhooks without any content are two events.
+    (body.utf8.length === 0 ? keyAt(EACH, head, body, index) : null) ??
+    (hasAddress(head) ? keyWithAddress(head, keyAt(WHOLE, head, body)) : null);
+  return { dedupKey, lacksKey: key !== null && ownKey === null };
+}
+
+export const isTooDeep = (body: Body): boolean =>
+  body.kind === 'json' && (body.json?.outline.levels ?? 0) > MAX_CONTENT_LEVELS;
+
+/** Stores invalid and too deeply nested JSON as text, because the sender cannot correct it. */
+export function contentOf(body: Body): EncodedContent {
+  const json = body.kind === 'json' && !isTooDeep(body) ? body.json : null;
+  const text = json?.isString === true ? json.scalar : undefined;
+  if (text?.isWellFormed() === true) return new EncodedContent('string', Buffer.from(text));
+  return new EncodedContent(json === null ? 'string' : 'json', body.utf8);
+}

@@ -1,0 +1,307 @@
+// Finds all values of valid JSON in one pass over its UTF-8, and links the members of each object in the order of their names.
+// The values are rows of numbers in one array, because an object for each took most of the time.
+import type { Steps } from '../../lib/slices.ts';
+
+// The columns of a row. A row is named by its offset, and 0 stands for none.
+/** The name of a member with its quotes. Both are 0 for other values. */
+export const NAME = 0;
+export const NAME_END = 1;
+export const START = 2;
+/** For an object or array, its first part instead. */
+export const END = 3;
+export const NEXT = 4;
+export const PARENT = 5;
+export const FLAGS = 6;
+/** The first four bytes of the name as one number, which decides most comparisons. -1 if they are not ASCII. */
+const PREFIX = 7;
+const COLUMNS = 8;
+/** The row of the outermost value. */
+export const ROOT = COLUMNS;
+
+/** The value may not be in its canonical form: a string with `\u` or `\/`, or a number that is no small integer. */
+export const MAY_CHANGE = 1;
+const HAS_ESCAPE = 2;
+/** The flags of a name are those of a value, shifted by this. */
+const OF_NAME = 2;
+export const NAME_MAY_CHANGE = MAY_CHANGE << OF_NAME;
+const NAME_HAS_ESCAPE = HAS_ESCAPE << OF_NAME;
+export const IS_CONTAINER = 16;
+
+const codeOf = (char: string): number => char.charCodeAt(0);
+const QUOTE = codeOf('"');
+const SLASH = codeOf('/');
+const LOWER_U = codeOf('u');
+const COMMA = codeOf(',');
+const COLON = codeOf(':');
+const SPACE = codeOf(' ');
+const ZERO = codeOf('0');
+const NINE = codeOf('9');
+const OPEN_OBJECT = codeOf('{');
+const CLOSE_OBJECT = codeOf('}');
+const OPEN_ARRAY = codeOf('[');
+const CLOSE_ARRAY = codeOf(']');
+
+/** Values that are read, sorted or written without a pause. */
+export const STEP_VALUES = 4_096;
+const STEP_COLUMNS = STEP_VALUES * COLUMNS;
+/** Enough for usual events. A text with more values gets its own, which is not kept. */
+const sharedRows = new Int32Array(STEP_COLUMNS);
+
+/** Rows that stay valid during a pause. */
+export const ownRows = (rows: Int32Array): Int32Array => (rows === sharedRows ? rows.slice() : rows);
+
+/** The rows, which are valid until the next call, see `ownRows`. Null if an object has a name twice. */
+export function* sortedValues(json: Buffer, view: DataView): Steps<Int32Array | null> {
+  const reader = new RowReader(json, view);
+  for (let stop = reader.goOn(); stop !== 'end'; stop = reader.goOn()) {
+    if (stop === 'repeated') return null;
+    if (stop === 'unsorted' && !(yield* sortAnyMembers(json, reader.rows, reader.closed))) return null;
+    if (reader.rows !== sharedRows) yield;
+  }
+  return reader.rows;
+}
+
+/** Not a generator itself, whose loop would be slower. */
+class RowReader {
+  rows = sharedRows;
+  /** The last value that was read to its end. */
+  closed = 0;
+  readonly #json: Buffer;
+  readonly #view: DataView;
+  #at = 0;
+  #free = ROOT;
+  #parent = 0;
+  #stepEnd = STEP_COLUMNS;
+
+  constructor(json: Buffer, view: DataView) {
+    this.#json = json;
+    this.#view = view;
+  }
+
+  /** `unsorted`: the caller must sort the members of `closed`. */
+  goOn(): 'end' | 'step' | 'unsorted' | 'repeated' {
+    const json = this.#json;
+    const view = this.#view;
+    const stepEnd = this.#stepEnd;
+    const { length } = json;
+    const { rows } = this;
+    let free = this.#free;
+    let parent = this.#parent;
+    let previous = this.closed;
+    let isInObject = isObject(json, rows, parent);
+    for (let at = this.#at; at < length;) {
+      let byte = json[at] as number;
+      if (byte <= SPACE || byte === COMMA) {
+        at++;
+        continue;
+      }
+      if (byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) {
+        const order = isInObject ? sortFewMembers(json, rows, parent) : 'sorted';
+        previous = parent;
+        parent = rows[parent + PARENT] as number;
+        isInObject = isObject(json, rows, parent);
+        at++;
+        if (order === 'sorted') continue;
+        this.#stopAt(at, free, parent, previous);
+        return order;
+      }
+      if (free === stepEnd) {
+        this.#stopAt(at, free, parent, previous);
+        this.#stepEnd += STEP_COLUMNS;
+        if (rows === sharedRows) this.rows = withRoomFor(rows, length - at);
+        return 'step';
+      }
+
+      const row = free;
+      free += COLUMNS;
+      rows[previous === 0 ? parent + END : previous + NEXT] = row;
+      rows[row + PARENT] = parent;
+      rows[row + NEXT] = rows[row + FLAGS] = rows[row + NAME] = rows[row + NAME_END] = 0;
+      if (isInObject) {
+        at = afterName(json, view, rows, row, at);
+        while ((byte = json[at] as number) <= SPACE || byte === COLON) at++;
+      }
+      rows[row + START] = at;
+      if (byte === OPEN_OBJECT || byte === OPEN_ARRAY) {
+        rows[row + FLAGS]! |= IS_CONTAINER;
+        rows[row + END] = previous = 0;
+        parent = row;
+        isInObject = byte === OPEN_OBJECT;
+        at++;
+      } else {
+        rows[row + END] = at = byte === QUOTE ? afterString(json, view, rows, row, at) : afterWord(json, rows, row, at);
+        previous = row;
+      }
+    }
+    return 'end';
+  }
+
+  #stopAt(at: number, free: number, parent: number, previous: number): void {
+    this.#at = at;
+    this.#free = free;
+    this.#parent = parent;
+    this.closed = previous;
+  }
+}
+
+const isObject = (json: Buffer, rows: Int32Array, row: number): boolean =>
+  row !== 0 && json[rows[row + START] as number] === OPEN_OBJECT;
+
+/** A value takes at least two bytes, with its comma or closing bracket. Rows that stay unused take no memory. */
+function withRoomFor(rows: Int32Array, bytes: number): Int32Array<ArrayBuffer> {
+  const more = new Int32Array(rows.length + Math.ceil(bytes / 2) * COLUMNS);
+  more.set(rows);
+  return more;
+}
+
+function afterString(json: Buffer, view: DataView, rows: Int32Array, row: number, start: number): number {
+  const { length } = json;
+  for (let at = start + 1; at < length;) {
+    // The XORs make a quote and a backslash zero, and the subtractions then set the top bit of the first such byte.
+    const four = at + 4 <= length ? view.getInt32(at, true) : (json[at] as number) * 0x01010101;
+    const quotes = four ^ 0x22222222;
+    const backslashes = four ^ 0x5c5c5c5c;
+    const stops = (((quotes - 0x01010101) & ~quotes) | ((backslashes - 0x01010101) & ~backslashes)) & 0x80808080;
+    if (stops === 0) {
+      at += at + 4 <= length ? 4 : 1;
+      continue;
+    }
+    at += (31 - Math.clz32(stops & -stops)) >> 3;
+    if (json[at] === QUOTE) return at + 1;
+    const escaped = json[at + 1];
+    rows[row + FLAGS]! |= escaped === LOWER_U || escaped === SLASH ? HAS_ESCAPE | MAY_CHANGE : HAS_ESCAPE;
+    at += 2;
+  }
+  return length;
+}
+
+function afterName(json: Buffer, view: DataView, rows: Int32Array, row: number, start: number): number {
+  const end = afterString(json, view, rows, row, start);
+  const flags = rows[row + FLAGS] as number;
+  const length = end - start - 2;
+  // The shortest rest of a text is `":0}`, so these four bytes exist.
+  const four = view.getInt32(start + 1);
+  const prefix = length >= 4 ? four : four & ~(-1 >>> (8 * length));
+  rows[row + NAME] = start;
+  rows[row + NAME_END] = end;
+  rows[row + FLAGS] = flags << OF_NAME;
+  rows[row + PREFIX] = (prefix & 0x80808080) === 0 ? prefix : -1;
+  return end;
+}
+
+/** A double holds every integer of this many digits. */
+const EXACT_DIGITS = 15;
+
+/** Of a number, `true`, `false` or `null`. */
+function afterWord(json: Buffer, rows: Int32Array, row: number, start: number): number {
+  let hasOnlyDigits = true;
+  let at = start;
+  for (; at < json.length; at++) {
+    const byte = json[at] as number;
+    if (byte <= SPACE || byte === COMMA || byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) break;
+    if (byte < ZERO || byte > NINE) hasOnlyDigits = false;
+  }
+  const isNumber = (json[start] as number) <= NINE;
+  if (isNumber && !(hasOnlyDigits && at - start <= EXACT_DIGITS)) rows[row + FLAGS]! |= MAY_CHANGE;
+  return at;
+}
+
+/** Up to here, inserting each member is faster than `sort`, which calls a function for each comparison. */
+const FEW_MEMBERS = 128;
+const few = new Int32Array(FEW_MEMBERS);
+
+/** Sorts by the UTF-16 code units of the names (RFC 8785, section 3.2.3). It leaves many names, and those with escapes. */
+function sortFewMembers(json: Buffer, rows: Int32Array, object: number): 'sorted' | 'unsorted' | 'repeated' {
+  let count = 0;
+  for (let row = rows[object + END] as number; row !== 0; row = rows[row + NEXT] as number) {
+    const prefix = rows[row + PREFIX] as number;
+    if (count === FEW_MEMBERS || ((rows[row + FLAGS] as number) & NAME_HAS_ESCAPE) !== 0) return 'unsorted';
+    // By halving, because names with a long common beginning make each comparison slow.
+    let low = 0;
+    for (let high = count; low < high;) {
+      const middle = (low + high) >> 1;
+      const other = few[middle] as number;
+      const ofOther = rows[other + PREFIX] as number;
+      const order =
+        ofOther === prefix || (ofOther | prefix) < 0 ? compareBytes(json, rows, other, row) : ofOther - prefix;
+      if (order === 0) return 'repeated';
+      if (order < 0) low = middle + 1;
+      else high = middle;
+    }
+    for (let at = count++; at > low; at--) few[at] = few[at - 1] as number;
+    few[low] = row;
+  }
+  link(rows, object, few, count);
+  return 'sorted';
+}
+
+type Member = { readonly row: number; readonly name: string };
+
+/** Returns false if a name is repeated. */
+function* sortAnyMembers(json: Buffer, rows: Int32Array, object: number): Steps<boolean> {
+  const members: Member[] = [];
+  for (let row = rows[object + END] as number; row !== 0; row = rows[row + NEXT] as number)
+    if (members.push({ row, name: nameOf(json, rows, row) }) % STEP_VALUES === 0) yield;
+  const sorted = yield* byName(members);
+  const order = new Int32Array(sorted.length);
+  for (let i = 0; i < sorted.length; i++) {
+    const { row, name } = sorted[i] as Member;
+    if (name === sorted[i + 1]?.name) return false;
+    order[i] = row;
+    if ((i + 1) % STEP_VALUES === 0) yield;
+  }
+  link(rows, object, order, order.length);
+  return true;
+}
+
+/** A merge sort, because `sort` cannot pause. */
+function* byName(members: Member[]): Steps<Member[]> {
+  if (members.length <= STEP_VALUES)
+    return members.toSorted((a, b) => (a.name < b.name ? -1 : Number(a.name > b.name)));
+  const half = members.length >> 1;
+  const left = yield* byName(members.slice(0, half));
+  yield;
+  const right = yield* byName(members.slice(half));
+  for (let i = 0, j = 0; i + j < members.length;) {
+    const isLeft = j === right.length || (i < left.length && (left[i] as Member).name <= (right[j] as Member).name);
+    members[i + j] = (isLeft ? left[i++] : right[j++]) as Member;
+    if ((i + j) % STEP_VALUES === 0) yield;
+  }
+  return members;
+}
+
+function link(rows: Int32Array, object: number, members: Int32Array, count: number): void {
+  let next = 0;
+  for (let i = count - 1; i >= 0; i--) {
+    const row = members[i] as number;
+    rows[row + NEXT] = next;
+    next = row;
+  }
+  rows[object + END] = next;
+}
+
+/** UTF-8 has the order of UTF-16, except that U+E000 to U+FFFF, which begin with these two bytes, come last. */
+const rankOf = (byte: number): number => (byte === 0xee || byte === 0xef ? byte + 0x10 : byte);
+
+/** For names without escapes. */
+function compareBytes(json: Buffer, rows: Int32Array, a: number, b: number): number {
+  const startOfA = rows[a + NAME] as number;
+  const startOfB = rows[b + NAME] as number;
+  const lengthOfA = (rows[a + NAME_END] as number) - startOfA;
+  const lengthOfB = (rows[b + NAME_END] as number) - startOfB;
+  // Without the quotes.
+  const length = Math.min(lengthOfA, lengthOfB) - 1;
+  for (let i = 1; i < length; i++) {
+    const ofA = json[startOfA + i] as number;
+    const ofB = json[startOfB + i] as number;
+    if (ofA !== ofB) return rankOf(ofA) - rankOf(ofB);
+  }
+  return lengthOfA - lengthOfB;
+}
+
+function nameOf(json: Buffer, rows: Int32Array, row: number): string {
+  const written = json.toString('utf8', rows[row + NAME], rows[row + NAME_END]);
+  return ((rows[row + FLAGS] as number) & NAME_HAS_ESCAPE) === 0
+    ? written.slice(1, -1)
+    : (JSON.parse(written) as string);
+}

@@ -1,0 +1,266 @@
+// The interfaces that the domain needs. `src/redis` implements them.
+import { setTimeout } from 'node:timers/promises';
+import type { Identity, NewItem } from './content.ts';
+import type { FailureCode } from './errors.ts';
+import type { ExpiredItem, Item } from './item.ts';
+import type { ItemPosition, StreamPosition } from './log-id.ts';
+import type { SaveRequest } from './save.ts';
+
+/**
+ * A request that a command saves an item for. It is rejected if its idempotency key was used for another item. A new item
+ * gets the source and token of the first claim that is not rejected.
+ */
+export type Claim = {
+  /** See `requestToken`. */
+  readonly token: string;
+  /** Whether the token comes from an idempotency key. The store rejects its reuse for another item. */
+  readonly isIdempotencyKey: boolean;
+  readonly source: string;
+};
+
+/** A request to the store to save one item, with at least one claim. */
+export type SaveCommand = {
+  readonly identity: Identity;
+  readonly item: NewItem;
+  readonly claims: readonly Claim[];
+  readonly other?: OtherDigest;
+};
+
+/** Only in data with old digests: the other one that the content can have, see features/old-digests/README.md. */
+type OtherDigest = {
+  readonly kind: 'shared' | 'spare';
+  readonly hex: string;
+  /** The log id of an event that has the digest of this posted item, and does not make it a duplicate. */
+  readonly besideEvent?: string;
+};
+
+/** The store's decision about one item. All but `unknown` are on all required replicas. */
+export type Verdict =
+  | {
+      /** `duplicate`: the item exists. Claims with its `token` get `replayed`. */
+      readonly kind: 'saved' | 'duplicate';
+      readonly position: ItemPosition;
+      /** The stored item. It can differ from the request, which has the same identity only. Null if its content has expired. */
+      readonly item: NewItem | null;
+      /** Of the request that saved it. */
+      readonly source: string;
+      readonly token: string;
+      /** Claims whose idempotency key was used for another item. */
+      readonly reused: readonly string[];
+      /** Claims with a new idempotency key that a full store cannot remember. They get an error. */
+      readonly unrecorded: readonly string[];
+      /** The verdict that counts, if the store needs more time for this item. The others of its commit do not wait. Never rejects. */
+      readonly later?: Promise<Verdict | Error>;
+    }
+  /** All claims used their idempotency key for another item. Nothing was saved. */
+  | { readonly kind: 'key_reused' }
+  /** The item has a `receivedMs`, and was erased at this position after that time. Nothing was saved. */
+  | { readonly kind: 'erased'; readonly position: ItemPosition }
+  /** Another instance is saving the item. Nothing was saved. */
+  | { readonly kind: 'busy' }
+  /** The reply had no room for its original. The next commit can decide it. */
+  | { readonly kind: 'postponed' }
+  /** The index refers to a missing log entry, because the data was changed by hand. */
+  | { readonly kind: 'damaged'; readonly position: ItemPosition }
+  /** A new item, and the store is full. Nothing was saved. */
+  | { readonly kind: 'full' }
+  /** The same, but the store is making room. Retry it when there is some. */
+  | { readonly kind: 'making_room'; readonly nextRoom: NextRoom }
+  /** Not confirmed: the item may or may not be saved. Retry it with the same tokens. */
+  | { readonly kind: 'unknown'; readonly failure: FailureCode; readonly detail: string };
+
+/** The free memory of a shard. Null if nobody makes room there. */
+export type Room = { readonly freeBytes: number } | null;
+
+/** Resolves after a short pause. Never rejects. */
+export type NextRoom = () => Promise<Room>;
+
+/**
+ * Resolves when the commit before has ended, with the verdicts of the commands that would overtake a save that it has left
+ * waiting for room, by `identity.hex`. Never rejects.
+ */
+export type Overtaking = Promise<ReadonlyMap<string, Verdict>>;
+
+export type ItemPage = {
+  readonly items: readonly Item[];
+  /** The cursor of the next page; null on the last one. */
+  readonly next: ListCursor | null;
+  /** Set where items are missing because their contents have expired: when the newest of them was saved, since 1970. */
+  readonly expiredUntilMs?: number | undefined;
+};
+export type ListOrder = 'asc' | 'desc';
+
+export type ListOptions = {
+  /** Only items in this space; by default those without one. */
+  readonly space?: string;
+  /** Also the items of all other spaces, except the service's own. */
+  readonly withOtherSpaces?: boolean;
+  /** Only the items of this source. A page may then have fewer than `limit`, or none, and still a next one. */
+  readonly source?: string | undefined;
+  /** Only the items that this client has saved. Pages may be short, as with `source`. */
+  readonly client?: string | undefined;
+  /** The caller ends an ascending list at the first item of this time (since 1970), so that end is confirmed, too. */
+  readonly untilMs?: number;
+  /** Called before reading. If it returns false, the page is empty. */
+  readonly isWanted?: () => boolean;
+};
+
+/** The position of a listing: the last stream id read from each partition, or null. */
+export type ListCursor = { readonly order: ListOrder; readonly positions: readonly (StreamPosition | null)[] };
+
+export interface SaveStore {
+  /**
+   * The name of the shard that has this item. Items of one shard are committed together, and no shard waits for another.
+   * An item can move to another shard. The verdict of a save that was sent to the former one is `unknown`.
+   */
+  shardOf(identity: Identity): string;
+  /**
+   * Decides the commands and returns their verdicts in the same order. Identities must be unique. Faults of the store are
+   * verdicts, not errors. With `overtaking`, it prepares the commit, but saves nothing before that has resolved.
+   */
+  commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly Verdict[]>;
+}
+
+/** A null and the end of a list are confirmed like a save. Without that, the methods throw `ServiceFailure`. */
+export interface ItemStore {
+  /** The same reads without that confirmation, for a caller whose save follows. */
+  readonly unconfirmed?: ItemStore;
+  /** Whether items can have digests that they would not get today. True until the store knows its data. */
+  hasOldDigests(): boolean;
+  /** The item with this id, or null. With `space`, also null for those of others. Throws `ServiceFailure` if the store does not respond. */
+  find(position: ItemPosition, space?: string): Promise<Item | ExpiredItem | null>;
+  /** The item with this identity, or null. Throws `ServiceFailure` if the store does not respond. */
+  lookup(identity: Identity): Promise<Item | ExpiredItem | null>;
+  /** Up to `limit` items after the cursor, ordered by id. Throws `ServiceFailure` if the store does not respond. */
+  list(cursor: ListCursor | ListOrder, limit: number, options?: ListOptions): Promise<ItemPage>;
+  /** Not atomic over partitions. Throws `ServiceFailure` if the store does not respond. */
+  counts(): Promise<ItemCounts>;
+}
+
+/** `latest` starts with the next saved item. */
+export type FeedStart = ListCursor | 'beginning' | 'latest';
+
+/** An item, and the cursor to resume after it. */
+export type FeedEvent = { readonly item: Item; readonly cursor: ListCursor };
+
+/** Delivers every acknowledged item after the start once, in order within a partition. Skips erased items. */
+export interface FeedReader {
+  /** The start position, to resume before the first item. */
+  readonly start: ListCursor;
+  /** Whether all items that were acknowledged before `sinceMs` (monotonic) are delivered. */
+  isAtEnd(sinceMs: number): boolean;
+  /**
+   * The next items; empty if there are none within `waitMs`; null if the feed has ended. Allows one call at a time. If
+   * the store fails, waits instead of throwing.
+   */
+  next(waitMs: number): Promise<readonly FeedEvent[] | null>;
+  /** Ends the reader. A waiting call returns null. Ends by itself if items expire before it reads them. */
+  close(): void;
+}
+
+export interface ItemFeed {
+  /** Starts a reader. Throws `ServiceFailure` if the feed is closed, or if `latest` cannot be determined. */
+  open(from: FeedStart): Promise<FeedReader>;
+  /** If items after the cursor have expired, the cursor that skips them; else null. */
+  skipExpired(cursor: ListCursor): Promise<ListCursor | null>;
+  /** Ends all readers and accepts no new ones. */
+  close(): void;
+}
+
+/** `absent`: the item does not exist, or another request erased it. */
+export type EraseOutcome = 'erased' | 'absent';
+
+export interface ItemErasure {
+  /**
+   * Erases the item and confirms it like a save. Throws `ServiceFailure` if that is not confirmed by the deadline: then
+   * the item may or may not be erased, and the call can be repeated. Items of other spaces are absent, as without `space` those of all spaces.
+   * With null, the space does not matter.
+   */
+  erase(position: ItemPosition, space?: string | null): Promise<EraseOutcome>;
+}
+
+/** Totals since the beginning; `stored` is the current number. */
+export type ItemCounts = {
+  readonly saved: number;
+  /** Requests for existing items. */
+  readonly duplicates: number;
+  /** Retries that got their own item again. */
+  readonly replayed: number;
+  readonly deleted: number;
+  readonly stored: number;
+  /** Items whose content has expired. Their duplicates are still recognised. */
+  readonly expired: number;
+};
+
+export type CountedAnswer = keyof Pick<ItemCounts, 'duplicates' | 'replayed'>;
+
+/** An existing item that was sent again. */
+export type Repeat = { readonly id: string; readonly contentDiffers: boolean };
+
+export interface AnswerTally {
+  /** Counts a response for an existing item. It is written later, in the background. */
+  add(identity: Identity, answer: CountedAnswer, repeat?: Repeat): void;
+}
+
+/** Why a store loses items or cannot save any, until an operator corrects its setup. */
+export type StoreProblem = {
+  /** Used as a metrics label. */
+  readonly kind: string;
+  /**
+   * `forbids`: acknowledged items could be lost, so nothing is saved. `prevents`: no save can be confirmed. An instance
+   * that starts saves nothing and does not become ready; one that was ready treats this as a temporary fault. `warns`:
+   * saves are safe for now.
+   */
+  readonly effect: 'forbids' | 'prevents' | 'warns';
+  /** The problem, the setting and the fix. */
+  readonly text: string;
+};
+
+/** What an instance needs of its store. */
+export interface OpenStore {
+  readonly saves: SaveStore;
+  /**
+   * Returns whether this idempotency key can be used for this item, and then reserves it. Throws `ServiceFailure` if the
+   * deadline passes first. Null if commits check the keys.
+   */
+  readonly claimKey: ((request: Pick<SaveRequest, 'token' | 'identity' | 'deadlineMs'>) => Promise<boolean>) | null;
+  readonly items: ItemStore;
+  readonly erasure: ItemErasure;
+  readonly feed: ItemFeed;
+  readonly tally: AnswerTally;
+  /** The number of logs, which is that of positions in a cursor. Throws `ServiceFailure` until it is known. */
+  partitions(): number;
+  readonly checks: {
+    /** To log and show. Possibly temporary ones are included only if they last. */
+    readonly problems: readonly StoreProblem[];
+    /** Those that prevent readiness; null before the first check. */
+    readonly obstacles: readonly StoreProblem[] | null;
+    /** The one that makes the instance reject saves at once. */
+    readonly savesForbiddenBy: StoreProblem | null;
+  };
+  /** Which optional files the service has used, by their setting. Both throw if the store does not respond. */
+  readonly usedFiles: { wasUsed(file: string): Promise<boolean>; remember(file: string): Promise<void> };
+  /** Whether the store responds in time. */
+  ping(): Promise<boolean>;
+  /**
+   * Finds out how to use the stored data. Returns null, or a sentence that says why this instance cannot use it. Later calls
+   * notice if the data was replaced. Throws while the setup has obstacles, or if the store does not respond.
+   */
+  checkDataVersion(): Promise<string | null>;
+  /** Closes all connections after their replies, but after `graceMs` at the latest. */
+  close(graceMs: number): Promise<void>;
+}
+
+/** A monotonic clock in milliseconds. Tests replace it. */
+export type Clock = {
+  nowMs(): number;
+  delay(ms: number): Promise<void>;
+  /** Calls back after all input that has already arrived. */
+  afterArrivals(work: () => void): void;
+};
+
+export const systemClock: Clock = {
+  nowMs: () => performance.now(),
+  delay: (ms) => setTimeout(ms),
+  afterArrivals: (work) => void setImmediate(work),
+};
