@@ -1,7 +1,7 @@
 // The instance of the scenarios of holding. Its folder has faults when it is told to, and a red control removes a protection.
 import { Holder } from '../../src/features/holding/holder.ts';
 import { HoldingPlace } from '../../src/features/holding/holding-place.ts';
-import { Turns } from '../../src/http/overload/turns.ts';
+import { Turns } from '../../src/http/admission/overload/turns.ts';
 import { loadConfig } from '../../src/app/config.ts';
 import { runAsProcess } from '../../src/app/entry.ts';
 import { start } from '../../src/app/runtime.ts';

@@ -1,7 +1,7 @@
 // Decompresses a file. It is whole, or there is an error.
 import { pipeline, Readable } from 'node:stream';
 import zlib from 'node:zlib';
-import { ZstdFrames } from '../../src/http/request/zstd-frames.ts';
+import { ZstdFrames } from '../../src/http/server/request/zstd-frames.ts';
 import { UsageError } from './command.ts';
 
 type Bytes = AsyncIterable<Uint8Array>;

@@ -1,3 +1,3 @@
-import type { Manual } from '../../src/http/pages/manual-routes.ts';
+import type { Manual } from '../../src/http/routes/pages/manual-routes.ts';
 
 export function renderManual(root: string): Manual;

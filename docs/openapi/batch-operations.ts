@@ -1,10 +1,10 @@
 // The operations on many items at a time: batches, the feed, the totals.
 import type { ZodOpenApiPathsObject } from 'zod-openapi';
 import { z } from 'zod';
-import { batchAnswer, batchBody } from '../../src/http/contract/batch-schemas.ts';
-import { item, stats } from '../../src/http/contract/item-schemas.ts';
-import { MAX_HELD_RESULTS_BYTES, STREAM_UNREAD_MS } from '../../src/http/limits/limits.ts';
-import { batchQuery, feedQuery } from '../../src/http/request/queries.ts';
+import { batchAnswer, batchBody } from '../../src/http/routes/contract/batch-schemas.ts';
+import { item, stats } from '../../src/http/routes/contract/item-schemas.ts';
+import { MAX_HELD_RESULTS_BYTES, STREAM_UNREAD_MS } from '../../src/http/server/limits.ts';
+import { batchQuery, feedQuery } from '../../src/http/server/request/queries.ts';
 import { BATCH_PROBLEMS } from './batch-problems.ts';
 import { bodyOf, ITEM, jsonOf, OTHER_ITEM } from './examples.ts';
 import { headersOf, LENIENT, MINIMAL, PER_ITEM, prefer, REQUEST_HEADERS, WHILE_SENDING } from './headers.ts';

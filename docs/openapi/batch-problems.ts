@@ -1,9 +1,9 @@
 // The problems of batches and streams, which have the results of their items.
 import { z } from 'zod';
-import { batchResult, batchTotals } from '../../src/http/contract/batch-schemas.ts';
-import { importResult } from '../../src/http/contract/moving-schemas.ts';
-import { pascalCase, problemWith } from '../../src/http/contract/problem-schemas.ts';
-import { REFUSAL_CODES } from '../../src/http/items/batch-status.ts';
+import { batchResult, batchTotals } from '../../src/http/routes/contract/batch-schemas.ts';
+import { importResult } from '../../src/http/routes/contract/moving-schemas.ts';
+import { pascalCase, problemWith } from '../../src/http/routes/contract/problem-schemas.ts';
+import { REFUSAL_CODES } from '../../src/http/routes/items/batch-status.ts';
 import { BODY_CODES } from './item-operations.ts';
 import { responsesOf } from './problem-responses.ts';
 

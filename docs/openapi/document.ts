@@ -1,7 +1,7 @@
 // The OpenAPI document, created from the schemas.
 import { createDocument, type ZodOpenApiObject, type ZodOpenApiPathsObject } from 'zod-openapi';
-import { checksQuery } from '../../src/http/request/known-parameters.ts';
-import { batchResult, batchTotals } from '../../src/http/contract/batch-schemas.ts';
+import { checksQuery } from '../../src/http/server/request/known-parameters.ts';
+import { batchResult, batchTotals } from '../../src/http/routes/contract/batch-schemas.ts';
 import { batchOperations } from './batch-operations.ts';
 import { erasureOperations } from './erasure-operations.ts';
 import { eventOperations } from './event-operations.ts';

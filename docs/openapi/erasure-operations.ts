@@ -1,7 +1,7 @@
 // The status of an erasure in the OpenAPI document.
 import type { ZodOpenApiPathsObject } from 'zod-openapi';
-import { status } from '../../src/http/contract/erasure-schemas.ts';
-import { erasureQuery } from '../../src/http/items/erasure-route.ts';
+import { status } from '../../src/http/routes/contract/erasure-schemas.ts';
+import { erasureQuery } from '../../src/http/routes/items/erasure-route.ts';
 import { problemResponses } from './problem-responses.ts';
 import { header, ok } from './subscription-operations.ts';
 

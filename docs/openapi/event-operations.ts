@@ -1,9 +1,9 @@
 // The list of events and the search.
 import { z } from 'zod';
 import type { ZodOpenApiPathsObject } from 'zod-openapi';
-import { event, eventPage, matches, searchPage } from '../../src/http/contract/event-schemas.ts';
-import { itemId } from '../../src/http/contract/item-schemas.ts';
-import { eventSearchBody, eventsQuery, matchesBody } from '../../src/http/events/event-requests.ts';
+import { event, eventPage, matches, searchPage } from '../../src/http/routes/contract/event-schemas.ts';
+import { itemId } from '../../src/http/routes/contract/item-schemas.ts';
+import { eventSearchBody, eventsQuery, matchesBody } from '../../src/http/routes/events/event-requests.ts';
 import { CURSOR, ITEM, jsonOf } from './examples.ts';
 import { headersOf, REQUEST_HEADERS } from './headers.ts';
 import { BODY_CODES } from './item-operations.ts';

@@ -1,10 +1,10 @@
 // Operations that explain what happened, and what an API key may do.
 import { z } from 'zod';
 import type { ZodOpenApiPathsObject } from 'zod-openapi';
-import { text } from '../../src/http/contract/common-schemas.ts';
-import { errorGroupItems, errorGroups, timeline } from '../../src/http/contract/evidence-schemas.ts';
-import { itemId } from '../../src/http/contract/item-schemas.ts';
-import { access, outage, status, testNotice } from '../../src/http/contract/service-schemas.ts';
+import { text } from '../../src/http/routes/contract/common-schemas.ts';
+import { errorGroupItems, errorGroups, timeline } from '../../src/http/routes/contract/evidence-schemas.ts';
+import { itemId } from '../../src/http/routes/contract/item-schemas.ts';
+import { access, outage, status, testNotice } from '../../src/http/routes/contract/service-schemas.ts';
 import {
   acceptance,
   checkList,
@@ -16,9 +16,9 @@ import {
   sourceTraffic,
   subscriptionTraffic,
   totals,
-} from '../../src/http/contract/traffic-schemas.ts';
-import { trafficQuery } from '../../src/http/evidence/responses.ts';
-import { acceptBody } from '../../src/http/webhooks/kept-routes.ts';
+} from '../../src/http/routes/contract/traffic-schemas.ts';
+import { trafficQuery } from '../../src/http/routes/history/responses.ts';
+import { acceptBody } from '../../src/http/routes/webhooks/kept-routes.ts';
 import { ATTEMPT_FIGURES, ITEM, jsonOf } from './examples.ts';
 import { BODY_CODES } from './item-operations.ts';
 import { headersOf } from './headers.ts';

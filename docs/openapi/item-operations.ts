@@ -8,11 +8,11 @@ import {
   itemId,
   itemPage,
   lookupResult,
-} from '../../src/http/contract/item-schemas.ts';
-import { lookupExpired, lookupMiss } from '../../src/http/contract/problem-schemas.ts';
-import { keyOnly, newItem } from '../../src/http/items/item-body.ts';
-import { listQuery, lookupQuery } from '../../src/http/request/queries.ts';
-import type { ProblemCode } from '../../src/http/response/problems.ts';
+} from '../../src/http/routes/contract/item-schemas.ts';
+import { lookupExpired, lookupMiss } from '../../src/http/routes/contract/problem-schemas.ts';
+import { keyOnly, newItem } from '../../src/http/routes/items/item-body.ts';
+import { listQuery, lookupQuery } from '../../src/http/server/request/queries.ts';
+import type { ProblemCode } from '../../src/http/server/response/problems.ts';
 import { CURSOR, IDENTITY, ITEM, jsonOf, OTHER_ITEM } from './examples.ts';
 import { headersOf, LENIENT, prefer, RANDOM_KEY, REQUEST_HEADERS } from './headers.ts';
 import { problemResponses } from './problem-responses.ts';

@@ -1,10 +1,10 @@
 // The operations behind items export and items import.
 import { z } from 'zod';
 import type { ZodOpenApiPathsObject } from 'zod-openapi';
-import { exportPage, importResult } from '../../src/http/contract/moving-schemas.ts';
-import { exportQuery } from '../../src/http/items/export-route.ts';
-import { importedEvent, importQuery } from '../../src/http/items/import-request.ts';
-import { MAX_EXPORTED_LINE_BYTES } from '../../src/http/limits/limits.ts';
+import { exportPage, importResult } from '../../src/http/routes/contract/moving-schemas.ts';
+import { exportQuery } from '../../src/http/routes/items/export-route.ts';
+import { importedEvent, importQuery } from '../../src/http/routes/items/import-request.ts';
+import { MAX_EXPORTED_LINE_BYTES } from '../../src/http/server/limits.ts';
 import { lines, NDJSON, SENT_NDJSON } from './batch-operations.ts';
 import { BATCH_PROBLEMS } from './batch-problems.ts';
 import { bodyOf, ITEM, jsonOf } from './examples.ts';

@@ -1,8 +1,8 @@
 // The problem responses in the OpenAPI document.
 import type { ZodOpenApiResponseObject, ZodOpenApiResponsesObject } from 'zod-openapi';
 import { z } from 'zod';
-import { pascalCase, type ProblemSchema, problemSchemas } from '../../src/http/contract/problem-schemas.ts';
-import { hasRetryAfter, type ProblemCode, PROBLEMS } from '../../src/http/response/problems.ts';
+import { pascalCase, type ProblemSchema, problemSchemas } from '../../src/http/routes/contract/problem-schemas.ts';
+import { hasRetryAfter, type ProblemCode, PROBLEMS } from '../../src/http/server/response/problems.ts';
 import { type HeaderName, headersOf } from './headers.ts';
 
 /** Problems of every request, from the service or from nginx. */

@@ -1,8 +1,8 @@
 // Documentation pages, health checks and metrics.
 import type { ZodOpenApiOperationObject, ZodOpenApiPathsObject } from 'zod-openapi';
 import { z } from 'zod';
-import { itemId } from '../../src/http/contract/item-schemas.ts';
-import { problemCodes } from '../../src/http/contract/problem-schemas.ts';
+import { itemId } from '../../src/http/routes/contract/item-schemas.ts';
+import { problemCodes } from '../../src/http/routes/contract/problem-schemas.ts';
 import { ROLES } from '../../src/features/site/site-watch.ts';
 import { bodyOf, jsonOf } from './examples.ts';
 import { headersOf, REQUEST_HEADERS } from './headers.ts';

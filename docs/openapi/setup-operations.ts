@@ -1,7 +1,7 @@
 // Operations that create and change sources and subscriptions.
 import { z } from 'zod';
 import type { ZodOpenApiOperationObject, ZodOpenApiPathsObject } from 'zod-openapi';
-import { text } from '../../src/http/contract/common-schemas.ts';
+import { text } from '../../src/http/routes/contract/common-schemas.ts';
 import {
   definition,
   entry,
@@ -11,9 +11,9 @@ import {
   result,
   sealed,
   testEvent,
-} from '../../src/http/contract/setup-schemas.ts';
-import { sealedQuery } from '../../src/http/setup/sealed-route.ts';
-import { changeQuery, historyQuery } from '../../src/http/setup/setup-routes.ts';
+} from '../../src/http/routes/contract/setup-schemas.ts';
+import { sealedQuery } from '../../src/http/routes/setup/sealed-route.ts';
+import { changeQuery, historyQuery } from '../../src/http/routes/setup/setup-routes.ts';
 import { newSecrets } from '../../src/features/setup/next-secrets.ts';
 import type { Kind } from '../../src/features/setup/stored-entry.ts';
 import { TEST_TYPE } from '../../src/features/sources/test-event.ts';

@@ -1,7 +1,7 @@
 // Operations for webhooks of senders that cannot be changed, and for the requests that items came with.
 import { z } from 'zod';
 import type { ZodOpenApiPathsObject, ZodOpenApiResponseObject } from 'zod-openapi';
-import { itemId } from '../../src/http/contract/item-schemas.ts';
+import { itemId } from '../../src/http/routes/contract/item-schemas.ts';
 import {
   delivered,
   deliveredItems,
@@ -10,7 +10,7 @@ import {
   forZoom,
   held,
   request,
-} from '../../src/http/contract/webhook-schemas.ts';
+} from '../../src/http/routes/contract/webhook-schemas.ts';
 import { ITEM, jsonOf } from './examples.ts';
 import { headersOf, REQUEST_HEADERS } from './headers.ts';
 import { NOT_MODIFIED } from './item-operations.ts';

@@ -1,7 +1,7 @@
 // Operations of workers and operators on subscriptions.
 import { z } from 'zod';
 import type { ZodOpenApiPathsObject } from 'zod-openapi';
-import { itemId } from '../../src/http/contract/item-schemas.ts';
+import { itemId } from '../../src/http/routes/contract/item-schemas.ts';
 import {
   histories,
   history,
@@ -16,8 +16,8 @@ import {
   sharedToken,
   state,
   subscriptionList,
-} from '../../src/http/contract/subscription-schemas.ts';
-import { matchesQuery, parkedQuery } from '../../src/http/request/queries.ts';
+} from '../../src/http/routes/contract/subscription-schemas.ts';
+import { matchesQuery, parkedQuery } from '../../src/http/server/request/queries.ts';
 import {
   contentBody,
   idsBody,
@@ -30,8 +30,8 @@ import {
   searchBody,
   seekBody,
   settleBody,
-} from '../../src/http/subscriptions/subscription-bodies.ts';
-import { tokenBody } from '../../src/http/subscriptions/token-route.ts';
+} from '../../src/http/routes/subscriptions/subscription-bodies.ts';
+import { tokenBody } from '../../src/http/routes/subscriptions/token-route.ts';
 import { ATTEMPT_FIGURES, ITEM, jsonOf } from './examples.ts';
 import { headersOf, REQUEST_HEADERS } from './headers.ts';
 import { BODY_CODES } from './item-operations.ts';

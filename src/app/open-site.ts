@@ -4,7 +4,7 @@ import type { FileStore } from '../lib/object-store/file-store.ts';
 import { inTime } from '../lib/object-store/in-time.ts';
 import type { HoldingStore } from '../features/holding/ports.ts';
 import type { AppDeps } from '../http/app-deps.ts';
-import type { ItemHistory } from '../http/request/cursors.ts';
+import type { ItemHistory } from '../http/server/request/cursors.ts';
 import { ServiceFailure } from '../model/errors.ts';
 import { NO_ID } from '../model/log-id.ts';
 import { PollLoop } from '../lib/poll-loop.ts';

@@ -1,7 +1,7 @@
 // The turns of this instance's senders, and the signal that makes the archiver give way to them.
 import { markBusy } from '../features/history/busy.ts';
 import type { Recorder } from '../features/history/recorder.ts';
-import { Turns } from '../http/overload/turns.ts';
+import { Turns } from '../http/admission/overload/turns.ts';
 import type { SaveQueue } from '../features/items/save-queue.ts';
 
 export const openTurns = (queue: Pick<SaveQueue, 'isBehind'>, recorder: Pick<Recorder, 'count'>): Turns =>

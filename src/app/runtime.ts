@@ -1,13 +1,13 @@
 // Composition root: opens what the service needs, wires it, and closes it in reverse order. `start` has three parts: the files,
 // the store with what works on it, and the servers.
 import { pushMarkOf } from '../features/auth/keyring.ts';
-import { trustedProxies } from '../http/access/trusted-proxy.ts';
+import { trustedProxies } from '../http/server/trusted-proxy.ts';
 import { buildApp, buildOpsApp, buildStreamApp, urlOf } from '../http/app.ts';
 import type { AppDeps } from '../http/app-deps.ts';
-import { ENDLESS_TIMES } from '../http/limits/limits.ts';
-import { RateLimit } from '../http/limits/rate-limit.ts';
-import type { LocalPull } from '../http/subscriptions/pull-routes.ts';
-import { listenWidely, stopListening } from '../http/overload/listeners.ts';
+import { ENDLESS_TIMES } from '../http/server/limits.ts';
+import { RateLimit } from '../http/admission/limits/rate-limit.ts';
+import type { LocalPull } from '../http/routes/subscriptions/pull-routes.ts';
+import { listenWidely, stopListening } from '../http/admission/overload/listeners.ts';
 import type { Logger } from '../lib/observability/logger.ts';
 import { createMetrics, type Metrics } from '../lib/observability/metrics.ts';
 import { Readiness } from '../lib/observability/readiness.ts';

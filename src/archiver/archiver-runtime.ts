@@ -1,6 +1,6 @@
 // Composition root of the archiver: opens its parts, connects them, and closes them in reverse order.
 import { explain } from '../lib/object-store/errors.ts';
-import { buildHealthApp } from '../http/health/health-app.ts';
+import { buildHealthApp } from '../http/routes/health/health-app.ts';
 import { urlOf } from '../http/server/base-app.ts';
 import { observeConnections } from '../lib/observability/common-metrics.ts';
 import type { Logger } from '../lib/observability/logger.ts';

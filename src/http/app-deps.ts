@@ -27,14 +27,14 @@ import type { Problem, Snapshot } from '../features/status/report.ts';
 import type { Deliveries } from '../features/delivery/deliveries.ts';
 import type { Consumer } from '../features/delivery/subscription-file.ts';
 import type { SwapToken } from '../features/delivery/token-slots.ts';
-import type { ProxyWatch } from './access/proxy-watch.ts';
-import type { ClientRecords } from './clients/client-records.ts';
-import type { BatchAdmission } from './items/batch-admission.ts';
-import type { ENDLESS_TIMES } from './limits/limits.ts';
-import type { RateLimit } from './limits/rate-limit.ts';
-import type { Floods } from './overload/floods.ts';
-import type { Turns } from './overload/turns.ts';
-import type { ItemHistory } from './request/cursors.ts';
+import type { ProxyWatch } from './admission/access/proxy-watch.ts';
+import type { ClientRecords } from './routes/clients/client-records.ts';
+import type { BatchAdmission } from './routes/items/batch-admission.ts';
+import type { ENDLESS_TIMES } from './server/limits.ts';
+import type { RateLimit } from './admission/limits/rate-limit.ts';
+import type { Floods } from './admission/overload/floods.ts';
+import type { Turns } from './admission/overload/turns.ts';
+import type { ItemHistory } from './server/request/cursors.ts';
 
 /** For metrics and health checks. */
 export type OpsDeps = {

@@ -1,5 +1,5 @@
 // Composition root of the keeper: opens its parts, connects them, and closes them in reverse order.
-import { buildHealthApp } from '../http/health/health-app.ts';
+import { buildHealthApp } from '../http/routes/health/health-app.ts';
 import { urlOf } from '../http/server/base-app.ts';
 import { observeConnections } from '../lib/observability/common-metrics.ts';
 import type { Logger } from '../lib/observability/logger.ts';

@@ -2,9 +2,9 @@
 import { lookup } from 'node:dns';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pushMarkOf } from '../features/auth/keyring.ts';
-import { buildHealthApp } from '../http/health/health-app.ts';
+import { buildHealthApp } from '../http/routes/health/health-app.ts';
 import { urlOf } from '../http/server/base-app.ts';
-import type { LocalPull } from '../http/subscriptions/pull-routes.ts';
+import type { LocalPull } from '../http/routes/subscriptions/pull-routes.ts';
 import type { Logger } from '../lib/observability/logger.ts';
 import { Readiness } from '../lib/observability/readiness.ts';
 import type { Mistake, Receiver } from '../features/push-request/read-receivers.ts';

@@ -6,7 +6,7 @@ import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { problemFrom, unreachable } from '../../client/errors.ts';
 import type { Channel, Wanted } from '../../client/leases.ts';
 import { DEFAULT_RETRY } from '../../client/retry.ts';
-import type { LocalPull } from '../http/subscriptions/pull-routes.ts';
+import type { LocalPull } from '../http/routes/subscriptions/pull-routes.ts';
 import type { Outage } from '../features/notices/notice.ts';
 import { type PulledItem, readPulled } from '../features/push-request/pulled-items.ts';
 import type { StoredEntry } from '../features/setup/stored-entry.ts';

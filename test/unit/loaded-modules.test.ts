@@ -20,7 +20,7 @@ function loadedBy(entry: string): string[] {
 
 test.each(['keeper', 'archiver', 'push'])('%s loads no route of the API', (program) => {
   const loaded = loadedBy(`${program}/main.ts`);
-  expect(loaded).toContain('http/health/health-app.ts');
+  expect(loaded).toContain('http/routes/health/health-app.ts');
   expect(
     loaded.filter((name) => /^http\/(?:app\.ts|(?:events|evidence|items|setup|subscriptions|webhooks)\/)/.test(name)),
   ).toEqual([]);
@@ -49,7 +49,7 @@ test('tests from outside do not import its code', () => {
 const SHARED = [
   ...['connection', 'result'].map((name) => `../../src/push/${name}.ts`),
   ...['outgoing-request', 'pulled-items'].map((name) => `../../src/features/push-request/${name}.ts`),
-  '../../src/http/request/zstd-frames.ts',
+  '../../src/http/server/request/zstd-frames.ts',
   ...['decode-text', 'json-syntax', 'secret-file'].map((name) => `../../src/lib/json-file/${name}.ts`),
 ];
 

@@ -1,6 +1,6 @@
 // The costliest requests to /v1/setup, and what a full configuration costs.
-import { MAX_BODY_BYTES } from '../../../src/http/limits/limits.ts';
-import { SETUP_BODY } from '../../../src/http/setup/setup-routes.ts';
+import { MAX_BODY_BYTES } from '../../../src/http/server/limits.ts';
+import { SETUP_BODY } from '../../../src/http/routes/setup/setup-routes.ts';
 import { MAX_STORED_LENGTH } from '../../../src/features/setup/entry-rules.ts';
 import { MAX_SECRETS } from '../../../src/features/setup/next-secrets.ts';
 import { MAX_SOURCES } from '../../../src/features/sources/source-schema.ts';

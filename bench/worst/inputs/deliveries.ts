@@ -1,5 +1,5 @@
 // The costliest bodies for the routes of subscriptions. They all have one reader. Pulls of large items are in reads.ts.
-import { MAX_BODY_BYTES } from '../../../src/http/limits/limits.ts';
+import { MAX_BODY_BYTES } from '../../../src/http/server/limits.ts';
 import { filled, times, type WorstInput } from '../input.ts';
 
 const sent = (name: string, status: number, action: string, bodyOf: () => string | object): WorstInput => ({

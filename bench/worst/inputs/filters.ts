@@ -1,5 +1,5 @@
 // The costliest filters, templates and searches, and the stored items that make them costly.
-import { MAX_CONDITIONS } from '../../../src/http/events/matches-route.ts';
+import { MAX_CONDITIONS } from '../../../src/http/routes/events/matches-route.ts';
 import { MAX_CHOICES } from '../../../src/features/delivery/item-filter.ts';
 import { filled, type Service, times, type WorstInput } from '../input.ts';
 

@@ -1,8 +1,8 @@
 // The costliest posts, batches and streams.
 import { randomBytes } from 'node:crypto';
 import { zstdCompressSync } from 'node:zlib';
-import { MAX_BATCH_ITEMS, MAX_BODY_BYTES, MAX_EXPORTED_LINE_BYTES } from '../../../src/http/limits/limits.ts';
-import { MAX_ZSTD_FRAMES } from '../../../src/http/request/content-coding.ts';
+import { MAX_BATCH_ITEMS, MAX_BODY_BYTES, MAX_EXPORTED_LINE_BYTES } from '../../../src/http/server/limits.ts';
+import { MAX_ZSTD_FRAMES } from '../../../src/http/server/request/content-coding.ts';
 import { filled, type Requests, type Service, times, type WorstInput, type WorstRequest } from '../input.ts';
 
 /** A little below the default size of a content, and below that of a body. */

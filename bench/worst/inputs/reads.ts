@@ -1,5 +1,5 @@
 // Small requests whose cost follows what is stored: lists, exports, the feed, pulls and single items.
-import { MAX_BODY_BYTES } from '../../../src/http/limits/limits.ts';
+import { MAX_BODY_BYTES } from '../../../src/http/server/limits.ts';
 import { filled, once, type Service, times, type WorstInput, type WorstRequest } from '../input.ts';
 
 /** Each saves its items, and returns the id of one. */

@@ -1,5 +1,5 @@
 // The costliest requests without valid credentials, except webhooks.
-import { MAX_BODY_BYTES, MAX_HEADER_BYTES, MAX_HEADERS, MAX_PAGE_SLASHES } from '../../../src/http/limits/limits.ts';
+import { MAX_BODY_BYTES, MAX_HEADER_BYTES, MAX_HEADERS, MAX_PAGE_SLASHES } from '../../../src/http/server/limits.ts';
 import { filled, times, type WorstInput, type WorstRequest } from '../input.ts';
 
 /** Leaves room for the usual headers. */

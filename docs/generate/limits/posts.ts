@@ -1,10 +1,15 @@
 // The limits of posted items, batches and streams.
-import { LONG_LINE_BYTES, MAX_ROOM_WAIT_MS, MAX_STREAMS } from '../../../src/http/items/batch-admission.ts';
-import { MAX_BATCH_BODIES_BYTES } from '../../../src/http/items/batch-route.ts';
-import { MAX_FIELD_BYTES, MAX_FIELD_VALUES, MAX_FIELDS, MAX_KEY_LENGTH } from '../../../src/http/items/item-body.ts';
-import { MAX_LISTED_BYTES } from '../../../src/http/items/ndjson-results.ts';
-import { MIN_PROGRESS_BYTES } from '../../../src/http/items/ndjson-stream.ts';
-import { FREE_EXCESS_LENGTH, MAX_EXCESS_LENGTH } from '../../../src/http/items/shown-originals.ts';
+import { LONG_LINE_BYTES, MAX_ROOM_WAIT_MS, MAX_STREAMS } from '../../../src/http/routes/items/batch-admission.ts';
+import { MAX_BATCH_BODIES_BYTES } from '../../../src/http/routes/items/batch-route.ts';
+import {
+  MAX_FIELD_BYTES,
+  MAX_FIELD_VALUES,
+  MAX_FIELDS,
+  MAX_KEY_LENGTH,
+} from '../../../src/http/routes/items/item-body.ts';
+import { MAX_LISTED_BYTES } from '../../../src/http/routes/items/ndjson-results.ts';
+import { MIN_PROGRESS_BYTES } from '../../../src/http/routes/items/ndjson-stream.ts';
+import { FREE_EXCESS_LENGTH, MAX_EXCESS_LENGTH } from '../../../src/http/routes/items/shown-originals.ts';
 import {
   MAX_BATCH_ITEMS,
   MAX_BODY_BYTES,
@@ -12,9 +17,9 @@ import {
   MAX_HELD_RESULTS_BYTES,
   STREAM_IDLE_MS,
   STREAM_UNREAD_MS,
-} from '../../../src/http/limits/limits.ts';
-import { MAX_ZSTD_FRAMES } from '../../../src/http/request/content-coding.ts';
-import { MAX_UNPACKED_BYTES, MAX_UNPACKED_LINES } from '../../../src/http/request/packed-stream.ts';
+} from '../../../src/http/server/limits.ts';
+import { MAX_ZSTD_FRAMES } from '../../../src/http/server/request/content-coding.ts';
+import { MAX_UNPACKED_BYTES, MAX_UNPACKED_LINES } from '../../../src/http/server/request/packed-stream.ts';
 import { MAX_RESTORED_BYTES } from '../../../src/features/sources/item-secrets.ts';
 import { MAX_STORED_BODY_BYTES } from '../../../src/features/sources/original.ts';
 import { bytes, count, DEFAULTS, type LimitGroup, seconds } from './limit.ts';

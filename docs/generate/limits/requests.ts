@@ -1,8 +1,8 @@
 // The limits that hold for every request: those of an instance, and those of nginx in front of it.
-import { FAILURES_BURST, FAILURES_PER_SECOND } from '../../../src/http/access/authentication.ts';
-import * as limits from '../../../src/http/limits/limits.ts';
-import { MAX_BODIES_BYTES, MAX_RESPONSES_BYTES } from '../../../src/http/limits/memory-share.ts';
-import { MAX_KEY_LENGTH } from '../../../src/http/request/request-headers.ts';
+import { FAILURES_BURST, FAILURES_PER_SECOND } from '../../../src/http/admission/access/authentication.ts';
+import * as limits from '../../../src/http/server/limits.ts';
+import { MAX_BODIES_BYTES, MAX_RESPONSES_BYTES } from '../../../src/http/server/memory-share.ts';
+import { MAX_KEY_LENGTH } from '../../../src/http/server/request/request-headers.ts';
 import { readProjectFile } from '../markdown.ts';
 import { bytes, count, type LimitGroup, seconds } from './limit.ts';
 

@@ -1,13 +1,13 @@
 // The limits of the routes that read items, deliver them, and change the configuration.
 import { MAX_ANSWER_LENGTH } from '../../../src/features/history/attempts.ts';
-import { ENDLESS_TIMES, MAX_BODY_BYTES, MAX_LISTED_CLIENTS } from '../../../src/http/limits/limits.ts';
-import { MAX_STATUS_VIEWERS } from '../../../src/http/pages/status-routes.ts';
-import { MAX_LIMIT } from '../../../src/http/request/queries.ts';
-import { HISTORY_PAGE, MAX_HISTORY_PAGE_LENGTH, SETUP_BODY } from '../../../src/http/setup/setup-routes.ts';
-import { MAX_WAIT_MS } from '../../../src/http/subscriptions/pull-routes.ts';
-import { MAX_REPLAYED } from '../../../src/http/subscriptions/replay-span.ts';
-import * as bodies from '../../../src/http/subscriptions/subscription-bodies.ts';
-import { MAX_PULLS } from '../../../src/http/subscriptions/waiting-pulls.ts';
+import { ENDLESS_TIMES, MAX_BODY_BYTES, MAX_LISTED_CLIENTS } from '../../../src/http/server/limits.ts';
+import { MAX_STATUS_VIEWERS } from '../../../src/http/routes/pages/status-routes.ts';
+import { MAX_LIMIT } from '../../../src/http/server/request/queries.ts';
+import { HISTORY_PAGE, MAX_HISTORY_PAGE_LENGTH, SETUP_BODY } from '../../../src/http/routes/setup/setup-routes.ts';
+import { MAX_WAIT_MS } from '../../../src/http/routes/subscriptions/pull-routes.ts';
+import { MAX_REPLAYED } from '../../../src/http/routes/subscriptions/replay-span.ts';
+import * as bodies from '../../../src/http/routes/subscriptions/subscription-bodies.ts';
+import { MAX_PULLS } from '../../../src/http/routes/subscriptions/waiting-pulls.ts';
 import { PAGE_BYTES } from '../../../src/features/items/redis/read/item-list.ts';
 import { MAX_WAITING_LISTINGS } from '../../../src/features/items/redis/read/item-store.ts';
 import { MAX_STORED_LENGTH } from '../../../src/features/setup/entry-rules.ts';

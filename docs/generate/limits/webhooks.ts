@@ -1,12 +1,12 @@
 // The limits of webhooks, filters, templates and searches.
-import { MAX_EVENTS, MAX_TEXT_LENGTH, MAX_TEXTS } from '../../../src/http/events/event-requests.ts';
-import * as tried from '../../../src/http/events/matches-route.ts';
-import { MAX_BODY_BYTES } from '../../../src/http/limits/limits.ts';
-import { MAX_VALUES } from '../../../src/http/subscriptions/subscription-bodies.ts';
-import { MAX_MEMORY_WAIT_MS } from '../../../src/http/webhooks/large-webhooks.ts';
-import { MAX_LENGTH as MAX_SUB_PATH_LENGTH } from '../../../src/http/webhooks/sub-path.ts';
-import { MAX_FORM_FIELDS } from '../../../src/http/webhooks/webhook-body.ts';
-import { MAX_BODIES_BYTES_OF_SOURCE } from '../../../src/http/webhooks/webhook-routes.ts';
+import { MAX_EVENTS, MAX_TEXT_LENGTH, MAX_TEXTS } from '../../../src/http/routes/events/event-requests.ts';
+import * as tried from '../../../src/http/routes/events/matches-route.ts';
+import { MAX_BODY_BYTES } from '../../../src/http/server/limits.ts';
+import { MAX_VALUES } from '../../../src/http/routes/subscriptions/subscription-bodies.ts';
+import { MAX_MEMORY_WAIT_MS } from '../../../src/http/routes/webhooks/large-webhooks.ts';
+import { MAX_LENGTH as MAX_SUB_PATH_LENGTH } from '../../../src/http/routes/webhooks/sub-path.ts';
+import { MAX_FORM_FIELDS } from '../../../src/http/routes/webhooks/webhook-body.ts';
+import { MAX_BODIES_BYTES_OF_SOURCE } from '../../../src/http/routes/webhooks/webhook-routes.ts';
 import { MAX_WEBHOOK_ITEMS } from '../../../src/model/body/json-lines.ts';
 import { MAX_BOUNDARY_LENGTH } from '../../../src/model/body/media-type.ts';
 import { MAX_HEAD_ENTRIES, MAX_HEADS_LENGTH, MAX_PARTS } from '../../../src/model/body/multipart.ts';

@@ -8,15 +8,15 @@ import {
   type FastifyServerOptions,
   LogController,
 } from 'fastify';
-import { withoutPorts } from '../access/trusted-proxy.ts';
+import { withoutPorts } from './trusted-proxy.ts';
 import type { AppDeps, OpsDeps } from '../app-deps.ts';
-import { type Check, installChecks } from '../checks.ts';
-import { limitBodyTime } from '../limits/body-timeout.ts';
-import * as limits from '../limits/limits.ts';
-import { originForm, requestIdOf } from '../request/request-headers.ts';
-import { collectAllowedMethods, hideRareMethod, restoreMethod } from '../response/allowed-methods.ts';
-import { checkUrl, installErrorHandler, renderError } from '../response/error-handler.ts';
-import { checkProtocol, type UnreadableHandler } from '../response/protocol-errors.ts';
+import { type Check, installChecks } from './checks.ts';
+import { limitBodyTime } from './body-timeout.ts';
+import * as limits from './limits.ts';
+import { originForm, requestIdOf } from './request/request-headers.ts';
+import { collectAllowedMethods, hideRareMethod, restoreMethod } from './response/allowed-methods.ts';
+import { checkUrl, installErrorHandler, renderError } from './response/error-handler.ts';
+import { checkProtocol, type UnreadableHandler } from './response/protocol-errors.ts';
 import { installRequestLog, recordRequest } from './request-log.ts';
 import { traceRequests } from './request-trace.ts';
 

@@ -1,9 +1,9 @@
 // Makes nginx send requests to another instance while this one is not ready.
 import type { FastifyRequest } from 'fastify';
 import type { AppDeps } from '../app-deps.ts';
-import type { Check } from '../checks.ts';
-import { attemptIdOf } from '../request/request-headers.ts';
-import { ProblemError } from '../response/problems.ts';
+import type { Check } from './checks.ts';
+import { attemptIdOf } from './request/request-headers.ts';
+import { ProblemError } from './response/problems.ts';
 
 declare module 'fastify' {
   interface FastifyContextConfig {

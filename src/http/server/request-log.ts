@@ -3,8 +3,8 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { PUSH_CALLER } from '../../features/auth/keyring.ts';
 import type { CommonMetrics } from '../../lib/observability/common-metrics.ts';
 import type { Logger } from '../../lib/observability/logger.ts';
-import type { BatchCounts } from '../items/batch-result.ts';
-import type { Problem } from '../response/problems.ts';
+import type { BatchCounts } from '../routes/items/batch-result.ts';
+import type { Problem } from './response/problems.ts';
 import { endTrace } from './request-trace.ts';
 
 declare module 'fastify' {

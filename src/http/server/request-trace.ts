@@ -2,7 +2,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { SaveTrace } from '../../model/save.ts';
 import type { RequestSpan, SpanTracer } from '../../lib/observability/tracing-spans.ts';
-import type { Check } from '../checks.ts';
+import type { Check } from './checks.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {

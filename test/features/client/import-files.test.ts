@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { openText } from '../../../client/cli/import-source.ts';
 import { partAt } from '../../../client/json-parts.ts';
 import { POSTED_MEMBERS } from '../../../client/contract.ts';
-import { newItem } from '../../../src/http/items/item-body.ts';
+import { newItem } from '../../../src/http/routes/items/item-body.ts';
 import { contents, expectRead, type Options, read, utf16 } from '../../support/import-reading.ts';
 
 const LINES = '{"a":1}\n{"a":2}\n';

@@ -1,8 +1,8 @@
 // A null counts as absent, unless that would keep a secret or widen an action. Each field of the API needs a decision here.
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { readSecrets } from '../../../src/http/setup/secrets-body.ts';
-import { readBody, readPause, seekBody } from '../../../src/http/subscriptions/subscription-bodies.ts';
+import { readSecrets } from '../../../src/http/routes/setup/secrets-body.ts';
+import { readBody, readPause, seekBody } from '../../../src/http/routes/subscriptions/subscription-bodies.ts';
 import { openSetupApp } from '../../support/setup-app.ts';
 
 const ATTEMPT = ['durationMs', 'status', 'answer'];

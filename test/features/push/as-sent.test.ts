@@ -8,7 +8,7 @@ import { Webhook } from 'standardwebhooks';
 import { Stripe } from 'stripe';
 import { describe, expect, test } from 'vitest';
 import { urlOf } from '../../../src/http/app.ts';
-import { pulledOriginalOf } from '../../../src/http/subscriptions/pulled-original.ts';
+import { pulledOriginalOf } from '../../../src/http/routes/subscriptions/pulled-original.ts';
 import { spelled, spellingOf } from '../../../src/model/header-case.ts';
 import type { Item } from '../../../src/model/item.ts';
 import { credentialsOf, lackingIn, requestFor } from '../../../src/features/push-request/outgoing-request.ts';

@@ -2,14 +2,14 @@
 import { expectTypeOf, test } from 'vitest';
 import type { z } from 'zod';
 import type * as Client from '../../../client/index.ts';
-import type * as erasure from '../../../src/http/contract/erasure-schemas.ts';
-import type * as events from '../../../src/http/contract/event-schemas.ts';
-import type * as evidence from '../../../src/http/contract/evidence-schemas.ts';
-import type * as items from '../../../src/http/contract/item-schemas.ts';
-import type * as service from '../../../src/http/contract/service-schemas.ts';
-import type * as setup from '../../../src/http/contract/setup-schemas.ts';
-import type * as subscriptions from '../../../src/http/contract/subscription-schemas.ts';
-import type * as traffic from '../../../src/http/contract/traffic-schemas.ts';
+import type * as erasure from '../../../src/http/routes/contract/erasure-schemas.ts';
+import type * as events from '../../../src/http/routes/contract/event-schemas.ts';
+import type * as evidence from '../../../src/http/routes/contract/evidence-schemas.ts';
+import type * as items from '../../../src/http/routes/contract/item-schemas.ts';
+import type * as service from '../../../src/http/routes/contract/service-schemas.ts';
+import type * as setup from '../../../src/http/routes/contract/setup-schemas.ts';
+import type * as subscriptions from '../../../src/http/routes/contract/subscription-schemas.ts';
+import type * as traffic from '../../../src/http/routes/contract/traffic-schemas.ts';
 
 type FieldOf<T, Name> = T extends unknown ? (Name extends keyof T ? T[Name] : never) : never;
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { createConfig, lintFromString } from '@redocly/openapi-core';
 import { describe, expect, test } from 'vitest';
 import { openApiDocument } from '../../../docs/openapi/document.ts';
-import { PROBLEMS } from '../../../src/http/response/problems.ts';
+import { PROBLEMS } from '../../../src/http/server/response/problems.ts';
 import { sharedTestApp } from '../../support/test-app.ts';
 
 const ROOT = new URL('../../../', import.meta.url);

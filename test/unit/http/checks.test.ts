@@ -1,7 +1,7 @@
 // The order of the checks before a route, and how one of them ends a request.
 import Fastify from 'fastify';
 import { expect, onTestFinished, test } from 'vitest';
-import { type Check, installChecks } from '../../../src/http/checks.ts';
+import { type Check, installChecks } from '../../../src/http/server/checks.ts';
 
 const rejects: Check = () => {
   throw Object.assign(new Error('no key'), { statusCode: 401 });

@@ -1,7 +1,7 @@
 // The request that an attempt shows: what the push workers send, and no secret.
 import { describe, expect, test, vi } from 'vitest';
 import type { SentRequest } from '../../../client/index.ts';
-import { pulledOriginalOf } from '../../../src/http/subscriptions/pulled-original.ts';
+import { pulledOriginalOf } from '../../../src/http/routes/subscriptions/pulled-original.ts';
 import { type Item, itemJson } from '../../../src/model/item.ts';
 import type { Prepared } from '../../../src/features/push-request/outgoing-request.ts';
 import type { PulledItem } from '../../../src/features/push-request/pulled-items.ts';

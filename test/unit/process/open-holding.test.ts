@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { lineOf, newHeldFile } from '../../../src/features/holding/held-file.ts';
 import { writeLabel } from '../../../src/features/holding/label.ts';
-import { Turns } from '../../../src/http/overload/turns.ts';
+import { Turns } from '../../../src/http/admission/overload/turns.ts';
 import type { LateWebhook } from '../../../src/model/late-webhook.ts';
 import { senderOf } from '../../../src/model/save.ts';
 import { openHolding } from '../../../src/app/open-holding.ts';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { loadConfig } from '../../../src/app/config.ts';
-import * as limits from '../../../src/http/limits/limits.ts';
+import * as limits from '../../../src/http/server/limits.ts';
 import { commonOptions } from '../../../src/redis/connection/connection-options.ts';
 import { renderNginxConfig } from '../../../stack/nginx-config.ts';
 import { COLLECTOR_FLAGS, SMALL_FLAGS } from '../../../stack/root.ts';
@@ -53,7 +53,7 @@ describe('nginx', () => {
     expect(expressions).toHaveLength(28);
     expect(expressions.filter((line) => line.includes('('))).toEqual([]);
     // Otherwise nginx and the service would use different ids.
-    const [, ids] = /^const REQUEST_ID = \/(.*)\/;$/m.exec(read('src/http/request/request-headers.ts')) ?? [];
+    const [, ids] = /^const REQUEST_ID = \/(.*)\/;$/m.exec(read('src/http/server/request/request-headers.ts')) ?? [];
     expect(expressions.join('\n')).toContain(`"~${ids}" $http_x_request_id;`);
   });
 

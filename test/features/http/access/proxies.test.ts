@@ -2,9 +2,9 @@
 import { createHmac } from 'node:crypto';
 import { describe, expect, test, vi } from 'vitest';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
-import { ProxyWatch } from '../../../../src/http/access/proxy-watch.ts';
+import { ProxyWatch } from '../../../../src/http/admission/access/proxy-watch.ts';
 import type { AppDeps } from '../../../../src/http/app-deps.ts';
-import { verifyKept } from '../../../../src/http/webhooks/accept-kept.ts';
+import { verifyKept } from '../../../../src/http/routes/webhooks/accept-kept.ts';
 import { atOnce } from '../../../../src/lib/slices.ts';
 import { allowedHostsOf } from '../../../../src/app/config.ts';
 import { packWebhook } from '../../../../src/features/sources/kept-webhook.ts';

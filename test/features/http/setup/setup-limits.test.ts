@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { createKey, EMPTY_KEY_FILE, SCOPES } from '../../../../src/features/auth/key-file.ts';
 import { Keyring } from '../../../../src/features/auth/keyring.ts';
-import { SETUP_BODY } from '../../../../src/http/setup/setup-routes.ts';
+import { SETUP_BODY } from '../../../../src/http/routes/setup/setup-routes.ts';
 import { storedReceivers } from '../../../../src/push/stored-entries.ts';
 import { refusal as refusalOfPush } from '../../../../src/push/address-check.ts';
 import { MAX_STORED_LENGTH } from '../../../../src/features/setup/entry-rules.ts';

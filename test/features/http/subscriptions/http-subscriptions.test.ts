@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import { request as httpRequest, type ServerResponse } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { describe, expect, test, vi } from 'vitest';
-import { WaitingPulls } from '../../../../src/http/subscriptions/waiting-pulls.ts';
+import { WaitingPulls } from '../../../../src/http/routes/subscriptions/waiting-pulls.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { itemAt } from '../../../../src/model/item.ts';
 import type { SubscriptionState } from '../../../../src/features/delivery/deliveries.ts';

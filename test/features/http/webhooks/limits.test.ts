@@ -2,7 +2,7 @@
 import { createHmac } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { MAX_FORM_FIELDS } from '../../../../src/http/webhooks/webhook-body.ts';
+import { MAX_FORM_FIELDS } from '../../../../src/http/routes/webhooks/webhook-body.ts';
 import { MAX_WEBHOOK_ITEMS } from '../../../../src/model/body/json-lines.ts';
 import { MAX_HEAD_ENTRIES, MAX_HEADS_LENGTH, MAX_PARTS } from '../../../../src/model/body/multipart.ts';
 import { keyOfRest } from '../../../../src/features/sources/dedup-key.ts';

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { request, type ServerResponse } from 'node:http';
 import { expect, test, vi } from 'vitest';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
-import { PROXY_TIMEOUT_MS } from '../../../../src/http/webhooks/passed-on.ts';
+import { PROXY_TIMEOUT_MS } from '../../../../src/http/routes/webhooks/passed-on.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { itemAt } from '../../../../src/model/item.ts';
 import type { SaveOutcome } from '../../../../src/model/save.ts';

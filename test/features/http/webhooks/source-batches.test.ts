@@ -2,8 +2,8 @@
 import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { BatchAdmission } from '../../../../src/http/items/batch-admission.ts';
-import { checkedElements } from '../../../../src/http/webhooks/webhook-body.ts';
+import { BatchAdmission } from '../../../../src/http/routes/items/batch-admission.ts';
+import { checkedElements } from '../../../../src/http/routes/webhooks/webhook-body.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { atOnce } from '../../../../src/lib/slices.ts';
 import { problemOf } from '../../../support/problem-of.ts';

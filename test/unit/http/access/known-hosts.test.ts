@@ -3,7 +3,7 @@ import { connect } from 'node:http2';
 import { json } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
 import { buildStreamApp } from '../../../../src/http/app.ts';
-import { isKnownHost } from '../../../../src/http/access/known-hosts.ts';
+import { isKnownHost } from '../../../../src/http/admission/access/known-hosts.ts';
 import { load, refusal, SENTINELS } from '../../../support/load-config.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createTestApp, keysFor, sharedTestApp } from '../../../support/test-app.ts';

@@ -1,7 +1,7 @@
 // Which requests of a browser may change a subscription.
 import type { FastifyRequest } from 'fastify';
 import { expect, test } from 'vitest';
-import { rejectOtherWebsites } from '../../../../src/http/access/other-websites.ts';
+import { rejectOtherWebsites } from '../../../../src/http/admission/access/other-websites.ts';
 
 const OURS = 'https://shop.example';
 const host = 'items.example';

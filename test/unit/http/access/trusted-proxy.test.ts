@@ -1,7 +1,7 @@
 // The trusted proxies: addresses, ranges and words in TRUST_PROXY.
 import { BlockList } from 'node:net';
 import { expect, test, vi } from 'vitest';
-import { trustedProxies, withoutPorts } from '../../../../src/http/access/trusted-proxy.ts';
+import { trustedProxies, withoutPorts } from '../../../../src/http/server/trusted-proxy.ts';
 
 test.each<[entries: string[], trusted: string, others: string]>([
   [[], '', '127.0.0.1 10.0.0.1 ::1 0.0.0.0'],

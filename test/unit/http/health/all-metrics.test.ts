@@ -3,7 +3,7 @@ import { Resolver } from 'node:dns/promises';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { buildOpsApp } from '../../../../src/http/app.ts';
-import { ENDLESS_TIMES } from '../../../../src/http/limits/limits.ts';
+import { ENDLESS_TIMES } from '../../../../src/http/server/limits.ts';
 import { Readiness } from '../../../../src/lib/observability/readiness.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { recordedReporting } from '../../../support/reporting.ts';

@@ -1,7 +1,7 @@
 // A batch or stream costs what its size suggests, whatever it has and whatever is stored.
 import { expect, test, vi } from 'vitest';
-import { MAX_FIELD_BYTES } from '../../../../src/http/items/item-body.ts';
-import { MAX_EXCESS_LENGTH } from '../../../../src/http/items/shown-originals.ts';
+import { MAX_FIELD_BYTES } from '../../../../src/http/routes/items/item-body.ts';
+import { MAX_EXCESS_LENGTH } from '../../../../src/http/routes/items/shown-originals.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createTestApp, sharedTestApp } from '../../../support/test-app.ts';
 

@@ -1,7 +1,7 @@
 // POST /v1/items/batch as one JSON body: each item has its own result, in order, and is counted.
 import { describe, expect, test, vi } from 'vitest';
-import { BatchAdmission } from '../../../../src/http/items/batch-admission.ts';
-import { MemoryShare, SMALL_BODY_BYTES } from '../../../../src/http/limits/memory-share.ts';
+import { BatchAdmission } from '../../../../src/http/routes/items/batch-admission.ts';
+import { MemoryShare, SMALL_BODY_BYTES } from '../../../../src/http/server/memory-share.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { itemTokens } from '../../../../src/model/request-token.ts';
 import { problemOf } from '../../../support/problem-of.ts';

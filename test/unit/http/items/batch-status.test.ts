@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { ItemsClient } from '../../../../client/items-client.ts';
 import { urlOf } from '../../../../src/http/app.ts';
-import { STREAM_IDLE_MS } from '../../../../src/http/limits/limits.ts';
+import { STREAM_IDLE_MS } from '../../../../src/http/server/limits.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { LineClient } from '../../../support/line-client.ts';
 import { problemOf } from '../../../support/problem-of.ts';

@@ -1,8 +1,8 @@
 // The scan of JSON text: positions of members, and limits.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { readBatch } from '../../../../src/http/items/item-body.ts';
-import { MAX_BODY_BYTES } from '../../../../src/http/limits/limits.ts';
+import { readBatch } from '../../../../src/http/routes/items/item-body.ts';
+import { MAX_BODY_BYTES } from '../../../../src/http/server/limits.ts';
 import { partsOf } from '../../../../src/model/json/json-scan.ts';
 import { atOnce } from '../../../../src/lib/slices.ts';
 import { anyCharacter } from '../../../support/any-character.ts';

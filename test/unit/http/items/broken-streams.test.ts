@@ -1,7 +1,7 @@
 // A stream that breaks off counts as a failure of its client, because its later lines are not saved.
 import { afterEach, expect, test, vi } from 'vitest';
 import { urlOf } from '../../../../src/http/app.ts';
-import { STREAM_IDLE_MS } from '../../../../src/http/limits/limits.ts';
+import { STREAM_IDLE_MS } from '../../../../src/http/server/limits.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { opened } from '../../../support/ending.ts';
 import { LineClient } from '../../../support/line-client.ts';

@@ -1,7 +1,7 @@
 // The end of the response to a stream.
 import { expect, test } from 'vitest';
-import { NdjsonResults } from '../../../../src/http/items/ndjson-results.ts';
-import { ProblemError } from '../../../../src/http/response/problems.ts';
+import { NdjsonResults } from '../../../../src/http/routes/items/ndjson-results.ts';
+import { ProblemError } from '../../../../src/http/server/response/problems.ts';
 
 test('a stream that gets only totals still learns that further lines were rejected', () => {
   const counts = { saved: 1, replayed: 0, duplicates: 0, failed: 0 };

@@ -7,12 +7,12 @@ import {
   LONG_LINE_BYTES,
   MAX_ROOM_WAIT_MS,
   MIN_LINE_BYTES,
-} from '../../../../src/http/items/batch-admission.ts';
-import type { BatchResult } from '../../../../src/http/items/batch-result.ts';
-import { NdjsonLines, tooLong } from '../../../../src/http/items/ndjson-lines.ts';
-import { NdjsonResults } from '../../../../src/http/items/ndjson-results.ts';
-import { MIN_PROGRESS_BYTES, NdjsonStream } from '../../../../src/http/items/ndjson-stream.ts';
-import { MAX_BODY_BYTES, STREAM_IDLE_MS, STREAM_UNREAD_MS } from '../../../../src/http/limits/limits.ts';
+} from '../../../../src/http/routes/items/batch-admission.ts';
+import type { BatchResult } from '../../../../src/http/routes/items/batch-result.ts';
+import { NdjsonLines, tooLong } from '../../../../src/http/routes/items/ndjson-lines.ts';
+import { NdjsonResults } from '../../../../src/http/routes/items/ndjson-results.ts';
+import { MIN_PROGRESS_BYTES, NdjsonStream } from '../../../../src/http/routes/items/ndjson-stream.ts';
+import { MAX_BODY_BYTES, STREAM_IDLE_MS, STREAM_UNREAD_MS } from '../../../../src/http/server/limits.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { settle } from '../../../support/virtual-clock.ts';
 

@@ -1,6 +1,6 @@
 // Many serializers write null for an optional field that is not set.
 import { expect, test } from 'vitest';
-import { pullBody, readBody } from '../../../../src/http/subscriptions/subscription-bodies.ts';
+import { pullBody, readBody } from '../../../../src/http/routes/subscriptions/subscription-bodies.ts';
 import { openSetupApp } from '../../../support/setup-app.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';
 

@@ -2,7 +2,7 @@
 import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { createKey, EMPTY_KEY_FILE, SCOPES } from '../../../../src/features/auth/key-file.ts';
 import { Keyring } from '../../../../src/features/auth/keyring.ts';
-import { ENDLESS_TIMES } from '../../../../src/http/limits/limits.ts';
+import { ENDLESS_TIMES } from '../../../../src/http/server/limits.ts';
 import { identityOf, identityOfEvent } from '../../../../src/model/content.ts';
 import { itemAt } from '../../../../src/model/item.ts';
 import { expiredItemAt } from '../../../../src/model/item.ts';

@@ -1,6 +1,6 @@
 // A stream whose key is revoked saves nothing more.
 import { beforeEach, expect, test } from 'vitest';
-import { RateLimit } from '../../../../src/http/limits/rate-limit.ts';
+import { RateLimit } from '../../../../src/http/admission/limits/rate-limit.ts';
 import { itemAt } from '../../../../src/model/item.ts';
 import { createTestApp, sharedTestApp } from '../../../support/test-app.ts';
 

@@ -1,6 +1,6 @@
 // The limit on concurrent pulls and streams holds for all clients together, and one client cannot use it up.
 import { expect, test } from 'vitest';
-import { ClientSlots } from '../../../../src/http/limits/client-slots.ts';
+import { ClientSlots } from '../../../../src/http/admission/limits/client-slots.ts';
 
 const takeAll = (slots: ClientSlots, client: string) =>
   Array.from({ length: 20 }, () => slots.take(client)).filter((leave) => leave !== null);

@@ -1,6 +1,6 @@
 // Which bodies and responses count for the memory that slow clients hold.
 import { expect, test, vi } from 'vitest';
-import { MemoryShare } from '../../../../src/http/limits/memory-share.ts';
+import { MemoryShare } from '../../../../src/http/server/memory-share.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';
 

@@ -1,6 +1,6 @@
 // Rate limits: clients, responses and headers.
 import { afterEach, expect, test, vi } from 'vitest';
-import { networkOf, RateLimit } from '../../../../src/http/limits/rate-limit.ts';
+import { networkOf, RateLimit } from '../../../../src/http/admission/limits/rate-limit.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { sources } from '../../../support/source-app.ts';

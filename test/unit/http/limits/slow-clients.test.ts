@@ -8,7 +8,7 @@ import {
   LINGER_MS,
   MAX_BODY_BYTES,
   MAX_CONNECTIONS,
-} from '../../../../src/http/limits/limits.ts';
+} from '../../../../src/http/server/limits.ts';
 import { problemInBody } from '../../../support/problem-of.ts';
 import { chunked, CLOSE, HEAD, holdTimers, parse, post, sharedSocketApp, soon } from '../../../support/raw-socket.ts';
 import { settle } from '../../../support/virtual-clock.ts';

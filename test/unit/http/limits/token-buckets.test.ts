@@ -1,6 +1,6 @@
 // Token buckets: what they remember, and that their memory is bounded.
 import { expect, test } from 'vitest';
-import { TokenBuckets } from '../../../../src/http/limits/token-buckets.ts';
+import { TokenBuckets } from '../../../../src/http/admission/limits/token-buckets.ts';
 
 test.each(['take', 'charge'] as const)('%s remembers at most so many keys, however many there are', (use) => {
   const buckets = new TokenBuckets({ perSecond: 1, burst: 1, maxKeys: 100 });

@@ -1,6 +1,6 @@
 // Which pulls pause while webhooks wait.
 import { expect, test } from 'vitest';
-import { giveWay } from '../../../../src/http/overload/give-way.ts';
+import { giveWay } from '../../../../src/http/admission/overload/give-way.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 
 test.each([

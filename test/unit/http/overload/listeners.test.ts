@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import fastify from 'fastify';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { listenWidely, stopListening } from '../../../../src/http/overload/listeners.ts';
+import { listenWidely, stopListening } from '../../../../src/http/admission/overload/listeners.ts';
 import { Ports } from '../../../../stack/ports.ts';
 
 async function listen(respond = async () => 'ok') {

@@ -1,9 +1,9 @@
 // What senders get while one of them has too much waiting, over real connections.
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Hold } from '../../../../src/features/holding/ports.ts';
-import { Floods } from '../../../../src/http/overload/floods.ts';
-import { senderOfClient, senderOfSource } from '../../../../src/http/overload/senders.ts';
-import { type Sender, Turns } from '../../../../src/http/overload/turns.ts';
+import { Floods } from '../../../../src/http/admission/overload/floods.ts';
+import { senderOfClient, senderOfSource } from '../../../../src/http/admission/overload/senders.ts';
+import { type Sender, Turns } from '../../../../src/http/admission/overload/turns.ts';
 import { sign } from '../../../support/source-app.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 import { createTestApp } from '../../../support/test-app.ts';

@@ -1,7 +1,7 @@
 // A Redis that works, but too slowly for what a source sends.
 import { expect, test, vi } from 'vitest';
 import type { Hold } from '../../../../src/features/holding/ports.ts';
-import { Turns } from '../../../../src/http/overload/turns.ts';
+import { Turns } from '../../../../src/http/admission/overload/turns.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 import { createTestApp } from '../../../support/test-app.ts';
 

@@ -1,8 +1,8 @@
 // Who waits and who is refused. Each iteration of the event loop takes 40 ms here, so the capacity is 800 a second.
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { senderOfClient, senderOfSource } from '../../../../src/http/overload/senders.ts';
-import { type Sender, Turns } from '../../../../src/http/overload/turns.ts';
+import { senderOfClient, senderOfSource } from '../../../../src/http/admission/overload/senders.ts';
+import { type Sender, Turns } from '../../../../src/http/admission/overload/turns.ts';
 import { costOfBytes } from '../../../../src/features/items/fair-queue.ts';
 import { sourceWith } from '../../../support/sources.ts';
 

@@ -3,9 +3,13 @@ import { PassThrough, Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import zlib from 'node:zlib';
 import { expect, test, vi } from 'vitest';
-import { MemoryShare } from '../../../../src/http/limits/memory-share.ts';
-import { MAX_ZSTD_FRAMES, unpack } from '../../../../src/http/request/content-coding.ts';
-import { MAX_UNPACKED_BYTES, MAX_UNPACKED_LINES, unpackedLines } from '../../../../src/http/request/packed-stream.ts';
+import { MemoryShare } from '../../../../src/http/server/memory-share.ts';
+import { MAX_ZSTD_FRAMES, unpack } from '../../../../src/http/server/request/content-coding.ts';
+import {
+  MAX_UNPACKED_BYTES,
+  MAX_UNPACKED_LINES,
+  unpackedLines,
+} from '../../../../src/http/server/request/packed-stream.ts';
 import { decodable } from '../../../support/node-version.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';

@@ -1,7 +1,7 @@
 // The cursors of clients in a space.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cursorsFor } from '../../../../src/http/request/cursors.ts';
+import { cursorsFor } from '../../../../src/http/server/request/cursors.ts';
 
 const PARTITIONS = 3;
 const part = fc.integer({ min: 0, max: 2 ** 48 - 2 });

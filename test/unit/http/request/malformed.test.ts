@@ -1,8 +1,8 @@
 // Invalid JSON or UTF-8 gets its position, in a body and in a line.
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { notJson, notUtf8 } from '../../../../src/http/request/malformed.ts';
-import { readBody, settleBody } from '../../../../src/http/subscriptions/subscription-bodies.ts';
+import { notJson, notUtf8 } from '../../../../src/http/server/request/malformed.ts';
+import { readBody, settleBody } from '../../../../src/http/routes/subscriptions/subscription-bodies.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';
 

@@ -1,6 +1,6 @@
 // The ids that clients and proxies give their requests.
 import { expect, test } from 'vitest';
-import { attemptIdOf, requestIdOf } from '../../../../src/http/request/request-headers.ts';
+import { attemptIdOf, requestIdOf } from '../../../../src/http/server/request/request-headers.ts';
 
 test.each([
   ['of AWS', 'Root=1-67891233-abcdef012345678912345678'],

@@ -2,8 +2,8 @@
 import type { FastifyInstance } from 'fastify';
 import { describe, expect, test } from 'vitest';
 import { buildApp, buildOpsApp, buildStreamApp, urlOf } from '../../../../src/http/app.ts';
-import { escaped, hashSource } from '../../../../src/http/pages/page.ts';
-import { PROBLEMS } from '../../../../src/http/response/problems.ts';
+import { escaped, hashSource } from '../../../../src/http/routes/pages/page.ts';
+import { PROBLEMS } from '../../../../src/http/server/response/problems.ts';
 import { Readiness } from '../../../../src/lib/observability/readiness.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createTestApp, keysFor, sharedTestApp } from '../../../support/test-app.ts';

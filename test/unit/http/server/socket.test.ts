@@ -1,7 +1,7 @@
 // Tests that need a real socket: invalid requests, large bodies, disconnects.
 import { execFileSync } from 'node:child_process';
 import { describe, expect, test, vi } from 'vitest';
-import { MAX_BODY_BYTES, MAX_HEADERS } from '../../../../src/http/limits/limits.ts';
+import { MAX_BODY_BYTES, MAX_HEADERS } from '../../../../src/http/server/limits.ts';
 import { problemInBody } from '../../../support/problem-of.ts';
 import { chunked, CLOSE, holdTimers, parse, post, sharedSocketApp, soon } from '../../../support/raw-socket.ts';
 import { createTestApp } from '../../../support/test-app.ts';

@@ -1,6 +1,6 @@
 // What a worker learns about the source of an item.
 import { expect, test } from 'vitest';
-import { pulledOriginalOf } from '../../../../src/http/subscriptions/pulled-original.ts';
+import { pulledOriginalOf } from '../../../../src/http/routes/subscriptions/pulled-original.ts';
 import { itemAt } from '../../../../src/model/item.ts';
 import { sourceWith } from '../../../support/sources.ts';
 

@@ -3,7 +3,7 @@ import { createHmac } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
 import type { EvidenceStore } from '../../../../src/features/history/store.ts';
-import { MemoryShare, SMALL_BODY_BYTES } from '../../../../src/http/limits/memory-share.ts';
+import { MemoryShare, SMALL_BODY_BYTES } from '../../../../src/http/server/memory-share.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { SourceWatch } from '../../../../src/features/sources/source-watch.ts';
 import { readSeries } from '../../../support/metrics-text.ts';

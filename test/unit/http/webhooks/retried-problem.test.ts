@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
-import { RateLimit } from '../../../../src/http/limits/rate-limit.ts';
+import { RateLimit } from '../../../../src/http/admission/limits/rate-limit.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { sourceTotals } from '../../../../src/app/status-totals.ts';
 import { SENDER_NAMES } from '../../../../src/features/sources/known-entries.ts';

@@ -1,8 +1,8 @@
 // The parts of a list wait for their turns, but not for each other's replies.
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { Turns } from '../../../../src/http/overload/turns.ts';
-import { saveEach } from '../../../../src/http/webhooks/save-each.ts';
+import { Turns } from '../../../../src/http/admission/overload/turns.ts';
+import { saveEach } from '../../../../src/http/routes/webhooks/save-each.ts';
 import { sourceWith } from '../../../support/sources.ts';
 import { createTestApp } from '../../../support/test-app.ts';
 

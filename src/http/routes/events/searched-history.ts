@@ -1,0 +1,54 @@
+// The texts of the delivery history that a client may search: all that a sender, a handler or a worker has written.
+import type { FastifyRequest } from 'fastify';
+import { mayUse } from '../../../features/auth/keyring.ts';
+import { shownChange } from '../../../features/history/differences.ts';
+import type { Note } from '../../../features/history/store.ts';
+import { idOf } from '../../../model/log-id.ts';
+import type { Unreadable } from '../../../features/search/event-log.ts';
+import type { History } from '../../../features/search/history-scan.ts';
+import { spaceIn } from '../../admission/access/authentication.ts';
+import { onlyClientOf } from '../../admission/access/own-items.ts';
+import type { AppDeps } from '../../app-deps.ts';
+import { forbidden } from '../setup/setup-access.ts';
+
+type Deps = Pick<AppDeps, 'evidence' | 'subscriptions'>;
+
+/** Notes outlive their subscription, and a subscription keeps its errors for longer than the notes. So both are read. */
+export function historyFor({ caller }: FastifyRequest, { evidence, subscriptions }: Deps): History {
+  if (onlyClientOf({ caller }) !== undefined)
+    throw forbidden('to search the delivery history, an API key needs the scope items:read');
+  const textsIn = (note: Note): (string | null)[] => {
+    if (note.kind === 'repeat')
+      return note.changes.map(shownChange).flatMap((one) => [one.path, one.saved, one.repeated]);
+    return note.kind === 'attempt' && mayUse(caller, note.subscription) ? [note.error, note.answer] : [];
+  };
+  return async (partition) => {
+    const [noted, all = []] = await Promise.all([
+      evidence.store.withNotes(partition),
+      subscriptions?.deliveries.reasonsIn(partition),
+    ]);
+    const reasons = all.filter(({ subscription }) => mayUse(caller, subscription));
+    const reasonsById = Map.groupBy(reasons, ({ position }) => idOf(position));
+    const positions = [...noted, ...reasons.map(({ position }) => position)];
+    return {
+      positions: [...new Map(positions.map((position) => [idOf(position), position])).values()],
+      async textsOf(some) {
+        const notes = await evidence.store.notesIn(partition, some);
+        return some.map((position, i) => {
+          const stored = reasonsById.get(idOf(position))?.map(({ reason }) => reason) ?? [];
+          return [...new Set([...(notes[i] ?? []).flatMap(textsIn), ...stored])].filter(Boolean).join('\n');
+        });
+      },
+    };
+  };
+}
+
+/** What `historyFor` leaves out for this client. */
+export async function historyGapsFor(request: FastifyRequest, { subscriptions }: Deps): Promise<Unreadable[]> {
+  const { caller } = request;
+  if (subscriptions === null || caller?.subscriptions === undefined) return [];
+  const spaces = [...(await subscriptions.deliveries.spaces())];
+  if (spaces.every(([name, space]) => space !== spaceIn(request) || mayUse(caller, name))) return [];
+  const detail = 'this API key may not read the delivery history of all subscriptions';
+  return [{ sinceMs: 0, untilMs: Date.now(), detail }];
+}

@@ -1,0 +1,75 @@
+// GET /v1/access: what an API key may do. GET /v1/status: the figures of the status page, for the key of an operator.
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { KNOWN_SCOPES, OWN_SCOPE, type Scope, SCOPES } from '../../../features/auth/key-file.ts';
+import { nameIn } from '../../../model/space.ts';
+import { originAt } from '../../../features/notices/console-origin.ts';
+import { isOperator, spaceIn } from '../../admission/access/authentication.ts';
+import { type ProxyDeps, reachedAt } from '../../admission/access/forwarded.ts';
+import type { AppDeps } from '../../app-deps.ts';
+import type * as schemas from '../contract/service-schemas.ts';
+import { ProblemError } from '../../server/response/problems.ts';
+import { whyNotSetup } from '../setup/setup-access.ts';
+import { sendFresh } from './responses.ts';
+
+/** The console needs both routes to say that Redis is away. */
+const config = { worksWithoutStore: true };
+
+/** Whether the request has this scope. Without API keys, it has all. */
+export const hasScope = ({ caller }: FastifyRequest, scope: Scope): boolean => caller?.scopes.has(scope) !== false;
+
+/** The status and the notices name Redis nodes, and the sources and subscriptions of all spaces. */
+export function rejectUnlessOperator(request: FastifyRequest): void {
+  if (isOperator(request)) return;
+  const headers = { 'www-authenticate': 'Bearer realm="items"' };
+  throw new ProblemError('forbidden', 'the status includes all spaces and subscriptions', { headers });
+}
+
+/** Where the client has reached the service, with the path that a proxy removes. */
+export function originOf(request: FastifyRequest, deps: ProxyDeps): string | null {
+  const { host, prefix } = reachedAt(request, deps);
+  const { origin, referer } = request.headers;
+  // The browser knows about TLS even if the proxy does not say.
+  const isSecure =
+    request.protocol === 'https' ||
+    origin?.startsWith('https:') === true ||
+    referer?.startsWith(`https://${host}/`) === true;
+  const found = originAt(host, isSecure);
+  return found && found + prefix;
+}
+
+export function accessRoutes(app: FastifyInstance, deps: AppDeps): void {
+  const { keys, setup, snapshot, notices, publicUrl } = deps;
+  app.get('/v1/access', { config: { ...config, scope: KNOWN_SCOPES } }, async (request, reply) => {
+    const { caller } = request;
+    // The console asks this first.
+    if (isOperator(request)) notices?.reachedAt(originOf(request, deps), 'operator');
+    const has = (scope: Scope): boolean => hasScope(request, scope);
+    return sendFresh<typeof schemas.access>(reply, {
+      needsKey: keys?.areRequired() === true,
+      publicUrl,
+      now: new Date().toISOString(),
+      client: caller && nameIn(caller.client),
+      keyId: caller?.keyId ?? null,
+      space: spaceIn(request) || null,
+      // Without a key, `may.setup` says whether it works from here.
+      scopes: caller === null ? [...SCOPES] : KNOWN_SCOPES.filter(has),
+      subscriptions: caller?.subscriptions === undefined ? null : [...caller.subscriptions],
+      may: {
+        save: has('items:write'),
+        read: has('items:read') || has(OWN_SCOPE),
+        erase: has('items:delete'),
+        deliver: has('items:deliver'),
+        manage: has('subscriptions:manage'),
+        watch: isOperator(request),
+        setup: whyNotSetup(request, { keys, setup }) === null,
+      },
+    });
+  });
+
+  app.get('/v1/status', { config: { ...config, scope: 'subscriptions:manage' } }, async (request, reply) => {
+    rejectUnlessOperator(request);
+    const current = await snapshot();
+    if (current === null) throw new ProblemError('draining', 'this instance is shutting down');
+    return sendFresh<typeof schemas.status>(reply, current);
+  });
+}

@@ -1,0 +1,106 @@
+// What came to the webhook sources of a space, and what was rejected.
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { KEPT_AGE_MS } from '../../../features/rejected/kept-store.ts';
+import { RANGES, type Rejection, type SeriesReading } from '../../../features/history/store.ts';
+import { nameIn } from '../../../model/space.ts';
+import type { Source } from '../../../features/sources/source.ts';
+import { spaceIn } from '../../admission/access/authentication.ts';
+import { onlyClientOf } from '../../admission/access/own-items.ts';
+import type { AppDeps } from '../../app-deps.ts';
+import type * as schemas from '../contract/traffic-schemas.ts';
+import { parseQuery } from '../../server/request/validation.ts';
+import { timeOf } from '../subscriptions/item-history.ts';
+import { checkListOf } from '../webhooks/checks.ts';
+import { keptRoutes } from '../webhooks/kept-routes.ts';
+import type { VerifiedState } from '../webhooks/kept-states.ts';
+import { findSource, noSource } from '../webhooks/webhook-access.ts';
+import { READ_EVIDENCE, READ_OWN_EVIDENCE, sendFresh, trafficOf, trafficQuery, withTime } from './responses.ts';
+import { seriesOf, SourceHealth } from './source-health.ts';
+
+/** The counts and rejections of a source are those of all its senders. */
+const isVisible = (request: FastifyRequest, source?: Source): source is Source =>
+  source !== undefined && (source.space ?? '') === spaceIn(request) && onlyClientOf(request) === undefined;
+
+export function visibleSources(request: FastifyRequest, deps: AppDeps): Source[] {
+  const names = [...new Set(deps.senders().map(nameIn))].toSorted();
+  return names.map((name) => deps.sources.get(name)).filter((source) => isVisible(request, source));
+}
+
+export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
+  const { store } = deps.evidence;
+  const health = new SourceHealth(deps);
+  const named = (request: FastifyRequest): Source => {
+    const source = findSource(request, deps);
+    if (!isVisible(request, source)) throw noSource();
+    return source;
+  };
+
+  app.get('/v1/sources', READ_OWN_EVIDENCE, async (request, reply) => {
+    const sources = visibleSources(request, deps);
+    return sendFresh<typeof schemas.sourceList>(reply, {
+      sources: await Promise.all(sources.map((source) => stateOf(health, source, deps))),
+    });
+  });
+
+  app.get('/v1/sources/:source/rejections', READ_EVIDENCE, async (request, reply) => {
+    const rejections = await store.rejectionsOf(seriesOf(named(request)).name);
+    return sendFresh<typeof schemas.rejectionList>(reply, { rejections: rejections.map(rejectionJson) });
+  });
+
+  app.get('/v1/sources/:source/checks', READ_EVIDENCE, async (request, reply) => {
+    const checks = await store.rejectionsOf(checkListOf(named(request)));
+    return sendFresh<typeof schemas.checkList>(reply, { checks: checks.map(withTime) });
+  });
+
+  app.get('/v1/sources/:source/traffic', READ_EVIDENCE, async (request, reply) => {
+    const { range } = parseQuery(trafficQuery, request.query);
+    return sendFresh<typeof schemas.sourceTraffic>(reply, await trafficOf(store, seriesOf(named(request)), range));
+  });
+
+  keptRoutes(app, deps);
+}
+
+async function stateOf(health: SourceHealth, source: Source, { retention }: AppDeps) {
+  const { points, lastEventMs, rejections, kept, facts: _, ...figures } = await health.read(source);
+  const [lastRejection] = rejections;
+  return {
+    name: source.name,
+    path: `/v1/sources/${source.name}`,
+    ...(source.secretParameter !== null && { tokenParameter: source.secretParameter }),
+    sender: source.senderName,
+    asksFor: source.asksFor,
+    checks: [...new Set(source.signer?.ways.map(({ kind }) => kind))],
+    lastEventAt: timeOf(lastEventMs),
+    expectEverySeconds: source.expectEveryMs && source.expectEveryMs / 1_000,
+    retention: {
+      forgetAfterSeconds: source.forgetAfterMs && source.forgetAfterMs / 1_000,
+      contentSeconds: retention.contentRetentionMs && retention.contentRetentionMs / 1_000,
+      nextErasureAt: timeOf(source.forgetAfterMs && retention.nextErasureMs(source)),
+    },
+    ...figures,
+    savedPerMinute: ratesOf(points, Date.now()),
+    lastRejection: lastRejection === undefined ? null : rejectionJson(lastRejection),
+    kept: keptJson(kept),
+  };
+}
+
+const rejectionJson = ({ acceptedBeforeMs: _before, ...rejection }: Rejection) => withTime(rejection);
+
+const keptJson = ({ count, valid, oldest, notKept }: VerifiedState) => ({
+  count,
+  valid,
+  expiresAt: timeOf(oldest && Math.floor(oldest / 1_000) + KEPT_AGE_MS),
+  notKept: notKept.map(({ firstMs, lastMs, ...rest }) => ({
+    ...rest,
+    firstAt: timeOf(firstMs),
+    lastAt: timeOf(lastMs),
+  })),
+});
+
+/** The last 60 seconds are the current minute, and the rest from the one before. */
+export function ratesOf(points: SeriesReading['points'], nowMs: number): { now: number; peak: number } {
+  const saved = points.map(({ counts }) => counts[0] ?? 0);
+  const { stepMs } = RANGES.hour;
+  const now = Math.round((saved.at(-1) ?? 0) + (saved.at(-2) ?? 0) * (1 - (nowMs % stepMs) / stepMs));
+  return { now, peak: Math.max(now, ...saved) };
+}

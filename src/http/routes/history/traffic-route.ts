@@ -1,0 +1,66 @@
+// GET /v1/traffic: what all sources, clients and subscriptions of an API key have done in an hour, a day or a week.
+import type { FastifyInstance } from 'fastify';
+import { figuresOf, type Points, responseTimesOf } from '../../../features/history/attempt-figures.ts';
+import { type Counts, RANGES, type Series, sumOf } from '../../../features/history/store.ts';
+import { nameIn } from '../../../model/space.ts';
+import { spaceIn } from '../../admission/access/authentication.ts';
+import { onlyClientOf } from '../../admission/access/own-items.ts';
+import type { AppDeps } from '../../app-deps.ts';
+import { visibleClients } from '../clients/client-routes.ts';
+import { postCounts, seriesOfClient } from '../clients/known-clients.ts';
+import { postsOfSpace } from '../clients/post-times.ts';
+import type * as schemas from '../contract/traffic-schemas.ts';
+import { parseQuery } from '../../server/request/validation.ts';
+import { seriesFor, visibleNames } from '../subscriptions/subscription-access.ts';
+import { namedCounts, READ_OWN_EVIDENCE, sendFresh, trafficQuery, withTime } from './responses.ts';
+import { seriesOf } from './source-health.ts';
+import { visibleSources } from './source-routes.ts';
+
+const sumOfAll = (points: readonly (Points[number] | undefined)[]): Counts =>
+  points.reduce<Counts>((sum, point) => sumOf(sum, point?.counts ?? []), []);
+
+const totalOf = ({ name, points }: { readonly name: string; readonly points: Points }) => ({
+  name,
+  ...namedCounts({ kind: 'source' }, sumOfAll(points)),
+});
+
+export function trafficRoute(app: FastifyInstance, deps: AppDeps): void {
+  app.get('/v1/traffic', READ_OWN_EVIDENCE, async (request, reply) => {
+    const { range } = parseQuery(trafficQuery, request.query);
+    const { stepMs, steps } = RANGES[range];
+    const nowMs = Date.now();
+    const read = async (name: string, series: Series) => ({
+      name,
+      points: (await deps.evidence.store.read(series, range, nowMs)).points,
+    });
+    const known = deps.subscriptions;
+    const names = known === null ? [] : [...(await visibleNames(request, known))];
+    const { clients: posting } = await visibleClients(request, deps);
+    const [posts, clients, sources, subscriptions] = await Promise.all([
+      // The response times are those of all clients.
+      onlyClientOf(request) === undefined
+        ? deps.evidence.store.read(postsOfSpace(spaceIn(request)), range, nowMs)
+        : null,
+      Promise.all(posting.map(({ name }) => read(nameIn(name), seriesOfClient(name)))),
+      Promise.all(visibleSources(request, deps).map((source) => read(source.name, seriesOf(source)))),
+      Promise.all(names.map((name) => read(name, seriesFor(request, known?.consumers().get(name) ?? { name })))),
+    ]);
+    return sendFresh<typeof schemas.totals>(reply, {
+      stepSeconds: stepMs / 1_000,
+      points: Array.from({ length: steps }, (_, i) =>
+        withTime({
+          atMs: (Math.floor(nowMs / stepMs) - steps + 1 + i) * stepMs,
+          ...namedCounts({ kind: 'source' }, sumOfAll([...sources, ...clients].map(({ points }) => points[i]))),
+          ...namedCounts({ kind: 'subscription' }, sumOfAll(subscriptions.map(({ points }) => points[i]))),
+          posts: {
+            failed: postCounts(sumOfAll(clients.map(({ points }) => points[i]))).failed,
+            ...responseTimesOf(posts?.points[i]?.attempts),
+          },
+        }),
+      ),
+      sources: sources.map(totalOf),
+      clients: clients.map(({ name, points }) => ({ name, ...postCounts(sumOfAll(points)) })),
+      subscriptions: subscriptions.map(({ name, points }) => ({ name, ...figuresOf(points) })),
+    });
+  });
+}

@@ -1,0 +1,106 @@
+// Results and counts of batches and streams.
+import { type ExpiredItem, type Item, itemJson, itemPieces, joinPieces, withMember } from '../../../model/item.ts';
+import type { SaveOutcome } from '../../../model/save.ts';
+import type { Steps } from '../../../lib/slices.ts';
+import type { Preferences } from '../../server/request/prefer.ts';
+import { type ProblemCode, type ProblemDetail, type ProblemError, PROBLEMS } from '../../server/response/problems.ts';
+import { unsavedProblem } from './save-request.ts';
+
+/** What an import says about a new item. The lists are missing if the API key may not see all subscriptions. */
+export type ImportReport = {
+  /** Only if it is not that of the API key. */
+  readonly space?: string;
+  /** The header in which webhooks of its source have their type. */
+  readonly lacksHeader?: string;
+  readonly subscriptions?: readonly string[];
+  /** Those that take its source, but whose `where` leaves it out. */
+  readonly filteredBy?: readonly string[];
+};
+
+/** The result of one item: the status that a single request would have had, and the item or the problem. */
+export type BatchResult = ImportReport & {
+  readonly status: number;
+  readonly replayed?: true;
+  readonly code?: ProblemCode;
+  /** Of a duplicate or replay, see `SaveOutcome`. */
+  readonly contentDiffers?: boolean | undefined;
+  /** A duplicate by its deduplication key, whose original has no content any more to compare it with. */
+  readonly uncompared?: true;
+  readonly item?: Item | ExpiredItem;
+  /** Replaces the item with `Prefer: return=minimal`, and beyond the limit of shown-originals.ts. */
+  readonly id?: string;
+  readonly detail?: string;
+  readonly errors?: readonly ProblemDetail[];
+  /** Of an imported list, with ids in place of items. */
+  readonly events?: readonly BatchResult[];
+};
+
+export type ItemOutcome = SaveOutcome & Pick<BatchResult, 'uncompared'> & { readonly showsOnlyId?: true };
+
+export function resultOf(outcome: ItemOutcome, form: Preferences): BatchResult {
+  const { lenient } = form;
+  const minimal = form.minimal || outcome.showsOnlyId === true;
+  switch (outcome.kind) {
+    case 'saved':
+      return { status: 201, ...shown(outcome.item, minimal) };
+    case 'replayed':
+      return { status: 201, replayed: true, contentDiffers: outcome.contentDiffers, ...shown(outcome.item, minimal) };
+    case 'duplicate':
+      return {
+        ...(lenient ? { status: 200 } : { status: 409, code: 'duplicate-item' }),
+        contentDiffers: outcome.contentDiffers,
+        ...(outcome.uncompared && { uncompared: true }),
+        ...shown(outcome.item, minimal),
+      };
+    case 'busy':
+    case 'key_reused':
+      return failureResult(unsavedProblem(outcome.kind));
+  }
+}
+
+export function failureResult({ code, message, extras: { errors } }: ProblemError): BatchResult {
+  return { status: PROBLEMS[code].status, code, detail: message, ...(errors && { errors }) };
+}
+
+/** Why the content of an item may not be saved, although the item has not failed. */
+export function doubtOf({ contentDiffers, uncompared }: BatchResult): 'differing' | 'uncompared' | null {
+  return contentDiffers === true ? 'differing' : uncompared === true ? 'uncompared' : null;
+}
+
+/** A failure that passes comes first, so that the client sends the line again. */
+export function listResult(results: readonly BatchResult[]): BatchResult {
+  const events = results.map(({ item, ...rest }) => ({ ...rest, ...(item?.id && { id: item.id }) }));
+  const failures = events.filter(({ status, code }) => status >= 400 && code !== 'duplicate-item');
+  const failure = failures.find(({ status }) => status !== 422) ?? failures[0];
+  return { ...(failure ?? events.find(({ status }) => status === 201) ?? events[0]!), events };
+}
+
+const shown = (item: Item | ExpiredItem, minimal: boolean) => (minimal ? { id: item.id } : { item });
+
+export function resultJson({ item, ...rest }: BatchResult): string {
+  const json = JSON.stringify(rest);
+  return item === undefined ? json : withMember(json, 'item', itemJson(item));
+}
+
+/** The results as JSON, with commas between them. */
+export function* joinedResults(results: readonly BatchResult[], before = '', after = ''): Steps<Buffer> {
+  const pieces: (string | Buffer)[] = [before];
+  for (const [index, { item, ...rest }] of results.entries()) {
+    const json = (index === 0 ? '' : ',') + JSON.stringify(rest);
+    if (item === undefined) pieces.push(json);
+    else pieces.push(`${json.slice(0, -1)},"item":`, ...itemPieces(item), '}');
+    yield;
+  }
+  pieces.push(after);
+  return joinPieces(pieces);
+}
+
+export type BatchCounts = {
+  readonly saved: number;
+  readonly replayed: number;
+  readonly duplicates: number;
+  /** How many of the duplicates and replays have `contentDiffers` or `uncompared`. Missing if there are none. */
+  readonly differing?: number;
+  readonly uncompared?: number;
+  readonly failed: number;
+};

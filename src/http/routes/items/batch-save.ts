@@ -1,0 +1,349 @@
+// Saves the items of one batch or stream independently.
+import { oldFormsIn } from '../../../features/old-digests/forms.ts';
+import type { FastifyRequest } from 'fastify';
+import pLimit from 'p-limit';
+import { MAX_WEBHOOK_ITEMS } from '../../../model/body/json-lines.ts';
+import {
+  contentDiffersSoon,
+  formInSlices,
+  type Identity,
+  identityOf,
+  identityOfEvent,
+  lengthOf,
+  type NewItem,
+  prepareIdentity,
+} from '../../../model/content.ts';
+import { ServiceFailure } from '../../../model/errors.ts';
+import type { Item } from '../../../model/item.ts';
+import { prepareOriginal, withPoster } from '../../../model/original.ts';
+import { itemTokens } from '../../../model/request-token.ts';
+import type { SaveOutcome, SaveRequest, Waiter } from '../../../model/save.ts';
+import { inSpace } from '../../../model/space.ts';
+import type { SaveMetricOutcome } from '../../../lib/observability/metrics.ts';
+import { giveTurn, inSlices, type Steps } from '../../../lib/slices.ts';
+import { importedItem, importedList } from '../../../features/sources/imported-item.ts';
+import { insteadOf } from '../../../features/sources/same-event.ts';
+import type { Source } from '../../../features/sources/source-file.ts';
+import type { WebhookItem } from '../../../features/sources/webhook-items.ts';
+import type { AppDeps } from '../../app-deps.ts';
+import { senderOfClient } from '../../admission/overload/senders.ts';
+import type { Preferences } from '../../server/request/prefer.ts';
+import { toProblem } from '../../server/response/error-handler.ts';
+import { ProblemError } from '../../server/response/problems.ts';
+import { eventsToSave, formToSave, storedEvent, storedPost } from '../../../features/old-digests/lookups.ts';
+import { PART_EVENTS } from '../webhooks/save-each.ts';
+import {
+  type BatchCounts,
+  type BatchResult,
+  doubtOf,
+  failureResult,
+  type ImportReport,
+  type ItemOutcome,
+  listResult,
+  resultOf,
+} from './batch-result.ts';
+import type { BatchStatus } from './batch-status.ts';
+import type { LineFormat, SentItem } from './item-body.ts';
+import { readRequestIds, rejectIfNew, submitItem, unsavedProblem, visibleTo } from './save-request.ts';
+import { keptLengthOf, ShownOriginals } from './shown-originals.ts';
+import { shownOutcome } from '../webhooks/shown-item.ts';
+
+/** What an import adds to a stream. */
+export type Importing = {
+  readonly isDryRun: boolean;
+  readonly noDelivery: boolean;
+  readonly lines: LineFormat;
+  readonly reportOn: (item: Item) => Steps<ImportReport>;
+};
+
+export type BatchSaveOptions = {
+  readonly mode: 'batch' | 'stream';
+  readonly form: Preferences;
+  /** The number of the request's first item, see `itemTokens`. */
+  readonly first: number;
+  /** The webhook source whose events these items are; null if they belong to the client. */
+  readonly events: Source | null;
+  readonly importing?: Importing | undefined;
+  readonly status: BatchStatus;
+};
+
+const COUNTED_AS: Partial<Record<SaveMetricOutcome, 'saved' | 'replayed' | 'duplicates'>> = {
+  saved: 'saved',
+  replayed: 'replayed',
+  duplicate: 'duplicates',
+};
+
+/** Keeps the tokens of the events of a list apart from those of other lines. */
+const NUMBERS_PER_EVENT = 2 ** 32;
+
+const LARGE_EVENT_LENGTH = 65_536;
+
+type Outcome = (ItemOutcome & { readonly report?: ImportReport }) | Error;
+type Read<T> = (one: T) => Promise<SentItem>;
+
+/** Lookups in place of saves, of all requests. Each can bring a large original. */
+const lookups = pLimit(64);
+
+export class BatchSave {
+  readonly counts: { -readonly [Name in keyof BatchCounts]: BatchCounts[Name] } = {
+    saved: 0,
+    replayed: 0,
+    duplicates: 0,
+    failed: 0,
+  };
+  /** The first unexpected error, for the log line. */
+  bug: Error | null = null;
+  /** Whether an item of a stream waits because its client is over the rate limit. */
+  isDelayed = false;
+  readonly #deps: AppDeps;
+  readonly #request: FastifyRequest;
+  readonly #options: BatchSaveOptions;
+  readonly #source: string;
+  readonly #sender: string;
+  readonly #tokenOf: ReturnType<typeof itemTokens>;
+  #nextNumber: number;
+  /** Items are read one after the other, so that they keep their order although each can pause. */
+  readonly #unread: (() => Promise<void>)[] = [];
+  /** The events of lists, which must not flood the save queue. */
+  readonly #unsaved: Promise<BatchResult>[] = [];
+  readonly #originals = new ShownOriginals();
+  /** The number of occurrences of each item in a batch. */
+  readonly #times = new Map<string, number>();
+
+  /** Throws a `bad-request` problem if the Idempotency-Key is invalid. */
+  constructor(request: FastifyRequest, deps: AppDeps, options: BatchSaveOptions) {
+    this.#request = request;
+    this.#deps = deps;
+    this.#options = options;
+    const ids = readRequestIds(request, deps);
+    const { events, first } = options;
+    this.#source = events === null ? ids.source : inSpace(events.space, events.name);
+    // A stream keeps the queue filled, and must not stop the other requests of its client.
+    this.#sender = `${senderOfClient(request).key}${options.mode === 'stream' ? ' stream' : ''}`;
+    this.#tokenOf = itemTokens(ids);
+    this.#nextNumber = first;
+  }
+
+  /** Saves the next items, and resolves with their results. `read` returns an item or throws its problem. */
+  save<T>(sent: Iterable<T>, read: Read<T>): Promise<readonly BatchResult[]> {
+    const { rateLimit, clients } = this.#deps;
+    const { events, importing } = this.#options;
+    const { promise, resolve } = Promise.withResolvers<readonly BatchResult[]>();
+    const results: BatchResult[] = [];
+    const first = this.#nextNumber;
+    // This loop counts as one.
+    let running = 1;
+    const finish = (): void => {
+      if (--running > 0) return;
+      if (events === null && importing?.isDryRun !== true) clients.answered(this.#request, results);
+      resolve(results);
+    };
+    for (const one of sent) {
+      running++;
+      const number = this.#nextNumber++;
+      const answer = (result: BatchResult): void => {
+        results[number - first] = result;
+        finish();
+      };
+      const begin = (): void => this.#inOrder(() => this.#begin(one, read, number, answer));
+      const waitMs = rateLimit?.charge(this.#request) ?? 0;
+      // Slow down streams. A batch is charged afterwards.
+      this.isDelayed = waitMs > 0 && this.#options.mode === 'stream';
+      if (this.isDelayed) void rateLimit?.pause(waitMs).then(begin);
+      else begin();
+    }
+    finish();
+    return promise;
+  }
+
+  #inOrder(begin: () => Promise<void>): void {
+    if (this.#unread.push(begin) === 1) void this.#beginAll();
+  }
+
+  async #beginAll(): Promise<void> {
+    for (let begin; (begin = this.#unread[0]) !== undefined; this.#unread.shift()) {
+      const turn = giveTurn();
+      if (turn !== undefined) await turn;
+      await begin();
+    }
+  }
+
+  /** Resolves when the item is submitted. Never rejects. */
+  async #begin<T>(one: T, read: Read<T>, number: number, answer: (result: BatchResult) => void): Promise<void> {
+    const { events, importing } = this.#options;
+    const waiter = (outcome: Outcome): void => answer(this.#resultOf(outcome));
+    try {
+      if (this.#deps.keys?.isStillValid(this.#request.caller) === false)
+        throw new ProblemError('unauthorized', 'this API key is no longer valid');
+      const item = await read(one);
+      if (events !== null && item.problem !== undefined) throw item.problem;
+      if (events?.items && importing !== undefined) return await this.#split(item, events, number, answer);
+      if (events !== null) return await this.#submitEvent(await this.#imported(events, item), number, waiter);
+      const { source = this.#source } = item;
+      await prepareIdentity(item, source);
+      await prepareOriginal(item);
+      if (item.problem === undefined) return this.#submit(item, number, waiter);
+      this.#lookUp(() => rejectIfNew(item, source, this.#deps))
+        .then(() => this.#submit(item, number, waiter))
+        .catch((error: Error) => this.#reject(error, waiter));
+    } catch (error) {
+      this.#reject(error as Error, waiter);
+    }
+  }
+
+  /** One that has waited for as long as a save may take is not begun. */
+  #lookUp<Result>(lookUp: () => Promise<Result>): Promise<Result> {
+    const { nowMs, saveDeadlineMs } = this.#deps;
+    const deadlineMs = nowMs() + saveDeadlineMs;
+    return lookups(() => {
+      if (nowMs() > deadlineMs) throw new ServiceFailure('overloaded', 'too many lookups wait');
+      return lookUp();
+    });
+  }
+
+  /** Resolves when all events of the line are submitted. */
+  async #split(item: SentItem, source: Source, number: number, answer: (result: BatchResult) => void): Promise<void> {
+    const list = await inSlices(importedList(source, item, item.sentHeaders, oldFormsIn(this.#deps.store)));
+    if (list !== null && list.length > MAX_WEBHOOK_ITEMS)
+      throw new ProblemError(
+        'validation-failed',
+        `the list has more than ${MAX_WEBHOOK_ITEMS} events; import its elements as items`,
+      );
+    const results: Promise<BatchResult>[] = [];
+    const first = list?.events.next().value ?? (await this.#imported(source, item));
+    let [event] = await eventsToSave([first], this.#source, this.#deps);
+    // Another event stands for the whole list, which an earlier release has saved as one text.
+    const further = event === first ? list?.events : undefined;
+    for (let index = 0; event !== undefined; event = further?.next().value, index++) {
+      if (this.#unsaved.length >= Math.min(PART_EVENTS, this.#deps.admission.batchWindow)) await this.#unsaved.shift();
+      if (index > 0) this.#deps.rateLimit?.charge(this.#request);
+      await giveTurn();
+      const { promise, resolve } = Promise.withResolvers<BatchResult>();
+      await this.#submitEvent(event, number + index * NUMBERS_PER_EVENT, (outcome) => resolve(this.#resultOf(outcome)));
+      results.push(promise);
+      this.#unsaved.push(promise);
+      // An event with a large envelope takes as much memory as all others in the queue.
+      if (keptLengthOf(event.item) > LARGE_EVENT_LENGTH && list !== null) await promise;
+    }
+    void Promise.all(results).then((all) => answer(list === null ? all[0]! : listResult(all)));
+  }
+
+  #imported(source: Source, item: SentItem): Promise<WebhookItem> {
+    const steps = importedItem(source, item, item.sentHeaders, oldFormsIn(this.#deps.store));
+    return formInSlices(lengthOf(item.content), steps);
+  }
+
+  async #submitEvent(event: WebhookItem, number: number, waiter: Waiter): Promise<void> {
+    if (event.lacksKey) {
+      const detail = 'the item lacks what the dedupKey of the source needs; give it a dedupKey of its own';
+      return this.#reject(new ProblemError('validation-failed', detail), waiter);
+    }
+    await prepareIdentity(event.item, this.#source);
+    const { caller } = this.#request;
+    // An old form has no request, which would mark it as an event.
+    const submit = (item: NewItem): void =>
+      this.#submit(
+        { ...(caller === null ? item : withPoster(item, caller.client)), isEvent: true },
+        number,
+        waiter,
+        event.item,
+      );
+    if (event.earlier.length === 0) return submit(event.item);
+    formToSave(event, this.#source, this.#deps)
+      .then(submit)
+      .catch((error: Error) => this.#reject(error, waiter));
+  }
+
+  /** For an item that does not reach the save queue. */
+  #reject(error: Error, waiter: Waiter): void {
+    const outcome = error instanceof ProblemError ? 'invalid' : 'failed';
+    if (this.#options.importing?.isDryRun !== true)
+      this.#deps.metrics.itemSaves.inc({ outcome, mode: this.#options.mode });
+    waiter(error);
+  }
+
+  /** `present` is the event of which `sent` is a form. */
+  #submit(sent: SentItem, number: number, respond: (outcome: Outcome) => void, present?: NewItem): void {
+    const { mode, form, importing, events } = this.#options;
+    const { source = this.#source } = sent;
+    const item = importing?.noDelivery === true ? withoutDelivery(sent) : sent;
+    const isEvent = item.original !== undefined || sent.isEvent === true;
+    const waiter: Waiter = (result) => {
+      const shown =
+        result instanceof Error
+          ? result
+          : visibleTo(this.#request.caller, shownOutcome(result, this.#deps.sources), isEvent ? undefined : item);
+      const outcome = sent.details.dedupKey === undefined ? shown : ofKeyed(shown);
+      if (outcome instanceof Error) return respond(outcome);
+      const limited = form.minimal ? outcome : this.#originals.within(outcome, item);
+      if (importing === undefined || (outcome.kind !== 'saved' && outcome.kind !== 'replayed')) return respond(limited);
+      inSlices(importing.reportOn(outcome.item)).then((report) => respond({ ...limited, report }), respond);
+    };
+    const instead = present && insteadOf(events ?? undefined, item, present);
+    if (importing?.isDryRun === true)
+      return void this.#lookUp(() => foreseen({ item, instead }, source, isEvent, this.#deps)).then(waiter, waiter);
+    const identity = isEvent ? identityOfEvent(item, source) : identityOf(item, source);
+    // In a stream, the token depends on the number of the line. In a batch, it depends on how often the item occurred
+    // before, so a retry may change the order.
+    const byNumber = this.#tokenOf(number);
+    const token = mode === 'stream' ? byNumber : this.#tokenOf(this.#count(identity));
+    const formerToken = mode === 'stream' ? undefined : byNumber.token;
+    submitItem(
+      { identity, item, source, sender: this.#sender, token, formerToken, instead, mode },
+      this.#request,
+      this.#deps,
+      waiter,
+    );
+  }
+
+  /** Counts an item, and returns how often it occurred before. */
+  #count({ hex }: Identity): number {
+    const times = this.#times.get(hex) ?? 0;
+    this.#times.set(hex, times + 1);
+    return times;
+  }
+
+  #resultOf(result: Outcome): BatchResult {
+    const { form, importing, status } = this.#options;
+    if (!(result instanceof Error)) {
+      status.add('item' in result ? null : unsavedProblem(result.kind));
+      const shown = resultOf(result, form);
+      this.counts[COUNTED_AS[result.kind] ?? 'failed']++;
+      const doubt = doubtOf(shown);
+      if (doubt !== null) this.counts[doubt] = (this.counts[doubt] ?? 0) + 1;
+      return importing === undefined ? shown : importResult(shown, result.report);
+    }
+    this.counts.failed++;
+    if (!(result instanceof ServiceFailure || result instanceof ProblemError)) this.bug ??= result;
+    const problem = toProblem(result);
+    status.add(problem);
+    return failureResult(problem);
+  }
+}
+
+const ofKeyed = (result: Outcome): Outcome =>
+  'item' in result && 'contentExpired' in result.item ? { ...result, uncompared: true } : result;
+
+const withoutDelivery = (item: NewItem): NewItem => ({ ...item, details: { ...item.details, noDelivery: true } });
+
+/** The outcome that a save would have now. A new item has no id. */
+async function foreseen(
+  { item, instead }: Pick<SaveRequest, 'item' | 'instead'>,
+  source: string,
+  isEvent: boolean,
+  deps: AppDeps,
+): Promise<SaveOutcome> {
+  const found = await (isEvent ? storedEvent(item, source, deps.store) : storedPost(item, source, deps));
+  if (found === null) return { kind: 'saved', item: { ...item, id: '', source, createdAt: '' } };
+  const duplicate = {
+    kind: 'duplicate',
+    item: found,
+    contentDiffers: 'contentExpired' in found ? undefined : await contentDiffersSoon(item, found),
+  } as const;
+  const other = instead?.(duplicate) ?? null;
+  return other === null ? duplicate : foreseen(other, source, isEvent, deps);
+}
+
+function importResult({ id, ...result }: BatchResult, report: ImportReport | undefined): BatchResult {
+  return { ...result, ...(id && { id }), ...report };
+}

@@ -1,0 +1,63 @@
+// Formats the results of a stream: one for each line, or only those that need attention, and totals.
+import { onOneLine } from '../../../model/item.ts';
+import type { ProblemError } from '../../server/response/problems.ts';
+import { type BatchCounts, type BatchResult, doubtOf, failureResult, resultJson } from './batch-result.ts';
+
+/** The size limit of listed results, over 5,000 of them. Each kind has its own, so that none crowds out another. */
+export const MAX_LISTED_BYTES = 1_048_576;
+
+export class NdjsonResults {
+  #number: number;
+  #bytesLeft: number;
+  #isCut: boolean;
+  readonly #listed: string[] = [];
+  readonly #listedBytes = { failed: 0, differing: 0, uncompared: 0 };
+  #unlisted = 0;
+
+  /** `firstNumber` is that of the first line. After `maxBytes` of results, only failures and doubts are listed. */
+  constructor(firstNumber: number, maxBytes: number) {
+    this.#number = firstNumber;
+    this.#bytesLeft = maxBytes;
+    this.#isCut = maxBytes === 0;
+  }
+
+  /** The text for the results of the next lines. */
+  add(results: readonly BatchResult[]): string {
+    let text = '';
+    for (const result of results) {
+      this.#isCut ||= this.#bytesLeft <= 0;
+      if (!this.#isCut) {
+        const line = `${onOneLine(resultJson(result))}\n`;
+        this.#bytesLeft -= line.length;
+        text += line;
+      } else {
+        this.#list(result);
+      }
+      this.#number++;
+    }
+    return text;
+  }
+
+  /** The end of the response: failures, why further lines were rejected, and totals. */
+  end(counts: BatchCounts, fault: ProblemError | null): string {
+    return `${this.failures(fault)}${this.#isCut ? `${JSON.stringify(this.totals(counts))}\n` : ''}`;
+  }
+
+  /** The results that `add` has put aside, and why further lines were rejected. */
+  failures(fault: ProblemError | null): string {
+    return `${this.#listed.join('')}${fault === null ? '' : `${JSON.stringify(failureResult(fault))}\n`}`;
+  }
+
+  totals(counts: BatchCounts): BatchCounts & { readonly unlisted?: number } {
+    return { ...counts, ...(this.#unlisted > 0 && { unlisted: this.#unlisted }) };
+  }
+
+  #list(result: BatchResult): void {
+    const kind = result.status >= 400 && result.code !== 'duplicate-item' ? 'failed' : doubtOf(result);
+    if (kind === null) return;
+    const text = `${JSON.stringify({ number: this.#number, ...result, item: undefined })}\n`;
+    this.#listedBytes[kind] += text.length;
+    if (this.#listedBytes[kind] > MAX_LISTED_BYTES) this.#unlisted++;
+    else this.#listed.push(text);
+  }
+}

@@ -1,0 +1,125 @@
+// What all routes that save have in common: the request to the save queue, and the records of its outcome.
+import type { FastifyRequest } from 'fastify';
+import { type Caller, readsOnlyOwn } from '../../../features/auth/keyring.ts';
+import type { NewItem } from '../../../model/content.ts';
+import { hiddenItem, isSavedBy, withoutOrigin } from '../../../model/item.ts';
+import type { RequestToken } from '../../../model/request-token.ts';
+import type { SaveOutcome, SaveRequest, StoredOutcome, Waiter } from '../../../model/save.ts';
+import type { SAVE_MODES, SaveMetricOutcome } from '../../../lib/observability/metrics.ts';
+import { audit } from '../../admission/access/audit.ts';
+import { sourceOf } from '../../admission/access/authentication.ts';
+import type { AppDeps } from '../../app-deps.ts';
+import { attemptIdOf, idempotencyKeyOf } from '../../server/request/request-headers.ts';
+import { ProblemError } from '../../server/response/problems.ts';
+import { saveTraceOf } from '../../server/request-trace.ts';
+import { storedPost } from '../../../features/old-digests/lookups.ts';
+import type { SentItem } from './item-body.ts';
+
+/** The client and the ids that identify a retry. Throws a `bad-request` problem for an invalid header. */
+export function readRequestIds(request: FastifyRequest, deps: AppDeps) {
+  return {
+    source: sourceOf(request.caller),
+    idempotencyKey: idempotencyKeyOf(request.headers),
+    attemptId: proxyAttemptOf(request, deps),
+  };
+}
+
+/** The id of this request for all retries of the proxy, or undefined. */
+export function proxyAttemptOf({ socket, headers }: FastifyRequest, { isTrustedProxy }: AppDeps): string | undefined {
+  // A connection that has ended has no address. The proxy may have given up on it, and its retry must find the same id.
+  // Other clients gain nothing by that: they get no response, and their own retry does not count as one.
+  const address = socket.remoteAddress;
+  return address === undefined || isTrustedProxy(address) ? attemptIdOf(headers) : undefined;
+}
+
+/** Throws the problem of an item that cannot be saved, unless it is saved already. */
+export async function rejectIfNew(item: SentItem, source: string, deps: AppDeps): Promise<void> {
+  if (item.problem !== undefined && (await storedPost(item, source, deps)) === null) throw item.problem;
+}
+
+/**
+ * The outcome as this client may see it: without `items:read`, it learns nothing about those who saved a duplicate first.
+ * `sent` is the item of the request, if it is the client's own and no event of a source.
+ */
+export function visibleTo<Outcome extends SaveOutcome>(
+  caller: Caller | null,
+  outcome: Outcome,
+  sent?: NewItem,
+): Outcome | StoredOutcome {
+  if (outcome.kind !== 'duplicate' || caller === null || caller.scopes.has('items:read')) return outcome;
+  const { item } = outcome;
+  const isOwn = 'contentExpired' in item ? sent?.details.dedupKey !== undefined : isSavedBy(item, caller.client);
+  if (isOwn) return outcome;
+  if (readsOnlyOwn(caller.scopes)) return { kind: 'duplicate', item: hiddenItem(sent?.content) };
+  return 'contentExpired' in item ? outcome : { ...outcome, item: withoutOrigin(item) };
+}
+
+export const outcomeOf = (result: SaveOutcome | Error): SaveMetricOutcome =>
+  result instanceof Error ? 'failed' : result.kind;
+
+/** One item of a request. */
+type ItemToSave = Pick<
+  SaveRequest,
+  'identity' | 'item' | 'source' | 'sender' | 'formerToken' | 'isWithdrawn' | 'instead' | 'trace'
+> & {
+  readonly token: RequestToken;
+  readonly mode: (typeof SAVE_MODES)[number];
+  /** The name of a webhook source. */
+  readonly client?: string;
+};
+
+/** Saves the item of a request, and records its outcome. Throws `ServiceFailure`. */
+export async function saveItem(toSave: ItemToSave, request: FastifyRequest, deps: AppDeps): Promise<SaveOutcome> {
+  const { promise, resolve } = Promise.withResolvers<SaveOutcome | Error>();
+  submitItem({ ...toSave, trace: saveTraceOf(request) }, request, deps, resolve);
+  const result = await promise;
+  request.trace?.saved();
+  const { identity, client } = toSave;
+  request.saveLog = {
+    outcome: outcomeOf(result),
+    digest: identity.hex,
+    ...(client !== undefined && { source: client }),
+  };
+  if (result instanceof Error) throw result;
+  return result;
+}
+
+/** Gives an item to the save queue, and records its outcome in the metrics and the audit log. Batches and streams call this directly. */
+export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: AppDeps, waiter: Waiter): void {
+  const { identity, item, source, sender, formerToken, isWithdrawn, instead, trace, mode, client } = toSave;
+  const { token, tokenKind } = toSave.token;
+  const { submit, nowMs, metrics, auditLog } = deps;
+  const startedMs = nowMs();
+  const deadlineMs = startedMs + deps.saveDeadlineMs;
+  submit(
+    { identity, item, source, sender, token, tokenKind, formerToken, deadlineMs, isWithdrawn, instead, trace },
+    (result) => {
+      // Whoever has taken the item over records it.
+      if (isWithdrawn?.() === true) return waiter(result);
+      const outcome = outcomeOf(result);
+      if (auditLog !== null) {
+        const itemId = 'item' in result ? result.item.id : undefined;
+        audit(auditLog, request, { digest: identity.hex, outcome, client, event: 'save', itemId });
+      }
+      metrics.itemSaves.inc({ outcome, mode });
+      metrics.itemSaveDuration.observe({ outcome }, (nowMs() - startedMs) / 1_000);
+      if (outcome === 'duplicate' || outcome === 'replayed') noteDifferences(result, item, deps);
+      if (mode !== 'source' && 'item' in result) deps.clients.examine(request, item, result);
+      waiter(result);
+    },
+  );
+}
+
+export function noteDifferences(
+  result: SaveOutcome | Error,
+  sent: ItemToSave['item'],
+  { evidence }: Pick<AppDeps, 'evidence'>,
+): void {
+  if ('contentDiffers' in result && result.contentDiffers === true && !('contentExpired' in result.item))
+    evidence.recorder.repeated(result.item, sent);
+}
+
+export const unsavedProblem = (kind: 'busy' | 'key_reused'): ProblemError =>
+  kind === 'busy'
+    ? new ProblemError('save-in-progress', 'another request is saving this item')
+    : new ProblemError('idempotency-key-reused', 'this Idempotency-Key was used for another item');

@@ -1,0 +1,31 @@
+// POST …/content: the content of a large item that a push worker has pulled without it.
+import type { FastifyInstance } from 'fastify';
+import { requestOf } from '../../../model/original.ts';
+import { spaceOf } from '../../../model/space.ts';
+import { readReceipt } from '../../../features/delivery/receipt.ts';
+import type { AppDeps, SubscriptionDeps } from '../../app-deps.ts';
+import { bodyOf, jsonPieces } from '../../server/response/long-response.ts';
+import { ProblemError } from '../../server/response/problems.ts';
+import { shownItem } from '../webhooks/shown-item.ts';
+import { isOfPushWorker } from './pulled-original.ts';
+import { consumerOf } from './subscription-access.ts';
+import { contentBody, readBody } from './subscription-bodies.ts';
+
+export function contentRoute(app: FastifyInstance, deps: SubscriptionDeps & Pick<AppDeps, 'sources'>): void {
+  const { deliveries } = deps;
+  app.post('/v1/subscriptions/:name/content', { config: { scope: 'items:deliver' } }, async (request, reply) => {
+    const { name, push, space = '' } = consumerOf(request, deps);
+    const { receipt, part, hasWaited } = readBody(contentBody, request.body);
+    const proven = push && readReceipt(receipt, name, await deliveries.receiptSecret());
+    if (!proven) throw new ProblemError('not-found', 'the receipt is not that of a push of this subscription');
+    app.responseShare.rejectWhenFull();
+    const item = hasWaited && (await deliveries.isPaused(name)) ? null : await deliveries.read(name, proven.attempt);
+    void reply.header('cache-control', 'no-store');
+    // A receipt outlives its subscription, whose name can then be used in another space.
+    if (item === null || spaceOf(item.source) !== space) return reply.code(204).send();
+    const isAsStored = part !== 'item' && push?.as === 'original' && isOfPushWorker(request, deps);
+    const shown = isAsStored ? item : shownItem(item, deps.sources);
+    const body = part === 'item' ? bodyOf(reply, jsonPieces(shown)) : requestOf(shown).body;
+    return reply.type('application/octet-stream').send(body);
+  });
+}

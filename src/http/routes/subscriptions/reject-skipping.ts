@@ -1,0 +1,22 @@
+// A replay is meant to deliver more, but it also moves the position of a subscription forward.
+import type { AppDeps, SubscriptionDeps } from '../../app-deps.ts';
+import { ProblemError } from '../../server/response/problems.ts';
+import { countMatches } from './count-matches.ts';
+
+type Deps = Pick<AppDeps & SubscriptionDeps, 'store' | 'deliveries' | 'consumers' | 'partitions'>;
+
+/** Throws a problem if a seek to this time could skip an item that the subscription wants, and `ServiceFailure`. */
+export async function rejectSkipping(name: string, endMs: number, deps: Deps, isWanted: () => boolean): Promise<void> {
+  const { unread = 0, behindOrderKey = 0, oldestUnfinishedMs = null } = (await deps.deliveries.state(name)) ?? {};
+  if (unread + behindOrderKey === 0 || oldestUnfinishedMs === null || oldestUnfinishedMs >= endMs) return;
+  // The state also counts items that the filter leaves out, and those of other spaces.
+  const consumer = deps.consumers().get(name);
+  const options = { endMs, most: 1 };
+  const found =
+    consumer && (await countMatches(consumer, oldestUnfinishedMs, deps.store, deps.partitions(), isWanted, options));
+  if (found?.matching === 0 && found.untilMs === null && isWanted()) return;
+  throw new ProblemError(
+    'subscription-in-use',
+    'undelivered items from before this time could be skipped; give the replay an end with until (--until), or skip them with acceptLoss (--accept-loss)',
+  );
+}
