@@ -22,7 +22,9 @@ test.each(['keeper', 'archiver', 'push'])('%s loads no route of the API', (progr
   const loaded = loadedBy(`${program}/main.ts`);
   expect(loaded).toContain('http/routes/health/health-app.ts');
   expect(
-    loaded.filter((name) => /^http\/(?:app\.ts|(?:events|evidence|items|setup|subscriptions|webhooks)\/)/.test(name)),
+    loaded.filter((name) =>
+      /^http\/(?:app\.ts|routes\/(?:events|history|items|setup|subscriptions|webhooks)\/)/.test(name),
+    ),
   ).toEqual([]);
 });
 
