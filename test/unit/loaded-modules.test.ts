@@ -1,6 +1,6 @@
 // What the programs and the client load. The linter holds the directions of imports, see oxlint.config.ts.
 import { globSync, readFileSync } from 'node:fs';
-import { dirname, join, posix } from 'node:path';
+import { join, posix } from 'node:path';
 import { expect, test } from 'vitest';
 
 const SRC = join(import.meta.dirname, '../../src');
