@@ -82,14 +82,15 @@ function detailsJson(details: ItemDetails): string {
 export const withMember = (json: string, name: string, value: string): string =>
   `${json.slice(0, -1)},"${name}":${value}}`;
 
+const LINE_SEPARATORS = { '\u0085': '\\u0085', '\u2028': '\\u2028', '\u2029': '\\u2029' };
+
 /** JSON without line breaks. CR and LF only occur between its tokens, the other three in strings; many clients split there. */
-export const onOneLine = (json: string): string =>
-  /[\r\n\u0085\u2028\u2029]/.test(json)
-    ? json
-        .replaceAll(/[\r\n]+/g, ' ')
-        .replaceAll('\u0085', '\\u0085')
-        .replaceAll('\u2028', '\\u2028')
-        .replaceAll('\u2029', '\\u2029')
-    : json;
+export function onOneLine(json: string): string {
+  if (!/[\r\n\u0085\u2028\u2029]/.test(json)) return json;
+  // Not `replaceAll`, which takes more time and memory for each match.
+  let line = json.split(/[\r\n]+/).join(' ');
+  for (const [character, escape] of Object.entries(LINE_SEPARATORS)) line = line.split(character).join(escape);
+  return line;
+}
 
 const timeText = (ms: number): string => new Date(ms).toISOString();

@@ -1,6 +1,6 @@
 // Reads segments for an instance, in limited memory and time. A name always has the same bytes, so nothing cached gets stale.
 import { LRUCache } from 'lru-cache';
-import pLimit from 'p-limit';
+import pLimit, { type LimitFunction } from 'p-limit';
 import { inTime, TooLate } from '../../../lib/object-store/in-time.ts';
 import { type FileReader, openSegment } from './file-reader.ts';
 import type { FileStore } from '../../../lib/object-store/file-store.ts';
@@ -19,6 +19,8 @@ const READS_AT_ONCE = 16;
 /** Only a large item makes a block so large. */
 const LARGE_BLOCK_BYTES = 2 * 1024 * 1024;
 const LARGE_READS_AT_ONCE = 3;
+/** An item of control bytes is six times as long in its line. Such blocks are read one at a time. */
+const HUGE_BLOCK_BYTES = 16 * 1024 * 1024;
 
 type Load<T> = () => Promise<T>;
 
@@ -38,6 +40,7 @@ export class SegmentCache {
   readonly #files: FileStore;
   readonly #turns = pLimit(READS_AT_ONCE);
   readonly #largeTurns = pLimit(LARGE_READS_AT_ONCE);
+  readonly #hugeTurns = pLimit(1);
   readonly #readers = loadingCache<FileReader<AboutSegment>>(CACHED_TABLES, () => 0);
   readonly #blocks = loadingCache<Line[]>(CACHE_BYTES, (lines) =>
     lines.reduce((sum, { bytes }) => sum + bytes.length + 200, 0),
@@ -55,7 +58,7 @@ export class SegmentCache {
       ({ last }, i, all) => isAfter(last, range.after) && isAfter(range.last, all[i - 1]?.last ?? segment.after),
     );
     for (const block of order === 'asc' ? blocks : blocks.toReversed()) {
-      const turns = block.size > LARGE_BLOCK_BYTES ? this.#largeTurns : this.#turns;
+      const turns = this.#turnsFor(block.size);
       const all = await this.#cached(this.#blocks, `${segment.name} ${block.at}`, () => reader.lines(block), turns);
       const lines = all.filter(({ id }) => isIn(id, range));
       yield order === 'asc' ? lines : lines.toReversed();
@@ -65,6 +68,11 @@ export class SegmentCache {
   async keys(segment: Segment): Promise<readonly ItemKey[]> {
     const reader = await this.#open(segment);
     return this.#cached(this.#keys, segment.name, () => reader.keys());
+  }
+
+  #turnsFor(blockBytes: number): LimitFunction {
+    if (blockBytes > HUGE_BLOCK_BYTES) return this.#hugeTurns;
+    return blockBytes > LARGE_BLOCK_BYTES ? this.#largeTurns : this.#turns;
   }
 
   #open(segment: Segment): Promise<FileReader<AboutSegment>> {
