@@ -129,7 +129,8 @@ export class Body {
     this.#parts = boundary === null ? null : yield* partsOf(this.text, boundary);
     if (this.#parts === null || typeof this.#parts === 'string') return (this.#fields = null);
     const fields = new Map<string, Part['value'][]>();
-    for (const { name, value } of this.#parts) fields.set(name, [...(fields.get(name) ?? []), value]);
+    for (const { name, value } of this.#parts)
+      if (fields.get(name)?.push(value) === undefined) fields.set(name, [value]);
     return (this.#fields = fields);
   }
 
