@@ -24,19 +24,38 @@ const FEATURES = [
   'sources',
   'delivery',
   'history',
-  'rejected',
   'search',
   'setup',
   'archive',
   'old-digests',
   'holding',
   'site',
+  'intake',
+  'rejected',
   'erasure',
+  'sender-health',
   'notices',
   'push-request',
 ];
 /** The same within src/redis. */
 const REDIS_PARTS = ['connection', 'masters', 'confirm', 'data', 'checks'];
+/** The same within src/http, and within its two upper parts. */
+const HTTP_PARTS = ['server', 'admission', 'routes'];
+const ADMISSION_PARTS = ['limits', 'access', 'rejections', 'overload'];
+/** `contract` is outside this order: it describes the routes, and they import only its types. */
+const ROUTE_GROUPS = [
+  'common',
+  'pages',
+  'health',
+  'items',
+  'clients',
+  'webhooks',
+  'events',
+  'subscriptions',
+  'setup',
+  'history',
+  'notices',
+];
 
 const WITHOUT_REDIS = new Set(['lib', 'model', 'features', 'http', 'push']);
 
@@ -72,6 +91,14 @@ function ofFeature(feature: string): OxlintOverride[] {
   return [forbid(`features/${feature}`, ...bans, REDIS), forbid(`features/${feature}/redis`, ...bans)];
 }
 
+function ofHttpPart(part: string, folders: readonly string[] = []): OxlintOverride[] {
+  const bans = [...bansOf('http'), ...after(HTTP_PARTS, part)];
+  return [
+    forbid(`http/${part}`, ...bans),
+    ...folders.map((folder) => forbid(`http/${part}/${folder}`, ...bans, ...after(folders, folder))),
+  ];
+}
+
 export default defineConfig({
   plugins: ['typescript', 'import', 'node', 'promise', 'unicorn', 'vitest'],
   categories: { correctness: 'error', suspicious: 'error' },
@@ -96,6 +123,9 @@ export default defineConfig({
   overrides: [
     ...LAYERS.map((layer) => forbid(layer, ...bansOf(layer))),
     ...FEATURES.flatMap(ofFeature),
+    ...ofHttpPart('server'),
+    ...ofHttpPart('admission', ADMISSION_PARTS),
+    ...ofHttpPart('routes', ROUTE_GROUPS),
     ...REDIS_PARTS.map((part) => forbid(`redis/${part}`, ...bansOf('redis'), ...after(REDIS_PARTS, part))),
     {
       files: ['src/**'],

@@ -17,7 +17,7 @@ import {
   subscriptionTraffic,
   totals,
 } from '../../src/http/routes/contract/traffic-schemas.ts';
-import { trafficQuery } from '../../src/http/routes/history/responses.ts';
+import { trafficQuery } from '../../src/http/routes/common/responses.ts';
 import { acceptBody } from '../../src/http/routes/webhooks/kept-routes.ts';
 import { ATTEMPT_FIGURES, ITEM, jsonOf } from './examples.ts';
 import { BODY_CODES } from './item-operations.ts';

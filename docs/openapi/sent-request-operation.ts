@@ -2,7 +2,7 @@
 import type { ZodOpenApiPathsObject } from 'zod-openapi';
 import { sentRequest } from '../../src/http/routes/contract/evidence-schemas.ts';
 import { itemId } from '../../src/http/routes/contract/item-schemas.ts';
-import { sentRequestQuery } from '../../src/http/routes/history/sent-request-route.ts';
+import { sentRequestQuery } from '../../src/http/routes/subscriptions/sent-request-route.ts';
 import { HIDDEN } from '../../src/features/push-request/written-secrets.ts';
 import { ITEM } from './examples.ts';
 import { problemResponses } from './problem-responses.ts';

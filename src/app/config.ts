@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { z } from 'zod';
 import { EncodingError } from '../lib/json-file/decode-text.ts';
 import { noFile } from '../lib/json-file/json-file.ts';
-import { trustedProxies } from '../http/server/trusted-proxy.ts';
+import { trustedProxies } from '../lib/trusted-proxy.ts';
 import type { StoreAccess, StoreTarget } from '../redis/connection/connection-options.ts';
 import type { Site } from '../features/site/site-watch.ts';
 import { SAFE_FORGET_AFTER_MS, SECRET_SETTINGS, settingsSchema } from './settings.ts';

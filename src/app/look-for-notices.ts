@@ -2,8 +2,8 @@
 import { seriesOf } from '../features/history/attempts.ts';
 import { readMark } from '../features/history/marks.ts';
 import type { EvidenceStore } from '../features/history/store.ts';
-import type { ClientHealth } from '../http/routes/clients/client-health.ts';
-import type { SourceHealth } from '../http/routes/history/source-health.ts';
+import type { ClientHealth } from '../features/sender-health/client-health.ts';
+import type { SourceHealth } from '../features/sender-health/source-health.ts';
 import { endingOf, type Seen } from '../features/notices/endings.ts';
 import type { ReporterDeps } from '../features/notices/reporter.ts';
 import type { Readiness } from '../lib/observability/readiness.ts';

@@ -5,26 +5,30 @@ import { Holding } from '../features/holding/holding.ts';
 import { LIMITS } from '../features/holding/holding-place.ts';
 import type { Hold, HoldingState, HoldingStore } from '../features/holding/ports.ts';
 import { WriteThread } from '../features/holding/write-thread.ts';
-import type { AppDeps } from '../http/app-deps.ts';
 import { HAND_IN } from '../http/admission/overload/senders.ts';
-import { type LateSaveDeps, saveLater } from '../http/routes/webhooks/late-save.ts';
-import { PART_EVENTS } from '../http/routes/webhooks/save-each.ts';
+import { type LateSaveDeps, saveLater } from '../features/intake/late-save.ts';
+import { PART_EVENTS } from '../features/intake/save-each.ts';
 import { costOfBytes } from '../features/items/fair-queue.ts';
 import type { MetricSet } from '../lib/observability/metric-set.ts';
 import { waitAtMost } from '../lib/timeout.ts';
+import type { Readiness } from '../lib/observability/readiness.ts';
+import type { Logger } from '../lib/observability/logger.ts';
+import type { Turns } from '../http/admission/overload/turns.ts';
 
 /** A place that hangs delays the start no longer. */
 const PREPARE_MS = 2_000;
 const HELD_TOO_LONG = 'webhooks were held for longer than FORGET_AFTER, so some of their events may now be saved twice';
 const NO_THREAD = 'the thread that writes held webhooks has failed, so holding is slower while this instance is busy';
 
-type Needs = Pick<AppDeps, 'readiness' | 'logger' | 'turns'> &
-  LateSaveDeps & {
-    /** The holding place. */
-    readonly files: FileStore | undefined;
-    readonly holdingStore: HoldingStore;
-    readonly forgetAfterMs?: number | undefined;
-  };
+type Needs = LateSaveDeps & {
+  readonly readiness: Readiness;
+  readonly logger: Logger;
+  readonly turns: Turns;
+  /** The holding place. */
+  readonly files: FileStore | undefined;
+  readonly holdingStore: HoldingStore;
+  readonly forgetAfterMs?: number | undefined;
+};
 
 type HandedIn = (webhooks: number, sinceMs: number) => void;
 

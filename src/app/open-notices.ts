@@ -1,6 +1,5 @@
 // Starts the reporter of notices.
-import type { AppDeps } from '../http/app-deps.ts';
-import { saveConfirmed } from '../model/save.ts';
+import { saveConfirmed, type Submit } from '../model/save.ts';
 import { originAt } from '../features/notices/console-origin.ts';
 import { Reporter, type ReporterDeps, ROUND_MS } from '../features/notices/reporter.ts';
 import type { OutageCause } from '../features/status/outage-cause.ts';
@@ -8,17 +7,23 @@ import { problemsOfSubscription, webhooksHeld } from '../features/status/problem
 import { redisUnavailable } from '../features/status/redis-problems.ts';
 import type { SubscriptionCounts } from '../features/status/report.ts';
 import { sourceRejected } from '../features/status/source-problems.ts';
+import type { Readiness } from '../lib/observability/readiness.ts';
+import type { Logger } from '../lib/observability/logger.ts';
+import type { SourceWatch } from '../features/sources/source-watch.ts';
 import type { Config } from './config.ts';
 
 /** Longer than one failed ping. */
 const SILENT_STORE_MS = 2_000;
 
-type Needs = Pick<ReporterDeps, 'store' | 'consumers' | 'look'> &
-  Pick<AppDeps, 'readiness' | 'logger' | 'submit' | 'sourceWatch'> & {
-    readonly counts: () => readonly SubscriptionCounts[];
-    readonly outageCause: OutageCause;
-    readonly heldWebhooks: () => number;
-  };
+type Needs = Pick<ReporterDeps, 'store' | 'consumers' | 'look'> & {
+  readonly readiness: Readiness;
+  readonly logger: Logger;
+  readonly submit: Submit;
+  readonly sourceWatch: SourceWatch;
+  readonly counts: () => readonly SubscriptionCounts[];
+  readonly outageCause: OutageCause;
+  readonly heldWebhooks: () => number;
+};
 
 export function openNotices(config: Config, needs: Needs): Reporter {
   const { ALLOWED_HOSTS: hosts = [], PUBLIC_URL, SAVE_DEADLINE_MS } = config;

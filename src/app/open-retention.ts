@@ -3,7 +3,6 @@ import type { EventEmitter } from 'node:events';
 import { erasureLate } from '../features/erasure/retention/problems.ts';
 import { Retention, type RetentionDeps } from '../features/erasure/retention/retention.ts';
 import type { Rule } from '../features/erasure/retention/schedule.ts';
-import type { SourceRetention } from '../http/app-deps.ts';
 import { formatItemId } from '../model/log-id.ts';
 import { inSpace } from '../model/space.ts';
 import type { AuditLog } from '../lib/observability/audit-log.ts';
@@ -11,6 +10,7 @@ import type { Logger } from '../lib/observability/logger.ts';
 import type { Readiness } from '../lib/observability/readiness.ts';
 import { PollLoop } from '../lib/poll-loop.ts';
 import type { Source } from '../features/sources/source.ts';
+import type { SourceRetention } from '../features/erasure/retention/ports.ts';
 import type { BothOrigins } from './both-origins.ts';
 
 const ROUND_MS = 60_000;

@@ -3,8 +3,6 @@ import { correctedCuts } from '../features/site/cut-notes.ts';
 import type { FileStore } from '../lib/object-store/file-store.ts';
 import { inTime } from '../lib/object-store/in-time.ts';
 import type { HoldingStore } from '../features/holding/ports.ts';
-import type { AppDeps } from '../http/app-deps.ts';
-import type { ItemHistory } from '../http/server/request/cursors.ts';
 import { ServiceFailure } from '../model/errors.ts';
 import { NO_ID } from '../model/log-id.ts';
 import { PollLoop } from '../lib/poll-loop.ts';
@@ -14,6 +12,10 @@ import { type Cut, readCuts } from '../features/site/site-files.ts';
 import { SiteSurvey } from '../features/site/site-survey.ts';
 import { type Role, ROLES, type SiteStore, SiteWatch } from '../features/site/site-watch.ts';
 import { lagSecondsIn, type SiteProblem, siteProblemsIn } from '../features/site/standby-lag.ts';
+import type { ItemHistory } from '../model/ports.ts';
+import type { Readiness } from '../lib/observability/readiness.ts';
+import type { Logger } from '../lib/observability/logger.ts';
+import type { Metrics } from '../lib/observability/metrics.ts';
 import { type Config, siteOf } from './config.ts';
 
 const CUTS_MS = 10_000;
@@ -42,7 +44,10 @@ export type OpenSite = {
   close(): void;
 };
 
-type Needs = Pick<AppDeps, 'readiness' | 'metrics' | 'logger'> & {
+type Needs = {
+  readonly readiness: Readiness;
+  readonly metrics: Metrics;
+  readonly logger: Logger;
   readonly store: SiteStore;
   /** The holding place. */
   readonly files: FileStore | undefined;
@@ -127,7 +132,7 @@ export function openSite(config: Config, { store, files, readiness, metrics, log
   };
 }
 
-export function addSiteGauges(set: AppDeps['metrics']['set'], role: () => Role, lagSeconds: () => number | null): void {
+export function addSiteGauges(set: Metrics['set'], role: () => Role, lagSeconds: () => number | null): void {
   set.gauge('site_role', '1 for the role that this site has. Only with SITE.', { role: ROLES }, (gauge) => {
     for (const one of ROLES) gauge.set({ role: one }, one === role() ? 1 : 0);
   });

@@ -1,12 +1,10 @@
 // Composition root: opens what the service needs, wires it, and closes it in reverse order. `start` has three parts: the files,
 // the store with what works on it, and the servers.
 import { pushMarkOf } from '../features/auth/keyring.ts';
-import { trustedProxies } from '../http/server/trusted-proxy.ts';
-import { buildApp, buildOpsApp, buildStreamApp, urlOf } from '../http/app.ts';
-import type { AppDeps } from '../http/app-deps.ts';
+import { trustedProxies } from '../lib/trusted-proxy.ts';
+import { type AppDeps, buildApp, buildOpsApp, buildStreamApp, urlOf } from '../http/app.ts';
 import { ENDLESS_TIMES } from '../http/server/limits.ts';
 import { RateLimit } from '../http/admission/limits/rate-limit.ts';
-import type { LocalPull } from '../http/routes/subscriptions/pull-routes.ts';
 import { listenWidely, stopListening } from '../http/admission/overload/listeners.ts';
 import type { Logger } from '../lib/observability/logger.ts';
 import { createMetrics, type Metrics } from '../lib/observability/metrics.ts';
@@ -19,6 +17,7 @@ import type { StoreHooks } from '../features/items/redis/save/save-store.ts';
 import { CONNECTIONS } from './store.ts';
 import { EventFinder } from '../features/search/event-finder.ts';
 import { latestSnapshots } from '../features/status/snapshots.ts';
+import type { LocalPull } from '../features/push-request/pulled-items.ts';
 import { allowedHostsOf, type Config, ConfigError } from './config.ts';
 import type { Running } from './entry.ts';
 import { readErasureStatus } from './erasure-status.ts';

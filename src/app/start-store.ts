@@ -4,12 +4,12 @@ import { EventEmitter } from 'node:events';
 import { performance as ofProcess } from 'node:perf_hooks';
 import { ANONYMOUS } from '../features/auth/key-file.ts';
 import { ProxyWatch } from '../http/admission/access/proxy-watch.ts';
-import { ClientHealth } from '../http/routes/clients/client-health.ts';
+import { ClientHealth } from '../features/sender-health/client-health.ts';
 import { ClientWatch } from '../http/routes/clients/client-watch.ts';
-import { SourceHealth } from '../http/routes/history/source-health.ts';
-import { BatchAdmission } from '../http/routes/items/batch-admission.ts';
+import { SourceHealth } from '../features/sender-health/source-health.ts';
+import { BatchAdmission } from '../http/admission/limits/batch-admission.ts';
 import { Floods } from '../http/admission/overload/floods.ts';
-import type { LateSaveDeps } from '../http/routes/webhooks/late-save.ts';
+import type { LateSaveDeps } from '../features/intake/late-save.ts';
 import { systemClock } from '../model/ports.ts';
 import { SaveQueue } from '../features/items/save-queue.ts';
 import { sourceCalled } from '../model/space.ts';
@@ -142,7 +142,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     { store, clock: systemClock, random: Math.random, observer: observeSaves(metrics) },
     { maxPendingSaves: config.MAX_PENDING_SAVES, maxBusyMs: config.LOCK_WAIT_MS },
   );
-  const saving: LateSaveDeps = {
+  const saving = {
     submit: (request, waiter) => queue.submit(request, waiter),
     admission: new BatchAdmission(config.MAX_PENDING_SAVES),
     saveDeadlineMs: config.SAVE_DEADLINE_MS,
@@ -153,7 +153,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     auditLog: files.auditLog,
     evidence,
     metrics,
-  };
+  } satisfies LateSaveDeps;
   const turns = openTurns(queue, recorder);
   const holdingStore = site?.holdingIn(store.holding) ?? store.holding;
   const forgetAfterMs = config.FORGET_AFTER;

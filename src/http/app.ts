@@ -1,12 +1,12 @@
 // Builds the HTTP applications from their dependencies. Does not listen or read settings.
 import fastify, { type FastifyInstance, type FastifyServerOptions } from 'fastify';
-import { authenticate } from './admission/access/authentication.ts';
-import { installCors } from './admission/access/cors.ts';
+import type { SpanTracer } from '../lib/observability/tracing-spans.ts';
+import { authenticate, type AuthenticationDeps } from './admission/access/authentication.ts';
+import { type CorsOrigins, installCors } from './admission/access/cors.ts';
 import { keepPathInHeaders } from './admission/access/forwarded.ts';
 import { checkHost } from './admission/access/known-hosts.ts';
-import { keepLocal } from './admission/access/local-only.ts';
-import type { AppDeps, OpsDeps, StatusDeps } from './app-deps.ts';
-import { clientRoutes } from './routes/clients/client-routes.ts';
+import { keepLocal, type LocalOnlyDeps } from './admission/access/local-only.ts';
+import { type ClientRouteDeps, clientRoutes } from './routes/clients/client-routes.ts';
 import { recordMisdirectedPosts } from './routes/clients/misdirected-posts.ts';
 import { recordPostTimes } from './routes/clients/post-times.ts';
 import { eventRoutes } from './routes/events/event-routes.ts';
@@ -22,17 +22,17 @@ import { feedRoute } from './routes/items/feed-route.ts';
 import { itemRoutes } from './routes/items/item-routes.ts';
 import { saveRoute } from './routes/items/save-route.ts';
 import { installResponseShare, limitBodies } from './server/memory-share.ts';
-import { limitRate } from './admission/limits/rate-limit.ts';
-import { noticeRoutes } from './routes/notices/notice-routes.ts';
-import { installFrontDoor } from './admission/overload/front-door.ts';
+import { limitRate, type RateLimit } from './admission/limits/rate-limit.ts';
+import { type NoticeRouteDeps, noticeRoutes } from './routes/notices/notice-routes.ts';
+import { type FrontDoorDeps, installFrontDoor } from './admission/overload/front-door.ts';
 import { consoleRoutes, fontRoutes } from './routes/pages/console-routes.ts';
 import { documentRoutes } from './routes/pages/document-routes.ts';
 import { manualRoutes } from './routes/pages/manual-routes.ts';
 import { problemPages } from './routes/pages/problem-pages.ts';
-import { statusRoutes } from './routes/pages/status-routes.ts';
+import { type StatusRouteDeps, statusRoutes } from './routes/pages/status-routes.ts';
 import { parseJsonBodies } from './server/request/body-parser.ts';
 import { checkParameters } from './server/request/known-parameters.ts';
-import { prepare, serverOptions } from './server/base-app.ts';
+import { prepare, type ServerDeps, serverOptions } from './server/base-app.ts';
 import { leaveToNextInstance } from './server/next-instance.ts';
 import { offerStreamAddress } from './server/stream-address.ts';
 import { lookAgainForNames } from './routes/setup/look-again.ts';
@@ -40,11 +40,44 @@ import { setupRoutes } from './routes/setup/setup-routes.ts';
 import { subscriptionRoutes } from './routes/subscriptions/subscription-routes.ts';
 import { recordWrongMethods, unreadableWebhooks } from './routes/webhooks/early-rejections.ts';
 import { originalRoutes } from './routes/webhooks/original-routes.ts';
-import { routedUrl } from './routes/webhooks/sub-path.ts';
+import { routedUrl } from './server/request/sub-path.ts';
 import { webhookRoutes } from './routes/webhooks/webhook-routes.ts';
-import { withholdingSecrets } from './routes/withholding.ts';
+import { withholdingSecrets } from './routes/common/withholding.ts';
+import type { ProxyWatch } from './admission/access/proxy-watch.ts';
+import type { ItemRouteDeps } from './routes/items/deps.ts';
+import type { WebhookRouteDeps } from './routes/webhooks/deps.ts';
+import type { EventRouteDeps } from './routes/events/deps.ts';
+import type { SubscriptionRouteDeps } from './routes/subscriptions/deps.ts';
+import type { SetupRouteDeps } from './routes/setup/deps.ts';
+import type { HistoryRouteDeps } from './routes/history/deps.ts';
 
 export { urlOf } from './server/base-app.ts';
+
+/** What this file and the checks before the routes need. */
+type ClientAppDeps = ServerDeps &
+  AuthenticationDeps &
+  LocalOnlyDeps &
+  FrontDoorDeps & {
+    readonly proxyWatch: ProxyWatch;
+    /** Null turns rate limits off. */
+    readonly rateLimit: RateLimit | null;
+    readonly corsOrigins: CorsOrigins;
+    /** Null turns tracing off. */
+    readonly tracer: SpanTracer | null;
+    /** Whether this application serves /metrics. Otherwise `buildOpsApp` does, on its own port. */
+    readonly servesMetrics: boolean;
+  };
+
+export type AppDeps = ClientAppDeps &
+  ItemRouteDeps &
+  WebhookRouteDeps &
+  EventRouteDeps &
+  SubscriptionRouteDeps &
+  SetupRouteDeps &
+  HistoryRouteDeps &
+  ClientRouteDeps &
+  NoticeRouteDeps &
+  StatusRouteDeps;
 
 /** Every application for clients. */
 async function prepareForClients(app: FastifyInstance, deps: AppDeps): Promise<() => void> {
@@ -119,8 +152,8 @@ export async function buildStreamApp(deps: AppDeps): Promise<FastifyInstance> {
 
 /** Builds the application for metrics, health checks and the status page on their own port. */
 export function buildOpsApp(
-  deps: OpsDeps,
-  status?: StatusDeps & { readonly targets?: readonly MetricsTarget[] | undefined },
+  deps: ServerDeps,
+  status?: StatusRouteDeps & { readonly targets?: readonly MetricsTarget[] | undefined },
 ): Promise<FastifyInstance> {
   return buildHealthApp({ ...deps, ...status }, (app) => {
     if (status === undefined) return;

@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { Identity, NewItem } from './content.ts';
 import type { FailureCode } from './errors.ts';
 import type { ExpiredItem, Item } from './item.ts';
-import type { ItemPosition, StreamPosition } from './log-id.ts';
+import type { ItemPosition, LogId, StreamPosition } from './log-id.ts';
 import type { SaveRequest } from './save.ts';
 
 /**
@@ -263,4 +263,12 @@ export const systemClock: Clock = {
   nowMs: () => performance.now(),
   delay: (ms) => setTimeout(ms),
   afterArrivals: (work) => void setImmediate(work),
+};
+
+/** The takeovers that have led to the items of this site. */
+export type ItemHistory = {
+  /** Stands for the last one: 8 hexadecimal digits, or empty before the first. */
+  readonly mark: string;
+  /** For each partition, the last id that both histories have. Throws `ServiceFailure` while that is unknown. */
+  sharedWith(mark: string): (partition: number) => LogId;
 };

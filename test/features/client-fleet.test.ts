@@ -2,10 +2,10 @@
 import { expect, test, vi } from 'vitest';
 import type { KeyRecord } from '../../src/features/auth/key-file.ts';
 import { Recorder } from '../../src/features/history/recorder.ts';
-import { ClientHealth } from '../../src/http/routes/clients/client-health.ts';
-import { KnownClients, seriesOfClient } from '../../src/http/routes/clients/known-clients.ts';
-import type { AppDeps } from '../../src/http/app-deps.ts';
+import { ClientHealth } from '../../src/features/sender-health/client-health.ts';
+import { KnownClients, seriesOfClient } from '../../src/features/sender-health/known-clients.ts';
 import { PartitionScript } from '../../src/redis/data/script.ts';
+import type { AppDeps } from '../../src/http/app.ts';
 import { atEnd } from '../support/ending.ts';
 import { openTestStore } from '../support/open-store.ts';
 

@@ -2,7 +2,6 @@
 import { createHmac } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { AppDeps } from '../../src/http/app-deps.ts';
 import { identityOfEvent, type NewItem } from '../../src/model/content.ts';
 import { parseItemId } from '../../src/model/log-id.ts';
 import { saveConfirmed } from '../../src/model/save.ts';
@@ -11,6 +10,7 @@ import { comparedQueryOf } from '../../src/features/sources/compared-query.ts';
 import type { Source } from '../../src/features/sources/source.ts';
 import { itemsOf } from '../../src/features/sources/webhook-items.ts';
 import { systemClock } from '../../src/model/ports.ts';
+import type { AppDeps } from '../../src/http/app.ts';
 import { NO_RETENTION } from '../support/no-setup.ts';
 import { openTestStore, redisAtMaster, useOldDigests } from '../support/open-store.ts';
 import { sourceWith, webhook } from '../support/sources.ts';

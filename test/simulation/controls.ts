@@ -123,7 +123,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     to: 'false',
   }),
   'a-held-webhook-keeps-its-save': inSaves({
-    file: 'src/http/routes/webhooks/webhook-save.ts',
+    file: 'src/features/intake/save-or-hold.ts',
     from: '(): boolean => saving.isHeld;',
     to: '(): boolean => false;',
   }),

@@ -1,9 +1,10 @@
 // The set-up of a test application: no key, and nothing stored.
 import { EventEmitter } from 'node:events';
-import type { SetupDeps, SourceRetention } from '../../src/http/app-deps.ts';
 import { SetupEditor } from '../../src/features/setup/editor.ts';
 import { KnownSetup } from '../../src/features/setup/known-setup.ts';
 import type { SetupStore } from '../../src/features/setup/stored-entry.ts';
+import type { SetupDeps } from '../../src/features/setup/ports.ts';
+import type { SourceRetention } from '../../src/features/erasure/retention/ports.ts';
 import { MemoryDeliveries } from './memory-deliveries.ts';
 
 const store: SetupStore = {

@@ -1,7 +1,6 @@
 // The costliest webhooks, from strangers and from real senders.
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { MAX_BODY_BYTES } from '../../../src/http/server/limits.ts';
-import { MAX_FORM_FIELDS } from '../../../src/http/routes/webhooks/webhook-body.ts';
 import { MAX_WEBHOOK_ITEMS } from '../../../src/model/body/json-lines.ts';
 import { MAX_HEAD_ENTRIES, MAX_HEADS_LENGTH, MAX_PARTS } from '../../../src/model/body/multipart.ts';
 import {
@@ -9,6 +8,7 @@ import {
   MAX_UNVERIFIED_GROWTH_BYTES,
   MAX_UNVERIFIED_VALUES,
 } from '../../../src/features/sources/signing/signed-text.ts';
+import { MAX_FORM_FIELDS } from '../../../src/features/intake/webhook-limits.ts';
 import { filled, times, type WorstInput, type WorstRequest } from '../input.ts';
 import { filters } from './filters.ts';
 

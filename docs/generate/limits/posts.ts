@@ -1,5 +1,5 @@
 // The limits of posted items, batches and streams.
-import { LONG_LINE_BYTES, MAX_ROOM_WAIT_MS, MAX_STREAMS } from '../../../src/http/routes/items/batch-admission.ts';
+import { LONG_LINE_BYTES, MAX_ROOM_WAIT_MS, MAX_STREAMS } from '../../../src/http/admission/limits/batch-admission.ts';
 import { MAX_BATCH_BODIES_BYTES } from '../../../src/http/routes/items/batch-route.ts';
 import {
   MAX_FIELD_BYTES,

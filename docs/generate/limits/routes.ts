@@ -14,6 +14,7 @@ import { MAX_STORED_LENGTH } from '../../../src/features/setup/entry-rules.ts';
 import { MAX_SECRET_LENGTH, MAX_SECRETS } from '../../../src/features/setup/next-secrets.ts';
 import { MAX_SOURCES } from '../../../src/features/sources/source-schema.ts';
 import { MAX_LEASE_SECONDS, MAX_SUBSCRIPTIONS } from '../../../src/features/delivery/subscription-file.ts';
+import { MAX_VALUES } from '../../../src/http/server/request/json-body.ts';
 import { bytes, count, DEFAULTS, type LimitGroup, seconds } from './limit.ts';
 
 const form = ['findItem'];
@@ -92,13 +93,13 @@ export const deliveries: LimitGroup = {
     },
     {
       what: 'Values in a body',
-      value: count(bodies.MAX_VALUES),
+      value: count(MAX_VALUES),
       beyond: '413',
       body: { kind: 'fields', operationIds: actions },
     },
     {
       what: 'Levels in a body, each of which is a value',
-      value: count(bodies.MAX_VALUES),
+      value: count(MAX_VALUES),
       beyond: '413',
       body: { kind: 'nesting', operationIds: actions },
     },

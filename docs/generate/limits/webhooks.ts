@@ -2,10 +2,8 @@
 import { MAX_EVENTS, MAX_TEXT_LENGTH, MAX_TEXTS } from '../../../src/http/routes/events/event-requests.ts';
 import * as tried from '../../../src/http/routes/events/matches-route.ts';
 import { MAX_BODY_BYTES } from '../../../src/http/server/limits.ts';
-import { MAX_VALUES } from '../../../src/http/routes/subscriptions/subscription-bodies.ts';
 import { MAX_MEMORY_WAIT_MS } from '../../../src/http/routes/webhooks/large-webhooks.ts';
-import { MAX_LENGTH as MAX_SUB_PATH_LENGTH } from '../../../src/http/routes/webhooks/sub-path.ts';
-import { MAX_FORM_FIELDS } from '../../../src/http/routes/webhooks/webhook-body.ts';
+import { MAX_LENGTH as MAX_SUB_PATH_LENGTH } from '../../../src/http/server/request/sub-path.ts';
 import { MAX_BODIES_BYTES_OF_SOURCE } from '../../../src/http/routes/webhooks/webhook-routes.ts';
 import { MAX_WEBHOOK_ITEMS } from '../../../src/model/body/json-lines.ts';
 import { MAX_BOUNDARY_LENGTH } from '../../../src/model/body/media-type.ts';
@@ -24,6 +22,8 @@ import { MAX_VALUES_LENGTH } from '../../../src/features/delivery/templates/body
 import { MAX_BYTES_FOR_WARNINGS } from '../../../src/features/delivery/filter-warnings.ts';
 import { MAX_CHOICES, MAX_VALUE_LENGTH } from '../../../src/features/delivery/item-filter.ts';
 import { FORMAT_COST, MAX_LISTED_VALUES } from '../../../src/features/delivery/templates/placeholder-values.ts';
+import { MAX_FORM_FIELDS } from '../../../src/features/intake/webhook-limits.ts';
+import { MAX_VALUES } from '../../../src/http/server/request/json-body.ts';
 import { BODY_LIMIT_KINDS, bytes, count, DEFAULTS, type LimitGroup, seconds } from './limit.ts';
 
 const DELIVER = ['deliver', 'deliverByPut', 'deliverByPatch'];

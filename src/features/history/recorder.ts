@@ -184,3 +184,6 @@ function* notesOf(repeats: readonly Repeat[]): Steps<ItemNote[]> {
     notes.push({ position, note: { kind: 'repeat', atMs, ...(yield* differences(saved, sent)) } });
   return notes;
 }
+
+/** The history is written through the recorder, and read from the store. */
+export type Evidence = { readonly recorder: Recorder; readonly store: EvidenceStore };

@@ -8,13 +8,13 @@ import { sourceCalled } from '../../model/space.ts';
 import { isProof } from '../sources/compared-query.ts';
 import { isDigest } from '../sources/dedup-key.ts';
 import { isAnotherEvent, withKeyOf } from '../sources/same-event.ts';
-import type { Source } from '../sources/source.ts';
+import type { Source, SourceLookup } from '../sources/source.ts';
 import type { WebhookItem } from '../sources/webhook-items.ts';
 
-type Deps = {
+export type LookupDeps = {
   readonly saveDeadlineMs: number;
   readonly store: ItemStore;
-  readonly sources: { get(name: string): Source | undefined };
+  readonly sources: SourceLookup;
   readonly retention: { readonly contentRetentionMs: number | null };
 };
 
@@ -25,7 +25,7 @@ type Deps = {
 export async function formToSave(
   { item, earlier }: Pick<WebhookItem, 'item' | 'earlier'>,
   source: string,
-  deps: Deps,
+  deps: LookupDeps,
 ): Promise<NewItem> {
   // A held webhook has its old forms if Redis was down when its instance started.
   if (earlier.length === 0 || !deps.store.hasOldDigests()) return item;
@@ -51,7 +51,7 @@ export async function formToSave(
 const isOfContent = ({ details: { dedupKey } }: NewItem): boolean => dedupKey === undefined || isDigest(dedupKey);
 
 /** Whether the item will keep all that tells it from a later event with the same identity. */
-function staysComparable({ original }: NewItem, rules: Source | undefined, { retention }: Deps): boolean {
+function staysComparable({ original }: NewItem, rules: Source | undefined, { retention }: LookupDeps): boolean {
   if (rules === undefined || retention.contentRetentionMs !== null || original?.isPartial === true) return false;
   const withheld = original?.withheld ?? [];
   return withheld.every((at) => !at.startsWith('query:') || isProof(at.slice('query:'.length), '', rules.signer));
@@ -64,7 +64,7 @@ function staysComparable({ original }: NewItem, rules: Source | undefined, { ret
 export async function eventsToSave<Event extends Pick<WebhookItem, 'item' | 'earlier' | 'whole'>>(
   events: readonly Event[],
   source: string,
-  deps: Deps,
+  deps: LookupDeps,
 ): Promise<readonly Event[]> {
   const [first] = events;
   if (first?.whole === undefined || !deps.store.hasOldDigests()) return events;
@@ -79,7 +79,7 @@ export async function eventsToSave<Event extends Pick<WebhookItem, 'item' | 'ear
 }
 
 /** A confirmed miss would cost each new webhook further writes. */
-const beforeSave = ({ store }: Deps): ItemStore => store.unconfirmed ?? store;
+const beforeSave = ({ store }: LookupDeps): ItemStore => store.unconfirmed ?? store;
 
 const isTemporary = (error: Error): boolean => error instanceof ServiceFailure;
 

@@ -128,3 +128,11 @@ function endOfValue(bytes: Buffer, start: number): number {
   }
   throw incomplete();
 }
+
+/** A pull without HTTP, for push workers in the same process. Null if the route must respond, because it would reject it. */
+export type LocalPull = (
+  name: string,
+  body: object,
+  signal: AbortSignal,
+  requestDigest?: string,
+) => Promise<Buffer> | null;

@@ -121,3 +121,6 @@ export class KeptQueue {
     return true;
   }
 }
+
+/** Rejected webhooks that can be accepted later. */
+export type KeptWebhooks = { readonly queue: KeptQueue; readonly store: KeptStore };

@@ -272,3 +272,9 @@ function warningsOf(entry: SourceEntry, signer: Verifier | null, headers: readon
     warnings.push('its dedupKey names a parameter that looks like a credential; everybody who reads items sees it');
   return warnings;
 }
+
+/** Whether each webhook is another event. */
+export const isAlwaysNew = ({ key }: Source): boolean => key?.some(({ place }) => place === 'delivery') === true;
+
+/** The current webhook sources by name. */
+export type SourceLookup = { get(name: string): Source | undefined };

@@ -1,4 +1,5 @@
 // Recognises the handshake in which Notion posts the secret of its later signatures (https://developers.notion.com/reference/webhooks).
+import type { Source } from './source.ts';
 
 const MAX_BYTES = 512;
 const HANDSHAKE = /^\s*\{\s*"verification_token"\s*:\s*"([\w+/=.~-]+)"\s*\}\s*$/;
@@ -8,3 +9,5 @@ export function verificationTokenIn(body: string | Buffer, isNotion = false): st
   const token = body.length > MAX_BYTES ? undefined : HANDSHAKE.exec(String(body))?.[1];
   return token !== undefined && (isNotion || token.startsWith('secret_')) ? token : null;
 }
+
+export const isNotion = (source: Source | undefined): boolean => source?.senderName === 'notion';

@@ -8,8 +8,11 @@ import {
   type FastifyServerOptions,
   LogController,
 } from 'fastify';
-import { withoutPorts } from './trusted-proxy.ts';
-import type { AppDeps, OpsDeps } from '../app-deps.ts';
+import { type IsTrustedProxy, withoutPorts } from '../../lib/trusted-proxy.ts';
+import type { Logger } from '../../lib/observability/logger.ts';
+import type { CommonMetrics } from '../../lib/observability/common-metrics.ts';
+import type { Readiness } from '../../lib/observability/readiness.ts';
+import type { SpanTracer } from '../../lib/observability/tracing-spans.ts';
 import { type Check, installChecks } from './checks.ts';
 import { limitBodyTime } from './body-timeout.ts';
 import * as limits from './limits.ts';
@@ -20,10 +23,19 @@ import { checkProtocol, type UnreadableHandler } from './response/protocol-error
 import { installRequestLog, recordRequest } from './request-log.ts';
 import { traceRequests } from './request-trace.ts';
 
-type Options = Pick<AppDeps, 'tracer'> & {
+type Options = {
+  /** Null turns tracing off. */
+  readonly tracer: SpanTracer | null;
   readonly onUnreadable?: UnreadableHandler;
   /** Adds hooks that must see a request before any check can reject it. */
   readonly beforeChecks?: () => Promise<void>;
+};
+
+export type ServerDeps = {
+  readonly logger: Logger;
+  readonly metrics: CommonMetrics;
+  readonly readiness: Readiness;
+  readonly isTrustedProxy: IsTrustedProxy;
 };
 
 /** Where an application listens, as `http://host:port`. */
@@ -35,7 +47,7 @@ export function urlOf({ server }: FastifyInstance): string {
 /** Call the returned function when all routes are added. */
 export async function prepare(
   app: FastifyInstance,
-  { logger, metrics, readiness }: OpsDeps,
+  { logger, metrics, readiness }: ServerDeps,
   { tracer, onUnreadable, beforeChecks }: Options,
   furtherChecks: () => readonly (Check | null)[] = () => [],
 ): Promise<() => void> {
@@ -71,16 +83,12 @@ const identify: Check = (request, reply) => {
  * Closes the connection after each response during a shutdown, so that no later request is cut. HTTP/2 has no such
  * header, and nginx opens a connection for each stream.
  */
-function endConnectionWhenDraining(
-  { raw }: FastifyRequest,
-  reply: FastifyReply,
-  readiness: OpsDeps['readiness'],
-): void {
+function endConnectionWhenDraining({ raw }: FastifyRequest, reply: FastifyReply, readiness: Readiness): void {
   if (readiness.isDraining && raw.httpVersionMajor === 1) void reply.header('connection', 'close');
 }
 
 export function serverOptions(
-  { logger, metrics, readiness, isTrustedProxy }: OpsDeps,
+  { logger, metrics, readiness, isTrustedProxy }: ServerDeps,
   routedUrl: (request: IncomingMessage) => string = originForm,
 ): FastifyServerOptions {
   return {

@@ -1,10 +1,8 @@
 // Limits of requests that several files use, or that depend on limits in nginx.conf.
+import { MAX_BODY_BYTES } from '../../model/body/limits.ts';
 
-/**
- * The largest body, except streams, and the largest line. It fits 1,000 items of 8 KB, or 1 MiB of content with each
- * byte escaped as six (`\u0000`).
- */
-export const MAX_BODY_BYTES = 8_388_608;
+export { MAX_BODY_BYTES };
+
 /** A line of a complete export has the content and the body of a webhook. The same is in client/limits.ts. */
 export const MAX_EXPORTED_LINE_BYTES = 4 * MAX_BODY_BYTES;
 export const MAX_BATCH_ITEMS = 1_000;

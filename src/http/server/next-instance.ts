@@ -1,6 +1,7 @@
 // Makes nginx send requests to another instance while this one is not ready.
 import type { FastifyRequest } from 'fastify';
-import type { AppDeps } from '../app-deps.ts';
+import type { Readiness } from '../../lib/observability/readiness.ts';
+import type { IsTrustedProxy } from '../../lib/trusted-proxy.ts';
 import type { Check } from './checks.ts';
 import { attemptIdOf } from './request/request-headers.ts';
 import { ProblemError } from './response/problems.ts';
@@ -26,7 +27,10 @@ function needsStore(request: FastifyRequest): boolean {
 export function leaveToNextInstance({
   readiness,
   isTrustedProxy,
-}: Pick<AppDeps, 'readiness' | 'isTrustedProxy'>): Check {
+}: {
+  readonly readiness: Readiness;
+  readonly isTrustedProxy: IsTrustedProxy;
+}): Check {
   return (request, reply) => {
     if (readiness.canServe) return;
     // The other instances of this site would do the same.

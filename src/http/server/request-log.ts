@@ -3,7 +3,6 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { PUSH_CALLER } from '../../features/auth/keyring.ts';
 import type { CommonMetrics } from '../../lib/observability/common-metrics.ts';
 import type { Logger } from '../../lib/observability/logger.ts';
-import type { BatchCounts } from '../routes/items/batch-result.ts';
 import type { Problem } from './response/problems.ts';
 import { endTrace } from './request-trace.ts';
 
@@ -135,3 +134,13 @@ function failureFields(request: FastifyRequest, status: number): Record<string, 
 function isBug({ failure }: FastifyRequest, status: number): boolean {
   return status === 500 || (failure != null && status < 400);
 }
+
+export type BatchCounts = {
+  readonly saved: number;
+  readonly replayed: number;
+  readonly duplicates: number;
+  /** How many of the duplicates and replays have `contentDiffers` or `uncompared`. Missing if there are none. */
+  readonly differing?: number;
+  readonly uncompared?: number;
+  readonly failed: number;
+};

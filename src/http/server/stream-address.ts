@@ -2,10 +2,10 @@
 // which instance takes the stream, and an instance stops offering itself before it closes the port.
 import { isIPv6 } from 'node:net';
 import type { FastifyInstance } from 'fastify';
-import type { OpsDeps } from '../app-deps.ts';
+import type { Readiness } from '../../lib/observability/readiness.ts';
 
 /** Call it before the checks are installed: the request has the headers of a client, and must not count as one of its own. */
-export function offerStreamAddress(app: FastifyInstance, { readiness }: Pick<OpsDeps, 'readiness'>): void {
+export function offerStreamAddress(app: FastifyInstance, { readiness }: { readonly readiness: Readiness }): void {
   app.addHook('onRequest', (request, reply, done) => {
     if (request.url !== '/stream-address') return done();
     request.isRecordedByRoute = true;

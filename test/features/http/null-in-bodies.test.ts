@@ -2,7 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { readSecrets } from '../../../src/http/routes/setup/secrets-body.ts';
-import { readBody, readPause, seekBody } from '../../../src/http/routes/subscriptions/subscription-bodies.ts';
+import { readPause, seekBody } from '../../../src/http/routes/subscriptions/subscription-bodies.ts';
+import { readBody } from '../../../src/http/server/request/json-body.ts';
 import { openSetupApp } from '../../support/setup-app.ts';
 
 const ATTEMPT = ['durationMs', 'status', 'answer'];

@@ -1,13 +1,13 @@
 // How an instance takes webhooks, from the real parts: it saves or holds each, and saves the held ones later.
 import type { FastifyRequest } from 'fastify';
-import type { AppDeps } from '../../../src/http/app-deps.ts';
-import { BatchAdmission } from '../../../src/http/routes/items/batch-admission.ts';
+import { BatchAdmission } from '../../../src/http/admission/limits/batch-admission.ts';
 import { saveWebhook } from '../../../src/http/routes/webhooks/webhook-save.ts';
 import { NO_DETAILS } from '../../../src/model/content.ts';
 import type { SaveRequest, Waiter } from '../../../src/model/save.ts';
 import { openHolding, type OpenHolding } from '../../../src/app/open-holding.ts';
 import { RedisHoldingStore } from '../../../src/features/holding/redis/holding-store.ts';
 import type { Source } from '../../../src/features/sources/source.ts';
+import type { AppDeps } from '../../../src/http/app.ts';
 import { Actor } from '../actor.ts';
 import { type Disk, filesOf } from '../archive/disk.ts';
 import type { Instance, InstanceSurroundings } from './instance.ts';

@@ -9,8 +9,7 @@ import { openHolding } from '../../../src/app/open-holding.ts';
 import { lateWebhook } from '../../support/late-webhook.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
 import { createTestApp } from '../../support/test-app.ts';
-import { buildApp } from '../../../src/http/app.ts';
-import type { AppDeps } from '../../../src/http/app-deps.ts';
+import { type AppDeps, buildApp } from '../../../src/http/app.ts';
 
 async function handIn(webhooks: readonly LateWebhook[], turns: Turns) {
   const build = vi.fn<typeof buildApp>(buildApp);

@@ -1,7 +1,7 @@
 // Amounts and times in placeholders.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { previewOf } from '../../../src/http/routes/events/body-preview.ts';
+import { previewOf } from '../../../src/features/delivery/templates/body-preview.ts';
 import type { Source } from '../../../src/features/sources/source.ts';
 import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { bodyOf, itemWith, writtenFor } from '../../support/own-body.ts';

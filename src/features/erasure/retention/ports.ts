@@ -1,6 +1,8 @@
 // What the erasure of a source's old events needs from the store.
 import type { IdRange, ItemPosition, LogId } from '../../../model/log-id.ts';
 import type { Subscription } from '../../delivery/deliveries.ts';
+import type { Source } from '../../sources/source-file.ts';
+import type { Problem } from '../../status/report.ts';
 
 /** There is one schedule, in partition 0, and a progress in each partition. */
 export type StateName = 'schedule' | 'progress';
@@ -36,3 +38,12 @@ export interface RetentionStore {
   /** Completes an erasure that may have been interrupted. Does nothing if the item still exists. */
   complete(position: ItemPosition): Promise<void>;
 }
+
+/** How long the events of sources are kept. */
+export type SourceRetention = {
+  /** Of all items. Null: forever. */
+  readonly contentRetentionMs: number | null;
+  /** Null without `forgetAfter`, and while that is suspended or not scheduled yet. */
+  readonly nextErasureMs: (source: Source) => number | null;
+  readonly problemsOf: (source: Source) => readonly Problem[];
+};

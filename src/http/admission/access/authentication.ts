@@ -1,13 +1,15 @@
 // Authenticates requests by API key and checks the scope of the route.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { ANONYMOUS, type Scope } from '../../../features/auth/key-file.ts';
-import { type Caller, PUSH_CALLER } from '../../../features/auth/keyring.ts';
+import { type Caller, type KeyCheck, PUSH_CALLER } from '../../../features/auth/keyring.ts';
 import { ServiceFailure } from '../../../model/errors.ts';
 import type { ExpiredItem, Item } from '../../../model/item.ts';
 import type { ItemPosition } from '../../../model/log-id.ts';
 import { compact } from '../../../model/original.ts';
 import { SERVICE_SPACE, spaceOf } from '../../../model/space.ts';
-import type { AppDeps } from '../../app-deps.ts';
+import type { Metrics } from '../../../lib/observability/metrics.ts';
+import type { AuditLog } from '../../../lib/observability/audit-log.ts';
+import type { ItemStore } from '../../../model/ports.ts';
 import type { Check } from '../../server/checks.ts';
 import { MAX_TRACKED_CLIENTS } from '../../server/limits.ts';
 import { networkOf, tooMany } from '../limits/rate-limit.ts';
@@ -43,13 +45,24 @@ declare module 'fastify' {
 
 // The same for every reason, so that an attacker learns nothing (RFC 6750, section 3).
 const CHALLENGE = { 'www-authenticate': 'Bearer realm="items"' };
+
+export type AuthenticationDeps = {
+  /** Null turns authentication off. */
+  readonly keys: KeyCheck | null;
+  readonly metrics: Metrics;
+  /** Monotonic. */
+  readonly nowMs: () => number;
+  /** Null turns the audit log off. */
+  readonly auditLog: AuditLog | null;
+};
+
 export const unauthorized = (): ProblemError =>
   new ProblemError('unauthorized', 'a valid API key is required: Authorization: Bearer <key>', { headers: CHALLENGE });
 
 /** Authenticates requests, unless `keys` is null. Call it after the checks that need no key. */
 export function authenticate(
   app: FastifyInstance,
-  { keys, metrics: { httpAuthentications }, nowMs, auditLog }: Pick<AppDeps, 'keys' | 'metrics' | 'nowMs' | 'auditLog'>,
+  { keys, metrics: { httpAuthentications }, nowMs, auditLog }: AuthenticationDeps,
 ): Check | null {
   app.decorateRequest('caller', null);
   const failures = new TokenBuckets({
@@ -123,7 +136,7 @@ export const spaceIn = ({ caller }: Pick<FastifyRequest, 'caller'>): string => s
 
 /** The scope of a route that also serves the push workers before Redis has said whether API keys are required. */
 export const unlessPush =
-  (keys: AppDeps['keys'], scope: Scope) =>
+  (keys: KeyCheck | null, scope: Scope) =>
   ({ headers }: FastifyRequest): Scope | null =>
     keys?.callerOf(headers.authorization) === PUSH_CALLER ? null : scope;
 
@@ -135,7 +148,7 @@ export const isOperator = ({ caller }: Pick<FastifyRequest, 'caller'>): boolean 
 /** The item at this position, if it is in the client's space. Operators also find the service's own. */
 export async function findInSpace(
   request: FastifyRequest,
-  store: AppDeps['store'],
+  store: ItemStore,
   position: ItemPosition,
 ): Promise<Item | ExpiredItem | null> {
   const item = await store.find(position, spaceIn(request)).then(compact);
@@ -150,4 +163,14 @@ export const findVisible: typeof findInSpace = async (request, store, position) 
 export function rejectInSpace(request: FastifyRequest): void {
   if (spaceIn(request) === '') return;
   throw new ProblemError('forbidden', 'the totals include other spaces', { headers: CHALLENGE });
+}
+
+/** Whether the request has this scope. Without API keys, it has all. */
+export const hasScope = ({ caller }: FastifyRequest, scope: Scope): boolean => caller?.scopes.has(scope) !== false;
+
+/** The status and the notices name Redis nodes, and the sources and subscriptions of all spaces. */
+export function rejectUnlessOperator(request: FastifyRequest): void {
+  if (isOperator(request)) return;
+  const headers = { 'www-authenticate': 'Bearer realm="items"' };
+  throw new ProblemError('forbidden', 'the status includes all spaces and subscriptions', { headers });
 }

@@ -5,6 +5,9 @@ import type { FastifyInstance } from 'fastify';
 /** How long browsers cache a preflight. Chromium allows no more. */
 const PREFLIGHT_SECONDS = 7_200;
 
+/** Origins that may use the service from a browser; null for none. */
+export type CorsOrigins = '*' | readonly string[] | null;
+
 /**
  * Installs CORS for these exact origins, or for all with `*`. Call it after `installErrorHandler` and before hooks that
  * reject requests, so that scripts can read the errors. Cookies are not supported.

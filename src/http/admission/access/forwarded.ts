@@ -1,8 +1,11 @@
-// Where a client has reached the service, according to PUBLIC_URL and trusted proxies.
+// Where a client has reached the service, and in which attempt, according to PUBLIC_URL and trusted proxies.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { IsTrustedProxy } from '../../../lib/trusted-proxy.ts';
+import { attemptIdOf } from '../../server/request/request-headers.ts';
 
 export type ProxyDeps = {
-  readonly isTrustedProxy: (address: string | undefined) => boolean;
+  readonly isTrustedProxy: IsTrustedProxy;
+  /** PUBLIC_URL, without a slash at the end. */
   readonly publicUrl: string | null;
 };
 
@@ -78,4 +81,15 @@ export function keepPathInHeaders(app: FastifyInstance, deps: ProxyDeps): void {
     }
     done();
   });
+}
+
+/** The id of this request for all retries of the proxy, or undefined. */
+export function proxyAttemptOf(
+  { socket, headers }: FastifyRequest,
+  { isTrustedProxy }: Pick<ProxyDeps, 'isTrustedProxy'>,
+): string | undefined {
+  // A connection that has ended has no address. The proxy may have given up on it, and its retry must find the same id.
+  // Other clients gain nothing by that: they get no response, and their own retry does not count as one.
+  const address = socket.remoteAddress;
+  return address === undefined || isTrustedProxy(address) ? attemptIdOf(headers) : undefined;
 }

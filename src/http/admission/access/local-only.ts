@@ -2,24 +2,27 @@
 import type { FastifyRequest } from 'fastify';
 import { commandName } from '../../../features/auth/command-name.ts';
 import { SETUP_SCOPE } from '../../../features/auth/key-file.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import type { Check } from '../../server/checks.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { hasHeaderOfProxy, hopsOf } from './forwarded.ts';
 import { isKnownHost } from './known-hosts.ts';
-import { isNearby } from '../../server/trusted-proxy.ts';
+import { isNearby } from '../../../lib/trusted-proxy.ts';
+import type { KeyCheck } from '../../../features/auth/keyring.ts';
 
 /** It has no scope, but names the sources, the subscriptions and their problems. */
 const STATUS_EVENTS = '/status/events';
 
+export type LocalOnlyDeps = {
+  readonly keys: KeyCheck | null;
+  readonly publicUrl: string | null;
+  /** While there are no API keys, only webhooks may come through a proxy or tunnel. */
+  readonly isLocalWithoutKeys: boolean;
+};
+
 const isFromAfar = (request: FastifyRequest): boolean => !hopsOf(request).slice(1).every(isNearby);
 
 /** Call it after `authenticate`, which recognises the push workers. */
-export function keepLocal({
-  isLocalWithoutKeys,
-  keys,
-  publicUrl,
-}: Pick<AppDeps, 'isLocalWithoutKeys' | 'keys' | 'publicUrl'>): Check | null {
+export function keepLocal({ isLocalWithoutKeys, keys, publicUrl }: LocalOnlyDeps): Check | null {
   if (!isLocalWithoutKeys) return null;
   const { hostname = '' } = URL.parse(publicUrl ?? '') ?? {};
   const isPublic = ({ headers: { host = '' } }: FastifyRequest): boolean =>

@@ -2,7 +2,7 @@
 import type { FastifyRequest } from 'fastify';
 import type { Finding } from '../../../features/status/report.ts';
 import { forwarderOf, type ProxyDeps } from './forwarded.ts';
-import { isNearby, trustedProxies } from '../../server/trusted-proxy.ts';
+import { isNearby, trustedProxies } from '../../../lib/trusted-proxy.ts';
 
 const SHOWN_FOR_MS = 3_600_000;
 

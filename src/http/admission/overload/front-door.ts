@@ -3,18 +3,22 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { unescape } from 'node:querystring';
 import type { FastifyInstance } from 'fastify';
 import { costOfBytes } from '../../../features/items/fair-queue.ts';
-import type { Source } from '../../../features/sources/source.ts';
-import type { AppDeps } from '../../app-deps.ts';
+import type { Source, SourceLookup } from '../../../features/sources/source.ts';
+import type { Described } from '../../../features/rejected/describe-request.ts';
+import type { KeyCheck } from '../../../features/auth/keyring.ts';
+import type { Readiness } from '../../../lib/observability/readiness.ts';
+import type { IsTrustedProxy } from '../../../lib/trusted-proxy.ts';
 import { MAX_BODY_BYTES } from '../../server/limits.ts';
 import { requestIdOf } from '../../server/request/request-headers.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import { type Described, recordRejection } from '../../routes/webhooks/rejections.ts';
-import { routedUrl, SENDING, SOURCE_ROUTE } from '../../routes/webhooks/sub-path.ts';
+import { recordRejection, type RejectionDeps } from '../rejections/rejections.ts';
+import { routedUrl, SENDING, SOURCE_ROUTE } from '../../server/request/sub-path.ts';
+import type { ClientRecords } from '../rejections/client-records.ts';
 import { countProxyFailures, FAILURE_REPORT, reportedIn } from './proxy-failures.ts';
-import { isVerified } from './quick-verify.ts';
-import { countRefusal, OVERLOADED, sendRefusal, TOO_MANY } from './refusals.ts';
+import { isVerified, type QuickVerifyDeps } from './quick-verify.ts';
+import { countRefusal, OVERLOADED, type RefusalDeps, sendRefusal, TOO_MANY } from './refusals.ts';
 import { senderOfClient, senderOfSource } from './senders.ts';
-import { MIN_BACKLOG, type Turn } from './turns.ts';
+import { MIN_BACKLOG, type Turn, type Turns } from './turns.ts';
 
 const TO_SOURCE = /^\/+v1\/+sources\/+([^/?]+)\/*(?:\?|$)/;
 /** nginx reports the webhooks that it refuses, or one in sixteen, with their query. It passes no request of a client here. */
@@ -25,7 +29,18 @@ const REFUSED_BY_PROXY = new ProblemError(
 );
 const FLOODED = new ProblemError('rate-limited', 'too many requests with a wrong signature, password or token');
 
-export function installFrontDoor(app: FastifyInstance, deps: AppDeps): void {
+export type FrontDoorDeps = QuickVerifyDeps &
+  RefusalDeps &
+  RejectionDeps & {
+    readonly turns: Turns;
+    readonly sources: SourceLookup;
+    readonly keys: KeyCheck | null;
+    readonly clients: ClientRecords;
+    readonly readiness: Readiness;
+    readonly isTrustedProxy: IsTrustedProxy;
+  };
+
+export function installFrontDoor(app: FastifyInstance, deps: FrontDoorDeps): void {
   const { turns, floods, readiness } = deps;
   const countFailure = countProxyFailures(app, deps.metrics);
   let unverifiedWaiting = 0;
@@ -95,11 +110,14 @@ export function installFrontDoor(app: FastifyInstance, deps: AppDeps): void {
     );
 }
 
-const sourceAt = (method: string, url: string, { sources }: AppDeps): Source | undefined =>
+const sourceAt = (method: string, url: string, { sources }: FrontDoorDeps): Source | undefined =>
   sources.get(unescape(TO_SOURCE.exec(routedUrl({ method, url, headers: {} }))?.[1] ?? ''));
 
 /** Our nginx leaves only the address of the client in X-Forwarded-For. */
-function described({ method = '', headers, socket: { remoteAddress } }: IncomingMessage, { isTrustedProxy }: AppDeps) {
+function described(
+  { method = '', headers, socket: { remoteAddress } }: IncomingMessage,
+  { isTrustedProxy }: FrontDoorDeps,
+) {
   const forwarded = isTrustedProxy(remoteAddress)
     ? headers['x-forwarded-for']?.toString().split(',').at(-1)
     : undefined;
@@ -110,7 +128,7 @@ function record(
   problem: ProblemError,
   source: Source,
   client: Described,
-  deps: AppDeps,
+  deps: FrontDoorDeps,
   { mayBeSigned = true, count = 1 },
 ): void {
   recordRejection(problem, source, client, deps);
@@ -118,7 +136,7 @@ function record(
   if (mayBeSigned) countRefusal('overloaded', source, deps, count);
 }
 
-function countRefusedWebhook(report: IncomingMessage, deps: AppDeps): void {
+function countRefusedWebhook(report: IncomingMessage, deps: FrontDoorDeps): void {
   const { method, url, count } = reportedIn(report);
   const source = sourceAt(method, url, deps);
   if (source === undefined) return;

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import type { FastifyInstance } from 'fastify';
 import type { CommonMetrics } from '../../../lib/observability/common-metrics.ts';
 import { labelsOf, PROXY_ERRORS, UNKNOWN_ROUTE } from '../../server/request-log.ts';
-import { routedUrl } from '../../routes/webhooks/sub-path.ts';
+import { routedUrl } from '../../server/request/sub-path.ts';
 
 export const FAILURE_REPORT = '/problem/failed-request?';
 

@@ -6,12 +6,21 @@ import { hasSlot } from '../../../features/sources/signing/template.ts';
 import { verify } from '../../../features/sources/signing/verify.ts';
 import type { Source } from '../../../features/sources/source.ts';
 import { bodyOf, type Webhook } from '../../../features/sources/webhook.ts';
-import type { AppDeps } from '../../app-deps.ts';
-import { type Described, noteRefusal } from '../../routes/webhooks/rejections.ts';
-import { queryOf } from '../../routes/webhooks/webhook-request.ts';
+import type { Described } from '../../../features/rejected/describe-request.ts';
+import type { KeptWebhooks } from '../../../features/rejected/kept-queue.ts';
+import { queryOf } from '../../server/request/sub-path.ts';
+import { noteRefusal } from '../rejections/rejections.ts';
+import type { Floods } from './floods.ts';
+
+export type QuickVerifyDeps = { readonly floods: Floods; readonly kept: KeptWebhooks };
 
 /** Null if only the route can tell. The body stays unread, and the route verifies it again. */
-export function isVerified(source: Source, request: IncomingMessage, client: Described, deps: AppDeps): boolean | null {
+export function isVerified(
+  source: Source,
+  request: IncomingMessage,
+  client: Described,
+  deps: QuickVerifyDeps,
+): boolean | null {
   const { signer, space, name } = source;
   const { headers, complete, url = '' } = request;
   if (

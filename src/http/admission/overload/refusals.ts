@@ -4,7 +4,8 @@ import { countsOfRefusal, type RefusalReason } from '../../../features/history/r
 import { ServiceFailure } from '../../../model/errors.ts';
 import { inSpace } from '../../../model/space.ts';
 import type { Source } from '../../../features/sources/source.ts';
-import type { AppDeps } from '../../app-deps.ts';
+import type { Metrics } from '../../../lib/observability/metrics.ts';
+import type { Evidence } from '../../../features/history/recorder.ts';
 import { toProblem } from '../../server/response/error-handler.ts';
 import { type Problem, problemBody, PROBLEMS } from '../../server/response/problems.ts';
 
@@ -12,10 +13,12 @@ import { type Problem, problemBody, PROBLEMS } from '../../server/response/probl
 export const TOO_MANY = new ServiceFailure('overloaded', 'too many requests of this sender are waiting');
 export const OVERLOADED = toProblem(TOO_MANY);
 
+export type RefusalDeps = { readonly metrics: Metrics; readonly evidence: Evidence };
+
 export function countRefusal(
   reason: RefusalReason,
   { space, name }: Source,
-  { metrics, evidence }: AppDeps,
+  { metrics, evidence }: RefusalDeps,
   count = 1,
 ): void {
   metrics.sourceRefusals.inc({ source: name, reason }, count);
@@ -27,7 +30,7 @@ export function sendRefusal(
   response: ServerResponse,
   { code, message }: Problem,
   { id, route }: { readonly id: string; readonly route: string },
-  { metrics }: AppDeps,
+  { metrics }: RefusalDeps,
 ): void {
   const { method = '', url = '/' } = response.req;
   const { status } = PROBLEMS[code];

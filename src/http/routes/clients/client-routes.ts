@@ -4,17 +4,18 @@ import { RANGES, type Rejection, sumOf } from '../../../features/history/store.t
 import { inSpace, nameIn, spaceOf } from '../../../model/space.ts';
 import { isOperator, spaceIn } from '../../admission/access/authentication.ts';
 import { onlyClientOf } from '../../admission/access/own-items.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import type * as schemas from '../contract/traffic-schemas.ts';
-import { READ_OWN_EVIDENCE, sendFresh, trafficQuery, withTime } from '../history/responses.ts';
-import { sumAt } from '../history/source-health.ts';
-import { ratesOf } from '../history/source-routes.ts';
+import { ratesOf, READ_OWN_EVIDENCE, sendFresh, timeOf, trafficQuery, withTime } from '../common/responses.ts';
+import { sumAt } from '../../../features/sender-health/source-health.ts';
 import { MAX_LISTED_CLIENTS } from '../../server/limits.ts';
 import { parseQuery } from '../../server/request/validation.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import { timeOf } from '../subscriptions/item-history.ts';
-import { ClientHealth, watchedClients } from './client-health.ts';
-import { type Client, postCounts, seriesOfClient } from './known-clients.ts';
+import { ClientHealth, watchedClients } from '../../../features/sender-health/client-health.ts';
+import { type Client, postCounts, seriesOfClient } from '../../../features/sender-health/known-clients.ts';
+import type { Evidence } from '../../../features/history/recorder.ts';
+import type { ClientRecords } from '../../admission/rejections/client-records.ts';
+
+export type ClientRouteDeps = { readonly evidence: Evidence; readonly clients: ClientRecords };
 
 const knowsAllOf = (request: FastifyRequest, { name }: Client): boolean =>
   isOperator(request) || request.caller?.client === name;
@@ -23,14 +24,14 @@ const isInView = (request: FastifyRequest, { name }: Client): boolean =>
   spaceOf(name) === spaceIn(request) && name === (onlyClientOf(request) ?? name);
 
 /** Other clients of its space know a name only from its items. */
-async function isVisible(request: FastifyRequest, client: Client, { evidence }: AppDeps): Promise<boolean> {
+async function isVisible(request: FastifyRequest, client: Client, { evidence }: ClientRouteDeps): Promise<boolean> {
   if (!isInView(request, client)) return false;
   if (knowsAllOf(request, client)) return true;
   return sumAt(0, (await evidence.store.read(seriesOfClient(client.name), 'week', Date.now())).points) > 0;
 }
 
 /** Ordered by name. If there are too many, those that can have a problem are among them. */
-export async function visibleClients(request: FastifyRequest, deps: AppDeps) {
+export async function visibleClients(request: FastifyRequest, deps: ClientRouteDeps) {
   const posting = [...(await watchedClients(deps)), ...deps.clients.known.all.filter(({ mayWrite }) => mayWrite)];
   const all = [...new Set(posting)].filter((client) => isInView(request, client));
   const listed = all.slice(0, MAX_LISTED_CLIENTS).toSorted((a, b) => (a.name < b.name ? -1 : 1));
@@ -38,7 +39,7 @@ export async function visibleClients(request: FastifyRequest, deps: AppDeps) {
   return { clients: listed.filter((_, i) => areVisible[i]), isComplete: listed.length === all.length };
 }
 
-export function clientRoutes(app: FastifyInstance, deps: AppDeps): void {
+export function clientRoutes(app: FastifyInstance, deps: ClientRouteDeps): void {
   const { store } = deps.evidence;
   const health = new ClientHealth(deps);
   async function named(request: FastifyRequest): Promise<Client> {

@@ -10,9 +10,15 @@ import { type Metrics, SOURCE_OUTCOMES } from '../../../lib/observability/metric
 import { isFaultOfClient, UNKNOWN_CLIENT } from '../../../features/status/client-problems.ts';
 import { failureResult } from '../items/batch-result.ts';
 import { toProblem } from '../../server/response/error-handler.ts';
-import { describeWith, MAX_DETAIL_LENGTH } from '../webhooks/rejections.ts';
-import type { ClientRecords, Post, PostResult } from './client-records.ts';
-import { KnownClients, LATELY_LOSING, LATELY_REJECTED, PLACEHOLDERS, seriesOfClient } from './known-clients.ts';
+import type { ClientRecords, Post, PostResult } from '../../admission/rejections/client-records.ts';
+import {
+  KnownClients,
+  LATELY_LOSING,
+  LATELY_REJECTED,
+  PLACEHOLDERS,
+  seriesOfClient,
+} from '../../../features/sender-health/known-clients.ts';
+import { describeWith, MAX_DETAIL_LENGTH } from '../../../features/rejected/describe-request.ts';
 
 /** Clients with series of their own: the first of the key file, and further ones once they are rejected. */
 const MAX_LABELS = { atStart: 100, inAll: 200 };

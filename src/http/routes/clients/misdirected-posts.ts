@@ -2,7 +2,7 @@
 import type { FastifyInstance } from 'fastify';
 import { keyIdIn } from '../../../features/auth/key-file.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import type { ClientRecords } from './client-records.ts';
+import type { ClientRecords } from '../../admission/rejections/client-records.ts';
 
 /** Such as `/v1/item` or `/api/items/`. It allows no free text, because the path gets into notices. */
 const LIKE_SAVE_PATH = /^(?:\/{1,2}(?:api|v\d)){0,3}\/{1,2}items?(\/batch)?\/?(?=\?|$)/i;

@@ -1,6 +1,6 @@
 // Schemas of the list of events and of the search.
 import { z } from 'zod';
-import { MAX_PREVIEW_LENGTH, MAX_PREVIEWS } from '../events/body-preview.ts';
+import { MAX_PREVIEW_LENGTH, MAX_PREVIEWS } from '../../../features/delivery/templates/body-preview.ts';
 import { itemId } from './item-schemas.ts';
 
 const time = z.string().meta({ format: 'date-time' });

@@ -3,7 +3,6 @@ import type { FastifyInstance } from 'fastify';
 import { parseItemId } from '../../../model/log-id.ts';
 import { findVisible } from '../../admission/access/authentication.ts';
 import { onlyClientOf, READ_OWN, viewOf } from '../../admission/access/own-items.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/event-schemas.ts';
 import { cursorsFor } from '../../server/request/cursors.ts';
@@ -13,10 +12,11 @@ import { eventsQuery } from './event-requests.ts';
 import { extentOf, filterOf, NO_STORE, positionsIn, subscriptionsFor } from './event-view.ts';
 import { matchesRoute } from './matches-route.ts';
 import { searchRoute } from './search-route.ts';
+import type { EventRouteDeps } from './deps.ts';
 
 const READ = { config: { scope: READ_OWN } };
 
-export function eventRoutes(app: FastifyInstance, deps: AppDeps): void {
+export function eventRoutes(app: FastifyInstance, deps: EventRouteDeps): void {
   const { events: finder, store } = deps;
 
   app.get('/v1/events', READ, async (request, reply) => {

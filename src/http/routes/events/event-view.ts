@@ -7,11 +7,11 @@ import type { EventFilter, EventPage } from '../../../features/search/event-find
 import type { VisibleSubscriptions } from '../../../features/search/event-states.ts';
 import { spaceIn } from '../../admission/access/authentication.ts';
 import { onlyClientOf } from '../../admission/access/own-items.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import { type Cursors, invalidCursor, NO_CURSOR } from '../../server/request/cursors.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import { visibleNames } from '../subscriptions/subscription-access.ts';
+import { visibleNames } from '../../admission/access/subscription-access.ts';
 import type { Filters } from './event-requests.ts';
+import type { EventRouteDeps } from './deps.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -19,7 +19,7 @@ export const NO_STORE = { 'cache-control': 'no-store' };
 
 export async function subscriptionsFor(
   request: FastifyRequest,
-  { subscriptions, evidence }: Pick<AppDeps, 'subscriptions' | 'evidence'>,
+  { subscriptions, evidence }: Pick<EventRouteDeps, 'subscriptions' | 'evidence'>,
 ): Promise<VisibleSubscriptions | null> {
   if (subscriptions === null) return null;
   const { consumers, deliveries } = subscriptions;

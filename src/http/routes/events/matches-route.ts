@@ -10,15 +10,15 @@ import { giveTurn, type Steps } from '../../../lib/slices.ts';
 import { warningsOf } from '../../../features/delivery/filter-warnings.ts';
 import { meetsAll, orderKey, where } from '../../../features/delivery/item-filter.ts';
 import { isOperator, spaceIn } from '../../admission/access/authentication.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/event-schemas.ts';
 import { parseBody } from '../../server/request/validation.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import { readBody } from '../subscriptions/subscription-bodies.ts';
-import { previewOf } from './body-preview.ts';
+import { previewOf } from '../../../features/delivery/templates/body-preview.ts';
+import { readBody } from '../../server/request/json-body.ts';
 import { matchesBody, triedPush } from './event-requests.ts';
 import { NO_STORE, subscriptionsFor, timeFor } from './event-view.ts';
+import type { EventRouteDeps } from './deps.ts';
 
 export const MAX_READ_ITEMS = 1_000;
 export const MAX_READ_MS = 2_000;
@@ -63,7 +63,7 @@ async function unlessLate<Result>(steps: Steps<Result>, isLate: () => boolean): 
   }
 }
 
-export function matchesRoute(app: FastifyInstance, deps: AppDeps): void {
+export function matchesRoute(app: FastifyInstance, deps: EventRouteDeps): void {
   const inTurn = pLimit(MAX_AT_ONCE);
   app.post('/v1/events/matches', { config }, (request, reply) => {
     const endMs = deps.nowMs() + MAX_READ_MS;

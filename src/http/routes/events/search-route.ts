@@ -7,14 +7,14 @@ import { cleaned } from '../../../features/search/letters.ts';
 import { Query } from '../../../features/search/query.ts';
 import { trimmed } from '../../../features/search/work.ts';
 import { READ_OWN, viewOf } from '../../admission/access/own-items.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/event-schemas.ts';
 import { acrossTakeovers, type Cursors, cursorsFor } from '../../server/request/cursors.ts';
-import { readBody } from '../subscriptions/subscription-bodies.ts';
+import { readBody } from '../../server/request/json-body.ts';
 import { type EventSearch, eventSearchBody } from './event-requests.ts';
 import { extentOf, filterOf, NO_STORE, positionsIn, reachedMsOf, subscriptionsFor, timeFor } from './event-view.ts';
 import { historyFor, historyGapsFor } from './searched-history.ts';
+import type { EventRouteDeps } from './deps.ts';
 
 const SEARCH = { config: { scope: READ_OWN } };
 /** For a page without JavaScript, which cannot continue by itself. */
@@ -22,8 +22,8 @@ const FIRST_MATCHES_MS = 8_000;
 const MAX_PASTED_ID_LENGTH = 100;
 const PROGRESS_STEPS = { exact: 1_000, limited: 10 };
 
-type Deps = Pick<
-  AppDeps,
+export type SearchDeps = Pick<
+  EventRouteDeps,
   'events' | 'evidence' | 'store' | 'sources' | 'subscriptions' | 'partitions' | 'cursorSecret' | 'history'
 >;
 
@@ -38,7 +38,7 @@ type SearchCursor = {
   readonly isWidened: boolean;
 };
 
-export function searchRoute(app: FastifyInstance, deps: Deps): void {
+export function searchRoute(app: FastifyInstance, deps: SearchDeps): void {
   app.post('/v1/events/search', SEARCH, async (request, reply) => {
     const search = readBody(eventSearchBody, request.body);
     app.responseShare.rejectWhenFull();
@@ -48,7 +48,7 @@ export function searchRoute(app: FastifyInstance, deps: Deps): void {
 }
 
 /** The newest events with a text, as far as some seconds allow. `isComplete`: there are no others. */
-export async function firstMatches(request: FastifyRequest, deps: Deps, text: string, limit: number) {
+export async function firstMatches(request: FastifyRequest, deps: SearchDeps, text: string, limit: number) {
   const events: EventSummary[] = [];
   if ((await deps.events.run(trimmed(text))) === '') return { events, isComplete: true };
   const endMs = performance.now() + FIRST_MATCHES_MS;
@@ -66,7 +66,7 @@ export async function firstMatches(request: FastifyRequest, deps: Deps, text: st
 
 type FoundEvent = EventSummary & { readonly snippet: NonNullable<EventSummary['snippet']> };
 
-async function searchPage(request: FastifyRequest, deps: Deps, search: EventSearch, isWanted: () => boolean) {
+async function searchPage(request: FastifyRequest, deps: SearchDeps, search: EventSearch, isWanted: () => boolean) {
   const { events: finder } = deps;
   const { text: typed, or = [], in: searched, match, cursor, after, ids, limit, ...filters } = search;
   const history = searched === 'history' ? historyFor(request, deps) : undefined;
@@ -141,7 +141,7 @@ async function searchPage(request: FastifyRequest, deps: Deps, search: EventSear
 
 /** Where the events `after` begin, and on the first page, the cursor for those after `ends`. */
 async function newerOf(
-  deps: Deps,
+  deps: SearchDeps,
   view: string,
   { after, cursor }: Pick<EventSearch, 'after' | 'cursor'>,
   ends: readonly StreamPosition[],
@@ -157,7 +157,7 @@ async function newerOf(
 }
 
 /** The event with this id, if the filter lets it pass. */
-async function eventNamed({ events: finder }: Deps, id: string, asked: PageRequest): Promise<EventSummary[]> {
+async function eventNamed({ events: finder }: SearchDeps, id: string, asked: PageRequest): Promise<EventSummary[]> {
   const position = parseItemId(id);
   if (position === null || compareInPartition(position, asked.from?.[position.partition] ?? BEGINNING) < 0) return [];
   const only = (at: StreamPosition) =>
@@ -168,7 +168,7 @@ async function eventNamed({ events: finder }: Deps, id: string, asked: PageReque
 
 /** How much is searched: by time if the search has a beginning, else by the number of items. */
 async function shareOf(
-  { store }: Deps,
+  { store }: SearchDeps,
   { filter, from }: PageRequest,
   reachedMs: number,
   covered: number,

@@ -8,10 +8,10 @@ import type { Unreadable } from '../../../features/search/event-log.ts';
 import type { History } from '../../../features/search/history-scan.ts';
 import { spaceIn } from '../../admission/access/authentication.ts';
 import { onlyClientOf } from '../../admission/access/own-items.ts';
-import type { AppDeps } from '../../app-deps.ts';
-import { forbidden } from '../setup/setup-access.ts';
+import { forbidden } from '../../admission/access/setup-access.ts';
+import type { EventRouteDeps } from './deps.ts';
 
-type Deps = Pick<AppDeps, 'evidence' | 'subscriptions'>;
+type Deps = Pick<EventRouteDeps, 'evidence' | 'subscriptions'>;
 
 /** Notes outlive their subscription, and a subscription keeps its errors for longer than the notes. So both are read. */
 export function historyFor({ caller }: FastifyRequest, { evidence, subscriptions }: Deps): History {

@@ -2,10 +2,10 @@
 import fastify, { type FastifyInstance } from 'fastify';
 import { problemPages } from '../pages/problem-pages.ts';
 import { prepare, serverOptions } from '../../server/base-app.ts';
-import { healthRoutes, metricsRoute } from './ops-routes.ts';
+import { type HealthRouteDeps, healthRoutes, metricsRoute } from './ops-routes.ts';
 
 export async function buildHealthApp(
-  deps: Parameters<typeof metricsRoute>[1],
+  deps: HealthRouteDeps,
   addRoutes: (app: FastifyInstance) => void = () => {},
 ): Promise<FastifyInstance> {
   const app = fastify(serverOptions(deps));

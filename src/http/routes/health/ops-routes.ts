@@ -2,11 +2,12 @@
 import type { FastifyInstance } from 'fastify';
 import type { Scope } from '../../../features/auth/key-file.ts';
 import type { ReadinessReport } from '../../../lib/observability/readiness.ts';
+import type { KeyCheck } from '../../../features/auth/keyring.ts';
 import { isOperator, rejectInSpace } from '../../admission/access/authentication.ts';
 import { checkHost } from '../../admission/access/known-hosts.ts';
-import type { AppDeps, OpsDeps } from '../../app-deps.ts';
 import { installChecks } from '../../server/checks.ts';
 import { ProblemError } from '../../server/response/problems.ts';
+import type { ServerDeps } from '../../server/base-app.ts';
 import { sendMetrics } from './metrics-response.ts';
 
 const UNCACHED = { 'cache-control': 'no-store' };
@@ -17,13 +18,20 @@ const WHY_NOT: Readonly<Record<Exclude<ReadinessReport['status'], 'ready'>, stri
   'store-unreachable': 'Redis is unavailable for longer than a failover takes',
 };
 
+export type HealthRouteDeps = ServerDeps & {
+  readonly allowedHosts?: readonly string[];
+  readonly keys?: KeyCheck | null;
+  /** Whether this is the port for clients. */
+  readonly servesMetrics?: boolean;
+};
+
 /**
  * Registers /livez and /readyz. Neither queries Redis: otherwise its outage would restart all instances. The reasons for a
  * 503 name settings and hosts, so `showsReasons` must be true for operators only.
  */
 export function healthRoutes(
   app: FastifyInstance,
-  { readiness, showsReasons }: Pick<OpsDeps, 'readiness'> & { readonly showsReasons: () => boolean },
+  { readiness, showsReasons }: Pick<HealthRouteDeps, 'readiness'> & { readonly showsReasons: () => boolean },
 ): void {
   const config = { isProbe: true };
   app.get('/livez', { config }, async (_request, reply) => reply.headers(UNCACHED).send({ status: 'alive' }));
@@ -40,12 +48,7 @@ export function healthRoutes(
 /** Registers /metrics in the Prometheus text format. On the port for clients, it needs an API key once there are spaces. */
 export function metricsRoute(
   app: FastifyInstance,
-  {
-    metrics: { registry },
-    allowedHosts = [],
-    keys,
-    servesMetrics,
-  }: OpsDeps & Partial<Pick<AppDeps, 'allowedHosts' | 'keys' | 'servesMetrics'>>,
+  { metrics: { registry }, allowedHosts = [], keys, servesMetrics }: HealthRouteDeps,
 ): void {
   installChecks(app, [checkHost(allowedHosts)]);
   const scope = (): Scope | null => (keys?.hasSpaces?.() === true ? 'items:read' : null);

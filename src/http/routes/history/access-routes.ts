@@ -3,26 +3,16 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KNOWN_SCOPES, OWN_SCOPE, type Scope, SCOPES } from '../../../features/auth/key-file.ts';
 import { nameIn } from '../../../model/space.ts';
 import { originAt } from '../../../features/notices/console-origin.ts';
-import { isOperator, spaceIn } from '../../admission/access/authentication.ts';
+import { hasScope, isOperator, rejectUnlessOperator, spaceIn } from '../../admission/access/authentication.ts';
 import { type ProxyDeps, reachedAt } from '../../admission/access/forwarded.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import type * as schemas from '../contract/service-schemas.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import { whyNotSetup } from '../setup/setup-access.ts';
-import { sendFresh } from './responses.ts';
+import { whyNotSetup } from '../../admission/access/setup-access.ts';
+import { sendFresh } from '../common/responses.ts';
+import type { HistoryRouteDeps } from './deps.ts';
 
 /** The console needs both routes to say that Redis is away. */
 const config = { worksWithoutStore: true };
-
-/** Whether the request has this scope. Without API keys, it has all. */
-export const hasScope = ({ caller }: FastifyRequest, scope: Scope): boolean => caller?.scopes.has(scope) !== false;
-
-/** The status and the notices name Redis nodes, and the sources and subscriptions of all spaces. */
-export function rejectUnlessOperator(request: FastifyRequest): void {
-  if (isOperator(request)) return;
-  const headers = { 'www-authenticate': 'Bearer realm="items"' };
-  throw new ProblemError('forbidden', 'the status includes all spaces and subscriptions', { headers });
-}
 
 /** Where the client has reached the service, with the path that a proxy removes. */
 export function originOf(request: FastifyRequest, deps: ProxyDeps): string | null {
@@ -37,7 +27,7 @@ export function originOf(request: FastifyRequest, deps: ProxyDeps): string | nul
   return found && found + prefix;
 }
 
-export function accessRoutes(app: FastifyInstance, deps: AppDeps): void {
+export function accessRoutes(app: FastifyInstance, deps: HistoryRouteDeps): void {
   const { keys, setup, snapshot, notices, publicUrl } = deps;
   app.get('/v1/access', { config: { ...config, scope: KNOWN_SCOPES } }, async (request, reply) => {
     const { caller } = request;

@@ -1,32 +1,40 @@
 // What came to the webhook sources of a space, and what was rejected.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KEPT_AGE_MS } from '../../../features/rejected/kept-store.ts';
-import { RANGES, type Rejection, type SeriesReading } from '../../../features/history/store.ts';
+import type { Rejection } from '../../../features/history/store.ts';
 import { nameIn } from '../../../model/space.ts';
 import type { Source } from '../../../features/sources/source.ts';
 import { spaceIn } from '../../admission/access/authentication.ts';
 import { onlyClientOf } from '../../admission/access/own-items.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import type * as schemas from '../contract/traffic-schemas.ts';
 import { parseQuery } from '../../server/request/validation.ts';
-import { timeOf } from '../subscriptions/item-history.ts';
 import { checkListOf } from '../webhooks/checks.ts';
 import { keptRoutes } from '../webhooks/kept-routes.ts';
-import type { VerifiedState } from '../webhooks/kept-states.ts';
-import { findSource, noSource } from '../webhooks/webhook-access.ts';
-import { READ_EVIDENCE, READ_OWN_EVIDENCE, sendFresh, trafficOf, trafficQuery, withTime } from './responses.ts';
-import { seriesOf, SourceHealth } from './source-health.ts';
+import type { VerifiedState } from '../../../features/rejected/kept-states.ts';
+import {
+  ratesOf,
+  READ_EVIDENCE,
+  READ_OWN_EVIDENCE,
+  sendFresh,
+  timeOf,
+  trafficOf,
+  trafficQuery,
+  withTime,
+} from '../common/responses.ts';
+import { seriesOf, SourceHealth } from '../../../features/sender-health/source-health.ts';
+import { findSource, noSource } from '../../admission/access/source-access.ts';
+import type { HistoryRouteDeps } from './deps.ts';
 
 /** The counts and rejections of a source are those of all its senders. */
 const isVisible = (request: FastifyRequest, source?: Source): source is Source =>
   source !== undefined && (source.space ?? '') === spaceIn(request) && onlyClientOf(request) === undefined;
 
-export function visibleSources(request: FastifyRequest, deps: AppDeps): Source[] {
+export function visibleSources(request: FastifyRequest, deps: HistoryRouteDeps): Source[] {
   const names = [...new Set(deps.senders().map(nameIn))].toSorted();
   return names.map((name) => deps.sources.get(name)).filter((source) => isVisible(request, source));
 }
 
-export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
+export function sourceRoutes(app: FastifyInstance, deps: HistoryRouteDeps): void {
   const { store } = deps.evidence;
   const health = new SourceHealth(deps);
   const named = (request: FastifyRequest): Source => {
@@ -60,7 +68,7 @@ export function sourceRoutes(app: FastifyInstance, deps: AppDeps): void {
   keptRoutes(app, deps);
 }
 
-async function stateOf(health: SourceHealth, source: Source, { retention }: AppDeps) {
+async function stateOf(health: SourceHealth, source: Source, { retention }: HistoryRouteDeps) {
   const { points, lastEventMs, rejections, kept, facts: _, ...figures } = await health.read(source);
   const [lastRejection] = rejections;
   return {
@@ -96,11 +104,3 @@ const keptJson = ({ count, valid, oldest, notKept }: VerifiedState) => ({
     lastAt: timeOf(lastMs),
   })),
 });
-
-/** The last 60 seconds are the current minute, and the rest from the one before. */
-export function ratesOf(points: SeriesReading['points'], nowMs: number): { now: number; peak: number } {
-  const saved = points.map(({ counts }) => counts[0] ?? 0);
-  const { stepMs } = RANGES.hour;
-  const now = Math.round((saved.at(-1) ?? 0) + (saved.at(-2) ?? 0) * (1 - (nowMs % stepMs) / stepMs));
-  return { now, peak: Math.max(now, ...saved) };
-}

@@ -5,16 +5,16 @@ import { type Counts, RANGES, type Series, sumOf } from '../../../features/histo
 import { nameIn } from '../../../model/space.ts';
 import { spaceIn } from '../../admission/access/authentication.ts';
 import { onlyClientOf } from '../../admission/access/own-items.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import { visibleClients } from '../clients/client-routes.ts';
-import { postCounts, seriesOfClient } from '../clients/known-clients.ts';
+import { postCounts, seriesOfClient } from '../../../features/sender-health/known-clients.ts';
 import { postsOfSpace } from '../clients/post-times.ts';
 import type * as schemas from '../contract/traffic-schemas.ts';
 import { parseQuery } from '../../server/request/validation.ts';
-import { seriesFor, visibleNames } from '../subscriptions/subscription-access.ts';
-import { namedCounts, READ_OWN_EVIDENCE, sendFresh, trafficQuery, withTime } from './responses.ts';
-import { seriesOf } from './source-health.ts';
+import { seriesFor, visibleNames } from '../../admission/access/subscription-access.ts';
+import { namedCounts, READ_OWN_EVIDENCE, sendFresh, trafficQuery, withTime } from '../common/responses.ts';
+import { seriesOf } from '../../../features/sender-health/source-health.ts';
 import { visibleSources } from './source-routes.ts';
+import type { HistoryRouteDeps } from './deps.ts';
 
 const sumOfAll = (points: readonly (Points[number] | undefined)[]): Counts =>
   points.reduce<Counts>((sum, point) => sumOf(sum, point?.counts ?? []), []);
@@ -24,7 +24,7 @@ const totalOf = ({ name, points }: { readonly name: string; readonly points: Poi
   ...namedCounts({ kind: 'source' }, sumOfAll(points)),
 });
 
-export function trafficRoute(app: FastifyInstance, deps: AppDeps): void {
+export function trafficRoute(app: FastifyInstance, deps: HistoryRouteDeps): void {
   app.get('/v1/traffic', READ_OWN_EVIDENCE, async (request, reply) => {
     const { range } = parseQuery(trafficQuery, request.query);
     const { stepMs, steps } = RANGES[range];

@@ -94,13 +94,3 @@ export function* joinedResults(results: readonly BatchResult[], before = '', aft
   pieces.push(after);
   return joinPieces(pieces);
 }
-
-export type BatchCounts = {
-  readonly saved: number;
-  readonly replayed: number;
-  readonly duplicates: number;
-  /** How many of the duplicates and replays have `contentDiffers` or `uncompared`. Missing if there are none. */
-  readonly differing?: number;
-  readonly uncompared?: number;
-  readonly failed: number;
-};

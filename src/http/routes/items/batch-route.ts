@@ -6,7 +6,6 @@ import { inSlices } from '../../../lib/slices.ts';
 import type { Source } from '../../../features/sources/source-file.ts';
 import { waitAtMost } from '../../../lib/timeout.ts';
 import { spaceIn } from '../../admission/access/authentication.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import type * as schemas from '../contract/batch-schemas.ts';
 import type { RestOf } from '../contract/body-of.ts';
 import { MAX_BODY_BYTES } from '../../server/limits.ts';
@@ -22,7 +21,7 @@ import { parseQuery } from '../../server/request/validation.ts';
 import { isFailureOfService } from '../../server/response/error-handler.ts';
 import { ProblemError, PROBLEMS } from '../../server/response/problems.ts';
 import { JSON_TYPE } from '../../server/response/responses.ts';
-import { checkClient } from '../webhooks/webhook-access.ts';
+import { checkClient } from '../../admission/access/source-access.ts';
 import { type BatchResult, joinedResults } from './batch-result.ts';
 import { BatchSave } from './batch-save.ts';
 import { BatchStatus, refusalHeaders, refusalJson } from './batch-status.ts';
@@ -30,6 +29,7 @@ import { importingFor } from './import-request.ts';
 import { readBatch } from './item-body.ts';
 import type { NdjsonStream } from './ndjson-stream.ts';
 import { NDJSON, StreamResponse } from './stream-response.ts';
+import type { ItemRouteDeps } from './deps.ts';
 
 /** The total size of concurrent JSON batches. Parsing takes several times their size. */
 export const MAX_BATCH_BODIES_BYTES = 67_108_864;
@@ -44,7 +44,7 @@ const IMPORT_FORM = { lenient: false, minimal: true, each: true };
 /** A stream is read while it arrives. */
 type Body = Buffer | undefined | Readable;
 
-export async function batchRoute(app: FastifyInstance, deps: AppDeps): Promise<void> {
+export async function batchRoute(app: FastifyInstance, deps: ItemRouteDeps): Promise<void> {
   const { admission } = deps;
   const bodies = new MemoryShare(MAX_BATCH_BODIES_BYTES);
   const streams = new Set<NdjsonStream>();
@@ -154,7 +154,7 @@ async function respond(
 }
 
 /** The webhook source that a client fills, or null. Throws if the client may not do that. */
-function namedSource(request: FastifyRequest, { sources }: AppDeps): Source | null {
+function namedSource(request: FastifyRequest, { sources }: ItemRouteDeps): Source | null {
   const { caller } = request;
   const { source: name } = request.query as Readonly<Record<string, unknown>>;
   if (name === undefined) return null;

@@ -25,15 +25,13 @@ import { importedItem, importedList } from '../../../features/sources/imported-i
 import { insteadOf } from '../../../features/sources/same-event.ts';
 import type { Source } from '../../../features/sources/source-file.ts';
 import type { WebhookItem } from '../../../features/sources/webhook-items.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import { senderOfClient } from '../../admission/overload/senders.ts';
 import type { Preferences } from '../../server/request/prefer.ts';
 import { toProblem } from '../../server/response/error-handler.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { eventsToSave, formToSave, storedEvent, storedPost } from '../../../features/old-digests/lookups.ts';
-import { PART_EVENTS } from '../webhooks/save-each.ts';
+import { PART_EVENTS } from '../../../features/intake/save-each.ts';
 import {
-  type BatchCounts,
   type BatchResult,
   doubtOf,
   failureResult,
@@ -46,7 +44,9 @@ import type { BatchStatus } from './batch-status.ts';
 import type { LineFormat, SentItem } from './item-body.ts';
 import { readRequestIds, rejectIfNew, submitItem, unsavedProblem, visibleTo } from './save-request.ts';
 import { keptLengthOf, ShownOriginals } from './shown-originals.ts';
-import { shownOutcome } from '../webhooks/shown-item.ts';
+import { shownOutcome } from '../../../features/sources/shown-item.ts';
+import type { BatchCounts } from '../../server/request-log.ts';
+import type { ItemRouteDeps } from './deps.ts';
 
 /** What an import adds to a stream. */
 export type Importing = {
@@ -95,7 +95,7 @@ export class BatchSave {
   bug: Error | null = null;
   /** Whether an item of a stream waits because its client is over the rate limit. */
   isDelayed = false;
-  readonly #deps: AppDeps;
+  readonly #deps: ItemRouteDeps;
   readonly #request: FastifyRequest;
   readonly #options: BatchSaveOptions;
   readonly #source: string;
@@ -111,7 +111,7 @@ export class BatchSave {
   readonly #times = new Map<string, number>();
 
   /** Throws a `bad-request` problem if the Idempotency-Key is invalid. */
-  constructor(request: FastifyRequest, deps: AppDeps, options: BatchSaveOptions) {
+  constructor(request: FastifyRequest, deps: ItemRouteDeps, options: BatchSaveOptions) {
     this.#request = request;
     this.#deps = deps;
     this.#options = options;
@@ -331,7 +331,7 @@ async function foreseen(
   { item, instead }: Pick<SaveRequest, 'item' | 'instead'>,
   source: string,
   isEvent: boolean,
-  deps: AppDeps,
+  deps: ItemRouteDeps,
 ): Promise<SaveOutcome> {
   const found = await (isEvent ? storedEvent(item, source, deps.store) : storedPost(item, source, deps));
   if (found === null) return { kind: 'saved', item: { ...item, id: '', source, createdAt: '' } };

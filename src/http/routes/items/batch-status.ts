@@ -10,7 +10,7 @@ import {
   PROBLEMS,
   RETRY_AFTER_SECONDS,
 } from '../../server/response/problems.ts';
-import type { BatchCounts } from './batch-result.ts';
+import type { BatchCounts } from '../../server/request-log.ts';
 import { NoContent, RECORDS_HINT } from './item-body.ts';
 
 /** The problem of a request in which an item has this result, if the same item could be saved later. */

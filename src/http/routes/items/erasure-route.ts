@@ -2,10 +2,10 @@
 import type { FastifyInstance } from 'fastify';
 import { z } from 'zod';
 import { spaceIn } from '../../admission/access/authentication.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import type * as schemas from '../contract/erasure-schemas.ts';
-import { sendFresh } from '../history/responses.ts';
+import { sendFresh } from '../common/responses.ts';
 import { parseQuery } from '../../server/request/validation.ts';
+import type { ItemRouteDeps } from './deps.ts';
 
 /** The clock of a client can be ahead. */
 const MAX_AHEAD_MS = 300_000;
@@ -20,7 +20,7 @@ export const erasureQuery = z.object({
 const notAfter = (nowMs: number) =>
   z.object({ at: z.string().refine((at) => Date.parse(at) <= nowMs + MAX_AHEAD_MS, 'must not be in the future') });
 
-export function erasureRoute(app: FastifyInstance, { erasureStatus }: AppDeps): void {
+export function erasureRoute(app: FastifyInstance, { erasureStatus }: ItemRouteDeps): void {
   const config = { scope: 'items:delete' as const };
   app.get('/v1/erasure', { config }, async (request, reply) => {
     const { at } = parseQuery(erasureQuery, request.query);

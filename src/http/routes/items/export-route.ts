@@ -6,7 +6,6 @@ import type { ListCursor } from '../../../model/ports.ts';
 import { nameIn, SERVICE_SPACE, spaceOf } from '../../../model/space.ts';
 import { spaceIn } from '../../admission/access/authentication.ts';
 import { onlyClientOf, READ_OWN, viewOf } from '../../admission/access/own-items.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import type { RestOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/moving-schemas.ts';
 import { acrossTakeovers, cursorsFor, invalidCursor, NO_CURSOR } from '../../server/request/cursors.ts';
@@ -14,9 +13,10 @@ import { flagParameter, listQuery, matchesQuery } from '../../server/request/que
 import { parseQuery } from '../../server/request/validation.ts';
 import { bodyOf, jsonPieces, separated } from '../../server/response/long-response.ts';
 import { JSON_TYPE } from '../../server/response/responses.ts';
-import { forbidden, whyNotSetup } from '../setup/setup-access.ts';
-import { visibleNames } from '../subscriptions/subscription-access.ts';
+import { forbidden, whyNotSetup } from '../../admission/access/setup-access.ts';
+import { visibleNames } from '../../admission/access/subscription-access.ts';
 import { exportedPieces } from './exported-line.ts';
+import type { ItemRouteDeps } from './deps.ts';
 
 /** The highest that the cursor of a space can hold. */
 const LAST_SEQ = 2 ** 48 - 1;
@@ -34,7 +34,7 @@ export const exportQuery = z.object({
 
 const config = { scope: READ_OWN };
 
-export function exportRoute(app: FastifyInstance, deps: AppDeps): void {
+export function exportRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
   app.get('/v1/items/export', { config }, async (request, reply) => {
     const { requests, all, source, since, until, limit, cursor } = parseQuery(exportQuery, request.query);
     const refusal = whyNotSetup(request, deps);
@@ -80,7 +80,7 @@ export function exportRoute(app: FastifyInstance, deps: AppDeps): void {
 }
 
 /** The subscriptions with unfinished items. A move would lose these deliveries. */
-async function undeliveredFor(request: FastifyRequest, hasAllSpaces: boolean, { subscriptions }: AppDeps) {
+async function undeliveredFor(request: FastifyRequest, hasAllSpaces: boolean, { subscriptions }: ItemRouteDeps) {
   if (subscriptions === null) return [];
   const visible = await visibleNames(request, subscriptions);
   const meant = [...subscriptions.consumers().values()].filter(

@@ -11,12 +11,12 @@ import type { Steps } from '../../../lib/slices.ts';
 import { MAX_RESTORED_BYTES, withSecretsOf } from '../../../features/sources/item-secrets.ts';
 import { fitsStore, MAX_STORED_BODY_BYTES, OF_CONNECTION, withBody } from '../../../features/sources/original.ts';
 import { prepareFrame } from '../../../lib/zstd.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import { MAX_BODY_BYTES, MAX_HEADER_BYTES } from '../../server/limits.ts';
 import type { ProblemError } from '../../server/response/problems.ts';
-import { faultOfSubPath } from '../webhooks/sub-path.ts';
+import { faultOfSubPath } from '../../server/request/sub-path.ts';
 import { checkedItem, contentOf, invalid, itemFields, readFields, type SentItem } from './item-body.ts';
 import type { SentJson } from './sent-json.ts';
+import type { ItemRouteDeps } from './deps.ts';
 
 /** UTF-8 can take three bytes for one of another charset. */
 const MAX_GROWTH_BY_DECODING = 3;
@@ -139,7 +139,7 @@ function* onOneLineSteps(text: string): Steps<string> {
   return result;
 }
 
-type Limits = Pick<AppDeps, 'maxContentBytes' | 'maxContentLevels' | 'sources'>;
+type Limits = Pick<ItemRouteDeps, 'maxContentBytes' | 'maxContentLevels' | 'sources'>;
 
 const LONG_TEXTS = ['/contentText', '/request/body', '/request/bodyBase64'];
 

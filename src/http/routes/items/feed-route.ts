@@ -9,7 +9,6 @@ import { inSpace, spaceOf } from '../../../model/space.ts';
 import { giveTurn } from '../../../lib/slices.ts';
 import { spaceIn } from '../../admission/access/authentication.ts';
 import { onlyClientOf, READ_OWN, viewOf } from '../../admission/access/own-items.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import { clientOf } from '../../admission/limits/rate-limit.ts';
 import { acrossTakeovers, type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../../server/request/cursors.ts';
 import { feedQuery } from '../../server/request/queries.ts';
@@ -25,14 +24,15 @@ import {
 import { ProblemError } from '../../server/response/problems.ts';
 import { EVENT_HEADERS, sendEvents } from '../../server/response/responses.ts';
 import { recordRequest } from '../../server/request-log.ts';
-import { FeedSlots } from './feed-slots.ts';
+import { FeedSlots } from '../../admission/limits/feed-slots.ts';
+import type { ItemRouteDeps } from './deps.ts';
 
 /** Small events are sent together. One write for each took three times as long with 100 consumers. */
 const CHUNK_LENGTH = 65_536;
 /** A larger event counts as an unread response. */
 const MAX_SMALL_EVENT_LENGTH = 262_144;
 
-export function feedRoute(app: FastifyInstance, deps: AppDeps): void {
+export function feedRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
   const { feed, partitions, cursorSecret, logger, metrics, maxFeedConsumers, times } = deps;
   const consumers = new FeedSlots(maxFeedConsumers);
 
@@ -93,7 +93,7 @@ async function* eventText(
   isWanted: (event: FeedEvent) => boolean,
   { encode }: Cursors,
   reply: FastifyReply,
-  { times: { heartbeatMs, retryMs, drainRetryMs }, metrics, keys, readiness }: AppDeps,
+  { times: { heartbeatMs, retryMs, drainRetryMs }, metrics, keys, readiness }: ItemRouteDeps,
 ): AsyncGenerator<string | Buffer> {
   const { request } = reply;
   const log = { events: 0 };

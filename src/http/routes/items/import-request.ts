@@ -12,17 +12,17 @@ import type { Source } from '../../../features/sources/source.ts';
 import { meetsAll } from '../../../features/delivery/item-filter.ts';
 import { passesFilter } from '../../../features/delivery/selection.ts';
 import { spaceIn } from '../../admission/access/authentication.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import { MAX_BODY_BYTES, MAX_EXPORTED_LINE_BYTES, MAX_HEADER_BYTES } from '../../server/limits.ts';
 import { batchQuery, flagParameter } from '../../server/request/queries.ts';
 import { parseQuery } from '../../server/request/validation.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import { forbidden } from '../setup/setup-access.ts';
-import { checkClient } from '../webhooks/webhook-access.ts';
+import { forbidden } from '../../admission/access/setup-access.ts';
+import { checkClient } from '../../admission/access/source-access.ts';
 import type { ImportReport } from './batch-result.ts';
 import type { Importing } from './batch-save.ts';
 import { fitsRequest, headerName, readExported, rejectUnstorable } from './exported-item.ts';
 import { checkedItem, contentOf, invalid, itemFields, readFields, readItem, type SentItem } from './item-body.ts';
+import type { ItemRouteDeps } from './deps.ts';
 
 export const importQuery = z.strictObject({
   first: batchQuery.shape.first,
@@ -62,7 +62,11 @@ export const importedEvent = z
   .meta({ id: 'ImportedEvent', description: 'An event that was fetched from its sender, or from another gateway.' });
 
 /** `events` is the source that the request names. Throws a problem. */
-export async function importingFor(request: FastifyRequest, events: Source | null, deps: AppDeps): Promise<Importing> {
+export async function importingFor(
+  request: FastifyRequest,
+  events: Source | null,
+  deps: ItemRouteDeps,
+): Promise<Importing> {
   // Unknown parameters are an error, because a misspelled dryRun or noDelivery could not be undone.
   const { exported, noDelivery, dryRun } = parseQuery(importQuery, request.query);
   if (exported && events !== null) {
@@ -90,7 +94,11 @@ export async function importingFor(request: FastifyRequest, events: Source | nul
 }
 
 /** Without the scope `setup`, an API key writes only where it can without an export, and only in its own name. */
-function permitted(item: SentItem & { readonly source: string }, request: FastifyRequest, deps: AppDeps): SentItem {
+function permitted(
+  item: SentItem & { readonly source: string },
+  request: FastifyRequest,
+  deps: ItemRouteDeps,
+): SentItem {
   const { caller } = request;
   if (caller === null || caller.scopes.has(SETUP_SCOPE)) return item;
   const [space, source] = [spaceOf(item.source), deps.sources.get(nameIn(item.source))];
@@ -111,7 +119,11 @@ function withType(event: SentItem, header: string | undefined): SentItem {
   });
 }
 
-function* readEvent(line: Buffer, source: Source, { maxContentBytes, maxContentLevels }: AppDeps): Steps<SentItem> {
+function* readEvent(
+  line: Buffer,
+  source: Source,
+  { maxContentBytes, maxContentLevels }: ItemRouteDeps,
+): Steps<SentItem> {
   const { fields, content } = yield* readFields(importedEvent, line);
   const { dedupKey, type, headers = {} } = fields;
   const entries = Object.entries(headers)
@@ -134,7 +146,12 @@ function* readEvent(line: Buffer, source: Source, { maxContentBytes, maxContentL
   return { ...checkedItem(item, content.levels, limits), sentHeaders };
 }
 
-function* reportOn(item: Item, events: Source | null, request: FastifyRequest, deps: AppDeps): Steps<ImportReport> {
+function* reportOn(
+  item: Item,
+  events: Source | null,
+  request: FastifyRequest,
+  deps: ItemRouteDeps,
+): Steps<ImportReport> {
   const space = spaceOf(item.source);
   const typeHeader = events === null ? undefined : typeHeaderOf(events);
   const report = {

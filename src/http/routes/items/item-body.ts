@@ -1,11 +1,9 @@
 // Reads posted items: single ones, and those of a batch in one JSON body.
 import { z } from 'zod';
-import { JsonValue } from '../../../model/body/json-value.ts';
 import { type Content, EncodedContent, type NewItem, NO_DETAILS } from '../../../model/content.ts';
 import { charactersOf } from '../../../model/json/parse-in-steps.ts';
 import type { Steps } from '../../../lib/slices.ts';
 import { MAX_BATCH_ITEMS } from '../../server/limits.ts';
-import { isBlank, notJson } from '../../server/request/malformed.ts';
 import { parseBody, pointerTo } from '../../server/request/validation.ts';
 import { type ProblemDetail, ProblemError } from '../../server/response/problems.ts';
 import {
@@ -154,14 +152,6 @@ export function* readBatch(body: Buffer | undefined, limits: ContentLimits): Ste
   );
   rejectRepeated(json, members);
   return items.map((item, index) => readItem(item as Buffer, limits, `/items/${index}`));
-}
-
-/** Checks a body without building its values. Throws a `malformed-json` problem. */
-export function readJson(body: Buffer | undefined): JsonValue {
-  if (body === undefined) throw new ProblemError('malformed-json', 'the request has no body');
-  const json = JsonValue.in(body);
-  if (json !== null) return json;
-  throw isBlank(body) ? new ProblemError('malformed-json', 'the body is empty') : notJson(body);
 }
 
 /** What a schema gets to validate: the object with a value of our choice for each member, so that no content is parsed. */

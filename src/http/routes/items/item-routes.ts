@@ -20,7 +20,6 @@ import { audit } from '../../admission/access/audit.ts';
 import { findVisible, rejectInSpace, sourceOf, spaceIn } from '../../admission/access/authentication.ts';
 import { ifCertainlyOwn, onlyClientOf, READ_OWN, unlessOfOthers, viewOf } from '../../admission/access/own-items.ts';
 import { inSlices } from '../../../lib/slices.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import type { BodyOf, RestOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/item-schemas.ts';
 import { acrossTakeovers, type Cursors, cursorsFor, invalidCursor, NO_CURSOR } from '../../server/request/cursors.ts';
@@ -32,20 +31,21 @@ import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown } from '../../server/respo
 import { storedPost } from '../../../features/old-digests/lookups.ts';
 import { exportRoute } from './export-route.ts';
 import { readLookupSteps } from './item-body.ts';
+import type { ItemRouteDeps } from './deps.ts';
 
 const CONTENT_EXPIRED = 'the content of this item has expired';
 
 const REDIRECTED_POST =
   'nothing was saved: this GET has an Idempotency-Key, so a redirect has probably replaced a POST; post to the final URL, or leave out that header to list items';
 
-export function itemRoutes(app: FastifyInstance, deps: AppDeps): void {
+export function itemRoutes(app: FastifyInstance, deps: ItemRouteDeps): void {
   lookupRoute(app, deps);
   readRoutes(app, deps);
   exportRoute(app, deps);
   eraseRoute(app, deps);
 }
 
-function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret, history }: AppDeps): void {
+function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret, history }: ItemRouteDeps): void {
   app.get<{ Params: { id: string } }>('/v1/items/:id', { config: { scope: READ_OWN } }, async (request, reply) => {
     const position = parseItemId(request.params.id);
     const item = position && (await findVisible(request, store, position));
@@ -107,7 +107,7 @@ function startOf(
  * Finds an item by its content or key. Responses contain the canonical form of a content and its SHA-256, so that clients
  * can see why items are equal or not.
  */
-function lookupRoute(app: FastifyInstance, deps: AppDeps): void {
+function lookupRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
   app.post<{ Body: Buffer | undefined }>(
     '/v1/items/lookup',
     { config: { scope: READ_OWN } },
@@ -136,7 +136,11 @@ function lookupRoute(app: FastifyInstance, deps: AppDeps): void {
 }
 
 /** A program that can post may take a found item as a reason not to, so it gets a webhook only if it asks for one. */
-async function lookUp(wanted: NewItem, request: FastifyRequest, deps: AppDeps): Promise<Item | ExpiredItem | null> {
+async function lookUp(
+  wanted: NewItem,
+  request: FastifyRequest,
+  deps: ItemRouteDeps,
+): Promise<Item | ExpiredItem | null> {
   const { caller, query } = request;
   const { webhooks = String(caller?.scopes.has('items:write') === false) } = parseQuery(lookupQuery, query);
   const stored = await storedPost(wanted, sourceOf(caller), deps);
@@ -152,7 +156,7 @@ async function lookUp(wanted: NewItem, request: FastifyRequest, deps: AppDeps): 
   return found.find((item) => ifCertainlyOwn(request, item) !== null) ?? null;
 }
 
-function eraseRoute(app: FastifyInstance, { store, erasure, metrics, auditLog }: AppDeps): void {
+function eraseRoute(app: FastifyInstance, { store, erasure, metrics, auditLog }: ItemRouteDeps): void {
   app.delete<{ Params: { id: string } }>(
     '/v1/items/:id',
     { config: { scope: 'items:delete' } },

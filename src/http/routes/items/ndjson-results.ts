@@ -1,7 +1,8 @@
 // Formats the results of a stream: one for each line, or only those that need attention, and totals.
 import { onOneLine } from '../../../model/item.ts';
 import type { ProblemError } from '../../server/response/problems.ts';
-import { type BatchCounts, type BatchResult, doubtOf, failureResult, resultJson } from './batch-result.ts';
+import type { BatchCounts } from '../../server/request-log.ts';
+import { type BatchResult, doubtOf, failureResult, resultJson } from './batch-result.ts';
 
 /** The size limit of listed results, over 5,000 of them. Each kind has its own, so that none crowds out another. */
 export const MAX_LISTED_BYTES = 1_048_576;

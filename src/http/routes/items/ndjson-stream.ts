@@ -9,7 +9,7 @@ import {
   LONG_LINE_BYTES,
   MAX_ROOM_WAIT_MS,
   MIN_LINE_BYTES,
-} from './batch-admission.ts';
+} from '../../admission/limits/batch-admission.ts';
 import type { BatchSave } from './batch-save.ts';
 import { type ContentLimits, type LineFormat, readItem } from './item-body.ts';
 import { type Line, NdjsonLines } from './ndjson-lines.ts';

@@ -4,19 +4,33 @@ import { type Caller, readsOnlyOwn } from '../../../features/auth/keyring.ts';
 import type { NewItem } from '../../../model/content.ts';
 import { hiddenItem, isSavedBy, withoutOrigin } from '../../../model/item.ts';
 import type { RequestToken } from '../../../model/request-token.ts';
-import type { SaveOutcome, SaveRequest, StoredOutcome, Waiter } from '../../../model/save.ts';
-import type { SAVE_MODES, SaveMetricOutcome } from '../../../lib/observability/metrics.ts';
+import type { SaveOutcome, SaveRequest, StoredOutcome, Submit, Waiter } from '../../../model/save.ts';
+import type { Metrics, SAVE_MODES, SaveMetricOutcome } from '../../../lib/observability/metrics.ts';
 import { audit } from '../../admission/access/audit.ts';
 import { sourceOf } from '../../admission/access/authentication.ts';
-import type { AppDeps } from '../../app-deps.ts';
-import { attemptIdOf, idempotencyKeyOf } from '../../server/request/request-headers.ts';
+import { idempotencyKeyOf } from '../../server/request/request-headers.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { saveTraceOf } from '../../server/request-trace.ts';
-import { storedPost } from '../../../features/old-digests/lookups.ts';
+import { type LookupDeps, storedPost } from '../../../features/old-digests/lookups.ts';
+import { noteDifferences } from '../../../features/history/note-differences.ts';
+import type { AuditLog } from '../../../lib/observability/audit-log.ts';
+import type { Evidence } from '../../../features/history/recorder.ts';
+import { proxyAttemptOf, type ProxyDeps } from '../../admission/access/forwarded.ts';
+import type { ClientRecords } from '../../admission/rejections/client-records.ts';
 import type { SentItem } from './item-body.ts';
 
+export type SaveDeps = {
+  readonly submit: Submit;
+  readonly saveDeadlineMs: number;
+  readonly nowMs: () => number;
+  readonly metrics: Metrics;
+  readonly auditLog: AuditLog | null;
+  readonly evidence: Evidence;
+  readonly clients: ClientRecords;
+};
+
 /** The client and the ids that identify a retry. Throws a `bad-request` problem for an invalid header. */
-export function readRequestIds(request: FastifyRequest, deps: AppDeps) {
+export function readRequestIds(request: FastifyRequest, deps: Pick<ProxyDeps, 'isTrustedProxy'>) {
   return {
     source: sourceOf(request.caller),
     idempotencyKey: idempotencyKeyOf(request.headers),
@@ -24,16 +38,8 @@ export function readRequestIds(request: FastifyRequest, deps: AppDeps) {
   };
 }
 
-/** The id of this request for all retries of the proxy, or undefined. */
-export function proxyAttemptOf({ socket, headers }: FastifyRequest, { isTrustedProxy }: AppDeps): string | undefined {
-  // A connection that has ended has no address. The proxy may have given up on it, and its retry must find the same id.
-  // Other clients gain nothing by that: they get no response, and their own retry does not count as one.
-  const address = socket.remoteAddress;
-  return address === undefined || isTrustedProxy(address) ? attemptIdOf(headers) : undefined;
-}
-
 /** Throws the problem of an item that cannot be saved, unless it is saved already. */
-export async function rejectIfNew(item: SentItem, source: string, deps: AppDeps): Promise<void> {
+export async function rejectIfNew(item: SentItem, source: string, deps: LookupDeps): Promise<void> {
   if (item.problem !== undefined && (await storedPost(item, source, deps)) === null) throw item.problem;
 }
 
@@ -69,7 +75,7 @@ type ItemToSave = Pick<
 };
 
 /** Saves the item of a request, and records its outcome. Throws `ServiceFailure`. */
-export async function saveItem(toSave: ItemToSave, request: FastifyRequest, deps: AppDeps): Promise<SaveOutcome> {
+export async function saveItem(toSave: ItemToSave, request: FastifyRequest, deps: SaveDeps): Promise<SaveOutcome> {
   const { promise, resolve } = Promise.withResolvers<SaveOutcome | Error>();
   submitItem({ ...toSave, trace: saveTraceOf(request) }, request, deps, resolve);
   const result = await promise;
@@ -85,7 +91,7 @@ export async function saveItem(toSave: ItemToSave, request: FastifyRequest, deps
 }
 
 /** Gives an item to the save queue, and records its outcome in the metrics and the audit log. Batches and streams call this directly. */
-export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: AppDeps, waiter: Waiter): void {
+export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: SaveDeps, waiter: Waiter): void {
   const { identity, item, source, sender, formerToken, isWithdrawn, instead, trace, mode, client } = toSave;
   const { token, tokenKind } = toSave.token;
   const { submit, nowMs, metrics, auditLog } = deps;
@@ -108,15 +114,6 @@ export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: Ap
       waiter(result);
     },
   );
-}
-
-export function noteDifferences(
-  result: SaveOutcome | Error,
-  sent: ItemToSave['item'],
-  { evidence }: Pick<AppDeps, 'evidence'>,
-): void {
-  if ('contentDiffers' in result && result.contentDiffers === true && !('contentExpired' in result.item))
-    evidence.recorder.repeated(result.item, sent);
 }
 
 export const unsavedProblem = (kind: 'busy' | 'key_reused'): ProblemError =>

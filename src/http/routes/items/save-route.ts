@@ -5,17 +5,17 @@ import { type ExpiredItem, type Item, itemBytes, itemJson, withMember } from '..
 import { requestToken } from '../../../model/request-token.ts';
 import type { SaveOutcome } from '../../../model/save.ts';
 import { inSlices } from '../../../lib/slices.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import { awaitTurn, senderOfClient } from '../../admission/overload/senders.ts';
 import { hasRandomKey, preferenceApplied, readPreferences } from '../../server/request/prefer.ts';
 import { isFailureOfService } from '../../server/response/error-handler.ts';
 import { sendProblem } from '../../server/response/problems.ts';
 import { etagOf, JSON_TYPE, pathOf } from '../../server/response/responses.ts';
-import { shownOutcome } from '../webhooks/shown-item.ts';
+import { shownOutcome } from '../../../features/sources/shown-item.ts';
 import { readItem } from './item-body.ts';
 import { readRequestIds, rejectIfNew, saveItem, unsavedProblem, visibleTo } from './save-request.ts';
+import type { ItemRouteDeps } from './deps.ts';
 
-export function saveRoute(app: FastifyInstance, deps: AppDeps): void {
+export function saveRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
   const { metrics, clients } = deps;
   app.post<{ Body: Buffer | undefined }>(
     '/v1/items',

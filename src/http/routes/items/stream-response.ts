@@ -2,17 +2,17 @@
 import { constants, Http2ServerResponse } from 'node:http2';
 import type { Readable } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { AppDeps } from '../../app-deps.ts';
 import { allowLongBody } from '../../server/body-timeout.ts';
 import { LINGER_MS, MAX_HELD_RESULTS_BYTES, STREAM_IDLE_MS } from '../../server/limits.ts';
 import { ProblemError, PROBLEMS } from '../../server/response/problems.ts';
 import { UNBUFFERED } from '../../server/response/responses.ts';
 import { recordRequest } from '../../server/request-log.ts';
-import { MAX_ROOM_WAIT_MS } from './batch-admission.ts';
+import { MAX_ROOM_WAIT_MS } from '../../admission/limits/batch-admission.ts';
 import type { BatchSave, BatchSaveOptions } from './batch-save.ts';
 import { refusalHeaders, refusalJson } from './batch-status.ts';
 import { NdjsonResults } from './ndjson-results.ts';
 import { type Ending, isWhole, NdjsonStream, type StreamEnd } from './ndjson-stream.ts';
+import type { ItemRouteDeps } from './deps.ts';
 
 export const NDJSON = 'application/x-ndjson';
 
@@ -39,7 +39,7 @@ export class StreamResponse {
   readonly #reply: FastifyReply;
   readonly #items: BatchSave;
   readonly #options: BatchSaveOptions;
-  readonly #deps: AppDeps;
+  readonly #deps: ItemRouteDeps;
   readonly #results: NdjsonResults;
   /** The problem in the status of the response. */
   #refusal: ProblemError | null = null;
@@ -49,7 +49,7 @@ export class StreamResponse {
     reply: FastifyReply,
     items: BatchSave,
     options: BatchSaveOptions,
-    deps: AppDeps,
+    deps: ItemRouteDeps,
   ) {
     this.#request = request;
     this.#reply = reply;

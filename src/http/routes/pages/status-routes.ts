@@ -1,21 +1,30 @@
 // GET /status: the overview of the console. GET /status/events: its data, once a second as server-sent events.
 import { finished, Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
-import type { Watch } from '../../../features/status/aggregator.ts';
+import type { StatusAggregator, Watch } from '../../../features/status/aggregator.ts';
 import { checkHost } from '../../admission/access/known-hosts.ts';
-import type { StatusDeps } from '../../app-deps.ts';
 import { installChecks } from '../../server/checks.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { EVENT_HEADERS, sendEvents } from '../../server/response/responses.ts';
+import type { ENDLESS_TIMES } from '../../server/limits.ts';
 import { consolePage } from './console-routes.ts';
 
 /** Viewers of the status page at one instance. Each gets a few kilobytes a second. */
 export const MAX_STATUS_VIEWERS = 50;
 
+export type StatusRouteDeps = {
+  /** The status page, or null. It shows the names of Redis nodes without authentication. */
+  readonly status: StatusAggregator | null;
+  /** Further host names for routes that need no API key; `*` for all. */
+  readonly allowedHosts: readonly string[];
+  /** Tests replace it. */
+  readonly times: typeof ENDLESS_TIMES;
+};
+
 /** Registers the routes. They are not measured, so that viewing the page does not change its figures. */
 export function statusRoutes(
   app: FastifyInstance,
-  { status, allowedHosts, times }: StatusDeps,
+  { status, allowedHosts, times }: StatusRouteDeps,
   mode: 'console' | 'status',
 ): void {
   if (status === null) return;
@@ -39,7 +48,7 @@ export function statusRoutes(
 }
 
 /** Creates text on demand. A slow viewer skips snapshots, because each one is complete. */
-async function* eventText(watch: Watch, { retryMs, drainRetryMs }: StatusDeps['times']): AsyncGenerator<string> {
+async function* eventText(watch: Watch, { retryMs, drainRetryMs }: StatusRouteDeps['times']): AsyncGenerator<string> {
   yield `retry: ${retryMs}\n\n`;
   for (let snapshot = await watch.next(); snapshot !== null; snapshot = await watch.next()) {
     yield `data: ${JSON.stringify(snapshot)}\n\n`;

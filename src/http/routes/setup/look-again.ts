@@ -2,8 +2,9 @@
 import { callbackify } from 'node:util';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { waitAtMost } from '../../../lib/timeout.ts';
-import type { AppDeps, SetupDeps } from '../../app-deps.ts';
+import type { SetupDeps } from '../../../features/setup/ports.ts';
 import { ProblemError } from '../../server/response/problems.ts';
+import type { SetupRouteDeps } from './deps.ts';
 
 /** A webhook must still have time to be held. */
 const WAIT_MS = 500;
@@ -18,7 +19,7 @@ export async function lookAgain({ known }: SetupDeps): Promise<boolean> {
 }
 
 /** Call it before the checks are installed, because they depend on the source. */
-export function lookAgainForNames(app: FastifyInstance, { setup, sources, subscriptions }: AppDeps): void {
+export function lookAgainForNames(app: FastifyInstance, { setup, sources, subscriptions }: SetupRouteDeps): void {
   const needsLook = ({ params, routeOptions: { url = '' } }: FastifyRequest): boolean => {
     const { source, name } = params as { readonly source?: string; readonly name?: string };
     if (source !== undefined) return sources.get(source)?.lacksSecret !== undefined || !sources.get(source);

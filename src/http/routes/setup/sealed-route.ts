@@ -4,12 +4,13 @@ import { once } from 'node:events';
 import type { FastifyInstance } from 'fastify';
 import { z } from 'zod';
 import { PUSH_CALLER } from '../../../features/auth/keyring.ts';
+import type { SetupDeps } from '../../../features/setup/ports.ts';
 import { unlessPush } from '../../admission/access/authentication.ts';
-import type { AppDeps, SetupDeps } from '../../app-deps.ts';
 import type * as schemas from '../contract/setup-schemas.ts';
-import { sendFresh } from '../history/responses.ts';
+import { sendFresh } from '../common/responses.ts';
 import { parseQuery } from '../../server/request/validation.ts';
-import { forbidden, whyNotSetup } from './setup-access.ts';
+import { forbidden, whyNotSetup } from '../../admission/access/setup-access.ts';
+import type { SetupRouteDeps } from './deps.ts';
 
 /** Below the time that nginx waits. */
 const WAIT_MS = 15_000;
@@ -26,7 +27,7 @@ function sealedOf({ known, inFile }: SetupDeps) {
   return { version: hash('sha256', records.map(({ sealed }) => sealed).join(), 'base64url'), records };
 }
 
-export function sealedRoute(app: FastifyInstance, deps: AppDeps): void {
+export function sealedRoute(app: FastifyInstance, deps: SetupRouteDeps): void {
   const { setup } = deps;
   const waiting = new Set<AbortController>();
   app.addHook('preClose', async () => {

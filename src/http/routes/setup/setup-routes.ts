@@ -11,23 +11,25 @@ import { type Definition, type Kind, KINDS } from '../../../features/setup/store
 import { type EntryView, fileView, storedView } from '../../../features/setup/view.ts';
 import { SENDER_NAMES } from '../../../features/sources/known-entries.ts';
 import { waitAtMost } from '../../../lib/timeout.ts';
+import { isNotion } from '../../../features/sources/verification-token.ts';
+import type { SetupDeps } from '../../../features/setup/ports.ts';
 import { audit } from '../../admission/access/audit.ts';
 import { sourceOf } from '../../admission/access/authentication.ts';
-import type { AppDeps, SetupDeps } from '../../app-deps.ts';
 import type * as schemas from '../contract/setup-schemas.ts';
-import { sendFresh, withTime } from '../history/responses.ts';
+import { sendFresh, withTime } from '../common/responses.ts';
 import { withoutNullFields } from '../../server/request/null-fields.ts';
 import { attemptIdOf, idempotencyKeyOf } from '../../server/request/request-headers.ts';
 import { parseQuery } from '../../server/request/validation.ts';
 import { notJson } from '../../server/request/malformed.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import { nameIn } from '../subscriptions/subscription-access.ts';
-import { isNotion, verificationTokensOf } from '../webhooks/verification-tokens.ts';
+import { nameIn } from '../../admission/access/subscription-access.ts';
+import { verificationTokensOf } from '../webhooks/verification-tokens.ts';
 import { lookAgain } from './look-again.ts';
 import { sealedRoute } from './sealed-route.ts';
 import { readSecrets } from './secrets-body.ts';
-import { forbidden, whyNotSetup } from './setup-access.ts';
+import { forbidden, whyNotSetup } from '../../admission/access/setup-access.ts';
 import { testEventRoute } from './test-event-route.ts';
+import type { SetupRouteDeps } from './deps.ts';
 
 /** Every instance keeps all entries in memory, and the history has each version twice. */
 export const SETUP_BODY = { maxBytes: 65_536, maxLevels: 64, maxValues: 4_096 };
@@ -64,7 +66,7 @@ export const historyQuery = z.object({
   limit: z.coerce.number('must be a number from 1 to 100').int().min(1).max(HISTORY_PAGE).default(50),
 });
 
-export function setupRoutes(app: FastifyInstance, deps: AppDeps): void {
+export function setupRoutes(app: FastifyInstance, deps: SetupRouteDeps): void {
   const { setup } = deps;
   const { editor } = setup;
   const onRequest = async (request: FastifyRequest): Promise<void> => {
@@ -155,7 +157,7 @@ async function newest(setup: SetupDeps): Promise<void> {
     throw new ProblemError('store-unavailable', 'this instance has not read the configuration yet; retry the request');
 }
 
-async function withTokens(view: EntryView, deps: AppDeps) {
+async function withTokens(view: EntryView, deps: SetupRouteDeps) {
   const source = view.kind === 'sources' ? deps.sources.get(view.name) : undefined;
   // The configuration must also be shown while Redis hangs.
   const verificationTokens = source && (await waitAtMost(verificationTokensOf(source, deps), TOKENS_WAIT_MS));
@@ -205,7 +207,7 @@ async function* changesBefore(cursor: string | null, store: SetupDeps['store']) 
 
 const authorOf = ({ caller }: FastifyRequest): Author => ({ by: sourceOf(caller), keyId: caller?.keyId ?? null });
 
-function changeRequestOf(kind: Kind, request: FastifyRequest, { isTrustedProxy }: AppDeps): ChangeRequest {
+function changeRequestOf(kind: Kind, request: FastifyRequest, { isTrustedProxy }: SetupRouteDeps): ChangeRequest {
   const { headers, socket, query } = request;
   const attemptId = isTrustedProxy(socket.remoteAddress) ? attemptIdOf(headers) : undefined;
   const author = authorOf(request);

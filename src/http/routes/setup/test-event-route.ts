@@ -7,31 +7,31 @@ import { TEST_TYPE, testEventFor } from '../../../features/sources/test-event.ts
 import { itemsOf } from '../../../features/sources/webhook-items.ts';
 import { waitAtMost } from '../../../lib/timeout.ts';
 import { audit } from '../../admission/access/audit.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import type * as schemas from '../contract/setup-schemas.ts';
-import { sendFresh } from '../history/responses.ts';
-import { proxyAttemptOf } from '../items/save-request.ts';
+import { sendFresh } from '../common/responses.ts';
 import { idempotencyKeyOf } from '../../server/request/request-headers.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import { nameIn } from '../subscriptions/subscription-access.ts';
-import { noSource } from '../webhooks/webhook-access.ts';
+import { nameIn } from '../../admission/access/subscription-access.ts';
+import { proxyAttemptOf } from '../../admission/access/forwarded.ts';
+import { noSource } from '../../admission/access/source-access.ts';
 import { noteTestEvent } from '../webhooks/webhook-records.ts';
 import { saveWebhook } from '../webhooks/webhook-save.ts';
 import { lookAgain } from './look-again.ts';
+import type { SetupRouteDeps } from './deps.ts';
 
 const API_VERSION = /"api_version"\s*:\s*"([\w.-]{1,50})"/;
 /** A test event does not wait longer for the last one. */
 const LOOKUP_MS = 2_000;
 
 /** Undefined if the source has no recent event, or if Redis is down. */
-async function lastApiVersion({ space = '', name }: Source, { store }: AppDeps): Promise<string | undefined> {
+async function lastApiVersion({ space = '', name }: Source, { store }: SetupRouteDeps): Promise<string | undefined> {
   const listing = store.list('desc', 10, { space, source: inSpace(space, name) }).catch(() => undefined);
   const { items = [] } = (await waitAtMost(listing, LOOKUP_MS)) ?? {};
   return items.map(({ content }) => API_VERSION.exec(content.text)?.[1]).find(Boolean);
 }
 
 /** `options` has the guard of the set-up. */
-export function testEventRoute(app: FastifyInstance, options: RouteShorthandOptions, deps: AppDeps): void {
+export function testEventRoute(app: FastifyInstance, options: RouteShorthandOptions, deps: SetupRouteDeps): void {
   app.post('/v1/setup/sources/:name/test', options, async (request, reply) => {
     // Another instance may have stored its secret just now.
     if (deps.setup.isOn()) await lookAgain(deps.setup);

@@ -3,15 +3,20 @@ import type { FastifyInstance } from 'fastify';
 import { requestOf } from '../../../model/original.ts';
 import { spaceOf } from '../../../model/space.ts';
 import { readReceipt } from '../../../features/delivery/receipt.ts';
-import type { AppDeps, SubscriptionDeps } from '../../app-deps.ts';
 import { bodyOf, jsonPieces } from '../../server/response/long-response.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import { shownItem } from '../webhooks/shown-item.ts';
+import { shownItem } from '../../../features/sources/shown-item.ts';
+import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
 import { isOfPushWorker } from './pulled-original.ts';
-import { consumerOf } from './subscription-access.ts';
-import { contentBody, readBody } from './subscription-bodies.ts';
+import { consumerOf } from '../../admission/access/subscription-access.ts';
+import { readBody } from '../../server/request/json-body.ts';
+import { contentBody } from './subscription-bodies.ts';
+import type { SubscriptionRouteDeps } from './deps.ts';
 
-export function contentRoute(app: FastifyInstance, deps: SubscriptionDeps & Pick<AppDeps, 'sources'>): void {
+export function contentRoute(
+  app: FastifyInstance,
+  deps: SubscriptionDeps & Pick<SubscriptionRouteDeps, 'sources'>,
+): void {
   const { deliveries } = deps;
   app.post('/v1/subscriptions/:name/content', { config: { scope: 'items:deliver' } }, async (request, reply) => {
     const { name, push, space = '' } = consumerOf(request, deps);

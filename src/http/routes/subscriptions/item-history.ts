@@ -17,7 +17,8 @@ import { formatItemId, type ItemPosition, parseItemId } from '../../../model/log
 import { spaceOf } from '../../../model/space.ts';
 import { dueMsWithDelay } from '../../../features/delivery/delay.ts';
 import type { ItemDelivery } from '../../../features/delivery/item-delivery.ts';
-import { findInSpace, findVisible, spaceIn } from '../../admission/access/authentication.ts';
+import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
+import { findInSpace, findVisible, hasScope, spaceIn } from '../../admission/access/authentication.ts';
 import {
   ifCertainlyOwn,
   onlyClientOf,
@@ -25,17 +26,18 @@ import {
   seesRepeatsOf,
   unlessOfOthers,
 } from '../../admission/access/own-items.ts';
-import type { AppDeps, SubscriptionDeps } from '../../app-deps.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/subscription-schemas.ts';
-import { hasScope } from '../history/access-routes.ts';
 import { dedupKey } from '../items/item-body.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { JSON_TYPE } from '../../server/response/responses.ts';
-import { visibleNames } from './subscription-access.ts';
-import { readBody, searchBody } from './subscription-bodies.ts';
+import { visibleNames } from '../../admission/access/subscription-access.ts';
+import { readBody } from '../../server/request/json-body.ts';
+import { timeOf } from '../common/responses.ts';
+import { searchBody } from './subscription-bodies.ts';
+import type { SubscriptionRouteDeps } from './deps.ts';
 
-type Deps = AppDeps & SubscriptionDeps;
+type Deps = SubscriptionRouteDeps & SubscriptionDeps;
 
 const READ = { config: { scope: [...READ_OWN, 'items:deliver'] as const } };
 const SEARCH = { config: { scope: READ_OWN } };
@@ -70,9 +72,9 @@ export function historyRoutes(app: FastifyInstance, deps: Deps): void {
 
 export type ItemHistory = Awaited<ReturnType<typeof historyOf>>;
 
-const haveKeysSpaces = (request: FastifyRequest, { keys }: AppDeps): boolean =>
+const haveKeysSpaces = (request: FastifyRequest, { keys }: SubscriptionRouteDeps): boolean =>
   spaceIn(request) !== '' || keys?.hasSpaces?.() === true;
-const hasSpaces = (request: FastifyRequest, deps: AppDeps): boolean =>
+const hasSpaces = (request: FastifyRequest, deps: SubscriptionRouteDeps): boolean =>
   haveKeysSpaces(request, deps) || deps.senders().some((sender) => spaceOf(sender) !== '');
 
 /** `item` is what the client's space has at this position. After a content has expired, its space is not known. */
@@ -164,10 +166,4 @@ function contentsIn(text: string): NewItem[] {
   const asString: NewItem = { content: { kind: 'string', text }, details: NO_DETAILS };
   const isJson = JsonValue.in(Buffer.from(text))?.isString === false;
   return isJson ? [asString, { content: { kind: 'json', text }, details: NO_DETAILS }] : [asString];
-}
-
-export function timeOf(ms: number): string;
-export function timeOf(ms: number | null): string | null;
-export function timeOf(ms: number | null): string | null {
-  return ms === null ? null : new Date(ms).toISOString();
 }

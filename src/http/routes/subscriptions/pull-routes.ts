@@ -5,7 +5,7 @@ import { PUSH_CALLER } from '../../../features/auth/keyring.ts';
 import { countAttempts, noteAttempts } from '../../../features/history/attempts.ts';
 import { ServiceFailure } from '../../../model/errors.ts';
 import { joinPieces } from '../../../model/item.ts';
-import type { PulledOriginal } from '../../../features/push-request/pulled-items.ts';
+import type { LocalPull, PulledOriginal } from '../../../features/push-request/pulled-items.ts';
 import { DEFERS_HEADER, isDeferred } from '../../../features/delivery/deferred-content.ts';
 import { isLongPoll } from '../../../features/delivery/deliveries.ts';
 import { Dispatcher, type Receipted, type Report, type ReportOutcome } from '../../../features/delivery/dispatcher.ts';
@@ -14,32 +14,26 @@ import { DIGEST_HEADER, digestIn } from '../../../features/delivery/request-dige
 import { placesOfRetries } from '../../../features/delivery/retry-rules.ts';
 import type { Consumer } from '../../../features/delivery/subscription-file.ts';
 import { unauthorized } from '../../admission/access/authentication.ts';
-import type { AppDeps, SubscriptionDeps } from '../../app-deps.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/subscription-schemas.ts';
 import { giveWay } from '../../admission/overload/give-way.ts';
 import { bodyOf, escapedAtOnce, jsonPieces, type Piece } from '../../server/response/long-response.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { JSON_TYPE } from '../../server/response/responses.ts';
-import { shownItem } from '../webhooks/shown-item.ts';
+import { shownItem } from '../../../features/sources/shown-item.ts';
+import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
 import { deferredJson, isOfPushWorker, pulledOriginalOf } from './pulled-original.ts';
-import { consumerOf } from './subscription-access.ts';
-import { pullBody, readBody, settleBody } from './subscription-bodies.ts';
+import { consumerOf } from '../../admission/access/subscription-access.ts';
+import { readBody } from '../../server/request/json-body.ts';
+import { pullBody, settleBody } from './subscription-bodies.ts';
 import { WaitingPulls } from './waiting-pulls.ts';
+import type { SubscriptionRouteDeps } from './deps.ts';
 
 /** Ends before the timeouts of proxies: nginx waits 20 s for a response. */
 export const MAX_WAIT_MS = 15_000;
 const IS_PUSHED =
   'this subscription is pushed, and its endpoint would miss the items that you pull; create another subscription for your worker';
 const NO_STORE = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
-
-/** A pull without HTTP, for push workers in the same process. Null if the route must respond, because it would reject it. */
-export type LocalPull = (
-  name: string,
-  body: object,
-  signal: AbortSignal,
-  requestDigest?: string,
-) => Promise<Buffer> | null;
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -58,7 +52,7 @@ type Puller = {
   readonly share?: Share | undefined;
 };
 
-export function pullRoutes(app: FastifyInstance, deps: AppDeps & SubscriptionDeps): void {
+export function pullRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps & SubscriptionDeps): void {
   const { deliveries, keys, readiness, logger } = deps;
   const dispatcher = new Dispatcher({
     deliveries,

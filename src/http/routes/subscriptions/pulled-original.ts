@@ -5,8 +5,9 @@ import { type Item, itemJson, itemPieces, withMember } from '../../../model/item
 import { requestOf } from '../../../model/original.ts';
 import type { PulledOriginal } from '../../../features/push-request/pulled-items.ts';
 import type { DeferredBytes } from '../../../features/delivery/deferred-content.ts';
-import type { AppDeps, SubscriptionDeps } from '../../app-deps.ts';
-import { sourceOfItem } from '../webhooks/shown-item.ts';
+import { sourceOfItem } from '../../../features/sources/shown-item.ts';
+import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
+import type { SourceLookup } from '../../../features/sources/source.ts';
 
 /**
  * Only a push of the original request gets it as it was stored, because its handler checks the secrets in it. Without PUSH_KEY
@@ -15,7 +16,7 @@ import { sourceOfItem } from '../webhooks/shown-item.ts';
 export const isOfPushWorker = ({ caller }: FastifyRequest, { pushMark }: SubscriptionDeps): boolean =>
   caller === PUSH_CALLER || (caller === null && pushMark === null);
 
-export function pulledOriginalOf(item: Item, sources: AppDeps['sources'], hasBody = true): PulledOriginal {
+export function pulledOriginalOf(item: Item, sources: SourceLookup, hasBody = true): PulledOriginal {
   const { body, ...head } = requestOf(item);
   const { signer, senderName } = sourceOfItem(item, sources) ?? {};
   return {

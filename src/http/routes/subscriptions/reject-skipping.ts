@@ -1,9 +1,10 @@
 // A replay is meant to deliver more, but it also moves the position of a subscription forward.
-import type { AppDeps, SubscriptionDeps } from '../../app-deps.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import { countMatches } from './count-matches.ts';
+import { countMatches } from '../../../features/delivery/count-matches.ts';
+import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
+import type { SubscriptionRouteDeps } from './deps.ts';
 
-type Deps = Pick<AppDeps & SubscriptionDeps, 'store' | 'deliveries' | 'consumers' | 'partitions'>;
+type Deps = Pick<SubscriptionRouteDeps & SubscriptionDeps, 'store' | 'deliveries' | 'consumers' | 'partitions'>;
 
 /** Throws a problem if a seek to this time could skip an item that the subscription wants, and `ServiceFailure`. */
 export async function rejectSkipping(name: string, endMs: number, deps: Deps, isWanted: () => boolean): Promise<void> {

@@ -2,14 +2,15 @@
 import { MAX_WAITING } from '../../../features/delivery/deliveries.ts';
 import type { Replayed } from '../../../features/delivery/item-delivery.ts';
 import type { Consumer } from '../../../features/delivery/subscription-file.ts';
-import type { AppDeps, SubscriptionDeps } from '../../app-deps.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import { countMatches } from './count-matches.ts';
+import { countMatches } from '../../../features/delivery/count-matches.ts';
+import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
+import type { SubscriptionRouteDeps } from './deps.ts';
 
 /** Of one request. A longer span takes several. */
 export const MAX_REPLAYED = 10_000;
 
-type Deps = Pick<AppDeps & SubscriptionDeps, 'store' | 'deliveries' | 'partitions'>;
+type Deps = Pick<SubscriptionRouteDeps & SubscriptionDeps, 'store' | 'deliveries' | 'partitions'>;
 
 /** Returns how many items come, and where the next request continues. Throws a problem, and `ServiceFailure`. */
 export async function replaySpan(

@@ -1,7 +1,6 @@
 // The request bodies of subscription routes.
 import { z } from 'zod';
 import { MAX_ANSWER_LENGTH } from '../../../features/history/attempts.ts';
-import { hasMoreValues } from '../../../model/json/json-scan.ts';
 import { CONTENT_PARTS } from '../../../features/delivery/deferred-content.ts';
 import type { HaltEnd } from '../../../features/delivery/deliveries.ts';
 import { MAX_RECEIPT_LENGTH } from '../../../features/delivery/receipt.ts';
@@ -11,10 +10,8 @@ import {
   MAX_LEASE_SECONDS,
   MAX_PAUSE_MS,
 } from '../../../features/delivery/subscription-file.ts';
-import { readJson } from '../items/item-body.ts';
 import { itemPosition } from '../../server/request/queries.ts';
-import { parseBody } from '../../server/request/validation.ts';
-import { ProblemError } from '../../server/response/problems.ts';
+import { readBody } from '../../server/request/json-body.ts';
 
 export const MAX_TAKEN = 100;
 export const MAX_RECEIPTS = 1_000;
@@ -25,19 +22,6 @@ const MAX_PAUSE_SECONDS = 86_400;
 export const MAX_REASON_LENGTH = 500;
 export const MAX_IDS = 100;
 const MAX_DURATION_MS = 2_592_000_000;
-
-/** More than the largest valid body has. */
-export const MAX_VALUES = 8_192;
-
-/** Parses and validates a body. Throws a problem. */
-export function readBody<T extends z.ZodType>(schema: T, body: unknown): z.output<T> {
-  const bytes = body as Buffer | undefined;
-  // First, because it stops at the limit. That also limits the nesting.
-  if (bytes !== undefined && hasMoreValues(bytes.toString('latin1'), MAX_VALUES))
-    throw new ProblemError('payload-too-large', `the body must have at most ${MAX_VALUES} values`);
-  // Checked by us, because JSON.parse of Node 26 up to 26.15.0 has a security flaw with malformed texts.
-  return parseBody(schema, JSON.parse(readJson(bytes).text));
-}
 
 const OBJECT = 'must be an object';
 const receipt = z

@@ -1,21 +1,21 @@
 // All routes of subscriptions.
 import type { FastifyInstance } from 'fastify';
 import { SubscriptionWarnings } from '../../../features/delivery/subscription-warnings.ts';
-import type { AppDeps } from '../../app-deps.ts';
-import { errorRoutes } from '../history/error-routes.ts';
-import { sentRequestRoute } from '../history/sent-request-route.ts';
-import { timelineRoute } from '../history/timeline-route.ts';
-import { withholdingSecrets } from '../withholding.ts';
+import { errorRoutes } from './error-routes.ts';
+import { sentRequestRoute } from './sent-request-route.ts';
+import { timelineRoute } from './timeline-route.ts';
+import { withholdingSecrets } from '../common/withholding.ts';
 import { actionRoutes } from './action-routes.ts';
 import { contentRoute } from './content-route.ts';
 import { historyRoutes } from './item-history.ts';
-import { itemPage } from '../pages/item-page.ts';
-import { logWarnings } from './log-warnings.ts';
+import { itemPage } from './item-page.ts';
+import { logWarnings } from '../../../features/delivery/log-warnings.ts';
 import { pullRoutes } from './pull-routes.ts';
 import { stateRoutes } from './state-routes.ts';
 import { tokenRoute } from './token-route.ts';
+import type { SubscriptionRouteDeps } from './deps.ts';
 
-export async function subscriptionRoutes(app: FastifyInstance, deps: AppDeps): Promise<void> {
+export async function subscriptionRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps): Promise<void> {
   if (deps.subscriptions === null) return;
   const all = { ...deps, ...deps.subscriptions, warnings: new SubscriptionWarnings(deps) };
   const stopLogging = logWarnings(all.consumers, all.warnings, deps.logger);

@@ -12,12 +12,13 @@ import { shownSetup } from '../../../features/delivery/shown-setup.ts';
 import type { Consumer } from '../../../features/delivery/subscription-file.ts';
 import { behindSecondsOf, countsOf, limitOf, statusOf } from '../../../features/delivery/subscription-status.ts';
 import type { SubscriptionWarnings } from '../../../features/delivery/subscription-warnings.ts';
-import type { AppDeps, SubscriptionDeps } from '../../app-deps.ts';
+import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
 import { spaceIn } from '../../admission/access/authentication.ts';
-import { timeOf } from './item-history.ts';
-import { seriesFor, visibleNames } from './subscription-access.ts';
+import { seriesFor, visibleNames } from '../../admission/access/subscription-access.ts';
+import { timeOf } from '../common/responses.ts';
+import type { SubscriptionRouteDeps } from './deps.ts';
 
-export type StateDeps = AppDeps & SubscriptionDeps & { readonly warnings: SubscriptionWarnings };
+export type StateDeps = SubscriptionRouteDeps & SubscriptionDeps & { readonly warnings: SubscriptionWarnings };
 
 /** Of all that the API key may use. */
 export async function statesOf(request: FastifyRequest, deps: StateDeps) {

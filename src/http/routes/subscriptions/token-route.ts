@@ -3,11 +3,11 @@ import type { FastifyInstance } from 'fastify';
 import { z } from 'zod';
 import { PUSH_CALLER } from '../../../features/auth/keyring.ts';
 import { localTokenSlots, MAX_SLOT_SECONDS } from '../../../features/delivery/token-slots.ts';
-import type { SubscriptionDeps } from '../../app-deps.ts';
+import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
 import type * as schemas from '../contract/subscription-schemas.ts';
-import { sendFresh } from '../history/responses.ts';
-import { noSubscription } from './subscription-access.ts';
-import { readBody } from './subscription-bodies.ts';
+import { sendFresh } from '../common/responses.ts';
+import { noSubscription } from '../../admission/access/subscription-access.ts';
+import { readBody } from '../../server/request/json-body.ts';
 
 /** Enough for the longest response of a token URL, in base64. */
 const value = z.string().max(90_000);

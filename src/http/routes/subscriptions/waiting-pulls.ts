@@ -1,9 +1,9 @@
 // Ends pulls that wait for an item: when the client is gone, its API key is revoked, or the instance shuts down.
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { AppDeps } from '../../app-deps.ts';
 import { ClientSlots } from '../../admission/limits/client-slots.ts';
 import { clientOf } from '../../admission/limits/rate-limit.ts';
 import { ProblemError } from '../../server/response/problems.ts';
+import type { SubscriptionRouteDeps } from './deps.ts';
 
 /** Each takes a connection and a few kilobytes. */
 export const MAX_PULLS = 2_000;
@@ -12,12 +12,12 @@ const CHECK_INTERVAL_MS = 500;
 type Pull = { readonly request: FastifyRequest; readonly end: AbortController };
 
 export class WaitingPulls {
-  readonly #deps: Pick<AppDeps, 'keys' | 'readiness'>;
+  readonly #deps: Pick<SubscriptionRouteDeps, 'keys' | 'readiness'>;
   readonly #pulls = new Set<Pull>();
   readonly #slots = new ClientSlots(MAX_PULLS);
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(deps: Pick<AppDeps, 'keys' | 'readiness'>) {
+  constructor(deps: Pick<SubscriptionRouteDeps, 'keys' | 'readiness'>) {
     this.#deps = deps;
   }
 

@@ -2,8 +2,8 @@
 import type { FastifyRequest } from 'fastify';
 import { inSpace } from '../../../model/space.ts';
 import type { Source } from '../../../features/sources/source.ts';
-import type { AppDeps } from '../../app-deps.ts';
-import { describeRequest } from './rejections.ts';
+import { describeRequest } from '../../../features/rejected/describe-request.ts';
+import type { WebhookRouteDeps } from './deps.ts';
 
 const DETAILS = {
   challenge: 'the sender verified the URL, and got the response that it expects',
@@ -25,7 +25,7 @@ export function recordCheck(
   status: number,
   source: Source,
   request: FastifyRequest,
-  { evidence }: AppDeps,
+  { evidence }: WebhookRouteDeps,
 ): void {
   checks.add(request);
   evidence.recorder.rejected(checkListOf(source), reason, () => ({

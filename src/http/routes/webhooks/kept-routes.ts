@@ -4,13 +4,13 @@ import { z } from 'zod';
 import { inSpace } from '../../../model/space.ts';
 import { audit } from '../../admission/access/audit.ts';
 import { rejectOtherWebsites } from '../../admission/access/other-websites.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import type * as schemas from '../contract/traffic-schemas.ts';
-import { sendFresh } from '../history/responses.ts';
+import { sendFresh } from '../common/responses.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import { readBody } from '../subscriptions/subscription-bodies.ts';
-import { acceptKept } from './accept-kept.ts';
-import { visibleSource } from './webhook-access.ts';
+import { type AcceptDeps, acceptKept } from '../../../features/rejected/accept-kept.ts';
+import { visibleSource } from '../../admission/access/source-access.ts';
+import { readBody } from '../../server/request/json-body.ts';
+import type { CorsOrigins } from '../../admission/access/cors.ts';
 
 const NO_CURSOR = 'must be the nextCursor of an earlier response';
 const position = z
@@ -27,7 +27,9 @@ export const acceptBody = z.strictObject(
   'must be an object',
 );
 
-export function keptRoutes(app: FastifyInstance, deps: AppDeps): void {
+export type KeptRouteDeps = AcceptDeps & { readonly corsOrigins: CorsOrigins };
+
+export function keptRoutes(app: FastifyInstance, deps: KeptRouteDeps): void {
   const preHandler = async (request: FastifyRequest) => rejectOtherWebsites(request, deps.corsOrigins);
 
   const accepting = { config: { scope: 'subscriptions:manage' }, preHandler } as const;

@@ -1,20 +1,16 @@
 // A few kilobytes of gzip can become a webhook that takes many times its size while it is read and divided. Such webhooks
 // wait for a share of memory, in turns by source. Other webhooks pay nothing for this.
 import { isUtf8 } from 'node:buffer';
-import { Body } from '../../../model/body/body.ts';
-import { STEP_BYTES } from '../../../model/body/charsets.ts';
+import type { Body } from '../../../model/body/body.ts';
 import { charsetOf, kindOf } from '../../../model/body/media-type.ts';
-import { aloneInSlices, type Steps } from '../../../lib/slices.ts';
-import { pathsOfWholeKey, prepareKey } from '../../../features/sources/dedup-key.ts';
-import { readsFieldsEarly } from '../../../features/sources/echo.ts';
 import type { Element } from '../../../features/sources/elements.ts';
-import { readMembers, readsMembers } from '../../../features/sources/signing/signed-text.ts';
 import type { Source } from '../../../features/sources/source.ts';
 import { MAX_REPEATED_BYTES, maxEnvelopesBytes } from '../../../features/sources/webhook-items.ts';
 import { ByteBudget } from '../../../features/delivery/byte-budget.ts';
+import { isLarge, readsMembersEarly } from '../../../features/intake/read-large.ts';
+import { envelopeBytesOf } from '../../../features/intake/webhook-limits.ts';
 import { MAX_BODY_BYTES } from '../../server/limits.ts';
 import { TOO_MANY } from '../../admission/overload/refusals.ts';
-import { envelopeBytesOf } from './webhook-body.ts';
 
 /** A form becomes UTF-8, a text, its decoded fields, and the text that is signed. */
 const COPIES = 6;
@@ -22,31 +18,6 @@ const COPIES = 6;
 export const MAX_MEMORY_WAIT_MS = 15_000;
 /** Less is not counted. */
 const MIN_REPEATED_BYTES = 1_048_576;
-
-export const isLarge = (unpacked: Buffer): boolean => unpacked.length > STEP_BYTES;
-
-/** Decodes a large body, and reads what is needed to verify it. */
-export function* readLarge(unpacked: Buffer, type: string, source: Source): Steps<Body> {
-  yield;
-  const body = yield* Body.decode(unpacked, type);
-  yield* readEarly(body, source);
-  return body;
-}
-
-const readsMembersEarly = (source: Source): boolean =>
-  readsFieldsEarly(source) || source.signer?.ways.some(readsMembers) === true;
-
-export function* readEarly(body: Body, source: Source): Steps<void> {
-  if (readsMembersEarly(source)) yield* readMembers(body, readsFieldsEarly(source));
-}
-
-/** Makes the deduplication keys that need the canonical form of a large event. That takes many times its memory. */
-export async function prepareKeys(source: Source, body: Body, elements: readonly Element[]): Promise<void> {
-  const paths = pathsOfWholeKey(source.key, source.ignored);
-  if (paths === null) return;
-  const large = elements.filter(({ bytes }) => isLarge(bytes)).map(({ bytes }) => Body.ofText(bytes, ''));
-  for (const event of elements.length === 0 ? [body] : large) await aloneInSlices(prepareKey(event, paths));
-}
 
 /** Apart, so that a webhook that has the first never waits for one that needs it. Each has room for two of the largest. */
 export const createBudgets = () => ({

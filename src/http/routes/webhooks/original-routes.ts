@@ -6,11 +6,11 @@ import { parseItemId } from '../../../model/log-id.ts';
 import { requestOf } from '../../../model/original.ts';
 import { findVisible } from '../../admission/access/authentication.ts';
 import { READ_OWN } from '../../admission/access/own-items.ts';
-import type { AppDeps } from '../../app-deps.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/webhook-schemas.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown } from '../../server/response/responses.ts';
+import type { WebhookRouteDeps } from './deps.ts';
 
 type Params = { readonly id: string };
 
@@ -23,7 +23,7 @@ const ONLY_BYTES = {
   'cache-control': NO_CACHE,
 };
 
-export function originalRoutes(app: FastifyInstance, deps: AppDeps): void {
+export function originalRoutes(app: FastifyInstance, deps: WebhookRouteDeps): void {
   const config = { scope: READ_OWN };
 
   app.get<{ Params: Params }>('/v1/items/:id/original', { config }, async (request, reply) => {
@@ -38,7 +38,7 @@ export function originalRoutes(app: FastifyInstance, deps: AppDeps): void {
   });
 }
 
-async function findItem(request: FastifyRequest<{ Params: Params }>, { store }: AppDeps): Promise<Item> {
+async function findItem(request: FastifyRequest<{ Params: Params }>, { store }: WebhookRouteDeps): Promise<Item> {
   const position = parseItemId(request.params.id);
   const item = position && (await findVisible(request, store, position));
   if (item === null) throw new ProblemError('item-not-found', 'no item has this id');

@@ -6,27 +6,33 @@ import { SetupRefusal } from '../../../features/setup/refusal.ts';
 import { decrypt, encrypt } from '../../../features/setup/sealing.ts';
 import { etagOf } from '../../../features/setup/view.ts';
 import type { Source } from '../../../features/sources/source.ts';
-import { verificationTokenIn } from '../../../features/sources/verification-token.ts';
+import { isNotion, verificationTokenIn } from '../../../features/sources/verification-token.ts';
 import type { Webhook } from '../../../features/sources/webhook.ts';
+import { describeRequest } from '../../../features/rejected/describe-request.ts';
+import type { Evidence } from '../../../features/history/recorder.ts';
+import type { SetupDeps } from '../../../features/setup/ports.ts';
+import type { AuditLog } from '../../../lib/observability/audit-log.ts';
 import { audit } from '../../admission/access/audit.ts';
-import type { AppDeps } from '../../app-deps.ts';
-import { describeRequest } from './rejections.ts';
 
 /** Nothing proves who has sent a handshake. So a source takes its secret from one only while somebody is setting it up. */
 const ADOPTS_FOR_MS = 3_600_000;
 const SHOWN_FOR_MS = 86_400_000;
 
+type Deps = {
+  readonly evidence: Evidence;
+  readonly setup: SetupDeps;
+  readonly auditLog: AuditLog | null;
+};
+
 /** Like `checkListOf`. No other route reads it. */
 const listOf = ({ space, name }: Source): string => `${inSpace(space, name)}:tokens`;
-
-export const isNotion = (source: Source | undefined): boolean => source?.senderName === 'notion';
 
 /** Returns whether the webhook is such a handshake. Throws `ServiceFailure` if the new secret is not confirmed. */
 export async function takeVerificationToken(
   webhook: Webhook,
   source: Source,
   request: FastifyRequest,
-  deps: AppDeps,
+  deps: Deps,
 ): Promise<boolean> {
   const token = source.asksFor === 'api-key' ? null : verificationTokenIn(webhook.unpacked, isNotion(source));
   if (token === null) return false;
@@ -40,7 +46,7 @@ export async function takeVerificationToken(
   return true;
 }
 
-async function adopt(token: string, { name }: Source, request: FastifyRequest, deps: AppDeps): Promise<void> {
+async function adopt(token: string, { name }: Source, request: FastifyRequest, deps: Deps): Promise<void> {
   const record = deps.setup.known.find('sources', name)?.record;
   if (record?.secrets.count !== 0 || Date.now() - record.atMs > ADOPTS_FOR_MS) return;
   audit(deps.auditLog, request, { event: 'setup', outcome: 'secrets', source: name });
@@ -56,7 +62,7 @@ async function adopt(token: string, { name }: Source, request: FastifyRequest, d
 }
 
 /** Newest first. None while Redis does not respond. */
-export async function verificationTokensOf(source: Source, { evidence, setup }: AppDeps) {
+export async function verificationTokensOf(source: Source, { evidence, setup }: Deps) {
   const handshakes = await evidence.store.rejectionsOf(listOf(source)).catch(() => []);
   const opened = (detail: string): string[] =>
     setup.known.keys.flatMap((key) => (decrypt(key, detail, Buffer.from(listOf(source))) as string[] | null) ?? []);

@@ -1,46 +1,24 @@
 // Decides who may post to a source.
 import type { FastifyRequest } from 'fastify';
-import { SETUP_SCOPE } from '../../../features/auth/key-file.ts';
 import { PUSH_HEADER } from '../../../features/auth/keyring.ts';
 import type { Proof } from '../../../model/content.ts';
-import { nameIn } from '../../../model/space.ts';
 import type { Steps } from '../../../lib/slices.ts';
 import { answerToCheck } from '../../../features/sources/echo.ts';
 import { exceededLimit } from '../../../features/sources/signing/signed-text.ts';
 import { type Refusal, verifySteps } from '../../../features/sources/signing/verify.ts';
 import { mayPost, type Source } from '../../../features/sources/source.ts';
 import type { Webhook } from '../../../features/sources/webhook.ts';
-import type { AppDeps } from '../../app-deps.ts';
-import { sourceOf, spaceIn } from '../../admission/access/authentication.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import { forbidden } from '../setup/setup-access.ts';
 import { recordCheck } from './checks.ts';
-import { keepRejected } from './keep-rejected.ts';
-import { isLarge } from './large-webhooks.ts';
-import { noteAddress, noteRefusal } from './rejections.ts';
-
-export const noSource = (): ProblemError => new ProblemError('not-found', 'there is no source with this name');
-
-export const findSource = ({ params }: FastifyRequest, { sources }: AppDeps): Source | undefined =>
-  sources.get((params as { readonly source: string }).source);
-
-/** The source of the request. Throws a `not-found` problem if there is none, or if the API key is of another space. */
-export function visibleSource(request: FastifyRequest, deps: AppDeps): Source {
-  const source = findSource(request, deps);
-  if (source === undefined) throw noSource();
-  if (request.caller !== null && spaceIn(request) !== (source.space ?? '')) throw noSource();
-  return source;
-}
-
-/** Throws a `forbidden` problem if the source names its clients, and not this one. Whoever may change that list may post. */
-export function checkClient({ caller }: FastifyRequest, { name, clients }: Source): void {
-  const client = nameIn(sourceOf(caller));
-  if (clients?.includes(client) === false && caller?.scopes.has(SETUP_SCOPE) !== true)
-    throw forbidden(`the client ${client} is not in "clients" of the source ${name}`);
-}
+import { keepRejected } from '../../../features/rejected/keep-rejected.ts';
+import { isLarge } from '../../../features/intake/read-large.ts';
+import { noteAddress, noteRefusal } from '../../admission/rejections/rejections.ts';
+import { noSource, findSource } from '../../admission/access/source-access.ts';
+import type { CorsOrigins } from '../../admission/access/cors.ts';
+import type { WebhookRouteDeps } from './deps.ts';
 
 /** Rejects our own pushes, unknown sources, other IP addresses and requests from other websites, before their body is read. */
-export function checkOrigin(request: FastifyRequest, deps: AppDeps): void {
+export function checkOrigin(request: FastifyRequest, deps: WebhookRouteDeps): void {
   // With `"dedupKey": "delivery"`, one event would go round for ever.
   const mark = request.headers[PUSH_HEADER];
   if (mark !== undefined && mark === deps.subscriptions?.pushMark)
@@ -64,7 +42,7 @@ export function checkOrigin(request: FastifyRequest, deps: AppDeps): void {
 }
 
 /** Whether another website made a browser send this. Origins in CORS_ORIGINS may. */
-const isForeign = ({ headers }: FastifyRequest, origins: AppDeps['corsOrigins']): boolean =>
+const isForeign = ({ headers }: FastifyRequest, origins: CorsOrigins): boolean =>
   headers['sec-fetch-site'] === 'cross-site' && origins !== '*' && origins?.includes(headers.origin ?? '') !== true;
 
 /** How the webhook proves who sent it; undefined if its source asks for no proof. Throws an `unauthorized` problem. */
@@ -72,7 +50,7 @@ export function* proofOf(
   webhook: Webhook,
   source: Source,
   request: FastifyRequest,
-  deps: AppDeps,
+  deps: WebhookRouteDeps,
 ): Steps<Proof | undefined> {
   const { signer, name } = source;
   if (signer === null) return undefined;

@@ -3,11 +3,19 @@ import type { FastifyRequest } from 'fastify';
 import type { StoredOutcome } from '../../../model/save.ts';
 import { inSpace } from '../../../model/space.ts';
 import type { Source } from '../../../features/sources/source.ts';
-import type { AppDeps } from '../../app-deps.ts';
+import type { SourceWatch } from '../../../features/sources/source-watch.ts';
+import type { Metrics } from '../../../lib/observability/metrics.ts';
+import type { Evidence } from '../../../features/history/recorder.ts';
 import { isFailureOfService } from '../../server/response/error-handler.ts';
 import { wasPassedOn } from './passed-on.ts';
 
 const testEvents = new WeakSet<FastifyRequest>();
+
+type Deps = {
+  readonly sourceWatch: SourceWatch;
+  readonly metrics: Metrics;
+  readonly evidence: Evidence;
+};
 
 /** The service signs a test event itself, so it says nothing about the sender or the secret. Call it before the save. */
 export const noteTestEvent = (request: FastifyRequest): void => void testEvents.add(request);
@@ -16,7 +24,7 @@ export function recordStored(
   stored: readonly StoredOutcome[],
   source: Source,
   request: FastifyRequest,
-  { sourceWatch }: AppDeps,
+  { sourceWatch }: Deps,
 ): void {
   const found = stored.map((one) => ({
     id: one.item.id,
@@ -29,23 +37,14 @@ export function recordStored(
   if (stored.length > 1) request.saveLog = { mode: 'source', source: source.name, saved, duplicates };
 }
 
-export function countStored(
-  stored: readonly StoredOutcome[],
-  { name }: Source,
-  { metrics }: Pick<AppDeps, 'metrics'>,
-): void {
-  const isDuplicate = stored.every(({ kind }) => kind === 'duplicate');
-  metrics.sourceWebhooks.inc({ source: name, outcome: isDuplicate ? 'duplicate' : 'saved' });
-}
-
 /** It is counted for its source when it is handed in. */
-export function recordHeld(source: Source, request: FastifyRequest, { sourceWatch }: AppDeps): void {
+export function recordHeld(source: Source, request: FastifyRequest, { sourceWatch }: Deps): void {
   if (!testEvents.has(request)) sourceWatch.accepted(source, request, []);
   request.saveLog = { outcome: 'held', source: source.name };
 }
 
 /** For a webhook whose items were not all confirmed. */
-export function recordFailed({ name }: Source, request: FastifyRequest, { metrics }: AppDeps): void {
+export function recordFailed({ name }: Source, request: FastifyRequest, { metrics }: Deps): void {
   request.saveLog ??= { outcome: 'failed', source: name };
   if (!wasPassedOn(request)) metrics.sourceWebhooks.inc({ source: name, outcome: 'failed' });
 }
@@ -55,7 +54,7 @@ export function recordSavedLate(
   stored: readonly StoredOutcome[],
   { space, name }: Source,
   request: FastifyRequest,
-  { evidence }: AppDeps,
+  { evidence }: Deps,
 ): void {
   const counts = stored.every(({ kind }) => kind === 'duplicate') ? [0, 1, 0, 1] : [1, 0, 0, 1];
   evidence.recorder.count({ kind: 'source', name: inSpace(space, name) }, counts, !testEvents.has(request));
@@ -66,7 +65,7 @@ export function recordRejected(
   error: Error,
   { name }: Source,
   request: FastifyRequest,
-  { metrics, sourceWatch }: AppDeps,
+  { metrics, sourceWatch }: Deps,
 ): void {
   const outcome = isFailureOfService(error) ? 'failed' : 'invalid';
   if (outcome === 'invalid') sourceWatch.rejected(name);

@@ -1,19 +1,19 @@
 // Turns an HTTP request into a webhook.
 import { randomUUID } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
-import { Body, FORM_TYPE } from '../../../model/body/body.ts';
+import type { Body } from '../../../model/body/body.ts';
 import { isSignature } from '../../../features/sources/signing/auth-scheme.ts';
 import { isPresent } from '../../../features/sources/signing/signed-text.ts';
 import type { Source } from '../../../features/sources/source.ts';
-import { filteredQuery, type Webhook } from '../../../features/sources/webhook.ts';
-import { firstOf, reachedAt } from '../../admission/access/forwarded.ts';
-import type { AppDeps } from '../../app-deps.ts';
-import { proxyAttemptOf } from '../items/save-request.ts';
+import type { Webhook } from '../../../features/sources/webhook.ts';
+import { eventIn } from '../../../features/sources/query-event.ts';
+import { firstOf, proxyAttemptOf, reachedAt } from '../../admission/access/forwarded.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import { checkedSubPath, sentUrlOf, subPathOf } from './sub-path.ts';
+import { checkedSubPath, queryOf, sentUrlOf, subPathOf } from '../../server/request/sub-path.ts';
 import { receivedIn } from './webhook-body.ts';
+import type { WebhookRouteDeps } from './deps.ts';
 
-export function webhookOf(request: FastifyRequest, body: Body, deps: AppDeps): Webhook {
+export function webhookOf(request: FastifyRequest, body: Body, deps: WebhookRouteDeps): Webhook {
   const { sent, unpacked } = receivedIn(request);
   return {
     id: proxyAttemptOf(request, deps) ?? randomUUID(),
@@ -27,12 +27,6 @@ export function webhookOf(request: FastifyRequest, body: Body, deps: AppDeps): W
     unpacked,
     body,
   };
-}
-
-/** Without a body, the query is the event. It is read like a form. */
-export function withEventInQuery(webhook: Webhook, source: Source): Webhook {
-  const event = webhook.unpacked.length === 0 ? eventIn(webhook.query, source) : '';
-  return event === '' ? webhook : { ...webhook, body: Body.ofText(Buffer.from(event), FORM_TYPE) };
 }
 
 /** Some senders check a new address with a GET; most accept any 200. Others send events in its query or path. */
@@ -65,18 +59,6 @@ export function rejectUnsignedQuery(webhook: Webhook, source: Source): void {
     throw new ProblemError('bad-request', 'the signature does not cover the query; send the event in a body with POST');
 }
 
-/** The fields of the query without the secret. Empty if the source takes no events there. */
-function eventIn(
-  query: string,
-  { takesQueries, secretParameter }: Pick<Source, 'takesQueries' | 'secretParameter'>,
-): string {
-  const fields = takesQueries ? filteredQuery(query, (name) => name !== secretParameter).split('&') : [];
-  return fields.filter((field) => field !== '').join('&');
-}
-
-export const queryOf = ({ url }: Pick<FastifyRequest, 'url'>): string =>
-  url.includes('?') ? url.slice(url.indexOf('?') + 1) : '';
-
 /** An invalid or repeated Content-Type was changed, so that the body could be read. */
 function headersAsSent({ headers, raw: { rawHeaders } }: FastifyRequest): Webhook['headers'] {
   const at = rawHeaders.findIndex((name, i) => i % 2 === 0 && name.toLowerCase() === 'content-type');
@@ -87,7 +69,7 @@ function headersAsSent({ headers, raw: { rawHeaders } }: FastifyRequest): Webhoo
 const LOOPBACK = /^(?:localhost|127\.[\d.]+|\[::1\])(?::|$)/;
 
 /** The likeliest one first. A proxy may have ended TLS, or changed the host, without saying so or being trusted. */
-function urlsOf(request: FastifyRequest, deps: AppDeps): string[] {
+function urlsOf(request: FastifyRequest, deps: WebhookRouteDeps): string[] {
   const { headers } = request;
   const [path = ''] = sentUrlOf(request).split('?', 1);
   const { host, prefix } = reachedAt(request, deps);

@@ -2,11 +2,10 @@
 import type { FastifyReply } from 'fastify';
 import type { StoredOutcome } from '../../../model/save.ts';
 import type { Answer } from '../../../features/sources/response-template.ts';
-import type { Source } from '../../../features/sources/source.ts';
+import { isAlwaysNew, type Source } from '../../../features/sources/source.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/webhook-schemas.ts';
 import { pathOf } from '../../server/response/responses.ts';
-import { isAlwaysNew } from './webhook-save.ts';
 
 export const NO_EVENT: Answer = { headers: {}, body: 'This address receives events. This request has none.\n' };
 

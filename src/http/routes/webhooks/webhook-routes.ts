@@ -10,7 +10,11 @@ import type { Answer } from '../../../features/sources/response-template.ts';
 import type { Source } from '../../../features/sources/source.ts';
 import { eachItemOf, type WebhookItem } from '../../../features/sources/webhook-items.ts';
 import { typeOfBody } from '../../../features/sources/webhook.ts';
-import type { AppDeps } from '../../app-deps.ts';
+import { withEventInQuery } from '../../../features/sources/query-event.ts';
+import { isLarge, prepareKeys, readLarge } from '../../../features/intake/read-large.ts';
+import { checkedElements } from '../../../features/intake/webhook-limits.ts';
+import { UnknownSources } from '../../../features/sender-health/unknown-sources.ts';
+import { canHold } from '../../../features/intake/save-or-hold.ts';
 import { visibleTo } from '../items/save-request.ts';
 import { MemoryShare } from '../../server/memory-share.ts';
 import { OverLimit } from '../../admission/limits/rate-limit.ts';
@@ -21,33 +25,27 @@ import { addBodyParser } from '../../server/request/body-parser.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { LATE_BODY } from '../../server/response/protocol-errors.ts';
 import { recordCheck, wasCheck } from './checks.ts';
-import { type Budgets, createBudgets, isLarge, prepareKeys, readLarge, Reservation } from './large-webhooks.ts';
+import { type Budgets, createBudgets, Reservation } from './large-webhooks.ts';
 import { wasPassedOn, watchProxy } from './passed-on.ts';
-import { recordRejection } from './rejections.ts';
-import { retriedProblem } from './retried-problem.ts';
-import { SOURCE_ROUTE } from './sub-path.ts';
-import { UnknownSources } from './unknown-sources.ts';
+import { recordRejection } from '../../admission/rejections/rejections.ts';
+import { retriedProblem } from '../../admission/rejections/retried-problem.ts';
+import { SOURCE_ROUTE } from '../../server/request/sub-path.ts';
+import { checkClient, findSource, sourceNameIn, visibleSource } from '../../admission/access/source-access.ts';
 import { takeVerificationToken } from './verification-tokens.ts';
-import { checkClient, checkOrigin, findSource, proofOf, visibleSource } from './webhook-access.ts';
-import { checkedElements, type Received, receivedIn } from './webhook-body.ts';
+import { checkOrigin, proofOf } from './webhook-access.ts';
+import { type Received, receivedIn } from './webhook-body.ts';
 import { recordFailed, recordRejected } from './webhook-records.ts';
-import {
-  hasNoEvent,
-  hasQuery,
-  rejectUnreadBody,
-  rejectUnsignedQuery,
-  webhookOf,
-  withEventInQuery,
-} from './webhook-request.ts';
+import { hasNoEvent, hasQuery, rejectUnreadBody, rejectUnsignedQuery, webhookOf } from './webhook-request.ts';
 import { NO_EVENT, sendAnswer, sendConsent, sendHeld, sendSaved, sendText } from './webhook-response.ts';
-import { canHold, saveWebhook } from './webhook-save.ts';
+import { saveWebhook } from './webhook-save.ts';
+import type { WebhookRouteDeps } from './deps.ts';
 
 /** Eight of the largest, and half of what all requests share. So one source leaves memory for the others. */
 export const MAX_BODIES_BYTES_OF_SOURCE = 67_108_864;
 
 const OK: Answer = { headers: {}, body: 'OK' };
 
-export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promise<void> {
+export async function webhookRoutes(app: FastifyInstance, deps: WebhookRouteDeps): Promise<void> {
   app.addHook('onRequest', async (request) => {
     checkOrigin(request, deps);
     // Fastify would reject an invalid Content-Type, which the sender cannot correct.
@@ -81,7 +79,7 @@ export async function webhookRoutes(app: FastifyInstance, deps: AppDeps): Promis
     errorHandler(thrown, request, reply) {
       const error = request.failure === LATE_BODY ? LATE_BODY : thrown;
       const source = findSource(request, deps);
-      if (source === undefined && hasCode(error, 'not-found')) unknownSources.record(request);
+      if (source === undefined && hasCode(error, 'not-found')) unknownSources.record(sourceNameIn(request), request);
       if (source === undefined || wasCheck(request)) throw error;
       if (!wasPassedOn(request)) recordRejection(error, source, request, deps);
       if (error instanceof ServiceFailure && error.code === 'overloaded' && !wasPassedOn(request))
@@ -115,7 +113,7 @@ async function receive(
   reply: FastifyReply,
   limits: SourceLimits,
   budgets: Budgets,
-  deps: AppDeps,
+  deps: WebhookRouteDeps,
 ): Promise<FastifyReply> {
   const source = visibleSource(request, deps);
   const { unpacked } = receivedIn(request);
@@ -155,6 +153,7 @@ async function receive(
 
   const event = withEventInQuery(webhook, source);
   const elements = await inSlices(checkedElements(source, event, deps.maxContentBytes));
+  if ('tooLarge' in elements) throw new ProblemError('payload-too-large', elements.tooLarge);
   await memory.forEvents(elements, event.body);
   if (isLarge(unpacked)) await prepareKeys(source, event.body, elements);
   const items = eachItemOf(source, event, proof, elements, oldFormsIn(deps.store));

@@ -1,8 +1,8 @@
 // Cursors as text. Clients in a space get encrypted ones, because the positions would reveal when other spaces saved items.
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
 import { decodeCursor, encodeCursor } from '../../../model/list-cursor.ts';
-import { earliest, idOf, type LogId, positionOf, type StreamPosition } from '../../../model/log-id.ts';
-import type { ListCursor } from '../../../model/ports.ts';
+import { earliest, idOf, positionOf, type StreamPosition } from '../../../model/log-id.ts';
+import type { ItemHistory, ListCursor } from '../../../model/ports.ts';
 import { ProblemError } from '../response/problems.ts';
 
 export type Cursors = {
@@ -54,14 +54,6 @@ export async function cursorsFor(
     },
   };
 }
-
-/** The takeovers that have led to the items of this site. */
-export type ItemHistory = {
-  /** Stands for the last one: 8 hexadecimal digits, or empty before the first. */
-  readonly mark: string;
-  /** For each partition, the last id that both histories have. Throws `ServiceFailure` while that is unknown. */
-  sharedWith(mark: string): (partition: number) => LogId;
-};
 
 const MARKED = /^(.*?)(?:--([0-9a-f]{8}))?$/s;
 

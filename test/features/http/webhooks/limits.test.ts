@@ -2,7 +2,6 @@
 import { createHmac } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { MAX_FORM_FIELDS } from '../../../../src/http/routes/webhooks/webhook-body.ts';
 import { MAX_WEBHOOK_ITEMS } from '../../../../src/model/body/json-lines.ts';
 import { MAX_HEAD_ENTRIES, MAX_HEADS_LENGTH, MAX_PARTS } from '../../../../src/model/body/multipart.ts';
 import { keyOfRest } from '../../../../src/features/sources/dedup-key.ts';
@@ -14,6 +13,7 @@ import {
 } from '../../../../src/features/sources/signing/signed-text.ts';
 import { verifySteps } from '../../../../src/features/sources/signing/verify.ts';
 import { MAX_REPEATED_BYTES } from '../../../../src/features/sources/webhook-items.ts';
+import { MAX_FORM_FIELDS } from '../../../../src/features/intake/webhook-limits.ts';
 import { sourcesIn, sourceWith, webhook } from '../../../support/sources.ts';
 import { type Headers, sharedTestApp } from '../../../support/test-app.ts';
 

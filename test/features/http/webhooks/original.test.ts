@@ -7,7 +7,7 @@ import { ItemsClient } from '../../../../client/index.ts';
 import { differences } from '../../../../src/features/history/differences.ts';
 import { urlOf } from '../../../../src/http/app.ts';
 import { pulledOriginalOf } from '../../../../src/http/routes/subscriptions/pulled-original.ts';
-import { shownItem } from '../../../../src/http/routes/webhooks/shown-item.ts';
+import { shownItem } from '../../../../src/features/sources/shown-item.ts';
 import { contentDiffers, identityOfEvent, type Original } from '../../../../src/model/content.ts';
 import type { Item } from '../../../../src/model/item.ts';
 import { atOnce } from '../../../../src/lib/slices.ts';

@@ -2,10 +2,10 @@
 import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { BatchAdmission } from '../../../../src/http/routes/items/batch-admission.ts';
-import { checkedElements } from '../../../../src/http/routes/webhooks/webhook-body.ts';
+import { BatchAdmission } from '../../../../src/http/admission/limits/batch-admission.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { atOnce } from '../../../../src/lib/slices.ts';
+import { checkedElements } from '../../../../src/features/intake/webhook-limits.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createSourceApp, sources } from '../../../support/source-app.ts';
 import { sourcesIn, webhook } from '../../../support/sources.ts';

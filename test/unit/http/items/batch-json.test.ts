@@ -1,6 +1,6 @@
 // POST /v1/items/batch as one JSON body: each item has its own result, in order, and is counted.
 import { describe, expect, test, vi } from 'vitest';
-import { BatchAdmission } from '../../../../src/http/routes/items/batch-admission.ts';
+import { BatchAdmission } from '../../../../src/http/admission/limits/batch-admission.ts';
 import { MemoryShare, SMALL_BODY_BYTES } from '../../../../src/http/server/memory-share.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { itemTokens } from '../../../../src/model/request-token.ts';

@@ -1,6 +1,6 @@
 // How the slots for feed consumers are divided.
 import { expect, test } from 'vitest';
-import { FeedSlots } from '../../../../src/http/routes/items/feed-slots.ts';
+import { FeedSlots } from '../../../../src/http/admission/limits/feed-slots.ts';
 
 function placesOf(max: number) {
   const slots = new FeedSlots(max);

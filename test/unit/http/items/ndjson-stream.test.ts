@@ -7,7 +7,7 @@ import {
   LONG_LINE_BYTES,
   MAX_ROOM_WAIT_MS,
   MIN_LINE_BYTES,
-} from '../../../../src/http/routes/items/batch-admission.ts';
+} from '../../../../src/http/admission/limits/batch-admission.ts';
 import type { BatchResult } from '../../../../src/http/routes/items/batch-result.ts';
 import { NdjsonLines, tooLong } from '../../../../src/http/routes/items/ndjson-lines.ts';
 import { NdjsonResults } from '../../../../src/http/routes/items/ndjson-results.ts';

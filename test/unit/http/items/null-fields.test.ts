@@ -1,6 +1,7 @@
 // Many serializers write null for an optional field that is not set.
 import { expect, test } from 'vitest';
-import { pullBody, readBody } from '../../../../src/http/routes/subscriptions/subscription-bodies.ts';
+import { pullBody } from '../../../../src/http/routes/subscriptions/subscription-bodies.ts';
+import { readBody } from '../../../../src/http/server/request/json-body.ts';
 import { openSetupApp } from '../../../support/setup-app.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';
 

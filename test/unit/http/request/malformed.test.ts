@@ -2,7 +2,8 @@
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { notJson, notUtf8 } from '../../../../src/http/server/request/malformed.ts';
-import { readBody, settleBody } from '../../../../src/http/routes/subscriptions/subscription-bodies.ts';
+import { settleBody } from '../../../../src/http/routes/subscriptions/subscription-bodies.ts';
+import { readBody } from '../../../../src/http/server/request/json-body.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';
 

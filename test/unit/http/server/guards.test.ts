@@ -5,8 +5,6 @@ import { gzipSync } from 'node:zlib';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import type { AppDeps } from '../../../../src/http/app-deps.ts';
-import { proxyAttemptOf } from '../../../../src/http/routes/items/save-request.ts';
 import { MAX_BODY_BYTES } from '../../../../src/http/server/limits.ts';
 import { limitBodies, MemoryShare } from '../../../../src/http/server/memory-share.ts';
 import { contentCodingOf } from '../../../../src/http/server/request/content-coding.ts';
@@ -15,6 +13,8 @@ import { preferenceApplied, readPreferences } from '../../../../src/http/server/
 import { originForm } from '../../../../src/http/server/request/request-headers.ts';
 import { parseBody } from '../../../../src/http/server/request/validation.ts';
 import { toProblem } from '../../../../src/http/server/response/error-handler.ts';
+import { proxyAttemptOf } from '../../../../src/http/admission/access/forwarded.ts';
+import type { AppDeps } from '../../../../src/http/app.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { createTestApp, keysFor } from '../../../support/test-app.ts';
 

@@ -1,6 +1,6 @@
 // A count that takes several requests has each item once.
 import { expect, test, vi } from 'vitest';
-import { countMatches } from '../../../../src/http/routes/subscriptions/count-matches.ts';
+import { countMatches } from '../../../../src/features/delivery/count-matches.ts';
 import { itemAt } from '../../../../src/model/item.ts';
 import type { ItemStore } from '../../../../src/model/ports.ts';
 import { compareInPartition } from '../../../../src/features/search/event-log.ts';

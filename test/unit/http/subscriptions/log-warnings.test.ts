@@ -1,7 +1,7 @@
 // Warnings about subscriptions in the log.
 import { expect, test, vi } from 'vitest';
 import { createLogger } from '../../../../src/lib/observability/logger.ts';
-import { logWarnings } from '../../../../src/http/routes/subscriptions/log-warnings.ts';
+import { logWarnings } from '../../../../src/features/delivery/log-warnings.ts';
 import { readSubscriptions } from '../../../../src/features/delivery/subscription-file.ts';
 import { SubscriptionWarnings } from '../../../../src/features/delivery/subscription-warnings.ts';
 import { atEnd } from '../../../support/ending.ts';

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { KeptQueue } from '../../../../src/features/rejected/kept-queue.ts';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
 import type { EvidenceStore, Tallies } from '../../../../src/features/history/store.ts';
-import { SourceHealth } from '../../../../src/http/routes/history/source-health.ts';
+import { SourceHealth } from '../../../../src/features/sender-health/source-health.ts';
 import { createMetrics } from '../../../../src/lib/observability/metrics.ts';
 import { SourceWatch } from '../../../../src/features/sources/source-watch.ts';
 import { NO_EVIDENCE } from '../../../support/no-evidence.ts';

@@ -1,0 +1,135 @@
+// GET /v1/items/{id}/timeline: what happened to one item. DELETE erases the texts in it.
+import type { FastifyInstance } from 'fastify';
+import { shownChange } from '../../../features/history/differences.ts';
+import type { Action, Note } from '../../../features/history/store.ts';
+import { type Entry, timelineOf } from '../../../features/history/timeline.ts';
+import type { ExpiredItem, Item } from '../../../model/item.ts';
+import { type ItemPosition, parseItemId } from '../../../model/log-id.ts';
+import { SERVICE_SPACE, spaceOf } from '../../../model/space.ts';
+import { isUndecided } from '../../../features/search/event-states.ts';
+import { dueMsWithDelay } from '../../../features/delivery/delay.ts';
+import type { Deliveries } from '../../../features/delivery/deliveries.ts';
+import type { ItemState } from '../../../features/delivery/item-delivery.ts';
+import { passesFilterSoon, refusalToResend } from '../../../features/delivery/selection.ts';
+import type { Consumer } from '../../../features/delivery/subscription-file.ts';
+import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
+import { audit } from '../../admission/access/audit.ts';
+import { findVisible, hasScope, spaceIn } from '../../admission/access/authentication.ts';
+import { seesRepeatsOf, unlessOfOthers } from '../../admission/access/own-items.ts';
+import type * as schemas from '../contract/evidence-schemas.ts';
+import { ProblemError } from '../../server/response/problems.ts';
+import { visibleRepeats } from './item-history.ts';
+import { visibleNames } from '../../admission/access/subscription-access.ts';
+import { READ_OWN_EVIDENCE, sendFresh, timeOf, withTime } from '../common/responses.ts';
+import type { SubscriptionRouteDeps } from './deps.ts';
+
+const ERASED = '(erased)';
+
+export function timelineRoute(app: FastifyInstance, deps: SubscriptionRouteDeps & SubscriptionDeps): void {
+  const { deliveries, consumers, store, evidence } = deps;
+
+  app.get<{ Params: { id: string } }>('/v1/items/:id/timeline', READ_OWN_EVIDENCE, async (request, reply) => {
+    const position = parseItemId(request.params.id);
+    const item = position && (await findVisible(request, store, position));
+    if (position === null || item === null) throw new ProblemError('item-not-found', 'no item has this id');
+    // Operators see the subscriptions of notices, but those have nothing to do with an event.
+    const isEvent = 'source' in item && spaceOf(item.source) !== SERVICE_SPACE;
+    const isConcerned = (name: string): boolean => !isEvent || consumers().get(name)?.space !== SERVICE_SPACE;
+    const names = new Set([...(await visibleNames(request, deps))].filter(isConcerned));
+    const [[states = []], histories, repeats, kept] = await Promise.all([
+      deliveries.statesOf([...names], [item]),
+      deliveries.historyOf(position),
+      visibleRepeats(request, deps, position, item),
+      evidence.store.notesOf(position).catch(() => null),
+    ]);
+    const isShown = ({ kind }: Note): boolean => kind !== 'repeat' || seesRepeatsOf(request, item);
+    const { entries, gap } = timelineOf({
+      createdMs: Date.parse(('details' in item ? item.details.savedAt : undefined) ?? item.createdAt),
+      receivedMs: 'contentExpired' in item ? undefined : (item.original?.firstReceivedMs ?? item.original?.receivedMs),
+      nowMs: Date.now(),
+      hasExpired: 'contentExpired' in item,
+      deliveries: histories.filter(({ subscription }) => names.has(subscription)),
+      repeats,
+      kept: kept && { ...kept, notes: kept.notes.filter(isShown) },
+    });
+    const mayAct = hasScope(request, 'subscriptions:manage');
+    const reasons = await Promise.all(states.map((state) => whyParked(deliveries, state, position)));
+    const verdicts = await Promise.all(
+      states.map((state) => verdictOf(state, consumers().get(state.subscription), item)),
+    );
+    const shown = states.map((state, index) => {
+      const [consumer, verdict] = [consumers().get(state.subscription), verdicts[index]];
+      const isUnwanted = isUndecided(state) && verdict?.isWanted === false;
+      return {
+        subscription: state.subscription,
+        state: state.state,
+        outcome: isUnwanted ? 'filtered' : state.outcome,
+        outdatedBy: state.outdatedBy,
+        isFailing: state.isFailing,
+        dueAt: isUnwanted ? null : timeOf(dueMsWithDelay(state, consumer, position.ms)),
+        parkedBecause: reasons[index] ?? null,
+        actions: mayAct && consumer !== undefined ? actionsFor(state, consumer, item, verdict) : [],
+      };
+    });
+    return sendFresh<typeof schemas.timeline>(reply, {
+      id: item.id,
+      deliveries: shown,
+      entries: entries.map((entry) => withTime(withoutCredentials(entry))),
+      gap,
+    });
+  });
+
+  const erasing = { scope: 'items:delete' as const };
+  app.delete<{ Params: { id: string } }>('/v1/items/:id/timeline', { config: erasing }, async (request, reply) => {
+    const position = parseItemId(request.params.id);
+    const item = position && unlessOfOthers(request, await store.find(position, spaceIn(request)));
+    if (position === null || item === null) throw new ProblemError('item-not-found', 'no item has this id');
+    audit(deps.auditLog, request, { event: 'erase', outcome: 'history', itemId: item.id });
+    await evidence.store.redact(position, ERASED);
+    // Last, because it waits for the replicas, which then have the notes too.
+    await deliveries.redact(position, ERASED);
+    return reply.code(204).send();
+  });
+}
+
+function withoutCredentials(entry: Entry): Entry {
+  if (entry.kind !== 'repeated' || entry.changes === null) return entry;
+  return { ...entry, changes: entry.changes.map(shownChange) };
+}
+
+/** The reason is stored with the parked item, so it also survives a rebuild from the archive. */
+async function whyParked(
+  deliveries: Deliveries,
+  { subscription, state }: ItemState,
+  { ms, seq, partition }: ItemPosition,
+): Promise<string | null> {
+  if (state !== 'parked') return null;
+  const [found] = await deliveries.newestIn(subscription, 'parked', partition, { ms, seq: seq + 1 }, 1);
+  // It may have been sent again meanwhile.
+  return found?.position.ms === ms && found.position.seq === seq ? (found.failure?.reason ?? null) : null;
+}
+
+/** What the filter says of the item today, where that matters. */
+type Verdict = { readonly passes: boolean; readonly isWanted: boolean } | undefined;
+
+async function verdictOf(state: ItemState, consumer: Consumer | undefined, item: Item | ExpiredItem): Promise<Verdict> {
+  const isNeeded = isUndecided(state) || (state.state === 'finished' && state.outcome !== 'done');
+  if (!isNeeded || consumer === undefined || 'contentExpired' in item) return undefined;
+  const passes = await passesFilterSoon(consumer, item);
+  return { passes, isWanted: passes && item.details.noDelivery !== true };
+}
+
+/** Those that would have an effect. */
+function actionsFor(
+  { state, outcome, isQueued }: ItemState,
+  consumer: Consumer,
+  item: Item | ExpiredItem,
+  verdict: Verdict,
+): Action[] {
+  if (state === 'leased') return [];
+  if (state === 'unread') return verdict?.isWanted === true ? ['drop'] : [];
+  if (isQueued) return ['drop'];
+  if (state === 'finished') return refusalToResend(consumer, item, outcome, verdict?.passes) === null ? ['resend'] : [];
+  const resend: Action[] = 'contentExpired' in item ? [] : ['resend'];
+  return state === 'parked' ? [...resend, 'drop'] : [...resend, 'park', 'drop'];
+}
