@@ -29,14 +29,14 @@ case "$*" in
   'compose config --environment') cat .env 2>/dev/null; env ;;
   'compose config') echo 'name: test' ;;
   'compose config --services') printf 'nginx\\napi\\n' ;;
-  'compose logs '* | *'/archiver/command.ts --help') echo "$*" ;;
+  'compose logs '* | *' archive --help') echo "$*" ;;
   'compose ps --quiet api') [ -z "$IS_RUNNING" ] && [ ! -e started ] || echo a ;;
   'compose ps --all --status exited '*) printf '%s\\n' $EXITED ;;
   'start '*) echo "$2" >>started ;;
   'image inspect --format '*) echo items ;;
   *' exec -T prometheus '*) echo "$*" >>told ;;
   *' secrets') ! grep -q MISSPELLED .env || { echo 'no compose file reads MISSPELLED'; exit 1; } ;;
-  *'/access/main.ts create '*) : >keys/api-keys.json; echo the-key ;;
+  *' key create '*) : >keys/api-keys.json; echo the-key ;;
   *' up '*) [ "$(cat ups 2>/dev/null | wc -l)" -ge "\${UNHEALTHY_UPS:-0}" ] || { echo "$*" >>ups; echo 'container test-nginx-1 is unhealthy' >&2; exit 1; } ;;
 esac
 case "$*" in
@@ -199,7 +199,7 @@ test.each(['PORT=abc', 'STATUS_PORT=65536', 'TLS_PORT=443x'])('install and apply
 test('logs passes options on, and the help of archive needs no installation', () => {
   const { items } = deployment();
   expect(items(['logs', '--tail', '5', 'api', '-f']).output).toBe('compose logs --tail 100 --tail 5 api -f\n');
-  expect(items(['archive', 'verify', '--help']).output).toMatch(/^run .*--network none .*command.ts --help\n$/);
+  expect(items(['archive', 'verify', '--help']).output).toMatch(/^run .*--network none .* archive --help\n$/);
 });
 
 test('scale notes the number, and restarts no instance', () => {
