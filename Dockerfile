@@ -42,7 +42,7 @@ RUN node release/build.mjs --command
 # What "unpack" writes.
 FROM --platform=${BUILDPLATFORM:-linux} node:${NODE_VERSION}-slim AS deployment
 COPY . /app
-RUN sh /app/ops/items/pack.sh /app /deployment
+RUN node /app/src/operator/image/pack.ts /app /deployment
 
 # Of git, the context has only the files that name the commit.
 FROM --platform=${BUILDPLATFORM:-linux} node:${NODE_VERSION}-slim AS commit
@@ -105,8 +105,8 @@ COPY --from=app /app ./
 RUN install -d -o node -g node /archive
 COPY --from=deployment /deployment /deployment
 COPY ops/container/check.sh ops/container/end-if-hung.sh ./ops/container/
-COPY ops/items/unpack.sh /usr/local/bin/unpack
-COPY ops/items/update-check.sh /usr/local/bin/update-check
+RUN ln -s /app/src/operator/image/unpack.ts /usr/local/bin/unpack \
+  && ln -s /app/src/operator/image/update-check.ts /usr/local/bin/update-check
 USER node
 EXPOSE 3000
 STOPSIGNAL SIGTERM

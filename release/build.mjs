@@ -20,6 +20,7 @@ const PROGRAMS = [
   'src/features/holding/write-thread-main',
   'src/keeper/main',
   'src/operator/main',
+  'src/operator/local/main',
   'src/push/main',
   'src/operator/reshard/main',
   'src/small/main',

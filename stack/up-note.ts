@@ -1,4 +1,4 @@
-// What `./items --data DIR` must know of a running `up`. It is a shell script, so the file has lines of NAME=value.
+// What `./items --data DIR` must know of a running `up`. A part of it is a shell script, so the file has lines of NAME=value.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from './root.ts';

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Stops the parts of a stack whose process was killed (kill -9). Reads "start PID", "end PID" and "temporary DIR" from
 # that process. The input ends when the process ends.
+# Shell, because an idle Node would take tens of megabytes from the small deployment.
 trap '' INT TERM HUP
 
 groups='' directory=''

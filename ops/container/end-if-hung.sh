@@ -6,6 +6,7 @@
 # It sends one request, and watches the main thread until the response comes. A timeout would also kill on a slow machine, so
 # only the process's own time counts: it hangs after SECONDS asleep or stopped, or after SECONDS in which it has computed for
 # a quarter of them. Waiting for a CPU or a disk is neither. A process that does not listen yet is starting, and is left alone.
+# Bash, because the health check starts it at each failure, when the machine may have no CPU or memory left for another Node.
 pid=$1 host=$2 port=$3 limit=${4:-40}
 thread=/proc/$pid/task/$pid
 

@@ -1,29 +1,37 @@
-# The start of the standalone image: checks and locks the volume, makes the admin API key, and then becomes "up".
+# What "items" does differently in the standalone image, whose logic is in src/operator/local/container.ts. This part is shell
+# because Node can neither lock a file, nor hand the lock on to the program that replaces it.
 # shellcheck shell=sh disable=SC2034,SC2154
+
+is_container=yes programs=$home extension=ts
+# The root file system can be read-only, and a drill needs space for a copy of the archive.
+export TMPDIR="$data/tmp" KEYS_DIR="${KEYS_DIR:-$data/keys}"
+export API_KEYS_FILE="${API_KEYS_FILE:-$KEYS_DIR/api-keys.json}"
+[ ! -e "$data/setup.key" ] || export SETUP_KEY_FILE="${SETUP_KEY_FILE:-$data/setup.key}"
+
+refuse_unreadable() { local_step refuse-folder "$1" || exit; }
+check_target() { local_step check-target "$target"; }
+check_source() { local_step check-source "$source"; }
+# The memory limit of a container is for our processes alone.
+system_mb() { if [ -n "$(described hasMemoryLimit)" ]; then say 0; else say "$SYSTEM_MB"; fi; }
+
+run_client() {
+  if [ -z "${ITEMS_API_KEY:-}" ]; then
+    admin_key=$(local_step admin-key)
+    [ -z "$admin_key" ] || export ITEMS_API_KEY="$admin_key"
+  fi
+  # "erase" writes its receipt into the current folder, and that of the image is not writable.
+  [ "$PWD" != "$home" ] || cd "$data" || exit
+  exec node "$home/client/dist/cli.js" "$@"
+}
 
 verb_install() {
   no_arguments "$@"
   if is_running; then say 'The service already runs in this container.' && return; fi
   port=${PORT:-8080}
-  # Its own error would point to the help of "install" with Compose.
-  (need_number PORT "$port" 65535) 2>/dev/null || fail "PORT must be a whole number from 1 to 65535, not \"$port\"."
-  need_own_volume
-  need_disk
-  # Also before the wait, so that a platform keeps the container that runs.
-  need_known_data
+  local_step check-start "$port"
   lock_volume || wait_for_volume
-  need_known_data
-  [ ! -e "$RESTORING" ] || fail "A restore into $data is not finished. Run it again, or use another volume."
-  # A killed drill leaves a copy of the items there.
-  rm -rf "$TMPDIR"
-  mkdir "$TMPDIR" 2>/dev/null || true
-
-  if read_admin_key; then
-    ADMIN_API_KEY=$admin_key node "$steps" take-admin-key "$API_KEYS_FILE"
-  elif [ ! -e "$API_KEYS_FILE" ]; then
-    make_admin_key
-    show_admin_key
-  fi
+  local_step prepare-start
+  [ -e "$API_KEYS_FILE" ] || { make_admin_key; show_admin_key; }
   warn_of_memory small "${REDIS_MAXMEMORY:-}"
   unset PORT ADMIN_API_KEY ADMIN_API_KEY_FILE
   cd "$home" || exit
@@ -31,30 +39,9 @@ verb_install() {
   exec tini -s -- node --optimize-for-size --liftoff-only stack/up.mjs --small --container --keep "$data" --port "$port" 2>&1
 }
 
-need_disk() {
-  [ "$(of_mount TARGET "$data")" = "$data" ] && case $(of_mount FSTYPE "$data") in tmpfs | ramfs) false ;; esac ||
-    fail "$data is not a volume on a disk, so all items would be lost with this container. Add \"-v items:$data\", or \"--rm -v $data\" for a throwaway."
-}
-
-need_own_volume() {
-  for path in "$data" "$LOCK" "$data/redis" "$data/archive" "$data/holding" "$data/up.txt"; do
-    [ ! -e "$path" ] || { [ -r "$path" ] && [ -w "$path" ]; } || refuse_folder "$path"
-  done
-}
-
-# Only a later version knows whether a rollback from it is safe, and it no longer runs.
-need_known_data() {
-  ours=$(version_in <"$home/package.json") last=$(setting VERSION)
-  ! is_before "$ours" "${last:-$ours}" ||
-    fail "Version $last has used this volume, and this image is $ours, which may misread its data. The data is unchanged. Start $last or a later version, or restore a backup of $ours into a new volume."
-  [ -z "$(find "$data/redis" -maxdepth 1 \( -name 'redis-*' ! -name redis-1 -o -name 'sentinel-*' \) 2>/dev/null)" ] ||
-    fail "$data has the data of several Redis nodes, and this image runs one. The data is unchanged. Make a backup of that deployment, and restore it into a new volume."
-  sh "$home/ops/redis/check-format.sh" "$data/redis/redis-1"
-}
-
 # Fails if another container has the lock. The kernel releases it when that container ends, also if it is killed.
 lock_volume() {
-  exec 9>>"$LOCK"
+  exec 9>>"$data/lock"
   flock --nonblock --conflict-exit-code 75 9 && return
   [ $? -eq 75 ] || fail "The file system of $data has no locks, so two containers could damage the data. Use a local disk."
   return 1

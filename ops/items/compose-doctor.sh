@@ -26,7 +26,7 @@ examine() {
   if grep -qsE '^[^#]*(SECRET|PASSWORD|REDIS_URL)[A-Z_]* *[=:].' .env; then find_readable "$home/.env"; fi
   find_readable "$keys_dir/setup.key" "$tls_dir"/*.key "$tls_dir/password-seed" "$home"/*.tar "$home"/backups/*
   examine_backup "$LAST_BACKUP" "$(docker compose exec -T api cat /run/secrets/setup.key 2>/dev/null </dev/null || true)" \
-    "$(own_paths | sed 's|^|files/|' && cd "$keys_dir" && find . -type f | sed 's|^\.|keys|')"
+    "$(own_paths | sed 's|^|files/|' && key_paths)"
 }
 
 examine_containers() {

@@ -9,6 +9,7 @@ is_running() { [ -n "$(docker compose ps --quiet api)" ]; }
 not_running='The service does not run in Docker. "./items install" starts it, and "./items doctor" says what is wrong.
 If you have started it with "npm run up", add "--data items-data" to this command, or the folder of its --keep.'
 need_running() { is_running || fail "$not_running"; }
+need_status() { is_running || { say "$not_running" && exit 3; }; }
 # fix_for OUTPUT: what to do if Docker has said that something else on this machine is in the way.
 fix_for() {
   case $1 in
@@ -231,15 +232,6 @@ pass_to_archiver() {
 status_url() { port=$(setting STATUS_PORT) && say "http://127.0.0.1:${port:-8082}"; }
 # status_step STEP [OPTION]: it reads the status page.
 status_step() { need_image && in_image --network host "$image" node "$STEPS" "$1" "$(status_url)" ${2:+"$2"} </dev/null; }
-
-verb_status() {
-  case $* in '' | --json) ;; *) no_arguments "$@" ;; esac
-  is_running || { say "$not_running" && exit 3; }
-  [ $# -eq 0 ] || { status_step status "$@"; return; }
-  report=$(status_step status) && code=0 || code=$?
-  [ -z "$report" ] || say "$report" | as_typed_here
-  return "$code"
-}
 
 verb_logs() {
   services=$(docker compose config --services | sort)

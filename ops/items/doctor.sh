@@ -63,6 +63,9 @@ find_full_disk() {
     printf "The disk %s has only %d MB free, and Redis stops when it is full. Free some space, see docs/runbook.md#the-disk-is-full.\n", $6, $4 / 1000 }'
 }
 
+# The files of $keys_dir, as settings.tar names them.
+key_paths() { (cd "$keys_dir" && find . -type f | sed 's|^\.|keys|'); }
+
 # examine_backup NOTE KEY PATHS: NOTE is the file with the path of the last backup, KEY the encryption key in use, and PATHS
 # what its settings.tar must have.
 examine_backup() {

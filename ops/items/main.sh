@@ -37,13 +37,11 @@ set_traps() { trap on_exit EXIT && trap 'exit 130' INT TERM HUP; }
 is_process() { { cat "/proc/$1/cmdline" || ps -p "$1" -o args=; } 2>/dev/null | grep -aqE "$2"; }
 
 # need_readable PATH…: those that exist.
-need_readable() {
-  for path; do
-    [ ! -e "$path" ] || [ -r "$path" ] || fail "You cannot read $path. Run this as its owner, or run: sudo chown -R $(id -u) $(quoted "$path")"
-  done
-}
+need_readable() { for path; do [ ! -e "$path" ] || [ -r "$path" ] || refuse_unreadable "$path"; done; }
+refuse_unreadable() { fail "You cannot read $1. Run this as its owner, or run: sudo chown -R $(id -u) $(quoted "$1")"; }
 
-system_mb() { say 200; }
+SYSTEM_MB=200
+system_mb() { say "$SYSTEM_MB"; }
 # memory_shortage DEPLOYMENT [REDIS_MAXMEMORY]: a sentence if the machine has less than the deployment grows to.
 memory_shortage() {
   case $1 in sentinel) node_count=3 ;; machines) node_count=1 ;; cluster) node_count=$((3 * shards)) ;; *) node_count=0 ;; esac
@@ -74,6 +72,15 @@ warn_of_memory() {
 cpu_shortage() {
   [ -r /proc/loadavg ] || return 0
   awk -v cpus="$(getconf _NPROCESSORS_ONLN)" '$1 > 2 * cpus { printf "The load is %s on %d CPUs", $1, cpus }' /proc/loadavg
+}
+
+verb_status() {
+  case $* in '' | --json) ;; *) no_arguments "$@" ;; esac
+  need_status
+  [ $# -eq 0 ] || { status_step status "$@"; return; }
+  report=$(status_step status) && code=0 || code=$?
+  [ -z "$report" ] || say "$report" | as_typed_here
+  return "$code"
 }
 
 verb_key() {
@@ -149,6 +156,6 @@ main() {
   # shellcheck source=/dev/null
   for part in $parts $further_parts; do . "$home/ops/items/$part.sh"; done
   [ -n "$is_own" ] || { pass_on "$@"; exit; }
-  open_deployment
+  open_deployment "$@"
   "verb_$verb" "$@"
 }

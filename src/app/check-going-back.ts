@@ -2,7 +2,7 @@
 // why, if that release is older than the previous one, or would expose or misread the stored data. `update.sh --back` runs it.
 import { existsSync } from 'node:fs';
 import { OWN_SCOPE, readKeyFile } from '../features/auth/key-file.ts';
-import { isBefore } from '../redis/data/going-back.ts';
+import { isBefore } from '../lib/version.ts';
 import { storedEntryIn } from '../features/setup/stored-entry.ts';
 import { type Config, loadConfig } from './config.ts';
 import { readProcessConfig } from './entry.ts';

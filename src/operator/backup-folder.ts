@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { isBefore } from '../redis/data/going-back.ts';
+import { isBefore } from '../lib/version.ts';
 import { ownVersion, type Step } from './step.ts';
 
 export const MANIFEST = 'backup.json';

@@ -4,7 +4,7 @@ import { linesOf } from './check/check-command.ts';
 import { readTextFile } from '../lib/json-file/json-file.ts';
 import { loadConfig } from '../app/config.ts';
 import { previousRelease } from '../app/previous-release.ts';
-import { isBefore } from '../redis/data/going-back.ts';
+import { isBefore } from '../lib/version.ts';
 import { readSources } from '../features/sources/source-file.ts';
 import { counted } from '../features/status/problems.ts';
 import { readSubscriptions } from '../features/delivery/subscription-file.ts';

@@ -1,6 +1,7 @@
 // What all steps have in common.
-import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import type { Environment } from '../app/config.ts';
+import { versionAt } from '../lib/version.ts';
 
 export type StepDeps = {
   readonly env: Environment;
@@ -11,8 +12,7 @@ export type StepDeps = {
 /** Returns the exit code. Throws an error whose message says what to do. */
 export type Step = (args: readonly string[], deps: StepDeps) => Promise<number>;
 
-export const ownVersion = (): string =>
-  (JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as { version: string }).version;
+export const ownVersion = (): string => versionAt(fileURLToPath(new URL('../..', import.meta.url)));
 
 /** In the units of REDIS_MAXMEMORY. */
 export const sizeText = (bytes: number): string =>

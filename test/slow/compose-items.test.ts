@@ -52,7 +52,7 @@ beforeAll(async () => {
   const later = `FROM ${repository}:${version}
 USER root
 RUN sed -i 's/"version": "${version}"/"version": "${LATER}"/' /app/package.json /deployment/package.json && rm /deployment/ops/unpacked \\
-  && echo later >/deployment/ops/later && mv /deployment /from && sh /from/ops/items/pack.sh /from /deployment
+  && echo later >/deployment/ops/later && mv /deployment /from && node /app/src/operator/image/pack.ts /from /deployment
 USER node`;
   const handler = `FROM ${base}\nCMD ${JSON.stringify(['node', '-e', HANDLER])}\nSTOPSIGNAL SIGKILL`;
   const builds = `docker build --quiet --tag ${repository}:${version} .

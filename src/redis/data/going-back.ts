@@ -1,4 +1,5 @@
 // What the previous release would expose or misread in the stored data.
+import { isBefore } from '../../lib/version.ts';
 import { beforeResize, FORGETTING_VERSION, versionIn } from './data-version.ts';
 import { metaKey } from './keys.ts';
 import { allPartitions, readEach, type Shards } from './shards.ts';
@@ -25,9 +26,6 @@ const OBSTACLES: readonly Obstacle[] = [
     },
   },
 ];
-
-export const isBefore = (version: string, other: string): boolean =>
-  version.localeCompare(other, 'en', { numeric: true }) < 0;
 
 /** Returns a sentence for each reason against a rollback. Changes nothing. Throws the errors of ioredis. */
 export async function findObstacles(shards: Shards, { version }: EarlierRelease): Promise<string[]> {

@@ -1,11 +1,12 @@
 // The scripts of the standalone image that run without it. test/slow/standalone.test.ts runs the image.
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { needDisk } from '../../../src/operator/local/volume.ts';
 import { ROOT } from '../../../stack/root.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
@@ -47,15 +48,11 @@ test.each([
   expect(help).not.toMatch(/has your settings|without a gap/);
 });
 
-test.each([
-  ['/data', 'ext4', 0],
-  ['/data', 'tmpfs', 1],
-  ['/', 'overlay', 1],
-])('with /data in the mount %s of %s, the check of the start exits with %i', (target, type, status) => {
-  const script = `data=/data
-fail() { exit 1; }
-of_mount() { if [ "$1" = TARGET ]; then echo ${target}; else echo ${type}; fi; }
-. ops/container/start.sh
-need_disk`;
-  expect(spawnSync('sh', ['-euc', script], { cwd: ROOT })).toMatchObject({ status });
+const startWith = (target: string, type: string) => (): void =>
+  needDisk('/data', (column) => (column === 'TARGET' ? target : type));
+
+test('the check of the start accepts only a volume on a disk', () => {
+  expect(startWith('/data', 'ext4')).not.toThrow();
+  expect(startWith('/data', 'tmpfs')).toThrow('is not a volume on a disk');
+  expect(startWith('/', 'overlay')).toThrow('is not a volume on a disk');
 });
