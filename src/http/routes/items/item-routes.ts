@@ -113,11 +113,12 @@ function lookupRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
     { config: { scope: READ_OWN } },
     async (request, reply) => {
       const { wanted, hasContent } = await inSlices(readLookupSteps(request.body, deps));
-      const { kind, value } = await formInSlices(lengthOf(wanted.content), comparedFormSteps(wanted.content));
       await prepareIdentity(wanted, sourceOf(request.caller));
+      const item = await lookUp(wanted, request, deps);
+      // Last, because it can be several times as long as the content, and must not wait for other requests in memory.
+      const { kind, value } = await formInSlices(lengthOf(wanted.content), comparedFormSteps(wanted.content));
       const compared = { kind, canonical: value.toString(), sha256: hash('sha256', value) };
       const members = hasContent ? compared : {};
-      const item = await lookUp(wanted, request, deps);
       if (item === null) {
         throw new ProblemError('item-not-found', 'no such item is saved', { members });
       }
