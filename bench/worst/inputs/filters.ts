@@ -1,6 +1,7 @@
 // The costliest filters, templates and searches, and the stored items that make them costly.
 import { MAX_CONDITIONS } from '../../../src/http/routes/events/matches-route.ts';
 import { MAX_CHOICES } from '../../../src/features/delivery/item-filter.ts';
+import { MAX_LISTED_VALUES } from '../../../src/features/delivery/templates/placeholder-values.ts';
 import { filled, type Service, times, type WorstInput } from '../input.ts';
 
 const SIZE = 1_000_000;
@@ -12,7 +13,10 @@ const storing = (content: (n: number) => unknown) => async (service: Service) =>
   for (let n = 0; n < 10; n++) await service.ask('POST', '/v1/items', { content: content(saved++) });
 };
 const NUMBERS = storing((n) => ({ n, a: times(SIZE / 2, () => 0) }));
-const longList = (n: number) => ({ n, a: times(15_000, (i) => ({ price: i + 0.5, at: 1_800_000_000 + i })) });
+const longList = (n: number, length = 15_000) => ({
+  n,
+  a: times(length, (i) => ({ price: i + 0.5, at: 1_800_000_000 + i })),
+});
 const LINES = storing(longList);
 const TEXT = storing((n) => ({ n, a: 'a'.repeat(SIZE) }));
 const FORM = storing((n) => filled(SIZE, `n=${n}`, '&a=%e4', ''));
@@ -43,8 +47,11 @@ export const filters: readonly WorstInput[] = [
     where: { '/a': times(10, (n) => ({ contains: times(MAX_CHOICES, (i) => `${'a'.repeat(n + i)}ba`) })) },
   })),
   tried('filter, a stored form', 200, FORM, () => ({ where: { '/a': 'b' }, orderKey: '/a' })),
-  tried('template, below the listed values', 200, LINES, () =>
-    placeholders(2, (n) => `{body:/a/*/${['price', 'at'][n]}}`),
+  tried(
+    'template, below the listed values',
+    200,
+    storing((n) => longList(n, MAX_LISTED_VALUES / 2)),
+    () => placeholders(2, (n) => `{body:/a/*/${['price', 'at'][n]}}`),
   ),
   tried('template, above the listed values', 200, NUMBERS, () => placeholders(200, (n) => `{body:/a/*/${n}}`)),
   tried(

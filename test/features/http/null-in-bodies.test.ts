@@ -30,11 +30,11 @@ const HARMLESS = {
   getPushedContent: ['hasWaited'],
   reportReceiver: ['resendStatuses', 'isNews'],
   reportReceivers: ['receivers/isNews'],
-  resendItems: ['keepOrder'],
+  resendItems: ['keepOrder', 'unlessResentSince'],
   // A pause without an end also removes the end of an earlier one.
   pauseSubscription: ['for', 'until'],
   // Null can only mean that there is no end, and released programs send it to move the position.
-  seekSubscription: ['until', 'acceptLoss'],
+  seekSubscription: ['until', 'acceptLoss', 'dryRun'],
   acceptKeptWebhooks: ['dryRun', 'after', 'cursor'],
   // These two only read.
   tryFilter: [
@@ -186,7 +186,7 @@ test.each([
   expect(readSecrets(sent)).toEqual(read);
 });
 
-test('a seek and a pause take null as no end', () => {
-  expect(readBody(seekBody, Buffer.from('{"to":"beginning","until":null}'))).toEqual({ to: 'beginning' });
-  expect(readPause(Buffer.from('{"for":null,"until":null}'))).toBeUndefined();
+test('a seek and a pause take null as no end', async () => {
+  expect(await readBody(seekBody, Buffer.from('{"to":"beginning","until":null}'))).toEqual({ to: 'beginning' });
+  expect(await readPause(Buffer.from('{"for":null,"until":null}'))).toBeUndefined();
 });

@@ -49,10 +49,15 @@ export function typeOf({ as, body, type }: BodyTemplate): string {
 
 type Path = readonly string[];
 
-function* valuesIn(value: unknown, path: Path = []): Generator<readonly [Path, unknown]> {
-  yield [path, value];
-  if (typeof value !== 'object' || value === null) return;
-  for (const [name, inner] of Object.entries(value)) yield* valuesIn(inner, [...path, name]);
+/** Not recursive, because each value would then pass a generator for each of its levels. */
+function* valuesIn(whole: unknown): Generator<readonly [Path, unknown]> {
+  const waiting: (readonly [Path, unknown])[] = [[[], whole]];
+  for (let next; (next = waiting.pop());) {
+    yield next;
+    const [path, value] = next;
+    if (typeof value !== 'object' || value === null) continue;
+    for (const [name, inner] of Object.entries(value).toReversed()) waiting.push([path.concat(name), inner]);
+  }
 }
 
 /** The names of its placeholders, also repeated and unknown ones. */

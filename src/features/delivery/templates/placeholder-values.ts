@@ -10,9 +10,9 @@ import { type Format, timeText } from './value-formats.ts';
 
 const MAX_NAMED = 5;
 /** Of the elements that all placeholders with `*` pass in one item. They are read without a pause. */
-export const MAX_LISTED_VALUES = 30_000;
-/** Writing an amount or a time takes about as long as so many other values. */
-export const FORMAT_COST = 10;
+export const MAX_LISTED_VALUES = 15_000;
+/** Writing an amount or a time takes longer, so it counts as this many values. */
+export const FORMAT_COST = 5;
 
 /** `link` leads to the item in the console. `nowMs` is the time of day. */
 export type Filling = {

@@ -72,7 +72,7 @@ export function matchesRoute(app: FastifyInstance, deps: EventRouteDeps): void {
 
   async function respond(request: FastifyRequest, reply: FastifyReply, endMs: number): Promise<FastifyReply> {
     await giveTurn();
-    const { limit, space: asked, sources: names = asked && ['notices'] } = readBody(matchesBody, request.body);
+    const { limit, space: asked, sources: names = asked && ['notices'] } = await readBody(matchesBody, request.body);
     if (asked !== undefined && !isOperator(request))
       throw new ProblemError('forbidden', 'only an API key that manages all subscriptions can read notices', {
         headers: { 'www-authenticate': 'Bearer realm="items"' },

@@ -40,7 +40,7 @@ type SearchCursor = {
 
 export function searchRoute(app: FastifyInstance, deps: SearchDeps): void {
   app.post('/v1/events/search', SEARCH, async (request, reply) => {
-    const search = readBody(eventSearchBody, request.body);
+    const search = await readBody(eventSearchBody, request.body);
     app.responseShare.rejectWhenFull();
     const page = await searchPage(request, deps, search, () => !reply.raw.destroyed);
     return reply.headers(NO_STORE).send(page satisfies BodyOf<typeof schemas.searchPage>);

@@ -15,7 +15,7 @@ import { MAX_BODY_BYTES, MAX_HEADER_BYTES } from '../../server/limits.ts';
 import type { ProblemError } from '../../server/response/problems.ts';
 import { faultOfSubPath } from '../../server/request/sub-path.ts';
 import { checkedItem, contentOf, invalid, itemFields, readFields, type SentItem } from './item-body.ts';
-import type { SentJson } from './sent-json.ts';
+import type { SentJson } from '../../server/request/sent-json.ts';
 import type { ItemRouteDeps } from './deps.ts';
 
 /** UTF-8 can take three bytes for one of another charset. */

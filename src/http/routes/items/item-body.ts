@@ -16,7 +16,7 @@ import {
   membersOf,
   partsOf,
   type SentJson,
-} from './sent-json.ts';
+} from '../../server/request/sent-json.ts';
 
 /** Of a batch, an item or a line, whatever their content has. Further ones are not looked at. */
 export const MAX_FIELDS = 32;

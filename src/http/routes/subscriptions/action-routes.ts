@@ -62,7 +62,7 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
   };
 
   app.post('/v1/subscriptions/:name/resend', options, async (request, reply) => {
-    const wanted = readBody(resendBody, request.body);
+    const wanted = await readBody(resendBody, request.body);
     if ('ids' in wanted) {
       const { keepOrder, unlessResentSince: since } = wanted;
       const unlessResentSinceMs = since === undefined ? undefined : Date.parse(since);
@@ -104,13 +104,13 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
         return deliveries.drop(consumer.name, position, !('contentExpired' in item) && wants(consumer, item));
       };
       return sendFresh<typeof schemas.setAsideResults>(reply, {
-        results: await actOnEach(request, action, readBody(idsBody, request.body).ids, act),
+        results: await actOnEach(request, action, (await readBody(idsBody, request.body)).ids, act),
       });
     });
   }
 
   app.post('/v1/subscriptions/:name/parked/retry', options, async (request, reply) => {
-    const wanted = readBody(retryBody, request.body);
+    const wanted = await readBody(retryBody, request.body);
     const acting = await actingFor(request);
     acting.audit('retry', 'ids' in wanted ? wanted.ids : []);
     const noteRetried = (positions: readonly ItemPosition[]): void => acting.note('resend', positions);
@@ -137,7 +137,7 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
   });
 
   app.post('/v1/subscriptions/:name/seek', options, async (request, reply) => {
-    const { to, until, acceptLoss, dryRun } = readBody(seekBody, request.body);
+    const { to, until, acceptLoss, dryRun } = await readBody(seekBody, request.body);
     const acting = await actingFor(request);
     if (dryRun !== true) acting.audit('seek');
     const isWanted = (): boolean => !reply.raw.destroyed;
@@ -164,7 +164,7 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
 
   app.post('/v1/subscriptions/:name/pause', options, async (request, reply) => {
     const consumer = consumerOf(request, deps);
-    const end = readPause(request.body);
+    const end = await readPause(request.body);
     const acting = await actingFor(request);
     acting.audit('pause');
     await deliveries.halt(consumer, nameIn(request.caller?.client ?? ''), end);

@@ -20,7 +20,7 @@ export function contentRoute(
   const { deliveries } = deps;
   app.post('/v1/subscriptions/:name/content', { config: { scope: 'items:deliver' } }, async (request, reply) => {
     const { name, push, space = '' } = consumerOf(request, deps);
-    const { receipt, part, hasWaited } = readBody(contentBody, request.body);
+    const { receipt, part, hasWaited } = await readBody(contentBody, request.body);
     const proven = push && readReceipt(receipt, name, await deliveries.receiptSecret());
     if (!proven) throw new ProblemError('not-found', 'the receipt is not that of a push of this subscription');
     app.responseShare.rejectWhenFull();

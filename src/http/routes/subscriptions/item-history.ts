@@ -57,7 +57,7 @@ export function historyRoutes(app: FastifyInstance, deps: Deps): void {
   });
 
   app.post('/v1/items/search', SEARCH, async (request, reply) => {
-    const { text } = readBody(searchBody, request.body);
+    const { text } = await readBody(searchBody, request.body);
     const found = await findItems(request, deps, text);
     const histories = await Promise.all(
       found.map(async (position) =>

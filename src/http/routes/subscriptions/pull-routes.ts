@@ -148,7 +148,7 @@ export function pullRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps & S
       // Without PUSH_KEY, the push workers are clients like any other.
       if (consumer.push !== undefined && request.caller !== PUSH_CALLER && deps.pushMark !== null)
         throw new ProblemError('subscription-in-use', IS_PUSHED);
-      const body = readBody(pullBody, request.body);
+      const body = await readBody(pullBody, request.body);
       app.responseShare.rejectWhenFull();
       const isRevoked = (): boolean => keys?.isStillValid(request.caller) === false;
       const isGone = (): boolean => reply.raw.destroyed || isRevoked();
@@ -190,7 +190,7 @@ export function pullRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps & S
 
   app.post('/v1/subscriptions/:name/settle', { config: { scope: 'items:deliver' } }, async (request, reply) => {
     const consumer = consumerOf(request, deps);
-    const body = readBody(settleBody, request.body);
+    const body = await readBody(settleBody, request.body);
     const reports = withDigest(reportsIn(body), digestIn(request.headers[DIGEST_HEADER]));
     // First, or another worker would get the released items.
     if (body.pauseSeconds !== undefined) await deliveries.pause(consumer.name, Math.ceil(body.pauseSeconds * 1_000));

@@ -73,7 +73,7 @@ export function stateRoutes(app: FastifyInstance, deps: StateDeps): void {
 
   // The push workers have no access to the store.
   app.put('/v1/subscriptions/:name/receiver', REPORT, async (request, reply) => {
-    const { problem, resendStatuses, isNews } = readBody(receiverBody, request.body);
+    const { problem, resendStatuses, isNews } = await readBody(receiverBody, request.body);
     acceptPushWorker(request, deps);
     const { name } = consumerOf(request, deps);
     await deliveries.reportReceiver(name, problem, isNews);
@@ -83,7 +83,7 @@ export function stateRoutes(app: FastifyInstance, deps: StateDeps): void {
   });
 
   app.put('/v1/receivers', REPORT, async (request, reply) => {
-    const { receivers } = readBody(receiversBody, request.body);
+    const { receivers } = await readBody(receiversBody, request.body);
     acceptPushWorker(request, deps);
     for (const { name } of receivers) consumerOf(request, deps, name);
     await Promise.all(receivers.map(({ name, problem, isNews }) => deliveries.reportReceiver(name, problem, isNews)));

@@ -231,9 +231,9 @@ export const pauseBody = z
   .meta({ id: 'Pause' });
 
 /** Undefined for a pause without an end, which needs no body. Throws a problem. */
-export function readPause(body: unknown): HaltEnd | undefined {
+export async function readPause(body: unknown): Promise<HaltEnd | undefined> {
   if (['', 'null'].includes((body as Buffer | undefined)?.toString().trim() ?? '')) return undefined;
-  const { for: forMs, until } = readBody(pauseBody, body);
+  const { for: forMs, until } = await readBody(pauseBody, body);
   if (forMs !== undefined) return { forMs };
   return until === undefined ? undefined : { untilMs: Date.parse(until) };
 }

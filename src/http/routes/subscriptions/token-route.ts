@@ -26,7 +26,7 @@ const config = { scope: 'items:deliver' as const };
 
 export function tokenRoute(app: FastifyInstance, { swapToken = localTokenSlots() }: SubscriptionDeps): void {
   app.put('/v1/receivers/token', { config }, async (request, reply) => {
-    const swap = readBody(tokenBody, request.body);
+    const swap = await readBody(tokenBody, request.body);
     if (request.caller !== null && request.caller !== PUSH_CALLER) throw noSubscription();
     return sendFresh<typeof schemas.sharedToken>(reply, { value: await swapToken(swap) });
   });

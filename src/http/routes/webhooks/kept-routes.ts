@@ -36,7 +36,7 @@ export function keptRoutes(app: FastifyInstance, deps: KeptRouteDeps): void {
   app.post('/v1/sources/:source/kept/accept', accepting, async (request, reply) => {
     rejectLimitedKey(request);
     const source = visibleSource(request, deps);
-    const { dryRun = false, after = '0', cursor = after } = readBody(acceptBody, request.body);
+    const { dryRun = false, after = '0', cursor = after } = await readBody(acceptBody, request.body);
     if (!dryRun) audit(deps.auditLog, request, { event: 'source', outcome: 'accept', source: source.name });
     const { id: requestId, ip: address, caller } = request;
     const by = { requestId, address, client: caller?.client, keyId: caller?.keyId };

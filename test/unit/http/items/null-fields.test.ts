@@ -28,13 +28,13 @@ test('exported items with null as their dedupKey do not share a key', async () =
   expect(service.items.saves.map(({ item }) => item.details)).toEqual([{}, {}]);
 });
 
-test('other optional fields get their defaults, also in one of several forms', () => {
+test('other optional fields get their defaults, also in one of several forms', async () => {
   const withNulls = { max: null, leaseSeconds: null, done: [{ receipt: 'r', status: null }] };
-  expect(pull(withNulls)).toEqual(pull({ done: [{ receipt: 'r' }] }));
+  expect(await pull(withNulls)).toEqual(await pull({ done: [{ receipt: 'r' }] }));
 });
 
-test.each([{ done: [{ receipt: null }] }, { done: [null] }, { unknown: null }])('%j stays invalid', (body) => {
-  expect(() => pull(body)).toThrow('invalid fields');
+test.each([{ done: [{ receipt: null }] }, { done: [null] }, { unknown: null }])('%j stays invalid', async (body) => {
+  await expect(pull(body)).rejects.toThrow('invalid fields');
 });
 
 const push = { url: 'https://shop.example/hooks', body: { note: null } };

@@ -70,9 +70,9 @@ test('the first invalid byte is found after any valid text', () => {
   );
 });
 
-test('JSON.parse gets no malformed body, which some versions of Node mishandle', () => {
+test('JSON.parse gets no malformed body, which some versions of Node mishandle', async () => {
   const parse = vi.spyOn(JSON, 'parse');
   onTestFinished(() => parse.mockRestore());
-  expect(() => readBody(settleBody, Buffer.from('{"done":[1,]}'))).toThrow('column 12');
+  await expect(readBody(settleBody, Buffer.from('{"done":[1,]}'))).rejects.toThrow('column 12');
   expect(parse).not.toHaveBeenCalled();
 });

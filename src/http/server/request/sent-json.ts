@@ -1,8 +1,8 @@
 // Reads the JSON of a request in steps, and only as far as somebody asks. The bytes must be valid UTF-8.
 import { checkJsonSteps, type Outline, skipSpace } from '../../../model/body/json-check.ts';
 import type { Steps } from '../../../lib/slices.ts';
-import { isBlank, notJson } from '../../server/request/malformed.ts';
-import { ProblemError } from '../../server/response/problems.ts';
+import { isBlank, notJson } from './malformed.ts';
+import { ProblemError } from '../response/problems.ts';
 
 export type SentJson = Outline & { readonly bytes: Buffer };
 export type Member = readonly [name: string, value: Buffer];
