@@ -7,7 +7,7 @@ import { linesOf } from '../src/operator/check/check-command.ts';
 import { checkFiles, type FilePaths, misnamedFiles } from '../src/operator/check/check-files.ts';
 import { FileError, readTextFile } from '../src/lib/json-file/json-file.ts';
 import { readSources, type Source } from '../src/features/sources/source-file.ts';
-import { type Consumer, readSubscriptions } from '../src/features/delivery/subscription-file.ts';
+import { type SubscriptionConfig, readSubscriptions } from '../src/features/delivery/subscription-file.ts';
 import { holdingPlace } from './holding-place.ts';
 
 export type UpFiles = {
@@ -19,7 +19,7 @@ export type UpFiles = {
   readonly notWritten: readonly string[];
   readonly examples: readonly string[];
   readonly sources: readonly Source[];
-  readonly subscriptions: readonly Consumer[];
+  readonly subscriptions: readonly SubscriptionConfig[];
   /** What the check has found, if the service starts all the same. */
   readonly findings: readonly string[];
   /** The files in which it has found a mistake, and not only a warning. */

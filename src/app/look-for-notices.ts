@@ -11,7 +11,7 @@ import type { Source } from '../features/sources/source.ts';
 import type { StatusAggregator } from '../features/status/aggregator.ts';
 import type { Config } from './config.ts';
 
-export type LookNeeds = Pick<ReporterDeps, 'consumers'> & {
+export type LookNeeds = Pick<ReporterDeps, 'subscriptionConfigs'> & {
   readonly status: Pick<StatusAggregator, 'current'>;
   readonly sources: () => ReadonlyMap<string, Source>;
   readonly sourceHealth: Pick<SourceHealth, 'read'>;
@@ -21,7 +21,7 @@ export type LookNeeds = Pick<ReporterDeps, 'consumers'> & {
 };
 
 export async function lookForNotices(config: Config, needs: LookNeeds): ReturnType<ReporterDeps['look']> {
-  const { status, sources, sourceHealth, clientHealth, consumers, evidence, readiness } = needs;
+  const { status, sources, sourceHealth, clientHealth, subscriptionConfigs, evidence, readiness } = needs;
   const snapshot = await status.current();
   if (snapshot === null) return null;
   const seen: Seen = {
@@ -38,15 +38,15 @@ export async function lookForNotices(config: Config, needs: LookNeeds): ReturnTy
     },
     client: (name) => clientHealth.factsOf(name),
     async subscription(name) {
-      const consumer = consumers().get(name);
-      if (consumer === undefined) return null;
+      const subscription = subscriptionConfigs().get(name);
+      if (subscription === undefined) return null;
       const [{ lastEventMs: deliveredMs }, retriedMs, skippedMs] = await Promise.all([
-        evidence.read(seriesOf(consumer), 'hour', Date.now()),
+        evidence.read(seriesOf(subscription), 'hour', Date.now()),
         readMark(evidence, { kind: 'subscription', name }, 'retried'),
         readMark(evidence, { kind: 'subscription', name }, 'skipped'),
       ]);
       const counts = snapshot.subscriptions.find((one) => one.name === name);
-      return { counts, isPushed: consumer.push !== undefined, deliveredMs, retriedMs, skippedMs };
+      return { counts, isPushed: subscription.push !== undefined, deliveredMs, retriedMs, skippedMs };
     },
   };
   return { problems: seen.problems, endingOf: (gone) => endingOf(gone, seen) };

@@ -15,7 +15,7 @@ import type { Config } from './config.ts';
 /** Longer than one failed ping. */
 const SILENT_STORE_MS = 2_000;
 
-type Needs = Pick<ReporterDeps, 'store' | 'consumers' | 'look'> & {
+type Needs = Pick<ReporterDeps, 'store' | 'subscriptionConfigs' | 'look'> & {
   readonly readiness: Readiness;
   readonly logger: Logger;
   readonly submit: Submit;

@@ -12,7 +12,7 @@ import { KnownSetup } from '../features/setup/known-setup.ts';
 import type { SourceContents } from '../features/setup/source-effects.ts';
 import type { Kind, SetupStore } from '../features/setup/stored-entry.ts';
 import type { Source } from '../features/sources/source.ts';
-import type { Consumer } from '../features/delivery/subscription-file.ts';
+import type { SubscriptionConfig } from '../features/delivery/subscription-file.ts';
 import { waitAtMost } from '../lib/timeout.ts';
 import type { SetupDeps } from '../features/setup/ports.ts';
 import { type Config, isLoopback } from './config.ts';
@@ -30,7 +30,7 @@ type Needs = Pick<Surroundings, 'clients' | 'senders' | 'deliveries'> &
   SourceContents & {
     readonly store: SetupStore;
     readonly sources: BothOrigins<Source>;
-    readonly subscriptions: BothOrigins<Consumer>;
+    readonly subscriptions: BothOrigins<SubscriptionConfig>;
     /** The holding place. */
     readonly files: FileStore | undefined;
     /** Whether another site is the active one, and writes the copy. */
@@ -56,7 +56,9 @@ export async function openSetup(
   const changed = (): void => {
     const { entries } = known;
     sources.useStored(new Map(entries.flatMap(({ source }) => (source ? [[source.name, source]] : []))));
-    subscriptions.useStored(new Map(entries.flatMap(({ consumer }) => (consumer ? [[consumer.name, consumer]] : []))));
+    subscriptions.useStored(
+      new Map(entries.flatMap(({ subscription }) => (subscription ? [[subscription.name, subscription]] : []))),
+    );
     changes.emit('change');
   };
   const known = new KnownSetup({ store, supportsOrderKeys: deliveries.supportsOrderKeys, changed });
@@ -102,7 +104,7 @@ export async function openSetup(
     known,
     inFile,
     sources: sources.entries,
-    consumers: subscriptions.entries,
+    subscriptionConfigs: subscriptions.entries,
     pushTargets: config.PUSH_TARGETS ?? [],
     heldWebhooks: async () => (files === undefined ? 0 : ((await waitAtMost(countHeld(files), COPY_WAIT_MS)) ?? null)),
     whyNoKey: keys.whyNoKey,

@@ -8,7 +8,11 @@ import { PollLoop } from '../lib/poll-loop.ts';
 import type { PushProgress } from '../features/status/load-watch.ts';
 import type { SubscriptionCounts } from '../features/status/report.ts';
 import type { Deliveries } from '../features/delivery/deliveries.ts';
-import { type Consumer, NO_ORDER_IN_CLUSTER, readSubscriptions } from '../features/delivery/subscription-file.ts';
+import {
+  type SubscriptionConfig,
+  NO_ORDER_IN_CLUSTER,
+  readSubscriptions,
+} from '../features/delivery/subscription-file.ts';
 import { countsOf, NO_PUSH_WORKERS, pushProgressOf } from '../features/delivery/subscription-status.ts';
 import { type BothOrigins, openBothOrigins } from './both-origins.ts';
 import type { Config } from './config.ts';
@@ -32,13 +36,13 @@ export function openSubscriptions(
   { SUBSCRIPTIONS_FILE, CONTENT_RETENTION, FORGET_AFTER }: Config,
   { deliveries, evidence }: { readonly deliveries: Deliveries; readonly evidence: Pick<EvidenceStore, 'read'> },
   reporting: FileReporting & { readonly metrics: Metrics },
-): BothOrigins<Consumer> & {
+): BothOrigins<SubscriptionConfig> & {
   readonly counts: () => readonly SubscriptionCounts[];
   readonly pushes: () => readonly PushProgress[];
 } {
   const { metrics, logger } = reporting;
-  const created = new WeakSet<Consumer>();
-  const refused = new Set<Consumer>();
+  const created = new WeakSet<SubscriptionConfig>();
+  const refused = new Set<SubscriptionConfig>();
   const troubleOf = watchTrouble(evidence);
   let counts: readonly SubscriptionCounts[] = [];
   let pushes: readonly PushProgress[] = [];
@@ -47,10 +51,12 @@ export function openSubscriptions(
   const isNew = (name: string): boolean => measured.atMs - (pushedSinceMs.get(name) ?? -Infinity) < FIRST_REPORT_MS;
   const isStale = (): boolean => performance.now() - measured.atMs > STALE_MS;
 
-  const read = (path: string, readFile: ReadFile): ReadonlyMap<string, Consumer> => {
-    const consumers = readSubscriptions(readFile(path));
-    const [ordered] = deliveries.supportsOrderKeys ? [] : consumers.values().filter(({ orderKey }) => orderKey);
-    if (ordered === undefined) return consumers;
+  const read = (path: string, readFile: ReadFile): ReadonlyMap<string, SubscriptionConfig> => {
+    const subscriptionConfigs = readSubscriptions(readFile(path));
+    const [ordered] = deliveries.supportsOrderKeys
+      ? []
+      : subscriptionConfigs.values().filter(({ orderKey }) => orderKey);
+    if (ordered === undefined) return subscriptionConfigs;
     throw new FileError(`subscriptions.${ordered.name}.orderKey: ${NO_ORDER_IN_CLUSTER}`);
   };
   const changed = (): void => {
@@ -58,23 +64,25 @@ export function openSubscriptions(
     void polls.now();
     reporting.changed?.();
   };
-  const replaced = (next: ReadonlyMap<string, Consumer>): ReadonlyMap<string, Consumer> => {
+  const replaced = (next: ReadonlyMap<string, SubscriptionConfig>): ReadonlyMap<string, SubscriptionConfig> => {
     deliveries.expect([...next.values()]);
     return next;
   };
   const file = openBothOrigins('subscriptions', SUBSCRIPTIONS_FILE, read, replaced, { ...reporting, changed });
-  const entries = (): ReadonlyMap<string, Consumer> =>
-    refused.size === 0 ? file.entries() : new Map([...file.entries()].filter(([, consumer]) => !refused.has(consumer)));
+  const entries = (): ReadonlyMap<string, SubscriptionConfig> =>
+    refused.size === 0
+      ? file.entries()
+      : new Map([...file.entries()].filter(([, subscription]) => !refused.has(subscription)));
 
   /** Does not wait for a save or a worker, because `"from": "now"` would skip what other instances save until then. */
-  async function create(consumer: Consumer): Promise<void> {
-    if (created.has(consumer)) return;
-    if (await deliveries.create(consumer)) {
-      created.add(consumer);
-      refused.delete(consumer);
-    } else if (!refused.has(consumer)) {
-      refused.add(consumer);
-      logger.error({ subscription: consumer.name, space: consumer.space }, OTHER_SPACE);
+  async function create(subscription: SubscriptionConfig): Promise<void> {
+    if (created.has(subscription)) return;
+    if (await deliveries.create(subscription)) {
+      created.add(subscription);
+      refused.delete(subscription);
+    } else if (!refused.has(subscription)) {
+      refused.add(subscription);
+      logger.error({ subscription: subscription.name, space: subscription.space }, OTHER_SPACE);
     }
   }
 
@@ -84,9 +92,9 @@ export function openSubscriptions(
       states
         .filter((state) => state !== null)
         .map(async (state) => {
-          const consumer = entries().get(state.name);
-          const trouble = consumer && (await troubleOf(consumer, state));
-          return { ...countsOf(state, consumer, CONTENT_RETENTION ?? FORGET_AFTER), ...trouble };
+          const subscription = entries().get(state.name);
+          const trouble = subscription && (await troubleOf(subscription, state));
+          return { ...countsOf(state, subscription, CONTENT_RETENTION ?? FORGET_AFTER), ...trouble };
         }),
     );
     pushes = states.flatMap((state) => (state && pushProgressOf(state, entries().get(state.name))) ?? []);

@@ -157,7 +157,7 @@ function appDepsOf(
     keys: keys.check,
     isLocalWithoutKeys: config.AUTH !== 'off',
     subscriptions: {
-      consumers: subscriptions.entries,
+      subscriptionConfigs: subscriptions.entries,
       deliveries: store.deliveries,
       swapToken: store.swapToken,
       onBusyPushWorker: () => loadWatch.noteBusyPushWorker(),

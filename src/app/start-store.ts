@@ -179,7 +179,11 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   findings.add(() => findingsOf('holding', holding?.state().problems));
   findings.add(() => findingsOf('setup', [...migrations.problems(), ...setup.problems()]));
   findings.add(() => site?.problems() ?? []);
-  const expiries = watchExpiries(config, { keys: keys.records, consumers: subscriptions.entries, known: setup.known });
+  const expiries = watchExpiries(config, {
+    keys: keys.records,
+    subscriptionConfigs: subscriptions.entries,
+    known: setup.known,
+  });
   undo.defer(expiries.stop);
   findings.add(expiries.problems);
   findings.addUnlogged(() => sourceWatch.problems);
@@ -232,7 +236,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
 
   const notices = openNotices(config, {
     store: store.notices,
-    consumers: subscriptions.entries,
+    subscriptionConfigs: subscriptions.entries,
     counts: subscriptions.counts,
     look: () =>
       lookForNotices(config, {
@@ -240,7 +244,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
         sources: sources.entries,
         sourceHealth,
         clientHealth,
-        consumers: subscriptions.entries,
+        subscriptionConfigs: subscriptions.entries,
         evidence: store.evidence,
         readiness,
       }),

@@ -15,7 +15,7 @@ import { PollLoop } from '../lib/poll-loop.ts';
 import { filesOf } from '../features/setup/definition.ts';
 import type { KnownSetup } from '../features/setup/known-setup.ts';
 import { NO_SECRETS } from '../features/setup/stored-entry.ts';
-import type { Consumer } from '../features/delivery/subscription-file.ts';
+import type { SubscriptionConfig } from '../features/delivery/subscription-file.ts';
 import type { Config } from './config.ts';
 
 const INTERVAL_MS = 10_000;
@@ -23,13 +23,13 @@ const INTERVAL_MS = 10_000;
 type Settings = Pick<Config, 'TLS' | 'REDIS_TLS_CA' | 'SUBSCRIPTIONS_FILE'>;
 type Deps = {
   readonly keys: () => readonly KeyRecord[];
-  readonly consumers: () => ReadonlyMap<string, Consumer>;
+  readonly subscriptionConfigs: () => ReadonlyMap<string, SubscriptionConfig>;
   readonly known: Pick<KnownSetup, 'find'>;
 };
 
 export function watchExpiries(
   { TLS, REDIS_TLS_CA = '', SUBSCRIPTIONS_FILE = '' }: Settings,
-  { keys, consumers, known }: Deps,
+  { keys, subscriptionConfigs, known }: Deps,
 ) {
   const ofRedis: Expiry = {
     name: 'REDIS_TLS_CA',
@@ -37,9 +37,9 @@ export function watchExpiries(
     atMs: authoritiesEndMs(REDIS_TLS_CA),
     advice: 'From then on, the service cannot connect to Redis. Replace it, and restart the service.',
   };
-  const readerFor = (consumer: Consumer) => async (file: string) => {
-    const stored = known.find('subscriptions', consumer.name);
-    if (stored?.consumer === consumer) return filesOf(stored.secrets ?? NO_SECRETS)(file);
+  const readerFor = (subscription: SubscriptionConfig) => async (file: string) => {
+    const stored = known.find('subscriptions', subscription.name);
+    if (stored?.subscription === subscription) return filesOf(stored.secrets ?? NO_SECRETS)(file);
     return textOrNothing(resolve(dirname(SUBSCRIPTIONS_FILE), file));
   };
   let expiries: readonly Expiry[] = [];
@@ -47,13 +47,17 @@ export function watchExpiries(
     const found = TLS === undefined ? [] : await expiriesInFolder(TLS);
     // With Compose, it is one of the folder.
     if (!found.some(({ name, atMs }) => name === 'ca.crt' && atMs === ofRedis.atMs)) found.push(ofRedis);
-    for (const consumer of consumers().values()) found.push(...(await expiriesOfPush(consumer, readerFor(consumer))));
+    for (const subscription of subscriptionConfigs().values())
+      found.push(...(await expiriesOfPush(subscription, readerFor(subscription))));
     expiries = [...found, ...expiriesOfKeys(keys(), Date.now())];
   }, INTERVAL_MS);
   return { problems: () => expiryFindings(expiries, Date.now()), stop: () => polls.close() };
 }
 
-async function expiriesOfPush({ name, push }: Consumer, read: (file: string) => Promise<string>): Promise<Expiry[]> {
+async function expiriesOfPush(
+  { name, push }: SubscriptionConfig,
+  read: (file: string) => Promise<string>,
+): Promise<Expiry[]> {
   if (push === undefined) return [];
   const headers = Object.entries({ authorization: push.authorizationFile, ...push.headerFiles });
   const parts = [

@@ -39,7 +39,9 @@ export const checkUpdate: Step = async ([from = '', hostChanges], { env, readFil
       ).values(),
     ],
     sources: [...entriesIn(config.SOURCES_FILE, (path) => readSources(path, false, readTextFile)).values()],
-    consumers: [...entriesIn(config.SUBSCRIPTIONS_FILE, (path) => readSubscriptions(readTextFile(path))).values()],
+    subscriptionConfigs: [
+      ...entriesIn(config.SUBSCRIPTIONS_FILE, (path) => readSubscriptions(readTextFile(path))).values(),
+    ],
   };
   const changes = CHANGES.filter(({ since }) => isBefore(from, since));
   const effects = changes.flatMap(({ find }) => find?.(installation) ?? []);

@@ -2,7 +2,7 @@
 import { fullNameOf, isLiveAt, type KeyRecord, OWN_SCOPE } from '../features/auth/key-file.ts';
 import type { Config, Environment } from '../app/config.ts';
 import type { Source } from '../features/sources/source.ts';
-import type { Consumer } from '../features/delivery/subscription-file.ts';
+import type { SubscriptionConfig } from '../features/delivery/subscription-file.ts';
 
 export type Installation = {
   readonly config: Config;
@@ -11,7 +11,7 @@ export type Installation = {
   readonly keys: readonly KeyRecord[];
   /** These two are those of the files. `openRecords` opens those of the console and the API. */
   readonly sources: readonly Source[];
-  readonly consumers: readonly Consumer[];
+  readonly subscriptionConfigs: readonly SubscriptionConfig[];
 };
 
 /** `text` names what is affected, and the fix. `isLoss`: a handler, a filter or an alert gets less than before. */

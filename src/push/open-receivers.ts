@@ -9,7 +9,7 @@ import { type FileReporting, openEntries } from '../app/open-file.ts';
 import { openSetupKeys } from '../app/open-setup-keys.ts';
 import { openEntry } from '../features/setup/open-entry.ts';
 import type { StoredEntry } from '../features/setup/stored-entry.ts';
-import { type Consumer, readSubscriptions } from '../features/delivery/subscription-file.ts';
+import { type SubscriptionConfig, readSubscriptions } from '../features/delivery/subscription-file.ts';
 import type { PushConfig } from './push-config.ts';
 import type { ServiceChannels } from './service-channel.ts';
 import { followStored, storedReceivers, storedSigners } from './stored-entries.ts';
@@ -36,7 +36,7 @@ export function openReceivers(
   const allowsLoopback = isLoopback(config.HOST);
   let fileSigners: Signers | null = sources === undefined ? new Map() : null;
   let inFile: Receivers = new Map();
-  let consumers: ReadonlyMap<string, Consumer> = new Map();
+  let subscriptionConfigs: ReadonlyMap<string, SubscriptionConfig> = new Map();
   let keys: SetupKeys = [];
   /** Null until an instance has answered. */
   let records: readonly StoredEntry[] | null = keyFile === undefined ? [] : null;
@@ -46,12 +46,12 @@ export function openReceivers(
     const stored = storedSigners(entries);
     const signers = fileSigners && new Map([...stored, ...fileSigners]);
     const receivers = storedReceivers(entries, { signers, targets, allowsLoopback });
-    for (const name of consumers.keys()) receivers.delete(name);
+    for (const name of subscriptionConfigs.keys()) receivers.delete(name);
     for (const [name, receiver] of inFile) {
       if ('mistake' in receiver || receiver.as !== 'original') receivers.set(name, receiver);
       // It would send the events of stored sources without their signatures.
       else if (records !== null)
-        receivers.set(name, { ...receiver, signers: signersIn(consumers.get(name)?.space ?? '', signers) });
+        receivers.set(name, { ...receiver, signers: signersIn(subscriptionConfigs.get(name)?.space ?? '', signers) });
     }
     use(receivers);
   };
@@ -61,7 +61,7 @@ export function openReceivers(
     fileSigners = readSigners(sources, readFile, fileSigners);
     if (path === undefined) return new Map();
     const receivers = readReceivers({ subscriptions: file, sources, signers: fileSigners, allowsLoopback }, readFile);
-    consumers = readSubscriptions(readFile(file));
+    subscriptionConfigs = readSubscriptions(readFile(file));
     return receivers;
   };
   const useFile = (next: Receivers): void => {

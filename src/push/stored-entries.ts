@@ -57,19 +57,19 @@ export function storedReceivers(entries: readonly OpenEntry[], rules: Rules): Ma
   return new Map(pushes.map((entry) => [entry.record.name, storedReceiver(entry, rules)]));
 }
 
-function storedReceiver({ record, consumer, secrets, problem }: OpenEntry, rules: Rules): Receiver | Mistake {
+function storedReceiver({ record, subscription, secrets, problem }: OpenEntry, rules: Rules): Receiver | Mistake {
   const address = secrets && addressOf(record.entry, secrets);
-  if (!consumer?.push || !address || problem !== null) return { mistake: problem?.detail ?? 'It has no endpoint.' };
+  if (!subscription?.push || !address || problem !== null) return { mistake: problem?.detail ?? 'It has no endpoint.' };
   const { signers, targets, allowsLoopback } = rules;
   const refusal = whyNotAllowed(address, targets, addTarget);
   if (refusal !== null) return { mistake: `Its URL ${refusal}.` };
-  const tokenUrl = consumer.push.oauth2?.url;
+  const tokenUrl = subscription.push.oauth2?.url;
   const ofToken = tokenUrl && whyNotAllowed(tokenUrl, targets, addTarget);
   if (ofToken) return { mistake: `Its token URL ${ofToken}.` };
   const tokenRules = tokenUrl && rulesFor(tokenUrl, targets, allowsLoopback);
   try {
     const files = { subscriptions: '', sources: undefined, signers, allowsLoopback };
-    const receiver = receiverOf(consumer, consumer.push, files, filesOf(secrets));
+    const receiver = receiverOf(subscription, subscription.push, files, filesOf(secrets));
     return { ...receiver, ...rulesFor(address, targets, allowsLoopback), tokenRules };
   } catch (error) {
     if (!(error instanceof FileError)) throw error;

@@ -339,12 +339,12 @@ describe('a connection', () => {
     const counted: string[] = [];
     const dispatcher = new Dispatcher({
       deliveries: await instance({ shards }),
-      onEnded: (_consumer, ended) => void counted.push(...ended.map(({ result }) => result)),
+      onEnded: (_subscription, ended) => void counted.push(...ended.map(({ result }) => result)),
       nowMs: Date.now,
       random: () => 0,
     });
-    const consumer = readSubscriptions('{"subscriptions":{"shop":{"from":"beginning"}}}').get('shop')!;
-    const take = () => dispatcher.take(consumer, { max: 1, leaseMs: HOUR_MS, ...WAITS });
+    const subscription = readSubscriptions('{"subscriptions":{"shop":{"from":"beginning"}}}').get('shop')!;
+    const take = () => dispatcher.take(subscription, { max: 1, leaseMs: HOUR_MS, ...WAITS });
     await save(numbered(4));
     const reports: Report[] = [];
     for (const verdict of ['done', 'park', 'release', 'retry'] as const) {
@@ -353,10 +353,10 @@ describe('a connection', () => {
     }
     for (let n = 0; n < 2; n++) {
       lost = losses;
-      expect(await dispatcher.report(consumer, reports)).toEqual(reports.map(() => 'settled'));
+      expect(await dispatcher.report(subscription, reports)).toEqual(reports.map(() => 'settled'));
     }
     await take();
-    expect((await dispatcher.report(consumer, reports)).at(-1)).toBe('taken-over');
+    expect((await dispatcher.report(subscription, reports)).at(-1)).toBe('taken-over');
     expect(counted).toEqual(['delivered', 'parked', 'postponed', 'failed']);
   });
 

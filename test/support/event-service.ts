@@ -6,7 +6,7 @@ import { formatItemId } from '../../src/model/log-id.ts';
 import type { SaveCommand } from '../../src/model/ports.ts';
 import { EventFinder } from '../../src/features/search/event-finder.ts';
 import type { Subscription } from '../../src/features/delivery/deliveries.ts';
-import type { Consumer } from '../../src/features/delivery/subscription-file.ts';
+import type { SubscriptionConfig } from '../../src/features/delivery/subscription-file.ts';
 import { newArchivePlace, openArchiver, openStoreAt, webhook } from './archive.ts';
 import { atEnd } from './ending.ts';
 import { saved } from './open-store.ts';
@@ -34,13 +34,15 @@ export type Asked = Readonly<Record<string, string | number | undefined>>;
 export async function openEvents(times = NO_TIME, subscriptions: readonly Subscription[] = []) {
   const place = newArchivePlace();
   const store = await openStoreAt(place);
-  const consumers = new Map(subscriptions.map((one) => [one.name, { ...one, where: [] } as unknown as Consumer]));
+  const configs = new Map(
+    subscriptions.map((one) => [one.name, { ...one, where: [] } as unknown as SubscriptionConfig]),
+  );
   const service = await createTestApp({
     keys: KEYS,
     store: store.items,
     events: new EventFinder(store.eventLog, store.items, { times, repeats: store.evidence }),
     partitions: () => store.partitions(),
-    subscriptions: { consumers: () => consumers, deliveries: store.deliveries, pushMark: null },
+    subscriptions: { subscriptionConfigs: () => configs, deliveries: store.deliveries, pushMark: null },
   });
   atEnd(() => service.app.close());
   const page = async (asked: Asked = {}, space = ''): Promise<EventPage> => {

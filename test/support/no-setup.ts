@@ -28,7 +28,7 @@ export const NO_SETUP: SetupDeps = {
   editor: new SetupEditor({
     ...shared,
     sources: () => new Map(),
-    consumers: () => new Map(),
+    subscriptionConfigs: () => new Map(),
     clients: () => new Set(),
     senders: () => [],
     deliveries: new MemoryDeliveries(),

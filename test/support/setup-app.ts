@@ -93,7 +93,7 @@ export async function openSetupApp({
     setup,
     senders,
     sources: { get: (name) => sources.entries().get(name) },
-    subscriptions: { consumers: subscriptions.entries, deliveries, pushMark: 'mark' },
+    subscriptions: { subscriptionConfigs: subscriptions.entries, deliveries, pushMark: 'mark' },
     ...deps,
   });
   atEnd(() => service.app.close());

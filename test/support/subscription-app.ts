@@ -22,11 +22,11 @@ type Taken = { receipt: string; attempt: number; item: { id: string; content: un
 
 /** For the tests of one file. Each begins without items and API keys, and with the subscriptions of `FILE`. */
 export async function sharedSubscriptionApp() {
-  let consumers = readFile();
+  let configs = readFile();
   const deliveries = new MemoryDeliveries();
   let keyring: Keyring | null = null;
   const service = await sharedTestApp({
-    subscriptions: { pushMark: 'own', consumers: () => consumers, deliveries },
+    subscriptions: { pushMark: 'own', subscriptionConfigs: () => configs, deliveries },
     keys: {
       areRequired: () => keyring !== null,
       callerOf: (header) =>
@@ -38,13 +38,13 @@ export async function sharedSubscriptionApp() {
   beforeEach(() => {
     deliveries.reset();
     keyring = null;
-    consumers = readFile();
+    configs = readFile();
   });
 
   const post = async (path: string, body: object = {}, headers: Headers = {}) =>
     service.post(JSON.stringify(body), headers, `/v1/subscriptions/${path}`);
   async function pull(name: string, body: object = {}, headers: Headers = {}): Promise<Taken[]> {
-    const ofPushWorker = consumers.get(name)?.push && { authorization: `Bearer ${PUSH_KEY}` };
+    const ofPushWorker = configs.get(name)?.push && { authorization: `Bearer ${PUSH_KEY}` };
     const response = await post(`${name}/pull`, body, { ...ofPushWorker, ...headers });
     expect(response.statusCode, response.body).toBe(200);
     return response.json<{ deliveries: Taken[] }>().deliveries;
@@ -76,7 +76,7 @@ export async function sharedSubscriptionApp() {
     return { headers, revoke: () => keyring?.replace(EMPTY_KEY_FILE) };
   }
 
-  const changeFile = (changes: object) => void (consumers = readFile(changes));
+  const changeFile = (changes: object) => void (configs = readFile(changes));
 
   return { service, deliveries, post, pull, take, settle, read, remove, keyWith, changeFile };
 }

@@ -218,7 +218,7 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     auditLog: null,
     rateLimit: null,
     status: null,
-    subscriptions: { consumers: () => new Map(), deliveries: new MemoryDeliveries(), pushMark: null },
+    subscriptions: { subscriptionConfigs: () => new Map(), deliveries: new MemoryDeliveries(), pushMark: null },
     senders: () => ['anonymous', 'shop', 'acme/shop'],
     tracer: null,
     logger,

@@ -38,9 +38,9 @@ const files = { 'sources.json': sourcesText, ...Object.fromEntries(SENDERS.map((
 // One for each test: an ended pull of the last one could still take items.
 const names = Array.from({ length: 30 }, (_, n) => `dev-${n}`);
 const file = { subscriptions: Object.fromEntries(names.map((one) => [one, { from: 'beginning' }])) };
-const consumers = readSubscriptions(JSON.stringify(file));
+const configs = readSubscriptions(JSON.stringify(file));
 const deliveries = new MemoryDeliveries();
-const subscriptions = { consumers: () => consumers, deliveries, pushMark: null };
+const subscriptions = { subscriptionConfigs: () => configs, deliveries, pushMark: null };
 const service = await sharedTestApp({ sources, subscriptions });
 await service.app.listen({ host: '127.0.0.1', port: 0 });
 let name = '';

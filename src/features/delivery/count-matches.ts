@@ -4,7 +4,7 @@ import type { ItemStore, ListCursor } from '../../model/ports.ts';
 import { giveTurn } from '../../lib/slices.ts';
 import type { Replayed } from './item-delivery.ts';
 import { decideSoon } from './selection.ts';
-import type { Consumer } from './subscription-file.ts';
+import type { SubscriptionConfig } from './subscription-file.ts';
 
 const PAGE_ITEMS = 1_000;
 /** A long log is counted in several requests. */
@@ -28,7 +28,7 @@ type Options = {
 
 /** Counts items that were saved at `sinceMs` or later. `isWanted` is false once the client is gone. */
 export async function countMatches(
-  consumer: Consumer,
+  subscription: SubscriptionConfig,
   sinceMs: number,
   store: Pick<ItemStore, 'list'>,
   partitions: number,
@@ -48,7 +48,7 @@ export async function countMatches(
   const isLate = (): boolean => performance.now() - startedMs > MAX_COUNT_MS;
   while (from !== null && last.ms < endMs && isWanted()) {
     if ((isLate() || matching >= most) && last.ms > sinceMs) return { matching, untilMs: last.ms };
-    const page = await store.list(from, PAGE_ITEMS, { space: consumer.space ?? '', isWanted });
+    const page = await store.list(from, PAGE_ITEMS, { space: subscription.space ?? '', isWanted });
     for (const item of page.items) {
       const position = parseItemId(item.id) as ItemPosition;
       if (position.ms !== last.ms) {
@@ -57,7 +57,7 @@ export async function countMatches(
         if (last.ms < endMs && isLate()) return { matching, untilMs: last.ms };
       }
       await giveTurn();
-      const wanted = position.ms < endMs ? await decideSoon(consumer, item) : null;
+      const wanted = position.ms < endMs ? await decideSoon(subscription, item) : null;
       if (wanted !== null) last.items.push({ position, key: wanted.key });
     }
     from = page.next;

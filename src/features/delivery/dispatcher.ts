@@ -3,7 +3,7 @@ import type { ItemPosition } from '../../model/log-id.ts';
 import type { Deliveries, Delivery, SettleOptions, SettleOutcome, Settlement, TakeOptions } from './deliveries.ts';
 import { readReceipt, type Receipted as Proven, receiptOf } from './receipt.ts';
 import { isHopeless, isLastAttempt, pauseAfter } from './retry-rules.ts';
-import type { Consumer } from './subscription-file.ts';
+import type { SubscriptionConfig } from './subscription-file.ts';
 
 export type Receipted = Delivery & { readonly receipt: string };
 
@@ -45,9 +45,9 @@ const RESULTS = { done: 'delivered', retry: 'failed', park: 'parked', release: '
 type Deps = {
   readonly deliveries: Deliveries;
   /** Gets every report. A later one replaces what was said about its attempt. Must not throw. */
-  readonly onReported?: (consumer: Consumer, reported: readonly EndedAttempt[]) => void;
+  readonly onReported?: (subscription: SubscriptionConfig, reported: readonly EndedAttempt[]) => void;
   /** Gets an attempt once, when its report has ended it in the store. Must not throw. */
-  readonly onEnded?: (consumer: Consumer, ended: readonly EndedAttempt[]) => void;
+  readonly onEnded?: (subscription: SubscriptionConfig, ended: readonly EndedAttempt[]) => void;
   /** The time of day. */
   readonly nowMs: () => number;
   readonly random: () => number;
@@ -72,36 +72,36 @@ export class Dispatcher {
   }
 
   /** Takes items, and parks those whose workers never respond; see `Deliveries.take`. */
-  async take(consumer: Consumer, options: TakeOptions): Promise<readonly Receipted[]> {
+  async take(subscription: SubscriptionConfig, options: TakeOptions): Promise<readonly Receipted[]> {
     const { deliveries, nowMs } = this.#deps;
     const secret = await this.#receiptSecret();
     const startedMs = performance.now();
     for (;;) {
       const waitMs = Math.max(0, options.waitMs - (performance.now() - startedMs));
-      const taken = await deliveries.take(consumer, { ...options, waitMs });
-      const hopeless = taken.filter((delivery) => isHopeless(consumer, delivery, nowMs()));
+      const taken = await deliveries.take(subscription, { ...options, waitMs });
+      const hopeless = taken.filter((delivery) => isHopeless(subscription, delivery, nowMs()));
       // If this fails, they are due again after their lease.
-      if (hopeless.length > 0) await deliveries.settle(consumer, hopeless.map(parkedForSilence)).catch(() => {});
+      if (hopeless.length > 0) await deliveries.settle(subscription, hopeless.map(parkedForSilence)).catch(() => {});
       const kept = taken.filter((delivery) => !hopeless.includes(delivery));
       if (kept.length === 0 && hopeless.length > 0 && performance.now() - startedMs < MAX_PARKING_MS) continue;
-      return kept.map((delivery) => ({ ...delivery, receipt: receiptOf(delivery, consumer.name, secret) }));
+      return kept.map((delivery) => ({ ...delivery, receipt: receiptOf(delivery, subscription.name, secret) }));
     }
   }
 
   /** Settles items. The outcomes are in the same order; see `Deliveries.settle`. */
   async report(
-    consumer: Consumer,
+    subscription: SubscriptionConfig,
     reports: readonly Report[],
     options?: SettleOptions,
   ): Promise<readonly ReportOutcome[]> {
     if (reports.length === 0) return [];
     const secret = await this.#receiptSecret();
     const { deliveries, onReported = () => {}, onEnded = () => {} } = this.#deps;
-    const checked = reports.map((report) => this.#check(consumer, report, secret));
+    const checked = reports.map((report) => this.#check(subscription, report, secret));
     const valid = checked.filter((one) => one !== null);
     // First, so that whoever sees a failure finds its answer.
     onReported(
-      consumer,
+      subscription,
       valid.flatMap(({ ended }) => ended ?? []),
     );
     const settlements = valid.map(({ settlement }) => settlement);
@@ -109,13 +109,13 @@ export class Dispatcher {
     const repeated = new Set<number>();
     const onRepeated = (index: number): void => void repeated.add(index);
     const outcomes =
-      valid.length === 0 ? [] : await deliveries.settle(consumer, settlements, { ...options, onRepeated });
+      valid.length === 0 ? [] : await deliveries.settle(subscription, settlements, { ...options, onRepeated });
     valid.forEach(({ ended }, i) => {
       if (ended?.result === 'parked' && outcomes[i] !== 'settled')
-        onReported(consumer, [{ ...ended, result: 'failed' }]);
+        onReported(subscription, [{ ...ended, result: 'failed' }]);
     });
     onEnded(
-      consumer,
+      subscription,
       valid.flatMap(({ ended }, i) => (repeated.has(i) || outcomes[i] === 'taken-over' ? [] : (ended ?? []))),
     );
     let next = 0;
@@ -123,11 +123,11 @@ export class Dispatcher {
   }
 
   /** Null for a receipt that is not valid. */
-  #check(consumer: Consumer, report: Report, secret: Buffer): Checked | null {
+  #check(subscription: SubscriptionConfig, report: Report, secret: Buffer): Checked | null {
     const { receipt, details } = report;
-    const receipted = readReceipt(receipt, consumer.name, secret);
+    const receipted = readReceipt(receipt, subscription.name, secret);
     if (receipted === null) return null;
-    const settlement = this.#settlement(consumer, report, receipted);
+    const settlement = this.#settlement(subscription, report, receipted);
     const { verdict, attempt } = settlement;
     const error = ('reason' in report ? report.reason : null) ?? null;
     if (verdict === 'extend' || (verdict === 'release' && error === null)) return { settlement, ended: null };
@@ -136,7 +136,7 @@ export class Dispatcher {
     return { settlement, ended: { position, receipt, attemptNumber, result: RESULTS[verdict], error, details } };
   }
 
-  #settlement(consumer: Consumer, report: Report, receipted: Proven): Settlement {
+  #settlement(subscription: SubscriptionConfig, report: Report, receipted: Proven): Settlement {
     const { attempt, attemptNumber } = receipted;
     switch (report.verdict) {
       case 'done':
@@ -144,12 +144,12 @@ export class Dispatcher {
       case 'release':
         return { attempt, verdict: 'release', afterMs: report.afterMs };
       case 'extend':
-        return { attempt, verdict: 'extend', leaseMs: report.leaseMs ?? consumer.leaseMs };
+        return { attempt, verdict: 'extend', leaseMs: report.leaseMs ?? subscription.leaseMs };
       case 'park':
         return { attempt, verdict: 'park', reason: report.reason };
       case 'retry': {
-        const { reason, afterMs = pauseAfter(consumer, attemptNumber, this.#deps.random()) } = report;
-        return isLastAttempt(consumer, receipted, this.#deps.nowMs())
+        const { reason, afterMs = pauseAfter(subscription, attemptNumber, this.#deps.random()) } = report;
+        return isLastAttempt(subscription, receipted, this.#deps.nowMs())
           ? { attempt, verdict: 'park', reason }
           : { attempt, verdict: 'retry', afterMs, reason };
       }

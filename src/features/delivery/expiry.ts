@@ -2,7 +2,7 @@
 import { inSpace } from '../../model/space.ts';
 import { longestDelayMs } from './delay.ts';
 import type { SubscriptionState } from './deliveries.ts';
-import type { Consumer } from './subscription-file.ts';
+import type { SubscriptionConfig } from './subscription-file.ts';
 
 /** Longer than a weekend. */
 const WARNING_MS = 3 * 86_400_000;
@@ -10,13 +10,13 @@ const WARNING_MS = 3 * 86_400_000;
 /** When the oldest undelivered event expires, in ms since 1970. Null unless that is soon. */
 export function nearExpiryMs(
   { oldestUnfinishedMs, oldestParkedMs = Infinity }: SubscriptionState,
-  consumer: Consumer,
+  subscription: SubscriptionConfig,
   retentionMs: number | null,
 ): number | null {
   if (retentionMs === null) return null;
   const expiryMs = Math.min(oldestUnfinishedMs ?? Infinity, oldestParkedMs) + retentionMs;
   // An event that only waits for its delay is in no danger, unless the delay is too long.
-  const spareMs = retentionMs - longestDelayMs(consumer);
+  const spareMs = retentionMs - longestDelayMs(subscription);
   return expiryMs - Date.now() < Math.min(WARNING_MS, (spareMs > 0 ? spareMs : retentionMs) / 2) ? expiryMs : null;
 }
 
@@ -24,22 +24,22 @@ type Forgetting = { readonly name: string; readonly space?: string | undefined; 
 
 /** One sentence for each retention period that ends before the subscription delivers or retries an event. */
 export function expiryWarnings(
-  consumer: Consumer,
+  subscription: SubscriptionConfig,
   sources: Iterable<Forgetting>,
   retentionMs: number | null,
 ): string[] {
   const isTaken = ({ space, name }: Forgetting): boolean =>
-    space === consumer.space && consumer.sources?.includes(inSpace(space, name)) !== false;
+    space === subscription.space && subscription.sources?.includes(inSpace(space, name)) !== false;
   const periods = [
     { ms: retentionMs, cause: 'CONTENT_RETENTION or FORGET_AFTER' },
     ...[...sources]
       .filter(isTaken)
       .map(({ name, forgetAfterMs }) => ({ ms: forgetAfterMs, cause: `"forgetAfter" of the source ${name}` })),
   ];
-  const delayMs = longestDelayMs(consumer);
+  const delayMs = longestDelayMs(subscription);
   return periods.flatMap(({ ms, cause }) => {
-    if (ms === null || delayMs + (consumer.retryAfterMs[0] ?? 0) < ms) return [];
+    if (ms === null || delayMs + (subscription.retryAfterMs[0] ?? 0) < ms) return [];
     const [field, what] = delayMs >= ms ? ['delay', 'delivered'] : ['retryAfter', 'retried'];
-    return `Events can expire before the "${field}" of ${consumer.name} is over, and are then never ${what}. Shorten it, or raise ${cause}.`;
+    return `Events can expire before the "${field}" of ${subscription.name} is over, and are then never ${what}. Shorten it, or raise ${cause}.`;
   });
 }

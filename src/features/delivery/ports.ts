@@ -1,11 +1,11 @@
 // What delivery offers to routes.
 import type { Deliveries } from './deliveries.ts';
-import type { Consumer } from './subscription-file.ts';
+import type { SubscriptionConfig } from './subscription-file.ts';
 import type { SwapToken } from './token-slots.ts';
 
 export type SubscriptionDeps = {
   /** The current ones by name. */
-  readonly consumers: () => ReadonlyMap<string, Consumer>;
+  readonly subscriptionConfigs: () => ReadonlyMap<string, SubscriptionConfig>;
   readonly deliveries: Deliveries;
   /** By default in the memory of this instance. */
   readonly swapToken?: SwapToken;

@@ -1,8 +1,8 @@
 // When a failed item is delivered again, and when it is parked instead.
 import type { Delivery } from './deliveries.ts';
-import type { Consumer } from './subscription-file.ts';
+import type { SubscriptionConfig } from './subscription-file.ts';
 
-type Rules = Pick<Consumer, 'retryAfterMs' | 'parkAfter'>;
+type Rules = Pick<SubscriptionConfig, 'retryAfterMs' | 'parkAfter'>;
 type Attempt = Pick<Delivery, 'attemptNumber' | 'failingSinceMs'>;
 
 /** Spreads items that failed together. */

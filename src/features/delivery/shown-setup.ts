@@ -1,7 +1,7 @@
 // The entry of a subscription as everybody may see it who can use the subscription: without anything that can be a secret.
 import { firstSecretSegment } from '../../model/credentials.ts';
 import type { Choice, Condition } from './condition.ts';
-import type { Consumer } from './subscription-file.ts';
+import type { SubscriptionConfig } from './subscription-file.ts';
 import { asWritten, withoutPlaceholders } from './templates/url-template.ts';
 
 const WITHHELD = '…';
@@ -34,8 +34,8 @@ function choiceText(choice: Choice): string {
 
 const conditionText = ({ text, choices }: Condition): string => `${text} ${choices.map(choiceText).join(', or ')}`;
 
-export function shownSetup(consumer: Consumer) {
-  const { push, where, orderKey, whenParked, outdated, delayMs, leaseMs, retryAfterMs, parkAfter } = consumer;
+export function shownSetup(subscription: SubscriptionConfig) {
+  const { push, where, orderKey, whenParked, outdated, delayMs, leaseMs, retryAfterMs, parkAfter } = subscription;
   return {
     push:
       push === undefined

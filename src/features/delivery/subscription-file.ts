@@ -10,8 +10,8 @@ import { outdatedRule } from './outdated-rule.ts';
 import { isChatFormat, type PushTarget, pushTarget } from './push-target.ts';
 import { lackingInNotices } from './templates/request-template.ts';
 
-/** A consumer of saved items: which it wants, and what happens if it fails. */
-export type Consumer = Subscription & {
+/** The configuration of a subscription: which items it wants, and what happens if a delivery fails. */
+export type SubscriptionConfig = Subscription & {
   readonly where: readonly Condition[];
   readonly leaseMs: number;
   /** The pause after the first failed attempt, the second and so on. The last one repeats. */
@@ -164,7 +164,7 @@ export const subscriptionFile = z.strictObject({
 });
 
 /** The subscriptions in the text of a file, by name. Throws `FileError` with a line for each mistake. */
-export function readSubscriptions(text: string): ReadonlyMap<string, Consumer> {
+export function readSubscriptions(text: string): ReadonlyMap<string, SubscriptionConfig> {
   const { subscriptions } = parseFile(subscriptionFile, text);
   return new Map(
     Object.entries(subscriptions).map(([name, { delay, leaseSeconds, retryAfter, sources, ...rest }]) => [

@@ -2,7 +2,7 @@
 import { gathersBursts, longestDelayMs } from './delay.ts';
 import type { Blockage, SubscriptionState } from './deliveries.ts';
 import { nearExpiryMs } from './expiry.ts';
-import type { Consumer } from './subscription-file.ts';
+import type { SubscriptionConfig } from './subscription-file.ts';
 
 type SubscriptionStatus = {
   /** `paused`: by a person, or it was removed. `blocked`: too many items are unfinished. `stopped`: nothing is pushed. */
@@ -20,15 +20,15 @@ export const NO_PUSH_WORKERS = 'No push workers run.';
 /** The push workers report much more often. */
 const SILENT_AFTER_MS = 60_000;
 
-/** `consumer` is undefined if the subscription is not in the file, `known` null if the store does not know it. */
+/** `subscription` is undefined if it is not in the file, `known` null if the store does not know it. */
 export function statusOf(
-  consumer: Pick<Consumer, 'push'> | undefined,
+  subscription: Pick<SubscriptionConfig, 'push'> | undefined,
   known: SubscriptionState | null,
 ): SubscriptionStatus {
-  if (consumer === undefined) return { state: 'paused', problem: 'It is not in the subscriptions file.' };
+  if (subscription === undefined) return { state: 'paused', problem: 'It is not in the subscriptions file.' };
   if (known?.halt) return { state: 'paused', problem: null };
   if (known?.blockedBy) return { state: 'blocked', problem: problemOf(known.blockedBy) };
-  if (consumer.push === undefined) return { state: 'active', problem: null };
+  if (subscription.push === undefined) return { state: 'active', problem: null };
   const { ageMs = Infinity, problem = '' } = known?.receiver ?? {};
   if (ageMs > SILENT_AFTER_MS) return { state: 'stopped', problem: NO_PUSH_WORKERS };
   return problem === '' ? { state: 'active', problem: null } : { state: 'stopped', problem };
@@ -57,18 +57,18 @@ export const LIMITS = [
 
 /** The limit that holds items back now, or null. */
 export function limitOf(
-  consumer: Pick<Consumer, 'push' | 'delayMs' | 'outdated'> | undefined,
+  subscription: Pick<SubscriptionConfig, 'push' | 'delayMs' | 'outdated'> | undefined,
   known: SubscriptionState,
 ): (typeof LIMITS)[number] | null {
   if (known.halt) return null;
   if (known.blockedBy !== null) return known.blockedBy.limit;
   if (known.pausedUntilMs !== null) return 'pause';
-  if (consumer === undefined || known.unread + known.waiting === 0) return null;
-  const { push, delayMs } = consumer;
+  if (subscription === undefined || known.unread + known.waiting === 0) return null;
+  const { push, delayMs } = subscription;
   if (push !== undefined && known.leased >= push.concurrency) return 'concurrency';
   if (known.isAtRate && push?.perSecond !== undefined) return 'rate';
-  const held = known.unread + (gathersBursts(consumer) ? known.waiting : 0);
-  return delayMs !== undefined && held > 0 && behindSecondsOf(known, consumer) === 0 ? 'delay' : null;
+  const held = known.unread + (gathersBursts(subscription) ? known.waiting : 0);
+  return delayMs !== undefined && held > 0 && behindSecondsOf(known, subscription) === 0 ? 'delay' : null;
 }
 
 const secondsSince = (ms: number): number => Math.max(0, Math.round((Date.now() - ms) / 1_000));
@@ -76,23 +76,26 @@ const secondsSince = (ms: number): number => Math.max(0, Math.round((Date.now() 
 /** For how long the oldest unfinished item has been due. A delay is no lag. */
 export const behindSecondsOf = (
   { oldestUnfinishedMs }: SubscriptionState,
-  consumer: Pick<Consumer, 'delayMs' | 'outdated'> = {},
-): number => (oldestUnfinishedMs === null ? 0 : secondsSince(oldestUnfinishedMs + longestDelayMs(consumer)));
+  subscription: Pick<SubscriptionConfig, 'delayMs' | 'outdated'> = {},
+): number => (oldestUnfinishedMs === null ? 0 : secondsSince(oldestUnfinishedMs + longestDelayMs(subscription)));
 
 /** Null unless it is a push that delivers as fast as it can. */
-export function pushProgressOf(state: SubscriptionState, consumer: Consumer | undefined) {
-  if (consumer?.push === undefined || statusOf(consumer, state).state !== 'active') return null;
-  if ((limitOf(consumer, state) ?? 'concurrency') !== 'concurrency') return null;
+export function pushProgressOf(state: SubscriptionState, subscription: SubscriptionConfig | undefined) {
+  if (subscription?.push === undefined || statusOf(subscription, state).state !== 'active') return null;
+  if ((limitOf(subscription, state) ?? 'concurrency') !== 'concurrency') return null;
   const { name, unread, leased, done } = state;
-  const { concurrency } = consumer.push;
-  return { name, concurrency, unread, leased, done, behindSeconds: behindSecondsOf(state, consumer) };
+  const { concurrency } = subscription.push;
+  return { name, concurrency, unread, leased, done, behindSeconds: behindSecondsOf(state, subscription) };
 }
 
 /** With bursts, some items wait all the time. A failure from before they were due says nothing about them. */
-function hasFailed({ lastFailure, oldestUnfinishedMs }: SubscriptionState, consumer: Consumer | undefined): boolean {
+function hasFailed(
+  { lastFailure, oldestUnfinishedMs }: SubscriptionState,
+  subscription: SubscriptionConfig | undefined,
+): boolean {
   if (lastFailure === null) return false;
-  if (consumer === undefined || !gathersBursts(consumer)) return true;
-  return lastFailure.atMs >= (oldestUnfinishedMs ?? Infinity) + (consumer.delayMs ?? 0);
+  if (subscription === undefined || !gathersBursts(subscription)) return true;
+  return lastFailure.atMs >= (oldestUnfinishedMs ?? Infinity) + (subscription.delayMs ?? 0);
 }
 
 /** Timeouts under a shorter limit say nothing about the present one. */
@@ -106,11 +109,11 @@ function timeoutsOf(
 }
 
 /** The entry that `npm run up` writes. It takes every item, and has no worker. */
-const isExample = ({ name, from, space, sources, where, push }: Consumer): boolean =>
+const isExample = ({ name, from, space, sources, where, push }: SubscriptionConfig): boolean =>
   name === 'demo' && from === 'beginning' && where.length === 0 && (space ?? sources ?? push) === undefined;
 
-function expiryOf(state: SubscriptionState, consumer: Consumer | undefined, retentionMs: number | null) {
-  const expiryMs = consumer === undefined ? null : nearExpiryMs(state, consumer, retentionMs);
+function expiryOf(state: SubscriptionState, subscription: SubscriptionConfig | undefined, retentionMs: number | null) {
+  const expiryMs = subscription === undefined ? null : nearExpiryMs(state, subscription, retentionMs);
   // Whole hours, because the oldest unread item can be of another space.
   return expiryMs === null ? {} : { expiresAt: new Date(expiryMs - (expiryMs % 3_600_000)).toISOString() };
 }
@@ -118,24 +121,24 @@ function expiryOf(state: SubscriptionState, consumer: Consumer | undefined, rete
 /** The figures from which the status page and the list of problems are made. */
 export const countsOf = (
   state: SubscriptionState,
-  consumer: Consumer | undefined,
+  subscription: SubscriptionConfig | undefined,
   retentionMs: number | null = null,
 ) => ({
   name: state.name,
-  behindSeconds: state.halt === null ? behindSecondsOf(state, consumer) : 0,
-  problem: statusOf(consumer, state).problem,
+  behindSeconds: state.halt === null ? behindSecondsOf(state, subscription) : 0,
+  problem: statusOf(subscription, state).problem,
   ...(state.halt !== null && { isPaused: true as const, pausedSeconds: secondsSince(state.halt.atMs) }),
   ...(state.halt?.untilMs !== undefined && { pausedUntil: new Date(state.halt.untilMs).toISOString() }),
-  ...(hasFailed(state, consumer) && { hasFailed: true }),
-  ...(consumer?.push !== undefined && timeoutsOf(state, consumer.push.timeoutSeconds)),
+  ...(hasFailed(state, subscription) && { hasFailed: true }),
+  ...(subscription?.push !== undefined && timeoutsOf(state, subscription.push.timeoutSeconds)),
   ...(state.behindOrderKey !== undefined && { behindOrderKey: state.behindOrderKey }),
-  ...(limitOf(consumer, state) === 'rate' && { isRateLimited: true as const }),
-  ...(consumer !== undefined && isExample(consumer) && { isExample: true as const }),
+  ...(limitOf(subscription, state) === 'rate' && { isRateLimited: true as const }),
+  ...(subscription !== undefined && isExample(subscription) && { isExample: true as const }),
   unread: state.unread,
   leased: state.leased,
   waiting: state.waiting,
   parked: state.parked,
   missed: state.missed,
   ...(state.missed > 0 && { missedDismissed: state.missedDismissed ?? 0, missedWanted: state.missedWanted ?? 0 }),
-  ...expiryOf(state, consumer, retentionMs),
+  ...expiryOf(state, subscription, retentionMs),
 });

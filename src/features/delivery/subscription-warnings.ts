@@ -5,7 +5,7 @@ import { inSlices, type Steps } from '../../lib/slices.ts';
 import { typeWarningsOf } from './templates/content-type.ts';
 import { warningsOf } from './filter-warnings.ts';
 import { isSelective } from './selection.ts';
-import type { Consumer } from './subscription-file.ts';
+import type { SubscriptionConfig } from './subscription-file.ts';
 
 const RECENT_ITEMS = 100;
 /** While a space has few items, somebody is probably trying it out, and reading them costs little. */
@@ -19,28 +19,28 @@ export class SubscriptionWarnings {
   readonly #deps: Deps;
   /** By space. */
   readonly #recent = new Map<string, Recent>();
-  readonly #found = new WeakMap<Consumer, { readonly asked: string; readonly warnings: string[] }>();
+  readonly #found = new WeakMap<SubscriptionConfig, { readonly asked: string; readonly warnings: string[] }>();
 
   constructor(deps: Deps) {
     this.#deps = deps;
   }
 
   /** One sentence for each probable mistake. If no items can be read, only for those that the file shows by itself. */
-  async of(consumer: Consumer): Promise<string[]> {
-    if (!isSelective(consumer) && consumer.orderKey === undefined) return typeWarningsOf(consumer.push);
-    const items = await this.#recentIn(consumer.space ?? '');
-    return inSlices(this.#find(consumer, items));
+  async of(subscription: SubscriptionConfig): Promise<string[]> {
+    if (!isSelective(subscription) && subscription.orderKey === undefined) return typeWarningsOf(subscription.push);
+    const items = await this.#recentIn(subscription.space ?? '');
+    return inSlices(this.#find(subscription, items));
   }
 
   /** All subscriptions ask at the same time, and each can take tens of milliseconds for large items. */
-  *#find(consumer: Consumer, items: readonly Item[]): Steps<string[]> {
+  *#find(subscription: SubscriptionConfig, items: readonly Item[]): Steps<string[]> {
     const senders = this.#deps.senders();
     const asked = `${items.map(({ id }) => id).join()} ${senders.join()}`;
-    if (this.#found.get(consumer)?.asked !== asked) yield;
-    const known = this.#found.get(consumer);
+    if (this.#found.get(subscription)?.asked !== asked) yield;
+    const known = this.#found.get(subscription);
     if (known?.asked === asked) return known.warnings;
-    const warnings = warningsOf(consumer, senders, items);
-    this.#found.set(consumer, { asked, warnings });
+    const warnings = warningsOf(subscription, senders, items);
+    this.#found.set(subscription, { asked, warnings });
     return warnings;
   }
 

@@ -1,6 +1,6 @@
 // Decides whether a subscription fails often, or comes close to its timeout.
 import type { SubscriptionState } from '../delivery/deliveries.ts';
-import type { Consumer } from '../delivery/subscription-file.ts';
+import type { SubscriptionConfig } from '../delivery/subscription-file.ts';
 import { figuresOf, type Points, readerOf, responseTimesOf, tallyOf, total } from './attempt-figures.ts';
 import { sumOfAttempts } from './attempt-tally.ts';
 import { seriesOf } from './attempts.ts';
@@ -56,7 +56,7 @@ export type AttemptTrouble = {
 
 /** Looks at the last 15 minutes, and at the last hour and day only if there were few attempts. Throws what `read` throws. */
 export async function troubleOf(
-  { push }: Pick<Consumer, 'push'>,
+  { push }: Pick<SubscriptionConfig, 'push'>,
   { done, lastFailure }: Pick<SubscriptionState, 'done' | 'lastFailure'>,
   read: (range: Range) => Promise<Points>,
 ): Promise<AttemptTrouble> {
@@ -77,12 +77,12 @@ export async function troubleOf(
 
 /** `troubleOf` for regular checks. It asks Redis once a minute, or again after a change of the subscription. Never rejects. */
 export function watchTrouble(store: Pick<EvidenceStore, 'read'>) {
-  const known = new WeakMap<Consumer, { readonly atMs: number; readonly trouble: AttemptTrouble }>();
-  return async (consumer: Consumer, state: SubscriptionState): Promise<AttemptTrouble> => {
-    const last = known.get(consumer);
+  const known = new WeakMap<SubscriptionConfig, { readonly atMs: number; readonly trouble: AttemptTrouble }>();
+  return async (subscription: SubscriptionConfig, state: SubscriptionState): Promise<AttemptTrouble> => {
+    const last = known.get(subscription);
     if (last !== undefined && performance.now() - last.atMs < WATCH_EVERY_MS) return last.trouble;
-    const trouble = await troubleOf(consumer, state, readerOf(store, seriesOf(consumer))).catch(() => ({}));
-    known.set(consumer, { atMs: performance.now(), trouble });
+    const trouble = await troubleOf(subscription, state, readerOf(store, seriesOf(subscription))).catch(() => ({}));
+    known.set(subscription, { atMs: performance.now(), trouble });
     return trouble;
   };
 }

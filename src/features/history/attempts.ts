@@ -4,7 +4,7 @@ import { inSpace } from '../../model/space.ts';
 import type { EndedAttempt } from '../delivery/dispatcher.ts';
 import type { Subscription } from '../delivery/deliveries.ts';
 import { isResponseTime } from '../delivery/response-time.ts';
-import type { Consumer } from '../delivery/subscription-file.ts';
+import type { SubscriptionConfig } from '../delivery/subscription-file.ts';
 import { type AttemptTally, roundedMs, sumOfAttempts } from './attempt-tally.ts';
 import { groupIdOf } from './error-pattern.ts';
 import { causeOf } from './failure-causes.ts';
@@ -47,7 +47,7 @@ export function noteAttempts(recorder: Recorder, subscription: Named, ended: rea
 /** For the figures of the subscription. A postponed attempt only extends the span of its cause: an outage has one each second. */
 export function countAttempts(
   recorder: Recorder,
-  subscription: Named & Pick<Consumer, 'push'>,
+  subscription: Named & Pick<SubscriptionConfig, 'push'>,
   ended: readonly EndedAttempt[],
 ): void {
   if (ended.length === 0) return;

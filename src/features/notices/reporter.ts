@@ -9,7 +9,7 @@ import { PollLoop } from '../../lib/poll-loop.ts';
 import { redisAway } from '../status/problems.ts';
 import type { Problem } from '../status/report.ts';
 import { wants } from '../delivery/selection.ts';
-import type { Consumer } from '../delivery/subscription-file.ts';
+import type { SubscriptionConfig } from '../delivery/subscription-file.ts';
 import { withTimeout } from '../../lib/timeout.ts';
 import { bestOrigin, isLoopbackOrigin } from './console-origin.ts';
 import type { Ending, Gone } from './endings.ts';
@@ -43,7 +43,7 @@ const NO_LOOK: Look = { problems: [], endingOf: async () => null };
 
 export type ReporterDeps = {
   readonly store: NoticeStore;
-  readonly consumers: () => ReadonlyMap<string, Consumer>;
+  readonly subscriptionConfigs: () => ReadonlyMap<string, SubscriptionConfig>;
   /** The subscriptions that a person has paused, each with the end in ms since 1970, if it has one. Needs no store. */
   readonly pauses?: () => ReadonlyMap<string, number | null>;
   /** The problems of all instances, and how others have ended. Null during a shutdown. Throws unless Redis has answered. */
@@ -139,8 +139,8 @@ export class Reporter {
     return publicUrl ?? bestOrigin(this.#operatorOrigin, this.#ledger.consoleOrigin, consoleOrigin, this.#localOrigin);
   }
 
-  #subscribedTo(source: string): Consumer[] {
-    return [...this.#deps.consumers().values()].filter(({ sources }) => sources?.includes(source) === true);
+  #subscribedTo(source: string): SubscriptionConfig[] {
+    return [...this.#deps.subscriptionConfigs().values()].filter(({ sources }) => sources?.includes(source) === true);
   }
 
   /** Whether a pause with an end keeps all notices from everybody. One without an end only lets them wait. */

@@ -10,7 +10,7 @@ import type { PushTarget } from '../delivery/push-target.ts';
 import type { AddressRules } from '../delivery/receiver-address.ts';
 import { addressWithLoginIn, clientSecretIn, headerIn, signingSecretsIn } from '../delivery/receiver-secrets.ts';
 import { lackingInNotices } from '../delivery/templates/request-template.ts';
-import { type Consumer, readSubscriptions } from '../delivery/subscription-file.ts';
+import { type SubscriptionConfig, readSubscriptions } from '../delivery/subscription-file.ts';
 import { type Certificates, readCertificates } from './certificates.ts';
 import type { Signers } from './signers.ts';
 
@@ -60,10 +60,10 @@ export type Mistake = { readonly mistake: string };
 export function readReceivers(files: ReceiverFiles, readFile: ReadFile): ReadonlyMap<string, Receiver | Mistake> {
   const receivers = new Map<string, Receiver | Mistake>();
   const owners = secretsOfSources(files.sources, readFile);
-  for (const [name, consumer] of readSubscriptions(readFile(files.subscriptions))) {
-    if (consumer.push === undefined) continue;
+  for (const [name, subscription] of readSubscriptions(readFile(files.subscriptions))) {
+    if (subscription.push === undefined) continue;
     try {
-      const receiver = receiverOf(consumer, consumer.push, files, readFile);
+      const receiver = receiverOf(subscription, subscription.push, files, readFile);
       for (const secret of receiver.secrets) {
         const owner = owners.get(secret);
         if (owner !== undefined)
@@ -80,8 +80,13 @@ export function readReceivers(files: ReceiverFiles, readFile: ReadFile): Readonl
 }
 
 /** Throws `FileError`. */
-export function receiverOf(consumer: Consumer, push: PushTarget, files: ReceiverFiles, readFile: ReadFile): Receiver {
-  const { space = '', retryAfterMs, sources, where } = consumer;
+export function receiverOf(
+  subscription: SubscriptionConfig,
+  push: PushTarget,
+  files: ReceiverFiles,
+  readFile: ReadFile,
+): Receiver {
+  const { space = '', retryAfterMs, sources, where } = subscription;
   const signers = push.as === 'original' ? signersIn(space, files.signers) : [];
   const noticeFilter = sources?.includes(NOTICES) === true ? where : undefined;
   const ofSubscription = { sources: sources?.map(nameIn), retryAfterMs, noticeFilter };
@@ -89,7 +94,7 @@ export function receiverOf(consumer: Consumer, push: PushTarget, files: Receiver
   // Only now is a secret URL known.
   const lacking = space === SERVICE_SPACE ? lackingInNotices({ ...push, url: receiver.url }) : null;
   if (lacking !== null) throw new FileError(lacking);
-  return { ...receiver, signers, ...ofSubscription, space, needsOrder: needsOrder(consumer) || undefined };
+  return { ...receiver, signers, ...ofSubscription, space, needsOrder: needsOrder(subscription) || undefined };
 }
 
 function receiverFrom(

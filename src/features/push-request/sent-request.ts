@@ -8,7 +8,7 @@ import { firstSecretSegment } from '../../model/credentials.ts';
 import type { Steps } from '../../lib/slices.ts';
 import type { PushTarget } from '../delivery/push-target.ts';
 import { isSameConfiguration, requestDigestOf } from '../delivery/request-digest.ts';
-import type { Consumer } from '../delivery/subscription-file.ts';
+import type { SubscriptionConfig } from '../delivery/subscription-file.ts';
 import { withoutPlaceholders } from '../delivery/templates/url-template.ts';
 import { MIN_SECRET_LENGTH, type Prepared } from './outgoing-request.ts';
 import type { PulledItem } from './pulled-items.ts';
@@ -42,10 +42,14 @@ export type MadeRequest = Omit<SentRequest, 'request'> & {
     | null;
 };
 
-export function* sentRequestOf(consumer: Consumer, push: PushTarget, attempt: PastAttempt): Steps<MadeRequest> {
+export function* sentRequestOf(
+  subscription: SubscriptionConfig,
+  push: PushTarget,
+  attempt: PastAttempt,
+): Steps<MadeRequest> {
   const { digest, secretUrl, maySeeConfiguration } = attempt;
   const isUrlKnown = push.url !== undefined || secretUrl !== null;
-  const receiver = receiverWith(consumer, push, secretUrl, STAND_INS[0]);
+  const receiver = receiverWith(subscription, push, secretUrl, STAND_INS[0]);
   const current = requestDigestOf(receiver);
   const configuration =
     digest === null ? 'unknown' : isSameConfiguration(digest, current, isUrlKnown) ? 'same' : 'changed';
@@ -56,9 +60,9 @@ export function* sentRequestOf(consumer: Consumer, push: PushTarget, attempt: Pa
     ({ length }) => length >= MIN_SECRET_LENGTH,
   );
   const hide = (text: string): string => secrets.reduce((rest, secret) => rest.replaceAll(secret, HIDDEN), text);
-  const { template, request } = written(consumer, shown, attempt, STAND_INS[0]);
+  const { template, request } = written(subscription, shown, attempt, STAND_INS[0]);
   yield;
-  const { request: other } = written(consumer, shown, attempt, STAND_INS[1]);
+  const { request: other } = written(subscription, shown, attempt, STAND_INS[1]);
   yield;
   if ('error' in request) return { configuration, request: null, error: request.error, notes: [] };
   if ('error' in other) throw new Error('a secret has decided whether a request can be made');
@@ -97,7 +101,12 @@ export function* sentRequestOf(consumer: Consumer, push: PushTarget, attempt: Pa
   };
 }
 
-function receiverWith(consumer: Consumer, push: PushTarget, secretUrl: string | null, secret: string): Receiver {
+function receiverWith(
+  subscription: SubscriptionConfig,
+  push: PushTarget,
+  secretUrl: string | null,
+  secret: string,
+): Receiver {
   const texts = new Map([
     ['(url)', secretUrl ?? UNKNOWN_URL],
     ['(secret)', secret],
@@ -111,12 +120,12 @@ function receiverWith(consumer: Consumer, push: PushTarget, secretUrl: string | 
     keyFile: undefined,
   };
   const files = { subscriptions: '', sources: undefined, signers: new Map(), allowsLoopback: false };
-  return receiverOf(consumer, named, files, (path) => texts.get(basename(path)) ?? secret);
+  return receiverOf(subscription, named, files, (path) => texts.get(basename(path)) ?? secret);
 }
 
-function written(consumer: Consumer, push: PushTarget, attempt: PastAttempt, secret: string) {
+function written(subscription: SubscriptionConfig, push: PushTarget, attempt: PastAttempt, secret: string) {
   const { item, startedMs: nowMs, consoleOrigin, hasMark, secretUrl } = attempt;
-  const receiver = receiverWith(consumer, push, secretUrl, secret);
+  const receiver = receiverWith(subscription, push, secretUrl, secret);
   // The login of a secret URL is no stand-in yet, and a worker adds its OAuth token only when it sends the request.
   const names = [...Object.keys(receiver.headers), ...(push.oauth2 === undefined ? [] : ['authorization'])];
   const headers = Object.fromEntries(names.map((name) => [name, secret]));
@@ -124,7 +133,7 @@ function written(consumer: Consumer, push: PushTarget, attempt: PastAttempt, sec
   // Basic authentication takes only a secret with a colon.
   const signerOf = () => (ways.length === 0 ? null : { ways, secrets: [`${secret}:${secret}`, secret] });
   const writer = requestWriter({ ...receiver, headers }, { mark: hasMark ? secret : null, signerOf });
-  const freshness = consumer.outdated === undefined ? null : (NOT_RECORDED as Freshness);
+  const freshness = subscription.outdated === undefined ? null : (NOT_RECORDED as Freshness);
   const { original: _original, ...alone } = item;
   const request: Prepared | { readonly error: string } = writer.write(writer.needsOriginal ? item : alone, {
     nowMs,

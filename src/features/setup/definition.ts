@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import { FileError, type ReadFile } from '../../lib/json-file/json-file.ts';
 import { readSources, type Source } from '../sources/source-file.ts';
 import { pushUrlIn } from '../delivery/push-target.ts';
-import { type Consumer, readSubscriptions } from '../delivery/subscription-file.ts';
+import { type SubscriptionConfig, readSubscriptions } from '../delivery/subscription-file.ts';
 import { type Definition, type Kind, type Secrets, withoutReleaseMark } from './stored-entry.ts';
 
 /** Valid in every scheme and encoding. It lets a source without a secret be read, and is removed afterwards. */
@@ -56,7 +56,11 @@ export function sourceOf(name: string, entry: Definition, secrets: readonly stri
 }
 
 /** The files that its `push` names are those of `filesOf`. Throws `FileError`. */
-export function consumerOf(name: string, entry: Definition, { secrets, authorization, headers }: Secrets): Consumer {
+export function subscriptionOf(
+  name: string,
+  entry: Definition,
+  { secrets, authorization, headers }: Secrets,
+): SubscriptionConfig {
   const given = objectIn(entry['push']);
   const names = Object.keys(headers);
   const oauth2 = oauth2Of(entry);
@@ -71,7 +75,7 @@ export function consumerOf(name: string, entry: Definition, { secrets, authoriza
   const text = JSON.stringify({
     subscriptions: { [name]: { ...withoutReleaseMark(entry), ...(push && { push }) } },
   });
-  return readSubscriptions(text).get(name) as Consumer;
+  return readSubscriptions(text).get(name) as SubscriptionConfig;
 }
 
 export function filesOf({ secrets, url, authorization, headers, clientSecret = '' }: Secrets): ReadFile {
@@ -88,7 +92,7 @@ export function filesOf({ secrets, url, authorization, headers, clientSecret = '
 /** Whether the schema demands a signing secret for this entry. */
 export function needsSigningSecret(name: string, entry: Definition, secrets: Secrets): boolean {
   try {
-    consumerOf(name, entry, { ...secrets, secrets: [] });
+    subscriptionOf(name, entry, { ...secrets, secrets: [] });
     return false;
   } catch (error) {
     if (!(error instanceof FileError)) throw error;

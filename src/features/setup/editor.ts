@@ -115,13 +115,13 @@ export class SetupEditor {
     const { kind, name } = request;
     const { known, inFile, deliveries } = this.#deps;
     const result = await this.#changeOne(request, ['delete'], async (present, stamp) => {
-      const { record, source, consumer } = existing(present, request);
+      const { record, source, subscription } = existing(present, request);
       let warnings: string[] = [];
       if (kind === 'subscriptions' && !inFile(kind).has(name)) {
         const state = await deliveries.state(name);
         const open = state === null ? 0 : state.unread + state.leased + state.waiting + state.parked;
         if (open > 0 && request.acceptsLoss !== true && !request.isDryRun) throw stillDelivering(open);
-        warnings = subscriptionDeletionWarnings(consumer, state);
+        warnings = subscriptionDeletionWarnings(subscription, state);
       } else if (source !== undefined && !inFile(kind).has(name))
         warnings = [...(await effectsOn(source, undefined, this.#deps)), ...formerEventsWarnings(source)];
       const gone: StoredEntry = { ...record, ...stamp, action: 'deleted', sealed: '', isGenerated: false };
@@ -186,9 +186,9 @@ export class SetupEditor {
       const etag = present ? etagOf(present.record) : null;
       return { ...planned, result: { ...planned.result, etag, dryRun: true, generatedSecret: null } };
     });
-    const consumer = known.find(kind, name)?.consumer;
+    const subscription = known.find(kind, name)?.subscription;
     // Before the response, because "now" must not skip what the other instances save next.
-    if (consumer !== undefined && !isDryRun && !inFile(kind).has(name)) await deliveries.create(consumer);
+    if (subscription !== undefined && !isDryRun && !inFile(kind).has(name)) await deliveries.create(subscription);
     return result;
   }
 

@@ -7,7 +7,7 @@ import type { Source } from '../sources/source.ts';
 import type { Deliveries } from '../delivery/deliveries.ts';
 import { expiryWarnings } from '../delivery/expiry.ts';
 import { hasSecretPath } from '../delivery/secret-path.ts';
-import { type Consumer, MAX_SUBSCRIPTIONS } from '../delivery/subscription-file.ts';
+import { type SubscriptionConfig, MAX_SUBSCRIPTIONS } from '../delivery/subscription-file.ts';
 import { addressOf } from './definition.ts';
 import type { KnownSetup } from './known-setup.ts';
 import type { OpenEntry } from './open-entry.ts';
@@ -22,7 +22,7 @@ export type Surroundings = {
   readonly inFile: (kind: Kind) => ReadonlyMap<string, Definition>;
   /** Those in force, from both origins. */
   readonly sources: () => ReadonlyMap<string, Source>;
-  readonly consumers: () => ReadonlyMap<string, Consumer>;
+  readonly subscriptionConfigs: () => ReadonlyMap<string, SubscriptionConfig>;
   /** The clients of the API keys, with their spaces. */
   readonly clients: () => ReadonlySet<string>;
   /** See `warningsOf`. */
@@ -48,15 +48,16 @@ export async function judge(next: OpenEntry, former: Source | undefined, around:
   ];
 }
 
-function expiryWarningsOf({ source, consumer }: OpenEntry, around: Surroundings): string[] {
-  if (consumer !== undefined) return expiryWarnings(consumer, around.sources().values(), around.contentRetentionMs);
+function expiryWarningsOf({ source, subscription }: OpenEntry, around: Surroundings): string[] {
+  if (subscription !== undefined)
+    return expiryWarnings(subscription, around.sources().values(), around.contentRetentionMs);
   return source === undefined
     ? []
-    : [...around.consumers().values()].flatMap((one) => expiryWarnings(one, [source], null));
+    : [...around.subscriptionConfigs().values()].flatMap((one) => expiryWarnings(one, [source], null));
 }
 
 async function applyRules(next: OpenEntry, former: Source | undefined, around: Surroundings): Promise<string[]> {
-  const { record, source, consumer } = next;
+  const { record, source, subscription } = next;
   const { kind, name } = record;
   const present = around.known.find(kind, name);
   const stored = around.known.entries.filter((one) => one.record.kind === kind).map((one) => one.record.name);
@@ -69,28 +70,28 @@ async function applyRules(next: OpenEntry, former: Source | undefined, around: S
     checkSource(source, around);
     return sourceWarnings(source, former, isNew);
   }
-  if (consumer === undefined) return [];
+  if (subscription === undefined) return [];
   const address = addressOf(record.entry, next.secrets ?? NO_SECRETS);
   const refusal = address && whyNotAllowed(address, around.pushTargets);
-  if (refusal !== null) throw invalid(consumer.push?.url === undefined ? '/url' : '/push/url', refusal);
-  const url = consumer.push?.url;
+  if (refusal !== null) throw invalid(subscription.push?.url === undefined ? '/url' : '/push/url', refusal);
+  const url = subscription.push?.url;
   // One that is stored in the clear already must not prevent other changes.
-  if (url !== undefined && hasSecretPath(url) && url.href !== present?.consumer?.push?.url?.href)
+  if (url !== undefined && hasSecretPath(url) && url.href !== present?.subscription?.push?.url?.href)
     throw invalid('/push/url', 'has a secret in its path; leave url out, and set such a URL among the secrets');
-  const ofToken = consumer.push?.oauth2 && whyNotAllowed(consumer.push.oauth2.url, around.pushTargets);
+  const ofToken = subscription.push?.oauth2 && whyNotAllowed(subscription.push.oauth2.url, around.pushTargets);
   if (ofToken) throw invalid('/push/oauth2/url', ofToken);
   const space = (await around.deliveries.spaces()).get(name);
-  if (space !== undefined && space !== (consumer.space ?? ''))
+  if (space !== undefined && space !== (subscription.space ?? ''))
     throw invalid('/space', 'cannot change, because the waiting and parked items belong to it; choose another name');
-  const delivering = (one: Consumer): Delivering => ({
-    consumer: one,
+  const delivering = (one: SubscriptionConfig): Delivering => ({
+    subscription: one,
     address: one.push?.url ?? URL.parse(around.known.find(kind, one.name)?.secrets?.url ?? ''),
   });
   // That of a file, if there is one.
-  const inForce = around.consumers().get(name) ?? present?.consumer;
-  return subscriptionWarnings({ consumer, address }, inForce && delivering(inForce), {
+  const inForce = around.subscriptionConfigs().get(name) ?? present?.subscription;
+  return subscriptionWarnings({ subscription, address }, inForce && delivering(inForce), {
     state: space === undefined ? null : await around.deliveries.state(name),
-    others: [...around.consumers().values()].filter((one) => one.name !== name).map(delivering),
+    others: [...around.subscriptionConfigs().values()].filter((one) => one.name !== name).map(delivering),
     sources: [...around.sources().values()],
     senders: around.senders(),
     nowMs: record.atMs,

@@ -2,8 +2,8 @@
 import type { SetupKeys } from '../auth/setup-key.ts';
 import { FileError } from '../../lib/json-file/json-file.ts';
 import type { Source } from '../sources/source.ts';
-import { type Consumer, NO_ORDER_IN_CLUSTER } from '../delivery/subscription-file.ts';
-import { addressOf, consumerOf, forbiddenMembers, sourceOf } from './definition.ts';
+import { type SubscriptionConfig, NO_ORDER_IN_CLUSTER } from '../delivery/subscription-file.ts';
+import { addressOf, subscriptionOf, forbiddenMembers, sourceOf } from './definition.ts';
 import { unseal } from './sealing.ts';
 import { definitionOf, NO_SECRETS, type Secrets, type StoredEntry } from './stored-entry.ts';
 
@@ -22,7 +22,7 @@ export type OpenEntry = {
   readonly secrets: Secrets | null;
   /** One of these two is there, unless the entry is invalid. */
   readonly source?: Source;
-  readonly consumer?: Consumer;
+  readonly subscription?: SubscriptionConfig;
   readonly problem: EntryProblem | null;
 };
 
@@ -61,7 +61,7 @@ export function readEntry(
   record: Pick<StoredEntry, 'kind' | 'name' | 'entry' | 'forgetAfter' | 'secrets'>,
   secrets: Secrets | null,
   supportsOrderKeys: boolean,
-): Pick<OpenEntry, 'source' | 'consumer' | 'problem'> {
+): Pick<OpenEntry, 'source' | 'subscription' | 'problem'> {
   const { kind, name, secrets: state } = record;
   const entry = definitionOf(record);
   const forbidden = forbiddenMembers(kind, name, entry);
@@ -75,12 +75,16 @@ export function readEntry(
       : { source, problem: NO_SECRET };
   }
   // A locked subscription keeps its position. Only the push workers would read its secrets.
-  const consumer = consumerOf(name, entry, secrets ?? { ...NO_SECRETS, secrets: state.count > 0 ? ['locked'] : [] });
-  if (consumer.orderKey !== undefined && !supportsOrderKeys)
+  const subscription = subscriptionOf(
+    name,
+    entry,
+    secrets ?? { ...NO_SECRETS, secrets: state.count > 0 ? ['locked'] : [] },
+  );
+  if (subscription.orderKey !== undefined && !supportsOrderKeys)
     throw new FileError(`subscriptions.${name}.orderKey: ${NO_ORDER_IN_CLUSTER}`);
-  if (consumer.push === undefined) return { consumer, problem: null };
-  if (secrets === null) return { consumer, problem: LOCKED };
-  if (addressOf(entry, secrets) === null) return { consumer, problem: NO_ADDRESS };
-  const lacksClientSecret = consumer.push.oauth2 !== undefined && secrets.clientSecret === undefined;
-  return { consumer, problem: lacksClientSecret ? NO_CLIENT_SECRET : null };
+  if (subscription.push === undefined) return { subscription, problem: null };
+  if (secrets === null) return { subscription, problem: LOCKED };
+  if (addressOf(entry, secrets) === null) return { subscription, problem: NO_ADDRESS };
+  const lacksClientSecret = subscription.push.oauth2 !== undefined && secrets.clientSecret === undefined;
+  return { subscription, problem: lacksClientSecret ? NO_CLIENT_SECRET : null };
 }

@@ -7,7 +7,7 @@ import { keyToday } from '../sources/same-event.ts';
 import { nameOf } from '../sources/signing/auth-scheme.ts';
 import type { Source } from '../sources/source.ts';
 import { TEST_TYPE } from '../sources/test-event.ts';
-import type { Consumer } from '../delivery/subscription-file.ts';
+import type { SubscriptionConfig } from '../delivery/subscription-file.ts';
 import type { Surroundings } from './entry-rules.ts';
 
 /** `source` has its space. Both throw `ServiceFailure`. */
@@ -18,7 +18,7 @@ export type SourceContents = {
   readonly newestEvents: (source: string, space: string) => Promise<readonly NewItem[]>;
 };
 
-type Deps = Pick<Surroundings, 'consumers' | 'deliveries'> &
+type Deps = Pick<Surroundings, 'subscriptionConfigs' | 'deliveries'> &
   SourceContents & {
     /** Of all sources. Null if they cannot be counted now. */
     readonly heldWebhooks: () => Promise<number | null>;
@@ -30,15 +30,15 @@ const renewableWaysOf = (source: Source | undefined): string[] =>
 
 const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? '' : 's'}`;
 
-const namesOf = (consumers: readonly Consumer[]): string =>
-  consumers
+const namesOf = (subscriptionConfigs: readonly SubscriptionConfig[]): string =>
+  subscriptionConfigs
     .map(({ name }) => name)
     .toSorted()
     .join(', ');
 
 /** `next` is undefined for a deletion. Throws `ServiceFailure`. */
 export async function effectsOn(source: Source, next: Source | undefined, deps: Deps): Promise<string[]> {
-  const fed = [...deps.consumers().values()].filter(
+  const fed = [...deps.subscriptionConfigs().values()].filter(
     ({ space, sources }) => space === source.space && sources?.includes(inSpace(space, source.name)) !== false,
   );
   const resigned = fed.filter(({ push }) => push?.as === 'original');
@@ -59,7 +59,7 @@ export async function effectsOn(source: Source, next: Source | undefined, deps: 
 }
 
 /** A push of the original is signed as the source is configured now. */
-function handlerWarnings(source: Source, next: Source, resigned: readonly Consumer[]): string[] {
+function handlerWarnings(source: Source, next: Source, resigned: readonly SubscriptionConfig[]): string[] {
   const [had = [], has = []] = [source.signer?.secrets, next.signer?.secrets];
   if (resigned.length === 0 || had.length === 0) return [];
   const start = `The handlers of these subscriptions get its webhooks re-signed with its secret: ${namesOf(resigned)}.`;
@@ -93,7 +93,7 @@ async function keyWarnings(source: Source, next: Source, deps: Deps): Promise<st
 async function strandedWarnings(
   source: Source,
   next: Source | undefined,
-  pushed: readonly Consumer[],
+  pushed: readonly SubscriptionConfig[],
   deps: Deps,
 ): Promise<string[]> {
   const kept = renewableWaysOf(next);

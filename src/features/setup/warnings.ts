@@ -6,7 +6,7 @@ import type { Source } from '../sources/source.ts';
 import type { SubscriptionState } from '../delivery/deliveries.ts';
 import { warningsOf } from '../delivery/filter-warnings.ts';
 import { shownAddress } from '../delivery/shown-setup.ts';
-import type { Consumer } from '../delivery/subscription-file.ts';
+import type { SubscriptionConfig } from '../delivery/subscription-file.ts';
 import { asWritten, withoutPlaceholders } from '../delivery/templates/url-template.ts';
 
 /** A start this recent is the way to include the first event of a new source. */
@@ -57,7 +57,7 @@ export function sourceWarnings(next: Source, before: Source | undefined, isNew: 
   ]);
 }
 
-export type Delivering = { readonly consumer: Consumer; readonly address: URL | null };
+export type Delivering = { readonly subscription: SubscriptionConfig; readonly address: URL | null };
 type Surroundings = {
   /** Null if the store has no position under this name. */
   readonly state: SubscriptionState | null;
@@ -71,13 +71,15 @@ type Surroundings = {
 /** `before` is undefined for a new subscription. */
 export function subscriptionWarnings(next: Delivering, before: Delivering | undefined, around: Surroundings): string[] {
   return [
-    ...(before === undefined ? startWarnings(next.consumer, around) : changeWarnings(next.consumer, before.consumer)),
+    ...(before === undefined
+      ? startWarnings(next.subscription, around)
+      : changeWarnings(next.subscription, before.subscription)),
     ...receiverWarnings(next, before, around),
-    ...warningsOf(next.consumer, around.senders).map((text) => `In ${text}.`),
+    ...warningsOf(next.subscription, around.senders).map((text) => `In ${text}.`),
   ];
 }
 
-function startWarnings({ from }: Consumer, { state, nowMs }: Surroundings): string[] {
+function startWarnings({ from }: SubscriptionConfig, { state, nowMs }: Surroundings): string[] {
   if (state !== null)
     return ['This name has been in use. The subscription continues where that one stopped, and "from" has no effect.'];
   const timeMs = typeof from === 'object' && 'timeMs' in from ? from.timeMs : nowMs;
@@ -89,16 +91,16 @@ function startWarnings({ from }: Consumer, { state, nowMs }: Surroundings): stri
 }
 
 /** Whether `wide` certainly takes every item that `narrow` takes. */
-function covers(wide: Consumer, narrow: Consumer): boolean {
+function covers(wide: SubscriptionConfig, narrow: SubscriptionConfig): boolean {
   const hasSources = wide.sources === undefined || narrow.sources?.every((one) => wide.sources?.includes(one)) === true;
-  const isImplied = ({ text, choices }: Consumer['where'][number]): boolean =>
+  const isImplied = ({ text, choices }: SubscriptionConfig['where'][number]): boolean =>
     narrow.where.some(
       (other) => other.text === text && other.choices.every((one) => choices.some((my) => isDeepStrictEqual(my, one))),
     );
   return hasSources && wide.where.every(isImplied);
 }
 
-function changeWarnings(next: Consumer, before: Consumer): string[] {
+function changeWarnings(next: SubscriptionConfig, before: SubscriptionConfig): string[] {
   return sentences([
     !covers(next, before) &&
       'The filter becomes narrower. Events that it leaves out are skipped, also saved ones that it has not looked at yet.',
@@ -119,26 +121,26 @@ function changeWarnings(next: Consumer, before: Consumer): string[] {
   ]);
 }
 
-const takes = (one: Consumer, source: string): boolean => one.sources?.includes(source) !== false;
+const takes = (one: SubscriptionConfig, source: string): boolean => one.sources?.includes(source) !== false;
 
-function receiverWarnings({ consumer, address }: Delivering, before: Delivering | undefined, around: Surroundings) {
-  const { push, space } = consumer;
+function receiverWarnings({ subscription, address }: Delivering, before: Delivering | undefined, around: Surroundings) {
+  const { push, space } = subscription;
   if (push === undefined || address === null) return [];
   const isNewAddress = address.href !== before?.address?.href;
   const twins = around.others.filter(
     (other) =>
       other.address?.href === address.href &&
-      other.consumer.space === space &&
-      (consumer.sources?.some((source) => takes(other.consumer, source)) ?? true),
+      other.subscription.space === space &&
+      (subscription.sources?.some((source) => takes(other.subscription, source)) ?? true),
   );
   const withPasswords = around.sources.filter(
     (source) =>
       source.space === space &&
-      takes(consumer, inSpace(space, source.name)) &&
+      takes(subscription, inSpace(space, source.name)) &&
       source.signer?.ways.some((way) => !isSignature(way)) === true,
   );
   const accepted = push.accept.filter(
-    (status) => status >= 300 && before?.consumer.push?.accept.includes(status) !== true,
+    (status) => status >= 300 && before?.subscription.push?.accept.includes(status) !== true,
   );
   return sentences([
     isNewAddress &&
@@ -146,14 +148,14 @@ function receiverWarnings({ consumer, address }: Delivering, before: Delivering 
       'Events that wait go to the new URL. Those that were delivered are not sent again.',
     isNewAddress &&
       twins.length > 0 &&
-      `The same URL gets the events of ${twins.map((twin) => twin.consumer.name).join(', ')}, so it can get an event twice.`,
+      `The same URL gets the events of ${twins.map((twin) => twin.subscription.name).join(', ')}, so it can get an event twice.`,
     isNewAddress &&
       push.url !== undefined &&
       COULD_BE_SECRET.test(withoutPlaceholders(address.pathname)) &&
       !shownAddress(address).includes(asWritten(address.pathname)) &&
       'The url is stored and shown in the clear. If it contains a secret, leave it out and set it among the secrets.',
     push.as === 'original' &&
-      (isNewAddress || before?.consumer.push?.as !== 'original') &&
+      (isNewAddress || before?.subscription.push?.as !== 'original') &&
       withPasswords.length > 0 &&
       `The endpoint can learn the tokens and passwords of ${withPasswords.map(({ name }) => name).join(', ')}.`,
     accepted.length > 0 && `An event that gets ${accepted.join(' or ')} counts as delivered, and is not tried again.`,
@@ -161,7 +163,7 @@ function receiverWarnings({ consumer, address }: Delivering, before: Delivering 
 }
 
 export function subscriptionDeletionWarnings(
-  consumer: Consumer | undefined,
+  subscription: SubscriptionConfig | undefined,
   state: SubscriptionState | null,
 ): string[] {
   const { unread = 0, leased = 0, waiting = 0, parked = 0 } = state ?? {};
@@ -169,7 +171,7 @@ export function subscriptionDeletionWarnings(
   return sentences([
     open > 0 &&
       `Up to ${open} ${open === 1 ? 'event is' : 'events are'} not delivered yet (${parked} parked), and never will be. The events themselves stay saved.`,
-    consumer?.space === SERVICE_SPACE &&
+    subscription?.space === SERVICE_SPACE &&
       'Whoever gets the notices of the service through it is no longer notified of problems.',
     'Its position is deleted. A new subscription with this name starts from scratch; to stop only for a while, pause it.',
   ]);

@@ -19,11 +19,11 @@ import { sharedTestApp } from '../../support/test-app.ts';
 // One for each test: an ended pull of the last one could still take items.
 const names = Array.from({ length: 30 }, (_, n) => `dev-${n}`);
 const file = { subscriptions: Object.fromEntries(names.map((one) => [one, { from: 'beginning' }])) };
-const consumers = readSubscriptions(JSON.stringify(file));
+const configs = readSubscriptions(JSON.stringify(file));
 const deliveries = new MemoryDeliveries();
 const service = await sharedTestApp({
   sources: new Map([['one', sourceWith({ verify: { scheme: 'stripe', secretFile: 'secret' } })]]),
-  subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
+  subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: null },
 });
 await service.app.listen({ host: '127.0.0.1', port: 0 });
 let name = '';

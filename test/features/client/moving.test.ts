@@ -32,7 +32,7 @@ const sources = sourcesIn(
   }),
   { '/etc/secret': 'user:pass', '/etc/whsec': SECRET },
 );
-const consumers = readSubscriptions(
+const configs = readSubscriptions(
   JSON.stringify({
     subscriptions: {
       shipping: { sources: ['stripe', 'anonymous'] },
@@ -40,7 +40,7 @@ const consumers = readSubscriptions(
     },
   }),
 );
-const subscriptions = { consumers: () => consumers, deliveries: new MemoryDeliveries(), pushMark: null };
+const subscriptions = { subscriptionConfigs: () => configs, deliveries: new MemoryDeliveries(), pushMark: null };
 const [from, to] = [await sharedTestApp({ sources }), await sharedTestApp({ sources, subscriptions })];
 for (const { app } of [from, to]) await app.listen({ host: '127.0.0.1', port: 0 });
 
@@ -417,7 +417,7 @@ describe('an imported list', () => {
 
 test('an export names undelivered events, and only its owner can read it, also if the file existed', async () => {
   const { deliveries } = subscriptions;
-  const shipping = consumers.get('shipping')!;
+  const shipping = configs.get('shipping')!;
   await deliveries.create(shipping);
   for (const n of [1, 2, 3]) await to.post(`{"content":${n}}`);
   deliveries.add(...(await itemsOf(to)));

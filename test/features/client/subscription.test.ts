@@ -18,8 +18,10 @@ const dir = temporaryFolder('once');
 const deliveries = new MemoryDeliveries();
 beforeEach(() => deliveries.reset());
 const file = { subscriptions: { shop: { from: 'beginning', retryAfter: ['1s'], parkAfter: 3 } } };
-const consumers = readSubscriptions(JSON.stringify(file));
-const service = await sharedTestApp({ subscriptions: { consumers: () => consumers, deliveries, pushMark: null } });
+const configs = readSubscriptions(JSON.stringify(file));
+const service = await sharedTestApp({
+  subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: null },
+});
 await service.app.listen({ host: '127.0.0.1', port: 0 });
 const baseUrl = urlOf(service.app);
 const client = new ItemsClient({ baseUrl, retry: { baseMs: 0 } });
@@ -175,7 +177,7 @@ test('an item is sent again whether it is finished, parked or waits, and each sa
 
 test('items resend fails for an item that a worker has', async () => {
   const { id } = deliveries.save('1');
-  await deliveries.take(consumers.get('shop')!, { max: 1, leaseMs: 60_000, waitMs: 0 });
+  await deliveries.take(configs.get('shop')!, { max: 1, leaseMs: 60_000, waitMs: 0 });
   expect(await runTo(5, ['resend', 'shop', id])).toMatch(/was not sent again/);
 });
 

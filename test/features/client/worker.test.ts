@@ -17,8 +17,10 @@ const names = Array.from({ length: 50 }, (_, n) => `shop-${n}`);
 const file = {
   subscriptions: Object.fromEntries(names.map((name) => [name, { from: 'beginning', leaseSeconds: 600 }])),
 };
-const consumers = readSubscriptions(JSON.stringify(file));
-const service = await sharedTestApp({ subscriptions: { consumers: () => consumers, deliveries, pushMark: null } });
+const configs = readSubscriptions(JSON.stringify(file));
+const service = await sharedTestApp({
+  subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: null },
+});
 await service.app.listen({ host: '127.0.0.1', port: 0 });
 
 const sent: Body[] = [];

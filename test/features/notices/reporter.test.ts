@@ -13,13 +13,13 @@ import { useFakeTime } from '../../support/fake-time.ts';
 const PARKED = problem('items-parked', 'crm', '/console/subscriptions/crm', 'Parked.');
 const OPS = { ops: { space: '_service' } };
 const minutes = (count: number) => vi.advanceTimersByTimeAsync(count * 60_000);
-const consumersOf = (subscriptions: object) => readSubscriptions(JSON.stringify({ subscriptions }));
+const configsOf = (subscriptions: object) => readSubscriptions(JSON.stringify({ subscriptions }));
 
 beforeEach(useFakeTime);
 
 /** Every reporter gets the turn. `fault` decides about each call: it fails before or after its effect. */
 function world(subscriptions: object = OPS) {
-  const consumers = consumersOf(subscriptions);
+  const configs = configsOf(subscriptions);
   const state = {
     problems: [PARKED],
     stored: { version: 0, text: '' },
@@ -46,7 +46,7 @@ function world(subscriptions: object = OPS) {
           ),
         exclude: () => call('exclude', () => {}),
       },
-      consumers: () => consumers,
+      subscriptionConfigs: () => configs,
       look: () =>
         call('look', () => ({
           problems: state.problems,
@@ -171,7 +171,7 @@ test.each([
   [{ space: '_service', push: { url: 'https://a.example', as: 'original' } }, 'no original request'],
   [{ space: '_other' }, 'begin with a letter or digit'],
 ])('the subscription %j is a mistake', (ops, message) => {
-  expect(() => consumersOf({ ops })).toThrow(message);
+  expect(() => configsOf({ ops })).toThrow(message);
 });
 
 test('a pause with an end mutes notices, and only what is still open is reported afterwards', async () => {

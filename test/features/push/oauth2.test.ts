@@ -29,9 +29,9 @@ async function ask(receiver: Receiver) {
 
 test('after a 401 the item is sent with a new token, and the history shows neither token', async () => {
   const deliveries = new MemoryDeliveries();
-  const consumers = readSubscriptions('{"subscriptions":{"erp":{"from":"beginning"}}}');
+  const configs = readSubscriptions('{"subscriptions":{"erp":{"from":"beginning"}}}');
   await using service = await createTestApp({
-    subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
+    subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: null },
   });
   const settled: string[] = [];
   service.app.server.on('request', (request) => request.on('data', (chunk) => settled.push(String(chunk))));
@@ -53,7 +53,12 @@ test('after a 401 the item is sent with a new token, and the history shows neith
 test('processes share a token through an instance, which cannot read it', async () => {
   const swapToken = vi.fn<SwapToken>(localTokenSlots());
   await using service = await createTestApp({
-    subscriptions: { consumers: () => new Map(), deliveries: new MemoryDeliveries(), pushMark: null, swapToken },
+    subscriptions: {
+      subscriptionConfigs: () => new Map(),
+      deliveries: new MemoryDeliveries(),
+      pushMark: null,
+      swapToken,
+    },
   });
   await service.app.listen({ host: '127.0.0.1', port: 0 });
   const channels = new ServiceChannels(urlOf(service.app), undefined);

@@ -43,7 +43,7 @@ function start(answer: (content: string) => Answer, more = {}) {
   const subscriptions = {
     shop: { from: 'beginning', push: { url: 'https://shop.test', secretFile: 'a.secret' }, ...more },
   };
-  const consumer = readSubscriptions(JSON.stringify({ subscriptions })).get('shop')!;
+  const subscription = readSubscriptions(JSON.stringify({ subscriptions })).get('shop')!;
   const deliveries = new MemoryDeliveries();
   const dispatcher = new Dispatcher({ deliveries, nowMs: () => deliveries.nowMs, random: () => 0 });
   const receiver = { answer, requests: [] as string[] };
@@ -53,10 +53,10 @@ function start(answer: (content: string) => Answer, more = {}) {
   });
   onTestFinished(() => sent.mockRestore());
   const send: Channel['send'] = async (action, body: Body, { signal }) => {
-    await dispatcher.report(consumer, reportsIn(body));
+    await dispatcher.report(subscription, reportsIn(body));
     if (action === 'settle') return { results: [] };
     signal?.throwIfAborted();
-    const taken = await dispatcher.take(consumer, {
+    const taken = await dispatcher.take(subscription, {
       max: body.max ?? 1,
       maxRetries: body.maxRetries,
       leaseMs: 30_000,
@@ -103,7 +103,7 @@ function start(answer: (content: string) => Answer, more = {}) {
     save: (...contents: string[]) => contents.map((content) => deliveries.save(content)),
     state: () => deliveries.state('shop'),
     slowness: async () =>
-      problemsOfSubscription(countsOf((await deliveries.state('shop'))!, consumer)).find(
+      problemsOfSubscription(countsOf((await deliveries.state('shop'))!, subscription)).find(
         ({ kind }) => kind === 'subscription-slow',
       )?.text,
     restart: async () => {

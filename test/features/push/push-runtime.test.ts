@@ -57,10 +57,10 @@ const names = [
 // Leases never end here, so that of a replaced worker must not use up the places.
 const entry = to('https://receiver.test', 'a.secret', { concurrency: 100 });
 const file = { subscriptions: Object.fromEntries(names.map((name) => [name, entry])) };
-const consumers = readSubscriptions(JSON.stringify(file));
+const configs = readSubscriptions(JSON.stringify(file));
 const deliveries = new MemoryDeliveries();
 const service = await sharedTestApp({
-  subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
+  subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: null },
   keys: {
     areRequired: () => true,
     callerOf: (header) => (isPushKey(header, PUSH_KEY) ? PUSH_CALLER : null),

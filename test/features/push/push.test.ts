@@ -16,10 +16,10 @@ const entry = { push, from: 'beginning', retryAfter: ['1s'], parkAfter: 5 };
 const names = Array.from({ length: 50 }, (_, n) => `erp-${n}`);
 let name = '';
 const file = { subscriptions: Object.fromEntries(names.map((one) => [one, entry])) };
-const consumers = readSubscriptions(JSON.stringify(file));
+const configs = readSubscriptions(JSON.stringify(file));
 const deliveries = new MemoryDeliveries();
 const service = await sharedTestApp({
-  subscriptions: { consumers: () => consumers, deliveries, pushMark: 'own' },
+  subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: 'own' },
   keys: { areRequired: () => false, callerOf: () => PUSH_CALLER, isStillValid: () => true },
 });
 await service.app.listen({ host: '127.0.0.1', port: 0 });

@@ -10,7 +10,7 @@ import {
   tokenEndMs,
 } from '../../../src/features/notices/credential-expiry.ts';
 import { watchExpiries } from '../../../src/app/watch-expiries.ts';
-import { consumerOf } from '../../../src/features/setup/definition.ts';
+import { subscriptionOf } from '../../../src/features/setup/definition.ts';
 import type { OpenEntry } from '../../../src/features/setup/open-entry.ts';
 import { NO_SECRETS } from '../../../src/features/setup/stored-entry.ts';
 import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
@@ -39,14 +39,14 @@ test('all that expires within two weeks is a problem, whatever else cannot be re
     headerFiles: { a: 'token', b: 'missing' },
   };
   const secrets = { ...NO_SECRETS, authorization };
-  const consumer = consumerOf('crm', { push: plain }, secrets);
+  const subscription = subscriptionOf('crm', { push: plain }, secrets);
   const watch = watchExpiries(
     { TLS: dir, REDIS_TLS_CA: soon, SUBSCRIPTIONS_FILE: join(dir, 'subscriptions.json') },
     {
       keys: () => [keyOf('k1', 'acme', Date.now() + DAY_MS)],
-      consumers: () =>
-        new Map([...readSubscriptions(JSON.stringify({ subscriptions: { erp: { push } } })), ['crm', consumer]]),
-      known: { find: () => ({ consumer, secrets }) as OpenEntry },
+      subscriptionConfigs: () =>
+        new Map([...readSubscriptions(JSON.stringify({ subscriptions: { erp: { push } } })), ['crm', subscription]]),
+      known: { find: () => ({ subscription, secrets }) as OpenEntry },
     },
   );
   onTestFinished(watch.stop);

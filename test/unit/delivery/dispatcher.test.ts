@@ -9,8 +9,8 @@ import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 test('an instance whose first pull met a store that was down delivers once it is back', async () => {
   const deliveries = new MemoryDeliveries();
   const dispatcher = new Dispatcher({ deliveries, nowMs: Date.now, random: Math.random });
-  const consumer = readSubscriptions('{"subscriptions":{"shop":{"from":"beginning"}}}').get('shop')!;
-  const take = () => dispatcher.take(consumer, { max: 1, leaseMs: 1_000, waitMs: 0 });
+  const subscription = readSubscriptions('{"subscriptions":{"shop":{"from":"beginning"}}}').get('shop')!;
+  const take = () => dispatcher.take(subscription, { max: 1, leaseMs: 1_000, waitMs: 0 });
   const item = deliveries.save('1');
   deliveries.isDown = true;
   await expect(take()).rejects.toThrow('the store is down');
@@ -22,13 +22,13 @@ test('an instance whose first pull met a store that was down delivers once it is
 async function afterTaking(count: number) {
   const deliveries = new MemoryDeliveries();
   const ended: EndedAttempt[] = [];
-  const onReported = (_consumer: unknown, some: readonly EndedAttempt[]) => void ended.push(...some);
+  const onReported = (_subscription: unknown, some: readonly EndedAttempt[]) => void ended.push(...some);
   const dispatcher = new Dispatcher({ deliveries, onReported, nowMs: () => deliveries.nowMs, random: () => 0 });
-  const consumer = readSubscriptions('{"subscriptions":{"shop":{"from":"beginning","parkAfter":2}}}').get('shop')!;
-  const take = (waitMs = 0) => dispatcher.take(consumer, { max: count, leaseMs: 1_000, waitMs });
+  const subscription = readSubscriptions('{"subscriptions":{"shop":{"from":"beginning","parkAfter":2}}}').get('shop')!;
+  const take = (waitMs = 0) => dispatcher.take(subscription, { max: count, leaseMs: 1_000, waitMs });
   for (let n = 0; n < count; n++) deliveries.save(`${n}`);
   const receipts = (await take()).map(({ receipt }) => receipt);
-  return { deliveries, take, receipts, ended, report: dispatcher.report.bind(dispatcher, consumer) };
+  return { deliveries, take, receipts, ended, report: dispatcher.report.bind(dispatcher, subscription) };
 }
 
 test('an attempt ends with each report, except a longer lease and a release without a reason', async () => {
@@ -105,8 +105,8 @@ test('a pull parks an item whose workers never respond, with the attempts that w
 test('a pull that parks such an item hands out the others that it has taken', async () => {
   const deliveries = new MemoryDeliveries();
   const dispatcher = new Dispatcher({ deliveries, nowMs: () => deliveries.nowMs, random: () => 0 });
-  const consumer = readSubscriptions('{"subscriptions":{"shop":{"from":"beginning","parkAfter":1}}}').get('shop')!;
-  const take = () => dispatcher.take(consumer, { max: 2, leaseMs: 1_000, waitMs: 0 });
+  const subscription = readSubscriptions('{"subscriptions":{"shop":{"from":"beginning","parkAfter":1}}}').get('shop')!;
+  const take = () => dispatcher.take(subscription, { max: 2, leaseMs: 1_000, waitMs: 0 });
   deliveries.save('silent');
   await take();
   deliveries.nowMs += 2_000;
@@ -154,14 +154,14 @@ test('the store gets the times of a report, or else those of the subscription fo
   const deliveries = new MemoryDeliveries();
   const dispatcher = new Dispatcher({ deliveries, nowMs: () => deliveries.nowMs, random: () => 1 });
   const shop = { from: 'beginning', leaseSeconds: 7, retryAfter: ['1s', '10s'] };
-  const consumer = readSubscriptions(JSON.stringify({ subscriptions: { shop } })).get('shop')!;
-  const take = () => dispatcher.take(consumer, { max: 1, leaseMs: 1_000, waitMs: 0 });
+  const subscription = readSubscriptions(JSON.stringify({ subscriptions: { shop } })).get('shop')!;
+  const take = () => dispatcher.take(subscription, { max: 1, leaseMs: 1_000, waitMs: 0 });
   deliveries.save('1');
   await take();
   deliveries.nowMs += 2_000;
   const { receipt } = (await take())[0]!;
   using settle = vi.spyOn(deliveries, 'settle');
-  await dispatcher.report(consumer, [
+  await dispatcher.report(subscription, [
     { receipt, verdict: 'extend' },
     { receipt, verdict: 'extend', leaseMs: 500 },
     { receipt, verdict: 'retry', reason: 'down' },

@@ -9,11 +9,11 @@ import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 const DAY_MS = 86_400_000;
 
 async function problemsWith(figures: Partial<SubscriptionState>, entry = {}, retentionDays = 30) {
-  const consumer = readSubscriptions(JSON.stringify({ subscriptions: { crm: entry } })).get('crm')!;
+  const subscription = readSubscriptions(JSON.stringify({ subscriptions: { crm: entry } })).get('crm')!;
   const deliveries = new MemoryDeliveries();
-  await deliveries.halt(consumer, '');
+  await deliveries.halt(subscription, '');
   const state = { ...(await deliveries.state('crm'))!, ...figures };
-  return problemsOfSubscription(countsOf(state, consumer, retentionDays * DAY_MS));
+  return problemsOfSubscription(countsOf(state, subscription, retentionDays * DAY_MS));
 }
 
 test.each([

@@ -304,10 +304,10 @@ describe('a warning', () => {
     useFakeTime();
     const list = vi.fn<ItemStore['list']>(async () => ({ items: [ORDER], next: null }));
     const all = new SubscriptionWarnings({ store: { list }, senders: () => [] });
-    const consumer = subscriptionWith({ orderKey: '/missing' });
-    const first = await all.of(consumer);
+    const subscription = subscriptionWith({ orderKey: '/missing' });
+    const first = await all.of(subscription);
     vi.advanceTimersByTime(1_000);
-    expect(await all.of(consumer)).toBe(first);
+    expect(await all.of(subscription)).toBe(first);
   });
 
   test('is about the newest items of its own space', async () => {

@@ -43,9 +43,11 @@ test.each([
   ['demo', { ...EXAMPLES.subscriptions, sources: ['stripe'] }, ['subscription-behind']],
   ['demo', {}, ['subscription-behind']],
 ])('only the example of npm run up may be behind: %s with %j has the problems %j', (name, entry, kinds) => {
-  const consumer = readSubscriptions(JSON.stringify({ subscriptions: { [name]: entry } })).get(name);
+  const subscription = readSubscriptions(JSON.stringify({ subscriptions: { [name]: entry } })).get(name);
   const state = { ...BEHIND, name, oldestUnfinishedMs: 0, halt: null, lastFailure: null, parked: 0, missed: 0 };
-  expect(problemsOfSubscription(countsOf(state as SubscriptionState, consumer)).map(({ kind }) => kind)).toEqual(kinds);
+  expect(problemsOfSubscription(countsOf(state as SubscriptionState, subscription)).map(({ kind }) => kind)).toEqual(
+    kinds,
+  );
 });
 
 const BURSTS = { orderKey: '/id', outdated: JSON.parse('{"version":"/v","then":"skip"}') as object };
@@ -57,22 +59,22 @@ test.each([
   [{ delay: '2h', ...BURSTS }, 3.9, 0, 'delay'],
   [{ delay: '2h', ...BURSTS }, 5, 1, null],
 ])('with %j, an item of %d hours is %d behind, and the limit is %s', (entry, hours, behindHours, limit) => {
-  const consumer = readSubscriptions(JSON.stringify({ subscriptions: { shop: entry } })).get('shop');
+  const subscription = readSubscriptions(JSON.stringify({ subscriptions: { shop: entry } })).get('shop');
   const oldestUnfinishedMs = Date.now() - hours * HOUR_MS;
   const state = { ...BEHIND, oldestUnfinishedMs, halt: null, lastFailure: null } as SubscriptionState;
-  expect(countsOf(state, consumer).behindSeconds / 3_600).toBeCloseTo(behindHours, 1);
-  expect(limitOf(consumer, state)).toBe(limit);
+  expect(countsOf(state, subscription).behindSeconds / 3_600).toBeCloseTo(behindHours, 1);
+  expect(limitOf(subscription, state)).toBe(limit);
 });
 
 test.each([
   [3, []],
   [0, ['items-failing']],
 ])('items that wait for the end of a burst have, %i hours after a failure, the problems %j', (hours, kinds) => {
-  const consumer = readSubscriptions(JSON.stringify({ subscriptions: { shop: { delay: '2h', ...BURSTS } } }));
+  const subscription = readSubscriptions(JSON.stringify({ subscriptions: { shop: { delay: '2h', ...BURSTS } } }));
   const nowMs = Date.now();
   const times = { oldestUnfinishedMs: nowMs - 3 * HOUR_MS, lastFailure: { atMs: nowMs - hours * HOUR_MS } };
   const state = { ...BEHIND, ...times, waiting: 1, halt: null } as SubscriptionState;
-  expect(problemsOfSubscription(countsOf(state, consumer.get('shop'))).map(({ kind }) => kind)).toEqual(kinds);
+  expect(problemsOfSubscription(countsOf(state, subscription.get('shop'))).map(({ kind }) => kind)).toEqual(kinds);
 });
 
 test.each([
@@ -98,7 +100,7 @@ test.each([
   [{ oldestUnfinishedMs: 0 }, /old\. Check that its handler runs/],
 ])('the first problem of a push with %j is %s', (facts, text) => {
   const shop = { push: { url: 'https://a.example', as: 'original', timeoutSeconds: 30, perMinute: 6 } };
-  const consumer = readSubscriptions(JSON.stringify({ subscriptions: { shop } })).get('shop');
+  const subscription = readSubscriptions(JSON.stringify({ subscriptions: { shop } })).get('shop');
   const calm = {
     name: 'shop',
     halt: null,
@@ -107,5 +109,7 @@ test.each([
     timeouts: { own: 0, ofProxy: 0 },
   };
   const state = { ...BEHIND, ...calm, receiver: { ageMs: 0, problem: '' }, ...facts } as SubscriptionState;
-  expect(problemsOfSubscription(countsOf(state, consumer))[0]?.text.replace('Subscription shop: ', '')).toMatch(text);
+  expect(problemsOfSubscription(countsOf(state, subscription))[0]?.text.replace('Subscription shop: ', '')).toMatch(
+    text,
+  );
 });

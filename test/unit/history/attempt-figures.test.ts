@@ -14,7 +14,7 @@ import { readSubscriptions } from '../../../src/features/delivery/subscription-f
 import { NO_EVIDENCE } from '../../support/no-evidence.ts';
 
 const push = { url: 'https://crm.example/hooks', secretFile: 'crm.secret', timeoutSeconds: 15 };
-const consumers = readSubscriptions(JSON.stringify({ subscriptions: { crm: { push }, pulled: {} } }));
+const configs = readSubscriptions(JSON.stringify({ subscriptions: { crm: { push }, pulled: {} } }));
 
 type Attempt = {
   readonly durationMs?: number;
@@ -34,7 +34,7 @@ async function stepOf(attempts: readonly Attempt[], name = 'crm'): Promise<Point
   const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
   attempts.forEach(({ error = null, result, ...details }, n) => {
     const attempt = { position: { ms: n, seq: 0, partition: 0 }, receipt: 'receipt', attemptNumber: 1, error, details };
-    countAttempts(recorder, consumers.get(name)!, [
+    countAttempts(recorder, configs.get(name)!, [
       { ...attempt, result: result ?? (error === null ? 'delivered' : 'failed') },
     ]);
   });
@@ -142,7 +142,7 @@ describe('the problems of a subscription', () => {
         }),
       );
     const read = (range: string) => (range === 'hour' ? pointsOf(60, 1) : pointsOf(96, 15));
-    const trouble = await troubleOf(consumers.get(name)!, { done: 1, lastFailure: null }, read);
+    const trouble = await troubleOf(configs.get(name)!, { done: 1, lastFailure: null }, read);
     return problemsOfSubscription({ ...IDLE, ...trouble, ...more });
   }
   const aTenth = (count: number): Attempt[] => times(count, failed(422), ...times(9, ok()));

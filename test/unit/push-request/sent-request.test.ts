@@ -11,7 +11,7 @@ import { HIDDEN } from '../../../src/features/push-request/written-secrets.ts';
 import { withoutCredentials } from '../../../src/push/withhold.ts';
 import { atOnce } from '../../../src/lib/slices.ts';
 import { requestDigestOf } from '../../../src/features/delivery/request-digest.ts';
-import { type Consumer, readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
+import { type SubscriptionConfig, readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { itemWith } from '../../support/own-body.ts';
 import { receiverOf } from '../../support/push.ts';
 import { HOST, NAMES, NOW_MS, requestTo, senderSources, sentBy } from '../../support/senders.ts';
@@ -32,8 +32,8 @@ const ORDER = pulled(itemWith({ order: 'A 1/2', name: 'Zoë' }));
 
 function shown(given: object, attempt: Partial<PastAttempt> = {}, more: object = {}): SentRequest {
   const subscriptions = { a: { ...more, push: { secretFile: 'a.secret', ...given } } };
-  const consumer = readSubscriptions(JSON.stringify({ subscriptions })).get('a') as Consumer;
-  const steps = sentRequestOf(consumer, consumer.push as NonNullable<Consumer['push']>, {
+  const subscription = readSubscriptions(JSON.stringify({ subscriptions })).get('a') as SubscriptionConfig;
+  const steps = sentRequestOf(subscription, subscription.push as NonNullable<SubscriptionConfig['push']>, {
     item: ORDER,
     startedMs: NOW_MS,
     digest: null,

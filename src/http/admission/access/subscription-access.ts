@@ -4,7 +4,7 @@ import { mayUse, PUSH_CALLER } from '../../../features/auth/keyring.ts';
 import { seriesOf } from '../../../features/history/attempts.ts';
 import type { Series } from '../../../features/history/store.ts';
 import { SERVICE_SPACE } from '../../../model/space.ts';
-import type { Consumer } from '../../../features/delivery/subscription-file.ts';
+import type { SubscriptionConfig } from '../../../features/delivery/subscription-file.ts';
 import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
 import { isOperator, spaceIn } from './authentication.ts';
 import { ProblemError } from '../../server/response/problems.ts';
@@ -28,14 +28,14 @@ function isVisible(request: FastifyRequest, name: string, space = ''): boolean {
  */
 export async function visibleNames(
   request: FastifyRequest,
-  { consumers, deliveries }: SubscriptionDeps,
+  { subscriptionConfigs, deliveries }: SubscriptionDeps,
 ): Promise<ReadonlySet<string>> {
-  const inFile = [...consumers()].map(([name, { space = '' }]) => [name, space] as const);
+  const inFile = [...subscriptionConfigs()].map(([name, { space = '' }]) => [name, space] as const);
   const spaces = new Map([...inFile, ...(await deliveries.spaces())]);
   return new Set([...spaces.keys()].filter((name) => isVisible(request, name, spaces.get(name))).toSorted());
 }
 
-/** The name of a subscription that is in the file or was. Throws like `consumerOf`. */
+/** The name of a subscription that is in the file or was. Throws like `subscriptionOf`. */
 export async function knownName(request: FastifyRequest, deps: SubscriptionDeps): Promise<string> {
   const name = nameIn(request);
   if ((await visibleNames(request, deps)).has(name)) return name;
@@ -43,15 +43,21 @@ export async function knownName(request: FastifyRequest, deps: SubscriptionDeps)
 }
 
 /** The subscription in the file. Throws `not-found` if there is none, or if the API key may not use it. */
-export function consumerOf(request: FastifyRequest, { consumers }: SubscriptionDeps, name = nameIn(request)): Consumer {
-  const consumer = consumers().get(name);
-  if (consumer === undefined || !isVisible(request, consumer.name, consumer.space)) throw noSubscription();
-  return consumer;
+export function subscriptionOf(
+  request: FastifyRequest,
+  { subscriptionConfigs }: SubscriptionDeps,
+  name = nameIn(request),
+): SubscriptionConfig {
+  const subscription = subscriptionConfigs().get(name);
+  if (subscription === undefined || !isVisible(request, subscription.name, subscription.space)) throw noSubscription();
+  return subscription;
 }
 
 /** Its counts in the space of the API key, whatever space the file names now. */
-export const seriesFor = (request: FastifyRequest, { name, space }: Pick<Consumer, 'name' | 'space'>): Series =>
-  seriesOf({ name, space: space === SERVICE_SPACE ? SERVICE_SPACE : spaceIn(request) });
+export const seriesFor = (
+  request: FastifyRequest,
+  { name, space }: Pick<SubscriptionConfig, 'name' | 'space'>,
+): Series => seriesOf({ name, space: space === SERVICE_SPACE ? SERVICE_SPACE : spaceIn(request) });
 
 /** The name in the URL. */
 export const nameIn = ({ params }: FastifyRequest): string => (params as { readonly name: string }).name;

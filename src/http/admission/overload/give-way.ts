@@ -2,7 +2,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { MAX_GIVE_WAY_MS } from '../../../features/history/busy.ts';
 import { SERVICE_SPACE } from '../../../model/space.ts';
-import type { Consumer } from '../../../features/delivery/subscription-file.ts';
+import type { SubscriptionConfig } from '../../../features/delivery/subscription-file.ts';
 import type { Turns } from './turns.ts';
 
 /** Pushes do not stop, so those of a quiet source are hardly late. */
@@ -10,7 +10,7 @@ const PAUSE_MS = 1_000;
 
 /** The pause before a pull takes items, or null. Notices never wait, because they report the overload. */
 export const giveWay = (
-  { push, space }: Pick<Consumer, 'push' | 'space'>,
+  { push, space }: Pick<SubscriptionConfig, 'push' | 'space'>,
   { busyMs }: Pick<Turns, 'busyMs'>,
 ): Promise<void> | null =>
   busyMs === null || busyMs > MAX_GIVE_WAY_MS || push === undefined || space === SERVICE_SPACE

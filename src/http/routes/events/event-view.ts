@@ -22,11 +22,11 @@ export async function subscriptionsFor(
   { subscriptions, evidence }: Pick<EventRouteDeps, 'subscriptions' | 'evidence'>,
 ): Promise<VisibleSubscriptions | null> {
   if (subscriptions === null) return null;
-  const { consumers, deliveries } = subscriptions;
+  const { subscriptionConfigs, deliveries } = subscriptions;
   // Whoever has no subscription pays no call to Redis for them.
-  if (consumers().size === 0) return null;
+  if (subscriptionConfigs().size === 0) return null;
   const names = [...(await visibleNames(request, subscriptions))];
-  return { names, inFile: consumers(), deliveries, lastAttempts: lastAttemptsIn(evidence.store) };
+  return { names, inFile: subscriptionConfigs(), deliveries, lastAttempts: lastAttemptsIn(evidence.store) };
 }
 
 const msOf = (time: string | undefined) => (time === undefined ? undefined : Math.max(0, Date.parse(time)));

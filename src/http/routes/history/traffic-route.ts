@@ -43,7 +43,9 @@ export function trafficRoute(app: FastifyInstance, deps: HistoryRouteDeps): void
         : null,
       Promise.all(posting.map(({ name }) => read(nameIn(name), seriesOfClient(name)))),
       Promise.all(visibleSources(request, deps).map((source) => read(source.name, seriesOf(source)))),
-      Promise.all(names.map((name) => read(name, seriesFor(request, known?.consumers().get(name) ?? { name })))),
+      Promise.all(
+        names.map((name) => read(name, seriesFor(request, known?.subscriptionConfigs().get(name) ?? { name }))),
+      ),
     ]);
     return sendFresh<typeof schemas.totals>(reply, {
       stepSeconds: stepMs / 1_000,

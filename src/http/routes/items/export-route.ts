@@ -83,7 +83,7 @@ export function exportRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
 async function undeliveredFor(request: FastifyRequest, hasAllSpaces: boolean, { subscriptions }: ItemRouteDeps) {
   if (subscriptions === null) return [];
   const visible = await visibleNames(request, subscriptions);
-  const meant = [...subscriptions.consumers().values()].filter(
+  const meant = [...subscriptions.subscriptionConfigs().values()].filter(
     ({ name, space }) => space !== SERVICE_SPACE && (hasAllSpaces || visible.has(name)),
   );
   const states = await Promise.all(meant.map(({ name }) => subscriptions.deliveries.state(name)));

@@ -159,7 +159,7 @@ function* reportOn(
     ...(typeHeader !== undefined && item.original?.headers[typeHeader] === undefined && { lacksHeader: typeHeader }),
   };
   if (!seesSubscriptions(request)) return report;
-  const all = [...(deps.subscriptions?.consumers().values() ?? [])];
+  const all = [...(deps.subscriptions?.subscriptionConfigs().values() ?? [])];
   const ofSource = item.details.noDelivery ? [] : all.filter((one) => passesFilter({ ...one, where: [] }, item));
   const [subscriptions, filteredBy]: [string[], string[]] = [[], []];
   for (const { name, where = [] } of ofSource) {

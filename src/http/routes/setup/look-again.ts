@@ -23,7 +23,8 @@ export function lookAgainForNames(app: FastifyInstance, { setup, sources, subscr
   const needsLook = ({ params, routeOptions: { url = '' } }: FastifyRequest): boolean => {
     const { source, name } = params as { readonly source?: string; readonly name?: string };
     if (source !== undefined) return sources.get(source)?.lacksSecret !== undefined || !sources.get(source);
-    if (name !== undefined) return url.startsWith('/v1/subscriptions/') && !subscriptions?.consumers().has(name);
+    if (name !== undefined)
+      return url.startsWith('/v1/subscriptions/') && !subscriptions?.subscriptionConfigs().has(name);
     return url === '/v1/sources' || url === '/v1/subscriptions';
   };
   const look = callbackify(async (request: FastifyRequest, reply: FastifyReply): Promise<void> => {

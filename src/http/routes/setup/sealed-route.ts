@@ -62,8 +62,11 @@ export function sealedRoute(app: FastifyInstance, deps: SetupRouteDeps): void {
     const { version, records } = sealedOf(setup);
     if (version === known) return sendFresh<typeof schemas.sealed>(reply, { version, records: null });
     // The first report of a push worker would be lost on a subscription that the store has not begun yet.
-    const pushed = [...(deps.subscriptions?.consumers().values() ?? [])].filter(({ push }) => push !== undefined);
-    if (isActive()) await Promise.all(pushed.map(async (consumer) => deps.subscriptions?.deliveries.create(consumer)));
+    const pushed = [...(deps.subscriptions?.subscriptionConfigs().values() ?? [])].filter(
+      ({ push }) => push !== undefined,
+    );
+    if (isActive())
+      await Promise.all(pushed.map(async (subscription) => deps.subscriptions?.deliveries.create(subscription)));
     return sendFresh<typeof schemas.sealed>(reply, { version, records });
   });
 }

@@ -7,7 +7,7 @@ import { comparePositions, formatItemId, type ItemPosition, parseItemId } from '
 import { nameIn } from '../../../model/space.ts';
 import type { ResendOptions } from '../../../features/delivery/item-delivery.ts';
 import { wants } from '../../../features/delivery/selection.ts';
-import type { Consumer } from '../../../features/delivery/subscription-file.ts';
+import type { SubscriptionConfig } from '../../../features/delivery/subscription-file.ts';
 import { waitAtMost } from '../../../lib/timeout.ts';
 import { audit } from '../../admission/access/audit.ts';
 import { findInSpace } from '../../admission/access/authentication.ts';
@@ -20,7 +20,7 @@ import { ProblemError } from '../../server/response/problems.ts';
 import { continueAfterGone } from '../../../features/delivery/continue-after-gone.ts';
 import { rejectSkipping } from './reject-skipping.ts';
 import { replaySpan } from './replay-span.ts';
-import { consumerOf, knownName } from '../../admission/access/subscription-access.ts';
+import { subscriptionOf, knownName } from '../../admission/access/subscription-access.ts';
 import { readBody } from '../../server/request/json-body.ts';
 import { idsBody, readPause, resendBody, retryBody, seekBody } from './subscription-bodies.ts';
 import { type StateDeps, stateOf } from './subscription-states.ts';
@@ -31,7 +31,7 @@ const SUCCESSES: Readonly<Record<Action, string>> = { resend: 'resent', park: 'p
 const NOTE_WAIT_MS = 500;
 
 export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
-  const { deliveries, consumers, store } = deps;
+  const { deliveries, subscriptionConfigs, store } = deps;
   const options = {
     config,
     preHandler: async (request: FastifyRequest) => rejectOtherWebsites(request, deps.corsOrigins),
@@ -43,9 +43,9 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
     request: FastifyRequest,
     action: Action,
     ids: readonly ItemPosition[],
-    act: (consumer: Consumer, position: ItemPosition, acting: Acting) => Promise<Outcome>,
+    act: (subscription: SubscriptionConfig, position: ItemPosition, acting: Acting) => Promise<Outcome>,
   ) => {
-    const consumer = consumerOf(request, deps);
+    const subscription = subscriptionOf(request, deps);
     const acting = await actingFor(request);
     const positions = new Map(ids.map((one) => [formatItemId(one), one]));
     const oldestFirst = [...positions.values()].toSorted(comparePositions);
@@ -53,7 +53,7 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
     // Dropping the oldest first would let the next one with its order key be delivered.
     for (const position of action === 'drop' ? oldestFirst.toReversed() : oldestFirst) {
       acting.audit(action, [position]);
-      const outcome = await act(consumer, position, acting);
+      const outcome = await act(subscription, position, acting);
       if (outcome === SUCCESSES[action]) acting.note(action, [position]);
       outcomes.set(position, outcome);
     }
@@ -68,16 +68,16 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
       const unlessResentSinceMs = since === undefined ? undefined : Date.parse(since);
       // The client sends a long list in several requests with one Idempotency-Key.
       const batch = wanted.ids.length > 1 ? (idempotencyKeyOf(request.headers) ?? randomUUID()) : undefined;
-      const results = await actOnEach(request, 'resend', wanted.ids, (consumer, position, acting) =>
-        deliveries.resend(consumer, position, { ...acting.once(wanted), keepOrder, batch, unlessResentSinceMs }),
+      const results = await actOnEach(request, 'resend', wanted.ids, (subscription, position, acting) =>
+        deliveries.resend(subscription, position, { ...acting.once(wanted), keepOrder, batch, unlessResentSinceMs }),
       );
-      await continueAfterGone(consumerOf(request, deps).name, deps);
+      await continueAfterGone(subscriptionOf(request, deps).name, deps);
       return sendFresh<typeof schemas.resent>(reply, {
         resent: results.filter(({ outcome }) => outcome === 'resent').length,
         results,
       });
     }
-    const { name } = consumerOf(request, deps);
+    const { name } = subscriptionOf(request, deps);
     const acting = await actingFor(request);
     if ('all' in wanted) {
       acting.audit('resend');
@@ -97,11 +97,11 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
 
   for (const action of ['park', 'drop'] as const) {
     app.post(`/v1/subscriptions/:name/${action}`, options, async (request, reply) => {
-      const act = async (consumer: Consumer, position: ItemPosition) => {
+      const act = async (subscription: SubscriptionConfig, position: ItemPosition) => {
         const item = await findInSpace(request, store, position);
         if (item === null) return 'not-found';
-        if (action === 'park') return deliveries.park(consumer, position);
-        return deliveries.drop(consumer.name, position, !('contentExpired' in item) && wants(consumer, item));
+        if (action === 'park') return deliveries.park(subscription, position);
+        return deliveries.drop(subscription.name, position, !('contentExpired' in item) && wants(subscription, item));
       };
       return sendFresh<typeof schemas.setAsideResults>(reply, {
         results: await actOnEach(request, action, (await readBody(idsBody, request.body)).ids, act),
@@ -151,7 +151,7 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
       acting.mark('skipped');
     } else {
       const span = { sinceMs: typeof to === 'string' ? 0 : to.timeMs, endMs: Date.parse(until) };
-      const { matching, untilMs } = await replaySpan(consumerOf(request, deps), span, deps, isWanted);
+      const { matching, untilMs } = await replaySpan(subscriptionOf(request, deps), span, deps, isWanted);
       if (matching > 0) acting.mark('retried');
       replay = { replayed: matching, replayedUntil: timeOf(untilMs) };
     }
@@ -163,11 +163,11 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
   });
 
   app.post('/v1/subscriptions/:name/pause', options, async (request, reply) => {
-    const consumer = consumerOf(request, deps);
+    const subscription = subscriptionOf(request, deps);
     const end = await readPause(request.body);
     const acting = await actingFor(request);
     acting.audit('pause');
-    await deliveries.halt(consumer, nameIn(request.caller?.client ?? ''), end);
+    await deliveries.halt(subscription, nameIn(request.caller?.client ?? ''), end);
     return sendFresh<typeof schemas.state>(reply, await stateOf(request, deps, acting.subscription));
   });
 
@@ -196,7 +196,7 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
   app.delete('/v1/subscriptions/:name', options, async (request, reply) => {
     const acting = await actingFor(request);
     acting.audit('delete');
-    if (consumers().has(acting.subscription))
+    if (subscriptionConfigs().has(acting.subscription))
       throw new ProblemError('subscription-in-use', 'remove it from the subscriptions file first');
     await deliveries.remove(acting.subscription);
     return reply.code(204).send();

@@ -8,7 +8,7 @@ import { ProblemError } from '../../server/response/problems.ts';
 import { shownItem } from '../../../features/sources/shown-item.ts';
 import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
 import { isOfPushWorker } from './pulled-original.ts';
-import { consumerOf } from '../../admission/access/subscription-access.ts';
+import { subscriptionOf } from '../../admission/access/subscription-access.ts';
 import { readBody } from '../../server/request/json-body.ts';
 import { contentBody } from './subscription-bodies.ts';
 import type { SubscriptionRouteDeps } from './deps.ts';
@@ -19,7 +19,7 @@ export function contentRoute(
 ): void {
   const { deliveries } = deps;
   app.post('/v1/subscriptions/:name/content', { config: { scope: 'items:deliver' } }, async (request, reply) => {
-    const { name, push, space = '' } = consumerOf(request, deps);
+    const { name, push, space = '' } = subscriptionOf(request, deps);
     const { receipt, part, hasWaited } = await readBody(contentBody, request.body);
     const proven = push && readReceipt(receipt, name, await deliveries.receiptSecret());
     if (!proven) throw new ProblemError('not-found', 'the receipt is not that of a push of this subscription');

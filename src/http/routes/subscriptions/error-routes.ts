@@ -44,7 +44,7 @@ export function errorRoutes(app: FastifyInstance, deps: Deps): void {
   app.get('/v1/subscriptions/:name/traffic', READ_EVIDENCE, async (request, reply) => {
     const { range } = parseQuery(trafficQuery, request.query);
     const name = await knownName(request, deps);
-    const series = seriesFor(request, deps.consumers().get(name) ?? { name });
+    const series = seriesFor(request, deps.subscriptionConfigs().get(name) ?? { name });
     return sendFresh<typeof subscriptionTraffic>(reply, await trafficOf(deps.evidence.store, series, range));
   });
 }

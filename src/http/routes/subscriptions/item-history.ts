@@ -111,7 +111,7 @@ export async function historyOf(
       state,
       outcome: ending,
       outdatedBy,
-      dueAt: timeOf(dueMsWithDelay({ state, dueMs }, deps.consumers().get(subscription), position.ms)),
+      dueAt: timeOf(dueMsWithDelay({ state, dueMs }, deps.subscriptionConfigs().get(subscription), position.ms)),
       attempts: attemptsJson(
         attempts,
         kept?.notes.filter((note) => note.kind === 'attempt' && note.subscription === subscription),

@@ -12,7 +12,7 @@ import { Dispatcher, type Receipted, type Report, type ReportOutcome } from '../
 import { type Share, SHARE_HEADER, shareIn } from '../../../features/delivery/partition-share.ts';
 import { DIGEST_HEADER, digestIn } from '../../../features/delivery/request-digest.ts';
 import { placesOfRetries } from '../../../features/delivery/retry-rules.ts';
-import type { Consumer } from '../../../features/delivery/subscription-file.ts';
+import type { SubscriptionConfig } from '../../../features/delivery/subscription-file.ts';
 import { unauthorized } from '../../admission/access/authentication.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/subscription-schemas.ts';
@@ -23,7 +23,7 @@ import { JSON_TYPE } from '../../server/response/responses.ts';
 import { shownItem } from '../../../features/sources/shown-item.ts';
 import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
 import { deferredJson, isOfPushWorker, pulledOriginalOf } from './pulled-original.ts';
-import { consumerOf } from '../../admission/access/subscription-access.ts';
+import { subscriptionOf } from '../../admission/access/subscription-access.ts';
 import { readBody } from '../../server/request/json-body.ts';
 import { pullBody, settleBody } from './subscription-bodies.ts';
 import { WaitingPulls } from './waiting-pulls.ts';
@@ -58,20 +58,20 @@ export function pullRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps & S
     deliveries,
     nowMs: Date.now,
     random: Math.random,
-    onReported: (consumer, reported) => noteAttempts(deps.evidence.recorder, consumer, reported),
-    onEnded: (consumer, ended) => countAttempts(deps.evidence.recorder, consumer, ended),
+    onReported: (subscription, reported) => noteAttempts(deps.evidence.recorder, subscription, reported),
+    onEnded: (subscription, ended) => countAttempts(deps.evidence.recorder, subscription, ended),
   });
   const waitingPulls = new WaitingPulls(deps);
 
   /** Reports the finished items, and takes the next ones. Resolves with the body of the response. */
   async function pull<Body>(
-    consumer: Consumer,
+    subscription: SubscriptionConfig,
     body: z.output<typeof pullBody>,
     { signal, isGone, requestDigest, defers, share, isPushWorker }: Puller,
     bodyFrom: (pieces: readonly Piece[]) => Body,
   ): Promise<Body> {
     const { max, maxRetries, waitSeconds, leaseSeconds, original, done } = body;
-    const { name, space, push, orderKey } = consumer;
+    const { name, space, push, orderKey } = subscription;
     const end = new AbortController();
     const abort = (): void => end.abort();
     if (signal.aborted) abort();
@@ -82,14 +82,14 @@ export function pullRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps & S
       share,
       signal: end.signal,
       waitMs: Math.min(waitSeconds * 1_000, MAX_WAIT_MS),
-      leaseMs: leaseSeconds === undefined ? consumer.leaseMs : leaseSeconds * 1_000,
+      leaseMs: leaseSeconds === undefined ? subscription.leaseMs : leaseSeconds * 1_000,
       limits: push && {
         leased: push.concurrency,
         leasedRetries: placesOfRetries(push.concurrency),
         perSecond: push.perSecond,
       },
       current: () => {
-        const current = deps.consumers().get(name);
+        const current = deps.subscriptionConfigs().get(name);
         // The caller was checked for this space, and may not pull what has become a push.
         return current?.space === space && (push !== undefined || current?.push === undefined) ? current : undefined;
       },
@@ -98,19 +98,19 @@ export function pullRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps & S
     // The lease of a push has time to spare. With an order key, the next item may wait for this report.
     const mayWait = push !== undefined && orderKey === undefined && isLongPoll(options);
     // Together, so that the store gets both in one round trip.
-    const reporting = dispatcher.report(consumer, reports, { mayWait });
+    const reporting = dispatcher.report(subscription, reports, { mayWait });
     reporting.catch(abort);
-    const take = () => dispatcher.take(consumer, options);
+    const take = () => dispatcher.take(subscription, options);
     const [reported, taken] = await Promise.allSettled([
       reporting,
-      giveWay(consumer, deps.turns)?.then(take) ?? take(),
+      giveWay(subscription, deps.turns)?.then(take) ?? take(),
     ]);
     signal.removeEventListener('abort', abort);
     let items = taken.status === 'fulfilled' ? taken.value : [];
     const giveBack = (): void => {
       const released = items.map(({ receipt }) => ({ receipt, verdict: 'release' }) as const);
       // If this fails, somebody else gets them after the lease.
-      dispatcher.report(consumer, released).catch(() => {});
+      dispatcher.report(subscription, released).catch(() => {});
       items = [];
     };
     if (reported.status === 'rejected' || isGone()) giveBack();
@@ -144,9 +144,9 @@ export function pullRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps & S
     '/v1/subscriptions/:name/pull',
     { config: { scope: 'items:deliver', isEndless: true } },
     async (request, reply) => {
-      const consumer = consumerOf(request, deps);
+      const subscription = subscriptionOf(request, deps);
       // Without PUSH_KEY, the push workers are clients like any other.
-      if (consumer.push !== undefined && request.caller !== PUSH_CALLER && deps.pushMark !== null)
+      if (subscription.push !== undefined && request.caller !== PUSH_CALLER && deps.pushMark !== null)
         throw new ProblemError('subscription-in-use', IS_PUSHED);
       const body = await readBody(pullBody, request.body);
       app.responseShare.rejectWhenFull();
@@ -156,7 +156,7 @@ export function pullRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps & S
       const share = shareIn(request.headers[SHARE_HEADER]);
       const pulled = await waitingPulls.run(request, reply, (signal) =>
         pull(
-          consumer,
+          subscription,
           body,
           {
             signal,
@@ -176,11 +176,11 @@ export function pullRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps & S
 
   // These workers stop before the instance does, and so end their own waits.
   const localPull: LocalPull = (name, given, signal, requestDigest) => {
-    const consumer = deps.consumers().get(name);
+    const subscription = deps.subscriptionConfigs().get(name);
     const { data: body } = pullBody.safeParse(given);
-    if (consumer === undefined || body === undefined || !readiness.canServe || readiness.isDraining) return null;
+    if (subscription === undefined || body === undefined || !readiness.canServe || readiness.isDraining) return null;
     const puller = { signal, isGone: () => signal.aborted, requestDigest, defers: true, isPushWorker: true };
-    return pull(consumer, body, puller, (pieces) => joinPieces(pieces.map(escapedAtOnce))).catch((error: Error) => {
+    return pull(subscription, body, puller, (pieces) => joinPieces(pieces.map(escapedAtOnce))).catch((error: Error) => {
       if (error instanceof ServiceFailure) logger.warn({ subscription: name, reason: error.message }, 'a pull failed');
       else logger.error({ subscription: name, err: error }, 'a pull failed');
       throw error;
@@ -189,12 +189,13 @@ export function pullRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps & S
   app.decorate('localPull', localPull);
 
   app.post('/v1/subscriptions/:name/settle', { config: { scope: 'items:deliver' } }, async (request, reply) => {
-    const consumer = consumerOf(request, deps);
+    const subscription = subscriptionOf(request, deps);
     const body = await readBody(settleBody, request.body);
     const reports = withDigest(reportsIn(body), digestIn(request.headers[DIGEST_HEADER]));
     // First, or another worker would get the released items.
-    if (body.pauseSeconds !== undefined) await deliveries.pause(consumer.name, Math.ceil(body.pauseSeconds * 1_000));
-    return settle(reply, reports, await dispatcher.report(consumer, reports));
+    if (body.pauseSeconds !== undefined)
+      await deliveries.pause(subscription.name, Math.ceil(body.pauseSeconds * 1_000));
+    return settle(reply, reports, await dispatcher.report(subscription, reports));
   });
 }
 

@@ -18,7 +18,7 @@ import { bodyOf, bytesOf, jsonPieces, type Piece, stringPieces } from '../../ser
 import { ProblemError } from '../../server/response/problems.ts';
 import { whyNotSetup } from '../../admission/access/setup-access.ts';
 import { pulledOriginalOf } from './pulled-original.ts';
-import { consumerOf } from '../../admission/access/subscription-access.ts';
+import { subscriptionOf } from '../../admission/access/subscription-access.ts';
 import { FRESH_HEADERS, READ_EVIDENCE } from '../common/responses.ts';
 import type { SubscriptionRouteDeps } from './deps.ts';
 
@@ -43,8 +43,8 @@ export function sentRequestRoute(app: FastifyInstance, deps: SubscriptionRouteDe
 
   async function requestFor(request: FastifyRequest<Route>): Promise<MadeRequest> {
     const { at } = parseQuery(sentRequestQuery, request.query);
-    const consumer = consumerOf(request, deps);
-    const { name, push, space = '' } = consumer;
+    const config = subscriptionOf(request, deps);
+    const { name, push, space = '' } = config;
     if (push === undefined) throw new ProblemError('not-found', 'this subscription is not a push');
     app.responseShare.rejectWhenFull();
     const position = parseItemId(request.params.id);
@@ -74,7 +74,7 @@ export function sentRequestRoute(app: FastifyInstance, deps: SubscriptionRouteDe
     const make = function* (): Steps<MadeRequest> {
       app.responseShare.rejectWhenFull(sizeOf(item));
       const json = yield* bytesOf(jsonPieces(item), app.responseShare);
-      return yield* sentRequestOf(consumer, push, { ...past, item: asPulled(item, json, deps) });
+      return yield* sentRequestOf(config, push, { ...past, item: asPulled(item, json, deps) });
     };
     const made = await formInSlices(sizeOf(item), make());
     // The item lacked a value for a placeholder. The present configuration may have a default for it.

@@ -17,7 +17,7 @@ import { bodyOf, jsonPieces, type Piece, separated } from '../../server/response
 import { JSON_TYPE } from '../../server/response/responses.ts';
 import { continueAfterGone } from '../../../features/delivery/continue-after-gone.ts';
 import { countMatches } from '../../../features/delivery/count-matches.ts';
-import { consumerOf, knownName, noSubscription } from '../../admission/access/subscription-access.ts';
+import { subscriptionOf, knownName, noSubscription } from '../../admission/access/subscription-access.ts';
 import { hasScope } from '../../admission/access/authentication.ts';
 import { readBody } from '../../server/request/json-body.ts';
 import { timeOf } from '../common/responses.ts';
@@ -62,11 +62,18 @@ export function stateRoutes(app: FastifyInstance, deps: StateDeps): void {
   app.get('/v1/subscriptions/:name/matches', READ, async (request, reply) => {
     const { since = '1970-01-01T00:00:00Z', until } = parseQuery(matchesQuery, request.query);
     const isWanted = (): boolean => !reply.raw.destroyed;
-    const consumer = consumerOf(request, deps);
+    const subscription = subscriptionOf(request, deps);
     const endMs = until === undefined ? undefined : Date.parse(until);
-    const { matching, untilMs } = await countMatches(consumer, Date.parse(since), store, deps.partitions(), isWanted, {
-      endMs,
-    });
+    const { matching, untilMs } = await countMatches(
+      subscription,
+      Date.parse(since),
+      store,
+      deps.partitions(),
+      isWanted,
+      {
+        endMs,
+      },
+    );
     const count = { matching, countedUntil: timeOf(untilMs) };
     return reply.headers(NO_STORE).send(JSON.stringify(count satisfies BodyOf<typeof schemas.matchCount>));
   });
@@ -75,7 +82,7 @@ export function stateRoutes(app: FastifyInstance, deps: StateDeps): void {
   app.put('/v1/subscriptions/:name/receiver', REPORT, async (request, reply) => {
     const { problem, resendStatuses, isNews } = await readBody(receiverBody, request.body);
     acceptPushWorker(request, deps);
-    const { name } = consumerOf(request, deps);
+    const { name } = subscriptionOf(request, deps);
     await deliveries.reportReceiver(name, problem, isNews);
     if (resendStatuses?.includes(410) === true) await continueAfterGone(name, deps);
     if (resendStatuses !== undefined) await resendFailed(name, resendStatuses, deps);
@@ -85,7 +92,7 @@ export function stateRoutes(app: FastifyInstance, deps: StateDeps): void {
   app.put('/v1/receivers', REPORT, async (request, reply) => {
     const { receivers } = await readBody(receiversBody, request.body);
     acceptPushWorker(request, deps);
-    for (const { name } of receivers) consumerOf(request, deps, name);
+    for (const { name } of receivers) subscriptionOf(request, deps, name);
     await Promise.all(receivers.map(({ name, problem, isNews }) => deliveries.reportReceiver(name, problem, isNews)));
     return reply.code(204).send();
   });

@@ -18,7 +18,7 @@ import type { SubscriptionRouteDeps } from './deps.ts';
 export async function subscriptionRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps): Promise<void> {
   if (deps.subscriptions === null) return;
   const all = { ...deps, ...deps.subscriptions, warnings: new SubscriptionWarnings(deps) };
-  const stopLogging = logWarnings(all.consumers, all.warnings, deps.logger);
+  const stopLogging = logWarnings(all.subscriptionConfigs, all.warnings, deps.logger);
   app.addHook('onClose', async () => stopLogging());
   // Filters and pushes need the stored items, so the routes that get `all` withhold secrets themselves.
   const reading = { ...all, ...withholdingSecrets(deps) };

@@ -9,7 +9,7 @@ import type { SubscriptionState } from '../../../features/delivery/deliveries.ts
 import { expiryWarnings } from '../../../features/delivery/expiry.ts';
 import { isSelective } from '../../../features/delivery/selection.ts';
 import { shownSetup } from '../../../features/delivery/shown-setup.ts';
-import type { Consumer } from '../../../features/delivery/subscription-file.ts';
+import type { SubscriptionConfig } from '../../../features/delivery/subscription-file.ts';
 import { behindSecondsOf, countsOf, limitOf, statusOf } from '../../../features/delivery/subscription-status.ts';
 import type { SubscriptionWarnings } from '../../../features/delivery/subscription-warnings.ts';
 import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
@@ -28,19 +28,19 @@ export async function statesOf(request: FastifyRequest, deps: StateDeps) {
 
 /** `withWeek` adds the attempts of the day and the week, which would be too much to read for a whole list. */
 export async function stateOf(request: FastifyRequest, deps: StateDeps, name: string, { withWeek = false } = {}) {
-  const consumer = deps.consumers().get(name);
-  const read = readerOf(deps.evidence.store, seriesFor(request, consumer ?? { name }));
+  const subscription = deps.subscriptionConfigs().get(name);
+  const read = readerOf(deps.evidence.store, seriesFor(request, subscription ?? { name }));
   // The state is also the response to an action, which must not seem to have failed.
   const figuresIn = (range: Range) => read(range).then(figuresOf, () => null);
   const [state, ofFilter = [], lastHour, ofWeek] = await Promise.all([
     deps.deliveries.state(name),
-    consumer && deps.warnings.of(consumer),
+    subscription && deps.warnings.of(subscription),
     figuresIn('hour'),
     withWeek && Promise.all([figuresIn('day'), figuresIn('week')]),
   ]);
   const { contentRetentionMs } = deps.retention;
   const sources = new Set(deps.senders().flatMap((sender) => deps.sources.get(nameIn(sender)) ?? []));
-  const warnings = [...ofFilter, ...(consumer ? expiryWarnings(consumer, sources, contentRetentionMs) : [])];
+  const warnings = [...ofFilter, ...(subscription ? expiryWarnings(subscription, sources, contentRetentionMs) : [])];
   const { unread = 0, leased = 0, waiting = 0, parked = 0, missed = 0, done = 0 } = state ?? {};
   const {
     filtered = 0,
@@ -51,27 +51,27 @@ export async function stateOf(request: FastifyRequest, deps: StateDeps, name: st
   } = state ?? {};
   // Some figures include items of other spaces.
   const isWhole = spaceIn(request) === '';
-  const estimates = state === null ? [] : estimatesIn(state, consumer, deps.senders());
+  const estimates = state === null ? [] : estimatesIn(state, subscription, deps.senders());
   const counts = state &&
-    consumer && {
-      ...countsOf(state, consumer, contentRetentionMs),
-      ...(await troubleOf(consumer, state, read).catch(() => ({}))),
+    subscription && {
+      ...countsOf(state, subscription, contentRetentionMs),
+      ...(await troubleOf(subscription, state, read).catch(() => ({}))),
       ...(!isWhole && { behindSeconds: 0, missed: state.missedWanted ?? 0, missedDismissed: 0 }),
     };
   return {
     name,
-    ...statusOf(consumer, state),
-    kind: consumer === undefined ? null : kindOf(consumer),
-    sources: consumer?.sources?.map(nameIn) ?? null,
-    setup: consumer === undefined ? null : shownSetup(consumer),
-    limit: state && limitOf(consumer, state),
+    ...statusOf(subscription, state),
+    kind: subscription === undefined ? null : kindOf(subscription),
+    sources: subscription?.sources?.map(nameIn) ?? null,
+    setup: subscription === undefined ? null : shownSetup(subscription),
+    limit: state && limitOf(subscription, state),
     pausedUntil: timeOf(state?.halt?.untilMs ?? pausedUntilMs),
     pausedAt: timeOf(state?.halt?.atMs ?? null),
     pausedBy: state?.halt?.by || null,
     warnings: state?.versionsLostMs === undefined ? warnings : [...warnings, lostVersionsText(state.versionsLostMs)],
     problems: counts ? problemsOfSubscription(counts) : [],
     oldestUnfinishedAt: isWhole ? timeOf(oldestUnfinishedMs) : null,
-    behindSeconds: isWhole ? (state === null ? 0 : behindSecondsOf(state, consumer)) : null,
+    behindSeconds: isWhole ? (state === null ? 0 : behindSecondsOf(state, subscription)) : null,
     unread: isWhole ? unread : null,
     leased,
     waiting,
@@ -80,7 +80,7 @@ export async function stateOf(request: FastifyRequest, deps: StateDeps, name: st
     done,
     filtered: isWhole ? filtered : null,
     withoutOrderKey: keyless,
-    outdated: consumer?.outdated === undefined ? null : (state?.versions ?? null),
+    outdated: subscription?.outdated === undefined ? null : (state?.versions ?? null),
     estimates: estimates.filter((figure) => isWhole || figure !== 'unread'),
     lastFailure: lastFailure && {
       id: lastFailure.itemId,
@@ -95,12 +95,16 @@ export async function stateOf(request: FastifyRequest, deps: StateDeps, name: st
 const lostVersionsText = (lostMs: number): string =>
   `Events are marked "unknown" in place of "newest", because the versions that were confirmed just before ${timeOf(lostMs)} may be lost. That ends after an hour if the versions are times, and otherwise after 30 days: see docs/reference/delivery.md#versions-after-a-rebuild-a-restore-or-a-takeover.`;
 
-const kindOf = ({ push }: Consumer): 'pull' | 'push' => (push === undefined ? 'pull' : 'push');
+const kindOf = ({ push }: SubscriptionConfig): 'pull' | 'push' => (push === undefined ? 'pull' : 'push');
 
 /** The figures that can include items which the subscription does not want, or that are guessed. */
-function estimatesIn(state: SubscriptionState, consumer: Consumer | undefined, senders: readonly string[]) {
-  const leavesOut = consumer === undefined || isSelective(consumer);
-  const hasOtherSpaces = senders.some((sender) => spaceOf(sender) !== (consumer?.space ?? ''));
+function estimatesIn(
+  state: SubscriptionState,
+  subscription: SubscriptionConfig | undefined,
+  senders: readonly string[],
+) {
+  const leavesOut = subscription === undefined || isSelective(subscription);
+  const hasOtherSpaces = senders.some((sender) => spaceOf(sender) !== (subscription?.space ?? ''));
   const isUnreadExact = !state.isUnreadGuessed && (state.unread === 0 || !(leavesOut || hasOtherSpaces));
   return [
     ...(isUnreadExact ? [] : ['unread' as const]),

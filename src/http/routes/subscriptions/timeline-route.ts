@@ -11,7 +11,7 @@ import { dueMsWithDelay } from '../../../features/delivery/delay.ts';
 import type { Deliveries } from '../../../features/delivery/deliveries.ts';
 import type { ItemState } from '../../../features/delivery/item-delivery.ts';
 import { passesFilterSoon, refusalToResend } from '../../../features/delivery/selection.ts';
-import type { Consumer } from '../../../features/delivery/subscription-file.ts';
+import type { SubscriptionConfig } from '../../../features/delivery/subscription-file.ts';
 import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
 import { audit } from '../../admission/access/audit.ts';
 import { findVisible, hasScope, spaceIn } from '../../admission/access/authentication.ts';
@@ -26,7 +26,7 @@ import type { SubscriptionRouteDeps } from './deps.ts';
 const ERASED = '(erased)';
 
 export function timelineRoute(app: FastifyInstance, deps: SubscriptionRouteDeps & SubscriptionDeps): void {
-  const { deliveries, consumers, store, evidence } = deps;
+  const { deliveries, subscriptionConfigs, store, evidence } = deps;
 
   app.get<{ Params: { id: string } }>('/v1/items/:id/timeline', READ_OWN_EVIDENCE, async (request, reply) => {
     const position = parseItemId(request.params.id);
@@ -34,7 +34,7 @@ export function timelineRoute(app: FastifyInstance, deps: SubscriptionRouteDeps 
     if (position === null || item === null) throw new ProblemError('item-not-found', 'no item has this id');
     // Operators see the subscriptions of notices, but those have nothing to do with an event.
     const isEvent = 'source' in item && spaceOf(item.source) !== SERVICE_SPACE;
-    const isConcerned = (name: string): boolean => !isEvent || consumers().get(name)?.space !== SERVICE_SPACE;
+    const isConcerned = (name: string): boolean => !isEvent || subscriptionConfigs().get(name)?.space !== SERVICE_SPACE;
     const names = new Set([...(await visibleNames(request, deps))].filter(isConcerned));
     const [[states = []], histories, repeats, kept] = await Promise.all([
       deliveries.statesOf([...names], [item]),
@@ -55,10 +55,10 @@ export function timelineRoute(app: FastifyInstance, deps: SubscriptionRouteDeps 
     const mayAct = hasScope(request, 'subscriptions:manage');
     const reasons = await Promise.all(states.map((state) => whyParked(deliveries, state, position)));
     const verdicts = await Promise.all(
-      states.map((state) => verdictOf(state, consumers().get(state.subscription), item)),
+      states.map((state) => verdictOf(state, subscriptionConfigs().get(state.subscription), item)),
     );
     const shown = states.map((state, index) => {
-      const [consumer, verdict] = [consumers().get(state.subscription), verdicts[index]];
+      const [subscription, verdict] = [subscriptionConfigs().get(state.subscription), verdicts[index]];
       const isUnwanted = isUndecided(state) && verdict?.isWanted === false;
       return {
         subscription: state.subscription,
@@ -66,9 +66,9 @@ export function timelineRoute(app: FastifyInstance, deps: SubscriptionRouteDeps 
         outcome: isUnwanted ? 'filtered' : state.outcome,
         outdatedBy: state.outdatedBy,
         isFailing: state.isFailing,
-        dueAt: isUnwanted ? null : timeOf(dueMsWithDelay(state, consumer, position.ms)),
+        dueAt: isUnwanted ? null : timeOf(dueMsWithDelay(state, subscription, position.ms)),
         parkedBecause: reasons[index] ?? null,
-        actions: mayAct && consumer !== undefined ? actionsFor(state, consumer, item, verdict) : [],
+        actions: mayAct && subscription !== undefined ? actionsFor(state, subscription, item, verdict) : [],
       };
     });
     return sendFresh<typeof schemas.timeline>(reply, {
@@ -112,24 +112,29 @@ async function whyParked(
 /** What the filter says of the item today, where that matters. */
 type Verdict = { readonly passes: boolean; readonly isWanted: boolean } | undefined;
 
-async function verdictOf(state: ItemState, consumer: Consumer | undefined, item: Item | ExpiredItem): Promise<Verdict> {
+async function verdictOf(
+  state: ItemState,
+  subscription: SubscriptionConfig | undefined,
+  item: Item | ExpiredItem,
+): Promise<Verdict> {
   const isNeeded = isUndecided(state) || (state.state === 'finished' && state.outcome !== 'done');
-  if (!isNeeded || consumer === undefined || 'contentExpired' in item) return undefined;
-  const passes = await passesFilterSoon(consumer, item);
+  if (!isNeeded || subscription === undefined || 'contentExpired' in item) return undefined;
+  const passes = await passesFilterSoon(subscription, item);
   return { passes, isWanted: passes && item.details.noDelivery !== true };
 }
 
 /** Those that would have an effect. */
 function actionsFor(
   { state, outcome, isQueued }: ItemState,
-  consumer: Consumer,
+  subscription: SubscriptionConfig,
   item: Item | ExpiredItem,
   verdict: Verdict,
 ): Action[] {
   if (state === 'leased') return [];
   if (state === 'unread') return verdict?.isWanted === true ? ['drop'] : [];
   if (isQueued) return ['drop'];
-  if (state === 'finished') return refusalToResend(consumer, item, outcome, verdict?.passes) === null ? ['resend'] : [];
+  if (state === 'finished')
+    return refusalToResend(subscription, item, outcome, verdict?.passes) === null ? ['resend'] : [];
   const resend: Action[] = 'contentExpired' in item ? [] : ['resend'];
   return state === 'parked' ? [...resend, 'drop'] : [...resend, 'park', 'drop'];
 }

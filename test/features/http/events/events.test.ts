@@ -32,7 +32,7 @@ const KEYS: KeyCheck = {
   }),
 };
 const from = 'beginning';
-const consumers = readSubscriptions(
+const configs = readSubscriptions(
   JSON.stringify({ subscriptions: { billing: { from }, reports: { from }, theirs: { from, space: 'acme' } } }),
 );
 const deliveries = new MemoryDeliveries();
@@ -57,7 +57,7 @@ const service = await sharedTestApp({
     { find },
     { times: { emptyMs: Infinity, startedMs: Infinity } },
   ),
-  subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
+  subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: null },
   sources: sourcesIn(JSON.stringify({ sources: { shop: { verify: 'none', space: 'acme' } } }), {}),
   evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: { ...NO_EVIDENCE, read, notesOf } },
 });

@@ -19,7 +19,7 @@ import { problemOf } from '../../../support/problem-of.ts';
 import { type Headers, MemoryItems, sharedTestApp } from '../../../support/test-app.ts';
 
 const from = 'beginning';
-const consumers = readSubscriptions(
+const configs = readSubscriptions(
   JSON.stringify({
     subscriptions: {
       shop: { from, retryAfter: ['1d'] },
@@ -47,7 +47,7 @@ const evidence: EvidenceStore = {
 const recorder = new Recorder(evidence, () => deliveries.nowMs);
 const service = await sharedTestApp({
   store: { ...new MemoryItems().store, find },
-  subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
+  subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: null },
   auditLog: { record: (one) => void audited.push(one), close: async () => {} },
   evidence: { recorder, store: evidence },
 });

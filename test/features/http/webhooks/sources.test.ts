@@ -256,7 +256,7 @@ describe('a failed save', () => {
 });
 
 test('a push of this service to itself is rejected, and that of another one is saved', async () => {
-  const subscriptions = { consumers: () => new Map(), deliveries: new MemoryDeliveries(), pushMark: 'own' };
+  const subscriptions = { subscriptionConfigs: () => new Map(), deliveries: new MemoryDeliveries(), pushMark: 'own' };
   await using pushing = await createTestApp({ sources, subscriptions });
   const push = (mark: string) => pushing.post('{}', { [PUSH_HEADER]: mark }, '/v1/sources/open');
 

@@ -13,7 +13,7 @@ import { sourcesIn } from '../../../support/sources.ts';
 import { createTestApp, keysFor, MemoryItems, sharedTestApp } from '../../../support/test-app.ts';
 
 const from = 'beginning';
-const consumers = readSubscriptions(JSON.stringify({ subscriptions: { shop: { from, retryAfter: ['1d'] } } }));
+const configs = readSubscriptions(JSON.stringify({ subscriptions: { shop: { from, retryAfter: ['1d'] } } }));
 const deliveries = new MemoryDeliveries();
 const find: ItemStore['find'] = async (position) => {
   const [item = null] = deliveries.items;
@@ -23,7 +23,7 @@ const store: EvidenceStore = { ...NO_EVIDENCE, notesOf: async () => ({ notes: []
 const recorder = new Recorder(NO_EVIDENCE, Date.now);
 const service = await sharedTestApp({
   store: { ...new MemoryItems().store, find },
-  subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
+  subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: null },
   evidence: { recorder, store },
 });
 beforeEach(() => deliveries.reset());

@@ -17,7 +17,7 @@ const from = 'beginning';
 const push = { url: 'https://a.example/', body: { account: 'private', at: '{nowMs}' } };
 const whole = { from, push: { url: push.url, secretFile: 'a.secret' } };
 const subscriptions = { shop: { from, push }, whole, tenant: { from, push, space: 'acme' }, pulled: { from } };
-const consumers = readSubscriptions(JSON.stringify({ subscriptions }));
+const configs = readSubscriptions(JSON.stringify({ subscriptions }));
 const deliveries = new MemoryDeliveries();
 const find: ItemStore['find'] = async (position) => {
   const item = deliveries.items.find(({ id }) => id === formatItemId(position)) ?? null;
@@ -35,7 +35,7 @@ const notes = [
 let keyring = new Keyring(EMPTY_KEY_FILE);
 const service = await sharedTestApp({
   store: { ...new MemoryItems().store, find },
-  subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
+  subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: null },
   evidence: {
     recorder: new Recorder(NO_EVIDENCE, Date.now),
     store: { ...NO_EVIDENCE, notesOf: async () => ({ notes, mayLackSome: false }) },
@@ -50,7 +50,7 @@ const service = await sharedTestApp({
 let id = '';
 beforeEach(async () => {
   deliveries.reset();
-  for (const consumer of consumers.values()) await deliveries.create(consumer);
+  for (const subscription of configs.values()) await deliveries.create(subscription);
   ({ id } = deliveries.save('{}'));
 });
 

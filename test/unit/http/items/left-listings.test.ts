@@ -48,8 +48,8 @@ test.each([
   };
   const events = new EventFinder(eventLog, store);
   events.page = ({ isWanted }) => new Promise(() => asked.resolve(isWanted));
-  const consumers = readSubscriptions('{"subscriptions":{"shop":{}}}');
-  const subscriptions = { consumers: () => consumers, deliveries: new MemoryDeliveries(), pushMark: null };
+  const configs = readSubscriptions('{"subscriptions":{"shop":{}}}');
+  const subscriptions = { subscriptionConfigs: () => configs, deliveries: new MemoryDeliveries(), pushMark: null };
   await using service = await createTestApp({ store: { ...store, list }, events, subscriptions });
   const { port } = new URL(await service.app.listen({ host: '127.0.0.1', port: 0 }));
   const requested = once(service.app.server, 'request');

@@ -18,7 +18,7 @@ const CALLERS: Readonly<Record<string, Caller>> = {
   writer: caller('writer', ['items:write']),
   filler: caller('filler', ['items:write', 'items:delete']),
 };
-const consumers = readSubscriptions('{"subscriptions":{"own":{},"theirs":{"space":"north"}}}');
+const configs = readSubscriptions('{"subscriptions":{"own":{},"theirs":{"space":"north"}}}');
 const SOURCES = {
   erp: { verify: 'none' },
   till: { verify: 'none', space: 'north' },
@@ -26,7 +26,7 @@ const SOURCES = {
 };
 const service = await sharedTestApp({
   sources: sourcesIn(JSON.stringify({ sources: SOURCES }), { '/etc/secret': 's'.repeat(128) }),
-  subscriptions: { consumers: () => consumers, deliveries: new MemoryDeliveries(), pushMark: null },
+  subscriptions: { subscriptionConfigs: () => configs, deliveries: new MemoryDeliveries(), pushMark: null },
   keys: { areRequired: () => true, isStillValid: () => true, callerOf: (name = '') => CALLERS[name] ?? null },
 });
 

@@ -27,11 +27,11 @@ const [acme, other, common] = [keyFor('acme'), keyFor('other'), keyFor()];
 const writer = createKey(file, { client: 'writer', scopes: ['items:write'], expiresAt: null }, new Date());
 const keyring = new Keyring(writer.file);
 const deliveries = new MemoryDeliveries();
-const consumers = readSubscriptions('{"subscriptions":{"moved":{"space":"acme"},"common":{}}}');
+const configs = readSubscriptions('{"subscriptions":{"moved":{"space":"acme"},"common":{}}}');
 const feed = new MemoryFeed(PARTITIONS);
 const service = await sharedTestApp({
   feed,
-  subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
+  subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: null },
   // Each event that is left out is followed by a heartbeat.
   times: { ...ENDLESS_TIMES, heartbeatMs: 0 },
   keys: {

@@ -9,7 +9,7 @@ test.each([
   ['a push in a burst that does not end', { push: {} }, 91_000, false],
   ['a notice', { push: {}, space: '_service' }, 1_000, false],
   ['a consumer that pulls', {}, 1_000, false],
-])('%s', (_, consumer, busyMs, pauses) => {
+])('%s', (_, subscription, busyMs, pauses) => {
   useFakeTime();
-  expect(giveWay(consumer as never, { busyMs }) !== null).toBe(pauses);
+  expect(giveWay(subscription as never, { busyMs }) !== null).toBe(pauses);
 });

@@ -24,10 +24,10 @@ const list: ItemStore['list'] = async (from) => {
 
 test('the counts add up, also if a request ends within a millisecond', async () => {
   useFakeTime();
-  const consumer = readSubscriptions('{"subscriptions":{"shop":{}}}').get('shop')!;
+  const subscription = readSubscriptions('{"subscriptions":{"shop":{}}}').get('shop')!;
   const counts: number[] = [];
   for (let sinceMs: number | null = 0; sinceMs !== null;) {
-    const { matching, untilMs } = await countMatches(consumer, sinceMs, { list }, 1, () => true);
+    const { matching, untilMs } = await countMatches(subscription, sinceMs, { list }, 1, () => true);
     counts.push(matching);
     sinceMs = untilMs;
   }
@@ -36,10 +36,10 @@ test('the counts add up, also if a request ends within a millisecond', async () 
 });
 
 test('the response says where a count that has taken too long continues', async () => {
-  const consumers = readSubscriptions('{"subscriptions":{"shop":{}}}');
+  const configs = readSubscriptions('{"subscriptions":{"shop":{}}}');
   await using service = await createTestApp({
     store: { ...new MemoryItems().store, list },
-    subscriptions: { consumers: () => consumers, deliveries: new MemoryDeliveries(), pushMark: null },
+    subscriptions: { subscriptionConfigs: () => configs, deliveries: new MemoryDeliveries(), pushMark: null },
   });
   useFakeTime();
   const counted: unknown = (await service.get('/v1/subscriptions/shop/matches?since=1970-01-01T00:00:01Z')).json();
@@ -47,10 +47,10 @@ test('the response says where a count that has taken too long continues', async 
 });
 
 async function withFinishedItems() {
-  const consumers = readSubscriptions('{"subscriptions":{"shop":{"from":"beginning"}}}');
+  const configs = readSubscriptions('{"subscriptions":{"shop":{"from":"beginning"}}}');
   const deliveries = new MemoryDeliveries();
   deliveries.add(...POSITIONS.map((position) => itemAt(position, CONTENT, 'shop')));
-  const shop = consumers.get('shop')!;
+  const shop = configs.get('shop')!;
   const take = () => deliveries.take(shop, { max: 100, leaseMs: 1_000, waitMs: 0 });
   await deliveries.settle(
     shop,
@@ -58,7 +58,7 @@ async function withFinishedItems() {
   );
   const service = await createTestApp({
     store: { ...new MemoryItems().store, list },
-    subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
+    subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: null },
   });
   useFakeTime();
   const seek = async (body: object) =>
@@ -95,13 +95,13 @@ test('a span is rejected if it ends before it begins, and while too many items w
 
 test('a seek skips unread items that the subscription wants only if their loss is accepted', async () => {
   const subscriptions = { shop: { from: 'beginning' }, other: { from: 'beginning', sources: ['other'] } };
-  const consumers = readSubscriptions(JSON.stringify({ subscriptions }));
+  const configs = readSubscriptions(JSON.stringify({ subscriptions }));
   const deliveries = new MemoryDeliveries();
   deliveries.add(...POSITIONS.map((position) => itemAt(position, CONTENT, 'shop')));
-  for (const consumer of consumers.values()) await deliveries.create(consumer);
+  for (const subscription of configs.values()) await deliveries.create(subscription);
   await using service = await createTestApp({
     store: { ...new MemoryItems().store, list },
-    subscriptions: { consumers: () => consumers, deliveries, pushMark: null },
+    subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: null },
   });
   useFakeTime();
   const seek = async (name: string, body: object) =>

@@ -12,12 +12,12 @@ import { createTestApp } from '../../../support/test-app.ts';
 test('a misspelt place is logged once, however many items show it', async () => {
   vi.useFakeTimers();
   atEnd(() => void vi.useRealTimers());
-  const consumers = readSubscriptions('{"subscriptions":{"billing":{"where":{"/tpye":"paid"}},"all":{}}}');
+  const configs = readSubscriptions('{"subscriptions":{"billing":{"where":{"/tpye":"paid"}},"all":{}}}');
   const saved = new MemoryDeliveries();
   const store = { list: async () => ({ items: [...saved.items], next: null }) };
   const lines: string[] = [];
   const logger = createLogger('info', { write: (line: string) => void lines.push(line) });
-  atEnd(logWarnings(() => consumers, new SubscriptionWarnings({ store, senders: () => ['shop'] }), logger));
+  atEnd(logWarnings(() => configs, new SubscriptionWarnings({ store, senders: () => ['shop'] }), logger));
   for (let n = 0; n < 3; n++) {
     await vi.advanceTimersByTimeAsync(5_000);
     saved.save('{"type":"paid"}');
@@ -31,11 +31,11 @@ test('a misspelt place is logged once, however many items show it', async () => 
 test('an application logs a warning once for each version of the file, until it is closed', async () => {
   useFakeTime();
   const FILE = '{"subscriptions":{"billing":{"sources":["shpo"]}}}';
-  let consumers = readSubscriptions(FILE);
-  const subscriptions = { consumers: () => consumers, deliveries: new MemoryDeliveries(), pushMark: null };
+  let configs = readSubscriptions(FILE);
+  const subscriptions = { subscriptionConfigs: () => configs, deliveries: new MemoryDeliveries(), pushMark: null };
   await using service = await createTestApp({ subscriptions });
   const warningsAfterReload = async () => {
-    consumers = readSubscriptions(FILE);
+    configs = readSubscriptions(FILE);
     service.reset();
     await vi.advanceTimersByTimeAsync(10_000);
     return service.lines().filter(({ level }) => level === 'warn').length;
