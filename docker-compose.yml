@@ -310,7 +310,7 @@ services:
         # For up to eight threads, which run only under load. A CPU limit would limit the saves of all instances.
         limits: { memory: 2g, pids: 100 }
 
-  # Posts the items of subscriptions to their receivers. It has a way out, and no access to Redis.
+  # Posts the items of subscriptions to their endpoints. It has a way out, and no access to Redis.
   push:
     <<: [*service, *image]
     command:

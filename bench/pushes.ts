@@ -1,4 +1,4 @@
-// What it costs to push real events to a receiver that accepts all.
+// What it costs to push real events to an endpoint that accepts all.
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -17,9 +17,9 @@ const WEBHOOKS = { connections: 32, work: { kind: 'webhook' } } as const;
 
 /** Saves events once. Each round pushes all of them again, so that no save is counted. */
 export async function measurePushes(workshop: Workshop, least: Candidate, times: Times): Promise<Figure[]> {
-  const receiver = await startReceiver(workshop);
+  const endpoint = await startEndpoint(workshop);
   writeFileSync(join(workshop.dir, 'push.secret'), randomBytes(32).toString('base64'));
-  const push = { url: receiver.url, secretFile: 'push.secret', allow: ['127.0.0.1'], concurrency: CONCURRENCY };
+  const push = { url: endpoint.url, secretFile: 'push.secret', allow: ['127.0.0.1'], concurrency: CONCURRENCY };
   const file = join(workshop.dir, 'pushed.json');
   writeFileSync(file, JSON.stringify({ subscriptions: { [SUBSCRIPTION]: { from: 'beginning', push } } }));
   const stack = await startForEvents(workshop, 'pushing', { env: { SUBSCRIPTIONS_FILE: file }, push: true });
@@ -28,13 +28,13 @@ export async function measurePushes(workshop: Workshop, least: Candidate, times:
 
   const { requests: events } = await workshop.load.run({ ...WEBHOOKS, url, durationMs: 3_000, seed: 'pushed' });
   const allPushed = (count: number) =>
-    waitFor(() => receiver.received() >= count, { timeoutMs: 300_000, what: 'the events were not pushed' });
+    waitFor(() => endpoint.received() >= count, { timeoutMs: 300_000, what: 'the events were not pushed' });
   await allPushed(events);
 
   const [cpu, floor, perSecond, saved]: [number[], number[], number[], number[]] = [[], [], [], []];
   const warmUpRounds = Math.ceil(WARM_UP_REQUESTS / events);
   for (let round = -warmUpRounds; round < times.rounds; round++) {
-    const [before, receivedBefore, startedMs] = [cpuOf(pids), receiver.received(), performance.now()];
+    const [before, receivedBefore, startedMs] = [cpuOf(pids), endpoint.received(), performance.now()];
     await replay(url);
     await allPushed(receivedBefore + events);
     const seconds = (performance.now() - startedMs) / 1_000;
@@ -62,7 +62,7 @@ export async function replay(url: string): Promise<void> {
   if (!response.ok) throw new Error(`seek returned ${response.status}: ${await response.text()}`);
 }
 
-export async function startReceiver(
+export async function startEndpoint(
   workshop: Workshop,
   onPush?: (id: string) => void,
 ): Promise<{ readonly url: string; received(): number }> {

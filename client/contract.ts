@@ -288,7 +288,7 @@ export type ParkedItem = {
   readonly parkedAt: string;
   readonly attempts: number;
   readonly error: string;
-  /** The beginning of what the receiver answered last, if that is kept and your key has `items:read`. */
+  /** The beginning of what the endpoint answered last, if that is kept and your key has `items:read`. */
   readonly answer?: string;
   /** Null if its content was erased or has expired. */
   readonly item: Item | null;

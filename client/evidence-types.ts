@@ -92,13 +92,13 @@ export type AttemptEntry = {
   readonly at: string;
   readonly subscription: string;
   readonly attempt: number;
-  /** `postponed`: it failed, but does not count, because the receiver was down or asked for a pause. */
+  /** `postponed`: it failed, but does not count, because the endpoint was down or asked for a pause. */
   readonly result: 'delivered' | 'failed' | 'parked' | 'postponed';
   readonly error: string | null;
   /** These three are null if the worker did not report them, or if they are no longer kept. */
   readonly durationMs: number | null;
   readonly status: number | null;
-  /** The beginning of the body that the receiver sent. A long one is cut, and ends with `…`. */
+  /** The beginning of the body that the endpoint sent. A long one is cut, and ends with `…`. */
   readonly answer: string | null;
 };
 

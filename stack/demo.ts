@@ -112,7 +112,7 @@ async function startStack(url: string): Promise<ChildProcess> {
   return up;
 }
 
-/** In a process that outlives this one, because "Send again" needs a receiver. */
+/** In a process that outlives this one, because "Send again" needs an endpoint. */
 async function startShop(url: string, stack: RunningStack): Promise<void> {
   console.log("\nPlaying a shop's day: 156 orders, with webhooks of Stripe, Shopify and a warehouse.");
   const logFile = join(dirname(stack.sources), 'logs', 'shop.log');

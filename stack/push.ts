@@ -20,7 +20,7 @@ export type PushOptions = {
 /** It shows the service that a request comes from the push workers. */
 export const pushKeyOf = (secrets: string): string => join(secrets, 'push', 'key');
 
-/** How the push workers reach receivers. */
+/** How the push workers reach endpoints. */
 const NETWORK = /^(https_proxy|no_proxy|node_extra_ca_certs)$/i;
 
 export function createPush({ launcher, name, port, secrets, url, instanceUrls, env }: PushOptions): Part {

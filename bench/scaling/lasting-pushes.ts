@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { replay, startReceiver, SUBSCRIPTION } from '../pushes.ts';
+import { replay, startEndpoint, SUBSCRIPTION } from '../pushes.ts';
 import type { Workshop } from '../workshop.ts';
 import { Deployment, type Size } from './deployment.ts';
 import { trendOf } from './level.ts';
@@ -48,7 +48,7 @@ export async function lastingPushes({ workshop, quotas, sizes, durationMs, say }
 async function prepare(workshop: Workshop, size: Size) {
   const ofPass = new Set<string>();
   const counts = { pushed: 0, repeated: 0, lastMs: performance.now() };
-  const { url } = await startReceiver(workshop, (id) => {
+  const { url } = await startEndpoint(workshop, (id) => {
     counts[ofPass.has(id) ? 'repeated' : 'pushed']++;
     counts.lastMs = performance.now();
     ofPass.add(id);

@@ -8,7 +8,7 @@ import { ROOT } from '../../stack/root.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { settingsForEvents } from '../candidate.ts';
 import { familyCpuSeconds, familyMegabytes } from '../footprint.ts';
-import { startReceiver } from '../pushes.ts';
+import { startEndpoint } from '../pushes.ts';
 import type { Figure } from '../report.ts';
 import type { Scenario, ScenarioContext } from '../scenario.ts';
 import { pidsOf, type Workshop } from '../workshop.ts';
@@ -35,9 +35,9 @@ async function measureDefault({ workshop, say }: ScenarioContext): Promise<Figur
 }
 
 async function measureSmall({ workshop, say }: ScenarioContext): Promise<Figure[]> {
-  const receiver = await startReceiver(workshop);
+  const endpoint = await startEndpoint(workshop);
   writeFileSync(join(workshop.dir, 'push.secret'), randomBytes(32).toString('base64'));
-  const push = { url: receiver.url, secretFile: 'push.secret', allow: ['127.0.0.1'] };
+  const push = { url: endpoint.url, secretFile: 'push.secret', allow: ['127.0.0.1'] };
   const file = join(workshop.dir, 'pushed.json');
   writeFileSync(file, JSON.stringify({ subscriptions: { receiver: { from: 'beginning', push } } }));
   const env = { ...settingsForEvents(workshop, 'small'), SUBSCRIPTIONS_FILE: file };
@@ -55,7 +55,7 @@ async function measureSmall({ workshop, say }: ScenarioContext): Promise<Figure[
   const cpuShare = (familyCpuSeconds(pid) - cpuBefore) / seconds;
   // 200 is the response for a held one.
   const accepted = (statuses['201'] ?? 0) + (statuses['200'] ?? 0);
-  await waitFor(() => receiver.received() >= accepted, { timeoutMs: 300_000, what: 'the events were not pushed' });
+  await waitFor(() => endpoint.received() >= accepted, { timeoutMs: 300_000, what: 'the events were not pushed' });
   clearInterval(sampling);
   const trimmed = readFileSync(join(workshop.dir, 'small/logs/service.log'), 'utf8').split('trimmed a segment');
   if (trimmed.length === 1) throw new Error('No content has left Redis.');

@@ -10,7 +10,7 @@ import type { Journal } from '../journal/journal.ts';
 import { type SenderSource, writeSources } from '../journal/webhooks.ts';
 import type { Dice } from '../load/dice.ts';
 import type { Orders } from '../load/orders.ts';
-import type { Receiver } from '../load/receiver.ts';
+import type { Endpoint } from '../load/endpoint.ts';
 import type { Sender } from '../load/sender.ts';
 import type { ArchiveDisk } from '../system/archiver/archive-disk.ts';
 import type { HoldingPlace } from '../system/holding-place.ts';
@@ -29,7 +29,7 @@ export type ChaosOptions = {
   readonly network: Network | null;
   readonly dice: Dice;
   readonly witness: Witness;
-  readonly receiver: Receiver;
+  readonly endpoint: Endpoint;
   readonly orders: Orders;
   readonly journal: Journal;
   /** Null without archivers. */
@@ -111,8 +111,8 @@ export class Chaos extends Subject {
   }
 
   /** Of pushed items. */
-  get receiver(): Receiver {
-    return this.#options.receiver;
+  get endpoint(): Endpoint {
+    return this.#options.endpoint;
   }
 
   /** The senders of the pushed items. */
@@ -220,9 +220,9 @@ export class Chaos extends Subject {
       disk?.mount();
     }
     holding?.server?.resume();
-    this.receiver.manner = 'honest';
-    this.receiver.responseMs = 0;
-    this.receiver.rejectsEvery = 0;
+    this.endpoint.manner = 'honest';
+    this.endpoint.responseMs = 0;
+    this.endpoint.rejectsEvery = 0;
     for (const instance of this.instances) writeFileSync(this.#clockOf(instance), '0');
     for (const part of this.stack.parts) {
       if (part.running) part.resume();

@@ -17,7 +17,7 @@ export type Seen = {
 export type DeliveryJournal = {
   /** For each subscription what it saw of each item, by id. */
   readonly seen: ReadonlyMap<string, Map<string, Seen>>;
-  /** What the receiver got of the events of orders. `doneAtMs`: when the subscription had nothing left to push. */
+  /** What the endpoint got of the events of orders. `doneAtMs`: when the subscription had nothing left to push. */
   readonly pushed: ReadonlyMap<string, Seen>;
   /** The push has no order key, although other subscriptions have. */
   readonly isPushUnordered?: boolean;

@@ -5,7 +5,7 @@ import { drain } from './drain.ts';
 
 type State = { readonly unread: number; readonly leased: number; readonly waiting: number };
 
-/** Or until none has come for `stallMs`; the checker finds the rest. Afterwards, no item that the receiver confirmed may come again. */
+/** Or until none has come for `stallMs`; the checker finds the rest. Afterwards, no item that the endpoint confirmed may come again. */
 export async function finishPushes(url: string, { pushed, orders }: DeliveryJournal, stallMs: number): Promise<void> {
   const countLeft = async (): Promise<number> => {
     const response = await fetch(`${url}/v1/subscriptions/${PUSHED}`, { signal: AbortSignal.timeout(5_000) });

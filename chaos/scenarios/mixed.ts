@@ -106,7 +106,7 @@ class MixedRun {
   async run(): Promise<void> {
     const chaos = this.#chaos;
     const { url } = chaos.stack;
-    chaos.receiver.rejectsEvery = 10;
+    chaos.endpoint.rejectsEvery = 10;
     const to = new ItemClient(url, 1);
     const lists = new Lists(url, chaos.journal, MIXED, { pauseMs: EVERY_MS.list, dataOf: () => this.#newEvent() });
     const work = [
@@ -121,11 +121,11 @@ class MixedRun {
       await Promise.all([...work, lists.stop()]);
       to.close();
       for (const line of renderMemory(this.#memory)) chaos.say(line);
-      const { items, misbehaved } = chaos.receiver;
+      const { items, misbehaved } = chaos.endpoint;
       chaos.say(`${items.size} items pushed, ${misbehaved} pushes rejected`);
     }
     if (lists.savedFormats.size === 2) chaos.fact(SEEN.lists);
-    if (chaos.receiver.misbehaved > 0) chaos.fact(SEEN.rejections);
+    if (chaos.endpoint.misbehaved > 0) chaos.fact(SEEN.rejections);
     if ([0, 1, 2, 3].every((quarter) => this.#quartersWithTrims.has(quarter))) chaos.fact(SEEN.trims);
   }
 

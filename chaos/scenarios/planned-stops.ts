@@ -5,7 +5,7 @@ import { waitFor } from '../../stack/wait.ts';
 import type { Chaos } from '../faults/chaos.ts';
 import { askService } from '../load/ask-service.ts';
 import { Lists } from '../load/lists.ts';
-import { Receiver } from '../load/receiver.ts';
+import { Endpoint } from '../load/endpoint.ts';
 import { fact, type Scenario } from './scenario.ts';
 
 const STOPPED_IN_PUSH = 'push workers that were stopped during a slow request';
@@ -21,21 +21,21 @@ export const PLANNED_STOPS: Scenario = {
   async run(chaos) {
     const { url } = chaos.stack;
     const run = `stops-${chaos.journal.length}`;
-    await using receiver = await Receiver.start();
-    receiver.responseMs = RESPONSE_MS;
-    using subscriptions = await subscribe(chaos, run, receiver);
+    await using endpoint = await Endpoint.start();
+    endpoint.responseMs = RESPONSE_MS;
+    using subscriptions = await subscribe(chaos, run, endpoint);
     const lists = new Lists(url, chaos.journal, run);
     const pulling = { isOn: true };
     const pulled = pull(chaos, subscriptions.pulled, pulling);
     try {
-      for (const kept of chaos.dice.shuffle(chaos.instances).slice(0, 2)) await scale(chaos, kept, receiver);
+      for (const kept of chaos.dice.shuffle(chaos.instances).slice(0, 2)) await scale(chaos, kept, endpoint);
       await lists.stop();
       await untilDone(url, subscriptions.pulled, lists.saved.flat().length);
       await untilDone(url, subscriptions.pushed, lists.saved[0]?.length ?? 0);
     } finally {
       pulling.isOn = false;
       await lists.stop();
-      const pushed = [...receiver.items.values()].map(({ deliveries }) => deliveries.length);
+      const pushed = [...endpoint.items.values()].map(({ deliveries }) => deliveries.length);
       for (const [how, times] of Object.entries({ pulled: [...(await pulled).values()], pushed })) {
         const repeats = times.filter((count) => count > 1).length;
         chaos.say(`${times.length} items of batches and streams ${how}, ${repeats} of them again`);
@@ -46,12 +46,12 @@ export const PLANNED_STOPS: Scenario = {
   },
 };
 
-async function scale(chaos: Chaos, kept: Chaos['instances'][number], receiver: Receiver): Promise<void> {
-  const before = receiver.items.size;
-  await waitFor(() => receiver.items.size > before, { timeoutMs: TIMEOUT_MS, what: 'nothing was pushed' });
+async function scale(chaos: Chaos, kept: Chaos['instances'][number], endpoint: Endpoint): Promise<void> {
+  const before = endpoint.items.size;
+  await waitFor(() => endpoint.items.size > before, { timeoutMs: TIMEOUT_MS, what: 'nothing was pushed' });
   const parts = [...chaos.instances.filter((instance) => instance !== kept), ...chaos.stack.push];
   chaos.fault(`stop all but ${kept.name}, and the push workers`);
-  if ([...receiver.items.values()].some(({ toldAtMs }) => toldAtMs === Infinity)) chaos.fact(STOPPED_IN_PUSH);
+  if ([...endpoint.items.values()].some(({ toldAtMs }) => toldAtMs === Infinity)) chaos.fact(STOPPED_IN_PUSH);
   await Promise.all(parts.map((part) => part.stop()));
   await chaos.savedMore(50);
   await chaos.start(...parts);
@@ -60,7 +60,7 @@ async function scale(chaos: Chaos, kept: Chaos['instances'][number], receiver: R
 }
 
 /** Adds a subscription for all items of the lists, and a push for the first of each, until the result is disposed. */
-async function subscribe({ dir, instances }: Chaos, run: string, { url, secret }: Receiver) {
+async function subscribe({ dir, instances }: Chaos, run: string, { url, secret }: Endpoint) {
   const path = join(dir, 'subscriptions.json');
   const replace = (text: string): void => {
     writeFileSync(`${path}.new`, text);

@@ -1,6 +1,6 @@
-// Faults of push workers and receivers. Items are pushed during all other scenarios, too.
+// Faults of push workers and endpoints. Items are pushed during all other scenarios, too.
 import { waitFor } from '../../stack/wait.ts';
-import { type Manner, MANNERS } from '../load/receiver.ts';
+import { type Manner, MANNERS } from '../load/endpoint.ts';
 import { fact, type Scenario } from './scenario.ts';
 
 const REPEATED = 'an item that was pushed again';
@@ -15,18 +15,18 @@ export const PUSHES: readonly Scenario[] = [
     unnoticed: true,
     mustSee: [fact(REPEATED)],
     async run(chaos) {
-      const { receiver } = chaos;
+      const { endpoint } = chaos;
       for (let i = 0; i < 4; i++) {
         // Late, so that there are requests without a response.
-        receiver.manner = 'late';
-        const before = receiver.misbehaved;
-        const hasRequests = (): boolean => receiver.misbehaved > before;
+        endpoint.manner = 'late';
+        const before = endpoint.misbehaved;
+        const hasRequests = (): boolean => endpoint.misbehaved > before;
         await waitFor(hasRequests, { timeoutMs: TIMEOUT_MS, what: 'nothing was pushed' });
         await chaos.kill(...chaos.stack.push);
-        receiver.manner = 'honest';
+        endpoint.manner = 'honest';
         await chaos.start(...chaos.stack.push);
       }
-      const isRepeated = (): boolean => [...receiver.items.values()].some(({ deliveries }) => deliveries.length > 1);
+      const isRepeated = (): boolean => [...endpoint.items.values()].some(({ deliveries }) => deliveries.length > 1);
       await waitFor(isRepeated, { timeoutMs: TIMEOUT_MS, what: 'nothing was pushed again' });
       chaos.fact(REPEATED);
     },
@@ -37,16 +37,16 @@ export const PUSHES: readonly Scenario[] = [
     unnoticed: true,
     mustSee: [fact(MISBEHAVED)],
     async run(chaos) {
-      const { receiver } = chaos;
+      const { endpoint } = chaos;
       for (const manner of Object.keys(MANNERS) as Manner[]) {
         if (manner === 'honest') continue;
         chaos.fault(`the receiver ${MANNERS[manner]}`);
-        receiver.manner = manner;
-        const before = receiver.misbehaved;
-        const isEnough = (): boolean => receiver.misbehaved >= before + REQUESTS;
+        endpoint.manner = manner;
+        const before = endpoint.misbehaved;
+        const isEnough = (): boolean => endpoint.misbehaved >= before + REQUESTS;
         await waitFor(isEnough, { timeoutMs: TIMEOUT_MS, what: `too few requests while it ${MANNERS[manner]}` });
         // Otherwise it would be recognised as down, and get few requests.
-        receiver.manner = 'honest';
+        endpoint.manner = 'honest';
         await chaos.rest(1_500);
       }
       chaos.fact(MISBEHAVED);

@@ -157,24 +157,24 @@ async function stopUnderBacklog(chaos: Chaos, archiver: ArchiverPart): Promise<v
 }
 
 async function killUnderBacklog(chaos: Chaos): Promise<void> {
-  const { receiver, stack } = chaos;
+  const { endpoint, stack } = chaos;
   const tell = (action: string) =>
     until(() => askService(stack.url, `subscriptions/${PUSHED}/${action}`, {}), `the push did not ${action}`);
   const serving = () => chaos.instances.filter(({ pid }) => chaos.archive.signals.workOf('shares', pid).length > 0);
   await tell('pause');
-  receiver.responseMs = RESPONSE_MS;
+  endpoint.responseMs = RESPONSE_MS;
   const backlog = await chaos.orders.rush(BACKLOG_ITEMS.ofPush);
   chaos.archive.signals.reset();
   await tell('resume');
   await until(() => serving().length >= 4, 'fewer than four instances served a share');
   const worker = await pushingWorker(chaos);
-  const left = backlog.filter((id) => !receiver.items.has(id)).length;
+  const left = backlog.filter((id) => !endpoint.items.has(id)).length;
   chaos.say(`${serving().length} instances have served shares, and ${left} items of the backlog are left`);
   if (left > 0) chaos.fact(SPREAD);
-  const pushes = (id: string): number => receiver.items.get(id)?.deliveries.length ?? 0;
+  const pushes = (id: string): number => endpoint.items.get(id)?.deliveries.length ?? 0;
   const unrepeated = backlog.filter((id) => pushes(id) < 2);
   await chaos.kill(chaos.dice.pick(serving()), worker);
-  receiver.responseMs = 0;
+  endpoint.responseMs = 0;
   await until(() => unrepeated.some((id) => pushes(id) > 1), 'nothing was pushed again');
   chaos.fact(REPEATED);
 }

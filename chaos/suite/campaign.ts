@@ -121,7 +121,7 @@ export class Campaign implements AsyncDisposable {
         system,
         journal: new Journal(),
         deliveries: {
-          ...newDeliveryJournal(subscriptionsOf(shards, trims), system.receiver.items),
+          ...newDeliveryJournal(subscriptionsOf(shards, trims), system.endpoint.items),
           isPushUnordered: scales === true,
           isAllPushed: long !== undefined,
         },

@@ -109,7 +109,7 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   const eraser = trims ? new Eraser(stack.url, journal, seed) : null;
   let reader: Reader | null = null;
   const stopSaying = sayProgress(scenario, load, say);
-  const { network, dir, clockDir, receiver, archive, holding } = system;
+  const { network, dir, clockDir, endpoint, archive, holding } = system;
   const sender = holding && new Sender(stack.url, journal, seed, rate);
   const dice = new Dice(seed);
   const saved = (shard?: number): number => {
@@ -121,7 +121,7 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
     network,
     dice,
     witness,
-    receiver,
+    endpoint,
     archive,
     holding,
     orders,

@@ -10,7 +10,7 @@ import { type Control, OF_INSTANCES } from '../controls/controls.ts';
 import { ORDERED, PLAIN, PUSHED, subscriptionsOf } from '../journal/delivery-journal.ts';
 import { writeSources } from '../journal/webhooks.ts';
 import { IS_ORDER } from '../load/orders.ts';
-import { Receiver, TIMEOUT_SECONDS } from '../load/receiver.ts';
+import { Endpoint, TIMEOUT_SECONDS } from '../load/endpoint.ts';
 import { COPYING_SUBSCRIPTIONS } from '../load/versions.ts';
 import { ArchiveDisk } from './archiver/archive-disk.ts';
 import { mixedLauncher } from './earlier-release.ts';
@@ -71,7 +71,7 @@ export class System implements AsyncDisposable {
   /** Null without a namespace, where no connection can be cut. */
   readonly network: Network | null;
   /** Of pushed items. */
-  readonly receiver: Receiver;
+  readonly endpoint: Endpoint;
   /** Null without archivers. */
   readonly archive: ArchiveDisk | null;
   readonly holding: HoldingPlace | null;
@@ -81,12 +81,12 @@ export class System implements AsyncDisposable {
   readonly #cleanup: AsyncDisposableStack;
 
   private constructor(
-    { stack, receiver, archive, holding }: Pick<System, 'stack' | 'receiver' | 'archive' | 'holding'>,
+    { stack, endpoint, archive, holding }: Pick<System, 'stack' | 'endpoint' | 'archive' | 'holding'>,
     dir: string,
     cleanup: AsyncDisposableStack,
   ) {
     this.stack = stack;
-    this.receiver = receiver;
+    this.endpoint = endpoint;
     this.archive = archive;
     this.holding = holding;
     this.network = isInNamespace() ? new Network() : null;
@@ -100,10 +100,10 @@ export class System implements AsyncDisposable {
   static async start({ dir, control, shards, plan, archivers, say, signal, ...given }: SystemOptions): Promise<System> {
     await using cleanup = new AsyncDisposableStack();
     mkdirSync(clockDirOf(dir), { recursive: true });
-    const receiver = cleanup.use(await Receiver.start());
+    const endpoint = cleanup.use(await Endpoint.start());
     const trims = archivers === 'trimming';
     const isLong = given.redisBytes !== undefined;
-    const SUBSCRIPTIONS_FILE = writeSubscriptions(dir, subscriptionsOf(shards, trims || isLong), receiver, given);
+    const SUBSCRIPTIONS_FILE = writeSubscriptions(dir, subscriptionsOf(shards, trims || isLong), endpoint, given);
     const archive = archivers === undefined ? null : new ArchiveDisk(dir);
     const { isSmall = false, scales = false } = given;
     const instances = scales || isLong ? Math.max(SCALED.instances, given.instances ?? 0) : given.instances;
@@ -152,7 +152,7 @@ export class System implements AsyncDisposable {
     const stack = cleanup.use(await (isSmall ? startSmallStack(options) : startStackOf(options, shards, plan)));
     // It accepts requests earlier, but without a promotable replica.
     await stack.redis.settled(LONGEST_MS, signal);
-    return new System({ stack, receiver, archive, holding }, dir, cleanup.move());
+    return new System({ stack, endpoint, archive, holding }, dir, cleanup.move());
   }
 
   /** Copies data and logs to a permanent directory. */
@@ -185,7 +185,7 @@ async function openHolding(
 function writeSubscriptions(
   dir: string,
   names: readonly string[],
-  { url, secret }: Receiver,
+  { url, secret }: Endpoint,
   { shuffles = false, scales = false, redisBytes }: Pick<SystemOptions, 'shuffles' | 'scales' | 'redisBytes'>,
 ): string {
   const inOrder = names.includes(ORDERED) ? { orderKey: '/order' } : {};

@@ -23,8 +23,8 @@ import {
   idsBody,
   pauseBody,
   pullBody,
-  receiverBody,
-  receiversBody,
+  endpointBody,
+  endpointsBody,
   resendBody,
   retryBody,
   searchBody,
@@ -301,7 +301,7 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
       requestParams: inSubscription,
       requestBody: {
         required: true,
-        content: jsonOf(receiverBody, { down: { problem: 'The endpoint is down.' } }),
+        content: jsonOf(endpointBody, { down: { problem: 'The endpoint is down.' } }),
       },
       responses: {
         204: { description: 'Noted.', headers: headersOf([]) },
@@ -317,7 +317,7 @@ export const subscriptionOperations: ZodOpenApiPathsObject = {
       description: 'Only for the push workers of the service. If one subscription is unknown, nothing is noted.',
       requestBody: {
         required: true,
-        content: jsonOf(receiversBody, {
+        content: jsonOf(endpointsBody, {
           down: { receivers: [{ name: 'billing', problem: 'The endpoint is down.' }] },
         }),
       },

@@ -9,7 +9,7 @@ export type Inventory = {
   readonly states: readonly PartitionState[];
   /** The ids of erased items that may be in a file, by partition. */
   readonly erased: ReadonlyMap<number, readonly string[]>;
-  /** Whether it has items or errors of receivers to remove. */
+  /** Whether it has items or errors of endpoints to remove. */
   readonly hasErased: boolean;
   /** Whether the journal files can have erased or forgotten items. */
   readonly mustEmptyJournal: boolean;

@@ -134,7 +134,7 @@ export class Sweeper {
     await this.#forgetter.mark(await this.#deps.reconciler.allStates());
   }
 
-  /** Any journal file can have an erased item, or a receiver's error that quotes it. With all items sealed, none is needed. */
+  /** Any journal file can have an erased item, or an endpoint's error that quotes it. With all items sealed, none is needed. */
   async #sealIfNeeded({ states, mustEmptyJournal, journalFiles }: Inventory): Promise<void> {
     if (mustEmptyJournal || !this.#journalRanges.isWhole(journalFiles, states)) await this.sealAll();
   }

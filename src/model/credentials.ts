@@ -70,7 +70,7 @@ const UNSPEAKABLE = /[b-df-hj-np-tv-xz]{5}/i;
 const NAMES_SECRET = /token|key|secret|pass|pwd|auth|sig|code|private/i;
 
 /**
- * Many receivers have their secret in the path, with no sign of it. So only plain words are shown, and nothing after the first
+ * Many endpoints have their secret in the path, with no sign of it. So only plain words are shown, and nothing after the first
  * other segment: a short secret often follows an account number. Infinity if all are plain.
  */
 export function firstSecretSegment(segments: readonly string[]): number {

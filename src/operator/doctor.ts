@@ -10,14 +10,14 @@ import { AccessDenied, readTextFile } from '../lib/json-file/json-file.ts';
 import { SetupCopy } from '../features/holding/setup-copy.ts';
 import { nodeWarning } from '../lib/node-version.ts';
 import { expiriesInFolder, expiryFindings } from '../features/notices/credential-expiry.ts';
-import { type Mistake, readReceivers, type Receiver } from '../features/push-request/read-receivers.ts';
+import { type Mistake, readEndpoints, type Endpoint } from '../features/push-request/read-endpoints.ts';
 import { type Config, ConfigError, loadConfig, mayStartWithoutKeyFile, readSettings } from '../app/config.ts';
 import { openFiles } from '../app/open-archive-files.ts';
 import { settingsSchema } from '../app/settings.ts';
-import { storedReceivers } from '../push/stored-entries.ts';
+import { storedEndpoints } from '../push/stored-entries.ts';
 import { NO_TARGET, targetFor } from '../features/setup/push-targets.ts';
 import { fieldOf } from '../features/setup/stored-entry.ts';
-import { hostOf, mayConnect } from '../features/delivery/receiver-address.ts';
+import { hostOf, mayConnect } from '../features/delivery/endpoint-address.ts';
 import { checkOwnFiles, entriesIn, openRecords, readRecords, type Records, withStore } from './installation.ts';
 import type { Step } from './step.ts';
 
@@ -111,20 +111,20 @@ export const checkEndpoints: Step = async ([workers], { env, readFile, say }) =>
   const { PUSH_TARGETS: targets = [], SOURCES_FILE: sources } = settings;
   const entries = openRecords(JSON.parse(await readAll(process.stdin)) as Records, settings.SETUP_KEY_FILE);
   const rules = { signers: new Map(), allowsLoopback: workers === 'process' };
-  const receivers = new Map([
+  const endpoints = new Map([
     // `checkInstance` has named those whose secrets cannot be decrypted.
-    ...storedReceivers(
+    ...storedEndpoints(
       entries.filter(({ secrets }) => secrets !== null),
       { ...rules, targets },
     ),
     ...entriesIn(settings.SUBSCRIPTIONS_FILE, (subscriptions) =>
-      readReceivers({ ...rules, subscriptions, sources }, readTextFile),
+      readEndpoints({ ...rules, subscriptions, sources }, readTextFile),
     ),
   ]);
   if (workers === 'none') {
-    if (receivers.size > 0)
+    if (endpoints.size > 0)
       say(
-        `No push workers run, so nothing is pushed for ${[...receivers.keys()].join(', ')}. Remove PUSH_WORKERS=0 from .env, and run "./items apply".`,
+        `No push workers run, so nothing is pushed for ${[...endpoints.keys()].join(', ')}. Remove PUSH_WORKERS=0 from .env, and run "./items apply".`,
       );
     return 0;
   }
@@ -134,7 +134,7 @@ export const checkEndpoints: Step = async ([workers], { env, readFile, say }) =>
     hasProxy: Boolean(env['HTTPS_PROXY']),
   };
   const findings = await Promise.all(
-    [...receivers].map(async ([name, receiver]) => [name, await endpointFinding(receiver, targets, network)]),
+    [...endpoints].map(async ([name, endpoint]) => [name, await endpointFinding(endpoint, targets, network)]),
   );
   for (const [name, finding] of findings) if (finding !== null) say(`Subscription ${name}: ${finding}`);
   return 0;
@@ -149,23 +149,23 @@ export type Network = {
 
 /** Why nothing can be pushed to this endpoint, or null. It connects only where a push may, and sends nothing. */
 export async function endpointFinding(
-  receiver: Receiver | Mistake,
+  endpoint: Endpoint | Mistake,
   targets: readonly string[],
   network: Network,
 ): Promise<string | null> {
-  if ('mistake' in receiver) return receiver.mistake.replaceAll('\n', '; ');
-  const { url } = receiver;
+  if ('mistake' in endpoint) return endpoint.mistake.replaceAll('\n', '; ');
+  const { url } = endpoint;
   // The proxy resolves the name and connects.
   if (network.hasProxy && url.protocol === 'https:') return null;
   const host = hostOf(url);
   const addresses = isIP(host) === 0 ? await network.addressesOf(host) : [host];
   if (addresses.length === 0)
     return `the push workers cannot resolve ${host}. Correct the URL. If it is a container, start it, and give it "networks: [outside]".`;
-  const refused = addresses.find((address) => !mayConnect(address, url, receiver));
+  const refused = addresses.find((address) => !mayConnect(address, url, endpoint));
   if (refused !== undefined) {
-    const entry = targetFor(url, refused, receiver.allowsLoopback);
+    const entry = targetFor(url, refused, endpoint.allowsLoopback);
     const fix =
-      receiver.stored === undefined
+      endpoint.stored === undefined
         ? `Add "${refused}" to "allow" in subscriptions.json`
         : `Set PUSH_TARGETS=${[...targets, entry].join()} in .env, and run "./items apply"`;
     return `the push workers may not connect to ${host} at ${refused}. ${entry === null ? `Use another URL: ${NO_TARGET}` : fix}.`;

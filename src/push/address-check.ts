@@ -1,7 +1,7 @@
-// Checks the addresses of a receiver when a connection is opened.
+// Checks the addresses of an endpoint when a connection is opened.
 import type { LookupFunction } from 'node:net';
 import { addTarget, NO_TARGET, targetFor } from '../features/setup/push-targets.ts';
-import type { AddressRules } from '../features/delivery/receiver-address.ts';
+import type { AddressRules } from '../features/delivery/endpoint-address.ts';
 import { NotConnected } from './failure-reasons.ts';
 
 export function refusal(address: string, target: AddressRules & { readonly url: URL }): NotConnected {

@@ -1,4 +1,4 @@
-// Sends requests to one receiver over connections that stay open, and reads only the beginning of each response.
+// Sends requests to one endpoint over connections that stay open, and reads only the beginning of each response.
 // `items listen` uses it too, so it imports no package.
 import { type Agent, type ClientRequest, type IncomingMessage, request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
@@ -15,7 +15,7 @@ export type Answer =
       readonly type?: string | undefined;
       readonly location?: string | undefined;
     }
-  /** `wasReached` is false if the receiver cannot have seen the request. */
+  /** `wasReached` is false if the endpoint cannot have seen the request. */
   | { readonly status: null; readonly reason: string; readonly wasReached: boolean };
 
 /**
@@ -68,7 +68,7 @@ export class Connection {
     const endMs = performance.now() + this.#timeoutSeconds * 1_000;
     const first = await this.#attempt(outgoing, endMs);
     if (!first.wasStale || this.#isClosed) return first.answer;
-    // The receiver had closed this connection, and probably the other idle ones, too.
+    // The endpoint had closed this connection, and probably the other idle ones, too.
     for (const sockets of Object.values(this.#agent.freeSockets)) for (const socket of sockets ?? []) socket.destroy();
     return (await this.#attempt(outgoing, endMs)).answer;
   }
@@ -90,7 +90,7 @@ export class Connection {
     };
     const startedMs = performance.now();
     const request = this.#start(outgoing);
-    // The item may be at fault, so this does not count as a receiver that is away.
+    // The item may be at fault, so this does not count as an endpoint that is away.
     if (request === null) {
       fail('the request has a header that HTTP does not allow', true);
       return promise;
@@ -152,7 +152,7 @@ export class Connection {
     }
   }
 
-  /** Reads to the end: some receivers do their work after the head, and stop it if the connection is closed. */
+  /** Reads to the end: some endpoints do their work after the head, and stop it if the connection is closed. */
   #read(response: IncomingMessage, onBeginning: (body: Buffer) => void): void {
     let bytes = 0;
     let beginning = NO_BODY;

@@ -1,5 +1,5 @@
 // Which failures a new `push` entry may have cured, so that their items need not wait for the end of their pauses.
-import type { Receiver } from '../features/push-request/read-receivers.ts';
+import type { Endpoint } from '../features/push-request/read-endpoints.ts';
 import { hasValueOfEvent, namesInUrl } from '../features/delivery/templates/url-template.ts';
 
 /** A wrong address or wrong credentials. The entry can also change while no worker runs, so each start tries these. */
@@ -10,23 +10,23 @@ const WRONG_REQUEST = [200, 400, 415, 500];
 const NO_SUCH_OBJECT = new Set([404, 410]);
 
 /** Some APIs respond with 404 to a client that may not see an object. */
-const targetOf = ({ url, appendPath, oauth2 }: Receiver): string => JSON.stringify([url, appendPath, oauth2]);
+const targetOf = ({ url, appendPath, oauth2 }: Endpoint): string => JSON.stringify([url, appendPath, oauth2]);
 
-const requestOf = (receiver: Receiver): string => {
-  const { as, method, url, secrets, signers, sources, headers, headerTemplates, body, type, defaults } = receiver;
+const requestOf = (endpoint: Endpoint): string => {
+  const { as, method, url, secrets, signers, sources, headers, headerTemplates, body, type, defaults } = endpoint;
   const used = signers.filter(([source]) => sources?.includes(source) !== false);
   return JSON.stringify([as, method, namesInUrl(url), secrets, used, headers, headerTemplates, body, type, defaults]);
 };
 
 /** Whether items are now signed or sent in another way. The secrets of other sources do not matter. */
-export const isRequestNew = (receiver: Receiver, before: Receiver | undefined): boolean =>
-  before !== undefined && requestOf(before) !== requestOf(receiver);
+export const isRequestNew = (endpoint: Endpoint, before: Endpoint | undefined): boolean =>
+  before !== undefined && requestOf(before) !== requestOf(endpoint);
 
-/** `before` is the last receiver of the subscription in this process. */
-export function curableStatuses(receiver: Receiver, before: Receiver | undefined): number[] {
-  const isNew = isRequestNew(receiver, before);
-  const isCorrected = isNew || (before !== undefined && targetOf(before) !== targetOf(receiver));
-  const namesObjects = hasValueOfEvent(receiver.url) || receiver.appendPath === true;
+/** `before` is the last endpoint of the subscription in this process. */
+export function curableStatuses(endpoint: Endpoint, before: Endpoint | undefined): number[] {
+  const isNew = isRequestNew(endpoint, before);
+  const isCorrected = isNew || (before !== undefined && targetOf(before) !== targetOf(endpoint));
+  const namesObjects = hasValueOfEvent(endpoint.url) || endpoint.appendPath === true;
   const ofEntry = WRONG_ENTRY.filter((status) => isCorrected || !namesObjects || !NO_SUCH_OBJECT.has(status));
-  return [...new Set([...ofEntry, ...(isNew ? WRONG_REQUEST : []), ...receiver.accept])];
+  return [...new Set([...ofEntry, ...(isNew ? WRONG_REQUEST : []), ...endpoint.accept])];
 }

@@ -35,7 +35,7 @@ type Deps = {
   readonly outage: () => Promise<Outage | null>;
   /** The filter of the subscription. */
   readonly where: readonly Condition[];
-  /** Resolves with whether the receiver has taken it. */
+  /** Resolves with whether the endpoint has taken it. */
   readonly post: (item: PulledItem) => Promise<boolean>;
 };
 
@@ -45,7 +45,7 @@ type Episode = { readonly sinceMs: number; readonly told: Map<string, number>; g
 export class DirectNotices {
   readonly #deps: Deps;
   readonly #polls: PollLoop;
-  /** The open problems that the receiver got as items. An instance learns of them only in its next round. */
+  /** The open problems that the endpoint got as items. An instance learns of them only in its next round. */
   readonly #delivered = new Set<string>();
   #episode: Episode | null = null;
   #last = { endMs: -Infinity, calmMs: 0 };
@@ -61,14 +61,14 @@ export class DirectNotices {
     this.#polls.close();
   }
 
-  /** Call it for each item that the receiver has taken. */
+  /** Call it for each item that the endpoint has taken. */
   delivered({ json }: PulledItem): void {
     const { content } = JSON.parse(json.toString()) as { readonly content: Notice };
     if (content.state === 'resolved' || content.state === 'closed') this.#delivered.delete(keyOf(content));
     else if (this.#delivered.size < MAX_DELIVERED) this.#delivered.add(keyOf(content));
   }
 
-  /** What the receiver has not taken is due again in the next poll. */
+  /** What the endpoint has not taken is due again in the next poll. */
   async #poll(): Promise<void> {
     const askedMs = Date.now();
     const outage: Outage = (await this.#deps.outage()) ?? { problems: [NO_INSTANCE], consoleOrigin: null };

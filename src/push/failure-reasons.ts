@@ -6,7 +6,7 @@ export class NotConnected extends Error {}
 const UNTRUSTED = 'the certificate of the endpoint is not signed by a trusted CA; name a private CA in "caFile"';
 const NO_CLIENT_CERTIFICATE = 'the endpoint wants a client certificate; name it in "certFile" and "keyFile"';
 
-/** By the code of the error. With all of these, the receiver has not read the request. */
+/** By the code of the error. With all of these, the endpoint has not read the request. */
 const BEFORE_REQUEST: readonly (readonly [code: RegExp, reason: string])[] = [
   [/^(ENOTFOUND|EAI_)/, 'the host name of the endpoint cannot be resolved'],
   [/^ECONNREFUSED$/, 'the endpoint refuses connections'],

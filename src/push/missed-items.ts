@@ -1,7 +1,7 @@
 // Keeps the pauses of items short while their requests cannot reach the handler. The pauses are in the store, so they outlast this process.
 import { pauseAfter } from '../features/delivery/retry-rules.ts';
 
-/** The longest pause of an item that has missed its receiver. */
+/** The longest pause of an item that has missed its endpoint. */
 export const EXTRA_ATTEMPT_MS = 5_000;
 /** An item is at fault if it gets no answer so often while others do. Once can be a server that is not up yet. */
 const MISSES_WHEN_AT_FAULT = 2;
@@ -15,9 +15,9 @@ type Missed = {
   readonly ownMisses: number;
 };
 
-/** What follows an attempt without an answer of the receiver. */
+/** What follows an attempt without an answer of the endpoint. */
 export type Next = {
-  /** The receiver answers other items, so this one may be the cause. */
+  /** The endpoint answers other items, so this one may be the cause. */
   readonly isSuspect: boolean;
   /** False for an extra attempt, so that no item is parked sooner for it. */
   readonly counts: boolean;

@@ -1,4 +1,4 @@
-// Reaches receivers through an HTTP proxy, as HTTPS_PROXY and NO_PROXY say.
+// Reaches endpoints through an HTTP proxy, as HTTPS_PROXY and NO_PROXY say.
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { isIP, type Socket } from 'node:net';
@@ -8,7 +8,7 @@ import { addressIn } from '../features/delivery/push-target.ts';
 import { NotConnected } from './failure-reasons.ts';
 
 export type Proxy = {
-  /** Null if HTTPS_PROXY is invalid. That stops only the receivers that need it. */
+  /** Null if HTTPS_PROXY is invalid. That stops only the endpoints that need it. */
   readonly url: URL | null;
   /** The entries of NO_PROXY, in lower case. */
   readonly except: readonly string[];
@@ -25,10 +25,10 @@ export function proxyIn(address = '', exceptions = ''): Proxy | null {
   return { url, except: exceptions.toLowerCase().match(/[^\s,]+/g) ?? [] };
 }
 
-/** The proxy for a receiver, or null. Plain HTTP only goes to private networks, and never through a proxy. */
-export function proxyFor(receiver: URL, proxy: Proxy | null): Proxy | null {
-  if (proxy === null || receiver.protocol !== 'https:') return null;
-  return proxy.except.some((entry) => covers(entry, receiver)) ? null : proxy;
+/** The proxy for an endpoint, or null. Plain HTTP only goes to private networks, and never through a proxy. */
+export function proxyFor(endpoint: URL, proxy: Proxy | null): Proxy | null {
+  if (proxy === null || endpoint.protocol !== 'https:') return null;
+  return proxy.except.some((entry) => covers(entry, endpoint)) ? null : proxy;
 }
 
 /** An entry is `*`, a range, an address, or a name with all below it. The last two can have a port. */
@@ -45,10 +45,10 @@ function covers(entry: string, { hostname, port }: URL): boolean {
   return hostname === name || (isIP(host) === 0 && hostname.endsWith(`.${name}`));
 }
 
-/** Lets the proxy connect to the receiver. It gets the name, because its own rules are usually about names. */
-export async function openTunnel({ url: proxy }: Proxy, receiver: URL, timeoutSeconds: number): Promise<Socket> {
+/** Lets the proxy connect to the endpoint. It gets the name, because its own rules are usually about names. */
+export async function openTunnel({ url: proxy }: Proxy, endpoint: URL, timeoutSeconds: number): Promise<Socket> {
   if (proxy === null) throw new NotConnected(INVALID);
-  const authority = `${receiver.hostname}:${receiver.port || 443}`;
+  const authority = `${endpoint.hostname}:${endpoint.port || 443}`;
   const host = proxy.hostname.replace(/^\[|\]$/g, '');
   const send = proxy.protocol === 'https:' ? httpsRequest : httpRequest;
   return await new Promise((resolve, reject) => {

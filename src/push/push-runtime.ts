@@ -1,4 +1,4 @@
-// Composition root of the push workers: one for each subscription with a receiver.
+// Composition root of the push workers: one for each subscription with an endpoint.
 import { lookup } from 'node:dns';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pushMarkOf } from '../features/auth/keyring.ts';
@@ -6,16 +6,16 @@ import { buildHealthApp } from '../http/routes/health/health-app.ts';
 import { urlOf } from '../http/server/base-app.ts';
 import type { Logger } from '../lib/observability/logger.ts';
 import { Readiness } from '../lib/observability/readiness.ts';
-import type { Mistake, Receiver } from '../features/push-request/read-receivers.ts';
+import type { Mistake, Endpoint } from '../features/push-request/read-endpoints.ts';
 import type { Running } from '../app/entry.ts';
 import type { LocalPull } from '../features/push-request/pulled-items.ts';
 import { curableStatuses, isRequestNew } from './curable-statuses.ts';
 import { LargeItems } from './large-items.ts';
-import { openReceivers } from './open-receivers.ts';
+import { openEndpoints } from './open-endpoints.ts';
 import type { PushConfig } from './push-config.ts';
 import { createPushMetrics, removeSeries, startSeries } from './push-metrics.ts';
 import { PushWorker } from './push-worker.ts';
-import { ReceiverReports } from './receiver-reports.ts';
+import { EndpointReports } from './endpoint-reports.ts';
 import { ServiceChannels } from './service-channel.ts';
 import { sharingThrough } from './shared-token.ts';
 
@@ -23,7 +23,7 @@ import { sharingThrough } from './shared-token.ts';
 const HANDOVER_MS = 250;
 
 /** A worker goes on while this stays the same. */
-const identityOf = (receiver: Receiver | Mistake | undefined): string => JSON.stringify({ ...receiver, signers: null });
+const identityOf = (endpoint: Endpoint | Mistake | undefined): string => JSON.stringify({ ...endpoint, signers: null });
 
 /** Starts the workers, and resolves when the port for health checks and metrics listens. */
 export async function startPush(
@@ -37,7 +37,7 @@ export async function startPush(
   const channels = new ServiceChannels(baseUrl, key, { instanceUrls: config.INSTANCE_URLS, localPull });
   const { proxy } = config;
   if (proxy !== null) logger.info({ host: proxy.url?.host }, 'endpoints with https:// are reached through HTTPS_PROXY');
-  const reports = new ReceiverReports(baseUrl, key);
+  const reports = new EndpointReports(baseUrl, key);
   const largeItems = new LargeItems(channels);
   // The small deployment has no other process.
   const sharing = sharingThrough(localPull === undefined ? (swap) => channels.swapToken(swap) : null, key);
@@ -51,26 +51,26 @@ export async function startPush(
     logger,
     reports,
   };
-  const workers = new Map<string, { readonly worker: PushWorker | null; readonly receiver: string }>();
+  const workers = new Map<string, { readonly worker: PushWorker | null; readonly endpoint: string }>();
   /** Also while a file has a mistake. */
-  const lastUsable = new Map<string, { readonly receiver: Receiver; readonly worker: PushWorker }>();
-  const startWorker = (name: string, receiver: Receiver): PushWorker => {
+  const lastUsable = new Map<string, { readonly endpoint: Endpoint; readonly worker: PushWorker }>();
+  const startWorker = (name: string, endpoint: Endpoint): PushWorker => {
     const before = lastUsable.get(name);
     if (before === undefined) startSeries(metrics, name);
     // Before its first request, so that no item is resent that has failed with the new entry.
     const resent = sleep(before === undefined ? 0 : HANDOVER_MS).then(() =>
-      reports.resend(name, curableStatuses(receiver, before?.receiver)),
+      reports.resend(name, curableStatuses(endpoint, before?.endpoint)),
     );
-    const worker = new PushWorker(name, receiver, deps, { ready: resent, isDown: before?.worker.isDown ?? false });
-    lastUsable.set(name, { receiver, worker });
-    metrics.timeout.set({ subscription: name }, receiver.timeoutSeconds);
+    const worker = new PushWorker(name, endpoint, deps, { ready: resent, isDown: before?.worker.isDown ?? false });
+    lastUsable.set(name, { endpoint, worker });
+    metrics.timeout.set({ subscription: name }, endpoint.timeoutSeconds);
     return worker;
   };
-  const renewSigners = (name: string, receiver: Receiver, worker: PushWorker): void => {
-    const before = lastUsable.get(name)?.receiver;
-    lastUsable.set(name, { receiver, worker });
-    worker.useSigners(receiver.signers);
-    if (isRequestNew(receiver, before)) void reports.resend(name, curableStatuses(receiver, before));
+  const renewSigners = (name: string, endpoint: Endpoint, worker: PushWorker): void => {
+    const before = lastUsable.get(name)?.endpoint;
+    lastUsable.set(name, { endpoint, worker });
+    worker.useSigners(endpoint.signers);
+    if (isRequestNew(endpoint, before)) void reports.resend(name, curableStatuses(endpoint, before));
   };
   /** A shutdown also waits for the requests of replaced workers. */
   const closing = new Set<Promise<void>>();
@@ -79,9 +79,9 @@ export async function startPush(
     const closed = worker.close(config.SHUTDOWN_GRACE_MS).finally(() => closing.delete(closed));
     closing.add(closed);
   };
-  const replaced = (next: ReadonlyMap<string, Receiver | Mistake>): void => {
-    for (const [name, { worker, receiver }] of workers) {
-      if (identityOf(next.get(name)) === receiver) continue;
+  const replaced = (next: ReadonlyMap<string, Endpoint | Mistake>): void => {
+    for (const [name, { worker, endpoint }] of workers) {
+      if (identityOf(next.get(name)) === endpoint) continue;
       workers.delete(name);
       reports.forget(name);
       metrics.timeout.remove({ subscription: name });
@@ -91,21 +91,21 @@ export async function startPush(
       }
       close(worker);
     }
-    for (const [name, receiver] of next) {
-      const isUsable = !('mistake' in receiver);
+    for (const [name, endpoint] of next) {
+      const isUsable = !('mistake' in endpoint);
       const running = workers.get(name)?.worker;
-      if (running && isUsable) renewSigners(name, receiver, running);
+      if (running && isUsable) renewSigners(name, endpoint, running);
       if (workers.has(name)) continue;
       workers.set(name, {
-        worker: isUsable ? startWorker(name, receiver) : null,
-        receiver: identityOf(receiver),
+        worker: isUsable ? startWorker(name, endpoint) : null,
+        endpoint: identityOf(endpoint),
       });
       if (isUsable) continue;
-      reports.set(name, receiver.mistake);
-      logger.error({ subscription: name, reason: receiver.mistake }, 'nothing is pushed for this subscription');
+      reports.set(name, endpoint.mistake);
+      logger.error({ subscription: name, reason: endpoint.mistake }, 'nothing is pushed for this subscription');
     }
   };
-  const receivers = openReceivers(config, channels, replaced, { metrics, logger });
+  const endpoints = openEndpoints(config, channels, replaced, { metrics, logger });
   const readiness = new Readiness(Infinity);
   readiness.storeResponded(true);
   readiness.started();
@@ -114,7 +114,7 @@ export async function startPush(
   return {
     url: urlOf(app),
     async close() {
-      receivers.stop();
+      endpoints.stop();
       // The whole grace time, which is the default timeout of a request. The process has some seconds more for the results.
       for (const { worker } of workers.values()) close(worker);
       await Promise.all(closing);

@@ -1,4 +1,4 @@
-// Takes the items of one subscription like any other worker, and posts them to its receiver.
+// Takes the items of one subscription like any other worker, and posts them to its endpoint.
 import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import type { Delivery } from '../../client/delivery.ts';
@@ -6,7 +6,7 @@ import { type Load, Worker } from '../../client/worker.ts';
 import type { Logger } from '../lib/observability/logger.ts';
 import { credentialsOf, lackingIn, type Prepared } from '../features/push-request/outgoing-request.ts';
 import type { PulledItem } from '../features/push-request/pulled-items.ts';
-import type { Receiver } from '../features/push-request/read-receivers.ts';
+import type { Endpoint } from '../features/push-request/read-endpoints.ts';
 import { type RequestWriter, requestWriter } from '../features/push-request/request-writer.ts';
 import type { Signer } from '../features/sources/signing/sign-anew.ts';
 import { REQUESTS_PER_WORKER } from '../features/status/limits.ts';
@@ -25,9 +25,9 @@ import { DirectNotices } from './direct-notices.ts';
 import type { LargeItems } from './large-items.ts';
 import { MissedItems, type Next } from './missed-items.ts';
 import type { PushMetrics } from './push-metrics.ts';
-import { agentFor, type Network } from './receiver-agent.ts';
-import { ReceiverHealth } from './receiver-health.ts';
-import type { ReceiverReports } from './receiver-reports.ts';
+import { agentFor, type Network } from './endpoint-agent.ts';
+import { EndpointHealth } from './endpoint-health.ts';
+import type { EndpointReports } from './endpoint-reports.ts';
 import { measuredOf, type Result, resultAtOwnUrl, resultOf } from './result.ts';
 import type { ServiceChannels } from './service-channel.ts';
 import { SharedToken, type Sharing, sharingThrough } from './shared-token.ts';
@@ -44,7 +44,7 @@ type Deps = {
   readonly mark: string | null;
   readonly metrics: PushMetrics;
   readonly logger: Logger;
-  readonly reports: Pick<ReceiverReports, 'set' | 'resend'>;
+  readonly reports: Pick<EndpointReports, 'set' | 'resend'>;
 };
 
 type Pushed = Delivery<PulledItem>;
@@ -70,7 +70,7 @@ const MAX_COUNTED_ITEMS = 10_000;
 
 export class PushWorker {
   readonly #name: string;
-  readonly #receiver: Receiver;
+  readonly #endpoint: Endpoint;
   readonly #deps: Deps;
   readonly #writer: RequestWriter;
   readonly #connection: Connection;
@@ -82,7 +82,7 @@ export class PushWorker {
   #lastTokens: readonly string[] = [];
   #signers: ReadonlyMap<string, Signer> = new Map();
   #credentials: readonly string[] = [];
-  readonly #health: ReceiverHealth;
+  readonly #health: EndpointHealth;
   readonly #missed: MissedItems;
   readonly #direct: DirectNotices | undefined;
   /** How often each item got 429, by id. */
@@ -97,30 +97,30 @@ export class PushWorker {
   #problem = '';
   readonly #running: Promise<void>;
 
-  constructor(name: string, receiver: Receiver, deps: Deps, { ready = Promise.resolve(), isDown }: Start = {}) {
-    const { url, as, oauth2, timeoutSeconds, concurrency } = receiver;
+  constructor(name: string, endpoint: Endpoint, deps: Deps, { ready = Promise.resolve(), isDown }: Start = {}) {
+    const { url, as, oauth2, timeoutSeconds, concurrency } = endpoint;
     this.#name = name;
-    this.#receiver = receiver;
+    this.#endpoint = endpoint;
     this.#deps = deps;
     const signerOf = ({ source }: PulledItem) => this.#signers.get(source) ?? null;
-    this.#writer = requestWriter(receiver, { mark: deps.mark, signerOf });
+    this.#writer = requestWriter(endpoint, { mark: deps.mark, signerOf });
     const outage = () => deps.channels.outage();
     this.#consoleOrigin = this.#writer.needsConsoleOrigin ? new ConsoleOrigin(outage) : null;
     this.#chat = chatOf(as, url);
     const awaitsBody = this.#chat !== undefined;
-    this.#connection = new Connection(agentFor(receiver, deps.network), timeoutSeconds, { awaitsBody });
-    const source = oauth2 && tokenSource(receiver, oauth2, deps.network, deps.mark);
-    this.#tokenSource = source && new SharedToken(receiver, source, deps.sharing ?? sharingThrough(null));
+    this.#connection = new Connection(agentFor(endpoint, deps.network), timeoutSeconds, { awaitsBody });
+    const source = oauth2 && tokenSource(endpoint, oauth2, deps.network, deps.mark);
+    this.#tokenSource = source && new SharedToken(endpoint, source, deps.sharing ?? sharingThrough(null));
     const onToken = (token: string): void => {
       this.#lastTokens = [token, ...this.#lastTokens.slice(0, 1)];
       this.useSigners([...this.#signers]);
     };
     this.#tokens =
       this.#tokenSource && new AccessTokens({ supply: this.#tokenSource, nowMs: () => performance.now(), onToken });
-    this.useSigners(receiver.signers);
-    this.#health = new ReceiverHealth(Math.min(concurrency, REQUESTS_PER_WORKER), () => performance.now(), isDown);
-    this.#missed = new MissedItems(receiver.retryAfterMs);
-    const { noticeFilter: where } = receiver;
+    this.useSigners(endpoint.signers);
+    this.#health = new EndpointHealth(Math.min(concurrency, REQUESTS_PER_WORKER), () => performance.now(), isDown);
+    this.#missed = new MissedItems(endpoint.retryAfterMs);
+    const { noticeFilter: where } = endpoint;
     const post = (item: PulledItem): Promise<boolean> => this.#postDirectly(item);
     this.#direct = where && new DirectNotices({ name, outage, where, post });
     deps.reports.set(name, '', false);
@@ -131,10 +131,10 @@ export class PushWorker {
     return this.#health.isDown;
   }
 
-  /** Sources change more often than the receiver, and a new worker would cut the running requests. */
-  useSigners(signers: Receiver['signers']): void {
+  /** Sources change more often than the endpoint, and a new worker would cut the running requests. */
+  useSigners(signers: Endpoint['signers']): void {
     this.#signers = new Map(signers);
-    const { secrets: own, clientSecret = '' } = this.#receiver;
+    const { secrets: own, clientSecret = '' } = this.#endpoint;
     const secrets = [...own, clientSecret, ...this.#lastTokens, ...signers.flatMap(([, signer]) => signer.secrets)];
     this.#credentials = this.#writer.credentialsWith(secrets);
   }
@@ -156,10 +156,10 @@ export class PushWorker {
 
   async #run(): Promise<void> {
     const { channels, logger } = this.#deps;
-    const { concurrency, timeoutSeconds } = this.#receiver;
+    const { concurrency, timeoutSeconds } = this.#endpoint;
     const { signal } = this.#stop;
     const members = this.#writer.needsOriginal ? { original: true } : {};
-    const channel = channels.of(this.#name, members, requestDigestOf(this.#receiver), new Spread(this.#receiver));
+    const channel = channels.of(this.#name, members, requestDigestOf(this.#endpoint), new Spread(this.#endpoint));
     const pace = (load: Load) => this.#health.pace(load);
     // After a 401, it fetches a token and sends the request for the second time.
     const longestSeconds = this.#tokens ? 2 * (timeoutSeconds + TOKEN_TIMEOUT_SECONDS) : timeoutSeconds;
@@ -192,7 +192,7 @@ export class PushWorker {
   }
 
   #resultOf(answer: Answer, item: PulledItem): Result {
-    const { accept } = this.#receiver;
+    const { accept } = this.#endpoint;
     const result = this.#chat === undefined ? resultOf(answer, accept) : chatResultOf(this.#chat, answer, accept);
     return this.#writer.hasOwnUrl(item) ? resultAtOwnUrl(result, answer) : result;
   }
@@ -239,9 +239,9 @@ export class PushWorker {
       return delivery.release(answer.wasReached ? { afterSeconds: this.#plannedMs(delivery.attempt) / 1_000 } : {});
     const result = this.#resultOf(answer, item);
     // A token may have come, or a secret may have gone, while the request ran.
-    const ofReceiver = before === this.#credentials ? before : [...before, ...this.#credentials];
+    const ofEndpoint = before === this.#credentials ? before : [...before, ...this.#credentials];
     const ofItem = credentialsOf(delivery.item);
-    const credentials = ofItem.length === 0 ? ofReceiver : [...ofReceiver, ...ofItem];
+    const credentials = ofItem.length === 0 ? ofEndpoint : [...ofEndpoint, ...ofItem];
     delivery.measured = measuredOf(answer, result, performance.now() - startedMs, credentials);
     const next = this.#nextAfter(result, delivery, startedMs);
     this.#time(answer, delivery.measured.durationMs);
@@ -257,7 +257,7 @@ export class PushWorker {
     const { counts, afterMs: ownMs } = this.#retryOf(result, delivery, next);
     const afterMs = result.retryAfterMs ?? ownMs;
     const after = afterMs === null ? {} : { afterSeconds: afterMs / 1_000 };
-    const remarks = this.#receiver.as === 'original' ? remarksOn(request, delivery.item, answer.status) : '';
+    const remarks = this.#endpoint.as === 'original' ? remarksOn(request, delivery.item, answer.status) : '';
     const error = result.reason + remarks;
     if (counts) return delivery.retry({ error, ...after });
     delivery.release(after);
@@ -273,7 +273,7 @@ export class PushWorker {
   }
 
   #plannedMs(attempt: number): number {
-    return pauseAfter(this.#receiver, attempt, 0);
+    return pauseAfter(this.#endpoint, attempt, 0);
   }
 
   /** The handler has said that it failed with these items, and works again. */
@@ -284,7 +284,7 @@ export class PushWorker {
     this.#uncounted.clear();
   }
 
-  /** Null if the request may have reached the handler, or if the receiver has said when it is back. */
+  /** Null if the request may have reached the handler, or if the endpoint has said when it is back. */
   #nextAfter(result: Result, { item, attempt }: Pushed, startedMs: number): Next | null {
     if (result.kind !== 'unreached' && result.kind !== 'unavailable') {
       if (result.kind === 'unanswered') this.#missed.forget(item.id);
@@ -305,7 +305,7 @@ export class PushWorker {
     delivery.report = { kind: 'release', details: { afterSeconds }, pauseSeconds, postponedBy: error };
   }
 
-  /** Pauses the subscription in all processes, unless another receiver may have taken the place of this one. */
+  /** Pauses the subscription in all processes, unless another endpoint may have taken the place of this one. */
   #standBy(delivery: Pushed, error: string): void {
     const pauseSeconds = this.#stop.signal.aborted ? 0 : GONE_PAUSE_SECONDS;
     delivery.report = { kind: 'release', details: { afterSeconds: 0 }, pauseSeconds, postponedBy: error };
@@ -316,7 +316,7 @@ export class PushWorker {
     const { duration, slowResponses } = this.#deps.metrics;
     const [labels, seconds] = [{ subscription: this.#name }, durationMs / 1_000];
     duration.observe(labels, seconds);
-    if (seconds > (2 / 3) * this.#receiver.timeoutSeconds) slowResponses.inc(labels);
+    if (seconds > (2 / 3) * this.#endpoint.timeoutSeconds) slowResponses.inc(labels);
   }
 
   #report(result: Result): void {
@@ -352,7 +352,7 @@ function remarksOn(request: Prepared, item: PulledItem, status: number | null): 
   return lacking.length === 0 ? unsigned : `${unsigned}; withheld as credentials: ${lacking.join(', ')}`;
 }
 
-function problemOf(result: Result, { isDown, isThrottled }: ReceiverHealth): string {
+function problemOf(result: Result, { isDown, isThrottled }: EndpointHealth): string {
   if (result.kind === 'gone') return GONE;
   if (isThrottled) return 'The endpoint responds only with 429 (too many requests). It is tried after each pause.';
   if (result.kind === 'delivered' || !isDown) return '';

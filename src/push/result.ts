@@ -1,4 +1,4 @@
-// What the answer of a receiver means.
+// What the answer of an endpoint means.
 import type { Measured } from '../../client/delivery.ts';
 import { charsetOf } from '../model/body/media-type.ts';
 import { readRetryAfterMs } from '../../client/retry-after.ts';
@@ -12,11 +12,11 @@ export type Result =
   | { readonly kind: 'delivered' }
   | {
       /**
-       * - `rejected`: the receiver is up, and does not take this item.
-       * - `failed`: the item or the receiver is at fault.
+       * - `rejected`: the endpoint is up, and does not take this item.
+       * - `failed`: the item or the endpoint is at fault.
        * - `unanswered`: the handler may have the request, and may still be working on it.
        * - `unavailable`: a proxy or the server says that the handler is not there.
-       * - `unreached`: the receiver did not get the request.
+       * - `unreached`: the endpoint did not get the request.
        * - `limited`: it wants fewer requests (429).
        * - `gone`: it wants no more items (410).
        */
@@ -33,7 +33,7 @@ const UNAVAILABLE: ReadonlySet<number> = new Set([502, 503, 521, 522, 523, 525, 
 const UNANSWERED: ReadonlySet<number> = new Set([504, 520, 524]);
 /** With 0, an item would be repeated without a pause. */
 const MIN_RETRY_AFTER_MS = 1_000;
-/** A receiver could otherwise stop its subscription for ever. */
+/** An endpoint could otherwise stop its subscription for ever. */
 export const MAX_RETRY_AFTER_MS = 86_400_000;
 
 /** `accept` lists the statuses besides 2xx that mean done. */

@@ -2,7 +2,7 @@
 // one before. Their slot has the encrypted token, or the claim of the push that is fetching the next one.
 import { createHmac, randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Receiver } from '../features/push-request/read-receivers.ts';
+import type { Endpoint } from '../features/push-request/read-endpoints.ts';
 import { decrypt, encrypt } from '../features/setup/sealing.ts';
 import { localTokenSlots, MAX_SLOT_SECONDS, type SwapToken } from '../features/delivery/token-slots.ts';
 import { type Grant, renewAfterMs, type TokenSupply } from './access-tokens.ts';
@@ -26,7 +26,7 @@ type Stored = Omit<Grant, 'ageMs'> & { readonly askedAtMs: number };
 type Source = { readonly ask: () => Promise<Granted | NotGranted>; readonly close: () => void };
 
 /** What decides the rights of a token. A token can be bound to the client certificate. */
-function identityOf({ oauth2, clientSecret, certificates }: Receiver): string {
+function identityOf({ oauth2, clientSecret, certificates }: Endpoint): string {
   const { url, clientId, scope = '', parameters = {} } = oauth2 ?? {};
   const form = new URLSearchParams(parameters);
   form.sort();
@@ -41,8 +41,8 @@ export class SharedToken implements TokenSupply {
   #known = '';
   #isClosed = false;
 
-  constructor(receiver: Receiver, source: Source, { swap, pushKey }: Sharing) {
-    const derived = createHmac('sha384', pushKey).update(identityOf(receiver)).digest();
+  constructor(endpoint: Endpoint, source: Source, { swap, pushKey }: Sharing) {
+    const derived = createHmac('sha384', pushKey).update(identityOf(endpoint)).digest();
     const id = derived.toString('hex', 32);
     this.#source = source;
     this.#key = derived.subarray(0, 32);

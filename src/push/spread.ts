@@ -1,7 +1,7 @@
 // Decides when the pulls of one subscription go to several instances in turn. Without a backlog, one instance costs less.
 import type { Wanted } from '../../client/leases.ts';
 import type { PulledItem } from '../features/push-request/pulled-items.ts';
-import type { Receiver } from '../features/push-request/read-receivers.ts';
+import type { Endpoint } from '../features/push-request/read-endpoints.ts';
 import type { Turn } from './instances.ts';
 
 /** So many items in one response show a backlog, for this long. */
@@ -21,7 +21,7 @@ export class Spread {
   #fromMs = 0;
   #untilMs = 0;
 
-  constructor({ concurrency, perSecond, needsOrder }: Pick<Receiver, 'concurrency' | 'perSecond' | 'needsOrder'>) {
+  constructor({ concurrency, perSecond, needsOrder }: Pick<Endpoint, 'concurrency' | 'perSecond' | 'needsOrder'>) {
     this.#concurrency = concurrency;
     // The fastest instance would use up a rate, and the items of the other shares would wait.
     const staysAtOne = needsOrder === true || perSecond !== undefined;

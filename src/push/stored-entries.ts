@@ -1,9 +1,9 @@
-// Follows the stored sources and subscriptions at the instances, and makes receivers of them.
+// Follows the stored sources and subscriptions at the instances, and makes endpoints of them.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FileError } from '../lib/json-file/json-file.ts';
 import { inSpace } from '../model/space.ts';
 import type { Logger } from '../lib/observability/logger.ts';
-import { type Mistake, type Receiver, receiverOf } from '../features/push-request/read-receivers.ts';
+import { type Mistake, type Endpoint, endpointOf } from '../features/push-request/read-endpoints.ts';
 import type { Signers } from '../features/push-request/signers.ts';
 import { addressOf, filesOf } from '../features/setup/definition.ts';
 import type { OpenEntry } from '../features/setup/open-entry.ts';
@@ -51,13 +51,13 @@ type Rules = {
   readonly allowsLoopback: boolean;
 };
 
-/** The receivers by subscription. */
-export function storedReceivers(entries: readonly OpenEntry[], rules: Rules): Map<string, Receiver | Mistake> {
+/** The endpoints by subscription. */
+export function storedEndpoints(entries: readonly OpenEntry[], rules: Rules): Map<string, Endpoint | Mistake> {
   const pushes = entries.filter(({ record }) => record.kind === 'subscriptions' && 'push' in record.entry);
-  return new Map(pushes.map((entry) => [entry.record.name, storedReceiver(entry, rules)]));
+  return new Map(pushes.map((entry) => [entry.record.name, storedEndpoint(entry, rules)]));
 }
 
-function storedReceiver({ record, subscription, secrets, problem }: OpenEntry, rules: Rules): Receiver | Mistake {
+function storedEndpoint({ record, subscription, secrets, problem }: OpenEntry, rules: Rules): Endpoint | Mistake {
   const address = secrets && addressOf(record.entry, secrets);
   if (!subscription?.push || !address || problem !== null) return { mistake: problem?.detail ?? 'It has no endpoint.' };
   const { signers, targets, allowsLoopback } = rules;
@@ -69,8 +69,8 @@ function storedReceiver({ record, subscription, secrets, problem }: OpenEntry, r
   const tokenRules = tokenUrl && rulesFor(tokenUrl, targets, allowsLoopback);
   try {
     const files = { subscriptions: '', sources: undefined, signers, allowsLoopback };
-    const receiver = receiverOf(subscription, subscription.push, files, filesOf(secrets));
-    return { ...receiver, ...rulesFor(address, targets, allowsLoopback), tokenRules };
+    const endpoint = endpointOf(subscription, subscription.push, files, filesOf(secrets));
+    return { ...endpoint, ...rulesFor(address, targets, allowsLoopback), tokenRules };
   } catch (error) {
     if (!(error instanceof FileError)) throw error;
     return { mistake: error.message };

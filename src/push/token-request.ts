@@ -3,12 +3,12 @@ import tls from 'node:tls';
 import { readRetryAfterMs } from '../../client/retry-after.ts';
 import { PUSH_HEADER } from '../features/auth/keyring.ts';
 import type { OutgoingRequest } from '../features/push-request/outgoing-request.ts';
-import type { Receiver } from '../features/push-request/read-receivers.ts';
+import type { Endpoint } from '../features/push-request/read-endpoints.ts';
 import { type Answer, Connection, MAX_BODY_BYTES } from './connection.ts';
-import { agentFor, type Network } from './receiver-agent.ts';
+import { agentFor, type Network } from './endpoint-agent.ts';
 import { withoutCredentials } from './withhold.ts';
 
-type OAuth2 = NonNullable<Receiver['oauth2']>;
+type OAuth2 = NonNullable<Endpoint['oauth2']>;
 
 export type Granted = { readonly token: string; readonly lifetimeMs: number };
 /** `reason` can quote the server, which has seen no item. */
@@ -26,17 +26,17 @@ const REASON_FIELD = /^(?:err(?:ors?)?[_-]?)?(?:code|description|summary|message
 const trustedCertificates = (): readonly string[] => tls.getCACertificates?.() ?? tls.rootCertificates;
 
 /** The token URL passes the same checks of addresses as the endpoint, and no redirect is followed. */
-export function tokenSource(receiver: Receiver, oauth2: OAuth2, network: Network, mark: string | null) {
+export function tokenSource(endpoint: Endpoint, oauth2: OAuth2, network: Network, mark: string | null) {
   const { url } = oauth2;
-  const { ca, ...client } = receiver.certificates;
+  const { ca, ...client } = endpoint.certificates;
   // An endpoint with a private CA can take the tokens of a public server.
-  const others = ca === undefined || url.origin === receiver.url.origin ? [] : trustedCertificates();
+  const others = ca === undefined || url.origin === endpoint.url.origin ? [] : trustedCertificates();
   const certificates = { ...client, ...(ca !== undefined && { ca: [ca, ...others].join('\n') }) };
   const timeoutSeconds = TOKEN_TIMEOUT_SECONDS;
-  const agent = agentFor({ ...receiver, ...receiver.tokenRules, url, certificates, timeoutSeconds }, network);
+  const agent = agentFor({ ...endpoint, ...endpoint.tokenRules, url, certificates, timeoutSeconds }, network);
   const connection = new Connection(agent, timeoutSeconds, { awaitsBody: true, keptBytes: MAX_BODY_BYTES });
-  const request = requestOf(oauth2, receiver.clientSecret ?? '', mark);
-  const secrets = [receiver.clientSecret, request.headers['authorization']?.slice('Basic '.length), mark].flatMap(
+  const request = requestOf(oauth2, endpoint.clientSecret ?? '', mark);
+  const secrets = [endpoint.clientSecret, request.headers['authorization']?.slice('Basic '.length), mark].flatMap(
     (one) => one ?? [],
   );
   return {

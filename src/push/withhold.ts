@@ -1,4 +1,4 @@
-// Takes our credentials out of the answer of a receiver. Error pages quote the request, escaped in their own way, or only a part
+// Takes our credentials out of the answer of an endpoint. Error pages quote the request, escaped in their own way, or only a part
 // of it. So the answer is unescaped, and each run of characters that a credential has too is replaced.
 
 /** Shorter runs could be words. A shorter credential is found as a whole. */

@@ -1,4 +1,4 @@
-// The shop's own systems: two receivers of pushes and two workers. Three of them fail on some orders.
+// The shop's own systems: two endpoints of pushes and two workers. Three of them fail on some orders.
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import { json } from 'node:stream/consumers';
@@ -10,7 +10,7 @@ export type Accounting = { isMended: boolean };
 
 const WITHOUT_POSTCODE = new Set([4672, 4738]);
 const KNOWN_TWICE = new Set([4690, 4726, 4752]);
-/** After the day, the receivers are now and then too busy for a request, and take its retry. */
+/** After the day, the endpoints are now and then too busy for a request, and take its retry. */
 const BUSY_EVERY = 14;
 const BUSY = [500, { error: 'timeout while waiting for a database connection' }] as const;
 
@@ -29,7 +29,7 @@ function answerTo(path: string, order: number, { isMended }: Accounting): [statu
 }
 
 /** Listens on a free port of this machine. It stores nothing, so it checks no signature. */
-export async function startReceiver(accounting: Accounting): Promise<Server> {
+export async function startEndpoint(accounting: Accounting): Promise<Server> {
   const turnedAway = new Set<string>();
   function isBusyFor(path: string, order: number): boolean {
     if (order <= LAST_ORDER || order % BUSY_EVERY !== 0 || turnedAway.has(`${path} ${order}`)) return false;

@@ -17,9 +17,9 @@ const SOURCES = {
   },
 };
 
-function subscriptionsFor(receiverUrl: string) {
+function subscriptionsFor(endpointUrl: string) {
   const push = (name: string) => ({
-    url: `${receiverUrl}/${name}`,
+    url: `${endpointUrl}/${name}`,
     secretFile: `${name}.secret`,
     allow: ['127.0.0.1'],
   });
@@ -49,13 +49,13 @@ export function ownNamesIn({ sources, subscriptions }: SetupList): string[] {
 }
 
 /** Adds the shop to both files, and writes new secrets beside them. */
-export function addShop(files: ShopFiles, receiverUrl: string): Secrets {
+export function addShop(files: ShopFiles, endpointUrl: string): Secrets {
   const [stripe = '', shopify = '', warehouse = ''] = Object.keys(SOURCES).map((name) =>
     newSecret(files.sources, name),
   );
   for (const name of ['billing', 'crm']) newSecret(files.subscriptions, name);
   addTo(files.sources, 'sources', SOURCES);
-  addTo(files.subscriptions, 'subscriptions', subscriptionsFor(receiverUrl));
+  addTo(files.subscriptions, 'subscriptions', subscriptionsFor(endpointUrl));
   return { stripe, shopify, warehouse };
 }
 

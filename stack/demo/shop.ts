@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ItemsClient } from '../../client/index.ts';
 import { waitFor } from '../wait.ts';
-import { type Accounting, runWorkers, startReceiver } from './consumers.ts';
+import { type Accounting, runWorkers, startEndpoint } from './consumers.ts';
 import { addShop, type Secrets, type ShopFiles, SUBSCRIPTIONS } from './files.ts';
 import { FIRST_ORDER, LAST_ORDER, payment, send, shipment, shopOrder, type Webhook } from './orders.ts';
 
@@ -15,23 +15,23 @@ export class Shop implements AsyncDisposable {
   readonly #url: string;
   readonly #client: ItemsClient;
   readonly #secrets: Secrets;
-  readonly #receiver: Server;
+  readonly #endpoint: Server;
   readonly #accounting: Accounting;
   readonly #stop = new AbortController();
   #workers: Promise<void> = Promise.resolve();
 
-  private constructor(url: string, files: ShopFiles, receiver: Server, accounting: Accounting) {
+  private constructor(url: string, files: ShopFiles, endpoint: Server, accounting: Accounting) {
     this.#url = url;
     this.#client = new ItemsClient({ baseUrl: url });
-    this.#receiver = receiver;
+    this.#endpoint = endpoint;
     this.#accounting = accounting;
-    this.#secrets = addShop(files, `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`);
+    this.#secrets = addShop(files, `http://127.0.0.1:${(endpoint.address() as AddressInfo).port}`);
   }
 
   /** Adds its sources and subscriptions to the files of the service, and starts its consumers. */
   static async open(url: string, files: ShopFiles): Promise<Shop> {
     const accounting = { isMended: false };
-    const shop = new Shop(url, files, await startReceiver(accounting), accounting);
+    const shop = new Shop(url, files, await startEndpoint(accounting), accounting);
     await sleep(FILES_APPLY_MS);
     const areActive = async (): Promise<boolean> => {
       const active = (await shop.#client.subscriptions()).filter(({ state }) => state === 'active');
@@ -82,6 +82,6 @@ export class Shop implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort();
     await this.#workers;
-    this.#receiver.close().closeAllConnections();
+    this.#endpoint.close().closeAllConnections();
   }
 }

@@ -10,7 +10,7 @@ import { startSetupService } from '../support/setup-service.ts';
 
 beforeEach((context) => context.skip(!hasBrowser, 'there is no Chromium'));
 
-const { workshop, redis, url, client, receivedAt, receiverUrl, postAsGitHub } = await startSetupService();
+const { workshop, redis, url, client, receivedAt, endpointUrl, postAsGitHub } = await startSetupService();
 const { setup } = client;
 
 const fieldOf = (page: Page, label: string) => page.getByLabel(label, { exact: true });
@@ -29,7 +29,7 @@ async function addGitHub(name: string): Promise<string> {
 const addHandler = (source: string, push = {}) =>
   setup.put('subscriptions', `${source}-handler`, {
     sources: [source],
-    push: { as: 'original', url: `${receiverUrl}/hooks/${source}`, ...push },
+    push: { as: 'original', url: `${endpointUrl}/hooks/${source}`, ...push },
   });
 
 /** The service makes the next change, and the browser gets no response. */
@@ -50,8 +50,8 @@ async function saveAndLeave(page: Page): Promise<void> {
 }
 
 test('a subscription keeps every field, whatever is touched and put back', async () => {
-  const oauth2 = { url: `${receiverUrl}/token`, clientId: 'items', scope: 'orders' };
-  const request = { url: `${receiverUrl}/hooks/all`, headers: { title: 'Order' }, oauth2, accept: [409] };
+  const oauth2 = { url: `${endpointUrl}/token`, clientId: 'items', scope: 'orders' };
+  const request = { url: `${endpointUrl}/hooks/all`, headers: { title: 'Order' }, oauth2, accept: [409] };
   const body = { body: '<a>{body:/a}</a>', type: 'text/xml', defaults: { 'body:/a': 'none' } };
   const entry = {
     sources: ['demo'],
@@ -148,7 +148,7 @@ test('the wizard shows no success for another URL, and keeps what its form lacks
 
 test('the wizard says that an event is parked, and can send it again', async () => {
   const secret = await addGitHub('blog');
-  await addHandler('blog', { url: `${receiverUrl}/wrong` });
+  await addHandler('blog', { url: `${endpointUrl}/wrong` });
   await postAsGitHub('blog', secret);
   const { page } = await openPage(`${url}/console/connect/blog`);
   const step = cardOf(page, 'Connect your handler');
@@ -238,7 +238,7 @@ test('after a lost response, trying again makes one subscription, and shows its 
   const { page } = await openPage(`${url}/console/setup/subscriptions`);
   await fieldOf(page, 'Name').fill('once');
   await fieldOf(page, 'demo').check();
-  await fieldOf(page, 'Address of your handler').fill(`${receiverUrl}/hooks/once`);
+  await fieldOf(page, 'Address of your handler').fill(`${endpointUrl}/hooks/once`);
   await loseNextResponse(page);
   await buttonOf(page, 'Create the subscription').dblclick();
   await expectText(dialogOf(page), 'It is not known whether this was saved');

@@ -17,7 +17,7 @@ import {
 } from '../support/browser.ts';
 import { evidenceService } from '../support/evidence-service.ts';
 import { itemsInProcess } from '../support/items-in-process.ts';
-import { receiverOf, startReceiver, startWorker } from '../support/push.ts';
+import { endpointOf, startEndpoint, startWorker } from '../support/push.ts';
 
 beforeEach((context) => context.skip(!hasBrowser, 'there is no Chromium'));
 
@@ -95,11 +95,11 @@ const saveAll = (contents: readonly object[]): Promise<string[]> =>
   Promise.all(contents.map(async (content) => (await client.save({ ...content })).item.id));
 
 test('what is not selected keeps its history: a longer address, a deselected event, and a deselected history', async () => {
-  using handler = await startReceiver(
+  using handler = await startEndpoint(
     (response, { body }) =>
       void response.end(`booked for ${/\w+@shop.test/.exec(body.toString())?.[0] ?? 'ann@shop.test'}`),
   );
-  await using _ = startWorker(url, 'crm', receiverOf({ url: handler.url }));
+  await using _ = startWorker(url, 'crm', endpointOf({ url: handler.url }));
   const mails = ['ann@shop.test', 'joann@shop.test', 'ann@shop.test', null, null];
   const ids = await Promise.all(
     mails.map((mail, n) => send({ source: 'till', headers: {}, body: JSON.stringify({ n, mail }) })),

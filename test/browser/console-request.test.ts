@@ -7,7 +7,7 @@ import { addSetupKey } from '../../src/features/auth/setup-key.ts';
 import { ROOT } from '../../stack/root.ts';
 import { buttonOf, cardOf, expectText, flawsOf, hasBrowser, openPage } from '../support/browser.ts';
 import { atEnd } from '../support/ending.ts';
-import { type Received, startReceiver } from '../support/push.ts';
+import { type Received, startEndpoint } from '../support/push.ts';
 import { RedisServer } from '../support/redis-server.ts';
 import { ServiceProcess } from '../support/service-process.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -23,7 +23,7 @@ addSetupKey(settings.SETUP_KEY_FILE);
 const url = await new ServiceProcess({ ...settings, REDIS_URL: (await RedisServer.started()).url }).ready();
 await new ServiceProcess({ ...settings, ITEMS_URL: url }, undefined, [join(ROOT, 'src/push/main.ts')]).ready();
 const client = new ItemsClient({ baseUrl: url });
-const handler = await startReceiver((response, request) =>
+const handler = await startEndpoint((response, request) =>
   response.writeHead(request.method === 'PUT' ? 422 : 200).end('{"access_token":"private-token"}'),
 );
 atEnd(() => handler[Symbol.dispose]());

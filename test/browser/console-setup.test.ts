@@ -17,7 +17,7 @@ beforeEach((context) => context.skip(!hasBrowser, 'there is no Chromium'));
 
 const SECRET = readFileSync(join(ROOT, 'examples/keys/stripe.secret'), 'utf8').trim();
 const PHONE = { viewport: { width: 360, height: 760 }, colorScheme: 'dark' } as const;
-const { workshop, url, client, received, receivedAt, receiverUrl, postAsGitHub } = await startSetupService();
+const { workshop, url, client, received, receivedAt, endpointUrl, postAsGitHub } = await startSetupService();
 
 const playStripe = (...args: string[]) =>
   promisify(execFile)(process.execPath, ['examples/send-stripe-event.mjs', ...args], {
@@ -150,12 +150,12 @@ test('on a phone, a wrong secret and a wrong address are explained and corrected
   await expectText(step.getByRole('alert'), 'PUSH_TARGETS');
   await expect(entryOf('github-handler')).rejects.toMatchObject({ status: 404 });
   await expectNoFlaws(page);
-  await fieldOf(page, 'Address of your handler').fill(`${receiverUrl}/typo`);
+  await fieldOf(page, 'Address of your handler').fill(`${endpointUrl}/typo`);
   await buttonOf(page, 'Connect').click();
   await expectText(step, /has not accepted ping[^]*Check the path[^]*HTTP 404\s+no such page/);
   await expectNoFlaws(page);
   await buttonOf(step, 'Change it').click();
-  await fieldOf(page, 'Address of your handler').fill(`${receiverUrl}/hooks?token=${wrong}`);
+  await fieldOf(page, 'Address of your handler').fill(`${endpointUrl}/hooks?token=${wrong}`);
   await buttonOf(step, 'Save').click();
   await expectText(step, /has accepted ping[^]*thank you/);
   expect(received.at(-1)).toMatchObject({ path: `/hooks?token=${wrong}`, body: '{"zen":"Keep it simple"}' });
@@ -283,7 +283,7 @@ test('a signing secret is shown once, and a paused push sends nothing until it i
   const { page } = await openPage(`${url}/console/setup/subscriptions`);
   await fieldOf(page, 'Name').fill('warehouse');
   await fieldOf(page, 'demo').check();
-  await fieldOf(page, 'Address of your handler').fill(`${receiverUrl}/hooks/warehouse`);
+  await fieldOf(page, 'Address of your handler').fill(`${endpointUrl}/hooks/warehouse`);
   await buttonOf(page, 'Create the subscription').click();
   const secret = await dialogOf(page).locator('code').innerText();
   await expectNoFlaws(page);
@@ -318,7 +318,7 @@ test('the overview invites to notices, and the chat gets a test notice', async (
   await page.getByRole('link', { name: 'Send notices to your chat' }).click();
   await fieldOf(page, 'Webhook URL').fill('https://discord.com/api/webhooks/1/x');
   expect(await fieldOf(page, 'Format').inputValue()).toBe('discord');
-  await fieldOf(page, 'Webhook URL').fill(`${receiverUrl}${path}`);
+  await fieldOf(page, 'Webhook URL').fill(`${endpointUrl}${path}`);
   await expectNoFlaws(page);
   await buttonOf(page, 'Save and test').click();
   await expectText(cardOf(page, 'Get a test notice'), /The chat has accepted the test notice[^]*thank you/);
@@ -343,7 +343,7 @@ test('a form writes a chat message, shows it for recent events, and the chat get
   await page.getByRole('link', { name: /(?:Add|New).* subscription/ }).click();
   await fieldOf(page, 'Name').fill('sales');
   await page.getByLabel('Pushed with my own body').check();
-  await page.getByLabel(/^(?:Address|URL) of your/).fill(`${receiverUrl}/hooks/chat`);
+  await page.getByLabel(/^(?:Address|URL) of your/).fill(`${endpointUrl}/hooks/chat`);
   await fieldOf(page, 'The endpoint is').selectOption('slack');
   await expectText(cardOf(page, 'Recent events'), '{"text":"New event from ');
   await fieldOf(page, 'Body').fill('{"text": "Order {body:/order}, {body:/coupon}"}');
@@ -367,13 +367,13 @@ test('a form gives a push its method, placeholders and OAuth 2, and lets only th
   await page.getByRole('link', { name: /(?:Add|New).* subscription/ }).click();
   await fieldOf(page, 'Name').fill('erp');
   await page.getByLabel('Pushed as they came').check();
-  await page.getByLabel(/^(?:Address|URL) of your/).fill(`${receiverUrl}/hooks/erp/{body:/page}`);
+  await page.getByLabel(/^(?:Address|URL) of your/).fill(`${endpointUrl}/hooks/erp/{body:/page}`);
   await page.getByText('Method, headers and OAuth 2').click();
   await fieldOf(page, 'Method').selectOption('PUT');
   await fieldOf(page, 'Headers').fill('Title: Paid {body:/amount|cents}');
   await expectText(cardOf(page, 'Recent events'), /\/hooks\/erp\/a%2Fb\s+title: Paid 19\.90/);
   await page.getByLabel('Get a token with OAuth 2').check();
-  await fieldOf(page, 'Token URL').fill(`${receiverUrl}/token`);
+  await fieldOf(page, 'Token URL').fill(`${endpointUrl}/token`);
   await fieldOf(page, 'Client ID').fill('items');
   await fieldOf(page, 'Delay').fill('1s');
   await page.getByLabel('The events have no version').check();

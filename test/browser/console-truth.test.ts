@@ -8,7 +8,7 @@ import type { Delivery } from '../../client/delivery.ts';
 import { ItemsClient } from '../../client/index.ts';
 import { ROOT } from '../../stack/root.ts';
 import { buttonOf, cardOf, expectText, flawsOf, hasBrowser, openPage, rowsOf } from '../support/browser.ts';
-import { PUSH_KEY, receiverOf, startReceiver, startWorker } from '../support/push.ts';
+import { PUSH_KEY, endpointOf, startEndpoint, startWorker } from '../support/push.ts';
 import { RedisServer } from '../support/redis-server.ts';
 import { ServiceProcess } from '../support/service-process.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -286,18 +286,18 @@ test('deliveries are not counted as events, and nothing is "sent" to a paused su
 });
 
 test('a handler that responds only with 429 is a problem, until it takes an event', async () => {
-  using handler = await startReceiver((response) => response.writeHead(429, { 'retry-after': '3600' }).end());
+  using handler = await startEndpoint((response) => response.writeHead(429, { 'retry-after': '3600' }).end());
   await save('limited', 1);
   const page = await pageAt('overview');
   {
-    await using worker = startWorker(url, 'limited', receiverOf({ url: handler.url }));
+    await using worker = startWorker(url, 'limited', endpointOf({ url: handler.url }));
     await cardOf(page, 'Problems').getByRole('link', { name: 'limited: The endpoint responds only with 429' }).click();
     await expectText(page.locator('.heading'), 'Stopped');
     await expect.poll(async () => JSON.stringify((await admin.status()).openProblems)).toContain('only with 429');
     expect(await worker.attempts()).toEqual({ limited: 1 });
   }
-  using mended = await startReceiver();
-  await using worker = startWorker(url, 'limited', receiverOf({ url: mended.url }));
+  using mended = await startEndpoint();
+  await using worker = startWorker(url, 'limited', endpointOf({ url: mended.url }));
   await admin.subscription('limited').resume();
   await expectText(page.locator('.heading'), 'Active');
   await expect.poll(worker.attempts).toEqual({ delivered: 1 });

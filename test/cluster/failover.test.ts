@@ -38,7 +38,7 @@ test(
     const system = await opened(
       System.start({ dir: temporaryFolder('failover'), shards: 1, downAfterMs: 5_000, say, signal }),
     );
-    const deliveries = newDeliveryJournal(subscriptionsOf(1), system.receiver.items);
+    const deliveries = newDeliveryJournal(subscriptionsOf(1), system.endpoint.items);
     const options = { system, journal: new Journal(), deliveries, seed: 1, rate: REQUESTS_PER_SECOND, say };
     const { verdict, why, findings } = await runTrial(MASTER_KILL, { ...options, recoveryMs: LONGEST_MS });
 

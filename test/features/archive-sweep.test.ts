@@ -121,7 +121,7 @@ test('the items of a journal file that has vanished are sealed', async () => {
   expect((await state()).sealed).toBe('2-0');
 });
 
-test('all journal files go if only the error of a receiver was removed', async () => {
+test('all journal files go if only the error of an endpoint was removed', async () => {
   const { archiver, files, keys, save } = await numberedPartition(redis);
   await save(1);
   await archiver.journal.write();

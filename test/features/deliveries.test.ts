@@ -527,7 +527,7 @@ test('a removed subscription leaves no key', async () => {
   const { name, take, settle } = await subscribe(store, ORDERED);
   await settle(await take(), PARK);
   await store.deliveries.remove(name);
-  await store.deliveries.reportReceiver(name, 'late');
+  await store.deliveries.reportEndpoint(name, 'late');
   const keys = Object.values(keysOfSubscription(store.keyspace, 0, name));
   expect(await store.redis.exists(...keys, subscriptionsKey(store.keyspace, 0))).toBe(0);
 });
@@ -738,21 +738,21 @@ test('a call fails while the instance does not know the layout of the data', asy
   await expect(taking).rejects.toThrow(ServiceFailure);
 });
 
-test('the last report about a receiver is kept', async () => {
+test('the last report about an endpoint is kept', async () => {
   const store = await openRedisStore();
-  await store.deliveries.reportReceiver('example', 'too early');
+  await store.deliveries.reportEndpoint('example', 'too early');
   const { state } = await subscribe(store);
-  expect(await state()).toMatchObject({ receiver: null });
-  await store.deliveries.reportReceiver('example', 'it is down \ud83d');
-  expect((await state())?.receiver).toEqual({ ageMs: expect.any(Number), problem: 'it is down \ufffd' });
+  expect(await state()).toMatchObject({ endpoint: null });
+  await store.deliveries.reportEndpoint('example', 'it is down \ud83d');
+  expect((await state())?.endpoint).toEqual({ ageMs: expect.any(Number), problem: 'it is down \ufffd' });
 });
 
-test('a report about a receiver has its age, which shows that the push workers have stopped', async () => {
+test('a report about an endpoint has its age, which shows that the push workers have stopped', async () => {
   const { here, redis, keyspace, deliveries } = await twoInstances([]);
-  const hoursOld = async () => Number((await here.state())?.receiver?.ageMs) / HOUR_MS;
+  const hoursOld = async () => Number((await here.state())?.endpoint?.ageMs) / HOUR_MS;
   await redis.hset(keysOfSubscription(keyspace, 0, here.name).state, 'receiver', `${Date.now() - HOUR_MS} `);
   expect(await hoursOld()).toBeCloseTo(1, 0);
-  await deliveries.reportReceiver(here.name, '');
+  await deliveries.reportEndpoint(here.name, '');
   expect(await hoursOld()).toBeCloseTo(0, 0);
 });
 

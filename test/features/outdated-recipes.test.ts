@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { ItemsClient } from '../../client/index.ts';
 import { ROOT } from '../../stack/root.ts';
-import { SECRET as PUSH_SECRET, startReceiver } from '../support/push.ts';
+import { SECRET as PUSH_SECRET, startEndpoint } from '../support/push.ts';
 import { RedisServer } from '../support/redis-server.ts';
 import { FORM, hmac, SECRET, sentBy } from '../support/senders.ts';
 import { ServiceProcess } from '../support/service-process.ts';
@@ -82,12 +82,12 @@ const EVENTS: Readonly<Record<string, readonly Sent[]>> = {
   ],
 };
 
-const receiver = await startReceiver();
-afterAll(() => receiver[Symbol.dispose]());
+const endpoint = await startEndpoint();
+afterAll(() => endpoint[Symbol.dispose]());
 const ordered = { sources: ['open'], orderKey: '/id' };
 const marked = { ...ordered, outdated: { version: '/v' } };
 const pushTo = (path: string, as: string) => ({
-  url: `${receiver.url}/${path}`,
+  url: `${endpoint.url}/${path}`,
   as,
   ...(as === 'item' && { secretFile: 'push.secret' }),
   allow: ['127.0.0.1'],
@@ -179,7 +179,7 @@ test.each(Object.entries(EVENTS))('the recipe %s', async (name, events) => {
 
 const FORGED = { 'Item-Integration-Freshness': 'newest', item_integration_freshness: 'newest' };
 const marksAt = (path: string) =>
-  receiver.received
+  endpoint.received
     .filter((request) => request.url.endsWith(path))
     .map(({ headers }) =>
       Object.entries(headers).flatMap(([name, value]) => (name.endsWith('freshness') ? [value] : [])),
@@ -187,7 +187,7 @@ const marksAt = (path: string) =>
 
 test('a push and `items listen` have the mark, never that of the sender, and commands explain it', async () => {
   for (const v of [2, 1, null]) await post('open', JSON.stringify({ id: 1, v }), FORGED);
-  await using listening = items('listen', 'listen', '--forward-to', `${receiver.url}/listen`);
+  await using listening = items('listen', 'listen', '--forward-to', `${endpoint.url}/listen`);
   const marks = [['newest'], ['outdated'], ['unknown']];
   await expect
     .poll(() => ['item', 'original', 'listen', 'plain'].map(marksAt))

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { evidenceService, evidenceTextIn } from '../support/evidence-service.ts';
-import { receiverOf, startReceiver, startWorker } from '../support/push.ts';
+import { endpointOf, startEndpoint, startWorker } from '../support/push.ts';
 import { newKeyFile } from '../support/setup-app.ts';
 
 /** Every secret has this word, however it is escaped. */
@@ -154,9 +154,9 @@ test('only the push workers get the request as it came', async () => {
 });
 
 test('a worker that has the secrets itself puts them back', async () => {
-  using handler = await startReceiver();
+  using handler = await startEndpoint();
   const own = { ...files, 'sources.json': JSON.stringify({ sources }) };
-  startWorker(url, 'listened', receiverOf({ ...push, url: handler.url }, own));
+  startWorker(url, 'listened', endpointOf({ ...push, url: handler.url }, own));
   const sent = [JSON.stringify(notices('n1', SECRET, SECOND)), `order=1&${query}`];
   await expect.poll(() => handler.received.map(({ body }) => String(body))).toEqual(expect.arrayContaining(sent));
 });

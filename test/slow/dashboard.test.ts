@@ -9,7 +9,7 @@ import { ROOT } from '../../stack/root.ts';
 import { dockerAnswers } from '../support/compose.ts';
 import { atEnd, opened, spawnForTest } from '../support/ending.ts';
 import { openStack } from '../support/open-stack.ts';
-import { startReceiver } from '../support/push.ts';
+import { startEndpoint } from '../support/push.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
@@ -56,15 +56,15 @@ async function startService() {
   const create = [join(ROOT, 'src/operator/keys/main.ts'), 'create', '--client'];
   const keyOf = (client: string) => String(execFileSync(process.execPath, [...create, client], { cwd })).split('\n')[0];
   const keys = { crm: keyOf('crm'), billing: keyOf('billing'), nightly: keyOf('nightly') };
-  const receiver = await startReceiver((response, { url, body }) => {
+  const endpoint = await startEndpoint((response, { url, body }) => {
     if (url.endsWith('picky')) response.writeHead(body.includes('order 1') ? 422 : 200).end();
     else setTimeout(() => response.end(), url.endsWith('slow') ? 5_000 : 1_100);
   });
-  atEnd(receiver[Symbol.dispose]);
+  atEnd(endpoint[Symbol.dispose]);
   const pull = { sources: ['shop'], from: 'beginning', retryAfter: ['1h'] };
   const push = (name: string, timeoutSeconds: number) => ({
     ...pull,
-    push: { url: `${receiver.url}/${name}`, secretFile: `${name}.secret`, allow: ['127.0.0.1'], timeoutSeconds },
+    push: { url: `${endpoint.url}/${name}`, secretFile: `${name}.secret`, allow: ['127.0.0.1'], timeoutSeconds },
   });
   for (const name of ['picky', 'steady', 'slow'])
     write(`${name}.secret`, `whsec_${randomBytes(32).toString('base64')}`);

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { ROOT } from '../../stack/root.ts';
 import { HAS_GARAGE, openGarage } from '../support/garage.ts';
 import { ledgerSender } from '../support/ledger-sender.ts';
-import { startReceiver } from '../support/push.ts';
+import { startEndpoint } from '../support/push.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 import { startUp } from '../support/up.ts';
 
@@ -35,11 +35,11 @@ test.each(CASES)('$name', { timeout: 1_800_000 }, async ({ flags, hasBucket }) =
     await up.said('Ctrl-C');
     return up;
   };
-  using receiver = await startReceiver();
+  using endpoint = await startEndpoint();
   const [apiKey = ''] = (await items('key create admin --scopes setup,items:read')).split('\n');
   const first = await start();
   const sender = ledgerSender(first.url, apiKey);
-  await sender.connect(receiver.url);
+  await sender.connect(endpoint.url);
   expect((await attempt('status')).output).toMatch(/^Backup +none yet: run "\/.*items backup DIR --data \/.*data"$/m);
   expect((await attempt('doctor')).output).toMatch(
     /Problem: No backup has been made.* backup DIR --data \/.*data", and/,
@@ -70,7 +70,7 @@ test.each(CASES)('$name', { timeout: 1_800_000 }, async ({ flags, hasBucket }) =
   await sender.send();
   await sender.expectAllKept();
   expect((await attempt('status')).output).toMatch(/^Backup +\d+ \w+ ago/m);
-  const delivered = () => new Set(receiver.received.map(({ body }) => (JSON.parse(String(body)) as { n: number }).n));
+  const delivered = () => new Set(endpoint.received.map(({ body }) => (JSON.parse(String(body)) as { n: number }).n));
   await expect.poll(delivered).toEqual(new Set(sender.acknowledged.keys()));
   expect(JSON.parse(await items('stats --json', { ITEMS_API_KEY: apiKey }))).toMatchObject({
     stored: sender.acknowledged.size,

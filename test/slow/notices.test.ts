@@ -9,7 +9,7 @@ import { Ports } from '../../stack/ports.ts';
 import { ROOT } from '../../stack/root.ts';
 import { archiveStack, loseAllData } from '../support/archive-stack.ts';
 import { openStack } from '../support/open-stack.ts';
-import { startReceiver } from '../support/push.ts';
+import { startEndpoint } from '../support/push.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const PROMISED = { timeout: 120_000, interval: 500 };
@@ -19,8 +19,8 @@ const TOKEN = 'the-token-of-the-shop';
 
 async function startUp(flags: readonly string[]) {
   const cwd = temporaryFolder('up');
-  const chat = await startReceiver();
-  const dead = await startReceiver();
+  const chat = await startEndpoint();
+  const dead = await startEndpoint();
   dead[Symbol.dispose]();
   const verify = { scheme: 'token', in: 'header:x-token', secretFile: 'shop.secret' };
   const push = { url: dead.url, as: 'original', allow: ALLOW };

@@ -1,4 +1,4 @@
-// Certificates for receivers and their clients.
+// Certificates for endpoints and their clients.
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

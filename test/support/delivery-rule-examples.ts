@@ -27,8 +27,8 @@ export function ruleExamples(open: OpenExampleStore): void {
   test('a problem that requests have shown outlasts other reports, until requests show something else', async () => {
     const { name, deliveries, state } = await start([]);
     const after = async (problem: string, isNews?: boolean) => {
-      await deliveries.reportReceiver(name, problem, isNews);
-      return (await state())?.receiver?.problem;
+      await deliveries.reportEndpoint(name, problem, isNews);
+      return (await state())?.endpoint?.problem;
     };
     expect([await after('down', true), await after('', false)]).toEqual(['down', 'down']);
     expect([await after('no secret'), await after('', false)]).toEqual(['no secret', 'down']);

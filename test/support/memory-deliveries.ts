@@ -152,11 +152,11 @@ export class MemoryDeliveries implements Deliveries {
     return this.known.get(name)?.state(name) ?? null;
   }
 
-  async reportReceiver(name: string, problem: string, isNews?: boolean): Promise<void> {
+  async reportEndpoint(name: string, problem: string, isNews?: boolean): Promise<void> {
     const known = this.known.get(name);
     if (known === undefined) return;
     if (isNews === true) known.lastNews = problem;
-    known.receiver = { atMs: this.nowMs, problem: isNews === false ? known.lastNews : problem };
+    known.endpoint = { atMs: this.nowMs, problem: isNews === false ? known.lastNews : problem };
   }
 
   async parked(name: string, after: ItemPosition | null, limit: number) {

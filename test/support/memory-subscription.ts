@@ -71,7 +71,7 @@ export class MemorySubscription {
   readonly space: string;
   readonly entries = new Map<string, Entry>();
   pausedUntilMs = 0;
-  receiver: { readonly atMs: number; readonly problem: string } | null = null;
+  endpoint: { readonly atMs: number; readonly problem: string } | null = null;
   lastNews = '';
   readonly #store: Store;
   /** Finished items without one were skipped. */
@@ -319,7 +319,7 @@ export class MemorySubscription {
       ...(limits.length > 0 && { timedOutSeconds: Math.max(...limits.map(Number)) }),
       isAtRate: false,
       timeouts: { own: count(/^no answer within /), ofProxy: count(/^status 5[02]4/) },
-      receiver: this.receiver && { ageMs: nowMs - this.receiver.atMs, problem: this.receiver.problem },
+      endpoint: this.endpoint && { ageMs: nowMs - this.endpoint.atMs, problem: this.endpoint.problem },
       lastFailure: failed === undefined ? null : { itemId: failed.id, atMs: failed.atMs, reason: failed.outcome },
     };
   }

@@ -1,4 +1,4 @@
-// Receivers on loopback, the files that describe them, and push workers for tests.
+// Endpoints on loopback, the files that describe them, and push workers for tests.
 import { lookup } from 'node:dns';
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type Server, type ServerResponse } from 'node:http';
@@ -7,12 +7,12 @@ import type { AddressInfo, Server as NetServer } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { FileError } from '../../src/lib/json-file/json-file.ts';
 import { createLogger } from '../../src/lib/observability/logger.ts';
-import { readReceivers, type Receiver } from '../../src/features/push-request/read-receivers.ts';
+import { readEndpoints, type Endpoint } from '../../src/features/push-request/read-endpoints.ts';
 import { readSigners } from '../../src/features/push-request/signers.ts';
 import { LargeItems } from '../../src/push/large-items.ts';
 import { createPushMetrics } from '../../src/push/push-metrics.ts';
 import { PushWorker } from '../../src/push/push-worker.ts';
-import { ReceiverReports } from '../../src/push/receiver-reports.ts';
+import { EndpointReports } from '../../src/push/endpoint-reports.ts';
 import { ServiceChannels } from '../../src/push/service-channel.ts';
 
 export const secretOf = (byte: number): string => `whsec_${Buffer.alloc(32, byte).toString('base64')}`;
@@ -30,16 +30,16 @@ export const readerOf =
     return text;
   };
 
-export function receiversIn(subscriptions: object, files: Files = {}): ReturnType<typeof readReceivers> {
+export function endpointsIn(subscriptions: object, files: Files = {}): ReturnType<typeof readEndpoints> {
   const all = { 'subscriptions.json': JSON.stringify({ subscriptions }), 'a.secret': SECRET, ...files };
   const paths = { subscriptions: '/etc/subscriptions.json', sources: '/etc/sources.json', allowsLoopback: true };
   const signers = readSigners(paths.sources, readerOf(all), null);
-  return readReceivers({ ...paths, signers }, readerOf(all));
+  return readEndpoints({ ...paths, signers }, readerOf(all));
 }
 
-/** The receiver for this `push`, on loopback. Throws its mistake. */
-export function receiverOf(push: object, files: Files = {}): Receiver {
-  const found = receiversIn({ a: { push: { secretFile: 'a.secret', allow: ['127.0.0.1'], ...push } } }, files).get('a');
+/** The endpoint for this `push`, on loopback. Throws its mistake. */
+export function endpointOf(push: object, files: Files = {}): Endpoint {
+  const found = endpointsIn({ a: { push: { secretFile: 'a.secret', allow: ['127.0.0.1'], ...push } } }, files).get('a');
   if (found === undefined || 'mistake' in found) throw new Error(found?.mistake);
   return found;
 }
@@ -58,7 +58,7 @@ export async function listenOn(server: NetServer): Promise<number> {
 }
 
 /** A server that keeps its requests. `answer` responds to each. */
-export async function startReceiver(
+export async function startEndpoint(
   answer: (response: ServerResponse, request: Received, count: number) => unknown = (response) => response.end(),
   tls?: ServerOptions,
 ) {
@@ -82,14 +82,14 @@ export async function startReceiver(
 }
 
 /** The push worker of a subscription. */
-export function startWorker(baseUrl: string, name: string, receiver: Receiver, shared?: LargeItems) {
+export function startWorker(baseUrl: string, name: string, endpoint: Endpoint, shared?: LargeItems) {
   const metrics = createPushMetrics({ connections: [], buildInfo: { version: '1', node: '24' } });
   const channels = new ServiceChannels(baseUrl, PUSH_KEY);
-  const reports = new ReceiverReports(baseUrl, PUSH_KEY);
+  const reports = new EndpointReports(baseUrl, PUSH_KEY);
   const logger = createLogger('silent');
   const network = { lookup, proxy: null };
   const largeItems = shared ?? new LargeItems(channels);
-  const worker = new PushWorker(name, receiver, {
+  const worker = new PushWorker(name, endpoint, {
     channels,
     largeItems,
     network,

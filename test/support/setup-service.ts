@@ -35,7 +35,7 @@ export async function startSetupService() {
 
   /** It knows only the path /hooks and those below it. */
   const received: { path: string; headers: Record<string, string>; body: string }[] = [];
-  const receiver = createServer((request, response) => {
+  const endpoint = createServer((request, response) => {
     void text(request).then((body) => {
       const { url: path = '', headers } = request;
       received.push({ path, headers: headers as Record<string, string>, body });
@@ -43,10 +43,10 @@ export async function startSetupService() {
       return path.startsWith('/hooks') ? response.end('thank you') : response.writeHead(404).end('no such page');
     });
   }).listen(0, '127.0.0.1');
-  await once(receiver, 'listening');
-  atEnd(() => receiver.close().closeAllConnections());
+  await once(endpoint, 'listening');
+  atEnd(() => endpoint.close().closeAllConnections());
   const receivedAt = (path: string) => received.filter((one) => one.path === path);
-  const receiverUrl = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`;
+  const endpointUrl = `http://127.0.0.1:${(endpoint.address() as AddressInfo).port}`;
 
   async function postAsGitHub(source: string, secret: string, body = '{"zen":"Keep it simple"}'): Promise<number> {
     const signature = `sha256=${createHmac('sha256', secret).update(body).digest('hex')}`;
@@ -58,5 +58,5 @@ export async function startSetupService() {
     return (await fetch(`${url}/v1/sources/${source}`, { method: 'POST', headers, body })).status;
   }
 
-  return { workshop, redis, url, client, received, receivedAt, receiverUrl, postAsGitHub };
+  return { workshop, redis, url, client, received, receivedAt, endpointUrl, postAsGitHub };
 }

@@ -203,12 +203,12 @@ test.each<[string, Record<string, string>, RegExp[]]>([
     [/warning: sources\.code: its secret can be guessed/],
   ],
   [
-    'a secret that a sender and a receiver share',
+    'a secret that a sender and an endpoint share',
     { ...sourcesWith({ code: GITHUB }), ...billingWith({ push: PUSH }) },
     [/billing\.push: the source code has the same secret/],
   ],
   [
-    'each missing file of a receiver',
+    'each missing file of an endpoint',
     billingWith({ push: { ...PUSH, authorizationFile: 'login', headerFiles: { 'x-key': 'key' } } }),
     [/billing\.push: key: there is no file/, /push\.authorizationFile: there is no file login/],
   ],

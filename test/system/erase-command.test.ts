@@ -7,7 +7,7 @@ import { afterAll, expect, test, vi } from 'vitest';
 import type { Receipt } from '../../client/erase-person.ts';
 import { evidenceService, evidenceTextIn } from '../support/evidence-service.ts';
 import { itemsInProcess } from '../support/items-in-process.ts';
-import { receiverOf, startReceiver, startWorker } from '../support/push.ts';
+import { endpointOf, startEndpoint, startWorker } from '../support/push.ts';
 
 const { url, client, redis, folder, send } = await evidenceService({
   sources: {
@@ -91,10 +91,10 @@ test('an address is found in a path, a duplicate, a response and the error of a 
   await expect.poll(() => evidenceTextIn(redis)).toContain(mail);
   await redis.del(await redis.keys('*evidence.failures.*'));
 
-  using receiver = await startReceiver((response, { body }) => {
+  using endpoint = await startEndpoint((response, { body }) => {
     response.end(body.includes('cus_77') ? `{"mail":"${mail.replace('@', '\\u0040')}"}` : 'booked');
   });
-  await using _ = startWorker(url, 'crm', receiverOf({ url: receiver.url }));
+  await using _ = startWorker(url, 'crm', endpointOf({ url: endpoint.url }));
   const inPath = await hook({ id: 2 }, `/customers/${encodeURIComponent(mail)}`);
   const [inResponse, inDuplicate, other] = [
     await hook({ id: 3, customer: 'cus_77' }),

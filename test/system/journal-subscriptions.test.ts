@@ -133,7 +133,7 @@ describe('the journal follows the changes', () => {
     await site.journal();
     const calls: string[] = [];
     site.archiver.hook.before = (call) => calls.push(call);
-    await site.deliveries.reportReceiver(site.name, '');
+    await site.deliveries.reportEndpoint(site.name, '');
     await site.journal();
     expect(calls).toEqual(['state']);
     expect(await listOurs(site.files, JOURNAL)).toHaveLength(1);

@@ -11,7 +11,7 @@ import { waitFor } from '../../stack/wait.ts';
 import { archiveStack, trimmedItems } from '../support/archive-stack.ts';
 import { items } from '../support/items-command.ts';
 import { openStack } from '../support/open-stack.ts';
-import { startReceiver } from '../support/push.ts';
+import { startEndpoint } from '../support/push.ts';
 import { sign } from '../support/source-app.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
@@ -95,7 +95,7 @@ test('an empty deployment gets the same events and requests, recognises them, an
   );
   await from.stop();
 
-  using handler = await startReceiver();
+  using handler = await startEndpoint();
   const push = { url: handler.url, as: 'original', allow: ['127.0.0.1'] };
   const reviews = { sources: ['github'], from: 'beginning', where: { 'header:x-github-event': 'pull_request' }, push };
   const { url } = await openStack({ ...archiveStack('1gb', { reviews }, SOURCES), archivers: 0, push: true });

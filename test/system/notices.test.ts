@@ -5,11 +5,11 @@ import { ItemsClient } from '../../client/index.ts';
 import { atEnd } from '../support/ending.ts';
 import { evidenceService } from '../support/evidence-service.ts';
 import { items } from '../support/items-command.ts';
-import { receiversIn, startReceiver, startWorker } from '../support/push.ts';
+import { endpointsIn, startEndpoint, startWorker } from '../support/push.ts';
 import { ServiceProcess } from '../support/service-process.ts';
 
 const SECRET = 'the secret of the shop';
-const chat = await startReceiver();
+const chat = await startEndpoint();
 atEnd(chat[Symbol.dispose]);
 const subscriptions = {
   ops: { space: '_service', sources: ['notices'], push: { url: chat.url, as: 'slack', allow: ['127.0.0.1'] } },
@@ -40,9 +40,9 @@ const { url, client, env, folder } = await evidenceService({
     }),
   },
 });
-const receiver = receiversIn(subscriptions).get('ops');
-if (receiver === undefined || 'mistake' in receiver) throw new Error(receiver?.mistake);
-atEnd(startWorker(url, 'ops', receiver)[Symbol.asyncDispose]);
+const endpoint = endpointsIn(subscriptions).get('ops');
+if (endpoint === undefined || 'mistake' in endpoint) throw new Error(endpoint?.mistake);
+atEnd(startWorker(url, 'ops', endpoint)[Symbol.asyncDispose]);
 
 function keyOf(name: string): string {
   return `items_${name.padEnd(12, '0')}_${'k'.repeat(43)}`;

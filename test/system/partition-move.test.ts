@@ -122,8 +122,8 @@ test('a copy that began before a failover of the source is not handed over', asy
   // No other test moves this partition.
   const partition = 1;
   const from = await waitFor(() => moves.watch.shardOf(partition), { what: 'no master has the partition' });
-  const receiver = (await moves.cluster.masters()).find((node) => node?.address !== from.master)!;
-  using move = await openMove(moves, partition, from, await moves.shardOf(receiver));
+  const endpoint = (await moves.cluster.masters()).find((node) => node?.address !== from.master)!;
+  using move = await openMove(moves, partition, from, await moves.shardOf(endpoint));
   const { source, target } = move;
   await sendAll(target, [setSlot(partition, 'IMPORTING', await idOf(source))]);
   const attempt = async (): Promise<string | null> => {
@@ -142,12 +142,12 @@ test('a move that fails frees the partition again', async () => {
   const partition = 1;
   const from = await waitFor(() => moves.watch.shardOf(partition), { what: 'no master has the partition' });
   const masters = await moves.cluster.masters();
-  const [owner, receiver] = [true, false].map((is) => masters.find((node) => (node?.address === from.master) === is)!);
-  await moves.giveLatestEpoch(receiver!);
+  const [owner, endpoint] = [true, false].map((is) => masters.find((node) => (node?.address === from.master) === is)!);
+  await moves.giveLatestEpoch(endpoint!);
   using _ = vi.spyOn(PartitionCopy.prototype, 'copyRest').mockRejectedValue(new Error('the copy broke off'));
   // On a busy machine, the move can fail earlier, or be unable to take its steps back.
   const attempt = async () => [
-    await movePartition(moves, partition, await moves.shardOf(receiver!)).catch(String),
+    await movePartition(moves, partition, await moves.shardOf(endpoint!)).catch(String),
     await askRedis(owner!, ['EXISTS', partitionLockKey(moves.keyspace, partition)], LONGEST_MS),
   ];
   await expect.poll(attempt).toEqual(['Error: the copy broke off', 0]);
@@ -172,9 +172,9 @@ describe('the slot stays with the source, which may have saved more items,', () 
     isOvertaken = false,
   }) {
     const from = await waitFor(() => moves.watch.shardOf(partition), { what: 'no master has the partition' });
-    const receiver = (await moves.cluster.masters()).find((node) => node?.address !== from.master)!;
-    const through = await moves.throughProxy(await moves.shardOf(receiver), receiver, async (sent) => {
-      if (sent.includes('EXEC')) await beforeExec(receiver.address);
+    const endpoint = (await moves.cluster.masters()).find((node) => node?.address !== from.master)!;
+    const through = await moves.throughProxy(await moves.shardOf(endpoint), endpoint, async (sent) => {
+      if (sent.includes('EXEC')) await beforeExec(endpoint.address);
       return sent;
     });
     if (isOvertaken) await moves.giveLatestEpoch(moves.cluster.voters[0]!);
@@ -186,7 +186,7 @@ describe('the slot stays with the source, which may have saved more items,', () 
     const failure = await handOver(move, targetId, performance.now() - lockedForMs).catch(String);
     // Its reply comes after that to a delayed EXEC.
     await target.ping();
-    const nodes = await nodesSeenBy(receiver.address, moves.access);
+    const nodes = await nodesSeenBy(endpoint.address, moves.access);
     expect(nodes.find((node) => hasSlot(node, slotOf(partition)))?.id).toBe(sourceId);
     return failure;
   }
@@ -212,10 +212,10 @@ describe('the slot stays with the source, which may have saved more items,', () 
   test('if the mover stops just before it. Only the next one unlocks the partition, and the first cannot go on', async () => {
     const from = await waitFor(() => moves.watch.shardOf(partition), { what: 'no master has the partition' });
     const masters = await moves.cluster.masters();
-    const [owner, receiver] = [true, false].map((is) =>
+    const [owner, endpoint] = [true, false].map((is) =>
       masters.find((node) => (node?.address === from.master) === is)!,
     );
-    using move = await openMove(moves, partition, from, await moves.shardOf(receiver!));
+    using move = await openMove(moves, partition, from, await moves.shardOf(endpoint!));
     await move.source.set(move.lock, move.mover, 'PX', LONGEST_MS);
     await pinLock(move, await idOf(move.target), performance.now() + LONGEST_MS);
     const lockMs = () => askRedis(owner!, ['PTTL', move.lock], LONGEST_MS);

@@ -10,7 +10,7 @@ import { readSubscriptions } from '../../src/features/delivery/subscription-file
 import { COMPILE_CACHE } from '../support/compile-cache.ts';
 import { spawnForTest } from '../support/ending.ts';
 import { MemoryDeliveries } from '../support/memory-deliveries.ts';
-import { type Received, receiverOf, SECRET as OURS, startReceiver, startWorker } from '../support/push.ts';
+import { type Received, endpointOf, SECRET as OURS, startEndpoint, startWorker } from '../support/push.ts';
 import { accepts as handlerAccepts, eventOf, WITH_HANDLERS } from '../support/sender-handlers.ts';
 import { requestTo, SECRET, SECRETS } from '../support/senders.ts';
 import { sourcesIn } from '../support/sources.ts';
@@ -52,7 +52,7 @@ const state = () => deliveries.state(name);
 const done = async () => (await state())?.done;
 const reason = async () => (await state())?.lastFailure?.reason;
 const push = (url: string) =>
-  startWorker(urlOf(service.app), name, receiverOf({ url, as: 'original', timeoutSeconds: 300 }, files));
+  startWorker(urlOf(service.app), name, endpointOf({ url, as: 'original', timeoutSeconds: 300 }, files));
 
 async function handOverNewest(): Promise<Item> {
   const [item] = (await service.items.store.list('desc', 1)).items;
@@ -76,7 +76,7 @@ const withoutTime = (body: string): string => body.replace(/("webhookTimestamp":
 describe('a push of the original request', () => {
   test.each(SENDERS)('is accepted by a handler for %s, and has our signature too', async (sender) => {
     const { body, item } = await receive(sender);
-    using to = await startReceiver();
+    using to = await startEndpoint();
     await using _ = push(`${to.url}?shop=1`);
     await expect.poll(done).toBe(1);
     const request = to.received[0] as Received;
@@ -98,7 +98,7 @@ describe('a push of the original request', () => {
     const all = { ...headers, cookie: 'a=b', 'webhook-timestamp': '1' };
     await service.app.inject({ method: 'PUT', url: '/v1/sources/open?a=%2F1', headers: all, payload });
     const { id } = await handOverNewest();
-    using to = await startReceiver();
+    using to = await startEndpoint();
     await using _ = push(to.url);
     await expect.poll(done).toBe(1);
     expect(to.received).toMatchObject([{ method: 'PUT', url: '/hooks?a=%2F1', body: payload, headers }]);
@@ -109,14 +109,14 @@ describe('a push of the original request', () => {
   test('that the handler refuses names the credentials that it lacks', async () => {
     await service.post('{}', { 'verif-hash': 'of the sender' }, '/v1/sources/open');
     await handOverNewest();
-    using to = await startReceiver((response) => response.writeHead(401).end());
+    using to = await startEndpoint((response) => response.writeHead(401).end());
     await using _ = push(to.url);
     await expect.poll(reason).toBe('status 401; withheld as credentials: header:verif-hash');
   });
 
   test('is the content of an item of a client, and is never signed in the name of a source', async () => {
     deliveries.save('{"id": "evt_forged"}', 'stripe');
-    using to = await startReceiver((response) => response.writeHead(400).end());
+    using to = await startEndpoint((response) => response.writeHead(400).end());
     await using _ = push(to.url);
     await expect.poll(reason).toMatch(/^status 400; not signed for its sender: it did not come with a valid/);
     expect(String(to.received[0]?.body)).toBe('{"id": "evt_forged"}');
@@ -144,7 +144,7 @@ describe('items listen', () => {
 
   test('signs with the given secret, and prints a line for each', async () => {
     for (const sender of SENDERS) await receive(sender);
-    using to = await startReceiver();
+    using to = await startEndpoint();
     const { lines, press, exited } = listen('--forward-to', to.url, '--secret', MINE);
     await expect.poll(done).toBe(SENDERS.length);
     press('q');
@@ -158,7 +158,7 @@ describe('items listen', () => {
   test('waits for a handler that is not ready, and sends the last one again for r', async () => {
     const { item } = await receive('stripe');
     let status = 429;
-    using to = await startReceiver((response) => response.writeHead(status).end());
+    using to = await startEndpoint((response) => response.writeHead(status).end());
     const { lines, press } = listen('--forward-to', to.url, '--as', 'item', '--json');
     await expect.poll(() => lines.length).toBeGreaterThan(1);
     expect(await state()).toMatchObject({ leased: 1, lastFailure: null });

@@ -7,7 +7,7 @@ import { COMPILE_CACHE } from '../support/compile-cache.ts';
 import { spawnForTest } from '../support/ending.ts';
 import { follow } from '../support/event-service.ts';
 import { evidenceService, evidenceTextIn } from '../support/evidence-service.ts';
-import { receiverOf, startReceiver, startWorker } from '../support/push.ts';
+import { endpointOf, startEndpoint, startWorker } from '../support/push.ts';
 
 const only = (source: string, more: object = {}) => ({ sources: [source], from: 'beginning', ...more });
 const OPEN = { verify: 'none', dedupKey: 'body:/id' };
@@ -52,13 +52,13 @@ const post = (path: string, body: object, headers: object = {}) =>
 
 test('a pushed item shows each answer, is sent again, and no answer reaches the log', async () => {
   let isMended = false;
-  using receiver = await startReceiver((response, { headers }) => {
+  using endpoint = await startEndpoint((response, { headers }) => {
     response.writeHead(isMended ? 201 : 422);
     response.end(
       isMended ? 'booked as 17' : `<b>currency is missing</b> ${String(headers['x-token'])} ${'x'.repeat(9_000)}`,
     );
   });
-  const push = receiverOf({ url: receiver.url, headerFiles: { 'x-token': 'token' } }, { token: 'our-own-token' });
+  const push = endpointOf({ url: endpoint.url, headerFiles: { 'x-token': 'token' } }, { token: 'our-own-token' });
   await using worker = startWorker(url, 'billing', push);
   const id = await send(payment(1));
 
@@ -153,11 +153,11 @@ test('33 items with the same error are one group, and only they are sent again',
   await expect.poll(() => auditedOrders().toSorted()).toEqual(ids.slice(0, 33).toSorted());
 });
 
-test('attempts that do not count while a receiver is down are shown and grouped', async () => {
-  using receiver = await startReceiver((response, _request, count) =>
+test('attempts that do not count while an endpoint is down are shown and grouped', async () => {
+  using endpoint = await startEndpoint((response, _request, count) =>
     response.writeHead(503).end(`upstream ${count} is away`),
   );
-  await using worker = startWorker(url, 'down', receiverOf({ url: receiver.url, concurrency: 1 }));
+  await using worker = startWorker(url, 'down', endpointOf({ url: endpoint.url, concurrency: 1 }));
   let last = '';
   for (let n = 0; n < 25; n++) last = await small('down', { id: n });
   const timeline = await timelineWhen(last, (one) => attemptsIn(one).length > 0);
@@ -176,7 +176,7 @@ const pullManual = async () =>
   ).deliveries;
 
 test('items listen reports the answer of its handler', async () => {
-  using handler = await startReceiver((response) => response.writeHead(500).end('TypeError: order is undefined'));
+  using handler = await startEndpoint((response) => response.writeHead(500).end('TypeError: order is undefined'));
   const main = fileURLToPath(new URL('../../client/cli/main.ts', import.meta.url));
   const args = [main, 'listen', 'laptop', '--url', url, '--forward-to', handler.url];
   const child = spawnForTest(process.execPath, args, { env: COMPILE_CACHE, stdio: 'ignore' });

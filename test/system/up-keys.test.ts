@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { Ports } from '../../stack/ports.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { opened } from '../support/ending.ts';
-import { startReceiver } from '../support/push.ts';
+import { startEndpoint } from '../support/push.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 import { startUp } from '../support/up.ts';
 
@@ -62,7 +62,7 @@ test('sources, subscriptions and a first key are applied when they appear, and n
   const { url, said } = await startUp(cwd, ['--instances', '1', '--temporary']);
   await said('Ctrl-C stops everything and deletes the items');
   expect(existsSync(join(cwd, 'items-data'))).toBe(false);
-  using receiver = await startReceiver();
+  using endpoint = await startEndpoint();
   mkdirSync(join(cwd, 'keys'));
   const write = (name: string, value: object): void => writeFileSync(join(cwd, 'keys', name), JSON.stringify(value));
   const post = async (source: string, headers = {}): Promise<number> =>
@@ -70,7 +70,7 @@ test('sources, subscriptions and a first key are applied when they appear, and n
 
   write('subscriptions.json', { subscriptions: { erp: { psuh: {} } } });
   expect(await said('unknown field "psuh"')).toContain('Not in use yet');
-  write('subscriptions.json', { subscriptions: { erp: { push: { url: receiver.url, secretFile: 'absent.secret' } } } });
+  write('subscriptions.json', { subscriptions: { erp: { push: { url: endpoint.url, secretFile: 'absent.secret' } } } });
   expect(await said('absent.secret')).toContain('Not in use yet');
   expect(await post('demo')).toBeOneOf(SAVED_OR_HELD);
 
@@ -78,13 +78,13 @@ test('sources, subscriptions and a first key are applied when they appear, and n
   write('sources.json', {
     sources: { shop: { verify: { scheme: 'token', in: 'header:x-token', secretFile: 'shop.secret' } } },
   });
-  const push = { url: receiver.url, as: 'original', allow: ['127.0.0.1'] };
+  const push = { url: endpoint.url, as: 'original', allow: ['127.0.0.1'] };
   write('subscriptions.json', { subscriptions: { erp: { sources: ['shop'], push } } });
   // Two files can be found one after the other, so the first "in use" need not name the source.
   expect(await said(`${url}/v1/sources/shop`)).toContain('are in use');
   expect(await post('shop', { 'x-token': 'the-token-of-the-shop', 'webhook-id': 'event-1' })).toBeOneOf(SAVED_OR_HELD);
-  await expect.poll(() => receiver.received).toMatchObject([{ headers: { 'x-token': 'the-token-of-the-shop' } }]);
-  expect(receiver.received[0]?.headers).not.toHaveProperty('webhook-signature');
+  await expect.poll(() => endpoint.received).toMatchObject([{ headers: { 'x-token': 'the-token-of-the-shop' } }]);
+  expect(endpoint.received[0]?.headers).not.toHaveProperty('webhook-signature');
 
   const headers = { authorization: `Bearer ${createKey(cwd)}` };
   const statusPage = statusPageIn(await said('are in use'));

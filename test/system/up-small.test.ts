@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { SOURCES } from '../../stack/events.ts';
 import { OPS } from '../../stack/redis-node.ts';
 import { expectKept, leaveTraces, savedMore } from '../support/growing.ts';
-import { startReceiver } from '../support/push.ts';
+import { startEndpoint } from '../support/push.ts';
 import { postJson, steadySender } from '../support/steady-senders.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 import { startUp } from '../support/up.ts';
@@ -21,11 +21,11 @@ async function expectRefusal(cwd: string, flags: readonly string[], reason: stri
 
 test('it keeps everything when it is killed, starts only as what it is, and grows with all its data', async () => {
   const cwd = temporaryFolder('small');
-  using receiver = await startReceiver();
+  using endpoint = await startEndpoint();
   mkdirSync(join(cwd, 'keys'));
   const write = (name: string, value: object): void => writeFileSync(join(cwd, 'keys', name), JSON.stringify(value));
   write('sources.json', { sources: { ...SOURCES, once: { verify: 'none', hold: true, timeout: '100s' } } });
-  const push = { url: receiver.url, as: 'original', allow: ['127.0.0.1'] };
+  const push = { url: endpoint.url, as: 'original', allow: ['127.0.0.1'] };
   write('subscriptions.json', {
     subscriptions: { pushed: { sources: ['once'], push }, pulled: { from: 'beginning' } },
   });
@@ -39,7 +39,7 @@ test('it keeps everything when it is killed, starts only as what it is, and grow
   await expect.poll(async () => (await fetch(`${url}/v1/status`)).json()).toMatchObject({ openProblems: [] });
   const traces = await leaveTraces(url);
   await postJson(`${url}/v1/sources/once`, '"pushed by the small deployment"');
-  await expect.poll(() => receiver.received).toHaveLength(1);
+  await expect.poll(() => endpoint.received).toHaveLength(1);
 
   const sender = steadySender(url);
   await savedMore(sender);
@@ -74,7 +74,7 @@ test('it keeps everything when it is killed, starts only as what it is, and grow
   process.kill(pidIn(parts, 'redis-1'), 'SIGSTOP');
   await grown.said('is a master now');
   await expectKept(url, traces, sender);
-  await expect.poll(() => receiver.received.map(({ body }) => body.toString())).toContain('"held"');
+  await expect.poll(() => endpoint.received.map(({ body }) => body.toString())).toContain('"held"');
   await grown.stop();
   await expectRefusal(cwd, ['--small'], 'has the data of several Redis nodes');
   await expectRefusal(cwd, ['--shards', '3'], 'use --shards 1');

@@ -18,7 +18,7 @@ import { HandlerStep } from './handler-step.tsx';
 import { schemeOf } from './modes.ts';
 import { PostCommand } from './post-command.tsx';
 import { unlessChanged } from './push-address.ts';
-import { WATCHED_MS } from './receiver-answer.tsx';
+import { WATCHED_MS } from './endpoint-answer.tsx';
 import { ChosenSender, NewSender } from './sender-step.tsx';
 import { Step } from './step.tsx';
 import { isOfSender } from './test-event.tsx';

@@ -14,7 +14,7 @@ import { freeName, textOf, valueAt, withValue } from './draft.ts';
 import { LABELS } from './labels.ts';
 import { needsSecret, OWN_BODY, PULL, schemeOf, wayOf, withWay } from './modes.ts';
 import { mayHaveSecret, NEW_URL_HINT, saveSubscription, withProtocol } from './push-address.ts';
-import { isAccepted, ReceiverAnswer, useAttempt } from './receiver-answer.tsx';
+import { isAccepted, EndpointAnswer, useAttempt } from './endpoint-answer.tsx';
 import { Cancel } from './secrets.tsx';
 import { signsWithPrivateKey } from './sender-guides.ts';
 import { Step } from './step.tsx';
@@ -102,10 +102,10 @@ export function HandlerStep(props: Props) {
         <div class="stack" role="status">
           {!isPulled && event === undefined && <p class="hint">Its answer to the next event appears here.</p>}
           {!isPulled && event !== undefined && (
-            <ReceiverAnswer
+            <EndpointAnswer
               subscription={handler.name}
               attempt={attempt}
-              receiver="Your handler"
+              endpoint="Your handler"
               event={titleOf(event)}
               retest={<TestEventButton sources={[source.name]} />}
               adviceFor={(status) => adviceFor(status, isOriginal)}

@@ -11,7 +11,7 @@ import { CHAT_FORMATS, chatFormatOf, knownChatAt } from './chat-address.ts';
 import { freeName, listIn, textOf, withValue } from './draft.ts';
 import { formatOf } from './modes.ts';
 import { saveSubscription, withProtocol } from './push-address.ts';
-import { isAccepted, ReceiverAnswer, useAttempt } from './receiver-answer.tsx';
+import { isAccepted, EndpointAnswer, useAttempt } from './endpoint-answer.tsx';
 import { Cancel } from './secrets.tsx';
 import { Step } from './step.tsx';
 import { ChangeForm, Failure, useChange } from './use-change.tsx';
@@ -110,10 +110,10 @@ function Steps({ list }: { readonly list: SetupList }) {
           <>
             <div class="stack" role="status">
               {id !== undefined && (
-                <ReceiverAnswer
+                <EndpointAnswer
                   subscription={chat.name}
                   attempt={attempt}
-                  receiver="The chat"
+                  endpoint="The chat"
                   event="the test notice"
                   adviceFor={adviceFor}
                 />

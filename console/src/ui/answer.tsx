@@ -1,4 +1,4 @@
-// What a receiver or worker said about an attempt.
+// What an endpoint or worker said about an attempt.
 
 type Props = { readonly error: string | null; readonly status: number | null; readonly answer: string | null };
 

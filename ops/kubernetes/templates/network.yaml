@@ -68,7 +68,7 @@ spec:
   policyTypes: [Ingress]
   ingress: [{ from: {{ toJson .Values.nginx.from }}, ports: [{ protocol: TCP, port: http }] }]
 ---
-# Push workers reach any receiver, and instances and keepers a Redis outside.
+# Push workers reach any endpoint, and instances and keepers a Redis outside.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: { name: {{ .Release.Name }}-outside }

@@ -117,7 +117,7 @@ export const isPushKey = (authorization: string | undefined, key: string | undef
   authorization?.length === `Bearer ${key}`.length &&
   timingSafeEqual(hashOfKey(authorization), hashOfKey(`Bearer ${key}`));
 
-/** Marks requests of the push workers to receivers. */
+/** Marks requests of the push workers to endpoints. */
 export const PUSH_HEADER = 'item-integration-push';
 
 /** The value of `PUSH_HEADER`, by which a service recognises its own items. Null without a key. */

@@ -5,5 +5,5 @@ import { GONE } from './subscription-status.ts';
 /** Other pauses stay. */
 export async function continueAfterGone(name: string, { deliveries }: { deliveries: Deliveries }): Promise<void> {
   const state = await deliveries.state(name);
-  if (state?.halt === null && state.receiver?.problem === GONE) await deliveries.resume(name);
+  if (state?.halt === null && state.endpoint?.problem === GONE) await deliveries.resume(name);
 }

@@ -188,8 +188,8 @@ export type SubscriptionState = {
   readonly timeouts: { readonly own: number; readonly ofProxy: number };
   /** The longest time limit that one of the `own` timeouts had. */
   readonly timedOutSeconds?: number;
-  /** The last `reportReceiver`, and how long ago it was. */
-  readonly receiver: { readonly ageMs: number; readonly problem: string } | null;
+  /** The last `reportEndpoint`, and how long ago it was. */
+  readonly endpoint: { readonly ageMs: number; readonly problem: string } | null;
 };
 
 /** All are 0 unless the subscription has had `outdated`. */
@@ -281,10 +281,10 @@ export interface Deliveries {
   /** Null if the store does not know it. */
   state(name: string): Promise<SubscriptionState | null>;
   /**
-   * Keeps what the push workers say about its receiver. `problem` is empty if there is none. If `isNews` is false, the last
+   * Keeps what the push workers say about its endpoint. `problem` is empty if there is none. If `isNews` is false, the last
    * problem for which it was true takes its place, so a worker that knows nothing new ends none.
    */
-  reportReceiver(name: string, problem: string, isNews?: boolean): Promise<void>;
+  reportEndpoint(name: string, problem: string, isNews?: boolean): Promise<void>;
   parked(name: string, after: ItemPosition | null, limit: number): Promise<ParkedPage>;
   /** Makes parked items due now, as if they were new. Returns how many, and names them to `onRetried`. */
   retryParked(

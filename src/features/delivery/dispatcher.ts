@@ -7,7 +7,7 @@ import type { SubscriptionConfig } from './subscription-file.ts';
 
 export type Receipted = Delivery & { readonly receipt: string };
 
-/** What a worker has measured, and what its receiver has answered. */
+/** What a worker has measured, and what its endpoint has answered. */
 export type AttemptDetails = {
   readonly durationMs?: number | undefined;
   readonly status?: number | undefined;

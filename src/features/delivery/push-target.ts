@@ -1,4 +1,4 @@
-// The receiver of a subscription, in the subscriptions file.
+// The endpoint of a subscription, in the subscriptions file.
 import { z } from 'zod';
 import { ipRange } from '../../lib/json-file/ip-range.ts';
 import { readBy } from '../../lib/json-file/json-file.ts';

@@ -18,7 +18,7 @@ export type SubscriptionConfig = Subscription & {
   readonly retryAfterMs: readonly number[];
   /** When a failing item is parked: some time after its first attempt, or after so many attempts. */
   readonly parkAfter: { readonly ms: number } | { readonly attempts: number };
-  /** The push workers post its items to this receiver. */
+  /** The push workers post its items to this endpoint. */
   readonly push?: PushTarget | undefined;
 };
 

@@ -29,7 +29,7 @@ export function statusOf(
   if (known?.halt) return { state: 'paused', problem: null };
   if (known?.blockedBy) return { state: 'blocked', problem: problemOf(known.blockedBy) };
   if (subscription.push === undefined) return { state: 'active', problem: null };
-  const { ageMs = Infinity, problem = '' } = known?.receiver ?? {};
+  const { ageMs = Infinity, problem = '' } = known?.endpoint ?? {};
   if (ageMs > SILENT_AFTER_MS) return { state: 'stopped', problem: NO_PUSH_WORKERS };
   return problem === '' ? { state: 'active', problem: null } : { state: 'stopped', problem };
 }

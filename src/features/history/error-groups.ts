@@ -45,7 +45,7 @@ export async function errorGroups(deps: Deps, name: string): Promise<{ groups: E
   return { groups: [...groups.values()].toSorted((a, b) => b.members.length - a.members.length), isComplete };
 }
 
-/** The last failure of each item, with the receiver's answer if that is kept and can be read. */
+/** The last failure of each item, with the endpoint's answer if that is kept and can be read. */
 export async function failuresOf(store: Deps['store'], name: string, troubles: readonly Trouble[]): Promise<Failure[]> {
   const positions = troubles.map(({ position }) => position);
   const notes = await store.lastFailures(name, positions).catch(() => []);

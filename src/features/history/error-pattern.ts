@@ -46,7 +46,7 @@ function patternOf(text: string): string {
 
 type Failure = { readonly error: string; readonly status: number | null; readonly answer: string | null };
 
-/** The status of the receiver, also where only the error of a push names it. */
+/** The status of the endpoint, also where only the error of a push names it. */
 export function statusIn({ error, status }: Failure): number | null {
   const named = status ?? /^status (\d{3})\b/.exec(error)?.[1];
   return named === undefined ? null : Number(named);

@@ -1,4 +1,4 @@
-// Reads the CAs and the client certificate for a receiver.
+// Reads the CAs and the client certificate for an endpoint.
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { FileError } from '../../lib/json-file/json-file.ts';
@@ -10,7 +10,7 @@ export type Certificates = { readonly ca?: string; readonly cert?: string; reado
 /** Reads a file with a parser that throws `FileError`. */
 type Read = <T>(file: string, parse: (text: string) => T) => T;
 
-/** Throws `FileError`. Node would ignore an invalid CA, and the receiver would be blamed for it. */
+/** Throws `FileError`. Node would ignore an invalid CA, and the endpoint would be blamed for it. */
 export function readCertificates({ caFile, certFile, keyFile }: PushTarget, read: Read): Certificates {
   const trusted = caFile === undefined ? {} : { ca: read(caFile, certificatesIn) };
   if (certFile === undefined || keyFile === undefined) return trusted;

@@ -20,7 +20,7 @@ export type OutgoingRequest = {
   readonly body: Buffer;
 };
 
-/** What all requests to a receiver have in common. */
+/** What all requests to an endpoint have in common. */
 export type Destination = {
   readonly url: URL;
   /** By default POST, or that of an original request. */
@@ -151,7 +151,7 @@ export const MIN_SECRET_LENGTH = 8;
 /** Of a value whose name says that it is a secret. */
 const MIN_NAMED_LENGTH = 4;
 
-/** What a receiver could repeat of our credentials, the longest first. Error pages often quote the address or a header. */
+/** What an endpoint could repeat of our credentials, the longest first. Error pages often quote the address or a header. */
 export function credentialsIn({ url, isUrlSecret, headers }: Destination, secrets: readonly string[]): string[] {
   const values = Object.values(headers).flatMap((value) => [value, value.split(' ').at(-1) ?? '']);
   const written = url.search.split(/[?&]/).map((field) => field.replace(/^[^=]*=(?=[^=])/, '').replace(/=+$/, ''));

@@ -21,7 +21,7 @@ import {
   requestFor,
 } from './outgoing-request.ts';
 import type { PulledItem } from './pulled-items.ts';
-import type { Receiver } from './read-receivers.ts';
+import type { Endpoint } from './read-endpoints.ts';
 import { writtenSecretsOf } from './written-secrets.ts';
 
 /** What differs between the attempts of one item. */
@@ -52,26 +52,26 @@ export type RequestWriter = {
 
 /** `mark` is a header value by which the service recognises its own requests. */
 export function requestWriter(
-  receiver: Receiver,
+  endpoint: Endpoint,
   { mark, signerOf }: Pick<Destination, 'signerOf'> & { readonly mark: string | null },
 ): RequestWriter {
-  const { as, method, urlFile, appendPath, secrets, body, space } = receiver;
-  const url = withDiscordVersion(receiver.url, as);
+  const { as, method, urlFile, appendPath, secrets, body, space } = endpoint;
+  const url = withDiscordVersion(endpoint.url, as);
   const destination: Destination = {
     url: body === undefined ? url : confirmingUrl(url, as),
     method,
     isUrlSecret: urlFile !== undefined,
     appendPath,
     keys: secrets.map(keyIn),
-    headers: { ...receiver.headers, ...(mark !== null && { [PUSH_HEADER]: mark }) },
+    headers: { ...endpoint.headers, ...(mark !== null && { [PUSH_HEADER]: mark }) },
     signerOf,
   };
   // It decides how the body is written also if it is among the secret headers, whose placeholders are not filled.
   const { 'content-type': secretType, ...untyped } = destination.headers;
   const isTyped = body !== undefined && secretType?.includes('{') === false;
-  const { headerTemplates } = receiver;
+  const { headerTemplates } = endpoint;
   const template = {
-    ...receiver,
+    ...endpoint,
     headers: isTyped ? { ...headerTemplates, 'content-type': secretType } : headerTemplates,
   };
   const names = placeholderNamesOf(template);

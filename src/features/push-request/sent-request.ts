@@ -12,7 +12,7 @@ import type { SubscriptionConfig } from '../delivery/subscription-file.ts';
 import { withoutPlaceholders } from '../delivery/templates/url-template.ts';
 import { MIN_SECRET_LENGTH, type Prepared } from './outgoing-request.ts';
 import type { PulledItem } from './pulled-items.ts';
-import { type Receiver, receiverOf } from './read-receivers.ts';
+import { type Endpoint, endpointOf } from './read-endpoints.ts';
 import { requestWriter } from './request-writer.ts';
 import { HIDDEN, writtenSecretsOf } from './written-secrets.ts';
 
@@ -49,14 +49,14 @@ export function* sentRequestOf(
 ): Steps<MadeRequest> {
   const { digest, secretUrl, maySeeConfiguration } = attempt;
   const isUrlKnown = push.url !== undefined || secretUrl !== null;
-  const receiver = receiverWith(subscription, push, secretUrl, STAND_INS[0]);
-  const current = requestDigestOf(receiver);
+  const endpoint = endpointWith(subscription, push, secretUrl, STAND_INS[0]);
+  const current = requestDigestOf(endpoint);
   const configuration =
     digest === null ? 'unknown' : isSameConfiguration(digest, current, isUrlKnown) ? 'same' : 'changed';
 
   const shown = { ...push, ...writtenSecretsOf(push).shown };
   // A secret can be repeated under a harmless name.
-  const secrets = requestWriter(receiver, { mark: null, signerOf: () => null }).secrets.filter(
+  const secrets = requestWriter(endpoint, { mark: null, signerOf: () => null }).secrets.filter(
     ({ length }) => length >= MIN_SECRET_LENGTH,
   );
   const hide = (text: string): string => secrets.reduce((rest, secret) => rest.replaceAll(secret, HIDDEN), text);
@@ -77,7 +77,7 @@ export function* sentRequestOf(
   const isBodyHidden = push.body !== undefined && !maySeeConfiguration;
   const isText = isUtf8(request.body);
   const body = push.body === undefined ? withoutSignatures(request.body, other.body) : hide(request.body.toString());
-  const hasSecretType = push.body !== undefined && 'content-type' in receiver.headers;
+  const hasSecretType = push.body !== undefined && 'content-type' in endpoint.headers;
   const hasOwnValues = push.body !== undefined || push.headers !== undefined;
   const notes = [
     hasOwnValues &&
@@ -101,12 +101,12 @@ export function* sentRequestOf(
   };
 }
 
-function receiverWith(
+function endpointWith(
   subscription: SubscriptionConfig,
   push: PushTarget,
   secretUrl: string | null,
   secret: string,
-): Receiver {
+): Endpoint {
   const texts = new Map([
     ['(url)', secretUrl ?? UNKNOWN_URL],
     ['(secret)', secret],
@@ -120,19 +120,19 @@ function receiverWith(
     keyFile: undefined,
   };
   const files = { subscriptions: '', sources: undefined, signers: new Map(), allowsLoopback: false };
-  return receiverOf(subscription, named, files, (path) => texts.get(basename(path)) ?? secret);
+  return endpointOf(subscription, named, files, (path) => texts.get(basename(path)) ?? secret);
 }
 
 function written(subscription: SubscriptionConfig, push: PushTarget, attempt: PastAttempt, secret: string) {
   const { item, startedMs: nowMs, consoleOrigin, hasMark, secretUrl } = attempt;
-  const receiver = receiverWith(subscription, push, secretUrl, secret);
+  const endpoint = endpointWith(subscription, push, secretUrl, secret);
   // The login of a secret URL is no stand-in yet, and a worker adds its OAuth token only when it sends the request.
-  const names = [...Object.keys(receiver.headers), ...(push.oauth2 === undefined ? [] : ['authorization'])];
+  const names = [...Object.keys(endpoint.headers), ...(push.oauth2 === undefined ? [] : ['authorization'])];
   const headers = Object.fromEntries(names.map((name) => [name, secret]));
   const ways = item.original?.ways ?? [];
   // Basic authentication takes only a secret with a colon.
   const signerOf = () => (ways.length === 0 ? null : { ways, secrets: [`${secret}:${secret}`, secret] });
-  const writer = requestWriter({ ...receiver, headers }, { mark: hasMark ? secret : null, signerOf });
+  const writer = requestWriter({ ...endpoint, headers }, { mark: hasMark ? secret : null, signerOf });
   const freshness = subscription.outdated === undefined ? null : (NOT_RECORDED as Freshness);
   const { original: _original, ...alone } = item;
   const request: Prepared | { readonly error: string } = writer.write(writer.needsOriginal ? item : alone, {

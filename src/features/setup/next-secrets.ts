@@ -6,7 +6,7 @@ import { FileError } from '../../lib/json-file/json-file.ts';
 import { doubtAboutUrl } from '../../lib/json-file/pasted-url.ts';
 import { headerDoubtsIn, secretLinesIn } from '../../lib/json-file/secret-file.ts';
 import { doubtAboutForm } from '../sources/mistaken-secrets.ts';
-import { addressWithLoginIn, headerIn, signingSecretsIn } from '../delivery/receiver-secrets.ts';
+import { addressWithLoginIn, headerIn, signingSecretsIn } from '../delivery/endpoint-secrets.ts';
 import { addressOf, needsSigningSecret, oauth2Of, objectIn, schemeOf, secretsText } from './definition.ts';
 import { invalid } from './refusal.ts';
 import { type Definition, NO_SECRETS, type Secrets, type StoredEntry } from './stored-entry.ts';

@@ -1,7 +1,7 @@
 // Where a stored push may go: to public HTTPS addresses, as far as the operator's PUSH_TARGETS does not narrow or widen that.
 import { isIP } from 'node:net';
 import { rangeIn } from '../../lib/json-file/ip-range.ts';
-import { type AddressRules, hostOf, LOOPBACK_NAME, mayConnect, PRIVATE_RANGES } from '../delivery/receiver-address.ts';
+import { type AddressRules, hostOf, LOOPBACK_NAME, mayConnect, PRIVATE_RANGES } from '../delivery/endpoint-address.ts';
 
 const NAME = String.raw`(?:[a-z\d_-]{1,63}\.){0,10}[a-z][a-z\d_-]{0,62}`;
 const HOST = new RegExp(String.raw`^(?:\*\.)?${NAME}$`);

@@ -74,7 +74,7 @@ export function subscriptionWarnings(next: Delivering, before: Delivering | unde
     ...(before === undefined
       ? startWarnings(next.subscription, around)
       : changeWarnings(next.subscription, before.subscription)),
-    ...receiverWarnings(next, before, around),
+    ...endpointWarnings(next, before, around),
     ...warningsOf(next.subscription, around.senders).map((text) => `In ${text}.`),
   ];
 }
@@ -123,7 +123,7 @@ function changeWarnings(next: SubscriptionConfig, before: SubscriptionConfig): s
 
 const takes = (one: SubscriptionConfig, source: string): boolean => one.sources?.includes(source) !== false;
 
-function receiverWarnings({ subscription, address }: Delivering, before: Delivering | undefined, around: Surroundings) {
+function endpointWarnings({ subscription, address }: Delivering, before: Delivering | undefined, around: Surroundings) {
   const { push, space } = subscription;
   if (push === undefined || address === null) return [];
   const isNewAddress = address.href !== before?.address?.href;

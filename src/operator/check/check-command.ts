@@ -30,7 +30,7 @@ const OPTIONS = {
   help: { type: 'boolean', short: 'h' },
 } as const;
 
-/** `runCheckCommand` with the addresses of all receivers. A first run finds their names. */
+/** `runCheckCommand` with the addresses of all endpoints. A first run finds their names. */
 export async function runWithLookups(
   args: readonly string[],
   nowMs: number,

@@ -7,7 +7,7 @@ import { doubtsAbout, type Finding, locate, membersIn, placeOf } from '../../lib
 import { FileError, type ReadFile, readTextFile } from '../../lib/json-file/json-file.ts';
 import { childrenOf, lineAt, syntaxOf, valueOf } from '../../lib/json-file/json-syntax.ts';
 import { nearest } from '../../lib/json-file/schema-messages.ts';
-import { readReceivers } from '../../features/push-request/read-receivers.ts';
+import { readEndpoints } from '../../features/push-request/read-endpoints.ts';
 import { readSources } from '../../features/sources/source-file.ts';
 import { warningsOf } from '../../features/delivery/filter-warnings.ts';
 import { readSubscriptions } from '../../features/delivery/subscription-file.ts';
@@ -58,7 +58,7 @@ export function checkFiles(
     checkFile(
       paths.subscriptions,
       'subscriptions',
-      (readFile) => [...checkReceivers(paths, readFile, addressesOf), ...filterWarnings(readFile(paths.subscriptions))],
+      (readFile) => [...checkEndpoints(paths, readFile, addressesOf), ...filterWarnings(readFile(paths.subscriptions))],
       unknownSources(subscriptions, senders, unknown),
     ),
   ];
@@ -164,18 +164,18 @@ function sourceWarnings(path: string, hasKeys: boolean, readFile: ReadFile): str
   );
 }
 
-function checkReceivers({ subscriptions, sources }: FilePaths, readFile: ReadFile, addressesOf: AddressesOf): string[] {
+function checkEndpoints({ subscriptions, sources }: FilePaths, readFile: ReadFile, addressesOf: AddressesOf): string[] {
   // The sources are checked by themselves, and nothing is signed here.
   const files = { subscriptions, sources, signers: new Map(), allowsLoopback: true };
   const mistakes: string[] = [];
   const warnings: string[] = [];
-  for (const [name, receiver] of readReceivers(files, readFile)) {
+  for (const [name, endpoint] of readEndpoints(files, readFile)) {
     const placed = (text: string): string => `subscriptions.${name}.push: ${text}`;
-    const mistake = 'mistake' in receiver ? receiver.mistake : addressMistake(receiver);
+    const mistake = 'mistake' in endpoint ? endpoint.mistake : addressMistake(endpoint);
     if (mistake !== null) mistakes.push(placed(mistake));
-    else if ('url' in receiver) warnings.push(...addressWarnings(receiver, addressesOf).map(placed));
-    if ('mistake' in receiver || receiver.oauth2 === undefined) continue;
-    const ofToken = { ...receiver, url: receiver.oauth2.url };
+    else if ('url' in endpoint) warnings.push(...addressWarnings(endpoint, addressesOf).map(placed));
+    if ('mistake' in endpoint || endpoint.oauth2 === undefined) continue;
+    const ofToken = { ...endpoint, url: endpoint.oauth2.url };
     const atToken = (text: string): string => `subscriptions.${name}.push.oauth2.url: ${text}`;
     const refusal = addressMistake(ofToken);
     if (refusal === null) warnings.push(...addressWarnings(ofToken, addressesOf).map(atToken));

@@ -49,7 +49,7 @@ export async function handOver(move: Move, targetId: string, lockedAtMs: number)
   if (performance.now() - lockedAtMs > MAX_LOCKED_MS) throw new Error('the last part of the copy took too long');
   await pinLock(move, targetId, performance.now() + HAND_OVER_MS);
   const startedAtMs = performance.now();
-  const receiver = to.master;
+  const recipient = to.master;
   const targetIds = [targetId];
   let movedAtMs: number | null = null;
   let refusal = null as Error | null;
@@ -67,7 +67,7 @@ export async function handOver(move: Move, targetId: string, lockedAtMs: number)
     );
     if (answer !== 'ours') movedAtMs ??= performance.now();
     if (movedAtMs !== null && watch.shardOf(partition) === to) return movedAtMs;
-    const isReplaced = to.master !== receiver;
+    const isReplaced = to.master !== recipient;
     if (isReplaced && answer === 'moved') await claimForSuccessor(move);
     // After a failure, the next poll tries again.
     if (isReplaced && answer === 'ours')

@@ -11,7 +11,7 @@ import { readSubscriptions } from '../../../src/features/delivery/subscription-f
 import { atEnd } from '../../support/ending.ts';
 import { startInProcess } from '../../support/items-in-process.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
-import { SECRET, startReceiver } from '../../support/push.ts';
+import { SECRET, startEndpoint } from '../../support/push.ts';
 import { sourceWith } from '../../support/sources.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { sharedTestApp } from '../../support/test-app.ts';
@@ -52,7 +52,7 @@ test('the secret can be in a file, and the address needs no scheme', async () =>
   const path = join(temporaryFolder('listen'), 'secret');
   writeFileSync(path, `${SECRET}\n`);
   deliveries.save('1');
-  using to = await startReceiver();
+  using to = await startEndpoint();
   listen(to.url.replace('http://', ''), '--secret-file', path);
   await expect.poll(state).toMatchObject({ done: 1 });
   const { body, headers } = to.received[0]!;
@@ -75,7 +75,7 @@ test.each([
 ])('"%s" is a mistake with %j in the file', async (line, text, message) => {
   const path = join(temporaryFolder('listen'), 'secret');
   writeFileSync(path, text);
-  using to = await startReceiver();
+  using to = await startEndpoint();
   const { written, ended } = listen(to.url, ...line.split(' ').map((word) => word.replace('FILE', path)));
   await expect.poll(() => written.stderr).not.toBe('');
   expect(written.stderr).toContain(message);
@@ -83,7 +83,7 @@ test.each([
 });
 
 test('a terminal gives single keys while it listens, and is restored at the end', async () => {
-  using to = await startReceiver();
+  using to = await startEndpoint();
   const { keys, written, ended } = listen(to.url);
   await expect.poll(() => written.stderr).toContain(`Forwarding ${name} to ${to.url}.`);
   expect(keys.setRawMode.mock.calls).toEqual([[true]]);
@@ -93,7 +93,7 @@ test('a terminal gives single keys while it listens, and is restored at the end'
 
 test('an https address is called with TLS', async () => {
   deliveries.save('1');
-  using to = await startReceiver();
+  using to = await startEndpoint();
   const greeted = once(to.server, 'clientError');
   listen(to.url.replace('http:', 'https:'));
   const [{ rawPacket }] = (await greeted) as [{ rawPacket: Buffer }];
@@ -103,7 +103,7 @@ test('an https address is called with TLS', async () => {
 
 test('an unknown subscription ends it before it says that it listens', async () => {
   name = 'unknown';
-  using to = await startReceiver();
+  using to = await startEndpoint();
   const { ended, written } = listen(to.url);
   expect([await ended, written.stderr.includes('Forwarding')]).toEqual([5, false]);
 });
@@ -112,7 +112,7 @@ test('an item waits for a handler that is not running, which is said once', asyn
   const away = { status: null, reason: 'ECONNREFUSED', wasReached: false } as const;
   vi.spyOn(Connection.prototype, 'send').mockResolvedValueOnce(away).mockResolvedValueOnce(away);
   deliveries.save('1');
-  using to = await startReceiver();
+  using to = await startEndpoint();
   const { written } = listen(to.url);
   await expect.poll(state).toMatchObject({ unread: 0, leased: 0 });
   expect(await state()).toMatchObject({ done: 1, lastFailure: null });
@@ -121,7 +121,7 @@ test('an item waits for a handler that is not running, which is said once', asyn
 
 test('a handler can say when an item comes again', async () => {
   const { id } = deliveries.save('1');
-  using to = await startReceiver((response) => response.writeHead(503, { 'retry-after': '3600' }).end());
+  using to = await startEndpoint((response) => response.writeHead(503, { 'retry-after': '3600' }).end());
   listen(to.url);
   await expect.poll(state).toMatchObject({ waiting: 1 });
   const { deliveries: all } = (await service.get(`/v1/items/${id}/deliveries`)).json<{ deliveries: object[] }>();
@@ -130,7 +130,7 @@ test('a handler can say when an item comes again', async () => {
 
 test('a handler has only the time of --timeout', async () => {
   deliveries.save('1');
-  using to = await startReceiver(() => {});
+  using to = await startEndpoint(() => {});
   listen(to.url, '--timeout', '0.25');
   await expect.poll(async () => (await state())?.lastFailure?.reason).toContain('0.25 s');
 });
@@ -140,7 +140,7 @@ test.each<[string, (running: ReturnType<typeof listen>) => unknown]>([
   ['Ctrl-C as a key', ({ keys }) => keys.write('\u0003')],
 ])('%s ends it, and the item at the handler goes back without a failure', async (_name, end) => {
   deliveries.save('1');
-  using to = await startReceiver(() => {});
+  using to = await startEndpoint(() => {});
   const running = listen(to.url);
   await expect.poll(() => to.received.length).toBe(1);
   end(running);
@@ -150,7 +150,7 @@ test.each<[string, (running: ReturnType<typeof listen>) => unknown]>([
 
 test('an item that fails again for r is not done', async () => {
   deliveries.save('1');
-  using to = await startReceiver((response) => response.writeHead(500).end());
+  using to = await startEndpoint((response) => response.writeHead(500).end());
   const fetched = vi.spyOn(globalThis, 'fetch');
   const { keys, written } = listen(to.url);
   await expect.poll(state).toMatchObject({ waiting: 1 });
@@ -162,7 +162,7 @@ test('an item that fails again for r is not done', async () => {
 
 test('it says once that the requests of a source have no valid signature', async () => {
   for (const text of ['1', '2']) deliveries.save(text, 'one');
-  using to = await startReceiver();
+  using to = await startEndpoint();
   const { written } = listen(to.url);
   await expect.poll(state).toMatchObject({ done: 2 });
   expect(written.stderr.match(/give its secret with --secret/g)).toHaveLength(1);

@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { addSetupKey } from '../../../src/features/auth/setup-key.ts';
 import { readTextFile } from '../../../src/lib/json-file/json-file.ts';
-import { readReceivers } from '../../../src/features/push-request/read-receivers.ts';
+import { readEndpoints } from '../../../src/features/push-request/read-endpoints.ts';
 import { readSources } from '../../../src/features/sources/source-file.ts';
 import { waitFor } from '../../../stack/wait.ts';
 import { itemsInProcess } from '../../support/items-in-process.ts';
@@ -176,8 +176,8 @@ test('export writes files that the service reads once they are filled, and that 
   write(filled, folder);
   const [sources, subscriptions] = [join(folder, 'sources.json'), join(folder, 'subscriptions.json')];
   expect([...readSources(sources, true, readTextFile).keys()]).toEqual(['open', 'stripe']);
-  const receivers = readReceivers({ sources, subscriptions, signers: new Map(), allowsLoopback: false }, readTextFile);
-  expect(receivers.get('hook')).toMatchObject({ secrets: [SIGNING], headers: { 'x-key': 'the-header' } });
+  const endpoints = readEndpoints({ sources, subscriptions, signers: new Map(), allowsLoopback: false }, readTextFile);
+  expect(endpoints.get('hook')).toMatchObject({ secrets: [SIGNING], headers: { 'x-key': 'the-header' } });
   for (const action of ['apply', 'export']) expect((await items(action, folder)).stderr).toBe('Nothing differs.\n');
 });
 

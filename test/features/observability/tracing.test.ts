@@ -7,7 +7,7 @@ import { MetricSet } from '../../../src/lib/observability/metric-set.ts';
 import { type SpanTracer, spanTracer } from '../../../src/lib/observability/tracing-spans.ts';
 import { openTracing } from '../../../src/lib/observability/tracing-export.ts';
 import { readSeries } from '../../support/metrics-text.ts';
-import { startReceiver } from '../../support/push.ts';
+import { startEndpoint } from '../../support/push.ts';
 import { createTestApp } from '../../support/test-app.ts';
 
 const LONG_MS = 600_000;
@@ -35,7 +35,7 @@ test.each([
   ['parentbased_always_on', 1, '00', false],
   ['parentbased_always_off', 0, '01', true],
 ])('with %s and the ratio %d, a caller with the flags %s is sampled: %s', async (sampler, ratio, flags, isSampled) => {
-  using collector = await startReceiver();
+  using collector = await startEndpoint();
   const { tracer, close } = tracingTo(collector.url, sampler, ratio);
   const traceparent = `00-${'ab'.repeat(16)}-${'cd'.repeat(8)}-${flags}`;
   expect(begin(tracer, { traceparent }).isSampled).toBe(isSampled);
@@ -43,7 +43,7 @@ test.each([
 });
 
 test('a request has one span and one for each step, and a save that goes on after it adds none', async () => {
-  using collector = await startReceiver();
+  using collector = await startEndpoint();
   const { tracer, close, counts } = tracingTo(collector.url);
   const span = begin(tracer);
   span.enter('queue');
@@ -57,7 +57,7 @@ test('a request has one span and one for each step, and a save that goes on afte
 });
 
 test('spans that a collector rejects, or that do not fit into the queue, are counted, with one warning', async () => {
-  using collector = await startReceiver((response) => response.writeHead(400).end());
+  using collector = await startEndpoint((response) => response.writeHead(400).end());
   const { tracer, close, counts, lines } = tracingTo(collector.url);
   for (let n = 0; n < 10_000; n++) begin(tracer).end(200, {});
   await close();
@@ -66,7 +66,7 @@ test('spans that a collector rejects, or that do not fit into the queue, are cou
 });
 
 test('a response names its trace, as the OpenAPI document says', async () => {
-  using collector = await startReceiver();
+  using collector = await startEndpoint();
   const { tracer, close } = tracingTo(collector.url);
   await using service = await createTestApp({ tracer });
   const traceId = 'ab'.repeat(16);
@@ -76,7 +76,7 @@ test('a response names its trace, as the OpenAPI document says', async () => {
 });
 
 test('probes and feeds are not traced', async () => {
-  using collector = await startReceiver();
+  using collector = await startEndpoint();
   const { tracer, close } = tracingTo(collector.url);
   await using service = await createTestApp({ tracer });
   const origin = await service.app.listen({ host: '127.0.0.1', port: 0 });
@@ -90,7 +90,7 @@ test('probes and feeds are not traced', async () => {
 });
 
 test('spans that have left the queue make room for others', async () => {
-  using collector = await startReceiver();
+  using collector = await startEndpoint();
   const { tracer, close, counts } = tracingTo(collector.url);
   const ended = async (): Promise<number> => Object.values(await counts()).reduce((a = 0, b = 0) => a + b) ?? 0;
   for (let n = 0; n < 8_192; n++) begin(tracer).end(200, {});
@@ -126,7 +126,7 @@ test('a rare method creates no name of its own', () => {
 });
 
 test('the address of a collector can end with a slash', async () => {
-  using collector = await startReceiver();
+  using collector = await startEndpoint();
   const { tracer, close } = tracingTo(`${collector.url}/`);
   // Each poll makes a new span, because an export can time out on a busy machine.
   const received = (): number => {
@@ -140,7 +140,7 @@ test('the address of a collector can end with a slash', async () => {
 
 test('the log says when a collector accepts spans again', async () => {
   let status = 400;
-  using collector = await startReceiver((response) => response.writeHead(status).end());
+  using collector = await startEndpoint((response) => response.writeHead(status).end());
   const { tracer, close, lines, counts } = tracingTo(collector.url);
   for (let n = 0; n < 1_024; n++) begin(tracer).end(200, {});
   await expect.poll(() => lines).toHaveLength(1);

@@ -14,12 +14,12 @@ import { warningsOf } from '../../../src/features/delivery/filter-warnings.ts';
 import { shownAddress } from '../../../src/features/delivery/shown-setup.ts';
 import { anyCharacter } from '../../support/any-character.ts';
 import { itemWith } from '../../support/own-body.ts';
-import { receiverOf, receiversIn } from '../../support/push.ts';
+import { endpointOf, endpointsIn } from '../../support/push.ts';
 
 const HOST = 'https://a.example';
 
 const writerOf = (push: object, files = {}) =>
-  requestWriter(receiverOf(push, files), { mark: 'own', signerOf: () => null });
+  requestWriter(endpointOf(push, files), { mark: 'own', signerOf: () => null });
 const pulled = (content: object): PulledItem => ({
   id: '5-0-0',
   source: 'shop',
@@ -205,7 +205,7 @@ test('other braces stay as they are, with a warning, and only placeholders are s
   expect(sent({ url }, {}).url.href).toBe(new URL(url).href);
   expect([url, `${HOST}/{/order}`].map(doubtAboutUrl)).toEqual(Array(2).fill(expect.stringContaining('not replaced')));
   const known = `${HOST}/orders/{body:/order id}`;
-  expect([doubtAboutUrl(known), shownAddress(receiverOf({ url: known }).url)]).toEqual([undefined, known]);
+  expect([doubtAboutUrl(known), shownAddress(endpointOf({ url: known }).url)]).toEqual([undefined, known]);
 });
 
 test.each(['GET', 'DELETE'])('%s sends no item, and needs no signing secret', (method) => {
@@ -266,13 +266,13 @@ test.each<readonly [object, string]>([
   [{ url: `${HOST}/{id}`, defaults: { 'body:/a': 1 } }, 'is no placeholder of body, url or headers'],
 ])('names mistake %#', (push, message) => {
   const isSecret = 'urlFile' in push;
-  const read = () => (isSecret ? receiverOf({ urlFile: 'url' }, { url: String(push.urlFile) }) : receiverOf(push));
+  const read = () => (isSecret ? endpointOf({ urlFile: 'url' }, { url: String(push.urlFile) }) : endpointOf(push));
   expect(read).toThrow(message);
 });
 
 test('a secret URL for notices can only use what every notice has', () => {
   const ops = { space: '_service', push: { as: 'text', urlFile: 'url' } };
-  const found = receiversIn({ ops }, { url: `${HOST}/{body:/name}` }).get('ops');
+  const found = endpointsIn({ ops }, { url: `${HOST}/{body:/name}` }).get('ops');
   expect(found).toEqual({ mistake: expect.stringContaining('not every notice has a value for {body:/name}') });
 });
 

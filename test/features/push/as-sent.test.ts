@@ -1,4 +1,4 @@
-// A handler gets what the sender would have sent: from the request at a source to the request at the receiver.
+// A handler gets what the sender would have sent: from the request at a source to the request at the endpoint.
 import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
 import { Agent, type IncomingMessage, request as httpRequest } from 'node:http';
@@ -15,7 +15,7 @@ import { credentialsOf, lackingIn, requestFor } from '../../../src/features/push
 import { Connection } from '../../../src/push/connection.ts';
 import { packWebhook, unpackWebhook } from '../../../src/features/sources/kept-webhook.ts';
 import { itemsOf } from '../../../src/features/sources/webhook-items.ts';
-import { startReceiver } from '../../support/push.ts';
+import { startEndpoint } from '../../support/push.ts';
 import { SECRETS, sentBy } from '../../support/senders.ts';
 import { sourcesIn, sourceWith, webhook } from '../../support/sources.ts';
 import { sharedTestApp } from '../../support/test-app.ts';
@@ -184,7 +184,7 @@ describe('headers', () => {
       'Content-Type': 'application/json',
     };
     const item = await saved('github', { ...sent, 'X-Hub-Signature-256': `sha256=${hmac(OLD, BODY)}` });
-    using to = await startReceiver();
+    using to = await startEndpoint();
     const arriving = once(to.server, 'request') as Promise<[IncomingMessage]>;
     await new Connection(new Agent(), 300).send(pushed(item, { url: to.url }));
     const names = [...Object.keys(sent), 'X-Hub-Signature-256', 'Content-Length', 'webhook-id'];

@@ -1,4 +1,4 @@
-// One request to a receiver: connections, the address guard, certificates and proxies. Every name leads to loopback.
+// One request to an endpoint: connections, the address guard, certificates and proxies. Every name leads to loopback.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { getEventListeners, once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
@@ -12,11 +12,11 @@ import { ProblemError, UnreachableError } from '../../../client/errors.ts';
 import { Connection } from '../../../src/push/connection.ts';
 import { proxyFor, proxyIn } from '../../../src/push/proxy.ts';
 import { loadPushConfig } from '../../../src/push/push-config.ts';
-import { agentFor, type Network } from '../../../src/push/receiver-agent.ts';
+import { agentFor, type Network } from '../../../src/push/endpoint-agent.ts';
 import { ServiceChannels } from '../../../src/push/service-channel.ts';
 import { certifyIn } from '../../support/certificates.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
-import { listenOn, receiverOf, startReceiver } from '../../support/push.ts';
+import { listenOn, endpointOf, startEndpoint } from '../../support/push.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const dir = temporaryFolder('push');
@@ -38,11 +38,11 @@ const lookup: LookupFunction = (name, _options, callback) => {
 
 /** Returns a function that sends a request, and returns its status or why it has none. */
 function senderTo(push: object, proxy: Network['proxy'] = null) {
-  const receiver = receiverOf({ timeoutSeconds: 300, ...push }, files);
-  const connection = new Connection(agentFor(receiver, { lookup, proxy }), receiver.timeoutSeconds);
+  const endpoint = endpointOf({ timeoutSeconds: 300, ...push }, files);
+  const connection = new Connection(agentFor(endpoint, { lookup, proxy }), endpoint.timeoutSeconds);
   onTestFinished(() => connection.close());
   return async (headers = {}): Promise<number | string> => {
-    const answer = await connection.send({ method: 'POST', url: receiver.url, headers, body: Buffer.from('{}') });
+    const answer = await connection.send({ method: 'POST', url: endpoint.url, headers, body: Buffer.from('{}') });
     return answer.status ?? `${answer.wasReached ? 'reached' : 'unreached'}: ${answer.reason}`;
   };
 }
@@ -51,7 +51,7 @@ function senderTo(push: object, proxy: Network['proxy'] = null) {
 test.each(['Zoë 日本.pdf', 'čĊx-added: 1'])(
   'Content-Disposition with %s keeps its bytes, and adds no header',
   async (name) => {
-    using to = await startReceiver();
+    using to = await startEndpoint();
     const value = Buffer.from(`attachment; filename="${name}"`).toString('latin1');
     for (const before of [{}, { 'content-length': '2' }])
       expect(await senderTo({ url: to.url })({ ...before, 'content-disposition': value })).toBeLessThan(300);
@@ -66,13 +66,13 @@ test.each(['Zoë 日本.pdf', 'čĊx-added: 1'])(
 
 describe('a response', () => {
   test('counts when its head arrives, and the rest holds up no other request', async () => {
-    using to = await startReceiver((response) => response.writeHead(200).write('accepted'));
+    using to = await startEndpoint((response) => response.writeHead(200).write('accepted'));
     const send = senderTo({ url: to.url, concurrency: 1 });
     expect([await send(), await send()]).toEqual([200, 200]);
   });
 
   test('counts although its body breaks off', async () => {
-    using to = await startReceiver((response) =>
+    using to = await startEndpoint((response) =>
       response.socket?.end('HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\nno chunk\r\n'),
     );
     expect(await senderTo({ url: to.url })()).toBe(200);
@@ -82,14 +82,14 @@ describe('a response', () => {
     const sent = Promise.withResolvers<string>();
     const megabyte = Buffer.alloc(1_048_576);
     const body = Array.from({ length: 100 }, () => megabyte);
-    using to = await startReceiver((response) =>
+    using to = await startEndpoint((response) =>
       pipeline(Readable.from(body), response, (error) => sent.resolve(error ? 'cut' : 'whole')),
     );
     expect([await senderTo({ url: to.url })(), await sent.promise]).toEqual([200, 'cut']);
   });
 
   test('that never ends keeps its connection only until too many are open', async () => {
-    using to = await startReceiver((response) => response.writeHead(200).write('accepted'));
+    using to = await startEndpoint((response) => response.writeHead(200).write('accepted'));
     let closed = 0;
     to.server.on('connection', (socket) => socket.on('close', () => closed++));
     const send = senderTo({ url: to.url });
@@ -98,12 +98,12 @@ describe('a response', () => {
   });
 
   test('that never comes fails after the time limit', async () => {
-    using to = await startReceiver(() => {});
+    using to = await startEndpoint(() => {});
     expect(await senderTo({ url: to.url, timeoutSeconds: 1 })()).toMatch(/: no (answer|connection) within 1 s$/);
   });
 
   test('that is not HTTP is named', async () => {
-    using to = await startReceiver((response) => response.socket?.end('220 mail server\r\n'));
+    using to = await startEndpoint((response) => response.socket?.end('220 mail server\r\n'));
     expect(await senderTo({ url: to.url })()).toMatch(/^reached: the response is not valid HTTP/);
   });
 });
@@ -131,7 +131,7 @@ describe('the time limit', () => {
     ['one that was used before', 1],
   ])('can be due to the item on %s, and closes it', async (_name, answered) => {
     const hanging = Promise.withResolvers<Socket>();
-    using to = await startReceiver((response, _, count) =>
+    using to = await startEndpoint((response, _, count) =>
       count > answered ? hanging.resolve(response.socket as Socket) : response.end(),
     );
     useFakeTime();
@@ -147,7 +147,7 @@ describe('the time limit', () => {
 
   test('does not begin again when a request is repeated on a new connection', async () => {
     const repeated = Promise.withResolvers<void>();
-    using to = await startReceiver((response, _, count) => {
+    using to = await startEndpoint((response, _, count) => {
       if (count === 1) return response.end();
       if (count === 3) return repeated.resolve();
       vi.advanceTimersByTime(50);
@@ -164,7 +164,7 @@ describe('the time limit', () => {
   });
 
   test('names a proxy that does not answer', async () => {
-    using to = await startReceiver(undefined, server);
+    using to = await startEndpoint(undefined, server);
     const { address, connected } = await startSilent();
     useFakeTime();
     const answer = senderTo({ url: to.url, timeoutSeconds: 10 }, proxyIn(address))();
@@ -174,7 +174,7 @@ describe('the time limit', () => {
   });
 
   test('leaves a slow proxy most of the time', async () => {
-    using to = await startReceiver(undefined, server);
+    using to = await startEndpoint(undefined, server);
     const { address, connected } = await startSilent();
     useFakeTime();
     const answer = senderTo({ url: to.url, timeoutSeconds: 10 }, proxyIn(address))();
@@ -193,16 +193,16 @@ test.each([
     'a'.repeat(3_000) + 'b'.repeat(1_096),
   ],
 ])('the body of a response %s', async (_name, pieces, kept) => {
-  using to = await startReceiver((response) => {
+  using to = await startEndpoint((response) => {
     response.writeHead(500);
     for (const piece of pieces) response.write(piece);
     response.end();
   });
   useFakeTime();
-  const receiver = receiverOf({ url: to.url }, files);
-  const connection = new Connection(agentFor(receiver, { lookup, proxy: null }), 300);
+  const endpoint = endpointOf({ url: to.url }, files);
+  const connection = new Connection(agentFor(endpoint, { lookup, proxy: null }), 300);
   onTestFinished(() => connection.close());
-  const answer = await connection.send({ method: 'POST', url: receiver.url, headers: {}, body: Buffer.from('{}') });
+  const answer = await connection.send({ method: 'POST', url: endpoint.url, headers: {}, body: Buffer.from('{}') });
   expect(answer.status !== null && String(answer.body)).toBe(kept);
 });
 
@@ -210,7 +210,7 @@ test.each([
   [299, 50],
   [300, 500],
 ])('after the status %i, the rest of a body holds up the result for %i ms', async (status, waitMs) => {
-  using to = await startReceiver((response) => response.writeHead(status).flushHeaders());
+  using to = await startEndpoint((response) => response.writeHead(status).flushHeaders());
   useFakeTime();
   const { promise: head, resolve: onHead } = Promise.withResolvers<unknown>();
   subscribe('http.client.response.finish', onHead);
@@ -225,27 +225,27 @@ test.each([
 });
 
 test('a result does not wait for more of a body than is kept', async () => {
-  using to = await startReceiver((response) => response.writeHead(500).write('x'.repeat(4_096)));
+  using to = await startEndpoint((response) => response.writeHead(500).write('x'.repeat(4_096)));
   useFakeTime();
   expect(await senderTo({ url: to.url })()).toBe(500);
 });
 
 test('the body of a response is still read after many requests that have ended', async () => {
-  using to = await startReceiver((response) => response.writeHead(500).end('no such order'));
+  using to = await startEndpoint((response) => response.writeHead(500).end('no such order'));
   useFakeTime();
-  const receiver = receiverOf({ url: to.url }, files);
-  const connection = new Connection(agentFor(receiver, { lookup, proxy: null }), 300);
+  const endpoint = endpointOf({ url: to.url }, files);
+  const connection = new Connection(agentFor(endpoint, { lookup, proxy: null }), 300);
   onTestFinished(() => connection.close());
-  const send = () => connection.send({ method: 'POST', url: receiver.url, headers: {}, body: Buffer.from('{}') });
+  const send = () => connection.send({ method: 'POST', url: endpoint.url, headers: {}, body: Buffer.from('{}') });
   for (let n = 0; n < 250; n++) await send();
   expect(await send()).toMatchObject({ body: Buffer.from('no such order') });
 });
 
 describe('a connection', () => {
-  test('that the receiver had closed costs no attempt, however many there are', async () => {
+  test('that the endpoint had closed costs no attempt, however many there are', async () => {
     const used = new Set<Socket | null>();
     let resets = 0;
-    using to = await startReceiver((response) => {
+    using to = await startEndpoint((response) => {
       if (used.has(response.socket)) {
         resets++;
         response.socket?.resetAndDestroy();
@@ -268,7 +268,7 @@ describe('a connection', () => {
   ])(
     'that took %i ms to open, and breaks %i ms after its second request, gives %s',
     async (openMs, breakMs, result) => {
-      using to = await startReceiver((response, _, count) => {
+      using to = await startEndpoint((response, _, count) => {
         if (count !== 2) return response.end();
         vi.advanceTimersByTime(breakMs);
         return response.destroy();
@@ -283,13 +283,13 @@ describe('a connection', () => {
   );
 
   test('that is new and breaks is a failure, and is not repeated', async () => {
-    using to = await startReceiver((response) => response.destroy());
+    using to = await startEndpoint((response) => response.destroy());
     expect(await senderTo({ url: to.url })()).toBe('reached: the connection to the endpoint broke (ECONNRESET)');
     expect(to.received).toHaveLength(1);
   });
 
-  test('that is idle is closed by us, to a receiver and to the service, although they would keep it', async () => {
-    using to = await startReceiver((response) => response.end('{"results":[]}'));
+  test('that is idle is closed by us, to an endpoint and to the service, although they would keep it', async () => {
+    using to = await startEndpoint((response) => response.end('{"results":[]}'));
     to.server.keepAliveTimeout = 0;
     let closed = 0;
     to.server.on('connection', (socket) => socket.on('close', () => closed++));
@@ -302,12 +302,12 @@ describe('a connection', () => {
   });
 
   test('carries the body of a GET with its length', async () => {
-    using to = await startReceiver();
-    const receiver = receiverOf({ url: to.url }, files);
-    const connection = new Connection(agentFor(receiver, { lookup, proxy: null }), 300);
+    using to = await startEndpoint();
+    const endpoint = endpointOf({ url: to.url }, files);
+    const connection = new Connection(agentFor(endpoint, { lookup, proxy: null }), 300);
     onTestFinished(() => connection.close());
     for (const body of ['a=1', ''])
-      await connection.send({ method: 'GET', url: receiver.url, headers: {}, body: Buffer.from(body) });
+      await connection.send({ method: 'GET', url: endpoint.url, headers: {}, body: Buffer.from(body) });
     expect(to.received.map(({ headers, body }) => [headers['content-length'], String(body)])).toEqual([
       ['3', 'a=1'],
       [undefined, ''],
@@ -315,27 +315,27 @@ describe('a connection', () => {
   });
 
   test('that we close is not opened again for its request', async () => {
-    using to = await startReceiver((response, _, count) =>
+    using to = await startEndpoint((response, _, count) =>
       count === 2 ? connection.close() : response.writeHead(200, { 'content-type': 'text/html' }).end(),
     );
-    const receiver = receiverOf({ url: to.url }, files);
-    const connection: Connection = new Connection(agentFor(receiver, { lookup, proxy: null }), 300);
+    const endpoint = endpointOf({ url: to.url }, files);
+    const connection: Connection = new Connection(agentFor(endpoint, { lookup, proxy: null }), 300);
     onTestFinished(() => connection.close());
-    const send = () => connection.send({ method: 'POST', url: receiver.url, headers: {}, body: Buffer.from('{}') });
+    const send = () => connection.send({ method: 'POST', url: endpoint.url, headers: {}, body: Buffer.from('{}') });
     expect(await send()).toMatchObject({ status: 200, type: 'text/html' });
     expect(await send()).toMatchObject({ status: null, wasReached: true });
     expect(to.received).toHaveLength(2);
   });
 
   test('is not made for a header that HTTP does not allow', async () => {
-    using to = await startReceiver();
+    using to = await startEndpoint();
     expect(await senderTo({ url: to.url })({ 'x-topic': 'a\nb' })).toMatch(/^reached: the request has a header/);
   });
 });
 
 test('a pull at the service ends with its signal', async () => {
   const end = new AbortController();
-  using to = await startReceiver((response) => {
+  using to = await startEndpoint((response) => {
     end.abort();
     response.end('{"deliveries":[]}');
   });
@@ -346,7 +346,7 @@ test('a pull at the service ends with its signal', async () => {
 });
 
 test('a pull at the service is not sent after its signal has ended', async () => {
-  using to = await startReceiver((response) => response.end('{"deliveries":[]}'));
+  using to = await startEndpoint((response) => response.end('{"deliveries":[]}'));
   const channels = new ServiceChannels(`http://127.0.0.1:${to.port}`, undefined);
   onTestFinished(() => channels.close());
   await expect(channels.of('shop', {}).send('pull', {}, { signal: AbortSignal.abort() })).rejects.toThrow('aborted');
@@ -354,7 +354,7 @@ test('a pull at the service is not sent after its signal has ended', async () =>
 });
 
 test('only pulls at the service get the added members, and no call leaves a timer or a listener behind', async () => {
-  using to = await startReceiver((response) => response.end('{"results":[]}'));
+  using to = await startEndpoint((response) => response.end('{"results":[]}'));
   const channels = new ServiceChannels(`http://127.0.0.1:${to.port}`, undefined);
   onTestFinished(() => channels.close());
   useFakeTime();
@@ -374,7 +374,7 @@ test.each([
   ['half a response is none', 200, '{"deliveries":[', UnreachableError, {}],
   ['silence ends after the time limit', null, '', UnreachableError, { message: expect.stringContaining('time limit') }],
 ])('for a pull at the service, %s', async (_name, status, text, kind, members) => {
-  using to = await startReceiver((response) => status && response.writeHead(status, { 'retry-after': '7' }).end(text));
+  using to = await startEndpoint((response) => status && response.writeHead(status, { 'retry-after': '7' }).end(text));
   const channels = new ServiceChannels(`http://127.0.0.1:${to.port}`, undefined);
   onTestFinished(() => channels.close());
   const pull = channels.of('shop', {}).send('pull', {}, { timeoutMs: status === null ? 1 : 300_000 });
@@ -383,7 +383,7 @@ test.each([
 });
 
 test('a pull at the service fails if its connection breaks in the middle of the response', async () => {
-  using to = await startReceiver((response) =>
+  using to = await startEndpoint((response) =>
     response.socket?.end('HTTP/1.1 200 OK\r\ncontent-length: 99\r\n\r\n{"deliveries":['),
   );
   const channels = new ServiceChannels(`http://127.0.0.1:${to.port}`, undefined);
@@ -392,7 +392,7 @@ test('a pull at the service fails if its connection breaks in the middle of the 
 });
 
 test('a pull at a service with https:// checks its certificate', async () => {
-  using to = await startReceiver(undefined, server);
+  using to = await startEndpoint(undefined, server);
   const channels = new ServiceChannels(`https://127.0.0.1:${to.port}`, undefined);
   onTestFinished(() => channels.close());
   await expect(channels.of('shop', {}).send('pull', {}, { timeoutMs: 300_000 })).rejects.toThrow(/certificate/);
@@ -400,7 +400,7 @@ test('a pull at a service with https:// checks its certificate', async () => {
 
 describe('the address guard', () => {
   test.each(['127.0.0.1', 'receiver.test'])('holds for %s', async (host) => {
-    using to = await startReceiver();
+    using to = await startEndpoint();
     const url = `http://${host}:${to.port}`;
     expect(await senderTo({ url, allow: [] })()).toMatch(/^unreached: the IP address of the endpoint is not allowed/);
     expect(to.received).toEqual([]);
@@ -408,7 +408,7 @@ describe('the address guard', () => {
   });
 
   test('holds for an address of IPv6, which Node does not look up', async () => {
-    using to = await startReceiver();
+    using to = await startEndpoint();
     const url = `http://[::ffff:127.0.0.1]:${to.port}`;
     expect(await senderTo({ url, allow: [] })()).toMatch(/^unreached: the IP address of the endpoint is not allowed/);
   });
@@ -424,7 +424,7 @@ describe('certificates', () => {
   const own = { caFile: 'ca.crt', certFile: 'client.crt', keyFile: 'client.key' };
 
   test('of a private CA need caFile, and the right name', async () => {
-    using to = await startReceiver(undefined, server);
+    using to = await startEndpoint(undefined, server);
     expect(await senderTo({ url: to.url })()).toMatch(/^unreached: .* not signed by a trusted CA.*caFile/);
     expect(await senderTo({ url: to.url, caFile: 'stranger.crt' })()).toMatch(/not signed by a trusted CA/);
     expect(await senderTo({ url: `https://other.test:${to.port}`, caFile: 'ca.crt' })()).toMatch(/for another name/);
@@ -433,7 +433,7 @@ describe('certificates', () => {
 
   test.each(['TLSv1.2', 'TLSv1.3'] as const)('of the client are sent, or named as missing: %s', async (maxVersion) => {
     const tls = { ...server, ca, requestCert: true, rejectUnauthorized: true, maxVersion };
-    using to = await startReceiver(undefined, tls);
+    using to = await startEndpoint(undefined, tls);
     expect(await senderTo({ url: to.url, caFile: 'ca.crt' })()).toMatch(/client certificate/);
     const stranger = { ...own, certFile: 'stranger.crt', keyFile: 'stranger.key' };
     expect(await senderTo({ url: to.url, ...stranger })()).toMatch(/client certificate/);
@@ -441,33 +441,33 @@ describe('certificates', () => {
   });
 
   test('can be several in caFile, and that of the client needs none', async () => {
-    using to = await startReceiver(undefined, server);
+    using to = await startEndpoint(undefined, server);
     files['both.crt'] = `${files['stranger.crt']}${ca}`;
     expect(await senderTo({ url: to.url, caFile: 'both.crt' })()).toBe(200);
-    expect(receiverOf({ url: to.url, ...own, caFile: undefined }, files).certificates.key).toBe(files['client.key']);
+    expect(endpointOf({ url: to.url, ...own, caFile: undefined }, files).certificates.key).toBe(files['client.key']);
   });
 
   test('are not blamed if the port has no TLS', async () => {
-    using to = await startReceiver();
+    using to = await startEndpoint();
     expect(await senderTo({ url: `https://127.0.0.1:${to.port}` })()).toMatch(/^unreached: .* does not speak TLS/);
   });
 
   test('must fit their key', () => {
     const url = 'https://receiver.test';
-    expect(() => receiverOf({ url, ...own, keyFile: 'stranger.key' }, files)).toThrow(/^stranger.key: .* not the key/);
-    expect(() => receiverOf({ url, ...own, keyFile: 'ca.crt' }, files)).toThrow(/^ca.crt: .* a private key/);
+    expect(() => endpointOf({ url, ...own, keyFile: 'stranger.key' }, files)).toThrow(/^stranger.key: .* not the key/);
+    expect(() => endpointOf({ url, ...own, keyFile: 'ca.crt' }, files)).toThrow(/^ca.crt: .* a private key/);
   });
 
   test('of the client are a mistake if their key is too small for TLS', () => {
     certify('weak', 'ca', 'rsa:512');
     const push = { url: 'https://receiver.test', certFile: 'weak.crt', keyFile: 'weak.key' };
-    expect(() => receiverOf(push, files)).toThrow(/^weak.crt: it cannot be used \(\w*KEY_TOO_SMALL\)/);
+    expect(() => endpointOf(push, files)).toThrow(/^weak.crt: it cannot be used \(\w*KEY_TOO_SMALL\)/);
   });
 
   test.each(['caFile', 'certFile'])('in %s are a mistake if one of them is damaged', (member) => {
     const torn = `${files['client.crt']}-----BEGIN CERTIFICATE-----\ndG9ybg==\n-----END CERTIFICATE-----\n`;
     const push = { url: 'https://receiver.test', ...own, [member]: 'torn' };
-    expect(() => receiverOf(push, { ...files, torn })).toThrow(/^torn: it must contain certificates/);
+    expect(() => endpointOf(push, { ...files, torn })).toThrow(/^torn: it must contain certificates/);
   });
 });
 
@@ -486,10 +486,10 @@ async function startProxy(port: number, status = 200) {
 }
 
 describe('a proxy', () => {
-  test('gets the name and our login, and the receiver our certificate', async () => {
+  test('gets the name and our login, and the endpoint our certificate', async () => {
     const names: unknown[] = [];
     const tls = { ...server, ca, requestCert: true, rejectUnauthorized: true };
-    using to = await startReceiver((response) => {
+    using to = await startEndpoint((response) => {
       names.push((response.socket as TLSSocket).servername);
       response.end();
     }, tls);
@@ -502,15 +502,15 @@ describe('a proxy', () => {
   });
 
   test('gets a login only if it has one, also without a password', async () => {
-    using to = await startReceiver(undefined, server);
+    using to = await startEndpoint(undefined, server);
     using proxy = await startProxy(to.port);
     for (const login of ['', 'token@'])
       expect(await senderTo({ url: to.url, caFile: 'ca.crt' }, proxyIn(login + proxy.address))()).toBe(200);
     expect(proxy.asked.map((line) => /Basic .*/.exec(line)?.[0])).toEqual([undefined, `Basic ${btoa('token:')}`]);
   });
 
-  test('is left out for a receiver that NO_PROXY names with its port, and not with another one', async () => {
-    using to = await startReceiver(undefined, server);
+  test('is left out for an endpoint that NO_PROXY names with its port, and not with another one', async () => {
+    using to = await startEndpoint(undefined, server);
     using proxy = await startProxy(to.port);
     const push = { url: `https://receiver.test:${to.port}`, caFile: 'ca.crt' };
     const sendExcept = (port: number) => senderTo(push, proxyIn(proxy.address, `receiver.test:${port}`))();
@@ -519,7 +519,7 @@ describe('a proxy', () => {
   });
 
   test('does not replace the checks of address and certificate, except for a name that only it knows', async () => {
-    using to = await startReceiver(undefined, server);
+    using to = await startEndpoint(undefined, server);
     using proxy = await startProxy(to.port);
     const send = (host: string, more: object) =>
       senderTo({ url: `https://${host}:${to.port}`, caFile: 'ca.crt', ...more }, proxyIn(proxy.address))();
@@ -531,7 +531,7 @@ describe('a proxy', () => {
   });
 
   test('that refuses does not keep its connection', async () => {
-    using to = await startReceiver(undefined, server);
+    using to = await startEndpoint(undefined, server);
     const { address, connected } = await startSilent();
     const answer = senderTo({ url: to.url }, proxyIn(address))();
     const [socket] = await connected;
@@ -542,7 +542,7 @@ describe('a proxy', () => {
   });
 
   test('is named in its failures', async () => {
-    using to = await startReceiver(undefined, server);
+    using to = await startEndpoint(undefined, server);
     const send = (address: string, timeoutSeconds = 300) =>
       senderTo({ url: to.url, caFile: 'ca.crt', timeoutSeconds }, proxyIn(address))();
     using wantsLogin = await startProxy(to.port, 407);

@@ -8,7 +8,7 @@ import { inSpace } from '../../../src/model/space.ts';
 import { LargeItems } from '../../../src/push/large-items.ts';
 import { ServiceChannels } from '../../../src/push/service-channel.ts';
 import { DEFERS_HEADER } from '../../../src/features/delivery/deferred-content.ts';
-import { receiverOf, startReceiver, startWorker } from '../../support/push.ts';
+import { endpointOf, startEndpoint, startWorker } from '../../support/push.ts';
 import { sharedSubscriptionApp } from '../../support/subscription-app.ts';
 
 const { service, deliveries, changeFile, pull, post, take } = await sharedSubscriptionApp();
@@ -20,11 +20,11 @@ const saveLarge = (n = 0) => deliveries.save(JSON.stringify({ n, text: 'ü'.repe
 test.each(['item', 'original', 'template'] as const)('a large item arrives whole as %s', async (kind) => {
   changeFile({ a: PUSHED });
   const item = saveLarge(7);
-  using to = await startReceiver();
+  using to = await startEndpoint();
   const push = { item: {}, original: { as: 'original' }, template: { as: 'original', url: `${to.url}/{body:/n}` } }[
     kind
   ];
-  await using _ = startWorker(url, 'a', receiverOf({ url: to.url, ...push }));
+  await using _ = startWorker(url, 'a', endpointOf({ url: to.url, ...push }));
   await expect.poll(() => deliveries.state('a')).toMatchObject({ done: 1 });
   expect(String(to.received[0]?.body)).toBe(kind === 'item' ? itemJson(item) : item.content.text);
   expect(to.received[0]?.url).toBe(kind === 'template' ? '/hooks/7' : '/hooks');
@@ -38,13 +38,13 @@ test('a hanging handler holds up only its own large items', async () => {
   onTestFinished(() => channels.close());
   const shared = new LargeItems(channels, 300_000);
   const open: ServerResponse[] = [];
-  using hanging = await startReceiver((response, _request, count) =>
+  using hanging = await startEndpoint((response, _request, count) =>
     count > 2 ? response.end() : open.push(response),
   );
-  using healthy = await startReceiver();
-  await using _ = startWorker(url, 'a', receiverOf({ url: hanging.url }), shared);
+  using healthy = await startEndpoint();
+  await using _ = startWorker(url, 'a', endpointOf({ url: hanging.url }), shared);
   await expect.poll(() => open).toHaveLength(2);
-  await using other = startWorker(url, 'b', receiverOf({ url: healthy.url }), shared);
+  await using other = startWorker(url, 'b', endpointOf({ url: healthy.url }), shared);
   await expect.poll(() => deliveries.state('b')).toMatchObject({ done: 5 });
   expect(await other.attempts()).toEqual({ delivered: 5 });
   expect(hanging.received.filter(({ body }) => !body.includes('isSmall')).length).toBe(1);

@@ -3,27 +3,27 @@ import { lookup } from 'node:dns';
 import type { ServerResponse } from 'node:http';
 import { expect, test, vi } from 'vitest';
 import { urlOf } from '../../../src/http/app.ts';
-import type { Receiver } from '../../../src/features/push-request/read-receivers.ts';
+import type { Endpoint } from '../../../src/features/push-request/read-endpoints.ts';
 import { ServiceChannels } from '../../../src/push/service-channel.ts';
 import { SharedToken, sharingThrough } from '../../../src/push/shared-token.ts';
-import { storedReceivers } from '../../../src/push/stored-entries.ts';
+import { storedEndpoints } from '../../../src/push/stored-entries.ts';
 import { tokenSource } from '../../../src/push/token-request.ts';
 import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { localTokenSlots, type SwapToken } from '../../../src/features/delivery/token-slots.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
-import { receiverOf, startReceiver, startWorker } from '../../support/push.ts';
+import { endpointOf, startEndpoint, startWorker } from '../../support/push.ts';
 import { openSetupApp } from '../../support/setup-app.ts';
 import { createTestApp } from '../../support/test-app.ts';
 
 const SECRET = 'the client+secret:ä';
-const withOAuth = (url: string, oauth2: object, push = {}): Receiver =>
-  receiverOf(
+const withOAuth = (url: string, oauth2: object, push = {}): Endpoint =>
+  endpointOf(
     { url, timeoutSeconds: 300, oauth2: { clientId: 'items', secretFile: 'client', ...oauth2 }, ...push },
     { client: SECRET },
   );
 
-async function ask(receiver: Receiver) {
-  const source = tokenSource(receiver, receiver.oauth2!, { lookup, proxy: null }, null);
+async function ask(endpoint: Endpoint) {
+  const source = tokenSource(endpoint, endpoint.oauth2!, { lookup, proxy: null }, null);
   return source.ask().finally(source.close);
 }
 
@@ -37,8 +37,8 @@ test('after a 401 the item is sent with a new token, and the history shows neith
   service.app.server.on('request', (request) => request.on('data', (chunk) => settled.push(String(chunk))));
   await service.app.listen({ host: '127.0.0.1', port: 0 });
   const tokens = ['x', 'y'].map((end) => `made-up-token-${end.repeat(6_000)}`);
-  using login = await startReceiver((response, _, n) => response.end(`{"access_token":"${tokens[n - 1]}"}`));
-  using erp = await startReceiver((response, { headers }, n) =>
+  using login = await startEndpoint((response, _, n) => response.end(`{"access_token":"${tokens[n - 1]}"}`));
+  using erp = await startEndpoint((response, { headers }, n) =>
     response.writeHead(n === 1 ? 401 : 200).end(`you sent ${headers.authorization?.slice(0, 60)}`),
   );
   deliveries.save('{"order":1}');
@@ -62,11 +62,11 @@ test('processes share a token through an instance, which cannot read it', async 
   });
   await service.app.listen({ host: '127.0.0.1', port: 0 });
   const channels = new ServiceChannels(urlOf(service.app), undefined);
-  const receiver = withOAuth('https://erp.example', { url: 'https://login.example' });
+  const endpoint = withOAuth('https://erp.example', { url: 'https://login.example' });
   const tokenOf = (token: string) => {
     const source = { ask: async () => ({ token, lifetimeMs: 3_600_000 }), close: () => {} };
     return new SharedToken(
-      receiver,
+      endpoint,
       source,
       sharingThrough((swap) => vi.waitFor(() => channels.swapToken(swap), 60_000)),
     ).next(false);
@@ -79,7 +79,7 @@ test('processes share a token through an instance, which cannot read it', async 
 });
 
 test('the credentials can be in the form, beside other parameters', async () => {
-  using login = await startReceiver((response) => response.end('{"access_token":"a","expires_in":"90"}'));
+  using login = await startEndpoint((response) => response.end('{"access_token":"a","expires_in":"90"}'));
   const oauth2 = { url: login.url, credentialsIn: 'body', parameters: { audience: 'erp' } };
   expect(await ask(withOAuth(login.url, oauth2))).toEqual({ token: 'a', lifetimeMs: 90_000 });
   const form = Object.fromEntries(new URLSearchParams(String(login.received[0]?.body)));
@@ -95,7 +95,7 @@ test('the credentials can be in the form, beside other parameters', async () => 
 test.each([undefined, null, 0, '0', '', -1, 'never'])(
   'a token with expires_in %j counts for an hour',
   async (seconds) => {
-    using login = await startReceiver((response) =>
+    using login = await startEndpoint((response) =>
       response.end(JSON.stringify({ access_token: 'a', expires_in: seconds })),
     );
     expect(await ask(withOAuth(login.url, { url: login.url }))).toEqual({ token: 'a', lifetimeMs: 3_600_000 });
@@ -114,17 +114,17 @@ test.each([
   [200, 'null', /no usable access_token/],
 ])('response %# of the token URL gives no token', async (status, body, reason) => {
   const answer = (response: ServerResponse) => response.writeHead(status, { location: '/other' }).end(body);
-  using login = await startReceiver(answer);
+  using login = await startEndpoint(answer);
   expect(await ask(withOAuth(login.url, { url: login.url }))).toMatchObject({ reason: expect.stringMatching(reason) });
   expect(login.received).toHaveLength(1);
 });
 
 test('a token URL at an address that is not allowed gets no request', async () => {
-  using login = await startReceiver();
+  using login = await startEndpoint();
   const inFile = withOAuth(login.url, { url: login.url }, { allow: [] });
   const stored = { ...withOAuth(login.url, { url: login.url }), tokenRules: { allow: [], allowsLoopback: true } };
-  for (const receiver of [inFile, stored])
-    expect(await ask(receiver)).toMatchObject({ reason: expect.stringContaining('is not allowed: 127.0.0.1') });
+  for (const endpoint of [inFile, stored])
+    expect(await ask(endpoint)).toMatchObject({ reason: expect.stringContaining('is not allowed: 127.0.0.1') });
   expect(login.received).toEqual([]);
 });
 
@@ -144,17 +144,17 @@ const entryWith = (tokenUrl: string, url = 'https://erp.example', more = {}) => 
 test('a stored client secret is never shown, and does not follow either URL to another server', async () => {
   const { put, send, setup, store } = await openSetupApp();
   const [path, tokenUrl] = ['/subscriptions/erp', 'https://login.example/a/token'];
-  const receiver = (targets: string[] = []) =>
-    storedReceivers(setup.known.entries, { signers: new Map(), targets, allowsLoopback: false }).get('erp');
+  const endpoint = (targets: string[] = []) =>
+    storedEndpoints(setup.known.entries, { signers: new Map(), targets, allowsLoopback: false }).get('erp');
   const moved = [entryWith('https://login.example/b/token'), entryWith(tokenUrl, 'https://other.example')];
   for (const entry of moved) {
     expect((await put(path, entryWith(tokenUrl))).body).toMatchObject({ problem: { code: 'secret-missing' } });
-    expect(receiver()).toEqual({ mistake: expect.stringContaining('no client secret') });
+    expect(endpoint()).toEqual({ mistake: expect.stringContaining('no client secret') });
     const set = await put(`${path}/secrets`, { clientSecret: SECRET });
     expect(set.body).toMatchObject({ problem: null, secrets: { hasClientSecret: true } });
     await put(path, entryWith(tokenUrl, 'https://erp.example/v2', { scope: 'a' }));
-    expect(receiver()).toMatchObject({ clientSecret: SECRET, tokenRules: { stored: { allowsPublic: true } } });
-    expect(receiver(['erp.example'])).toEqual({ mistake: expect.stringContaining('Its token URL is not allowed') });
+    expect(endpoint()).toMatchObject({ clientSecret: SECRET, tokenRules: { stored: { allowsPublic: true } } });
+    expect(endpoint(['erp.example'])).toEqual({ mistake: expect.stringContaining('Its token URL is not allowed') });
     const seen = [set, await send('GET', ''), await send('GET', '/history'), store.snapshot];
     expect(JSON.stringify(seen)).not.toContain('client+secret');
     const { body } = await put(path, entry);

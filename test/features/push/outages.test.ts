@@ -1,4 +1,4 @@
-// When the items come that a receiver has missed. The test moves the clock of the worker and of the store.
+// When the items come that an endpoint has missed. The test moves the clock of the worker and of the store.
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Channel } from '../../../client/leases.ts';
 import { DEFAULT_RETRY } from '../../../client/retry.ts';
@@ -12,7 +12,7 @@ import { readSubscriptions } from '../../../src/features/delivery/subscription-f
 import { countsOf } from '../../../src/features/delivery/subscription-status.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
-import { receiversIn } from '../../support/push.ts';
+import { endpointsIn } from '../../support/push.ts';
 
 const STEP_MS = 500;
 const metrics = createPushMetrics({ connections: [], buildInfo: { version: '1', node: '24' } });
@@ -37,7 +37,7 @@ const reportsIn = (body: Body): Report[] =>
     }),
   );
 
-/** A subscription with the default pauses, and a worker. `receiver.answer` gets the content of each item. */
+/** A subscription with the default pauses, and a worker. `endpoint.answer` gets the content of each item. */
 function start(answer: (content: string) => Answer, more = {}) {
   useFakeTime();
   const subscriptions = {
@@ -46,10 +46,10 @@ function start(answer: (content: string) => Answer, more = {}) {
   const subscription = readSubscriptions(JSON.stringify({ subscriptions })).get('shop')!;
   const deliveries = new MemoryDeliveries();
   const dispatcher = new Dispatcher({ deliveries, nowMs: () => deliveries.nowMs, random: () => 0 });
-  const receiver = { answer, requests: [] as string[] };
+  const endpoint = { answer, requests: [] as string[] };
   const sent = vi.spyOn(Connection.prototype, 'send').mockImplementation(async ({ body }) => {
-    receiver.requests.push(String(body));
-    return receiver.answer(String(body));
+    endpoint.requests.push(String(body));
+    return endpoint.answer(String(body));
   });
   onTestFinished(() => sent.mockRestore());
   const send: Channel['send'] = async (action, body: Body, { signal }) => {
@@ -74,7 +74,7 @@ function start(answer: (content: string) => Answer, more = {}) {
   const problems: string[] = [];
   const resent: (readonly number[])[] = [];
   const startWorker = () =>
-    new PushWorker('shop', receiversIn(subscriptions).get('shop') as ConstructorParameters<typeof PushWorker>[1], {
+    new PushWorker('shop', endpointsIn(subscriptions).get('shop') as ConstructorParameters<typeof PushWorker>[1], {
       channels: { outage: async () => null, of: (name) => ({ name, retry: DEFAULT_RETRY, send }) },
       largeItems: { load: async () => null },
       network: { lookup: () => {}, proxy: null },
@@ -96,7 +96,7 @@ function start(answer: (content: string) => Answer, more = {}) {
   const stop = () => Promise.all([worker.close(0), pass(1)]);
   onTestFinished(async () => void (await stop()));
   return {
-    receiver,
+    endpoint,
     problems,
     resent,
     pass,
@@ -123,61 +123,61 @@ const outages = [
 test.each(outages)(
   '$count missed items come without a new one after $seconds s of $kind',
   async ({ kind, count, seconds }) => {
-    const { receiver, save, pass, state, problems } = start(() => AWAY[kind]);
+    const { endpoint, save, pass, state, problems } = start(() => AWAY[kind]);
     save(...Array.from({ length: count }, (_, n) => `${n}`));
     await pass(seconds);
     // A small burst, and then about one request a second.
-    expect(receiver.requests.length).toBeLessThan(count + 25 + seconds);
-    receiver.answer = () => status(204);
+    expect(endpoint.requests.length).toBeLessThan(count + 25 + seconds);
+    endpoint.answer = () => status(204);
     await pass(7);
     expect([await state(), problems.at(-1)]).toMatchObject([{ done: count, parked: 0 }, '']);
   },
 );
 
 test.each(['refused', 502] as const)('they also come if the worker restarts during %s', async (kind) => {
-  const { receiver, save, pass, state, restart } = start(() => AWAY[kind], { parkAfter: 3 });
+  const { endpoint, save, pass, state, restart } = start(() => AWAY[kind], { parkAfter: 3 });
   save('1', '2', '3');
   for (let n = 0; n < 4; n++) {
     await pass(12);
     await restart();
   }
-  receiver.answer = () => status(204);
+  endpoint.answer = () => status(204);
   await pass(7);
   expect(await state()).toMatchObject({ done: 3, parked: 0 });
 });
 
 test('an item that was rejected before also comes, if its retry meets the outage', async () => {
-  const { receiver, save, pass, state } = start(() => status(500), { retryAfter: ['5s', '30s', '30m'] });
+  const { endpoint, save, pass, state } = start(() => status(500), { retryAfter: ['5s', '30s', '30m'] });
   save('1');
   await pass(30);
-  receiver.answer = () => status(502);
+  endpoint.answer = () => status(502);
   await pass(20);
-  receiver.answer = () => status(204);
+  endpoint.answer = () => status(204);
   await pass(7);
   expect(await state()).toMatchObject({ done: 1 });
 });
 
 test.each([400, 404, 422, 500])('an item that got %i keeps its pause through an outage and a restart', async (code) => {
   const working = (content: string): Answer => status(content === '"bad"' ? code : 204);
-  const { receiver, save, pass, state, restart } = start(working);
+  const { endpoint, save, pass, state, restart } = start(working);
   save('"bad"');
   await pass(10);
-  receiver.answer = () => REFUSED;
+  endpoint.answer = () => REFUSED;
   save('"missed"');
   await pass(10);
   await restart();
-  receiver.answer = working;
+  endpoint.answer = working;
   await pass(30);
-  expect(receiver.requests.filter((content) => content === '"bad"')).toHaveLength(2);
+  expect(endpoint.requests.filter((content) => content === '"bad"')).toHaveLength(2);
   expect(await state()).toMatchObject({ done: 1, waiting: 1 });
 });
 
 test.each([502, 503] as const)('an item that alone gets %s returns to its pauses, and is parked', async (kind) => {
-  const { receiver, save, pass, state, problems } = start(
+  const { endpoint, save, pass, state, problems } = start(
     (content) => (content === '"bad"' ? AWAY[kind] : status(204)),
     { retryAfter: ['5s', '1m'], parkAfter: 3 },
   );
-  const attempts = (): number => receiver.requests.filter((content) => content === '"bad"').length;
+  const attempts = (): number => endpoint.requests.filter((content) => content === '"bad"').length;
   save('"bad"');
   await pass(1);
   save('"good"');
@@ -187,14 +187,14 @@ test.each([502, 503] as const)('an item that alone gets %s returns to its pauses
   expect([attempts(), await state(), problems]).toMatchObject([4, { parked: 1 }, ['']]);
 });
 
-test('one more failure while the receiver comes back does not make an item wait', async () => {
-  const { receiver, save, pass, state } = start(() => status(502));
+test('one more failure while the endpoint comes back does not make an item wait', async () => {
+  const { endpoint, save, pass, state } = start(() => status(502));
   save('"missed"');
   await pass(12);
-  receiver.answer = (content) => status(content === '"new"' ? 204 : 502);
+  endpoint.answer = (content) => status(content === '"new"' ? 204 : 502);
   save('"new"');
   await pass(5);
-  receiver.answer = () => status(204);
+  endpoint.answer = () => status(204);
   await pass(7);
   expect(await state()).toMatchObject({ done: 2 });
 });
@@ -213,16 +213,16 @@ const mostOfOne = (requests: readonly string[]): number =>
   Math.max(...Array.from(Map.groupBy(requests, String).values(), ({ length }) => length));
 const UNANSWERED = { timeout: TIMEOUT, broken: BROKEN, 504: status(504), 524: status(524) };
 
-// With 25 items, the receiver counts as down.
+// With 25 items, the endpoint counts as down.
 test.each((['timeout', 'broken', 504, 524] as const).flatMap((kind) => [1, 25].map((count) => ({ kind, count }))))(
   'after $kind, the handler may still work, so $count items come only as retryAfter and parkAfter say',
   async ({ kind, count }) => {
-    const { receiver, save, pass, state } = start(() => UNANSWERED[kind], { retryAfter: ['1m'], parkAfter: 2 });
+    const { endpoint, save, pass, state } = start(() => UNANSWERED[kind], { retryAfter: ['1m'], parkAfter: 2 });
     save(...numbers(count));
     await pass(59);
-    expect(receiver.requests).toHaveLength(count);
+    expect(endpoint.requests).toHaveLength(count);
     await pass(120);
-    expect([receiver.requests.length, await state()]).toMatchObject([2 * count, { parked: count }]);
+    expect([endpoint.requests.length, await state()]).toMatchObject([2 * count, { parked: count }]);
   },
 );
 
@@ -231,33 +231,33 @@ test.each([
   [504, /needs longer than the proxy in front of it waits/],
   [524, /needs longer than the proxy in front of it waits/],
 ] as const)('the second %s is a problem, also after a restart, until its item is done', async (kind, text) => {
-  const { receiver, save, pass, restart, slowness } = start(() => UNANSWERED[kind], { retryAfter: ['20s'] });
+  const { endpoint, save, pass, restart, slowness } = start(() => UNANSWERED[kind], { retryAfter: ['20s'] });
   save('1');
   await pass(10);
   expect(await slowness()).toBeUndefined();
   await pass(20);
   await restart();
   expect(await slowness()).toMatch(text);
-  receiver.answer = () => status(204);
+  endpoint.answer = () => status(204);
   await pass(20);
   expect(await slowness()).toBeUndefined();
 });
 
 test('the extra attempts of an item end with the first one that reaches the handler', async () => {
-  const { receiver, save, pass } = start(() => REFUSED, { retryAfter: ['1h'] });
+  const { endpoint, save, pass } = start(() => REFUSED, { retryAfter: ['1h'] });
   save('1');
   await pass(12);
-  receiver.requests.length = 0;
-  receiver.answer = () => TIMEOUT;
+  endpoint.requests.length = 0;
+  endpoint.answer = () => TIMEOUT;
   await pass(60);
-  expect(receiver.requests).toHaveLength(1);
+  expect(endpoint.requests).toHaveLength(1);
 });
 
 test('items that timed out keep their pauses when the handler is back', async () => {
-  const { receiver, save, pass, state, resent } = start(() => status(504), { retryAfter: ['1h'] });
+  const { endpoint, save, pass, state, resent } = start(() => status(504), { retryAfter: ['1h'] });
   save(...numbers(25));
   await pass(5);
-  receiver.answer = () => status(204);
+  endpoint.answer = () => status(204);
   save('"new"');
   await pass(10);
   expect([resent, await state()]).toMatchObject([[], { done: 1, waiting: 25 }]);
@@ -265,19 +265,19 @@ test('items that timed out keep their pauses when the handler is back', async ()
 
 test('while a handler fails with all items, their pauses grow and none is parked, and its first success ends them', async () => {
   const plan = { retryAfter: ['5s', '30s', '1h'], parkAfter: 2 };
-  const { receiver, save, pass, state, resent } = start(() => status(500), plan);
+  const { endpoint, save, pass, state, resent } = start(() => status(500), plan);
   save(...numbers(25));
   await pass(240);
-  expect([mostOfOne(receiver.requests), resent, await state()]).toMatchObject([3, [], { parked: 0, waiting: 25 }]);
-  receiver.answer = () => status(204);
+  expect([mostOfOne(endpoint.requests), resent, await state()]).toMatchObject([3, [], { parked: 0, waiting: 25 }]);
+  endpoint.answer = () => status(204);
   save('"new"', '"newer"');
   await pass(2);
   expect(resent).toEqual([[500]]);
 });
 
-test('a receiver that says when it is back gets no request before', async () => {
-  const { receiver, save, pass } = start(() => status(503, '60'));
+test('an endpoint that says when it is back gets no request before', async () => {
+  const { endpoint, save, pass } = start(() => status(503, '60'));
   save('1');
   await pass(59);
-  expect(receiver.requests).toHaveLength(1);
+  expect(endpoint.requests).toHaveLength(1);
 });

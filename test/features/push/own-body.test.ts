@@ -10,7 +10,7 @@ import { curableStatuses } from '../../../src/push/curable-statuses.ts';
 import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { itemWith } from '../../support/own-body.ts';
-import { type Received, receiverOf, SECRET, startReceiver, startWorker } from '../../support/push.ts';
+import { type Received, endpointOf, SECRET, startEndpoint, startWorker } from '../../support/push.ts';
 import { sourcesIn } from '../../support/sources.ts';
 import { sharedTestApp } from '../../support/test-app.ts';
 
@@ -40,7 +40,7 @@ beforeEach(() => {
 });
 const state = () => deliveries.state(name);
 const done = async () => (await state())?.done;
-const start = (push: object) => startWorker(urlOf(service.app), name, receiverOf({ timeoutSeconds: 300, ...push }));
+const start = (push: object) => startWorker(urlOf(service.app), name, endpointOf({ timeoutSeconds: 300, ...push }));
 
 async function receive(path: string, payload: string, headers: Record<string, string> = {}): Promise<void> {
   const { statusCode } = await service.app.inject({ method: 'POST', url: `/v1/sources/${path}`, payload, headers });
@@ -51,7 +51,7 @@ async function receive(path: string, payload: string, headers: Record<string, st
 test('the endpoint gets the values of a form and of its request, with the type and a signature', async () => {
   const payload = '--b\r\nContent-Disposition: form-data; name="order"\r\n\r\n47 11\r\n--b--\r\n';
   await receive('open?shop=de', payload, { 'content-type': 'multipart/form-data; boundary=b', 'x-topic': 'paid' });
-  using to = await startReceiver();
+  using to = await startEndpoint();
   const body = { order: '{body:/order}', of: '{source} {query:shop} {header:x-topic}', at: '{createdAt}' };
   await using _ = start({ url: to.url, type: 'application/vnd.crm+json', body });
   await expect.poll(done).toBe(1);
@@ -67,7 +67,7 @@ test('the endpoint gets the values of a form and of its request, with the type a
 test('an item without a value is parked with the reason, and the others are sent', async () => {
   deliveries.save('{"private":"text"}');
   deliveries.save('{"order":820982911946154501}');
-  using to = await startReceiver();
+  using to = await startEndpoint();
   await using _ = start({ url: to.url, body: { order: '{body:/order}' } });
   await expect.poll(state).toMatchObject({ done: 1, parked: 1 });
   expect((await state())?.lastFailure?.reason).toMatch(/^Not sent: the item has no value for \{body:\/order\}\./);
@@ -78,7 +78,7 @@ test('the endpoint gets the method, and values in its URL and headers as text', 
   const by = 'Jö/?#&x=1\r\nX-Evil: 東京';
   await receive('open', JSON.stringify({ order: 'a/b', name: by }), { 'x-topic': 'paid' });
   await receive('open', '{"order":"..","name":"a"}', { 'x-topic': 'paid' });
-  using to = await startReceiver();
+  using to = await startEndpoint();
   const url = `${to.url}/{body:/order}/{id}?by={body:/name}`;
   await using _ = start({ url, method: 'PUT', headers: { Title: '{header:x-topic} by {body:/name}' } });
   await expect.poll(state).toMatchObject({ done: 1, parked: 1 });
@@ -98,7 +98,7 @@ test.each(PLACES)('no placeholder has the token that a sender sends in %s', asyn
   const payload = '{"order":1}';
   const headers = { 'x-copy': `is ${TOKEN}`, ...(place === 'header:x-shop' && { 'x-shop': TOKEN }) };
   await receive(`shop-${PLACES.indexOf(place)}${query}`, payload, headers);
-  using to = await startReceiver();
+  using to = await startEndpoint();
   const defaults = { [place]: '', 'header:x-copy': '' };
   await using _ = start({ url: to.url, body: `{${place}} {header:x-copy} {body}`, defaults });
   await expect.poll(done).toBe(1);
@@ -108,7 +108,7 @@ test.each(PLACES)('no placeholder has the token that a sender sends in %s', asyn
 
 const to = { url: 'https://a.example' };
 const writerOf = (body: string, space = '') =>
-  requestWriter({ ...receiverOf({ ...to, body }), space }, { mark: null, signerOf: () => null });
+  requestWriter({ ...endpointOf({ ...to, body }), space }, { mark: null, signerOf: () => null });
 function sentBy({ write }: ReturnType<typeof writerOf>, consoleOrigin: string | null, item = itemWith({})): string {
   const pulled = { id: item.id, source: 'notices', json: Buffer.from(itemJson(item)) };
   const request = write(pulled, { nowMs: 0, consoleOrigin });
@@ -141,7 +141,7 @@ test('a notice needs no instance for its link', () => {
 
 test('a missing object is asked for again after a change of the URL, and not after a restart', () => {
   const [fixed, wrong, right] = ['a', 'a/{id}', 'b/{id}'].map((path) =>
-    receiverOf({ url: `https://a.example/${path}` }),
+    endpointOf({ url: `https://a.example/${path}` }),
   );
   const starts = [[fixed], [wrong], [wrong, wrong], [right, wrong]];
   expect(starts.map(([now, before]) => curableStatuses(now!, before).includes(404))).toEqual([
@@ -153,7 +153,7 @@ test('a missing object is asked for again after a change of the URL, and not aft
 });
 
 test('after a change of the body, the items that got 400 are sent at once', () => {
-  const [before, after] = ['a', 'b'].map((body) => receiverOf({ url: to.url, body }));
+  const [before, after] = ['a', 'b'].map((body) => endpointOf({ url: to.url, body }));
   expect([curableStatuses(after!, before).includes(400), curableStatuses(after!, after).includes(400)]).toEqual([
     true,
     false,
@@ -172,7 +172,7 @@ test.each([
 ])('a refusal of %s with 200 is a failure, also if it comes after the headers (%#)', async (as, refusal, detail) => {
   deliveries.save('{"order":1}');
   deliveries.save('{"order":2}');
-  using chat = await startReceiver((response, { body }) => {
+  using chat = await startEndpoint((response, { body }) => {
     response.flushHeaders();
     setTimeout(() => response.end(body.includes('1') ? refusal : '{"ok":true,"message":{"ok":false}}'), 100);
   });
@@ -183,7 +183,7 @@ test.each([
 
 test('the status alone decides for an endpoint that is no chat', async () => {
   deliveries.save('{"order":1}');
-  using api = await startReceiver((response) => response.end('{"ok":false}'));
+  using api = await startEndpoint((response) => response.end('{"ok":false}'));
   await using _ = start({ url: api.url, body: { order: '{body:/order}' } });
   await expect.poll(done).toBe(1);
 });

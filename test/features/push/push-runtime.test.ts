@@ -13,14 +13,14 @@ import { createLogger } from '../../../src/lib/observability/logger.ts';
 import { loadPushConfig } from '../../../src/push/push-config.ts';
 import { startPush } from '../../../src/push/push-runtime.ts';
 import { PushWorker } from '../../../src/push/push-worker.ts';
-import { FAILURES_WHEN_DOWN } from '../../../src/push/receiver-health.ts';
-import { ReceiverReports } from '../../../src/push/receiver-reports.ts';
+import { FAILURES_WHEN_DOWN } from '../../../src/push/endpoint-health.ts';
+import { EndpointReports } from '../../../src/push/endpoint-reports.ts';
 import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { event } from '../../../stack/events.ts';
 import { atEnd } from '../../support/ending.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { scrape, sumOf } from '../../support/metrics-text.ts';
-import { type Received, secretOf, startReceiver } from '../../support/push.ts';
+import { type Received, secretOf, startEndpoint } from '../../support/push.ts';
 import { recordedReporting } from '../../support/reporting.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { sharedTestApp } from '../../support/test-app.ts';
@@ -101,10 +101,10 @@ async function start(subscriptions: object, settings = {}) {
 }
 
 const save = (): string => deliveries.save(event(deliveries.items.length, 'small').body).id;
-const problemOf = (name: string) => async () => (await deliveries.state(name))?.receiver?.problem ?? 'no report';
+const problemOf = (name: string) => async () => (await deliveries.state(name))?.endpoint?.problem ?? 'no report';
 const idOf = ({ headers }: Received): string => String(headers['webhook-id']);
 
-/** Saves items until this receiver has one. */
+/** Saves items until this endpoint has one. */
 async function reach({ received }: { received: readonly Received[] }): Promise<void> {
   const afterSaving = (): number => {
     if (received.length === 0) save();
@@ -113,9 +113,9 @@ async function reach({ received }: { received: readonly Received[] }): Promise<v
   await expect.poll(afterSaving).toBeGreaterThan(0);
 }
 
-test('a receiver that has moved gets nothing more at its old address', async () => {
-  using before = await startReceiver();
-  using after = await startReceiver();
+test('an endpoint that has moved gets nothing more at its old address', async () => {
+  using before = await startEndpoint();
+  using after = await startEndpoint();
   await start({ moved: to(before.url) });
   await reach(before);
   expect(before.received[0]?.headers['item-integration-push']).toBe(pushMarkOf(PUSH_KEY));
@@ -126,10 +126,10 @@ test('a receiver that has moved gets nothing more at its old address', async () 
   expect(before.received.map(idOf).filter((id) => later.includes(id))).toEqual([]);
 });
 
-test('a request that runs while its receiver moves can end, so that its item does not come again', async () => {
+test('a request that runs while its endpoint moves can end, so that its item does not come again', async () => {
   const running = Promise.withResolvers<ServerResponse>();
-  using before = await startReceiver((response) => running.resolve(response));
-  using after = await startReceiver();
+  using before = await startEndpoint((response) => running.resolve(response));
+  using after = await startEndpoint();
   const id = save();
   await start({ changed: to(before.url) }, { SHUTDOWN_GRACE_MS: '600000' });
   const response = await running.promise;
@@ -146,19 +146,19 @@ test('a request that runs while its receiver moves can end, so that its item doe
 async function failOnce(name: string, statuses: readonly number[]) {
   let isAccepting = false;
   const accepted: number[] = [];
-  const receiver = await startReceiver((response, { body }) => {
+  const endpoint = await startEndpoint((response, { body }) => {
     const { content } = JSON.parse(String(body)) as { content: number };
     if (isAccepting) accepted.push(content);
     response.writeHead(isAccepting ? 204 : content).end();
   });
-  atEnd(() => receiver[Symbol.dispose]());
+  atEnd(() => endpoint[Symbol.dispose]());
   for (const status of statuses) deliveries.save(`${status}`);
-  const { close } = await start({ [name]: to(receiver.url) });
+  const { close } = await start({ [name]: to(endpoint.url) });
   const waiting = async () => (await deliveries.state(name))?.waiting;
   // The clock of the store stands still, so no pause ends.
   await expect.poll(waiting).toBe(statuses.length);
   isAccepting = true;
-  return { url: receiver.url, close, seen: async () => [accepted.toSorted((a, b) => a - b), await waiting()] };
+  return { url: endpoint.url, close, seen: async () => [accepted.toSorted((a, b) => a - b), await waiting()] };
 }
 
 test('a corrected entry ends the pauses that it can have caused, and no others', async () => {
@@ -180,18 +180,18 @@ test('so does an entry that was corrected while no worker ran', async () => {
 });
 
 test('a mistake in a secret is reported, and the push begins when it is corrected', async () => {
-  using receiver = await startReceiver();
+  using endpoint = await startEndpoint();
   write('a.secret', 'short');
-  await start({ mended: to(receiver.url) });
+  await start({ mended: to(endpoint.url) });
   await expect.poll(problemOf('mended')).toMatch(/^a\.secret: each line must contain/);
   write('a.secret', secretOf(1));
-  await reach(receiver);
+  await reach(endpoint);
   await expect.poll(problemOf('mended')).toBe('');
 });
 
-test('a receiver that wants no more items gets none when another subscription is added', async () => {
-  using gone = await startReceiver((response) => response.writeHead(410).end());
-  using added = await startReceiver();
+test('an endpoint that wants no more items gets none when another subscription is added', async () => {
+  using gone = await startEndpoint((response) => response.writeHead(410).end());
+  using added = await startEndpoint();
   save();
   await start({ gone: to(gone.url) });
   await expect.poll(problemOf('gone')).toMatch(/\(410\)/);
@@ -203,23 +203,23 @@ test('a receiver that wants no more items gets none when another subscription is
 
 test('a changed entry continues after a 410', async () => {
   let status = 410;
-  using receiver = await startReceiver((response) => response.writeHead(status).end());
+  using endpoint = await startEndpoint((response) => response.writeHead(status).end());
   save();
-  await start({ revived: to(receiver.url) });
+  await start({ revived: to(endpoint.url) });
   await expect.poll(problemOf('revived')).toMatch(/\(410\)/);
   await expect.poll(async () => (await deliveries.state('revived'))?.waiting).toBe(1);
   status = 204;
-  subscribe({ revived: to(`${receiver.url}/new`) });
-  await expect.poll(() => deliveries.state('revived')).toMatchObject({ done: 1, receiver: { problem: '' } });
+  subscribe({ revived: to(`${endpoint.url}/new`) });
+  await expect.poll(() => deliveries.state('revived')).toMatchObject({ done: 1, endpoint: { problem: '' } });
 });
 
-test('a receiver that is down stays so through a change of its entry and a restart, until a request succeeds', async () => {
+test('an endpoint that is down stays so through a change of its entry and a restart, until a request succeeds', async () => {
   let status = 500;
-  using receiver = await startReceiver((response) => response.writeHead(status).end());
+  using endpoint = await startEndpoint((response) => response.writeHead(status).end());
   for (let n = 0; n < FAILURES_WHEN_DOWN; n++) save();
-  const { close } = await start({ down: to(receiver.url) });
+  const { close } = await start({ down: to(endpoint.url) });
   await expect.poll(problemOf('down')).toMatch(/is down \(status 500/);
-  using reports = vi.spyOn(deliveries, 'reportReceiver');
+  using reports = vi.spyOn(deliveries, 'reportEndpoint');
   const nextStart = async (): Promise<void> => {
     await expect.poll(() => reports.mock.calls).toContainEqual(['down', '', false]);
     expect(await problemOf('down')()).toMatch(/is down/);
@@ -230,13 +230,13 @@ test('a receiver that is down stays so through a change of its entry and a resta
     save();
     return problemOf('down')();
   };
-  subscribe({ down: to(`${receiver.url}/new`) });
+  subscribe({ down: to(`${endpoint.url}/new`) });
   await nextStart();
   status = 501;
   await expect.poll(afterSaving).toMatch(/is down \(status 501/);
   await close();
   reports.mockClear();
-  await start({ down: to(receiver.url) });
+  await start({ down: to(endpoint.url) });
   await nextStart();
   status = 204;
   await expect.poll(afterSaving).toBe('');
@@ -249,16 +249,16 @@ function writeSources(...some: string[]): void {
 
 test('a change of a source cuts no request, and only that of its own source ends pauses', async () => {
   const running = Promise.withResolvers<ServerResponse>();
-  using receiver = await startReceiver((response, _, count) =>
+  using endpoint = await startEndpoint((response, _, count) =>
     count === 2 ? running.resolve(response) : response.writeHead(500).end(),
   );
   writeSources();
   save();
   save();
-  const resigned = { ...to(receiver.url, 'a.secret', { as: 'original' }), sources: ['shop'] };
+  const resigned = { ...to(endpoint.url, 'a.secret', { as: 'original' }), sources: ['shop'] };
   const { lines } = await start({ resigned });
   const response = await running.promise;
-  using resends = vi.spyOn(ReceiverReports.prototype, 'resend');
+  using resends = vi.spyOn(EndpointReports.prototype, 'resend');
   using closes = vi.spyOn(PushWorker.prototype, 'close');
   const loads = (): number => lines.filter(({ msg }) => msg === 'a changed file was loaded').length;
   writeSources('other');
@@ -268,22 +268,22 @@ test('a change of a source cuts no request, and only that of its own source ends
   await expect.poll(() => resends.mock.lastCall?.[1]).toContain(500);
   expect(closes).not.toHaveBeenCalled();
   response.end();
-  await expect.poll(() => receiver.received.length).toBe(3);
+  await expect.poll(() => endpoint.received.length).toBe(3);
 });
 
 test('a secret that a sender knows is not used', async () => {
-  using receiver = await startReceiver();
+  using endpoint = await startEndpoint();
   write(
     'sources.json',
     JSON.stringify({ sources: { shop: { verify: { scheme: 'github', secretFile: 'a.secret' } } } }),
   );
-  await start({ shared: to(receiver.url) });
+  await start({ shared: to(endpoint.url) });
   await expect.poll(problemOf('shared')).toMatch(/^the source shop has the same secret/);
 });
 
 test('original requests go on while the sources file has a mistake', async () => {
-  using before = await startReceiver();
-  using after = await startReceiver();
+  using before = await startEndpoint();
+  using after = await startEndpoint();
   write('sources.json', '{"sources":{}}');
   await start({ signed: to(before.url, 'a.secret', { as: 'original' }) });
   write('sources.json', '{"sources":');
@@ -293,19 +293,19 @@ test('original requests go on while the sources file has a mistake', async () =>
 });
 
 test('no original request goes out unsigned if the sources file has had a mistake from the start', async () => {
-  using receiver = await startReceiver();
+  using endpoint = await startEndpoint();
   write('sources.json', '{"sources":');
   save();
-  await start({ unsigned: to(receiver.url, 'a.secret', { as: 'original' }) });
+  await start({ unsigned: to(endpoint.url, 'a.secret', { as: 'original' }) });
 
   await expect.poll(problemOf('unsigned')).toMatch(/^Nothing can be signed/);
-  expect(receiver.received).toEqual([]);
+  expect(endpoint.received).toEqual([]);
 });
 
 test('the workers are ready, and count and time the attempts of each subscription', async () => {
-  using receiver = await startReceiver();
+  using endpoint = await startEndpoint();
   save();
-  const { url } = await start({ counted: to(receiver.url, 'a.secret', { timeoutSeconds: 20 }) });
+  const { url } = await start({ counted: to(endpoint.url, 'a.secret', { timeoutSeconds: 20 }) });
 
   const labels = ['subscription="counted"', 'outcome="delivered"'];
   await expect.poll(async () => sumOf(await scrape(url), 'push_attempts_total', ...labels)).toBeGreaterThan(0);
@@ -317,8 +317,8 @@ test('the workers are ready, and count and time the attempts of each subscriptio
 });
 
 test('the series of a push start at 0, outlast a change, and end with it', async () => {
-  using receiver = await startReceiver();
-  const { url } = await start({ measured: to(receiver.url) });
+  using endpoint = await startEndpoint();
+  const { url } = await start({ measured: to(endpoint.url) });
   const valueOf = async (name: string, ...labels: string[]) => sumOf(await scrape(url), name, ...labels);
   await expect.poll(() => valueOf('push_attempts_total', 'failed')).toBe(0);
   expect(await valueOf('push_attempts_total', 'limited')).toBe(0);
@@ -327,7 +327,7 @@ test('the series of a push start at 0, outlast a change, and end with it', async
 
   save();
   await expect.poll(() => valueOf('push_duration_seconds_count')).toBe(1);
-  subscribe({ measured: to(receiver.url, 'a.secret', { timeoutSeconds: 200 }) });
+  subscribe({ measured: to(endpoint.url, 'a.secret', { timeoutSeconds: 200 }) });
   await expect.poll(() => valueOf('push_timeout_seconds')).toBe(200);
   expect(await valueOf('push_duration_seconds_count')).toBe(1);
 
@@ -337,9 +337,9 @@ test('the series of a push start at 0, outlast a change, and end with it', async
 
 test('a shutdown waits for a request that runs, so that its item does not come again', async () => {
   const running = Promise.withResolvers<ServerResponse>();
-  using receiver = await startReceiver((response) => running.resolve(response));
+  using endpoint = await startEndpoint((response) => running.resolve(response));
   save();
-  const { url, close } = await start({ stopped: to(receiver.url) }, { SHUTDOWN_GRACE_MS: '600000' });
+  const { url, close } = await start({ stopped: to(endpoint.url) }, { SHUTDOWN_GRACE_MS: '600000' });
   const response = await running.promise;
 
   const closed = close();
@@ -362,9 +362,9 @@ test('a shutdown gives a request as long as its default timeout', async () => {
 
 test('a shutdown also waits for the request of a worker that was just replaced', async () => {
   const running = Promise.withResolvers<ServerResponse>();
-  using receiver = await startReceiver((response) => running.resolve(response));
+  using endpoint = await startEndpoint((response) => running.resolve(response));
   save();
-  const { url, close, lines } = await start({ removed: to(receiver.url) }, { SHUTDOWN_GRACE_MS: '600000' });
+  const { url, close, lines } = await start({ removed: to(endpoint.url) }, { SHUTDOWN_GRACE_MS: '600000' });
   const response = await running.promise;
   subscribe({});
   await expect.poll(() => lines.some(({ msg }) => msg === 'a changed file was loaded')).toBe(true);
@@ -388,9 +388,9 @@ test('a shutdown leaves no connection open over which items were taken or confir
   responses.subscribe(note);
   atEnd(() => responses.unsubscribe(note));
   const running = Promise.withResolvers<ServerResponse>();
-  using receiver = await startReceiver((response) => running.resolve(response));
+  using endpoint = await startEndpoint((response) => running.resolve(response));
   save();
-  const { close } = await start({ disconnected: to(receiver.url) }, { SHUTDOWN_GRACE_MS: '600000' });
+  const { close } = await start({ disconnected: to(endpoint.url) }, { SHUTDOWN_GRACE_MS: '600000' });
   const response = await running.promise;
 
   const closed = close();
@@ -416,32 +416,32 @@ test('after a shutdown, a changed file is no longer loaded', async () => {
 const reasonOf = (name: string) => async () => (await deliveries.state(name))?.lastFailure?.reason ?? '';
 
 test('requests go through the proxy of the environment', async () => {
-  using receiver = await startReceiver();
-  using proxy = await startReceiver();
+  using endpoint = await startEndpoint();
+  using proxy = await startEndpoint();
   proxy.server.on('connect', (_request, socket) => socket.on('error', () => {}).end('HTTP/1.1 403 Forbidden\r\n\r\n'));
   save();
-  await start({ proxied: to(`https://127.0.0.1:${receiver.port}`) }, { HTTPS_PROXY: `127.0.0.1:${proxy.port}` });
+  await start({ proxied: to(`https://127.0.0.1:${endpoint.port}`) }, { HTTPS_PROXY: `127.0.0.1:${proxy.port}` });
 
   await expect.poll(reasonOf('proxied')).toMatch(/^the proxy does not connect/);
 });
 
 test('workers that other machines can reach push nothing to their own machine', async () => {
-  using receiver = await startReceiver();
+  using endpoint = await startEndpoint();
   // The test stays on loopback.
   using listen = vi.spyOn(Server.prototype, 'listen');
   listen.mockImplementationOnce(function (this: Server, options: unknown) {
     return this.listen({ ...(options as ListenOptions), host: '127.0.0.1' });
   });
   save();
-  await start({ public: to(receiver.url) }, { HOST: '0.0.0.0' });
+  await start({ public: to(endpoint.url) }, { HOST: '0.0.0.0' });
 
   await expect.poll(reasonOf('public')).toMatch(/^the IP address of the endpoint is not allowed/);
-  expect(receiver.received).toEqual([]);
+  expect(endpoint.received).toEqual([]);
 });
 
 // In the small deployment the process goes on, and its instance would wait for such a connection.
 test('a stop while they wait for stored entries opens no further connection to the instance', async () => {
-  using instance = await startReceiver(() => {});
+  using instance = await startEndpoint(() => {});
   const sockets: Socket[] = [];
   instance.server.on('connection', (socket: Socket) => sockets.push(socket));
   const SETUP_KEY_FILE = join(dir, 'setup.key');

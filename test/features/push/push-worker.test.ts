@@ -1,4 +1,4 @@
-// What a push worker reports to the service. Service and receiver are scripted, and the test moves the clock.
+// What a push worker reports to the service. Service and endpoint are scripted, and the test moves the clock.
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ProblemError } from '../../../client/errors.ts';
 import type { Channel } from '../../../client/leases.ts';
@@ -7,10 +7,10 @@ import { createLogger } from '../../../src/lib/observability/logger.ts';
 import { type Answer, Connection } from '../../../src/push/connection.ts';
 import { createPushMetrics } from '../../../src/push/push-metrics.ts';
 import { PushWorker } from '../../../src/push/push-worker.ts';
-import { FAILURES_WHEN_DOWN } from '../../../src/push/receiver-health.ts';
+import { FAILURES_WHEN_DOWN } from '../../../src/push/endpoint-health.ts';
 import { GONE } from '../../../src/features/delivery/subscription-status.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
-import { receiverOf, SECRET } from '../../support/push.ts';
+import { endpointOf, SECRET } from '../../support/push.ts';
 
 const metrics = createPushMetrics({ connections: [], buildInfo: { version: '1', node: '24' } });
 const answer = (status: number, retryAfter?: string, text = ''): Answer => ({
@@ -45,7 +45,7 @@ function start(pulls: (string[] | Error)[], answers: (Answer | Promise<Answer>)[
   };
   const problems: string[] = [];
   const logger = createLogger('silent');
-  const worker = new PushWorker('erp', receiverOf({ url: 'https://receiver.test', concurrency: 1, ...push }, files), {
+  const worker = new PushWorker('erp', endpointOf({ url: 'https://receiver.test', concurrency: 1, ...push }, files), {
     channels: { of: (name) => ({ name, retry: DEFAULT_RETRY, send }), outage: async () => null },
     largeItems: { load: async () => null },
     network: { lookup: () => {}, proxy: null },
@@ -220,7 +220,7 @@ test('a worker asks again if the instances do not know its subscription yet', as
 test.each([
   ['is confirmed', answer(200), 'done'],
   ['fails', { status: null, reason: 'it broke', wasReached: true }, 'retry'],
-  ['says nothing about the receiver, which another worker may have now', answer(410), 'release'],
+  ['says nothing about the endpoint, which another worker may have now', answer(410), 'release'],
 ] as const)('a request that ends within the grace time %s', async (_name, late, kind) => {
   const slow = Promise.withResolvers<Answer>();
   const { worker, reports, reported, problems } = start([['a']], [slow.promise]);
@@ -280,7 +280,7 @@ test('an attempt is reported with the time that its request took', async () => {
 
 const enoughFor = (name: string): string[][] => Array.from({ length: FAILURES_WHEN_DOWN }, (_, n) => [`${name} ${n}`]);
 
-test('the log says once that a receiver is down, although its reason changes, and that it is back', async () => {
+test('the log says once that an endpoint is down, although its reason changes, and that it is back', async () => {
   const failing = enoughFor('new');
   const answers = [...failing.map(() => answer(500)), answer(503), answer(200), answer(200)];
   const { logger, problems } = start([...failing, ['a'], ['b'], ['c']], answers);
@@ -291,7 +291,7 @@ test('the log says once that a receiver is down, although its reason changes, an
   expect(infos.mock.calls).toEqual([[{ subscription: 'erp' }, 'the endpoint is back']]);
 });
 
-test('the log says that a receiver wants no more items, also if it was down before', async () => {
+test('the log says that an endpoint wants no more items, also if it was down before', async () => {
   const failing = enoughFor('new');
   const { logger } = start([...failing, ['a']], [...failing.map(() => answer(500)), answer(410)]);
   const errors = vi.spyOn(logger, 'error');
@@ -299,7 +299,7 @@ test('the log says that a receiver wants no more items, also if it was down befo
   expect(errors.mock.lastCall?.[1]).toContain('wants no more items');
 });
 
-test('items that fail again do not make their receiver count as down, so each attempt counts', async () => {
+test('items that fail again do not make their endpoint count as down, so each attempt counts', async () => {
   const failing = enoughFor('again');
   const { reported, problems } = start(
     [...failing],

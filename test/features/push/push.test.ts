@@ -1,4 +1,4 @@
-// A push worker between a service and a receiver: what the receiver gets, and what its answers mean for an item.
+// A push worker between a service and an endpoint: what the endpoint gets, and what its answers mean for an item.
 import type { ServerResponse } from 'node:http';
 import { Webhook } from 'standardwebhooks';
 import { afterAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -7,7 +7,7 @@ import { urlOf } from '../../../src/http/app.ts';
 import { itemJson } from '../../../src/model/item.ts';
 import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
-import { type Received, receiverOf, SECRET, secretOf, startReceiver, startWorker } from '../../support/push.ts';
+import { type Received, endpointOf, SECRET, secretOf, startEndpoint, startWorker } from '../../support/push.ts';
 import { sharedTestApp } from '../../support/test-app.ts';
 
 const push = { url: 'https://a.example', secretFile: 'a.secret' };
@@ -41,18 +41,18 @@ beforeEach(() => {
 
 const state = () => deliveries.state(name);
 const done = async () => (await state())?.done;
-const problem = async () => (await state())?.receiver?.problem ?? '';
+const problem = async () => (await state())?.endpoint?.problem ?? '';
 const start = (given: object, files = {}) =>
   startWorker(urlOf(service.app), name, {
-    ...receiverOf({ timeoutSeconds: 300, ...given }, files),
+    ...endpointOf({ timeoutSeconds: 300, ...given }, files),
     retryAfterMs: [1_000],
   });
 const idOf = ({ headers }: Received): string => String(headers['webhook-id']);
 
-describe('a receiver', () => {
+describe('an endpoint', () => {
   test('gets the item as it was sent, with its headers and a signature for each secret', async () => {
     const item = deliveries.save('{ "total": 1.0, "2": "ü", "1": "a" }');
-    using to = await startReceiver();
+    using to = await startEndpoint();
     const files = {
       'a.secret': `${SECRET}\n${secretOf(2)}\n`,
       url: `${to.url}?sig=x`,
@@ -71,7 +71,7 @@ describe('a receiver', () => {
 
   test('that fails, redirects or breaks off gets the item again', async () => {
     const { id } = deliveries.save('1');
-    using to = await startReceiver((response, _, count) => {
+    using to = await startEndpoint((response, _, count) => {
       // Otherwise the broken connection would be an old one, which costs no attempt.
       response.setHeader('connection', 'close');
       if (count === 1) response.writeHead(500).end();
@@ -87,7 +87,7 @@ describe('a receiver', () => {
 
   test('can confirm with a status in "accept"', async () => {
     deliveries.save('1');
-    using to = await startReceiver((response) => response.writeHead(302, { location: '/result' }).end());
+    using to = await startEndpoint((response) => response.writeHead(302, { location: '/result' }).end());
     await using _ = start({ url: to.url, accept: [302] });
     await expect.poll(done).toBe(1);
     expect(to.received).toHaveLength(1);
@@ -96,7 +96,7 @@ describe('a receiver', () => {
   test('can ask for a later attempt, and its answer is not kept', async () => {
     deliveries.save('1');
     const timesMs: number[] = [];
-    using to = await startReceiver((response) => {
+    using to = await startEndpoint((response) => {
       timesMs.push(deliveries.nowMs);
       response.writeHead(503, { 'retry-after': '20' }).end('the item is secret');
     });
@@ -108,7 +108,7 @@ describe('a receiver', () => {
 
   test('that wants no more items gets none', async () => {
     for (const text of ['1', '2']) deliveries.save(text);
-    using to = await startReceiver((response) => response.writeHead(410).end());
+    using to = await startEndpoint((response) => response.writeHead(410).end());
     // The worker has the second item already, so it either sends it or gives it back.
     const take = deliveries.take.bind(deliveries);
     const both = vi.spyOn(deliveries, 'take').mockImplementation((one, options) => take(one, { ...options, max: 2 }));
@@ -123,7 +123,7 @@ describe('a receiver', () => {
     for (let n = 0; n <= 20; n++) deliveries.save(`${n}`);
     const slow = Promise.withResolvers<ServerResponse>();
     let status = 500;
-    using to = await startReceiver((response, _, count) =>
+    using to = await startEndpoint((response, _, count) =>
       count === 1 ? slow.resolve(response) : response.writeHead(status).end(),
     );
     await using _ = start({ url: to.url });
@@ -135,7 +135,7 @@ describe('a receiver', () => {
 
   test('with a forbidden address gets nothing', async () => {
     deliveries.save('1');
-    using to = await startReceiver();
+    using to = await startEndpoint();
     await using _ = start({ url: to.url, allow: [] });
     await expect.poll(async () => (await state())?.lastFailure?.reason).toMatch(/^the IP address of the endpoint/);
     expect(to.received).toEqual([]);
@@ -150,7 +150,7 @@ describe('items that fail', () => {
   test.each([422, 404, 500, 503])('with %i delay no other, and are parked in the end', async (status) => {
     saveAll(60, 'bad');
     saveAll(5, 'good');
-    using to = await startReceiver((response, request) => response.writeHead(isBad(request) ? status : 204).end());
+    using to = await startEndpoint((response, request) => response.writeHead(isBad(request) ? status : 204).end());
     await using _ = start({ url: to.url });
     await expect.poll(done).toBe(5);
     // Failures that were on their way can make it count as down once more, until another item succeeds.
@@ -166,7 +166,7 @@ describe('items that fail', () => {
     saveAll(12, 'bad');
     const seen = new Set<string>();
     let hanging = 0;
-    using to = await startReceiver((response, request) => {
+    using to = await startEndpoint((response, request) => {
       if (seen.has(idOf(request))) hanging++;
       else response.writeHead(isBad(request) ? 500 : 204).end();
       seen.add(idOf(request));
@@ -179,11 +179,11 @@ describe('items that fail', () => {
   });
 });
 
-describe('a receiver that is down', () => {
+describe('an endpoint that is down', () => {
   test('gets each new item once and few retries, has none parked, and gets all when it is back', async () => {
     const ids = saveAll(100, 'good');
     let status = 503;
-    using to = await startReceiver((response) => response.writeHead(status).end());
+    using to = await startEndpoint((response) => response.writeHead(status).end());
     await using _ = start({ url: to.url });
     await expect.poll(() => new Set(to.received.map(idOf)).size).toBe(ids.length);
     await expect.poll(problem).toMatch(/^The endpoint is down \(status 503\)/);
@@ -200,7 +200,7 @@ describe('a receiver that is down', () => {
   test('can still ask for a later attempt', async () => {
     saveAll(30, 'good');
     using settles = vi.spyOn(deliveries, 'settle');
-    using to = await startReceiver((response) => response.writeHead(503, { 'retry-after': '3600' }).end());
+    using to = await startEndpoint((response) => response.writeHead(503, { 'retry-after': '3600' }).end());
     await using _ = start({ url: to.url });
     const postponed = () =>
       settles.mock.calls
@@ -211,7 +211,7 @@ describe('a receiver that is down', () => {
 
   test('and cannot be reached leaves the items unread', async () => {
     saveAll(100, 'good');
-    using to = await startReceiver();
+    using to = await startEndpoint();
     await using worker = start({ url: to.url, allow: [] });
     await expect.poll(problem).toMatch(/^The endpoint is down \(the IP address .*One item is tried/);
     const { failed = 0 } = await worker.attempts();
@@ -223,7 +223,7 @@ describe('a receiver that is down', () => {
 test('429 pauses the subscription, and is no failure however often it comes', async () => {
   saveAll(1, 'good');
   const timesMs: number[] = [];
-  using to = await startReceiver((response, _, count) => {
+  using to = await startEndpoint((response, _, count) => {
     timesMs.push(performance.now());
     response.writeHead(count <= 5 ? 429 : 204, { 'retry-after': '0' }).end();
   });
@@ -244,7 +244,7 @@ test('a request has the mark of the service, its lease outlasts its time limit, 
   deliveries.save('1');
   using takes = vi.spyOn(deliveries, 'take');
   using settles = vi.spyOn(deliveries, 'settle');
-  using to = await startReceiver(() => {});
+  using to = await startEndpoint(() => {});
   const worker = start({ url: to.url });
   await expect.poll(() => to.received.length).toBe(1);
   await worker[Symbol.asyncDispose]();

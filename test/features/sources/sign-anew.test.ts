@@ -23,7 +23,7 @@ import { decodable, pretendNode20 } from '../../support/node-version.ts';
 import { secretOf, sourceWith, webhook } from '../../support/sources.ts';
 import { type Headers, sharedTestApp } from '../../support/test-app.ts';
 
-const RECEIVER = 'https://app.example.com/hooks';
+const ENDPOINT = 'https://app.example.com/hooks';
 const LATER_MS = NOW_MS + 3 * 86_400_000;
 const secretFile = 'secret';
 const OWN = { scheme: 'hmac', in: 'query:sig', encoding: 'base64', signs: '{query:ts}{body}', secretFile };
@@ -50,7 +50,7 @@ async function itemOf(name: string, sent = sentBy(name), payload: string | Buffe
   return service.items.saves.at(-1)?.item as NewItem;
 }
 
-function signedLater(item: NewItem, { signer }: Pick<Source, 'signer'>, url = RECEIVER): SignedRequest {
+function signedLater(item: NewItem, { signer }: Pick<Source, 'signer'>, url = ENDPOINT): SignedRequest {
   vi.setSystemTime(LATER_MS);
   return signAnew(requestOf(item), signer, { url, nowMs: LATER_MS });
 }
@@ -65,8 +65,8 @@ const WITH_SECRETS = NAMES.filter((name) => !/^(?:paypal|sendgrid|discord)/.test
 
 test.each(WITH_SECRETS)('%s: it is what the sender would send now', async (name) => {
   const signed = signedLater(await itemOf(name), sourceNamed(name));
-  const now = sentBy(name, signed.body.toString(), RECEIVER);
-  expect(signed).toMatchObject({ method: 'POST', url: RECEIVER + now.query, headers: now.headers, unsigned: null });
+  const now = sentBy(name, signed.body.toString(), ENDPOINT);
+  expect(signed).toMatchObject({ method: 'POST', url: ENDPOINT + now.query, headers: now.headers, unsigned: null });
   expect(isAccepted(signed, sourceNamed(name))).toBe(true);
   // These two have the time in the body.
   expect(signed.body.toString() === sentBy(name).body).toBe(name !== 'linear' && name !== 'mailgun');
@@ -104,7 +104,7 @@ describe('nothing is signed', () => {
   ])('%s', async (_name, create) => {
     const signed = signedLater(await create(), sourceNamed('stripe'));
     expect(signed.unsigned).toEqual(expect.any(String));
-    expect([signed.url, signed.headers['stripe-signature']]).toEqual([RECEIVER, undefined]);
+    expect([signed.url, signed.headers['stripe-signature']]).toEqual([ENDPOINT, undefined]);
   });
 
   test('with a public key; the signature of the sender goes along', async () => {
@@ -122,17 +122,17 @@ test.each([
   expect([signed.body.toString(), isAccepted(signed, sourceNamed(name))]).toEqual([alone, true]);
 });
 
-test('the query goes along, but cannot replace that of the receiver, nor does the host', async () => {
+test('the query goes along, but cannot replace that of the endpoint, nor does the host', async () => {
   const item = await itemOf('monday', plain('{}', { 'x-forwarded-host': 'a' }, `?shop=a%20b&v=1&token=${SECRET}`));
-  const { url, headers } = signedLater(item, sourceNamed('monday'), `${RECEIVER}?v=2`);
-  expect(url).toBe(`${RECEIVER}?v=2&shop=a%20b&token=${encodeURIComponent(SECRET)}`);
+  const { url, headers } = signedLater(item, sourceNamed('monday'), `${ENDPOINT}?v=2`);
+  expect(url).toBe(`${ENDPOINT}?v=2&shop=a%20b&token=${encodeURIComponent(SECRET)}`);
   expect(Object.keys(headers).filter((name) => name.includes('host'))).toEqual([]);
 });
 
 test('a scheme of the sources file is renewed like a well-known one', async () => {
   const query = `?ts=${NOW_MS}&sig=${encodeURIComponent(hmac(`${NOW_MS}{}`, 'base64'))}`;
   const { url } = signedLater(await itemOf('own', plain('{}', {}, query)), sourceNamed('own'));
-  expect(url).toBe(`${RECEIVER}?ts=${LATER_MS}&sig=${encodeURIComponent(hmac(`${LATER_MS}{}`, 'base64'))}`);
+  expect(url).toBe(`${ENDPOINT}?ts=${LATER_MS}&sig=${encodeURIComponent(hmac(`${LATER_MS}{}`, 'base64'))}`);
 });
 
 test('of two secrets it has the one that the sender used, while that is in the file', async () => {
@@ -284,10 +284,10 @@ test.each(['accept-encoding', 'forwarded', 'via', 'x-real-ip'])(
   'the header %s of the first request stays behind',
   (name) => {
     const request = { method: 'POST', query: '', headers: { [name]: 'a', 'x-topic': 'paid' }, body: Buffer.from('{}') };
-    expect(signAnew(request, null, { url: `${RECEIVER}#part`, nowMs: NOW_MS })).toEqual({
+    expect(signAnew(request, null, { url: `${ENDPOINT}#part`, nowMs: NOW_MS })).toEqual({
       ...request,
       query: undefined,
-      url: RECEIVER,
+      url: ENDPOINT,
       headers: { 'x-topic': 'paid' },
       unsigned: 'its source has no secret',
     });
@@ -306,7 +306,7 @@ test('the outdated signature of Square is renewed beside the other one', async (
   const sent = sentBy('square');
   const item = await itemOf('square', { ...sent, headers: { ...sent.headers, 'x-square-signature': 'AA==' } });
   const { headers } = signedLater(item, sourceNamed('square'));
-  expect(headers['x-square-signature']).toBe(hmac(RECEIVER + sent.body, 'base64', 'sha1'));
+  expect(headers['x-square-signature']).toBe(hmac(ENDPOINT + sent.body, 'base64', 'sha1'));
 });
 
 test('an imported event of Twilio in JSON is covered by its hash in the address', () => {
@@ -314,14 +314,14 @@ test('an imported event of Twilio in JSON is covered by its hash in the address'
   expect(searchParams.get('bodySHA256')).toBe(hash('sha256', '{"a":1}'));
 });
 
-test('a token in the query replaces one in the address of the receiver', async () => {
-  const { url } = signedLater(await itemOf('monday'), sourceNamed('monday'), `${RECEIVER}?token=former`);
+test('a token in the query replaces one in the address of the endpoint', async () => {
+  const { url } = signedLater(await itemOf('monday'), sourceNamed('monday'), `${ENDPOINT}?token=former`);
   expect(new URL(url).searchParams.getAll('token')).toEqual([SECRET]);
 });
 
-test('the address of the receiver stays as it is if the request has no query', () => {
+test('the address of the endpoint stays as it is if the request has no query', () => {
   const request = { method: 'POST', query: '', headers: {}, body: Buffer.from('{}') };
-  expect(signAnew(request, null, { url: `${RECEIVER}?v=2`, nowMs: NOW_MS }).url).toBe(`${RECEIVER}?v=2`);
+  expect(signAnew(request, null, { url: `${ENDPOINT}?v=2`, nowMs: NOW_MS }).url).toBe(`${ENDPOINT}?v=2`);
 });
 
 /** Signs a request that has proven itself in the first way of this source. */
@@ -339,7 +339,7 @@ function renewed(
     body: Buffer.from(body),
     ...request,
   };
-  return signAnew(stored, signer, { url: RECEIVER, nowMs: LATER_MS });
+  return signAnew(stored, signer, { url: ENDPOINT, nowMs: LATER_MS });
 }
 
 const LATER = LATER_MS / 1_000;

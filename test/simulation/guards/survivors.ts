@@ -54,7 +54,7 @@ export const SURVIVORS: Readonly<Record<string, readonly string[]>> = {
       'sweep-journal.ts isWhole: files.length === this.#ranges.size',
       'whole-chain.ts judgeSegments: !isAfter(segment.last, state.sealed)',
     ],
-  'No plan lets contents expire before they are sealed, has a cold segment, or removes the error of a receiver without its item':
+  'No plan lets contents expire before they are sealed, has a cold segment, or removes the error of an endpoint without its item':
     [
       'sweep-segments.ts clean: !isAfter(earliest(state.expired, state.tail), state.sealed)',
       'sweep.ts #recordProgress: isWhole',

@@ -14,7 +14,7 @@ import type * as small from '../../../stack/small-stack.ts';
 import { LONGEST_MS } from '../../../stack/wait.ts';
 import { type Edit, edited } from '../../simulation/controls.ts';
 import { atEnd } from '../ending.ts';
-import { secretOf, startReceiver } from '../push.ts';
+import { secretOf, startEndpoint } from '../push.ts';
 import { SECRET } from '../senders.ts';
 import { temporaryFolder } from '../temporary-folder.ts';
 
@@ -41,7 +41,7 @@ export async function deploy(commit?: string, faults: readonly Edit[] = []) {
   const cleanup = new AsyncDisposableStack();
   const stop = atEnd(() => cleanup.disposeAsync());
   const toRedis = cleanup.use(await Relay.start(await redisPortIn(dir)));
-  const handler = cleanup.use(await startReceiver());
+  const handler = cleanup.use(await startEndpoint());
   write('right.secret', SECRET);
   write('rotated.secret', 'the secret of last year');
   write('pushed.secret', secretOf(1));

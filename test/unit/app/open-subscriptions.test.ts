@@ -156,7 +156,7 @@ test('the gauges show the backlog of each subscription, until it leaves the file
 test('only a push that nothing holds back can be at the limit of the service', async () => {
   const deliveries = new MemoryDeliveries();
   const state = deliveries.state.bind(deliveries);
-  const behind = { unread: 500, isAtRate: true, receiver: { ageMs: 0, problem: '' } };
+  const behind = { unread: 500, isAtRate: true, endpoint: { ageMs: 0, problem: '' } };
   deliveries.state = (name) => state(name).then((known) => known && { ...known, ...(name !== 'stopped' && behind) });
   const push = { url: 'https://receiver.example', secretFile: 'secret' };
   const all = { pulled: {}, free: { push }, stopped: { push }, slowed: { push: { ...push, perSecond: 1 } } };

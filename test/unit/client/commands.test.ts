@@ -349,7 +349,7 @@ describe('parked', () => {
     expect(asked.slice(2)).toEqual(['1-0-0', '2-0-0'].map((id) => `DELETE /subscriptions/shop/parked/${id}`));
   });
 
-  test('shows the answer of the receiver on one line, and as it is with --json', async () => {
+  test('shows the answer of the endpoint on one line, and as it is with --json', async () => {
     const one = {
       id: '1-0-0',
       parkedAt: AT,

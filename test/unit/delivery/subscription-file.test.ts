@@ -109,7 +109,7 @@ test('a file has at most 100 subscriptions', () => {
 const pushWith = (more: object) =>
   subscriptionWith({ push: { url: 'https://a.example', secretFile: 'a.secret', ...more } }).push;
 
-test('a receiver gets items as JSON, ten at a time, and has 15 seconds for each', () => {
+test('an endpoint gets items as JSON, ten at a time, and has 15 seconds for each', () => {
   expect(pushWith({})).toMatchObject({ as: 'item', concurrency: 10, timeoutSeconds: 15, accept: [], allow: [] });
 });
 
@@ -153,7 +153,7 @@ test.each<[string, number, (n: number) => unknown]>([
   expect(() => pushWith({ [member]: entriesOf(most + 1) })).toThrow(member);
 });
 
-test('a single address allows a receiver no other one', () => {
+test('a single address allows an endpoint no other one', () => {
   expect(pushWith({ allow: ['10.2.3.4', 'fd00::1'] })?.allow).toEqual([
     ['10.2.3.4', 32],
     ['fd00::1', 128],

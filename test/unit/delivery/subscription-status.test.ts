@@ -18,11 +18,11 @@ test.each<[string | null, Partial<SubscriptionState>, PushTarget | undefined]>([
   ['rate', { isAtRate: true }, push],
   [null, { isAtRate: true }, { ...push, perSecond: undefined }],
   [null, { leased: 1 }, push],
-])('the limit is %s with %j and the receiver %j', (limit, state, target) => {
+])('the limit is %s with %j and the endpoint %j', (limit, state, target) => {
   expect(limitOf({ push: target }, { ...BEHIND, ...state } as SubscriptionState)).toBe(limit);
 });
 
-test('a subscription with a receiver is blocked like any other, and names the item that holds it up', () => {
+test('a subscription with an endpoint is blocked like any other, and names the item that holds it up', () => {
   const blockedBy = { limit: 'order-queue', heldBy: '1000-0-3' };
   expect(statusOf({ push }, { ...BEHIND, blockedBy } as SubscriptionState)).toEqual({
     state: 'blocked',
@@ -34,7 +34,7 @@ test.each([
   [60_000, 'active'],
   [60_001, 'stopped'],
 ])('%i ms after the last report of the push workers, a subscription is %s', (ageMs, state) => {
-  expect(statusOf({ push }, { ...BEHIND, receiver: { ageMs, problem: '' } } as SubscriptionState).state).toBe(state);
+  expect(statusOf({ push }, { ...BEHIND, endpoint: { ageMs, problem: '' } } as SubscriptionState).state).toBe(state);
 });
 
 test.each([
@@ -108,7 +108,7 @@ test.each([
     oldestUnfinishedMs: null,
     timeouts: { own: 0, ofProxy: 0 },
   };
-  const state = { ...BEHIND, ...calm, receiver: { ageMs: 0, problem: '' }, ...facts } as SubscriptionState;
+  const state = { ...BEHIND, ...calm, endpoint: { ageMs: 0, problem: '' }, ...facts } as SubscriptionState;
   expect(problemsOfSubscription(countsOf(state, subscription))[0]?.text.replace('Subscription shop: ', '')).toMatch(
     text,
   );

@@ -4,7 +4,7 @@ import { expect, test, vi } from 'vitest';
 import { createLogger } from '../../../src/lib/observability/logger.ts';
 import { createMetrics } from '../../../src/lib/observability/metrics.ts';
 import { checkInstance, endpointFinding } from '../../../src/operator/doctor.ts';
-import type { Receiver } from '../../../src/features/push-request/read-receivers.ts';
+import type { Endpoint } from '../../../src/features/push-request/read-endpoints.ts';
 import { openFile } from '../../../src/app/open-file.ts';
 import { fileProblems } from '../../../src/app/status-totals.ts';
 import { rulesFor } from '../../../src/features/setup/push-targets.ts';
@@ -19,7 +19,7 @@ const ADDRESSES: Readonly<Record<string, string[]>> = { handler: ['172.16.240.5'
 async function examine(host: string, targets: readonly string[]) {
   const url = new URL(`http://${host}:3000/hooks`);
   const connected: string[] = [];
-  const finding = await endpointFinding({ url, ...rulesFor(url, targets, false) } as Receiver, targets, {
+  const finding = await endpointFinding({ url, ...rulesFor(url, targets, false) } as Endpoint, targets, {
     addressesOf: async (name) => ADDRESSES[name] ?? [],
     connect: async (address) => (connected.push(address) && address.endsWith('.6') ? 'ECONNREFUSED' : null),
     hasProxy: false,

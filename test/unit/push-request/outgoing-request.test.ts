@@ -1,4 +1,4 @@
-// The id under which an item is pushed, and which parts of a receiver's address are withheld from its answers.
+// The id under which an item is pushed, and which parts of an endpoint's address are withheld from its answers.
 import { expect, test } from 'vitest';
 import { credentialsIn, requestFor } from '../../../src/features/push-request/outgoing-request.ts';
 
@@ -38,7 +38,7 @@ test.each([
   ['?code=1', 'a=%2F', '?code=1&a=%2F'],
   ['', 'a=%2F', '?a=%2F'],
 ])(
-  'a receiver with the query %j gets an original with the query %j as %j, and an item with its own',
+  'an endpoint with the query %j gets an original with the query %j as %j, and an item with its own',
   (own, query, both) => {
     const address = 'https://hooks.example:8443/in';
     const destination = { url: new URL(address + own), keys: [], headers: {}, signerOf: () => null };
@@ -55,7 +55,7 @@ test.each([
   ['/', true, '/\\other.example#', '//other.example%23?a=1'],
   ['/in', true, undefined, '/in?a=1'],
   ['/in', false, '/paid', '/in?a=1'],
-])('a receiver at %s with appendPath %s gets the path %s at %s', (own, appendPath, path, expected) => {
+])('an endpoint at %s with appendPath %s gets the path %s at %s', (own, appendPath, path, expected) => {
   const url = new URL(`https://hooks.example${own}`);
   const original = {
     method: 'POST',
@@ -70,7 +70,7 @@ test.each([
   expect(request.url.href).toBe(`https://hooks.example${expected}`);
 });
 
-test('the headers of a receiver replace those of the sender', () => {
+test('the headers of an endpoint replace those of the sender', () => {
   const headers = { 'x-tenant': 'of the sender', 'x-topic': 'paid' };
   const original = { method: 'POST', query: '', headers, ways: [], bodyBase64: '' };
   const url = new URL('https://hooks.example/');

@@ -13,7 +13,7 @@ import { atOnce } from '../../../src/lib/slices.ts';
 import { requestDigestOf } from '../../../src/features/delivery/request-digest.ts';
 import { type SubscriptionConfig, readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
 import { itemWith } from '../../support/own-body.ts';
-import { receiverOf } from '../../support/push.ts';
+import { endpointOf } from '../../support/push.ts';
 import { HOST, NAMES, NOW_MS, requestTo, senderSources, sentBy } from '../../support/senders.ts';
 import { sharedTestApp } from '../../support/test-app.ts';
 
@@ -50,7 +50,7 @@ function shown(given: object, attempt: Partial<PastAttempt> = {}, more: object =
 /** What a push worker sends. */
 function sent(push: object, files = {}, item = ORDER): Prepared {
   const signerOf = () => sources.get(item.source)?.signer ?? null;
-  const { needsOriginal, write } = requestWriter(receiverOf(push, files), { mark: 'own mark', signerOf });
+  const { needsOriginal, write } = requestWriter(endpointOf(push, files), { mark: 'own mark', signerOf });
   const { original: _original, ...alone } = item;
   return write(needsOriginal ? item : alone, { nowMs: NOW_MS }) as Prepared;
 }
@@ -98,7 +98,7 @@ test.each(NAMES)('an original request of %s shows no signature or password that 
 });
 
 const inResponse = (push: object, text: string): string =>
-  withoutCredentials(text, requestWriter(receiverOf(push), { mark: null, signerOf: () => null }).credentialsWith([]));
+  withoutCredentials(text, requestWriter(endpointOf(push), { mark: null, signerOf: () => null }).credentialsWith([]));
 
 describe('secrets', () => {
   test('headers from files, and those that are named like a credential', () => {
@@ -114,7 +114,7 @@ describe('secrets', () => {
 
   test('the token of OAuth 2', () => {
     const push = { url: URL_OF, oauth2: { url: `${URL_OF}/token`, clientId: 'a', secretFile: 'client' } };
-    const made = shown(push, { digest: requestDigestOf(receiverOf(push, { client: 'private' })) });
+    const made = shown(push, { digest: requestDigestOf(endpointOf(push, { client: 'private' })) });
     expect(made.configuration).toBe('same');
     expect(headersIn(made)['authorization']).toBe(HIDDEN);
   });
@@ -196,7 +196,7 @@ test('what cannot be shown is named', () => {
 
 describe('the configuration', () => {
   const before = { url: `${URL_OF}/hooks`, body: { a: 1 } };
-  const digest = requestDigestOf(receiverOf(before));
+  const digest = requestDigestOf(endpointOf(before));
 
   test('keeps its digest in a new release, or all stored attempts would count as changed', () => {
     expect(digest).toBe('fnKWMl');
@@ -218,7 +218,7 @@ describe('the configuration', () => {
   test('is unknown without a digest, and includes a secret URL if the instance has it', () => {
     expect(shown(before).configuration).toBe('unknown');
     const push = { urlFile: 'url' };
-    const noted = requestDigestOf(receiverOf(push, { url: `${URL_OF}/a` }));
+    const noted = requestDigestOf(endpointOf(push, { url: `${URL_OF}/a` }));
     const found = [`${URL_OF}/a`, `${URL_OF}/b`, null].map((secretUrl) => shown(push, { digest: noted, secretUrl }));
     expect(found.map(({ configuration }) => configuration)).toEqual(['same', 'changed', 'same']);
   });

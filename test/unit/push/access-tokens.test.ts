@@ -6,7 +6,7 @@ import { AccessTokens } from '../../../src/push/access-tokens.ts';
 import type { Answer } from '../../../src/push/connection.ts';
 import { SharedToken, sharingThrough } from '../../../src/push/shared-token.ts';
 import { localTokenSlots, type SwapToken } from '../../../src/features/delivery/token-slots.ts';
-import { receiverOf } from '../../support/push.ts';
+import { endpointOf } from '../../support/push.ts';
 
 const REQUEST = { method: 'POST', url: new URL('https://a.example'), headers: {}, body: Buffer.alloc(0) };
 
@@ -26,8 +26,8 @@ function open(refusal = 401, reason = 'Invalid access token') {
   };
   const pushWith = (sharing = sharingThrough(null), more = {}, client = 'secret') => {
     const oauth2 = { url: 'https://login.example', clientId: 'a', secretFile: 'client', scope: 'a b', ...more };
-    const receiver = receiverOf({ url: REQUEST.url.href, oauth2 }, { client });
-    const shared = new SharedToken(receiver, { ask, close: () => {} }, sharing);
+    const endpoint = endpointOf({ url: REQUEST.url.href, oauth2 }, { client });
+    const shared = new SharedToken(endpoint, { ask, close: () => {} }, sharing);
     // The test has its own clock.
     const next = async (isReplacement: boolean) => ({ ...(await shared.next(isReplacement)), ageMs: 0 });
     const supply = { next, ofOthers: () => shared.ofOthers() };

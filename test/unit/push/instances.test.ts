@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { CHECK_TIMEOUT_MS, HEALTH, type Health, Instances, type Target } from '../../../src/push/instances.ts';
 import { ServiceChannels } from '../../../src/push/service-channel.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
-import { startReceiver } from '../../support/push.ts';
+import { startEndpoint } from '../../support/push.ts';
 
 const URL = 'http://api:3000';
 const NAMES = ['audit', 'billing', 'mail', 'reports', 'search', 'shop'];
@@ -103,7 +103,7 @@ test('the addresses follow the DNS, stay while it fails, and one that has left i
 test('items that come late from an instance without Redis are given back', async () => {
   const waiting = Promise.withResolvers<() => void>();
   let cutOff: string | undefined;
-  using to = await startReceiver((response, { url }) => {
+  using to = await startEndpoint((response, { url }) => {
     const [, instance] = url.split('/');
     if (url.endsWith('/readyz')) return response.end(JSON.stringify({ storeReachable: instance !== cutOff }));
     if (url.endsWith('/settle')) return response.end('{"results":[]}');

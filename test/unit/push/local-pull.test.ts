@@ -4,14 +4,14 @@ import { UnreachableError } from '../../../client/errors.ts';
 import { Recorder } from '../../../src/features/history/recorder.ts';
 import { ServiceFailure } from '../../../src/model/errors.ts';
 import { ServiceChannels } from '../../../src/push/service-channel.ts';
-import { startReceiver } from '../../support/push.ts';
+import { startEndpoint } from '../../support/push.ts';
 import { sharedSubscriptionApp } from '../../support/subscription-app.ts';
 
 const { service, deliveries } = await sharedSubscriptionApp();
 
 /** `requests` has what was sent over HTTP. */
 async function puller() {
-  const to = await startReceiver((response) => response.end('{"deliveries":[]}'));
+  const to = await startEndpoint((response) => response.end('{"deliveries":[]}'));
   const channels = new ServiceChannels(to.url, undefined, { localPull: service.app.localPull });
   onTestFinished(() => {
     channels.close();

@@ -2,14 +2,14 @@
 import { expect, test } from 'vitest';
 import { proxyIn } from '../../../src/push/proxy.ts';
 import { addressOf } from '../../../src/features/setup/definition.ts';
-import { receiverOf } from '../../support/push.ts';
+import { endpointOf } from '../../support/push.ts';
 
 test.each(['\u00a0', '\u200b', '\ufeff\u3000\u200e'])('%j around a URL is no part of it', (extra) => {
   for (const href of ['https://a.example/hooks', 'https://a.example:8443']) {
     const url = extra + href + extra;
     const read = [
-      receiverOf({ url }).url,
-      receiverOf({ urlFile: 'url' }, { url }).url,
+      endpointOf({ url }).url,
+      endpointOf({ urlFile: 'url' }, { url }).url,
       addressOf({ push: { url } }, { url: null }),
     ];
     expect(read.map(String)).toEqual(read.map(() => new URL(href).href));
@@ -25,7 +25,7 @@ test.each(['OFFICE\\jo:pass', 'jo:12#a', 'jo:12/a', 'jo:?a', 'jo:p@s/s'])(
 
 test('a login with a domain must be encoded, also that of an endpoint', () => {
   expect(proxyIn('http://OFFICE%5Cjo:p@ss@127.0.0.1:3128/')?.url?.host).toBe('127.0.0.1:3128');
-  expect(() => receiverOf({ urlFile: 'url' }, { url: 'https://OFFICE\\jo:pass@a.example' })).toThrow(
+  expect(() => endpointOf({ urlFile: 'url' }, { url: 'https://OFFICE\\jo:pass@a.example' })).toThrow(
     'one https:// URL',
   );
 });

@@ -1,4 +1,4 @@
-// For which subscriptions the push workers go on reporting. No receiver has a secret here, so nothing is pulled or pushed.
+// For which subscriptions the push workers go on reporting. No endpoint has a secret here, so nothing is pulled or pushed.
 import { renameSync, writeFileSync } from 'node:fs';
 import { Server } from 'node:http';
 import { join } from 'node:path';
@@ -34,8 +34,8 @@ async function start(...names: string[]) {
     sent.mockClear();
     await vi.advanceTimersByTimeAsync(10_000);
     return sent.mock.calls.flatMap(([url, init]) => {
-      const { receivers } = JSON.parse(init?.body as string) as { receivers?: { name: string }[] };
-      return receivers?.map(({ name }) => name) ?? (url as string).split('/').at(-2);
+      const { receivers: endpoints } = JSON.parse(init?.body as string) as { receivers?: { name: string }[] };
+      return endpoints?.map(({ name }) => name) ?? (url as string).split('/').at(-2);
     });
   };
   return { subscribe, sent, reported, errors, close: atEnd(() => running.close()) };

@@ -3,17 +3,17 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { ServiceChannels } from '../../../src/push/service-channel.ts';
 import { Spread } from '../../../src/push/spread.ts';
 import { SHARE_HEADER } from '../../../src/features/delivery/partition-share.ts';
-import { startReceiver } from '../../support/push.ts';
+import { startEndpoint } from '../../support/push.ts';
 
 const AT_ONE = ['a: all, 100 items, 20 s'];
 const AT_FOUR = ['a', 'b', 'c', 'd'].map((instance, i) => `${instance}: ${i}/4, 25 items, 1 s`);
 
 /** A channel whose first pull has got `items`. */
-async function fourInstances(receiver: object = {}, given: { items?: number; item?: object } = {}) {
+async function fourInstances(endpoint: object = {}, given: { items?: number; item?: object } = {}) {
   const state = { items: 16, item: {}, failing: '', nowMs: 0, ...given };
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => state.nowMs);
   const seen = new Set<string>();
-  const to = await startReceiver((response, { url, headers, body }) => {
+  const to = await startEndpoint((response, { url, headers, body }) => {
     const [, instance] = url.split('/');
     if (!url.endsWith('/pull')) return response.end('{}');
     const { max, waitSeconds } = JSON.parse(String(body)) as Record<string, number>;
@@ -35,7 +35,7 @@ async function fourInstances(receiver: object = {}, given: { items?: number; ite
     'shop',
     {},
     undefined,
-    new Spread({ concurrency: 100, perSecond: undefined, ...receiver }),
+    new Spread({ concurrency: 100, perSecond: undefined, ...endpoint }),
   );
   const pulls = async (count = 4): Promise<string[]> => {
     seen.clear();
@@ -59,8 +59,8 @@ test.each([
   ['an order', { needsOrder: true }, {}],
   ['a rate', { perSecond: 500 }, {}],
   ['few places', { concurrency: 49 }, {}],
-])('with %s, pulls stay at one instance', async (_, receiver, given) => {
-  expect(await (await fourInstances(receiver, given)).pulls()).toEqual(AT_ONE);
+])('with %s, pulls stay at one instance', async (_, endpoint, given) => {
+  expect(await (await fourInstances(endpoint, given)).pulls()).toEqual(AT_ONE);
 });
 
 test('an instance gets at least 25 places', async () => {

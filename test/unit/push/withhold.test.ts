@@ -1,4 +1,4 @@
-// No spelling of a credential stays in the answer of a receiver.
+// No spelling of a credential stays in the answer of an endpoint.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { credentialsIn } from '../../../src/features/push-request/outgoing-request.ts';

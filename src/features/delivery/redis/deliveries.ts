@@ -217,8 +217,8 @@ export class RedisDeliveries implements Deliveries {
     return readState({ ...this.#deps, unreadItems: this.#unread }, name);
   }
 
-  async reportReceiver(name: string, problem: string, isNews?: boolean): Promise<void> {
-    await this.#masters.at(0, 'receiver', { name, problem: shortened(problem), isNews });
+  async reportEndpoint(name: string, problem: string, isNews?: boolean): Promise<void> {
+    await this.#masters.at(0, 'endpoint', { name, problem: shortened(problem), isNews });
   }
 
   parked(name: string, after: ItemPosition | null, limit: number): Promise<ParkedPage> {

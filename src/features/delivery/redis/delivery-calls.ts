@@ -125,7 +125,7 @@ export type DeliveryCalls = {
   forgetVersions: { args: { name: string }; reply: 1 };
   sweep: { args: { name: string }; reply: 0 | 1 };
   pause: { args: { name: string; ms: number }; reply: 1 };
-  receiver: { args: { name: string; problem: string; isNews: boolean | undefined }; reply: 1 };
+  endpoint: { args: { name: string; problem: string; isNews: boolean | undefined }; reply: 1 };
   unpark: {
     args: OfPart & { isRetry: boolean } & ({ ids: readonly string[] } | { after: string });
     reply: [ids: string[], last?: string];

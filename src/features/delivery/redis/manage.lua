@@ -144,8 +144,8 @@ do
     end)
   end
 
-  -- Keeps what the push workers say about the receiver.
-  function run.receiver(call)
+  -- Keeps what the push workers say about the endpoint.
+  function run.endpoint(call)
     local part = partOf(logAt(0), call.name)
     if not part.pos then return 1 end
     local problem = call.problem

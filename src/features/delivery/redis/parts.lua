@@ -31,7 +31,7 @@
 --   datedMs                 see clock.lua
 --   ahead                   the last id that was found ahead of the clock, and when. See delay.lua
 --   trial                   the item that is on trial, see take.lua
---   receiver                only in partition 0: when the push workers reported its problem, and the text
+--   receiver                only in partition 0: when the push workers reported the problem of the endpoint, and the text
 --   endpoint                only in partition 0: the problem that the last requests of any push worker have shown
 --   notices                 only in partition 0: see notices/notices.lua
 --   filter, forgotten, withdrawn   see outcomes.lua

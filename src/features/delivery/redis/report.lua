@@ -91,7 +91,7 @@ do
       state.versionsLostMs = versions.recentDoubtOf(part)
       state.queues = queuesIn(part, partitions)
       local atMs, problem = (command('HGET', part.state, 'receiver') or ''):match('^(%d+) (.*)$')
-      state.receiver = atMs and { ageMs = math.abs(now - atMs), problem = problem }
+      state.endpoint = atMs and { ageMs = math.abs(now - atMs), problem = problem }
     end
     state.nowMs = now
     return state
@@ -159,7 +159,7 @@ do
     return failures
   end
 
-  -- Also if its lease has ended without a response, or if a worker has put it off, as push does while a receiver is down.
+  -- Also if its lease has ended without a response, or if a worker has put it off, as push does while an endpoint is down.
   local function isFailing(item)
     if not item or not item.score or item.score == READY then return false end
     local tries = triesOf(item.part, item.id)

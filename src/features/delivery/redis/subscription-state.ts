@@ -43,7 +43,7 @@ type PartState = Readonly<Record<Count, number>> &
     readonly objects?: number;
     readonly versionsLostMs?: number;
     readonly queues?: { readonly length: number; readonly heldBy?: string };
-    readonly receiver?: NonNullable<SubscriptionState['receiver']>;
+    readonly endpoint?: NonNullable<SubscriptionState['endpoint']>;
   };
 
 type Deps = {
@@ -63,7 +63,7 @@ export async function readState(deps: Deps, name: string): Promise<SubscriptionS
     return { ...part, unread: wanted, filtered: part.filtered + unwanted };
   });
   const sum = (count: Count): number => parts.reduce((total, part) => total + part[count], 0);
-  const { queues, receiver = null, objects = 0, versionsLostMs } = parts.find(({ partition }) => partition === 0) ?? {};
+  const { queues, endpoint = null, objects = 0, versionsLostMs } = parts.find(({ partition }) => partition === 0) ?? {};
   const oldest = await Promise.all(
     parts.map(async (part) => part.oldestOpenMs ?? judged.get(part.partition)?.oldestMs ?? oldestUnreadIn(deps, part)),
   );
@@ -102,7 +102,7 @@ export async function readState(deps: Deps, name: string): Promise<SubscriptionS
     lastFailure: failures.toSorted((a, b) => b.atMs - a.atMs)[0] ?? null,
     timeouts: { own: sum('timeouts'), ofProxy: sum('proxyTimeouts') },
     ...(sum('timeouts') > 0 && { timedOutSeconds: Math.max(...parts.map((part) => part.timedOutSeconds ?? 0)) }),
-    receiver,
+    endpoint,
   };
 }
 

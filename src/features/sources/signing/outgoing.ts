@@ -1,4 +1,4 @@
-// A stored request on its way to a receiver, while it gets new times and signatures.
+// A stored request on its way to an endpoint, while it gets new times and signatures.
 import zlib from 'node:zlib';
 import { Body, FORM_TYPE } from '../../../model/body/body.ts';
 import type { JsonValue } from '../../../model/body/json-value.ts';
@@ -24,7 +24,7 @@ export class Outgoing implements Webhook {
   #unpacked: Buffer | undefined;
   #body: Body | undefined;
 
-  /** The parameters in the address of the receiver have priority over those of the request. */
+  /** The parameters in the address of the endpoint have priority over those of the request. */
   constructor({ method, query, headers, body, withheld = [] }: OriginalRequest, url: string) {
     this.method = method;
     this.headers = Object.fromEntries(Object.entries(headers).filter(([name]) => !OF_FIRST_REQUEST.test(name)));

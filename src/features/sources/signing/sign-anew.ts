@@ -20,7 +20,7 @@ export type Signer = { readonly ways: readonly AuthScheme[]; readonly secrets: r
 
 export type SignedRequest = {
   readonly method: string;
-  /** The address of the receiver, with the query of the request. */
+  /** The address of the endpoint, with the query of the request. */
   readonly url: string;
   /** Without `host` and `content-length`. */
   readonly headers: Readonly<Record<string, string>>;
@@ -30,7 +30,7 @@ export type SignedRequest = {
 };
 
 /**
- * Returns the request as it goes to the receiver at `url`. `signer` is that of the item's source, or null. A request is
+ * Returns the request as it goes to the endpoint at `url`. `signer` is that of the item's source, or null. A request is
  * signed only if it was saved with a proof, in a way that the source still has. `nowMs` is the time of day.
  */
 export function signAnew(

@@ -21,7 +21,7 @@ import { subscriptionOf, knownName, noSubscription } from '../../admission/acces
 import { hasScope } from '../../admission/access/authentication.ts';
 import { readBody } from '../../server/request/json-body.ts';
 import { timeOf } from '../common/responses.ts';
-import { receiverBody, receiversBody } from './subscription-bodies.ts';
+import { endpointBody, endpointsBody } from './subscription-bodies.ts';
 import { type StateDeps, stateOf, statesOf } from './subscription-states.ts';
 
 const READ = { config: { scope: ['items:read', 'items:deliver'] as const } };
@@ -80,20 +80,20 @@ export function stateRoutes(app: FastifyInstance, deps: StateDeps): void {
 
   // The push workers have no access to the store.
   app.put('/v1/subscriptions/:name/receiver', REPORT, async (request, reply) => {
-    const { problem, resendStatuses, isNews } = await readBody(receiverBody, request.body);
+    const { problem, resendStatuses, isNews } = await readBody(endpointBody, request.body);
     acceptPushWorker(request, deps);
     const { name } = subscriptionOf(request, deps);
-    await deliveries.reportReceiver(name, problem, isNews);
+    await deliveries.reportEndpoint(name, problem, isNews);
     if (resendStatuses?.includes(410) === true) await continueAfterGone(name, deps);
     if (resendStatuses !== undefined) await resendFailed(name, resendStatuses, deps);
     return reply.code(204).send();
   });
 
   app.put('/v1/receivers', REPORT, async (request, reply) => {
-    const { receivers } = await readBody(receiversBody, request.body);
+    const { receivers: endpoints } = await readBody(endpointsBody, request.body);
     acceptPushWorker(request, deps);
-    for (const { name } of receivers) subscriptionOf(request, deps, name);
-    await Promise.all(receivers.map(({ name, problem, isNews }) => deliveries.reportReceiver(name, problem, isNews)));
+    for (const { name } of endpoints) subscriptionOf(request, deps, name);
+    await Promise.all(endpoints.map(({ name, problem, isNews }) => deliveries.reportEndpoint(name, problem, isNews)));
     return reply.code(204).send();
   });
 }

@@ -154,7 +154,8 @@ export const searchBody = z
   )
   .meta({ id: 'Search' });
 
-export const receiverBody = z
+/** The API calls an endpoint a receiver. */
+export const endpointBody = z
   .strictObject(
     {
       problem: z.string().max(MAX_REASON_LENGTH).meta({ description: 'One sentence; empty if there is none.' }),
@@ -170,13 +171,13 @@ export const receiverBody = z
   )
   .meta({ id: 'Receiver' });
 
-const namedReceiver = receiverBody
+const namedEndpoint = endpointBody
   .omit({ resendStatuses: true })
   .extend({ name: z.string().max(200).meta({ description: 'Of the subscription.' }) });
 
-export const receiversBody = z
+export const endpointsBody = z
   .strictObject(
-    { receivers: z.array(namedReceiver).max(200).meta({ description: 'One report for each subscription.' }) },
+    { receivers: z.array(namedEndpoint).max(200).meta({ description: 'One report for each subscription.' }) },
     OBJECT,
   )
   .meta({ id: 'Receivers' });

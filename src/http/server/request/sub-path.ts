@@ -33,7 +33,7 @@ export function subPathOf(request: FastifyRequest): string {
   return below === undefined ? '' : `/${below}`;
 }
 
-/** Throws a `bad-request` problem for a path that is too long, or that would lead a push out of its receiver's address. */
+/** Throws a `bad-request` problem for a path that is too long, or that would lead a push out of its endpoint's address. */
 export function checkedSubPath(request: FastifyRequest): string {
   const path = subPathOf(request);
   const fault = path === '' ? null : faultOfSubPath(path);

@@ -3,11 +3,11 @@ import { describe, expect, test } from 'vitest';
 import { createKey, EMPTY_KEY_FILE, SCOPES } from '../../../../src/features/auth/key-file.ts';
 import { Keyring } from '../../../../src/features/auth/keyring.ts';
 import { SETUP_BODY } from '../../../../src/http/routes/setup/setup-routes.ts';
-import { storedReceivers } from '../../../../src/push/stored-entries.ts';
+import { storedEndpoints } from '../../../../src/push/stored-entries.ts';
 import { refusal as refusalOfPush } from '../../../../src/push/address-check.ts';
 import { MAX_STORED_LENGTH } from '../../../../src/features/setup/entry-rules.ts';
 import { rulesFor } from '../../../../src/features/setup/push-targets.ts';
-import { mayConnect } from '../../../../src/features/delivery/receiver-address.ts';
+import { mayConnect } from '../../../../src/features/delivery/endpoint-address.ts';
 import { openSetupApp } from '../../../support/setup-app.ts';
 
 const pushTo = (url: string, more = {}) => ({ push: { url, ...more } });
@@ -198,7 +198,7 @@ describe('PUSH_TARGETS', () => {
     const { put, setup } = await openSetupApp();
     await put('/subscriptions/shop', SHOP);
     const rules = { signers: new Map(), targets: ['hooks.example'], allowsLoopback: false };
-    expect(storedReceivers(setup.known.entries, rules).get('shop')).toEqual({
+    expect(storedEndpoints(setup.known.entries, rules).get('shop')).toEqual({
       mistake: expect.stringContaining('PUSH_TARGETS'),
     });
   });
@@ -223,8 +223,8 @@ describe('credentials', () => {
       await put('/subscriptions/secret/secrets', { url }),
     ];
     for (const { body } of changes) expect(/are discarded/.test(String(body['warnings']))).toBe(!('x-key' in headers));
-    const receivers = [...storedReceivers(setup.known.entries, RULES).values()];
-    expect(receivers.map((one) => 'headers' in one && one.headers)).toEqual([headers, headers]);
+    const endpoints = [...storedEndpoints(setup.known.entries, RULES).values()];
+    expect(endpoints.map((one) => 'headers' in one && one.headers)).toEqual([headers, headers]);
   });
 
   test('need an address, and set no header of the service', async () => {
@@ -253,7 +253,7 @@ describe('credentials', () => {
     const record = String(store.snapshot.records['subscriptions/shop']).replace('shop.example', 'other.example');
     store.snapshot = { stamp: 'changed', records: { 'subscriptions/shop': record } };
     await setup.known.refresh();
-    expect(storedReceivers(setup.known.entries, RULES).get('shop')).toEqual({
+    expect(storedEndpoints(setup.known.entries, RULES).get('shop')).toEqual({
       mistake: expect.stringContaining('cannot be decrypted'),
     });
   });

@@ -293,7 +293,7 @@ test('one that is not in the file is paused, and only then can be deleted', asyn
 const expectState = async (state: string, problem: string | null) =>
   expect(await read('subscriptions/pushed')).toMatchObject({ state, problem });
 
-test('one with a receiver is stopped while no push workers run, or while they report a problem', async () => {
+test('one with an endpoint is stopped while no push workers run, or while they report a problem', async () => {
   const url = '/v1/subscriptions/pushed/receiver';
   const report = (problem: string) => service.app.inject({ method: 'PUT', url, payload: { problem } });
   await expectState('stopped', 'No push workers run.');
@@ -401,7 +401,7 @@ test('a pull can name its share of the partitions', async () => {
   expect(taking.mock.lastCall?.[1].share).toEqual({ index: 2, count: 4 });
 });
 
-test('a pull keeps the limits of the receiver, and waits less long than a proxy', async () => {
+test('a pull keeps the limits of the endpoint, and waits less long than a proxy', async () => {
   changeFile({ pushed: { push: { url: 'https://a.example/', secretFile: 'a.secret', concurrency: 3, perSecond: 2 } } });
   using taking = vi.spyOn(deliveries, 'take').mockResolvedValue([]);
 

@@ -365,7 +365,7 @@ test('an action has the time before it began, so that it comes before the attemp
 
 async function paused(problem: string): Promise<string> {
   const id = await failed('retry');
-  await deliveries.reportReceiver('shop', problem, true);
+  await deliveries.reportEndpoint('shop', problem, true);
   await deliveries.pause('shop', 3_600_000);
   return id;
 }
@@ -387,7 +387,7 @@ describe('the pause after a 410', () => {
     const id = await paused('');
     await post('shop/resend', { ids: [id] });
     expect(await read('subscriptions/shop')).toMatchObject({ limit: 'pause' });
-    await deliveries.reportReceiver('shop', GONE, true);
+    await deliveries.reportEndpoint('shop', GONE, true);
     await post('shop/pause', {});
     await post('shop/resend', { ids: [id] });
     expect(await read('subscriptions/shop')).toMatchObject({ state: 'paused' });

@@ -114,12 +114,12 @@ describe('the pages for items of any sender', () => {
   });
 });
 
-test('what workers and receivers report is shown as text on every page', async () => {
+test('what workers and endpoints report is shown as text on every page', async () => {
   const id = await saved({ content: 1 });
   deliveries.add(itemAt(parseItemId(id)!, newItem('1'), 'shop'));
   await settle('shop', { retry: [{ receipt: (await take('shop')).receipt, error: '<i>failed' }] });
   await deliveries.create({ name: 'pushed', from: 'now' });
-  await deliveries.reportReceiver('pushed', '<i>down');
+  await deliveries.reportEndpoint('pushed', '<i>down');
 
   const [overview, page] = [(await service.get('/item')).body, (await service.get(`/item/${id}`)).body];
 

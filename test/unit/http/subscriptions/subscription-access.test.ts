@@ -27,7 +27,7 @@ describe('with API keys', () => {
     expect((await service.get('/v1/items', headers)).statusCode).toBe(403);
   });
 
-  test('only the push workers report the state of a receiver', async () => {
+  test('only the push workers report the state of an endpoint', async () => {
     await deliveries.create({ name: 'pushed', from: 'now' });
     const { headers } = keyWith(['items:deliver']);
     const url = '/v1/subscriptions/pushed/receiver';

@@ -1,4 +1,4 @@
-// Reads the receivers of all subscriptions, with their secrets.
+// Reads the endpoints of all subscriptions, with their secrets.
 import { dirname, resolve } from 'node:path';
 import { FileError, jsonIn, type ReadFile, secretsIn } from '../../lib/json-file/json-file.ts';
 import { nameIn, SERVICE_SPACE, spaceOf } from '../../model/space.ts';
@@ -7,15 +7,15 @@ import type { Signer } from '../sources/signing/sign-anew.ts';
 import { needsOrder } from '../delivery/deliveries.ts';
 import type { Condition } from '../delivery/condition.ts';
 import type { PushTarget } from '../delivery/push-target.ts';
-import type { AddressRules } from '../delivery/receiver-address.ts';
-import { addressWithLoginIn, clientSecretIn, headerIn, signingSecretsIn } from '../delivery/receiver-secrets.ts';
+import type { AddressRules } from '../delivery/endpoint-address.ts';
+import { addressWithLoginIn, clientSecretIn, headerIn, signingSecretsIn } from '../delivery/endpoint-secrets.ts';
 import { lackingInNotices } from '../delivery/templates/request-template.ts';
 import { type SubscriptionConfig, readSubscriptions } from '../delivery/subscription-file.ts';
 import { type Certificates, readCertificates } from './certificates.ts';
 import type { Signers } from './signers.ts';
 
 /** A `push` of the file, with what its files contain. */
-export type Receiver = Omit<PushTarget, 'headers'> &
+export type Endpoint = Omit<PushTarget, 'headers'> &
   Pick<AddressRules, 'stored'> & {
     readonly url: URL;
     /** Two while the secret is changed. Original requests can have none. */
@@ -44,7 +44,7 @@ export type Receiver = Omit<PushTarget, 'headers'> &
     readonly noticeFilter?: readonly Condition[] | undefined;
   };
 
-type ReceiverFiles = {
+type EndpointFiles = {
   readonly subscriptions: string;
   /** To recognise a secret that a sender knows. */
   readonly sources: string | undefined;
@@ -53,55 +53,55 @@ type ReceiverFiles = {
   readonly allowsLoopback: boolean;
 };
 
-/** Why a subscription has no usable receiver. */
+/** Why a subscription has no usable endpoint. */
 export type Mistake = { readonly mistake: string };
 
-/** The receivers by subscription. Throws `FileError` if the file of subscriptions is invalid. */
-export function readReceivers(files: ReceiverFiles, readFile: ReadFile): ReadonlyMap<string, Receiver | Mistake> {
-  const receivers = new Map<string, Receiver | Mistake>();
+/** The endpoints by subscription. Throws `FileError` if the file of subscriptions is invalid. */
+export function readEndpoints(files: EndpointFiles, readFile: ReadFile): ReadonlyMap<string, Endpoint | Mistake> {
+  const endpoints = new Map<string, Endpoint | Mistake>();
   const owners = secretsOfSources(files.sources, readFile);
   for (const [name, subscription] of readSubscriptions(readFile(files.subscriptions))) {
     if (subscription.push === undefined) continue;
     try {
-      const receiver = receiverOf(subscription, subscription.push, files, readFile);
-      for (const secret of receiver.secrets) {
+      const endpoint = endpointOf(subscription, subscription.push, files, readFile);
+      for (const secret of endpoint.secrets) {
         const owner = owners.get(secret);
         if (owner !== undefined)
           throw new FileError(`${owner} has the same secret; who can check a signature can forge it`);
       }
-      for (const secret of receiver.secrets) owners.set(secret, `the subscription ${name}`);
-      receivers.set(name, receiver);
+      for (const secret of endpoint.secrets) owners.set(secret, `the subscription ${name}`);
+      endpoints.set(name, endpoint);
     } catch (error) {
       if (!(error instanceof FileError)) throw error;
-      receivers.set(name, { mistake: error.message });
+      endpoints.set(name, { mistake: error.message });
     }
   }
-  return receivers;
+  return endpoints;
 }
 
 /** Throws `FileError`. */
-export function receiverOf(
+export function endpointOf(
   subscription: SubscriptionConfig,
   push: PushTarget,
-  files: ReceiverFiles,
+  files: EndpointFiles,
   readFile: ReadFile,
-): Receiver {
+): Endpoint {
   const { space = '', retryAfterMs, sources, where } = subscription;
   const signers = push.as === 'original' ? signersIn(space, files.signers) : [];
   const noticeFilter = sources?.includes(NOTICES) === true ? where : undefined;
   const ofSubscription = { sources: sources?.map(nameIn), retryAfterMs, noticeFilter };
-  const receiver = receiverFrom(push, files, readFile);
+  const endpoint = endpointFrom(push, files, readFile);
   // Only now is a secret URL known.
-  const lacking = space === SERVICE_SPACE ? lackingInNotices({ ...push, url: receiver.url }) : null;
+  const lacking = space === SERVICE_SPACE ? lackingInNotices({ ...push, url: endpoint.url }) : null;
   if (lacking !== null) throw new FileError(lacking);
-  return { ...receiver, signers, ...ofSubscription, space, needsOrder: needsOrder(subscription) || undefined };
+  return { ...endpoint, signers, ...ofSubscription, space, needsOrder: needsOrder(subscription) || undefined };
 }
 
-function receiverFrom(
+function endpointFrom(
   push: PushTarget,
-  { subscriptions, allowsLoopback }: ReceiverFiles,
+  { subscriptions, allowsLoopback }: EndpointFiles,
   readFile: ReadFile,
-): Omit<Receiver, 'signers' | 'retryAfterMs'> {
+): Omit<Endpoint, 'signers' | 'retryAfterMs'> {
   /** A mistake names the file, and never its text. */
   const read = <T>(file: string, parse: (text: string) => T): T => {
     try {
@@ -130,7 +130,7 @@ function receiverFrom(
   };
 }
 
-export function signersIn(space: string, signers: Signers | null): Receiver['signers'] {
+export function signersIn(space: string, signers: Signers | null): Endpoint['signers'] {
   if (signers === null) throw new FileError('Nothing can be signed, because the sources file has an error.');
   return [...signers]
     .filter(([source]) => spaceOf(source) === space)

@@ -1,22 +1,22 @@
-// What `push` and the files that it names can contain, and which addresses a receiver can have.
+// What `push` and the files that it names can contain, and which addresses an endpoint can have.
 import { writeFileSync } from 'node:fs';
 import type { LookupFunction } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, test, vi } from 'vitest';
 import { readTextFile } from '../../../src/lib/json-file/json-file.ts';
-import type { Receiver } from '../../../src/features/push-request/read-receivers.ts';
+import type { Endpoint } from '../../../src/features/push-request/read-endpoints.ts';
 import { readSigners } from '../../../src/features/push-request/signers.ts';
 import { checkedLookup, checkIfKnown } from '../../../src/push/address-check.ts';
-import { mayConnect, reachOf } from '../../../src/features/delivery/receiver-address.ts';
+import { mayConnect, reachOf } from '../../../src/features/delivery/endpoint-address.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
-import { readerOf, receiverOf, receiversIn, secretOf } from '../../support/push.ts';
+import { readerOf, endpointOf, endpointsIn, secretOf } from '../../support/push.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const dir = temporaryFolder('receivers');
 
 describe('an address', () => {
-  const allow: Receiver['allow'] = [
+  const allow: Endpoint['allow'] = [
     ['10.2.0.0', 16],
     ['127.0.0.0', 8],
     ['169.254.0.0', 16],
@@ -41,7 +41,7 @@ describe('an address', () => {
   test.each(['0.0.0.0', '::', '224.0.0.1', '255.255.255.255', 'fe80::1', '100.100.100.200', '192.0.0.192'])(
     '%s is refused even if everything is allowed',
     (address) => {
-      const all: Receiver['allow'] = [
+      const all: Endpoint['allow'] = [
         ['0.0.0.0', 0],
         ['::', 0],
       ];
@@ -119,7 +119,7 @@ describe('a mistake', () => {
     [{ headerFiles: { Authorization: 'a' }, authorizationFile: 'b' }, /names a header twice/] as const,
     [{ accept: [99] }, /push\.accept\.0/] as const,
   ])('in the file is an error: %j', (entry, message) => {
-    expect(() => receiversIn({ a: { push: { ...push, ...entry } } })).toThrow(message);
+    expect(() => endpointsIn({ a: { push: { ...push, ...entry } } })).toThrow(message);
   });
 
   test.each([
@@ -158,7 +158,7 @@ describe('a mistake', () => {
       lines: 'hunter2\nhunter3',
     };
     const good = { push: { ...push, secretFile: 'good.secret' } };
-    const found = receiversIn({ good, a: { push: { ...push, ...entry } }, b: {} }, files);
+    const found = endpointsIn({ good, a: { push: { ...push, ...entry } }, b: {} }, files);
     expect(found.get('good')).toMatchObject({ secrets: [secretOf(3)], concurrency: 10 });
     expect(found.get('a')).toEqual({ mistake: expect.stringMatching(mistake) as string });
     expect(JSON.stringify(found.get('a'))).not.toContain('hunter');
@@ -166,7 +166,7 @@ describe('a mistake', () => {
 });
 
 test('a parameter that only resembles a secret can be in the address', () => {
-  expect(receiverOf({ url: `${url}?author=me&design=2&keyword=x` }).url.search).toBe('?author=me&design=2&keyword=x');
+  expect(endpointOf({ url: `${url}?author=me&design=2&keyword=x` }).url.search).toBe('?author=me&design=2&keyword=x');
 });
 
 test('addresses and headers come from files, with comments and the line ends of Windows', () => {
@@ -174,28 +174,28 @@ test('addresses and headers come from files, with comments and the line ends of 
     'a.url': '# Teams\r\nhttps://me:p%40ss@a.example/invoke?sp=%2Frun&sig=x\r\n',
     'a.key': '#starts-like-a-comment\n',
   };
-  const receiver = receiverOf({ urlFile: 'a.url', headerFiles: { 'X-Api-Key': 'a.key' } }, files);
-  expect(receiver.url.href).toBe('https://a.example/invoke?sp=%2Frun&sig=x');
-  expect(receiver.headers).toEqual({
+  const endpoint = endpointOf({ urlFile: 'a.url', headerFiles: { 'X-Api-Key': 'a.key' } }, files);
+  expect(endpoint.url.href).toBe('https://a.example/invoke?sp=%2Frun&sig=x');
+  expect(endpoint.headers).toEqual({
     authorization: `Basic ${btoa('me:p@ss')}`,
     'x-api-key': '#starts-like-a-comment',
   });
 });
 
-test('a receiver of originals is signed for with the secrets of its own space only, and other receivers with none', () => {
+test('an endpoint of originals is signed for with the secrets of its own space only, and other endpoints with none', () => {
   const verify = { scheme: 'github', secretFile: 'ours' };
   const sources = { shop: { verify }, store: { space: 'acme', verify: { ...verify, secretFile: 'theirs' } } };
   const files = { 'sources.json': JSON.stringify({ sources }), ours: 'our secret', theirs: 'their secret' };
-  expect(receiverOf({ url, as: 'original' }, files).signers).toMatchObject([['shop', { secrets: ['our secret'] }]]);
-  const theirs = receiversIn({ a: { space: 'acme', push: { url, as: 'original', secretFile: 'a.secret' } } }, files);
+  expect(endpointOf({ url, as: 'original' }, files).signers).toMatchObject([['shop', { secrets: ['our secret'] }]]);
+  const theirs = endpointsIn({ a: { space: 'acme', push: { url, as: 'original', secretFile: 'a.secret' } } }, files);
   expect(theirs.get('a')).toMatchObject({ signers: [['store', { secrets: ['their secret'] }]] });
-  expect(receiverOf({ url }, files).signers).toEqual([]);
+  expect(endpointOf({ url }, files).signers).toEqual([]);
 });
 
 test('sources that verify nothing have no signer, and do not keep the others from theirs', () => {
   const sources = { form: {}, open: { verify: 'none' }, shop: { verify: { scheme: 'github', secretFile: 'ours' } } };
   const files = { 'sources.json': JSON.stringify({ sources }), ours: 'our secret' };
-  expect(receiverOf({ url, as: 'original' }, files).signers).toMatchObject([['shop', { secrets: ['our secret'] }]]);
+  expect(endpointOf({ url, as: 'original' }, files).signers).toMatchObject([['shop', { secrets: ['our secret'] }]]);
 });
 
 test('a mistake in the sources file leaves the secrets as they were; without earlier ones, nothing can be signed', () => {
@@ -212,7 +212,7 @@ test('a mistake in the sources file leaves the secrets as they were; without ear
 
 test('a secret can have just 24 bytes', () => {
   const secret = Buffer.alloc(24, 1).toString('base64');
-  expect(receiverOf({ url }, { 'a.secret': secret }).secrets).toEqual([secret]);
+  expect(endpointOf({ url }, { 'a.secret': secret }).secrets).toEqual([secret]);
 });
 
 test.each([
@@ -220,12 +220,12 @@ test.each([
   ['authorizationFile before the user', { authorizationFile: 'login' }, 'Bearer abc'],
 ])('the login is from %s', (_name, more, authorization) => {
   const files = { 'a.url': 'https://token@a.example/', login: 'Bearer abc' };
-  expect(receiverOf({ urlFile: 'a.url', ...more }, files).headers).toEqual({ authorization });
+  expect(endpointOf({ urlFile: 'a.url', ...more }, files).headers).toEqual({ authorization });
 });
 
 test('the second secret of a subscription is not for another one either', () => {
   const files = { both: `${secretOf(2)}\n${secretOf(3)}`, second: secretOf(3) };
-  const found = receiversIn(
+  const found = endpointsIn(
     { a: { push: { url, secretFile: 'both' } }, b: { push: { url, secretFile: 'second' } } },
     files,
   );
@@ -233,8 +233,8 @@ test('the second secret of a subscription is not for another one either', () => 
 });
 
 test('a password without a user is a login, and leaves the address', () => {
-  const receiver = receiverOf({ urlFile: 'a.url' }, { 'a.url': 'https://:token@a.example/' });
-  expect([receiver.url.href, receiver.headers]).toEqual([
+  const endpoint = endpointOf({ urlFile: 'a.url' }, { 'a.url': 'https://:token@a.example/' });
+  expect([endpoint.url.href, endpoint.headers]).toEqual([
     'https://a.example/',
     { authorization: `Basic ${btoa(':token')}` },
   ]);

@@ -21,7 +21,7 @@ export type Manner = keyof typeof MANNERS;
 export const TIMEOUT_SECONDS = 1;
 const PATH = '/hooks';
 
-export class Receiver implements AsyncDisposable {
+export class Endpoint implements AsyncDisposable {
   manner: Manner = 'honest';
   /** How long an honest response takes. */
   responseMs = 0;
@@ -38,11 +38,11 @@ export class Receiver implements AsyncDisposable {
     this.#server = createServer((request, response) => void this.#receive(request, response));
   }
 
-  static async start(address = '127.0.0.1'): Promise<Receiver> {
-    const receiver = new Receiver();
-    receiver.#server.listen(0, address);
-    await once(receiver.#server, 'listening');
-    return receiver;
+  static async start(address = '127.0.0.1'): Promise<Endpoint> {
+    const endpoint = new Endpoint();
+    endpoint.#server.listen(0, address);
+    await once(endpoint.#server, 'listening');
+    return endpoint;
   }
 
   get url(): string {

@@ -1,4 +1,4 @@
-// Waits for the answer of a receiver to one event, and says what to do about a failure.
+// Waits for the answer of an endpoint to one event, and says what to do about a failure.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { type AttemptEntry, ProblemError } from '../../../client/index.ts';
@@ -66,14 +66,14 @@ type Props = {
   /** How to get a new answer after a change. */
   readonly retest?: ComponentChildren;
   /** Like `Your handler`. */
-  readonly receiver: string;
+  readonly endpoint: string;
   /** What it was sent. */
   readonly event: ComponentChildren;
   /** The likely cause of a failure with this status. */
   readonly adviceFor: (status: number | null) => string;
 };
 
-export function ReceiverAnswer({ subscription, attempt, receiver, event, adviceFor, retest }: Props) {
+export function EndpointAnswer({ subscription, attempt, endpoint, event, adviceFor, retest }: Props) {
   const { client, access } = useSession();
   async function retry({ eventId, isParked }: Attempt): Promise<Message> {
     const target = client.subscription(subscription);
@@ -97,7 +97,7 @@ export function ReceiverAnswer({ subscription, attempt, receiver, event, adviceF
   if (attempt.isOutdated) {
     return (
       <div ref={place} class="stack">
-        <Notice tone="info">{receiver} has not been tried since the last change.</Notice>
+        <Notice tone="info">{endpoint} has not been tried since the last change.</Notice>
         {retrying || <div class="row">{retest}</div>}
       </div>
     );
@@ -106,7 +106,7 @@ export function ReceiverAnswer({ subscription, attempt, receiver, event, adviceF
     <div ref={place} class="stack">
       <Notice tone={isDelivered ? 'good' : 'warn'}>
         <strong>
-          {receiver} {isDelivered ? 'has accepted' : 'has not accepted'} {event}
+          {endpoint} {isDelivered ? 'has accepted' : 'has not accepted'} {event}
           {isDelivered && attempt.durationMs !== null && ` in ${shortDuration(attempt.durationMs)}`}.
         </strong>
         {!isDelivered && (

@@ -1,8 +1,8 @@
-// Keeps the receivers of the push workers up to date: those of the subscriptions file, and the stored ones.
+// Keeps the endpoints of the push workers up to date: those of the subscriptions file, and the stored ones.
 import { existsSync } from 'node:fs';
 import type { SetupKeys } from '../features/auth/setup-key.ts';
 import type { ReadFile } from '../lib/json-file/json-file.ts';
-import { type Mistake, readReceivers, type Receiver, signersIn } from '../features/push-request/read-receivers.ts';
+import { type Mistake, readEndpoints, type Endpoint, signersIn } from '../features/push-request/read-endpoints.ts';
 import { readSigners, type Signers } from '../features/push-request/signers.ts';
 import { isLoopback } from '../app/config.ts';
 import { type FileReporting, openEntries } from '../app/open-file.ts';
@@ -12,18 +12,18 @@ import type { StoredEntry } from '../features/setup/stored-entry.ts';
 import { type SubscriptionConfig, readSubscriptions } from '../features/delivery/subscription-file.ts';
 import type { PushConfig } from './push-config.ts';
 import type { ServiceChannels } from './service-channel.ts';
-import { followStored, storedReceivers, storedSigners } from './stored-entries.ts';
+import { followStored, storedEndpoints, storedSigners } from './stored-entries.ts';
 
-type Receivers = ReadonlyMap<string, Receiver | Mistake>;
+type Endpoints = ReadonlyMap<string, Endpoint | Mistake>;
 
 /** An instance that is ready answers much sooner. */
 const FIRST_ANSWER_MS = 3_000;
 
-/** Calls `use` with all receivers whenever one may have changed, until `stop`. Throws `ConfigError` for an invalid file. */
-export function openReceivers(
+/** Calls `use` with all endpoints whenever one may have changed, until `stop`. Throws `ConfigError` for an invalid file. */
+export function openEndpoints(
   config: PushConfig,
   channels: ServiceChannels,
-  use: (receivers: Receivers) => void,
+  use: (endpoints: Endpoints) => void,
   reporting: FileReporting,
 ) {
   const {
@@ -35,7 +35,7 @@ export function openReceivers(
   // On a loopback address only this machine can reach it, as with `npm run up`.
   const allowsLoopback = isLoopback(config.HOST);
   let fileSigners: Signers | null = sources === undefined ? new Map() : null;
-  let inFile: Receivers = new Map();
+  let inFile: Endpoints = new Map();
   let subscriptionConfigs: ReadonlyMap<string, SubscriptionConfig> = new Map();
   let keys: SetupKeys = [];
   /** Null until an instance has answered. */
@@ -45,26 +45,26 @@ export function openReceivers(
     const entries = (records ?? []).map((record) => openEntry(record, keys));
     const stored = storedSigners(entries);
     const signers = fileSigners && new Map([...stored, ...fileSigners]);
-    const receivers = storedReceivers(entries, { signers, targets, allowsLoopback });
-    for (const name of subscriptionConfigs.keys()) receivers.delete(name);
-    for (const [name, receiver] of inFile) {
-      if ('mistake' in receiver || receiver.as !== 'original') receivers.set(name, receiver);
+    const endpoints = storedEndpoints(entries, { signers, targets, allowsLoopback });
+    for (const name of subscriptionConfigs.keys()) endpoints.delete(name);
+    for (const [name, endpoint] of inFile) {
+      if ('mistake' in endpoint || endpoint.as !== 'original') endpoints.set(name, endpoint);
       // It would send the events of stored sources without their signatures.
       else if (records !== null)
-        receivers.set(name, { ...receiver, signers: signersIn(subscriptionConfigs.get(name)?.space ?? '', signers) });
+        endpoints.set(name, { ...endpoint, signers: signersIn(subscriptionConfigs.get(name)?.space ?? '', signers) });
     }
-    use(receivers);
+    use(endpoints);
   };
-  const read = (file: string, readFile: ReadFile): Receivers => {
+  const read = (file: string, readFile: ReadFile): Endpoints => {
     // An error is reported under the name of the file that was read first.
     if (path !== undefined && existsSync(path)) readFile(path);
     fileSigners = readSigners(sources, readFile, fileSigners);
     if (path === undefined) return new Map();
-    const receivers = readReceivers({ subscriptions: file, sources, signers: fileSigners, allowsLoopback }, readFile);
+    const endpoints = readEndpoints({ subscriptions: file, sources, signers: fileSigners, allowsLoopback }, readFile);
     subscriptionConfigs = readSubscriptions(readFile(file));
-    return receivers;
+    return endpoints;
   };
-  const useFile = (next: Receivers): void => {
+  const useFile = (next: Endpoints): void => {
     inFile = next;
     join();
   };

@@ -1,7 +1,7 @@
-// When a receiver is down or paused, and what it is sent then.
+// When an endpoint is down or paused, and what it is sent then.
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { FAILURES_WHEN_DOWN, ReceiverHealth } from '../../../src/push/receiver-health.ts';
-import { ReceiverReports } from '../../../src/push/receiver-reports.ts';
+import { FAILURES_WHEN_DOWN, EndpointHealth } from '../../../src/push/endpoint-health.ts';
+import { EndpointReports } from '../../../src/push/endpoint-reports.ts';
 import { resultOf } from '../../../src/push/result.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
@@ -11,12 +11,12 @@ const REFUSED = resultOf({ status: null, reason: 'refused', wasReached: false },
 
 function healthAfter(result: ReturnType<typeof resultOf>, times: number, isRetry = false) {
   const clock = { nowMs: 0 };
-  const health = new ReceiverHealth(10, () => clock.nowMs);
+  const health = new EndpointHealth(10, () => clock.nowMs);
   for (let n = 0; n < times; n++) health.record(result, isRetry);
   return { health, clock };
 }
 
-describe('a receiver is down', () => {
+describe('an endpoint is down', () => {
   test.each([302, 401, 404, 500, 503])('after 20 new items in a row with %i, and never for retries', (status) => {
     expect(healthAfter(answered(status), 19).health.isDown).toBe(false);
     expect(healthAfter(answered(status), 20).health.isDown).toBe(true);
@@ -85,10 +85,10 @@ describe('after 429, nothing is sent', () => {
   });
 });
 
-test('the service hears of each change at once, and again regularly, until the receiver is forgotten', async () => {
+test('the service hears of each change at once, and again regularly, until the endpoint is forgotten', async () => {
   useFakeTime();
   const sent = vi.spyOn(globalThis, 'fetch').mockImplementation(async () => new Response(null, { status: 204 }));
-  const reports = new ReceiverReports('http://items.test/', 'key');
+  const reports = new EndpointReports('http://items.test/', 'key');
   onTestFinished(() => {
     reports.close();
     sent.mockRestore();
@@ -115,7 +115,7 @@ test('the service hears of each change at once, and again regularly, until the r
 test('what a request has shown is news twice', async () => {
   useFakeTime();
   const sent = vi.spyOn(globalThis, 'fetch').mockImplementation(async () => new Response(null, { status: 204 }));
-  const reports = new ReceiverReports('http://items.test/', 'key');
+  const reports = new EndpointReports('http://items.test/', 'key');
   onTestFinished(() => {
     reports.close();
     sent.mockRestore();
@@ -132,7 +132,7 @@ test('a wish to resend is repeated until an instance takes it', async () => {
   const sent = vi
     .spyOn(globalThis, 'fetch')
     .mockImplementation(async () => new Response(null, { status: statuses.shift() ?? 204 }));
-  const reports = new ReceiverReports('http://items.test/', 'key');
+  const reports = new EndpointReports('http://items.test/', 'key');
   onTestFinished(() => {
     reports.close();
     sent.mockRestore();
@@ -161,15 +161,15 @@ test('a shorter Retry-After does not end a longer pause', () => {
   expect(health.pauseMs).toBe(60_000);
 });
 
-test('a receiver that takes one request at a time gets retries, too', () => {
-  expect(new ReceiverHealth(1, () => 0).pace({ ...IDLE, free: 1 })).toEqual({ max: 1, maxRetries: 1 });
+test('an endpoint that takes one request at a time gets retries, too', () => {
+  expect(new EndpointHealth(1, () => 0).pace({ ...IDLE, free: 1 })).toEqual({ max: 1, maxRetries: 1 });
 });
 
 test('a pull has no more retries than items', () => {
   expect(healthAfter(answered(200), 1).health.pace({ ...IDLE, free: 2, busy: 8 })).toEqual({ max: 2, maxRetries: 2 });
 });
 
-test('a receiver that was not reached gets new items at full speed until it is down, and again when it answers', () => {
+test('an endpoint that was not reached gets new items at full speed until it is down, and again when it answers', () => {
   expect(healthAfter(REFUSED, FAILURES_WHEN_DOWN - 1).health.pace(IDLE)).toMatchObject({ max: 10 });
   const { health } = healthAfter(REFUSED, FAILURES_WHEN_DOWN);
   expect(health.pace(IDLE)).toBe(1_000);

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { FileReporting } from '../../../src/app/open-file.ts';
-import { openReceivers } from '../../../src/push/open-receivers.ts';
+import { openEndpoints } from '../../../src/push/open-endpoints.ts';
 import type { PushConfig } from '../../../src/push/push-config.ts';
 import type { ServiceChannels } from '../../../src/push/service-channel.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
@@ -14,7 +14,7 @@ test('a typo in the subscriptions is not blamed on the file of sources', () => {
   writeFileSync(sources, '{"sources":{}}');
   writeFileSync(subscriptions, '{"subscriptions":{"worker":{"form":"beginning"}}}');
   const config = { HOST: '127.0.0.1', SOURCES_FILE: sources, SUBSCRIPTIONS_FILE: subscriptions } as PushConfig;
-  expect(() => openReceivers(config, {} as ServiceChannels, () => {}, {} as FileReporting)).toThrow(
+  expect(() => openEndpoints(config, {} as ServiceChannels, () => {}, {} as FileReporting)).toThrow(
     `${subscriptions}:1:`,
   );
 });

@@ -1,4 +1,4 @@
-// Decides which addresses a receiver can have. With the agents that filter addresses, an allowed range also opens loopback and
+// Decides which addresses an endpoint can have. With the agents that filter addresses, an allowed range also opens loopback and
 // the metadata of clouds.
 import ipaddr from 'ipaddr.js';
 import type { PushTarget } from './push-target.ts';
@@ -34,7 +34,7 @@ export const PRIVATE_RANGES: PushTarget['allow'] = [
 type Address = ipaddr.IPv4 | ipaddr.IPv6;
 
 export type AddressRules = Pick<PushTarget, 'allow'> & {
-  /** Only for receivers of a developer, on the machine of the service. */
+  /** Only for endpoints of a developer, on the machine of the service. */
   readonly allowsLoopback: boolean;
   /** Only of a stored push, whose `allow` is from PUSH_TARGETS. That can also exclude public addresses. */
   readonly stored?: { readonly allowsPublic: boolean };

@@ -1,4 +1,4 @@
-// Opens connections to a receiver: only to allowed addresses, with its certificates, and through the proxy if there is one.
+// Opens connections to an endpoint: only to allowed addresses, with its certificates, and through the proxy if there is one.
 import { Agent as HttpAgent, type ClientRequestArgs } from 'node:http';
 import { Agent as HttpsAgent } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
@@ -6,7 +6,7 @@ import type { Duplex } from 'node:stream';
 import { createSecureContext } from 'node:tls';
 import { callbackify } from 'node:util';
 import type { Certificates } from '../features/push-request/certificates.ts';
-import { type AddressRules, hostOf, mayConnect } from '../features/delivery/receiver-address.ts';
+import { type AddressRules, hostOf, mayConnect } from '../features/delivery/endpoint-address.ts';
 import { checkedLookup, checkIfKnown, refusal } from './address-check.ts';
 import { AGENT_OPTIONS } from './connection.ts';
 import { openTunnel, type Proxy, proxyFor } from './proxy.ts';

@@ -1,4 +1,4 @@
-// Tells the instances what is wrong with each receiver. Their reports end with this process, so silence is a problem, too.
+// Tells the instances what is wrong with each endpoint. Their reports end with this process, so silence is a problem, too.
 import { performance } from 'node:perf_hooks';
 import { PollLoop } from '../lib/poll-loop.ts';
 import { BUSY_HEADER, BUSY_SHARE } from '../features/status/load-watch.ts';
@@ -9,13 +9,13 @@ const MAX_PROBLEM_LENGTH = 500;
 /** See `statusOf`, which expects a report a minute. */
 const INTERVAL_MS = 10_000;
 const TIMEOUT_MS = 5_000;
-/** See `receiversBody`. */
+/** See `endpointsBody`. */
 const MAX_REPORTS = 200;
 
-/** See `receiverBody`. */
+/** See `endpointBody`. */
 type Report = { readonly problem: string; readonly isNews?: boolean | undefined };
 
-export class ReceiverReports {
+export class EndpointReports {
   readonly #baseUrl: string;
   readonly #key: string | undefined;
   readonly #reports = new Map<string, Report>();

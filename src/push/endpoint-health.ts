@@ -1,4 +1,4 @@
-// Learns from the results of requests whether a receiver is down or wants a pause, and what it can be sent now.
+// Learns from the results of requests whether an endpoint is down or wants a pause, and what it can be sent now.
 import type { Wanted } from '../../client/leases.ts';
 import type { Load } from '../../client/worker.ts';
 import { placesOfRetries } from '../features/delivery/retry-rules.ts';
@@ -10,14 +10,14 @@ const PROBE_PAUSE_MS = 1_000;
 /** After a 429 without Retry-After. It doubles until a request succeeds. */
 const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 60_000;
-/** A quota per minute has ended twice by then, so the receiver takes nothing at all. */
+/** A quota per minute has ended twice by then, so the endpoint takes nothing at all. */
 const THROTTLED_AFTER_MS = 120_000;
 /** Nobody should learn of such a pause only at its end. */
 const LONG_PAUSE_MS = 600_000;
 /** How long a pull waits that could not bring a retry. The next one may be allowed to. */
 const SHORT_WAIT = { waitSeconds: 1 } as const;
 
-export class ReceiverHealth {
+export class EndpointHealth {
   readonly #concurrency: number;
   readonly #nowMs: () => number;
   /** Failures in a row for which no item is known to be at fault. */
@@ -47,7 +47,7 @@ export class ReceiverHealth {
     return this.#nowMs() - sinceMs >= THROTTLED_AFTER_MS || untilMs - sinceMs >= LONG_PAUSE_MS;
   }
 
-  /** How long the receiver still wants no requests. */
+  /** How long the endpoint still wants no requests. */
   get pauseMs(): number {
     return Math.max(0, this.#pausedUntilMs - this.#nowMs());
   }
@@ -62,7 +62,7 @@ export class ReceiverHealth {
     this.#wasReached = result.kind !== 'unreached' && result.kind !== 'gone';
     const hasFailed = result.kind === 'failed' || result.kind === 'unanswered' || result.kind === 'unavailable';
     if (result.kind === 'gone') this.#failures = FAILURES_WHEN_DOWN;
-    // A suspect item says nothing about the receiver, unless it did not even get there.
+    // A suspect item says nothing about the endpoint, unless it did not even get there.
     else if (result.kind === 'unreached' || (hasFailed && !isSuspect)) this.#failures++;
     else if (!hasFailed) this.#failures = 0;
     if (isRetry || !this.#wasReached) this.#nextProbeMs = this.#nowMs() + PROBE_PAUSE_MS;
@@ -76,7 +76,7 @@ export class ReceiverHealth {
       if (busy > 0) return PROBE_PAUSE_MS;
       return untilProbeMs > 0 ? untilProbeMs : { max: 1 };
     }
-    // Each new item is tried even while the receiver is down: only that tells an outage from a long run of bad items.
+    // Each new item is tried even while the endpoint is down: only that tells an outage from a long run of bad items.
     const probes = untilProbeMs > 0 ? 0 : 1;
     const places = this.isDown ? probes : placesOfRetries(this.#concurrency);
     const maxRetries = Math.max(0, Math.min(free, places - heldRetries - askedRetries));
