@@ -21,7 +21,7 @@ export type {
   SearchPage,
   Unreadable,
 } from './events.ts';
-export type * from './evidence-types.ts';
+export type * from './history-types.ts';
 export type { FeedOptions } from './feed.ts';
 export type { SentRequest } from './sent-request.ts';
 export { ItemsClient, type ListCall, type LookupCall } from './items-client.ts';

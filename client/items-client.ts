@@ -38,7 +38,7 @@ import type {
   TestNotice,
   Timeline,
   TrafficRange,
-} from './evidence-types.ts';
+} from './history-types.ts';
 import { type Exchange, exchange, type Fields, has, read } from './exchange.ts';
 import { type FeedOptions, followFeed } from './feed.ts';
 import type { LineResult } from './line-stream.ts';

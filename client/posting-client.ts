@@ -1,5 +1,5 @@
 // An API client of the service: what it has posted, and what was rejected.
-import type { Rejection, SourceTraffic, TrafficRange } from './evidence-types.ts';
+import type { Rejection, SourceTraffic, TrafficRange } from './history-types.ts';
 import { type Connection, has, read } from './exchange.ts';
 
 type Call = { readonly signal?: AbortSignal };

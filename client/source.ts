@@ -1,5 +1,5 @@
 // A webhook source: what came to its address, and what was rejected.
-import type { Acceptance, AddressCheck, Rejection, SourceTraffic, TrafficRange } from './evidence-types.ts';
+import type { Acceptance, AddressCheck, Rejection, SourceTraffic, TrafficRange } from './history-types.ts';
 import { type Connection, exchange, has, read } from './exchange.ts';
 
 type Call = { readonly signal?: AbortSignal };

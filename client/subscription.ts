@@ -2,7 +2,7 @@
 import type { Item, ItemHistory, ParkedPage, ResendResult, SubscriptionState } from './contract.ts';
 import type { Delivery } from './delivery.ts';
 import { ProblemError } from './errors.ts';
-import type { ActionResult, ErrorGroup, ErrorGroups, SubscriptionTraffic, TrafficRange } from './evidence-types.ts';
+import type { ActionResult, ErrorGroup, ErrorGroups, SubscriptionTraffic, TrafficRange } from './history-types.ts';
 import { type Connection, type Exchange, exchange, type Fields, has } from './exchange.ts';
 import { handOver } from './hand-over.ts';
 import { type Channel, Leases } from './leases.ts';

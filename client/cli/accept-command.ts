@@ -1,5 +1,5 @@
 // items accept: saves rejected webhooks whose secret has been corrected.
-import type { Acceptance, KeptWebhooks } from '../evidence-types.ts';
+import type { Acceptance, KeptWebhooks } from '../history-types.ts';
 import { ProblemError } from '../errors.ts';
 import { notKeptText } from '../not-kept.ts';
 import { type Command, type Context, EXIT, onlyArgument, UsageError } from './command.ts';

@@ -1,7 +1,7 @@
 // items notices: lists the open problems, or sends a test notice.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ProblemError } from '../errors.ts';
-import type { AttemptEntry } from '../evidence-types.ts';
+import type { AttemptEntry } from '../history-types.ts';
 import { type Command, type Context, EXIT, UsageError } from './command.ts';
 
 const WAIT_MS = 20_000;

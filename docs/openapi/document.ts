@@ -5,7 +5,7 @@ import { batchResult, batchTotals } from '../../src/http/routes/contract/batch-s
 import { batchOperations } from './batch-operations.ts';
 import { erasureOperations } from './erasure-operations.ts';
 import { eventOperations } from './event-operations.ts';
-import { evidenceOperations } from './evidence-operations.ts';
+import { historyOperations } from './history-operations.ts';
 import { itemOperations } from './item-operations.ts';
 import { movingOperations, movingSchemas } from './moving-operations.ts';
 import { problemResponses, responseOf } from './problem-responses.ts';
@@ -84,7 +84,7 @@ export function openApiDocument(version: string): OpenApiDocument {
       ...subscriptionOperations,
       ...setupOperations,
       ...eventOperations,
-      ...evidenceOperations,
+      ...historyOperations,
       ...sentRequestOperation,
       ...serviceOperations,
     }),

@@ -1,6 +1,6 @@
 // The operation that shows what a push has sent.
 import type { ZodOpenApiPathsObject } from 'zod-openapi';
-import { sentRequest } from '../../src/http/routes/contract/evidence-schemas.ts';
+import { sentRequest } from '../../src/http/routes/contract/history-schemas.ts';
 import { itemId } from '../../src/http/routes/contract/item-schemas.ts';
 import { sentRequestQuery } from '../../src/http/routes/subscriptions/sent-request-route.ts';
 import { HIDDEN } from '../../src/features/push-request/written-secrets.ts';

@@ -1,7 +1,7 @@
 // Gathers what a round of notices needs: the problems of now, and the facts that show how the others have ended.
 import { seriesOf } from '../features/history/attempts.ts';
 import { readMark } from '../features/history/marks.ts';
-import type { EvidenceStore } from '../features/history/store.ts';
+import type { HistoryStore } from '../features/history/store.ts';
 import type { ClientHealth } from '../features/sender-health/client-health.ts';
 import type { SourceHealth } from '../features/sender-health/source-health.ts';
 import { endingOf, type Seen } from '../features/notices/endings.ts';
@@ -16,12 +16,12 @@ export type LookNeeds = Pick<ReporterDeps, 'subscriptionConfigs'> & {
   readonly sources: () => ReadonlyMap<string, Source>;
   readonly sourceHealth: Pick<SourceHealth, 'read'>;
   readonly clientHealth: Pick<ClientHealth, 'factsOf'>;
-  readonly evidence: Pick<EvidenceStore, 'read'>;
+  readonly history: Pick<HistoryStore, 'read'>;
   readonly readiness: Pick<Readiness, 'site'>;
 };
 
 export async function lookForNotices(config: Config, needs: LookNeeds): ReturnType<ReporterDeps['look']> {
-  const { status, sources, sourceHealth, clientHealth, subscriptionConfigs, evidence, readiness } = needs;
+  const { status, sources, sourceHealth, clientHealth, subscriptionConfigs, history, readiness } = needs;
   const snapshot = await status.current();
   if (snapshot === null) return null;
   const seen: Seen = {
@@ -41,9 +41,9 @@ export async function lookForNotices(config: Config, needs: LookNeeds): ReturnTy
       const subscription = subscriptionConfigs().get(name);
       if (subscription === undefined) return null;
       const [{ lastEventMs: deliveredMs }, retriedMs, skippedMs] = await Promise.all([
-        evidence.read(seriesOf(subscription), 'hour', Date.now()),
-        readMark(evidence, { kind: 'subscription', name }, 'retried'),
-        readMark(evidence, { kind: 'subscription', name }, 'skipped'),
+        history.read(seriesOf(subscription), 'hour', Date.now()),
+        readMark(history, { kind: 'subscription', name }, 'retried'),
+        readMark(history, { kind: 'subscription', name }, 'skipped'),
       ]);
       const counts = snapshot.subscriptions.find((one) => one.name === name);
       return { counts, isPushed: subscription.push !== undefined, deliveredMs, retriedMs, skippedMs };

@@ -1,18 +1,18 @@
-// Collects the evidence of this instance.
+// Records the history for this instance.
 import { Recorder } from '../features/history/recorder.ts';
 import { countSourceTraffic, type SourceTotal } from '../features/history/source-traffic.ts';
-import type { EvidenceStore } from '../features/history/store.ts';
+import type { HistoryStore } from '../features/history/store.ts';
 import { inSpace } from '../model/space.ts';
 import type { Metrics } from '../lib/observability/metrics.ts';
 import type { Source } from '../features/sources/source.ts';
 import { waitAtMost } from '../lib/timeout.ts';
 import { sourceTotals } from './status-totals.ts';
 
-/** A shutdown does not wait longer for the last evidence. */
+/** A shutdown does not wait longer for the last write of the history. */
 const GRACE_MS = 250;
 
 export function openRecorder(
-  store: EvidenceStore,
+  store: HistoryStore,
   metrics: Metrics,
   sources: () => ReadonlyMap<string, Source>,
   acceptedMs: (source: string) => number = () => 0,

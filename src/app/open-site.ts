@@ -12,7 +12,7 @@ import { type Cut, readCuts } from '../features/site/site-files.ts';
 import { SiteSurvey } from '../features/site/site-survey.ts';
 import { type Role, ROLES, type SiteStore, SiteWatch } from '../features/site/site-watch.ts';
 import { lagSecondsIn, type SiteProblem, siteProblemsIn } from '../features/site/standby-lag.ts';
-import type { ItemHistory } from '../model/ports.ts';
+import type { TakeoverHistory } from '../model/ports.ts';
 import type { Readiness } from '../lib/observability/readiness.ts';
 import type { Logger } from '../lib/observability/logger.ts';
 import type { Metrics } from '../lib/observability/metrics.ts';
@@ -40,7 +40,7 @@ export type OpenSite = {
   useSetup(setup: SiteSurvey['setup']): void;
   /** The same store, which hands in only for the active site, and also what former sites have held. */
   holdingIn(store: HoldingStore): HoldingStore;
-  readonly history: ItemHistory;
+  readonly takeovers: TakeoverHistory;
   close(): void;
 };
 
@@ -110,7 +110,7 @@ export function openSite(config: Config, { store, files, readiness, metrics, log
         return [...(await inner.owners()), ...formerOwners];
       },
     }),
-    history: {
+    takeovers: {
       get mark() {
         const isFork = watch.claims.some(({ from, archive }) => archive === watch.archive && from !== archive);
         return isFork ? String(watch.archive).slice(0, MARK_LENGTH) : '';

@@ -1,7 +1,7 @@
 // Loads the subscriptions, and measures their backlog.
 import { FileError, type ReadFile } from '../lib/json-file/json-file.ts';
 import { watchTrouble } from '../features/history/attempt-trouble.ts';
-import type { EvidenceStore } from '../features/history/store.ts';
+import type { HistoryStore } from '../features/history/store.ts';
 import { ServiceFailure } from '../model/errors.ts';
 import type { Metrics } from '../lib/observability/metrics.ts';
 import { PollLoop } from '../lib/poll-loop.ts';
@@ -34,7 +34,7 @@ const OTHER_SPACE =
  */
 export function openSubscriptions(
   { SUBSCRIPTIONS_FILE, CONTENT_RETENTION, FORGET_AFTER }: Config,
-  { deliveries, evidence }: { readonly deliveries: Deliveries; readonly evidence: Pick<EvidenceStore, 'read'> },
+  { deliveries, history }: { readonly deliveries: Deliveries; readonly history: Pick<HistoryStore, 'read'> },
   reporting: FileReporting & { readonly metrics: Metrics },
 ): BothOrigins<SubscriptionConfig> & {
   readonly counts: () => readonly SubscriptionCounts[];
@@ -43,7 +43,7 @@ export function openSubscriptions(
   const { metrics, logger } = reporting;
   const created = new WeakSet<SubscriptionConfig>();
   const refused = new Set<SubscriptionConfig>();
-  const troubleOf = watchTrouble(evidence);
+  const troubleOf = watchTrouble(history);
   let counts: readonly SubscriptionCounts[] = [];
   let pushes: readonly PushProgress[] = [];
   let measured = { atMs: Infinity, isAfterOutage: false };

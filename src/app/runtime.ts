@@ -137,7 +137,7 @@ function appDepsOf(
     feed: store.feed,
     events: new EventFinder(store.eventLog, store.items, {
       isSaving: () => queue.pending > 0,
-      repeats: store.evidence,
+      repeats: store.history,
     }),
     maxFeedConsumers: config.MAX_FEED_CONSUMERS,
     times: ENDLESS_TIMES,
@@ -146,7 +146,7 @@ function appDepsOf(
     hold: holding?.hold ?? null,
     partitions: () => store.partitions(),
     cursorSecret: () => store.deliveries.receiptSecret(),
-    history: site?.history,
+    takeovers: site?.takeovers,
     maxContentBytes: config.MAX_CONTENT_BYTES,
     maxContentLevels: config.MAX_CONTENT_LEVELS,
     servesMetrics: config.METRICS_PORT === undefined,

@@ -126,11 +126,11 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   const migrations = openMigrations(store, subscriptions.entries, start);
   undo.defer(migrations.stop);
 
-  const { recorder, close: closeRecorder } = openRecorder(store.evidence, metrics, sources.entries, (name) =>
+  const { recorder, close: closeRecorder } = openRecorder(store.history, metrics, sources.entries, (name) =>
     sourceWatch.acceptedMs(name),
   );
   undo.defer(closeRecorder);
-  const evidence = { recorder, store: store.evidence };
+  const history = { recorder, store: store.history };
   const clients = new ClientWatch(metrics, recorder);
   const useKeys = (): void => clients.useKeys(keys.check.areRequired() ? keys.records() : null);
   useKeys();
@@ -151,7 +151,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     sources: { get: (name) => sources.entries().get(name) },
     retention,
     auditLog: files.auditLog,
-    evidence,
+    history,
     metrics,
   } satisfies LateSaveDeps;
   const turns = openTurns(queue, recorder);
@@ -198,14 +198,14 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   metrics.instanceInfo.set({ name: roster.name }, 1);
   const self = { id, name: roster.name, version: withCommit(version), startedAt: Date.now() };
   const { PUBLIC_URL: publicUrl = null, MAX_CONTENT_BYTES: maxContentBytes } = config;
-  const sourceHealth = new SourceHealth({ evidence, kept, metrics, publicUrl, maxContentBytes, retention });
+  const sourceHealth = new SourceHealth({ history, kept, metrics, publicUrl, maxContentBytes, retention });
   const lastWebhooks = watchLastWebhooks({
     sources: sources.entries,
     lastWebhookMs: (source) => sourceHealth.lastWebhookMs(source),
     gauge: metrics.sourceLastWebhook,
   });
   undo.defer(() => lastWebhooks.close());
-  const clientHealth = new ClientHealth({ evidence, clients });
+  const clientHealth = new ClientHealth({ history, clients });
   const loadWatch = new LoadWatch({
     ...store.load,
     activeMs: () => ofProcess.eventLoopUtilization().active,
@@ -245,7 +245,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
         sourceHealth,
         clientHealth,
         subscriptionConfigs: subscriptions.entries,
-        evidence: store.evidence,
+        history: store.history,
         readiness,
       }),
     outageCause: store.reports.outageCause,

@@ -2,7 +2,7 @@
 import type { RetentionStore } from '../features/erasure/retention/ports.ts';
 import type { StoreFacts } from '../features/erasure/status.ts';
 import type { KeptStore } from '../features/rejected/kept-store.ts';
-import type { EvidenceStore } from '../features/history/store.ts';
+import type { HistoryStore } from '../features/history/store.ts';
 import type { FileStore } from '../lib/object-store/file-store.ts';
 import type { HoldingStore } from '../features/holding/ports.ts';
 import type { OpenStore } from '../model/ports.ts';
@@ -31,7 +31,7 @@ import { readErasureFacts } from '../features/erasure/redis/erasure-facts.ts';
 import { Forgetting } from '../features/erasure/redis/forgetting.ts';
 import { RedisItemErasure } from '../features/erasure/redis/item-erasure.ts';
 import { RedisKeptStore } from '../features/rejected/redis/kept.ts';
-import { openEvidence } from '../features/history/redis/open-evidence.ts';
+import { openHistory } from '../features/history/redis/open-history.ts';
 import { RedisHoldingStore } from '../features/holding/redis/holding-store.ts';
 import { RedisNoticeStore } from '../features/notices/redis/notices.ts';
 import { ArchiveGuard } from '../features/archive/redis/archive-guard.ts';
@@ -103,7 +103,7 @@ export type RedisStore = OpenStore & {
   readonly reports: StoreReports;
   readonly load: StoreLoad;
   readonly deliveries: Deliveries;
-  readonly evidence: EvidenceStore;
+  readonly history: HistoryStore;
   readonly kept: KeptStore;
   readonly eventLog: EventLog;
   readonly holding: HoldingStore;
@@ -177,7 +177,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     isWebhookSource,
     hasWebhookSources,
   });
-  const evidence = openEvidence(shards, items.unconfirmed);
+  const history = openHistory(shards, items.unconfirmed);
   const keyClaims = shards.isCluster ? new KeyClaims(shards, observers, archive.isMakingRoom) : null;
   const expiry =
     contentRetentionMs === undefined
@@ -192,7 +192,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     claimKey: keyClaims && ((request) => keyClaims.claim(request)),
     items,
     deliveries,
-    evidence,
+    history,
     kept: new RedisKeptStore(shards),
     eventLog: confirmedEventLog(events, confirming),
     holding: new RedisHoldingStore(shards),
@@ -272,7 +272,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
         checks.hasLayout(null);
         expiry?.run(() => deliveries.finishExpired());
         forgetting?.run(({ message }) => observers.dataNoticed('error', `old items cannot be forgotten: ${message}`));
-        evidence.run(expiry !== null);
+        history.run(expiry !== null);
         archive.watch.run();
         archive.health?.run();
         return null;
@@ -286,7 +286,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       deliveries.close();
       expiry?.close();
       forgetting?.close();
-      evidence.close();
+      history.close();
       archive.watch.close();
       archive.health?.close();
       tally.close();

@@ -84,7 +84,7 @@ async function prepareForClients(app: FastifyInstance, deps: AppDeps): Promise<(
   installResponseShare(app);
   keepPathInHeaders(app, deps);
   recordMisdirectedPosts(app, deps.clients);
-  recordPostTimes(app, deps.evidence.recorder);
+  recordPostTimes(app, deps.history.recorder);
   const { corsOrigins, tracer } = deps;
   const beforeChecks = async () => (corsOrigins === null ? undefined : installCors(app, corsOrigins));
   return prepare(app, deps, { tracer, beforeChecks, onUnreadable: unreadableWebhooks(app, deps) }, () => [

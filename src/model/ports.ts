@@ -266,7 +266,7 @@ export const systemClock: Clock = {
 };
 
 /** The takeovers that have led to the items of this site. */
-export type ItemHistory = {
+export type TakeoverHistory = {
   /** Stands for the last one: 8 hexadecimal digits, or empty before the first. */
   readonly mark: string;
   /** For each partition, the last id that both histories have. Throws `ServiceFailure` while that is unknown. */

@@ -36,12 +36,12 @@ export async function addEarlierHours(dir: string): Promise<void> {
   );
   try {
     await readLayout(store);
-    const { points } = await store.evidence.read({ kind: 'source', name: 'stripe' }, 'day', Date.now());
+    const { points } = await store.history.read({ kind: 'source', name: 'stripe' }, 'day', Date.now());
     // The last hour has only real counts, because problems are derived from it.
     const untilMs = Date.now() - RANGES.hour.steps * RANGES.hour.stepMs;
     for (const { atMs, counts } of points)
       if (atMs < untilMs && counts.length === 0)
-        await store.evidence.addTallies({ atMs, counts: talliesAt(atMs), rejections: [] });
+        await store.history.addTallies({ atMs, counts: talliesAt(atMs), rejections: [] });
   } finally {
     await store.close(250);
   }

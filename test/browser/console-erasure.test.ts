@@ -15,14 +15,14 @@ import {
   rowsOf,
   searchFor,
 } from '../support/browser.ts';
-import { evidenceService } from '../support/evidence-service.ts';
+import { historyService } from '../support/history-service.ts';
 import { itemsInProcess } from '../support/items-in-process.ts';
 import { endpointOf, startEndpoint, startWorker } from '../support/push.ts';
 
 beforeEach((context) => context.skip(!hasBrowser, 'there is no Chromium'));
 
 const MAIL = 'jo@example.com';
-const { url, client, send, timelineWhen } = await evidenceService({
+const { url, client, send, timelineWhen } = await historyService({
   sources: {
     code: { verify: { scheme: 'github', secretFile: 'secret' } },
     shop: { verify: 'none', dedupKey: 'body:/id' },

@@ -4,12 +4,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { buttonOf, cardOf, expectText, flawsOf, hasBrowser, openPage } from '../support/browser.ts';
-import { evidenceService } from '../support/evidence-service.ts';
+import { historyService } from '../support/history-service.ts';
 
 beforeEach((context) => context.skip(!hasBrowser, 'there is no Chromium'));
 
 const SECRET = 'the secret of the sender';
-const { url, client, folder, send } = await evidenceService({
+const { url, client, folder, send } = await historyService({
   sources: { code: { verify: { scheme: 'github', secretFile: 'secret' } } },
   files: { secret: 'the secret of another account' },
 });

@@ -1,12 +1,12 @@
 // A parked event expires: the console shows it as missed, until the operator dismisses that. History is not missed.
 import { beforeEach, expect, test } from 'vitest';
 import { buttonOf, expectText, flawsOf, hasBrowser, openPage } from '../support/browser.ts';
-import { evidenceService } from '../support/evidence-service.ts';
+import { historyService } from '../support/history-service.ts';
 import { ServiceProcess } from '../support/service-process.ts';
 
 beforeEach((context) => context.skip(!hasBrowser, 'there is no Chromium'));
 
-const { url, client, redis, env } = await evidenceService({ subscriptions: { ledger: { from: 'beginning' } } });
+const { url, client, redis, env } = await historyService({ subscriptions: { ledger: { from: 'beginning' } } });
 
 test('an expired event is no longer parked, needs attention, and can be dismissed', async () => {
   const { id } = (await client.save({ order: 1 })).item;

@@ -12,12 +12,12 @@ import { openTestStore } from '../support/open-store.ts';
 const HOUR_MS = 3_600_000;
 
 test('of 2,500 clients, those that became quiet first are named, and the other quiet ones are counted', async () => {
-  const { evidence: store } = await openTestStore();
+  const { history: store } = await openTestStore();
   const recorder = new Recorder(store, Date.now);
   const known = new KnownClients();
   const names = Array.from({ length: 2_500 }, (_, n) => `device-${n}`);
   known.use(names.map((client) => ({ id: client, client, scopes: ['items:write'], expectEvery: '1h' }) as KeyRecord));
-  const health = new ClientHealth({ evidence: { store, recorder }, clients: { known } } as unknown as AppDeps);
+  const health = new ClientHealth({ history: { store, recorder }, clients: { known } } as unknown as AppDeps);
   // Every tenth is quiet, and the last one the longest. Half of those have never posted.
   const nowMs = Date.now();
   for (const [n, name] of names.entries()) {

@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import { eraseReviewed, proposalFor } from '../../client/erase-person.ts';
 import { findHits } from '../../client/person-search.ts';
-import { evidenceService, evidenceTextIn } from '../support/evidence-service.ts';
+import { historyService, historyTextIn } from '../support/history-service.ts';
 
-const { client, redis } = await evidenceService({ sources: {}, subscriptions: { crm: { from: 'beginning' } } });
+const { client, redis } = await historyService({ sources: {}, subscriptions: { crm: { from: 'beginning' } } });
 const MAIL = 'jo@example.com';
 const save = async (mail: string): Promise<string> => (await client.save({ mail })).item.id;
 
@@ -15,7 +15,7 @@ test('the order stays parked without the address, and only a kept event with the
     break;
   }
   const [own, similar] = [await save(MAIL), await save(`mo${MAIL}`)];
-  await expect.poll(() => evidenceTextIn(redis)).toContain(MAIL);
+  await expect.poll(() => historyTextIn(redis)).toContain(MAIL);
 
   const { signal } = new AbortController();
   const { events, progress } = await findHits(client, [MAIL], { signal });

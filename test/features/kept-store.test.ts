@@ -6,7 +6,7 @@ import { KeptQueue } from '../../src/features/rejected/kept-queue.ts';
 import { KEPT_AGE_MS, type KeptStore, type ToKeep } from '../../src/features/rejected/kept-store.ts';
 import { RedisKeptStore } from '../../src/features/rejected/redis/kept.ts';
 import { atEnd } from '../support/ending.ts';
-import { evidenceKeysIn } from '../support/evidence-service.ts';
+import { historyKeysIn } from '../support/history-service.ts';
 import { onlyShard, openTestStore, redisAtMaster } from '../support/open-store.ts';
 import { RedisServer } from '../support/redis-server.ts';
 
@@ -52,7 +52,7 @@ describe('with the rights of an instance', async () => {
     expect(await Promise.all([1, 2].map(() => kept.remove('shop', oldest ?? 0)))).toEqual([true, false]);
     expect(await kept.removeAll('shop')).toBe(2);
     expect(await kept.read('shop', 0)).toMatchObject({ count: 0, oldest: null, newest: null });
-    const records = (await evidenceKeysIn(redis, keyspace.prefix)).filter((key) => key.includes('kept.webhook.'));
+    const records = (await historyKeysIn(redis, keyspace.prefix)).filter((key) => key.includes('kept.webhook.'));
     expect(records).toHaveLength(1);
   });
 
@@ -63,7 +63,7 @@ describe('with the rights of an instance', async () => {
     const room = await kept.add({ webhooks: [webhook('shop', { atMs: atMs - 60_000 })], notKept, sources: 4 });
     expect(await add(kept, webhook('shop'))).toEqual(room);
     expect(await kept.read('shop', 0)).toMatchObject({ count: 1, notKept: [] });
-    const keys = await evidenceKeysIn(redis, keyspace.prefix);
+    const keys = await historyKeysIn(redis, keyspace.prefix);
     expect(keys).toHaveLength(3);
     for (const key of keys)
       expect(Math.round((await redis.pttl(key)) / 86_400_000), key).toBe(key.endsWith('kept.sources') ? 14 : 7);
@@ -109,7 +109,7 @@ describe('with little memory', async () => {
     expect(notKept).toMatchObject([{ reason: 'no-room', count: 401 - count }]);
     expect((await recordsOf(kept, 'a'))[0]).toEqual(first.record);
 
-    const sizes = await Promise.all((await evidenceKeysIn(redis)).map((key) => redis.memory('USAGE', key)));
+    const sizes = await Promise.all((await historyKeysIn(redis)).map((key) => redis.memory('USAGE', key)));
     const usedBytes = sizes.reduce<number>((sum, bytes) => sum + (bytes ?? 0), 0);
     expect(usedBytes).toBeGreaterThan(MIB);
     expect(usedBytes).toBeLessThan(1.75 * MIB);

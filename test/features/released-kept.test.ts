@@ -1,7 +1,7 @@
 // Kept webhooks in their first format can be accepted. They expire within days, so the data of a release cannot have them.
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { evidenceService } from '../support/evidence-service.ts';
+import { historyService } from '../support/history-service.ts';
 import { SOURCE_SECRET } from '../support/released/keys-folder.ts';
 
 type Sample = {
@@ -14,7 +14,7 @@ type Sample = {
 const sample = JSON.parse(readFileSync('test/support/released/kept-format-1.json', 'utf8')) as Sample;
 
 test('the real ones become items, and the others are counted', async () => {
-  const { client, redis } = await evidenceService({
+  const { client, redis } = await historyService({
     sources: { payments: { verify: { scheme: 'stripe', secretFile: 'secret' } } },
     files: { secret: SOURCE_SECRET },
   });

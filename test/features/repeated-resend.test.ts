@@ -1,9 +1,9 @@
 // A step of a bulk action is repeated after its response was lost, and resent items keep their order.
 import { expect, test } from 'vitest';
 import { choicesFor, stepsFor } from '../../console/src/bulk/plan.ts';
-import { evidenceService } from '../support/evidence-service.ts';
+import { historyService } from '../support/history-service.ts';
 
-const { client } = await evidenceService({
+const { client } = await historyService({
   sources: {},
   subscriptions: { erp: { from: 'beginning', orderKey: '/cart' } },
 });

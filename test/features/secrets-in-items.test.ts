@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { evidenceService, evidenceTextIn } from '../support/evidence-service.ts';
+import { historyService, historyTextIn } from '../support/history-service.ts';
 import { endpointOf, startEndpoint, startWorker } from '../support/push.ts';
 import { newKeyFile } from '../support/setup-app.ts';
 
@@ -29,7 +29,7 @@ const sources = {
 };
 const push = { url: 'https://handler.example/hooks', as: 'original' };
 const files = { secret: `${SECRET}\n${SECOND}`, rotated: SECRET };
-const { url, client, redis, service, folder, timelineWhen } = await evidenceService({
+const { url, client, redis, service, folder, timelineWhen } = await historyService({
   sources,
   subscriptions: {
     pulled: { from: 'beginning' },
@@ -194,7 +194,7 @@ test.each(['pages', 'open'])('for the source "%s" of a file, it is only in the c
   await expect.poll(() => tokensOf(source)).toEqual([`secret_${WORD}3`]);
   expect(JSON.parse(await ask(`items?source=${source}`))).toMatchObject({ items: [] });
   expectNoSecret(await ask(`sources/${source}/checks`));
-  expect(await evidenceTextIn(redis)).not.toContain(`secret_${WORD}`);
+  expect(await historyTextIn(redis)).not.toContain(`secret_${WORD}`);
 });
 
 test('a secret stays withheld after its rotation, and after its source is deleted', async () => {

@@ -175,11 +175,11 @@ test('notes make room, and the rejections of a source can still be read', async 
   const position = { ms: 1, seq: 0, partition: 0 };
   const note = { kind: 'action', subscription: 'billing', atMs: 1, action: 'resend', by: null } as const;
   const afterAdding = async () => {
-    await store.evidence.addNotes([{ position, note }]);
-    return (await store.evidence.notesOf(position)).notes;
+    await store.history.addNotes([{ position, note }]);
+    return (await store.history.notesOf(position)).notes;
   };
   await expect.poll(afterAdding).toContainEqual(note);
   await setMaxMemory('1');
   await expect.poll(afterAdding).toEqual([]);
-  await expect.poll(() => store.evidence.rejectionsOf('shop')).toEqual([]);
+  await expect.poll(() => store.history.rejectionsOf('shop')).toEqual([]);
 });

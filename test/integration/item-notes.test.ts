@@ -5,7 +5,7 @@ import type { AttemptNote, ItemNote } from '../../src/features/history/store.ts'
 import type { Item } from '../../src/model/item.ts';
 import type { ItemPosition } from '../../src/model/log-id.ts';
 import type { ItemStore } from '../../src/model/ports.ts';
-import { countsKey, evidenceKeyStart, partitionLockKey } from '../../src/redis/data/keys.ts';
+import { countsKey, historyKeyStart, partitionLockKey } from '../../src/redis/data/keys.ts';
 import { RedisItemErasure } from '../../src/features/erasure/redis/item-erasure.ts';
 import type { Budget } from '../../src/features/history/redis/budget.ts';
 import { RedisNotes } from '../../src/features/history/redis/notes.ts';
@@ -34,7 +34,7 @@ function partition(bytes = 4_000_000) {
   const instance = (find: ItemStore['find'] = async () => null) => new RedisNotes({ shards, budget, items: { find } });
   const observer = recordingObservers([]);
   const erasure = new RedisItemErasure({ shards, observer, deadlineMs: 600_000, trimmedKeys: async () => [] });
-  const start = evidenceKeyStart(keyspace, 0);
+  const start = historyKeyStart(keyspace, 0);
   const notes = instance();
   return {
     keyspace,

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { evidenceService } from '../support/evidence-service.ts';
+import { historyService } from '../support/history-service.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
 /** In a folder of their own, because the generator needs the compiler API that our TypeScript 7 lacks. */
@@ -33,7 +33,7 @@ stop.abort();
 console.log(contents.sort().join(' '));`;
 
 test('it compiles, and its feed has what it has saved and imported', async () => {
-  const { url } = await evidenceService({});
+  const { url } = await historyService({});
   const cwd = temporaryFolder('generated');
   const run = (command: string, ...args: string[]) => promisify(execFile)(command, args, { cwd });
   const files = {

@@ -40,7 +40,7 @@ export async function openEvents(times = NO_TIME, subscriptions: readonly Subscr
   const service = await createTestApp({
     keys: KEYS,
     store: store.items,
-    events: new EventFinder(store.eventLog, store.items, { times, repeats: store.evidence }),
+    events: new EventFinder(store.eventLog, store.items, { times, repeats: store.history }),
     partitions: () => store.partitions(),
     subscriptions: { subscriptionConfigs: () => configs, deliveries: store.deliveries, pushMark: null },
   });

@@ -15,7 +15,7 @@ import type { AppDeps } from '../../src/http/app.ts';
 import { atEnd } from './ending.ts';
 import { load, SENTINELS } from './load-config.ts';
 import { MemoryDeliveries } from './memory-deliveries.ts';
-import { NO_EVIDENCE } from './no-evidence.ts';
+import { NO_HISTORY } from './no-history.ts';
 import { EMPTY_SOURCES, NOTHING_DUE } from './no-setup.ts';
 import { temporaryFolder } from './temporary-folder.ts';
 import { createTestApp } from './test-app.ts';
@@ -81,7 +81,7 @@ export async function openSetupApp({
   const reporting = { metrics, logger: createLogger('silent') };
   const deliveries = new MemoryDeliveries();
   const sources = openSources(config, () => true, reporting);
-  const subscriptions = openSubscriptions(config, { deliveries, evidence: NO_EVIDENCE }, reporting);
+  const subscriptions = openSubscriptions(config, { deliveries, history: NO_HISTORY }, reporting);
   const senders = (): string[] => [...sources.entries().keys()];
   const setup = await openSetup(
     config,

@@ -28,7 +28,7 @@ import { holdToContract } from './checked-inject.ts';
 import { MemoryDeliveries } from './memory-deliveries.ts';
 import { memoryEventLog } from './memory-event-log.ts';
 import { MemoryFeed } from './memory-feed.ts';
-import { NO_EVIDENCE } from './no-evidence.ts';
+import { NO_HISTORY } from './no-history.ts';
 import { NO_KEPT } from './no-kept.ts';
 import { NO_RETENTION, NO_SETUP } from './no-setup.ts';
 
@@ -248,7 +248,7 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     retention: NO_RETENTION,
     sourceWatch: watchSources(metrics, logger),
     clients: new ClientWatch(metrics, { count: () => {}, rejected: () => {} }),
-    evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: NO_EVIDENCE },
+    history: { recorder: new Recorder(NO_HISTORY, Date.now), store: NO_HISTORY },
     kept: { queue: new KeptQueue(NO_KEPT, () => 1), store: NO_KEPT },
     snapshot: async () => null,
     notices: null,

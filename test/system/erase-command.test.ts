@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { afterAll, expect, test, vi } from 'vitest';
 import type { Receipt } from '../../client/erase-person.ts';
-import { evidenceService, evidenceTextIn } from '../support/evidence-service.ts';
+import { historyService, historyTextIn } from '../support/history-service.ts';
 import { itemsInProcess } from '../support/items-in-process.ts';
 import { endpointOf, startEndpoint, startWorker } from '../support/push.ts';
 
-const { url, client, redis, folder, send } = await evidenceService({
+const { url, client, redis, folder, send } = await historyService({
   sources: {
     code: { verify: { scheme: 'github', secretFile: 'secret' } },
     shop: { verify: 'none', dedupKey: 'body:/id' },
@@ -88,7 +88,7 @@ test('an address is found in a path, a duplicate, a response and the error of a 
     end.abort();
   }
   // The subscription keeps the error for longer than its note.
-  await expect.poll(() => evidenceTextIn(redis)).toContain(mail);
+  await expect.poll(() => historyTextIn(redis)).toContain(mail);
   await redis.del(await redis.keys('*evidence.failures.*'));
 
   using endpoint = await startEndpoint((response, { body }) => {
@@ -121,7 +121,7 @@ test('an address is found in a path, a duplicate, a response and the error of a 
     entries: [{}, { error: '(erased)' }],
   });
   expect((await client.timeline(inResponse))?.entries).toMatchObject([{}, { status: 200, error: null, answer: null }]);
-  expect(JSON.stringify([await evidenceTextIn(redis), await client.subscription('crm').state()])).not.toContain('fay+');
+  expect(JSON.stringify([await historyTextIn(redis), await client.subscription('crm').state()])).not.toContain('fay+');
 });
 
 test.each([

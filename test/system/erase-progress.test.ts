@@ -7,12 +7,12 @@ import { findHits } from '../../client/person-search.ts';
 import { Query } from '../../src/features/search/query.ts';
 import { webhooks } from '../support/archive.ts';
 import { keyOf, NO_TIME, openEvents } from '../support/event-service.ts';
-import { evidenceService } from '../support/evidence-service.ts';
+import { historyService } from '../support/history-service.ts';
 import { itemsInProcess, startInProcess } from '../support/items-in-process.ts';
 import { command } from '../support/open-store.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
-const { url, client, redis } = await evidenceService({ sources: {} });
+const { url, client, redis } = await historyService({ sources: {} });
 const { signal } = new AbortController();
 
 beforeEach(() => {

@@ -76,7 +76,7 @@ test('events whose repeat differed are marked and found, also in the archive, an
   const [theirs = ''] = await save([webhook(60, { source: 'acme/shop' })]);
   const repeated = ids.filter((_id, n) => n % 3 !== 0).toSorted();
   const note = { kind: 'repeat', atMs: Date.now(), changes: [], hasMoreChanges: false } as const;
-  await store.evidence.addNotes(
+  await store.history.addNotes(
     [...repeated, theirs].map((id) => ({ position: parseItemId(id) as ItemPosition, note })),
   );
   await archiver.trimAll();

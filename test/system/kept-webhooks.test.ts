@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ItemsClient } from '../../client/index.ts';
 import { event } from '../../stack/events.ts';
-import { evidenceService } from '../support/evidence-service.ts';
+import { historyService } from '../support/history-service.ts';
 import { items } from '../support/items-command.ts';
 import { ServiceProcess } from '../support/service-process.ts';
 
@@ -30,7 +30,7 @@ const keys = Object.entries(KEYS).map(([name, rights]) => ({
   ...rights,
 }));
 
-const { url, client, folder, env, audited } = await evidenceService({
+const { url, client, folder, env, audited } = await historyService({
   sources,
   subscriptions: { all: { from: 'beginning' } },
   files: { ...Object.fromEntries(NAMES.map((name) => [name, WRONG])), keys: JSON.stringify({ version: 1, keys }) },

@@ -3,7 +3,7 @@ import { createHmac, hash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { ItemsClient } from '../../client/index.ts';
 import { atEnd } from '../support/ending.ts';
-import { evidenceService } from '../support/evidence-service.ts';
+import { historyService } from '../support/history-service.ts';
 import { items } from '../support/items-command.ts';
 import { endpointsIn, startEndpoint, startWorker } from '../support/push.ts';
 import { ServiceProcess } from '../support/service-process.ts';
@@ -18,7 +18,7 @@ const subscriptions = {
   named: { sources: ['notices'], from: 'beginning' },
 };
 const verify = { scheme: 'github', secretFile: 'secret' };
-const { url, client, env, folder } = await evidenceService({
+const { url, client, env, folder } = await historyService({
   subscriptions,
   sources: { shop: { verify }, scanned: { verify }, mended: { verify }, never: { verify, expectEvery: '1s' } },
   files: {

@@ -63,7 +63,7 @@ test('lists and searches merge the items of all shards, newest first', async () 
   expect(found).toEqual(all.filter(({ content }) => content.includes('batch 1')).map(({ id }) => id));
 });
 
-test('each shard keeps the evidence of its items, and erases it with them', async () => {
+test('each shard keeps the history of its items, and erases it with them', async () => {
   const client = new ItemsClient({ baseUrl: stack.url });
   await inParallel(12, async (n) => {
     const { item } = await client.save({ total: 1 }, { dedupKey: `evidence ${n}` });

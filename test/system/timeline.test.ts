@@ -6,13 +6,13 @@ import { event } from '../../stack/events.ts';
 import { COMPILE_CACHE } from '../support/compile-cache.ts';
 import { spawnForTest } from '../support/ending.ts';
 import { follow } from '../support/event-service.ts';
-import { evidenceService, evidenceTextIn } from '../support/evidence-service.ts';
+import { historyService, historyTextIn } from '../support/history-service.ts';
 import { endpointOf, startEndpoint, startWorker } from '../support/push.ts';
 
 const only = (source: string, more: object = {}) => ({ sources: [source], from: 'beginning', ...more });
 const OPEN = { verify: 'none', dedupKey: 'body:/id' };
 const NAMES = ['payments', 'orders', 'down', 'manual', 'repeats', 'erased', 'laptop', 'listed'];
-const { url, client, redis, service, send, timelineWhen, audited } = await evidenceService({
+const { url, client, redis, service, send, timelineWhen, audited } = await historyService({
   sources: Object.fromEntries(NAMES.map((name) => [name, OPEN])),
   subscriptions: {
     billing: only('payments', { parkAfter: 2, retryAfter: ['1s'] }),
@@ -246,7 +246,7 @@ test('a repeat by the sender shows what differed in body and query', async () =>
   expect(gap).toBeNull();
 });
 
-test('evidence is erased with its item, and a late report does not bring it back', async () => {
+test('the history is erased with its item, and a late report does not bring it back', async () => {
   const [id, other] = [await small('erased', { id: 1 }), await small('erased', { id: 2 })];
   await small('erased', { id: 1, name: 'Erika Mustermann' });
   const receipts = new Map<string, string>();
@@ -257,17 +257,17 @@ test('evidence is erased with its item, and a late report does not bring it back
     for (const { item, receipt } of deliveries) receipts.set(item.id, receipt);
     return receipts.size === 2;
   }, 'not both were handed out');
-  await expect.poll(() => evidenceTextIn(redis)).toContain('Mustermann');
+  await expect.poll(() => historyTextIn(redis)).toContain('Mustermann');
   await client.delete(id);
-  expect(await evidenceTextIn(redis)).not.toContain('Mustermann');
+  expect(await historyTextIn(redis)).not.toContain('Mustermann');
   const park = [id, other].map((one) => ({
     receipt: receipts.get(one),
     answer: one === id ? 'Mustermann' : 'of the other',
   }));
   await post('erased/settle', { park });
   await client.subscription('erased').drop(other);
-  await expect.poll(() => evidenceTextIn(redis)).toContain('of the other');
-  expect(await evidenceTextIn(redis)).not.toContain('Mustermann');
+  await expect.poll(() => historyTextIn(redis)).toContain('of the other');
+  expect(await historyTextIn(redis)).not.toContain('Mustermann');
   expect(await client.timeline(id)).toBeNull();
 });
 

@@ -8,14 +8,14 @@ import {
   sumOfCause,
 } from './attempt-tally.ts';
 import { readCause } from './failure-causes.ts';
-import type { EvidenceStore, Range, Series, SeriesReading } from './store.ts';
+import type { HistoryStore, Range, Series, SeriesReading } from './store.ts';
 
 export type Points = SeriesReading['points'];
 
 export const total = (counts: readonly number[]): number => counts.reduce((sum, count) => sum + count, 0);
 
 /** Reads each range once. Throws `ServiceFailure`. */
-export function readerOf(store: Pick<EvidenceStore, 'read'>, series: Series): (range: Range) => Promise<Points> {
+export function readerOf(store: Pick<HistoryStore, 'read'>, series: Series): (range: Range) => Promise<Points> {
   const readings: Partial<Record<Range, Promise<SeriesReading>>> = {};
   return async (range) => (await (readings[range] ??= store.read(series, range, Date.now()))).points;
 }

@@ -4,7 +4,7 @@ import type { SubscriptionConfig } from '../delivery/subscription-file.ts';
 import { figuresOf, type Points, readerOf, responseTimesOf, tallyOf, total } from './attempt-figures.ts';
 import { sumOfAttempts } from './attempt-tally.ts';
 import { seriesOf } from './attempts.ts';
-import type { EvidenceStore, Range } from './store.ts';
+import type { HistoryStore, Range } from './store.ts';
 
 const HIGH_FAILURE_RATE = 0.05;
 /** Fewer can be an accident. */
@@ -76,7 +76,7 @@ export async function troubleOf(
 }
 
 /** `troubleOf` for regular checks. It asks Redis once a minute, or again after a change of the subscription. Never rejects. */
-export function watchTrouble(store: Pick<EvidenceStore, 'read'>) {
+export function watchTrouble(store: Pick<HistoryStore, 'read'>) {
   const known = new WeakMap<SubscriptionConfig, { readonly atMs: number; readonly trouble: AttemptTrouble }>();
   return async (subscription: SubscriptionConfig, state: SubscriptionState): Promise<AttemptTrouble> => {
     const last = known.get(subscription);

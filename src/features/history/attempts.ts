@@ -1,4 +1,4 @@
-// Turns what workers report into evidence.
+// Turns what workers report into notes and counts for the history.
 import { formatItemId } from '../../model/log-id.ts';
 import { inSpace } from '../../model/space.ts';
 import type { EndedAttempt } from '../delivery/dispatcher.ts';

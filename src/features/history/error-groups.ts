@@ -4,7 +4,7 @@ import { comparePositions, type ItemPosition } from '../../model/log-id.ts';
 import type { Deliveries } from '../delivery/deliveries.ts';
 import { PARKED_BY_OPERATOR, type Trouble } from '../delivery/item-delivery.ts';
 import { groupIdOf } from './error-pattern.ts';
-import type { AttemptNote, EvidenceStore } from './store.ts';
+import type { AttemptNote, HistoryStore } from './store.ts';
 
 /** Of each state, over all partitions. */
 const MAX_EXAMINED = 10_000;
@@ -14,7 +14,7 @@ const UNKNOWN_ERROR = 'the error is no longer kept, or a worker put the item off
 
 type Deps = {
   readonly deliveries: Pick<Deliveries, 'newestIn'>;
-  readonly store: Pick<EvidenceStore, 'lastFailures'>;
+  readonly store: Pick<HistoryStore, 'lastFailures'>;
   readonly partitions: number;
 };
 

@@ -3,9 +3,9 @@ import type { ItemPosition } from '../../model/log-id.ts';
 import type { Trouble } from '../delivery/item-delivery.ts';
 import { failuresOf } from './error-groups.ts';
 import { statusIn } from './error-pattern.ts';
-import type { AttemptNote, EvidenceStore } from './store.ts';
+import type { AttemptNote, HistoryStore } from './store.ts';
 
-export const lastAttemptsIn = (store: Pick<EvidenceStore, 'lastFailures' | 'notesIn'>) => ({
+export const lastAttemptsIn = (store: Pick<HistoryStore, 'lastFailures' | 'notesIn'>) => ({
   /** As in the groups of errors. */
   async ofTroubled(subscription: string, troubles: readonly Trouble[]) {
     const failures = await failuresOf(store, subscription, troubles);

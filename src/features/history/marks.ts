@@ -1,6 +1,6 @@
 // When something last happened to a source or subscription. Notices need that to tell how a problem has ended.
 import type { Recorder } from './recorder.ts';
-import type { EvidenceStore, Series } from './store.ts';
+import type { HistoryStore, Series } from './store.ts';
 
 /**
  * `recovered`: a rejected webhook verified, and was accepted. `retried`: a person sent items again. `skipped`: a person
@@ -15,5 +15,5 @@ export const setMark = (recorder: Pick<Recorder, 'count'>, series: Series, mark:
   recorder.count(seriesFor(series, mark), [], true, atMs);
 
 /** In ms since 1970; null if it is not known to have happened. Throws `ServiceFailure`. */
-export const readMark = async (store: Pick<EvidenceStore, 'read'>, series: Series, mark: Mark) =>
+export const readMark = async (store: Pick<HistoryStore, 'read'>, series: Series, mark: Mark) =>
   (await store.read(seriesFor(series, mark), 'hour', Date.now())).lastEventMs;

@@ -1,13 +1,13 @@
 // Notes in the history of an item that a duplicate had another content.
 import type { SaveOutcome } from '../../model/save.ts';
 import type { NewItem } from '../../model/content.ts';
-import type { Evidence } from './recorder.ts';
+import type { HistoryAccess } from './recorder.ts';
 
 export function noteDifferences(
   result: SaveOutcome | Error,
   sent: NewItem,
-  { evidence }: { readonly evidence: Evidence },
+  { history }: { readonly history: HistoryAccess },
 ): void {
   if ('contentDiffers' in result && result.contentDiffers === true && !('contentExpired' in result.item))
-    evidence.recorder.repeated(result.item, sent);
+    history.recorder.repeated(result.item, sent);
 }

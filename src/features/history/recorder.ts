@@ -1,4 +1,4 @@
-// Collects evidence in memory, and writes it in batches. What exceeds a limit is dropped, so a flood costs bounded work.
+// Collects notes and counts in memory, and writes them in batches. What exceeds a limit is dropped, so a flood costs bounded work.
 import type { NewItem } from '../../model/content.ts';
 import type { Item } from '../../model/item.ts';
 import { type ItemPosition, parseItemId } from '../../model/log-id.ts';
@@ -8,7 +8,7 @@ import { differences } from './differences.ts';
 import {
   type Counts,
   DIFFERING,
-  type EvidenceStore,
+  type HistoryStore,
   type ItemNote,
   type Note,
   type Rejection,
@@ -37,7 +37,7 @@ const ONE_DIFFERING: Counts = [...Array<number>(DIFFERING).fill(0), 1];
 type Repeat = { readonly position: ItemPosition; readonly atMs: number; readonly saved: Item; readonly sent: NewItem };
 
 export class Recorder {
-  readonly #store: EvidenceStore;
+  readonly #store: HistoryStore;
   /** The time of day. */
   readonly #nowMs: () => number;
   readonly #notes: ItemNote[] = [];
@@ -56,7 +56,7 @@ export class Recorder {
   readonly #unwritten: UnwrittenTallies;
   #tallyTimer: NodeJS.Timeout | null = null;
 
-  constructor(store: EvidenceStore, nowMs: () => number) {
+  constructor(store: HistoryStore, nowMs: () => number) {
     this.#store = store;
     this.#nowMs = nowMs;
     this.#unwritten = new UnwrittenTallies(store);
@@ -186,4 +186,4 @@ function* notesOf(repeats: readonly Repeat[]): Steps<ItemNote[]> {
 }
 
 /** The history is written through the recorder, and read from the store. */
-export type Evidence = { readonly recorder: Recorder; readonly store: EvidenceStore };
+export type HistoryAccess = { readonly recorder: Recorder; readonly store: HistoryStore };

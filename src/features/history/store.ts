@@ -1,4 +1,4 @@
-// What is kept as evidence, and what a store must do with it. Times are in ms since 1970.
+// What the history consists of, and what a store must do with it. Times are in ms since 1970.
 import type { ItemPosition } from '../../model/log-id.ts';
 import { type AttemptTally, sumOfAttempts } from './attempt-tally.ts';
 
@@ -137,7 +137,7 @@ export type SeriesReading = {
 };
 
 /** Writes of notes never throw, and may be dropped. All else throws `ServiceFailure`. */
-export interface EvidenceStore {
+export interface HistoryStore {
   /** Notes of erased and expired items are dropped. */
   addNotes(notes: readonly ItemNote[]): Promise<void>;
   /** A note of this item was dropped before it came here. */

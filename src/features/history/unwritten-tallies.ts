@@ -1,5 +1,5 @@
 // Counts and rejections on their way to the store. They wait while it is away, because that is when webhooks are lost.
-import { type EvidenceStore, RANGES, sumOfTallies, type Tallies } from './store.ts';
+import { type HistoryStore, RANGES, sumOfTallies, type Tallies } from './store.ts';
 
 /** One for each minute. Beyond that, the oldest ones are joined: their counts stay, and their times become rough. */
 const MAX_WAITING = 60;
@@ -10,13 +10,13 @@ const MAX_IN_WRITE = 200;
 const minuteOf = ({ atMs }: Tallies): number => Math.floor(atMs / RANGES.hour.stepMs);
 
 export class UnwrittenTallies {
-  readonly #store: Pick<EvidenceStore, 'addTallies'>;
+  readonly #store: Pick<HistoryStore, 'addTallies'>;
   /** It may have been added already, so it is sent again unchanged. */
   #sent: Tallies | undefined;
   readonly #waiting: Tallies[] = [];
   #writing: Promise<void> | null = null;
 
-  constructor(store: Pick<EvidenceStore, 'addTallies'>) {
+  constructor(store: Pick<HistoryStore, 'addTallies'>) {
     this.#store = store;
   }
 

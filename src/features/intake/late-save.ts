@@ -10,13 +10,13 @@ import type { Metrics } from '../../lib/observability/metrics.ts';
 import { eventsToSave, formToSave, type LookupDeps } from '../old-digests/lookups.ts';
 import { saveEach } from './save-each.ts';
 import { noteDifferences } from '../history/note-differences.ts';
-import type { Evidence } from '../history/recorder.ts';
+import type { HistoryAccess } from '../history/recorder.ts';
 import { countStored } from './count-stored.ts';
 
 export type LateSaveDeps = LookupDeps & {
   readonly submit: Submit;
   readonly auditLog: AuditLog | null;
-  readonly evidence: Evidence;
+  readonly history: HistoryAccess;
   readonly metrics: Metrics;
   readonly nowMs: () => number;
   /** How many events of a list may be unconfirmed at once. */
@@ -48,7 +48,7 @@ export async function saveLater(
   countStored(stored, source, deps);
   // A test event can be held, too.
   const isOfSender = webhook.items[0]?.item.content.text.includes(TEST_TYPE) !== true;
-  if (isOfSender) deps.evidence.recorder.count({ kind: 'source', name: webhook.source }, [], true, webhook.receivedMs);
+  if (isOfSender) deps.history.recorder.count({ kind: 'source', name: webhook.source }, [], true, webhook.receivedMs);
   return stored;
 }
 

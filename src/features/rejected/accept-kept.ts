@@ -111,10 +111,10 @@ async function acceptOne(
   const stored = late.length === 0 ? [] : await saveLater(accepted, deps);
   // Of two requests that accept it at once, both find their token in the item.
   const isFirst = await deps.kept.store.remove(source, position);
-  setMark(deps.evidence.recorder, { kind: 'source', name: source }, 'recovered');
+  setMark(deps.history.recorder, { kind: 'source', name: source }, 'recovered');
   // It stays among the rejected ones of the last hour, which would look as if it were lost.
   if (isFirst && stored.length > 0 && Date.now() - receivedMs < HOUR_MS)
-    deps.evidence.recorder.count({ kind: 'source', name: source }, [0, 0, 0, 1]);
+    deps.history.recorder.count({ kind: 'source', name: source }, [0, 0, 0, 1]);
   if (stored.length === 0) return 'checks';
   if (stored.every((one) => one.kind === 'duplicate' && one.isErased === true)) return 'erased';
   return isFirst && stored.some(({ kind }) => kind !== 'duplicate') ? 'saved' : 'duplicate';

@@ -5,7 +5,7 @@ import type { ItemStore } from '../../model/ports.ts';
 import type { Scan } from './event-log.ts';
 import { scanAt } from './event-states.ts';
 
-/** See `EvidenceStore`. */
+/** See `HistoryStore`. */
 export type DifferingRepeats = {
   haveDifferingRepeat(positions: readonly ItemPosition[]): Promise<boolean[]>;
   withDifferingRepeat(partition: number): Promise<ItemPosition[]>;
@@ -16,7 +16,7 @@ export const NO_REPEATS: DifferingRepeats = {
   withDifferingRepeat: async () => [],
 };
 
-/** For each item. Evidence is best effort, so a list does not fail without it. */
+/** For each item. The history is best effort, so a list does not fail without it. */
 export const marksOf = (repeats: DifferingRepeats, items: readonly Item[]): Promise<boolean[]> =>
   repeats.haveDifferingRepeat(items.map(({ id }) => parseItemId(id) as ItemPosition)).catch(() => []);
 

@@ -10,7 +10,7 @@ import {
   rejectionProblems,
 } from '../status/client-problems.ts';
 import type { Problem } from '../status/report.ts';
-import type { Evidence } from '../history/recorder.ts';
+import type { HistoryAccess } from '../history/recorder.ts';
 import { MAX_CLOCK_DIFFERENCE_MS, QuietSince } from './quiet-since.ts';
 import { sumAt } from './source-health.ts';
 import {
@@ -22,11 +22,11 @@ import {
   seriesOfClient,
 } from './known-clients.ts';
 
-type Deps = { readonly evidence: Evidence; readonly clients: { readonly known: KnownClients } };
+type Deps = { readonly history: HistoryAccess; readonly clients: { readonly known: KnownClients } };
 
 /** Those that were rejected or have lost items. */
-async function troubledClients({ evidence, clients }: Deps): Promise<Client[]> {
-  const lists = await Promise.all([LATELY_REJECTED, LATELY_LOSING].map((list) => evidence.store.rejectionsOf(list)));
+async function troubledClients({ history, clients }: Deps): Promise<Client[]> {
+  const lists = await Promise.all([LATELY_REJECTED, LATELY_LOSING].map((list) => history.store.rejectionsOf(list)));
   const troubled = lists
     .flat()
     .filter(({ atMs }) => Date.now() - atMs <= REJECTED_FOR_MS)
@@ -53,7 +53,7 @@ export class ClientHealth {
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    this.#quiet = new QuietSince(deps.evidence);
+    this.#quiet = new QuietSince(deps.history);
   }
 
   async problems(): Promise<Problem[]> {
@@ -77,7 +77,7 @@ export class ClientHealth {
   }
 
   async read(client: Client) {
-    const { store } = this.#deps.evidence;
+    const { store } = this.#deps.history;
     const { name, expectEveryMs: everyMs } = client;
     const series = seriesOfClient(name);
     const nowMs = Date.now();

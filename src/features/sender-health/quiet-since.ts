@@ -1,6 +1,6 @@
 // Since when a source or client with `expectEvery` has sent nothing.
 import type { Series } from '../history/store.ts';
-import type { Evidence } from '../history/recorder.ts';
+import type { HistoryAccess } from '../history/recorder.ts';
 
 const RENEW_EVERY_MS = 86_400_000;
 export const MAX_CLOCK_DIFFERENCE_MS = 60_000;
@@ -9,12 +9,12 @@ const isPast = (ms: number): boolean => ms <= Date.now() + MAX_CLOCK_DIFFERENCE_
 const seenOf = (own: Series): Series => ({ ...own, name: `${own.name}:seen` });
 
 export class QuietSince {
-  readonly #evidence: Evidence;
+  readonly #history: HistoryAccess;
   /** By source or client. Monotonic. */
   readonly #renewedMs = new WeakMap<object, number>();
 
-  constructor(evidence: Evidence) {
-    this.#evidence = evidence;
+  constructor(history: HistoryAccess) {
+    this.#history = history;
   }
 
   /** A sender that has never had an event is quiet since it was first seen. A series of its own keeps that time. */
@@ -25,13 +25,13 @@ export class QuietSince {
     firstSeenMs: () => Promise<number> | number = Date.now,
   ): Promise<number> {
     if (lastEventMs !== null) return this.#keep(sender, own, lastEventMs, firstSeenMs);
-    const { lastEventMs: seenMs } = await this.#evidence.store.read(seenOf(own), 'hour', Date.now());
+    const { lastEventMs: seenMs } = await this.#history.store.read(seenOf(own), 'hour', Date.now());
     return this.#keep(sender, seenOf(own), seenMs, firstSeenMs);
   }
 
   /** The same for thousands of senders, with few reads. */
   async readAllMs<T extends object>(senders: readonly T[], seriesOf: (sender: T) => Series): Promise<Map<T, number>> {
-    const { store } = this.#evidence;
+    const { store } = this.#history;
     const times = await store.lastEvents(senders.map(seriesOf));
     const found = new Map<T, number>();
     for (const [i, sender] of senders.entries()) {
@@ -51,7 +51,7 @@ export class QuietSince {
     sinceMs: number | null,
     firstSeenMs: () => Promise<number> | number = Date.now,
   ): Promise<number> {
-    const { recorder } = this.#evidence;
+    const { recorder } = this.#history;
     if (sinceMs === null || !isPast(sinceMs)) {
       const seenMs = await firstSeenMs();
       recorder.count(series, [], true, seenMs);

@@ -9,7 +9,7 @@ import type { Problem } from '../status/report.ts';
 import { problemsOfSource, problemsOfUnknownNames, type SourceFacts } from '../status/source-problems.ts';
 import type { Metrics } from '../../lib/observability/metrics.ts';
 import { KeptStates, type KeptStatesDeps } from '../rejected/kept-states.ts';
-import type { Evidence } from '../history/recorder.ts';
+import type { HistoryAccess } from '../history/recorder.ts';
 import type { SourceRetention } from '../erasure/retention/ports.ts';
 import { MAX_CLOCK_DIFFERENCE_MS, QuietSince } from './quiet-since.ts';
 import { readRefusals } from './source-refusals.ts';
@@ -35,7 +35,7 @@ const isPast = (ms: number): boolean => ms < Date.now() + MAX_CLOCK_DIFFERENCE_M
 export const seriesOf = ({ space, name }: Source): Series => ({ kind: 'source', name: inSpace(space, name) });
 
 export type SourceHealthDeps = KeptStatesDeps & {
-  readonly evidence: Evidence;
+  readonly history: HistoryAccess;
   readonly metrics: Metrics;
   readonly retention: SourceRetention;
 };
@@ -48,14 +48,14 @@ export class SourceHealth {
   constructor(deps: SourceHealthDeps) {
     this.#deps = deps;
     this.#keptStates = new KeptStates(deps);
-    this.#quiet = new QuietSince(deps.evidence);
+    this.#quiet = new QuietSince(deps.history);
   }
 
   /** Throws `ServiceFailure`. */
   async problemsOf(sources: Iterable<Source>): Promise<Problem[]> {
     const known = [...sources];
     const [unknown, ...all] = await Promise.all([
-      this.#deps.evidence.store.rejectionsOf(UNKNOWN_LIST),
+      this.#deps.history.store.rejectionsOf(UNKNOWN_LIST),
       ...known.map((source) => this.read(source)),
     ]);
     const requests = unknown
@@ -66,7 +66,7 @@ export class SourceHealth {
 
   /** Throws `ServiceFailure`. */
   async read(source: Source) {
-    const { store } = this.#deps.evidence;
+    const { store } = this.#deps.history;
     const series = seriesOf(source);
     const nowMs = Date.now();
     const [{ points, lastEventMs: storedMs }, rejections, kept, day] = await Promise.all([
@@ -102,7 +102,7 @@ export class SourceHealth {
 
   /** When any instance last accepted a webhook, or else since when one is expected. Throws `ServiceFailure`. */
   async lastWebhookMs(source: Source): Promise<number | null> {
-    const { lastEventMs: storedMs } = await this.#deps.evidence.store.read(seriesOf(source), 'hour', Date.now());
+    const { lastEventMs: storedMs } = await this.#deps.history.store.read(seriesOf(source), 'hour', Date.now());
     const lastEventMs = storedMs !== null && isPast(storedMs) ? storedMs : null;
     return source.expectEveryMs === null ? lastEventMs : this.#quietSinceMs(source, lastEventMs);
   }

@@ -151,7 +151,7 @@ export function everyReplicaRule(
   };
 }
 
-export type Evidence = {
+export type Observations = {
   /** Null if the node is not a master. */
   readonly before: MasterRole | null;
   readonly after: MasterRole | null;
@@ -165,7 +165,7 @@ export type Evidence = {
 };
 
 /** The decision. test/unit/redis/confirm/acknowledgement.test.ts tests each line. */
-export function judge({ before, after, sent, now, peer, fence }: Evidence): UnconfirmedReason | null {
+export function judge({ before, after, sent, now, peer, fence }: Observations): UnconfirmedReason | null {
   if (before === null || after === null) return 'not_master';
   if (!now.masterPeers.has(peer)) return 'other_master';
   const required = replicasThatCount(fence, now.master, sent.required.union(now.required));
@@ -178,7 +178,7 @@ export function judge({ before, after, sent, now, peer, fence }: Evidence): Unco
 
 /** Null if the master has no open level, or has had two, between which it may have replaced its data. */
 function replicasThatCount(
-  fence: Evidence['fence'],
+  fence: Observations['fence'],
   master: string,
   promotable: Iterable<string>,
 ): Iterable<string> | null {

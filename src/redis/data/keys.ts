@@ -174,8 +174,8 @@ export const repeatsKey = (keyspace: Keyspace, partition: number): string =>
 export const expiredSourcesKey = (keyspace: Keyspace, partition: number): string =>
   `${subscriptionsKey(keyspace, partition)}expired.sources`;
 
-/** The beginning of the keys of evidence, see `evidence/notes.lua`. Their rights are those of subscriptions. */
-export const evidenceKeyStart = (keyspace: Keyspace, partition: number): string =>
+/** The beginning of the keys of the history, which they call `evidence`, see notes.lua. Their rights are those of subscriptions. */
+export const historyKeyStart = (keyspace: Keyspace, partition: number): string =>
   `${subscriptionsKey(keyspace, partition)}evidence.`;
 
 /**
@@ -192,9 +192,9 @@ export const setupKeys = (keyspace: Keyspace) => {
 export const ownItemsKey = (keyspace: Keyspace, partition: number): string =>
   `${subscriptionsKey(keyspace, partition)}own.items`;
 
-/** The keys of rejected webhooks that are kept, see `evidence/kept.lua`. All are in partition 0. */
+/** The keys of rejected webhooks that are kept, see kept.lua. All are in partition 0. */
 export const keptKeys = (keyspace: Keyspace) => {
-  const start = `${evidenceKeyStart(keyspace, 0)}kept.`;
+  const start = `${historyKeyStart(keyspace, 0)}kept.`;
   return { sources: `${start}sources`, indexStart: `${start}index.`, recordStart: `${start}webhook.` };
 };
 

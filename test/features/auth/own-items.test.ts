@@ -6,7 +6,7 @@ import { runKeyCommand } from '../../../src/operator/keys/key-command.ts';
 import { ALL_SCOPES } from '../../../src/features/auth/key-file.ts';
 import { assertContract } from '../../support/contract.ts';
 import { EventStream } from '../../support/event-stream.ts';
-import { evidenceService } from '../../support/evidence-service.ts';
+import { historyService } from '../../support/history-service.ts';
 
 type Operations = Record<string, Record<string, { readonly security?: unknown }>>;
 const { paths } = JSON.parse(readFileSync(new URL('../../../docs/openapi.json', import.meta.url), 'utf8')) as {
@@ -24,7 +24,7 @@ type Body = { id: string; item: { id: string }; items: { id: string }[]; events:
 
 async function partners() {
   const keys = new Map<string, string>();
-  const { url, service } = await evidenceService({
+  const { url, service } = await historyService({
     sources: { orders: { dedupKey: 'body:/order' }, reserved: { clients: ['acme'] } },
     subscriptions: { billing: { from: 'beginning' } },
     settings(folder) {
@@ -106,7 +106,7 @@ test('no route tells a partner anything of another one, and each shows it its ow
       [`GET /v1/items/${ownEvent}/timeline`, 'GET /v1/clients/acme/traffic'].map((route) => ask('admin', route)),
     );
     return /secret[^]*"saved":[1-9]/.test(seen.map(({ text }) => text).join());
-  }, 'the evidence was not written');
+  }, 'the history was not written');
   const times = others.map((id) => new Date(Number(id.split('-')[0])).toISOString());
   const leak = new RegExp(['secret', 'acme', 'billing', ...others, ...times].join('|'));
 

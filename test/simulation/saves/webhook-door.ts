@@ -25,7 +25,7 @@ export type DoorSurroundings = InstanceSurroundings & {
 
 type DoorOptions = { readonly isBucket: boolean; readonly deadlineMs: number };
 
-/** Metrics, logs and evidence: each field is the same again, and each call does nothing. */
+/** Metrics, logs and the history: each field is the same again, and each call does nothing. */
 const IGNORED: never = new Proxy(() => {}, { get: () => IGNORED, apply: () => IGNORED }) as never;
 
 export class WebhookDoor {
@@ -53,7 +53,7 @@ export class WebhookDoor {
       isTrustedProxy: () => true,
       sources: new Map(),
       auditLog: null,
-      ...Object.fromEntries(['evidence', 'logger', 'metrics', 'sourceWatch'].map((name) => [name, IGNORED])),
+      ...Object.fromEntries(['history', 'logger', 'metrics', 'sourceWatch'].map((name) => [name, IGNORED])),
     } as unknown as AppDeps;
     this.holding = openHolding({
       ...deps,

@@ -3,13 +3,13 @@ import { expect, test } from 'vitest';
 import type { Tallies } from '../../../src/features/history/store.ts';
 import { createMetrics } from '../../../src/lib/observability/metrics.ts';
 import { openRecorder } from '../../../src/app/open-recorder.ts';
-import { NO_EVIDENCE } from '../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../support/no-history.ts';
 import { sourcesIn } from '../../support/sources.ts';
 import { METRIC_LABELS } from '../../support/test-app.ts';
 
 test('invalid and failed webhooks count as rejected, in the space of their source, up to the shutdown', async () => {
   const written: Tallies['counts'][number][] = [];
-  const store = { ...NO_EVIDENCE, addTallies: async ({ counts }: Tallies) => void written.push(...counts) };
+  const store = { ...NO_HISTORY, addTallies: async ({ counts }: Tallies) => void written.push(...counts) };
   const metrics = createMetrics({ ...METRIC_LABELS, pendingSaves: () => 0 });
   const sources = sourcesIn(JSON.stringify({ sources: { shop: { verify: 'none', space: 'acme' } } }));
   const { close } = openRecorder(store, metrics, () => sources);

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import type { EvidenceStore } from '../../../src/features/history/store.ts';
+import type { HistoryStore } from '../../../src/features/history/store.ts';
 import { createLogger } from '../../../src/lib/observability/logger.ts';
 import { createMetrics } from '../../../src/lib/observability/metrics.ts';
 import type { Config } from '../../../src/app/config.ts';
@@ -11,11 +11,11 @@ import { atEnd } from '../../support/ending.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { readSeries } from '../../support/metrics-text.ts';
-import { NO_EVIDENCE } from '../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../support/no-history.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { METRIC_LABELS } from '../../support/test-app.ts';
 
-function open(subscriptions: object, deliveries: MemoryDeliveries, evidence = NO_EVIDENCE) {
+function open(subscriptions: object, deliveries: MemoryDeliveries, history = NO_HISTORY) {
   const SUBSCRIPTIONS_FILE = join(temporaryFolder('subscriptions'), 'subscriptions.json');
   const write = (next: object) => writeFileSync(SUBSCRIPTIONS_FILE, JSON.stringify({ subscriptions: next }));
   write(subscriptions);
@@ -25,7 +25,7 @@ function open(subscriptions: object, deliveries: MemoryDeliveries, evidence = NO
   const changed = vi.fn<() => void>();
   const opened = openSubscriptions(
     { SUBSCRIPTIONS_FILE } as Config,
-    { deliveries, evidence },
+    { deliveries, history },
     { metrics, logger, changed },
   );
   atEnd(() => opened.stop());
@@ -103,8 +103,8 @@ test('the attempts are read once a minute, and the counts do not depend on them'
   const deliveries = new MemoryDeliveries();
   await deliveries.create({ name: 'work', from: 'now' });
   vi.spyOn(deliveries, 'state').mockResolvedValue({ ...(await deliveries.state('work'))!, done: 90 });
-  const read = vi.fn<EvidenceStore['read']>(async () => ({ points: [{ atMs: 0, counts: [90, 10] }], lastEventMs: 0 }));
-  const { opened } = open({ work: {} }, deliveries, { ...NO_EVIDENCE, read });
+  const read = vi.fn<HistoryStore['read']>(async () => ({ points: [{ atMs: 0, counts: [90, 10] }], lastEventMs: 0 }));
+  const { opened } = open({ work: {} }, deliveries, { ...NO_HISTORY, read });
   await vi.advanceTimersByTimeAsync(55_000);
   expect(opened.counts()).toMatchObject([{ highFailureRate: { failed: 10, attempts: 100 } }]);
   expect(read).toHaveBeenCalledOnce();

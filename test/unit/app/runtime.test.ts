@@ -27,7 +27,7 @@ import { type Env, load, SENTINELS } from '../../support/load-config.ts';
 import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { readSeries } from '../../support/metrics-text.ts';
 import { identityOfContent, newItem } from '../../support/new-item.ts';
-import { NO_EVIDENCE } from '../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../support/no-history.ts';
 import { NO_KEPT } from '../../support/no-kept.ts';
 import { recordedReporting } from '../../support/reporting.ts';
 import { MemorySetupStore } from '../../support/setup-app.ts';
@@ -60,7 +60,7 @@ function memoryStore() {
     feed: { close() {} },
     deliveries: new MemoryDeliveries(),
     storedSetup: new MemorySetupStore(),
-    evidence: { ...NO_EVIDENCE, addTallies: vi.fn<() => Promise<void>>(async () => {}) },
+    history: { ...NO_HISTORY, addTallies: vi.fn<() => Promise<void>>(async () => {}) },
     kept: NO_KEPT,
     reports: aggregatorDeps('unused'),
     load: { roomWaits: () => 0, workedMs: async () => new Map() },
@@ -170,8 +170,8 @@ describe('at a shutdown', () => {
     await pass(DRAIN_MS - 1);
     await post('/v1/sources/shop', { id: 1 });
     await Promise.all([close(), pass(1)]);
-    expect(store.evidence.addTallies.mock.calls).toMatchObject([[{ counts: [{ series: { name: 'shop' } }] }]]);
-    expect(store.evidence.addTallies).toHaveBeenCalledBefore(store.close);
+    expect(store.history.addTallies.mock.calls).toMatchObject([[{ counts: [{ series: { name: 'shop' } }] }]]);
+    expect(store.history.addTallies).toHaveBeenCalledBefore(store.close);
   });
 
   test('no regular work is left', async () => {

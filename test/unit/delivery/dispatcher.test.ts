@@ -18,7 +18,7 @@ test('an instance whose first pull met a store that was down delivers once it is
   expect(await take()).toMatchObject([{ item }]);
 });
 
-/** Takes so many new items. `ended` are the attempts that the evidence gets. */
+/** Takes so many new items. `ended` are the attempts that the history gets. */
 async function afterTaking(count: number) {
   const deliveries = new MemoryDeliveries();
   const ended: EndedAttempt[] = [];

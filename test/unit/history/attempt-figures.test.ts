@@ -7,11 +7,11 @@ import { troubleOf } from '../../../src/features/history/attempt-trouble.ts';
 import { countAttempts } from '../../../src/features/history/attempts.ts';
 import { causeOf } from '../../../src/features/history/failure-causes.ts';
 import { Recorder } from '../../../src/features/history/recorder.ts';
-import type { EvidenceStore } from '../../../src/features/history/store.ts';
+import type { HistoryStore } from '../../../src/features/history/store.ts';
 import { reasonOf } from '../../../src/push/failure-reasons.ts';
 import { problemsOfSubscription } from '../../../src/features/status/problems.ts';
 import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
-import { NO_EVIDENCE } from '../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../support/no-history.ts';
 
 const push = { url: 'https://crm.example/hooks', secretFile: 'crm.secret', timeoutSeconds: 15 };
 const configs = readSubscriptions(JSON.stringify({ subscriptions: { crm: { push }, pulled: {} } }));
@@ -30,8 +30,8 @@ const times = (count: number, ...attempts: Attempt[]): Attempt[] =>
 
 /** What is written for these attempts, which are reported one by one. The item of attempt `n` has the id `n-0-0`. */
 async function stepOf(attempts: readonly Attempt[], name = 'crm'): Promise<Points[number]> {
-  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
   attempts.forEach(({ error = null, result, ...details }, n) => {
     const attempt = { position: { ms: n, seq: 0, partition: 0 }, receipt: 'receipt', attemptNumber: 1, error, details };
     countAttempts(recorder, configs.get(name)!, [

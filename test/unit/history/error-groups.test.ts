@@ -4,7 +4,7 @@ import { errorGroups, failuresOf } from '../../../src/features/history/error-gro
 import type { AttemptNote } from '../../../src/features/history/store.ts';
 import type { Deliveries } from '../../../src/features/delivery/deliveries.ts';
 import { PARKED_BY_OPERATOR, type Trouble } from '../../../src/features/delivery/item-delivery.ts';
-import { NO_EVIDENCE } from '../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../support/no-history.ts';
 
 const troubleAt = (ms: number): Trouble => ({
   position: { ms, seq: 0, partition: 0 },
@@ -21,7 +21,7 @@ test.each([
     const parked = Array.from({ length: count }, (_, n) => troubleAt(count - n));
     const newestIn: Deliveries['newestIn'] = async (_name, state, partition, _before, limit) =>
       state === 'parked' && partition === 0 ? parked.slice(0, limit) : [];
-    const found = await errorGroups({ deliveries: { newestIn }, store: NO_EVIDENCE, partitions: 100 }, 'billing');
+    const found = await errorGroups({ deliveries: { newestIn }, store: NO_HISTORY, partitions: 100 }, 'billing');
     expect(found).toMatchObject({ groups: [{ members: { length: 100 } }], isComplete });
   },
 );
@@ -51,7 +51,7 @@ test('the largest group comes first, with its latest failure and its newest item
     failure: { atMs: n === 2 ? 9_000 : 5_000, reason },
   }));
   const newestIn: Deliveries['newestIn'] = async (_name, state) => (state === 'parked' ? parked : []);
-  const { groups } = await errorGroups({ deliveries: { newestIn }, store: NO_EVIDENCE, partitions: 1 }, 'billing');
+  const { groups } = await errorGroups({ deliveries: { newestIn }, store: NO_HISTORY, partitions: 1 }, 'billing');
   expect(groups).toMatchObject([{ latest: { error: 'frequent', atMs: 9_000 } }, { latest: { error: 'rare' } }]);
   expect(groups[0]?.members.map(({ position }) => position.ms)).toEqual([3, 2, 1]);
 });
@@ -71,6 +71,6 @@ test('each of many items is in the group of its own error', async () => {
     failure: { atMs: 5_000, reason: n === 249 ? 'rare' : 'frequent' },
   }));
   const newestIn: Deliveries['newestIn'] = async (_name, state) => (state === 'parked' ? parked : []);
-  const { groups } = await errorGroups({ deliveries: { newestIn }, store: NO_EVIDENCE, partitions: 1 }, 'billing');
+  const { groups } = await errorGroups({ deliveries: { newestIn }, store: NO_HISTORY, partitions: 1 }, 'billing');
   expect(groups).toMatchObject([{ members: { length: 249 } }, { members: [{ position: { ms: 249 } }] }]);
 });

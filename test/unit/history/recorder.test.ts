@@ -3,10 +3,10 @@ import { beforeEach, expect, test, vi } from 'vitest';
 import { countAttempts, noteAttempts } from '../../../src/features/history/attempts.ts';
 import { Recorder } from '../../../src/features/history/recorder.ts';
 import { countSourceTraffic } from '../../../src/features/history/source-traffic.ts';
-import type { AttemptNote, EvidenceStore, ItemNote, Rejection, Tallies } from '../../../src/features/history/store.ts';
+import type { AttemptNote, HistoryStore, ItemNote, Rejection, Tallies } from '../../../src/features/history/store.ts';
 import { itemAt } from '../../../src/model/item.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
-import { NO_EVIDENCE } from '../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../support/no-history.ts';
 
 beforeEach(() => useFakeTime());
 const POSITION = { ms: 1, seq: 0, partition: 0 };
@@ -14,9 +14,9 @@ const contentOf = (text: string) => ({ content: { kind: 'json', text } as const,
 
 test('while writes hang, notes are dropped, successes first', () => {
   const sent: ItemNote[] = [];
-  const markLost = vi.fn<EvidenceStore['markLost']>();
+  const markLost = vi.fn<HistoryStore['markLost']>();
   const addNotes = (notes: readonly ItemNote[]): Promise<void> => new Promise(() => sent.push(...notes));
-  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes, markLost }, Date.now);
+  const recorder = new Recorder({ ...NO_HISTORY, addNotes, markLost }, Date.now);
   for (const result of ['delivered', 'failed']) {
     for (let n = 0; n < 20_000; n++) recorder.note(POSITION, { kind: 'attempt', result } as AttemptNote);
     void recorder.writeNotes();
@@ -26,17 +26,17 @@ test('while writes hang, notes are dropped, successes first', () => {
 });
 
 test('of a flood of differing repeats, few are compared', async () => {
-  const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);
+  const addNotes = vi.fn<HistoryStore['addNotes']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addNotes }, Date.now);
   for (let n = 0; n < 1_000; n++) recorder.repeated(itemAt(POSITION, contentOf('[]'), 'shop'), contentOf(`[${n}]`));
   await recorder.flush();
   expect(addNotes.mock.calls.flat(2)).toHaveLength(50);
 });
 
 test('of a flood of rejected webhooks, one is described and all are counted', async () => {
-  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
+  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
   const describe = vi.fn<() => Rejection>(() => ({ detail: 'wrong' }) as Rejection);
-  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
   for (let n = 0; n < 1_000; n++) recorder.rejected('shop', 'signature-wrong', describe);
   await recorder.flush();
   expect(describe).toHaveBeenCalledOnce();
@@ -44,8 +44,8 @@ test('of a flood of rejected webhooks, one is described and all are counted', as
 });
 
 test('notes that are written make room for more', async () => {
-  const markLost = vi.fn<EvidenceStore['markLost']>();
-  const recorder = new Recorder({ ...NO_EVIDENCE, markLost }, Date.now);
+  const markLost = vi.fn<HistoryStore['markLost']>();
+  const recorder = new Recorder({ ...NO_HISTORY, markLost }, Date.now);
   for (let round = 0; round < 3; round++) {
     for (let n = 0; n < 6_000; n++) recorder.note(POSITION, { kind: 'attempt', result: 'failed' } as AttemptNote);
     await recorder.flush();
@@ -54,8 +54,8 @@ test('notes that are written make room for more', async () => {
 });
 
 test('of large repeats, one is compared in a second', async () => {
-  const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);
+  const addNotes = vi.fn<HistoryStore['addNotes']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addNotes }, Date.now);
   const saved = itemAt(POSITION, contentOf(`"${'x'.repeat(1_048_576)}"`), 'shop');
   for (let n = 0; n < 3; n++) recorder.repeated(saved, contentOf(`[${n}]`));
   await recorder.flush();
@@ -63,8 +63,8 @@ test('of large repeats, one is compared in a second', async () => {
 });
 
 test('attempts add up for their subscription in its space', async () => {
-  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
   const attempt = { position: POSITION, receipt: 'receipt', attemptNumber: 1, error: null, details: undefined };
   const billing = { name: 'billing', space: 'acme' };
   countAttempts(recorder, billing, [{ ...attempt, result: 'parked' }]);
@@ -94,16 +94,16 @@ test('each webhook of a source counts once, also at the end, and only one that i
 });
 
 test('a webhook that is saved late does not set the time of the last event back', async () => {
-  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
   for (const eventMs of [9, 7]) recorder.count({ kind: 'source', name: 'shop' }, [1], true, eventMs);
   await recorder.flush();
   expect(addTallies.mock.calls).toMatchObject([[{ counts: [{ counts: [2], eventMs: 9 }] }]]);
 });
 
 test('counts and rejections are written by themselves, and only once', async () => {
-  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
   for (let round = 0; round < 2; round++) {
     recorder.rejected('shop', 'signature-wrong', () => ({ detail: 'wrong' }) as Rejection);
     recorder.count({ kind: 'source', name: 'shop' }, [0, 0, 1]);
@@ -114,8 +114,8 @@ test('counts and rejections are written by themselves, and only once', async () 
 });
 
 test('a failure is written at once, also behind a success, and a success a little later', async () => {
-  const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);
+  const addNotes = vi.fn<HistoryStore['addNotes']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addNotes }, Date.now);
   const writtenAfter = async (ms: number, ...results: string[]): Promise<number> => {
     for (const result of results) recorder.note(POSITION, { kind: 'attempt', result } as AttemptNote);
     await vi.advanceTimersByTimeAsync(ms);
@@ -126,8 +126,8 @@ test('a failure is written at once, also behind a success, and a success a littl
 });
 
 test('failures that follow each other closely are written together', async () => {
-  const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);
+  const addNotes = vi.fn<HistoryStore['addNotes']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addNotes }, Date.now);
   for (let n = 0; n < 10; n++) {
     recorder.note(POSITION, { kind: 'attempt', result: 'failed' } as AttemptNote);
     await vi.advanceTimersByTimeAsync(2);
@@ -137,8 +137,8 @@ test('failures that follow each other closely are written together', async () =>
 });
 
 test('a second after a flood, repeats are compared again, and each is written once', async () => {
-  const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);
+  const addNotes = vi.fn<HistoryStore['addNotes']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addNotes }, Date.now);
   for (const count of [60, 1]) {
     for (let n = 0; n < count; n++) recorder.repeated(itemAt(POSITION, contentOf('[]'), 'shop'), contentOf(`[${n}]`));
     await vi.advanceTimersByTimeAsync(1_001);
@@ -147,8 +147,8 @@ test('a second after a flood, repeats are compared again, and each is written on
 });
 
 test('tallies of different kinds, sources and reasons stay apart, and one event among them is enough', async () => {
-  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
   for (const isEvent of [false, true, false]) recorder.count({ kind: 'source', name: 'shop' }, [1, 0, 0], isEvent);
   recorder.count({ kind: 'subscription', name: 'shop' }, [0, 1]);
   const rejections = [
@@ -166,8 +166,8 @@ test('tallies of different kinds, sources and reasons stay apart, and one event 
 });
 
 test('less is kept of the answer to a success than to a failure, and no half of a character', async () => {
-  const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);
+  const addNotes = vi.fn<HistoryStore['addNotes']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addNotes }, Date.now);
   const attempt = { position: POSITION, receipt: 'receipt', attemptNumber: 1, error: null };
   noteAttempts(recorder, { name: 'billing' }, [
     { ...attempt, result: 'delivered', details: { answer: '😀'.repeat(500) } },
@@ -191,8 +191,8 @@ test('a source whose totals begin again takes nothing away from its counts', asy
 });
 
 test('a second of repeats has one limit, also if they come one after another', async () => {
-  const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);
+  const addNotes = vi.fn<HistoryStore['addNotes']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addNotes }, Date.now);
   await vi.advanceTimersByTimeAsync(1);
   for (let n = 0; n < 90; n++) {
     recorder.repeated(itemAt(POSITION, contentOf('[]'), 'shop'), contentOf(`[${n}]`));
@@ -205,15 +205,15 @@ test.each<[string, (recorder: Recorder) => void]>([
   ['a count', (recorder) => recorder.count({ kind: 'subscription', name: 'billing' }, [1, 0])],
   ['a rejection', (recorder) => recorder.rejected('shop', 'too-large', () => ({}) as Rejection)],
 ])('%s alone is written after a second', async (_name, record) => {
-  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
-  record(new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now));
+  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
+  record(new Recorder({ ...NO_HISTORY, addTallies }, Date.now));
   await vi.advanceTimersByTimeAsync(1_000);
   expect(addTallies).toHaveBeenCalledOnce();
 });
 
 test.each(['addNotes', 'addTallies'])('a flush waits for %s, and leaves no timer', async (write) => {
   const store = Promise.withResolvers<void>();
-  const recorder = new Recorder({ ...NO_EVIDENCE, [write]: () => store.promise }, Date.now);
+  const recorder = new Recorder({ ...NO_HISTORY, [write]: () => store.promise }, Date.now);
   for (const result of ['delivered', 'failed']) recorder.note(POSITION, { kind: 'attempt', result } as AttemptNote);
   recorder.count({ kind: 'subscription', name: 'billing' }, [1, 1]);
   const flushed = vi.fn<() => void>();
@@ -227,7 +227,7 @@ test.each(['addNotes', 'addTallies'])('a flush waits for %s, and leaves no timer
 
 test('a flush with nothing to write leaves the store alone', async () => {
   const write = vi.fn<() => Promise<void>>(async () => {});
-  await new Recorder({ ...NO_EVIDENCE, addNotes: write, addTallies: write }, Date.now).flush();
+  await new Recorder({ ...NO_HISTORY, addNotes: write, addTallies: write }, Date.now).flush();
   expect(write).not.toHaveBeenCalled();
 });
 
@@ -240,8 +240,8 @@ test('the totals of sources are not read after the end', async () => {
 });
 
 test('each differing repeat of a webhook counts for its source, also in a flood, and that of a client does not', async () => {
-  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
   const original = { method: 'POST', query: '', headers: {} };
   for (let n = 0; n < 99; n++)
     recorder.repeated(itemAt(POSITION, contentOf('[]'), 'acme/shop'), { ...contentOf(`[${n}]`), original });
@@ -253,8 +253,8 @@ test('each differing repeat of a webhook counts for its source, also in a flood,
 });
 
 test('of 3,000 successes a second, none is dropped', async () => {
-  const addNotes = vi.fn<EvidenceStore['addNotes']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addNotes }, Date.now);
+  const addNotes = vi.fn<HistoryStore['addNotes']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addNotes }, Date.now);
   for (let step = 0; step < 30; step++) {
     for (let n = 0; n < 300; n++) recorder.note(POSITION, { kind: 'attempt', result: 'delivered' } as AttemptNote);
     await vi.advanceTimersByTimeAsync(100);
@@ -265,9 +265,9 @@ test('of 3,000 successes a second, none is dropped', async () => {
 
 test('the counts of many clients are written in parts, and each once although a write fails', async () => {
   const written: Tallies[] = [];
-  const addTallies = vi.fn<EvidenceStore['addTallies']>(async (tallies) => void written.push(tallies));
+  const addTallies = vi.fn<HistoryStore['addTallies']>(async (tallies) => void written.push(tallies));
   addTallies.mockRejectedValueOnce(new Error('away'));
-  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
   const names = Array.from({ length: 450 }, (_, n) => `client-${n}`);
   for (const name of names) {
     recorder.count({ kind: 'source', name }, [1]);

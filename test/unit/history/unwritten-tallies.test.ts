@@ -3,7 +3,7 @@ import { beforeEach, expect, test, vi } from 'vitest';
 import { Recorder } from '../../../src/features/history/recorder.ts';
 import type { Rejection, Tallies } from '../../../src/features/history/store.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
-import { NO_EVIDENCE } from '../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../support/no-history.ts';
 
 beforeEach(() => useFakeTime());
 
@@ -16,7 +16,7 @@ async function writtenAfterOutage(minutes: number): Promise<Tallies[]> {
     if (!isAway || added.size === 0) added.add(tallies);
     if (isAway) throw new Error('Command timed out');
   };
-  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, () => nowMs);
+  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, () => nowMs);
   for (; nowMs < minutes * 60_000; nowMs += 10_000) {
     recorder.count({ kind: 'source', name: 'code' }, [0, 0, 1]);
     recorder.rejected('code', 'store-unavailable', () => ({}) as Rejection);

@@ -59,7 +59,7 @@ test('a cursor of the old site returns to where the rebuild found the end of the
   const site = openSite({ SITE: 'b' } as Config, { store, files: holding, ...around } as never)!;
   onTestFinished(() => site.close());
   await pass(15_000);
-  expect([0, 1].map(site.history.sharedWith(''))).toEqual(['20-0', '11-0']);
+  expect([0, 1].map(site.takeovers.sharedWith(''))).toEqual(['20-0', '11-0']);
 });
 
 test('one process of the active site lists the claims every four seconds, and all others once a minute', async () => {

@@ -15,7 +15,7 @@
 --   1 id      the entry to erase
 --   2 digest  20 bytes, binary: of its content as the caller read it, or what find-expired.lua found; empty without either
 --   3 erased  set     ids that the archiver removes from its files. No KEY, because users.acl does not let a script name it
---   4 evidence        the beginning of the keys of notes, see evidence/notes.lua
+--   4 history         the beginning of the keys of notes, see notes.lua
 --   5 note    string  with TTL: keeps a copy of this webhook that is saved late from bringing it back, see save-items.lua.
 --                     Empty if the item is no webhook
 --   6 noteText        the time of the erasure, the id, and the token and source of the item where they are known
@@ -31,7 +31,7 @@
 --   'disagree'  the log has the item, but the index has another one or none for this digest; nothing was erased
 
 local items, index, counts, lock = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
-local id, digest, erased, evidence = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
+local id, digest, erased, history = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 local note, noteText, noteTtlMs, newRecords, digests, due = ARGV[5], ARGV[6], ARGV[7], ARGV[8], ARGV[9], ARGV[10]
 
 -- See archiver-store/common.lua for these fields.
@@ -54,11 +54,11 @@ end
 
 -- Notes can quote the content.
 local function eraseNotes()
-  local state = evidence .. 'state'
+  local state = history .. 'state'
   local pools, erasedMs = unpack(redis.call('HMGET', state, 'pools', 'erasedMs'))
   if not pools then return markIfAhead() end
   for pool, generations in pairs(cjson.decode(pools)) do
-    for _, generation in ipairs(generations) do redis.call('HDEL', evidence .. pool .. '.' .. generation.slot, id) end
+    for _, generation in ipairs(generations) do redis.call('HDEL', history .. pool .. '.' .. generation.slot, id) end
   end
   if tonumber(id:match('%d+')) > tonumber(erasedMs) then redis.call('HSET', state, 'erasedMs', id:match('%d+')) end
   redis.call('HINCRBY', state, 'deleted', 1)

@@ -15,7 +15,7 @@ import { checkBuckets } from '../../../redis/data/kept-counts.ts';
 import {
   archiveKeys,
   countsKey,
-  evidenceKeyStart,
+  historyKeyStart,
   indexKey,
   itemsKey,
   newRecordsKey,
@@ -121,7 +121,7 @@ export class RedisItemErasure {
       isForeign ? NO_ID : idOf(position),
       erasable?.identity.digest ?? '',
       archiveKeys(keyspace, partition).erased,
-      evidenceKeyStart(keyspace, partition),
+      historyKeyStart(keyspace, partition),
       erasable?.webhook && due === undefined ? erasedKeyStart(keyspace, partition) + erasable.identity.hex : '',
       `${Date.now()} ${idOf(position)} ${erasable?.webhook?.token} ${erasable?.webhook?.source}`,
       String(NOTE_TTL_MS),

@@ -1,4 +1,4 @@
-// How much memory evidence may use now. Items come first.
+// How much memory the history may use now. Items come first.
 import { parseInfo } from '../../../redis/connection/node-info.ts';
 import type { Shard, Shards } from '../../../redis/data/shards.ts';
 
@@ -13,7 +13,7 @@ const WITHOUT_LIMIT_BYTES = 32 * MIB;
 const STOP_WRITING_ABOVE = 0.8;
 const DELETE_ABOVE = 0.9;
 const ASK_EVERY_MS = 2_000;
-/** For rejected webhooks that are kept, beside the other evidence. */
+/** For rejected webhooks that are kept, beside the history. */
 const KEPT_SHARE = 0.05;
 const MAX_KEPT_BYTES = 64 * MIB;
 /** With fewer sources, reserves stay free for those that are added later. */

@@ -16,7 +16,7 @@
 --   3 items   stream  the log of the partition
 --
 -- ARGV:
---   1 start  of the keys of evidence. No KEYS, because instances have the rights of subscriptions only within scripts
+--   1 start  of the keys of the history. No KEYS, because instances have the rights of subscriptions only within scripts
 --   2 json   the call, see `Calls` in notes.ts. Further arguments are the ids and notes of its pools, in turns
 --
 -- Returns the reply of the call.

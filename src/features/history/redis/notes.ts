@@ -4,7 +4,7 @@ import { type AttemptNote, type ItemNote, type KeptNotes, MAX_AGE_MS, type Note 
 import { idOf, type ItemPosition, positionOf } from '../../../model/log-id.ts';
 import type { ItemStore } from '../../../model/ports.ts';
 import { withIds } from '../../../redis/data/ids-in-lua.ts';
-import { countsKey, evidenceKeyStart, itemsKey, partitionLockKey } from '../../../redis/data/keys.ts';
+import { countsKey, historyKeyStart, itemsKey, partitionLockKey } from '../../../redis/data/keys.ts';
 import { allPartitions, type Shards } from '../../../redis/data/shards.ts';
 import type { Budget } from './budget.ts';
 import { BEGINNING_OF_REPEATS, beginningOfAttempts, lineOf, notesIn } from './note-lines.ts';
@@ -163,7 +163,7 @@ export class RedisNotes {
     const { keyspace } = this.#deps.shards;
     const keys = [countsKey, partitionLockKey, itemsKey].map((key) => key(keyspace, partition));
     const call = JSON.stringify({ kind, maxAgeMs: MAX_AGE_MS, ...args });
-    const reply = await this.#script.run(partition, keys, [evidenceKeyStart(keyspace, partition), call, ...rest]);
+    const reply = await this.#script.run(partition, keys, [historyKeyStart(keyspace, partition), call, ...rest]);
     return reply as Calls[K]['reply'];
   }
 }

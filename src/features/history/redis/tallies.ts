@@ -11,7 +11,7 @@ import {
   type SeriesReading,
   type Tallies,
 } from '../store.ts';
-import { evidenceKeyStart, type Keyspace, partitionLockKey } from '../../../redis/data/keys.ts';
+import { historyKeyStart, type Keyspace, partitionLockKey } from '../../../redis/data/keys.ts';
 import type { Shards } from '../../../redis/data/shards.ts';
 import { PartitionScript } from '../../../redis/data/script.ts';
 
@@ -46,7 +46,7 @@ type Calls = {
 };
 
 const ringKey = (keyspace: Keyspace, { kind, name }: Series, range: string): string =>
-  `${evidenceKeyStart(keyspace, 0)}${range}.${kind}.${name}`;
+  `${historyKeyStart(keyspace, 0)}${range}.${kind}.${name}`;
 
 /** The `lastEventMs` of a series, for a process that may not run the script. */
 export async function readLastEventMs(shards: Shards, series: Series): Promise<number | null> {
@@ -133,7 +133,7 @@ export class RedisTallies {
   }
 
   get #start(): string {
-    return evidenceKeyStart(this.#shards.keyspace, 0);
+    return historyKeyStart(this.#shards.keyspace, 0);
   }
 
   #rejectionsKey(source: string): string {

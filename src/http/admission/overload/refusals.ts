@@ -5,7 +5,7 @@ import { ServiceFailure } from '../../../model/errors.ts';
 import { inSpace } from '../../../model/space.ts';
 import type { Source } from '../../../features/sources/source.ts';
 import type { Metrics } from '../../../lib/observability/metrics.ts';
-import type { Evidence } from '../../../features/history/recorder.ts';
+import type { HistoryAccess } from '../../../features/history/recorder.ts';
 import { toProblem } from '../../server/response/error-handler.ts';
 import { type Problem, problemBody, PROBLEMS } from '../../server/response/problems.ts';
 
@@ -13,16 +13,16 @@ import { type Problem, problemBody, PROBLEMS } from '../../server/response/probl
 export const TOO_MANY = new ServiceFailure('overloaded', 'too many requests of this sender are waiting');
 export const OVERLOADED = toProblem(TOO_MANY);
 
-export type RefusalDeps = { readonly metrics: Metrics; readonly evidence: Evidence };
+export type RefusalDeps = { readonly metrics: Metrics; readonly history: HistoryAccess };
 
 export function countRefusal(
   reason: RefusalReason,
   { space, name }: Source,
-  { metrics, evidence }: RefusalDeps,
+  { metrics, history }: RefusalDeps,
   count = 1,
 ): void {
   metrics.sourceRefusals.inc({ source: name, reason }, count);
-  evidence.recorder.count({ kind: 'source', name: inSpace(space, name) }, countsOfRefusal(reason, count));
+  history.recorder.count({ kind: 'source', name: inSpace(space, name) }, countsOfRefusal(reason, count));
 }
 
 /** Responds past Fastify's hooks, and without a log line, which together cost three times as much. nginx logs the request. */

@@ -14,7 +14,7 @@ import {
   describeRequest,
 } from '../../../features/rejected/describe-request.ts';
 import { type Reason, reasonFor } from '../../../features/rejected/signature-reasons.ts';
-import type { Evidence } from '../../../features/history/recorder.ts';
+import type { HistoryAccess } from '../../../features/history/recorder.ts';
 import type { SourceWatch } from '../../../features/sources/source-watch.ts';
 import { sentProblem, toProblem } from '../../server/response/error-handler.ts';
 import { PROBLEMS } from '../../server/response/problems.ts';
@@ -31,7 +31,7 @@ const LACKS = {
   locked: { reason: 'secrets-locked', detail: () => `the secret of the source cannot be decrypted. ${LOST_KEY}` },
 };
 
-export type RejectionDeps = { readonly evidence: Evidence; readonly sourceWatch: SourceWatch };
+export type RejectionDeps = { readonly history: HistoryAccess; readonly sourceWatch: SourceWatch };
 
 /** Call it before the problem is thrown. */
 export function noteRefusal(
@@ -59,7 +59,7 @@ export function noteAddress(request: Described): void {
 }
 
 export function recordRejection(error: Error, source: Source, request: Described, deps: RejectionDeps): void {
-  const { evidence, sourceWatch } = deps;
+  const { history, sourceWatch } = deps;
   const problem = toProblem(error);
   const { code, message } = problem;
   const { reason, detail } = refusals.get(request) ?? {
@@ -68,7 +68,7 @@ export function recordRejection(error: Error, source: Source, request: Described
   };
   if (reason === 'signature-wrong' || reason === 'signature-format') sourceWatch.signatureWasWrong(source.name, reason);
   const acceptedBeforeMs = sourceWatch.acceptedMs(source.name);
-  evidence.recorder.rejected(inSpace(source.space, source.name), reason, () => ({
+  history.recorder.rejected(inSpace(source.space, source.name), reason, () => ({
     detail: cut(detail(source), MAX_DETAIL_LENGTH),
     status: PROBLEMS[sentProblem(retriedProblem(problem, source), request).code].status,
     ...describeRequest(request, source),

@@ -5,17 +5,17 @@ import { inSpace, nameIn, spaceOf } from '../../../model/space.ts';
 import { isOperator, spaceIn } from '../../admission/access/authentication.ts';
 import { onlyClientOf } from '../../admission/access/own-items.ts';
 import type * as schemas from '../contract/traffic-schemas.ts';
-import { ratesOf, READ_OWN_EVIDENCE, sendFresh, timeOf, trafficQuery, withTime } from '../common/responses.ts';
+import { ratesOf, READ_OWN_HISTORY, sendFresh, timeOf, trafficQuery, withTime } from '../common/responses.ts';
 import { sumAt } from '../../../features/sender-health/source-health.ts';
 import { MAX_LISTED_CLIENTS } from '../../server/limits.ts';
 import { parseQuery } from '../../server/request/validation.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { ClientHealth, watchedClients } from '../../../features/sender-health/client-health.ts';
 import { type Client, postCounts, seriesOfClient } from '../../../features/sender-health/known-clients.ts';
-import type { Evidence } from '../../../features/history/recorder.ts';
+import type { HistoryAccess } from '../../../features/history/recorder.ts';
 import type { ClientRecords } from '../../admission/rejections/client-records.ts';
 
-export type ClientRouteDeps = { readonly evidence: Evidence; readonly clients: ClientRecords };
+export type ClientRouteDeps = { readonly history: HistoryAccess; readonly clients: ClientRecords };
 
 const knowsAllOf = (request: FastifyRequest, { name }: Client): boolean =>
   isOperator(request) || request.caller?.client === name;
@@ -24,10 +24,10 @@ const isInView = (request: FastifyRequest, { name }: Client): boolean =>
   spaceOf(name) === spaceIn(request) && name === (onlyClientOf(request) ?? name);
 
 /** Other clients of its space know a name only from its items. */
-async function isVisible(request: FastifyRequest, client: Client, { evidence }: ClientRouteDeps): Promise<boolean> {
+async function isVisible(request: FastifyRequest, client: Client, { history }: ClientRouteDeps): Promise<boolean> {
   if (!isInView(request, client)) return false;
   if (knowsAllOf(request, client)) return true;
-  return sumAt(0, (await evidence.store.read(seriesOfClient(client.name), 'week', Date.now())).points) > 0;
+  return sumAt(0, (await history.store.read(seriesOfClient(client.name), 'week', Date.now())).points) > 0;
 }
 
 /** Ordered by name. If there are too many, those that can have a problem are among them. */
@@ -40,7 +40,7 @@ export async function visibleClients(request: FastifyRequest, deps: ClientRouteD
 }
 
 export function clientRoutes(app: FastifyInstance, deps: ClientRouteDeps): void {
-  const { store } = deps.evidence;
+  const { store } = deps.history;
   const health = new ClientHealth(deps);
   async function named(request: FastifyRequest): Promise<Client> {
     const client = deps.clients.known.get(inSpace(spaceIn(request), (request.params as { client: string }).client));
@@ -48,13 +48,13 @@ export function clientRoutes(app: FastifyInstance, deps: ClientRouteDeps): void 
     throw new ProblemError('not-found', 'there is no client with this name');
   }
 
-  app.get('/v1/clients', READ_OWN_EVIDENCE, async (request, reply) => {
+  app.get('/v1/clients', READ_OWN_HISTORY, async (request, reply) => {
     const { clients, isComplete } = await visibleClients(request, deps);
     const states = await Promise.all(clients.map((client) => stateOf(health, client, request)));
     return sendFresh<typeof schemas.clientList>(reply, { clients: states, isComplete });
   });
 
-  app.get('/v1/clients/:client/rejections', READ_OWN_EVIDENCE, async (request, reply) => {
+  app.get('/v1/clients/:client/rejections', READ_OWN_HISTORY, async (request, reply) => {
     const client = await named(request);
     const rejections = await store.rejectionsOf(seriesOfClient(client.name).name);
     return sendFresh<typeof schemas.rejectionList>(reply, {
@@ -62,7 +62,7 @@ export function clientRoutes(app: FastifyInstance, deps: ClientRouteDeps): void 
     });
   });
 
-  app.get('/v1/clients/:client/traffic', READ_OWN_EVIDENCE, async (request, reply) => {
+  app.get('/v1/clients/:client/traffic', READ_OWN_HISTORY, async (request, reply) => {
     const { range } = parseQuery(trafficQuery, request.query);
     const { points } = await store.read(seriesOfClient((await named(request)).name), range, Date.now());
     return sendFresh<typeof schemas.clientTraffic>(reply, {

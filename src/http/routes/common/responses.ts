@@ -5,7 +5,7 @@ import { responseTimesOf } from '../../../features/history/attempt-figures.ts';
 import {
   COUNTED,
   type Counts,
-  type EvidenceStore,
+  type HistoryStore,
   type Range,
   RANGES,
   type Series,
@@ -15,7 +15,7 @@ import { READ_OWN } from '../../admission/access/own-items.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import { JSON_TYPE } from '../../server/response/responses.ts';
 
-/** Evidence is the text of strangers, so no browser may take it for anything but JSON. */
+/** The history has text from strangers, so no browser may take it for anything but JSON. */
 export const FRESH_HEADERS = {
   'content-type': JSON_TYPE,
   'cache-control': 'no-store',
@@ -29,8 +29,8 @@ export const sendFresh = <Schema extends z.ZodType = never>(
   body: NoInfer<BodyOf<Schema>>,
 ): FastifyReply => reply.headers(FRESH_HEADERS).send(JSON.stringify(body));
 
-export const READ_EVIDENCE = { config: { scope: 'items:read' as const } };
-export const READ_OWN_EVIDENCE = { config: { scope: READ_OWN } };
+export const READ_HISTORY = { config: { scope: 'items:read' as const } };
+export const READ_OWN_HISTORY = { config: { scope: READ_OWN } };
 
 /** The condition keeps the variants of a union apart. */
 type WithTime<T> = T extends unknown ? { readonly at: string } & Omit<T, 'atMs'> : never;
@@ -45,7 +45,7 @@ export const trafficQuery = z.object({
   }),
 });
 
-export async function trafficOf(store: EvidenceStore, series: Series, range: Range) {
+export async function trafficOf(store: HistoryStore, series: Series, range: Range) {
   const { points } = await store.read(series, range, Date.now());
   return {
     stepSeconds: RANGES[range].stepMs / 1_000,

@@ -7,20 +7,20 @@ import { giveTurn } from '../../../lib/slices.ts';
 import { changesWithoutSecrets } from '../../../features/sources/item-secrets.ts';
 import { shownItem, sourceOfItem } from '../../../features/sources/shown-item.ts';
 import type { EventFinder } from '../../../features/search/event-finder.ts';
-import type { Evidence } from '../../../features/history/recorder.ts';
+import type { HistoryAccess } from '../../../features/history/recorder.ts';
 import type { SourceLookup } from '../../../features/sources/source.ts';
 
 export type WithholdingDeps = {
   readonly store: ItemStore;
   readonly feed: ItemFeed;
   readonly events: Pick<EventFinder, keyof EventFinder>;
-  readonly evidence: Evidence;
+  readonly history: HistoryAccess;
   readonly sources: SourceLookup;
 };
 
 /** For the routes that read items. */
 export function withholdingSecrets<Deps extends WithholdingDeps>(deps: Deps): Deps {
-  const { store, feed, events, evidence, sources } = deps;
+  const { store, feed, events, history, sources } = deps;
   const shown = (item: Item): Item => shownItem(item, sources);
   const found = (item: Item | ExpiredItem | null) => (item === null || 'contentExpired' in item ? item : shown(item));
   const readerOf = (reader: FeedReader): FeedReader => ({
@@ -65,16 +65,16 @@ export function withholdingSecrets<Deps extends WithholdingDeps>(deps: Deps): De
       secondsToRead: (items) => events.secondsToRead(items),
       summariesOf: (...asked) => events.summariesOf(...asked),
     },
-    evidence: {
-      ...evidence,
+    history: {
+      ...history,
       store: {
-        ...evidence.store,
+        ...history.store,
         async notesOf(position) {
-          const kept = await evidence.store.notesOf(position);
+          const kept = await history.store.notesOf(position);
           return { ...kept, notes: await shownNotes(position, kept.notes) };
         },
         async notesIn(partition, positions) {
-          const all = await evidence.store.notesIn(partition, positions);
+          const all = await history.store.notesIn(partition, positions);
           return Promise.all(positions.map((position, i) => shownNotes(position, all[i] ?? [])));
         },
       },

@@ -1,7 +1,7 @@
 // What the routes of events need from outside.
 import type { EventFinder } from '../../../features/search/event-finder.ts';
-import type { ItemHistory, ItemStore } from '../../../model/ports.ts';
-import type { Evidence } from '../../../features/history/recorder.ts';
+import type { TakeoverHistory, ItemStore } from '../../../model/ports.ts';
+import type { HistoryAccess } from '../../../features/history/recorder.ts';
 import type { SourceLookup } from '../../../features/sources/source.ts';
 import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
 import type { Reporter } from '../../../features/notices/reporter.ts';
@@ -9,7 +9,7 @@ import type { Reporter } from '../../../features/notices/reporter.ts';
 export type EventRouteDeps = {
   readonly events: Pick<EventFinder, keyof EventFinder>;
   readonly store: ItemStore;
-  readonly evidence: Evidence;
+  readonly history: HistoryAccess;
   readonly sources: SourceLookup;
   /** Null turns subscriptions off. */
   readonly subscriptions: SubscriptionDeps | null;
@@ -24,7 +24,7 @@ export type EventRouteDeps = {
   /** Of all instances, see `cursorsFor`. */
   readonly cursorSecret: () => Promise<Buffer>;
   /** Only with SITE. */
-  readonly history?: ItemHistory | undefined;
+  readonly takeovers?: TakeoverHistory | undefined;
   /** Monotonic. */
   readonly nowMs: () => number;
 };

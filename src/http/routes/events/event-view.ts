@@ -19,14 +19,14 @@ export const NO_STORE = { 'cache-control': 'no-store' };
 
 export async function subscriptionsFor(
   request: FastifyRequest,
-  { subscriptions, evidence }: Pick<EventRouteDeps, 'subscriptions' | 'evidence'>,
+  { subscriptions, history }: Pick<EventRouteDeps, 'subscriptions' | 'history'>,
 ): Promise<VisibleSubscriptions | null> {
   if (subscriptions === null) return null;
   const { subscriptionConfigs, deliveries } = subscriptions;
   // Whoever has no subscription pays no call to Redis for them.
   if (subscriptionConfigs().size === 0) return null;
   const names = [...(await visibleNames(request, subscriptions))];
-  return { names, inFile: subscriptionConfigs(), deliveries, lastAttempts: lastAttemptsIn(evidence.store) };
+  return { names, inFile: subscriptionConfigs(), deliveries, lastAttempts: lastAttemptsIn(history.store) };
 }
 
 const msOf = (time: string | undefined) => (time === undefined ? undefined : Math.max(0, Date.parse(time)));

@@ -24,7 +24,7 @@ const PROGRESS_STEPS = { exact: 1_000, limited: 10 };
 
 export type SearchDeps = Pick<
   EventRouteDeps,
-  'events' | 'evidence' | 'store' | 'sources' | 'subscriptions' | 'partitions' | 'cursorSecret' | 'history'
+  'events' | 'history' | 'store' | 'sources' | 'subscriptions' | 'partitions' | 'cursorSecret' | 'takeovers'
 >;
 
 /** Where a search is. */
@@ -148,7 +148,7 @@ async function newerOf(
 ) {
   // Always encrypted: another installation at the same URL must reject it, or it would pass over its own events.
   const open = async (): Promise<Cursors> =>
-    acrossTakeovers(await cursorsFor(`search in ${view}`, deps.partitions, deps.cursorSecret), deps.history);
+    acrossTakeovers(await cursorsFor(`search in ${view}`, deps.partitions, deps.cursorSecret), deps.takeovers);
   if (after === undefined) return {};
   const from = after === 'beginning' ? undefined : positionsIn(await open(), 'after', after, 'asc');
   // A full Redis may be unable to make the secret, and that is when people erase events.

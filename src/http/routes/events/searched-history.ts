@@ -11,10 +11,10 @@ import { onlyClientOf } from '../../admission/access/own-items.ts';
 import { forbidden } from '../../admission/access/setup-access.ts';
 import type { EventRouteDeps } from './deps.ts';
 
-type Deps = Pick<EventRouteDeps, 'evidence' | 'subscriptions'>;
+type Deps = Pick<EventRouteDeps, 'history' | 'subscriptions'>;
 
 /** Notes outlive their subscription, and a subscription keeps its errors for longer than the notes. So both are read. */
-export function historyFor({ caller }: FastifyRequest, { evidence, subscriptions }: Deps): History {
+export function historyFor({ caller }: FastifyRequest, { history, subscriptions }: Deps): History {
   if (onlyClientOf({ caller }) !== undefined)
     throw forbidden('to search the delivery history, an API key needs the scope items:read');
   const textsIn = (note: Note): (string | null)[] => {
@@ -24,7 +24,7 @@ export function historyFor({ caller }: FastifyRequest, { evidence, subscriptions
   };
   return async (partition) => {
     const [noted, all = []] = await Promise.all([
-      evidence.store.withNotes(partition),
+      history.store.withNotes(partition),
       subscriptions?.deliveries.reasonsIn(partition),
     ]);
     const reasons = all.filter(({ subscription }) => mayUse(caller, subscription));
@@ -33,7 +33,7 @@ export function historyFor({ caller }: FastifyRequest, { evidence, subscriptions
     return {
       positions: [...new Map(positions.map((position) => [idOf(position), position])).values()],
       async textsOf(some) {
-        const notes = await evidence.store.notesIn(partition, some);
+        const notes = await history.store.notesIn(partition, some);
         return some.map((position, i) => {
           const stored = reasonsById.get(idOf(position))?.map(({ reason }) => reason) ?? [];
           return [...new Set([...(notes[i] ?? []).flatMap(textsIn), ...stored])].filter(Boolean).join('\n');

@@ -13,8 +13,8 @@ import { keptRoutes } from '../webhooks/kept-routes.ts';
 import type { VerifiedState } from '../../../features/rejected/kept-states.ts';
 import {
   ratesOf,
-  READ_EVIDENCE,
-  READ_OWN_EVIDENCE,
+  READ_HISTORY,
+  READ_OWN_HISTORY,
   sendFresh,
   timeOf,
   trafficOf,
@@ -35,7 +35,7 @@ export function visibleSources(request: FastifyRequest, deps: HistoryRouteDeps):
 }
 
 export function sourceRoutes(app: FastifyInstance, deps: HistoryRouteDeps): void {
-  const { store } = deps.evidence;
+  const { store } = deps.history;
   const health = new SourceHealth(deps);
   const named = (request: FastifyRequest): Source => {
     const source = findSource(request, deps);
@@ -43,24 +43,24 @@ export function sourceRoutes(app: FastifyInstance, deps: HistoryRouteDeps): void
     return source;
   };
 
-  app.get('/v1/sources', READ_OWN_EVIDENCE, async (request, reply) => {
+  app.get('/v1/sources', READ_OWN_HISTORY, async (request, reply) => {
     const sources = visibleSources(request, deps);
     return sendFresh<typeof schemas.sourceList>(reply, {
       sources: await Promise.all(sources.map((source) => stateOf(health, source, deps))),
     });
   });
 
-  app.get('/v1/sources/:source/rejections', READ_EVIDENCE, async (request, reply) => {
+  app.get('/v1/sources/:source/rejections', READ_HISTORY, async (request, reply) => {
     const rejections = await store.rejectionsOf(seriesOf(named(request)).name);
     return sendFresh<typeof schemas.rejectionList>(reply, { rejections: rejections.map(rejectionJson) });
   });
 
-  app.get('/v1/sources/:source/checks', READ_EVIDENCE, async (request, reply) => {
+  app.get('/v1/sources/:source/checks', READ_HISTORY, async (request, reply) => {
     const checks = await store.rejectionsOf(checkListOf(named(request)));
     return sendFresh<typeof schemas.checkList>(reply, { checks: checks.map(withTime) });
   });
 
-  app.get('/v1/sources/:source/traffic', READ_EVIDENCE, async (request, reply) => {
+  app.get('/v1/sources/:source/traffic', READ_HISTORY, async (request, reply) => {
     const { range } = parseQuery(trafficQuery, request.query);
     return sendFresh<typeof schemas.sourceTraffic>(reply, await trafficOf(store, seriesOf(named(request)), range));
   });

@@ -11,7 +11,7 @@ import { postsOfSpace } from '../clients/post-times.ts';
 import type * as schemas from '../contract/traffic-schemas.ts';
 import { parseQuery } from '../../server/request/validation.ts';
 import { seriesFor, visibleNames } from '../../admission/access/subscription-access.ts';
-import { namedCounts, READ_OWN_EVIDENCE, sendFresh, trafficQuery, withTime } from '../common/responses.ts';
+import { namedCounts, READ_OWN_HISTORY, sendFresh, trafficQuery, withTime } from '../common/responses.ts';
 import { seriesOf } from '../../../features/sender-health/source-health.ts';
 import { visibleSources } from './source-routes.ts';
 import type { HistoryRouteDeps } from './deps.ts';
@@ -25,13 +25,13 @@ const totalOf = ({ name, points }: { readonly name: string; readonly points: Poi
 });
 
 export function trafficRoute(app: FastifyInstance, deps: HistoryRouteDeps): void {
-  app.get('/v1/traffic', READ_OWN_EVIDENCE, async (request, reply) => {
+  app.get('/v1/traffic', READ_OWN_HISTORY, async (request, reply) => {
     const { range } = parseQuery(trafficQuery, request.query);
     const { stepMs, steps } = RANGES[range];
     const nowMs = Date.now();
     const read = async (name: string, series: Series) => ({
       name,
-      points: (await deps.evidence.store.read(series, range, nowMs)).points,
+      points: (await deps.history.store.read(series, range, nowMs)).points,
     });
     const known = deps.subscriptions;
     const names = known === null ? [] : [...(await visibleNames(request, known))];
@@ -39,7 +39,7 @@ export function trafficRoute(app: FastifyInstance, deps: HistoryRouteDeps): void
     const [posts, clients, sources, subscriptions] = await Promise.all([
       // The response times are those of all clients.
       onlyClientOf(request) === undefined
-        ? deps.evidence.store.read(postsOfSpace(spaceIn(request)), range, nowMs)
+        ? deps.history.store.read(postsOfSpace(spaceIn(request)), range, nowMs)
         : null,
       Promise.all(posting.map(({ name }) => read(nameIn(name), seriesOfClient(name)))),
       Promise.all(visibleSources(request, deps).map((source) => read(source.name, seriesOf(source)))),

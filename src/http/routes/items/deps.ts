@@ -1,11 +1,11 @@
 // What the routes of items need from outside.
 import type { Submit } from '../../../model/save.ts';
-import type { ItemErasure, ItemFeed, ItemHistory, ItemStore } from '../../../model/ports.ts';
+import type { ItemErasure, ItemFeed, TakeoverHistory, ItemStore } from '../../../model/ports.ts';
 import type { ReadErasureStatus } from '../../../features/erasure/status.ts';
 import type { SourceLookup } from '../../../features/sources/source.ts';
 import type { SourceRetention } from '../../../features/erasure/retention/ports.ts';
 import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
-import type { Evidence } from '../../../features/history/recorder.ts';
+import type { HistoryAccess } from '../../../features/history/recorder.ts';
 import type { Readiness } from '../../../lib/observability/readiness.ts';
 import type { AuditLog } from '../../../lib/observability/audit-log.ts';
 import type { Logger } from '../../../lib/observability/logger.ts';
@@ -30,7 +30,7 @@ export type ItemRouteDeps = SetupAccessDeps & {
   /** Of all instances, see `cursorsFor`. */
   readonly cursorSecret: () => Promise<Buffer>;
   /** Only with SITE. */
-  readonly history?: ItemHistory | undefined;
+  readonly takeovers?: TakeoverHistory | undefined;
   readonly saveDeadlineMs: number;
   /** How long streams can go on when the server closes. */
   readonly streamGraceMs: number;
@@ -50,7 +50,7 @@ export type ItemRouteDeps = SetupAccessDeps & {
   /** Null turns subscriptions off. */
   readonly subscriptions: SubscriptionDeps | null;
   readonly clients: ClientRecords;
-  readonly evidence: Evidence;
+  readonly history: HistoryAccess;
   /** Tests replace it. */
   readonly times: typeof ENDLESS_TIMES;
   readonly readiness: Readiness;

@@ -46,7 +46,7 @@ export function exportRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
     const space = spaceIn(request);
     const cursors = acrossTakeovers(
       await cursorsFor(viewOf(request), deps.partitions, deps.cursorSecret),
-      deps.history,
+      deps.takeovers,
     );
     const sinceMs = since === undefined ? 0 : Date.parse(since);
     const untilMs = until === undefined ? Infinity : Date.parse(until);

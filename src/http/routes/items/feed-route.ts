@@ -38,7 +38,7 @@ export function feedRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
 
   app.get('/v1/items/feed', { config: { scope: READ_OWN, isEndless: true } }, async (request, reply) => {
     const space = spaceIn(request);
-    const cursors = acrossTakeovers(await cursorsFor(viewOf(request), partitions, cursorSecret), deps.history);
+    const cursors = acrossTakeovers(await cursorsFor(viewOf(request), partitions, cursorSecret), deps.takeovers);
     const query = parseQuery(feedQuery, request.query);
     const from = startOf(request, query, cursors);
     void reply.headers(EVENT_HEADERS);

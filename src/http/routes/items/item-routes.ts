@@ -45,7 +45,7 @@ export function itemRoutes(app: FastifyInstance, deps: ItemRouteDeps): void {
   eraseRoute(app, deps);
 }
 
-function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret, history }: ItemRouteDeps): void {
+function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret, takeovers }: ItemRouteDeps): void {
   app.get<{ Params: { id: string } }>('/v1/items/:id', { config: { scope: READ_OWN } }, async (request, reply) => {
     const position = parseItemId(request.params.id);
     const item = position && (await findVisible(request, store, position));
@@ -64,7 +64,7 @@ function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret, his
     // Skip pages of disconnected clients. Over HTTP/2, one client could cancel thousands of requests a second.
     const isWanted = (): boolean => !reply.raw.destroyed;
     const space = spaceIn(request);
-    const cursors = acrossTakeovers(await cursorsFor(viewOf(request), partitions, cursorSecret), history);
+    const cursors = acrossTakeovers(await cursorsFor(viewOf(request), partitions, cursorSecret), takeovers);
     const page = await store.list(startOf(cursor, order, cursors), limit, {
       space,
       source: source && inSpace(space, source),

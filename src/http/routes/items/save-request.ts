@@ -14,7 +14,7 @@ import { saveTraceOf } from '../../server/request-trace.ts';
 import { type LookupDeps, storedPost } from '../../../features/old-digests/lookups.ts';
 import { noteDifferences } from '../../../features/history/note-differences.ts';
 import type { AuditLog } from '../../../lib/observability/audit-log.ts';
-import type { Evidence } from '../../../features/history/recorder.ts';
+import type { HistoryAccess } from '../../../features/history/recorder.ts';
 import { proxyAttemptOf, type ProxyDeps } from '../../admission/access/forwarded.ts';
 import type { ClientRecords } from '../../admission/rejections/client-records.ts';
 import type { SentItem } from './item-body.ts';
@@ -25,7 +25,7 @@ export type SaveDeps = {
   readonly nowMs: () => number;
   readonly metrics: Metrics;
   readonly auditLog: AuditLog | null;
-  readonly evidence: Evidence;
+  readonly history: HistoryAccess;
   readonly clients: ClientRecords;
 };
 

@@ -240,16 +240,16 @@ class Acting {
     const by = caller && nameIn(caller.client);
     const note = { kind: 'action', subscription: this.subscription, atMs: this.#atMs, action, by } as const;
     for (const position of positions)
-      if (!this.#repeated.has(position)) this.#deps.evidence.recorder.note(position, note);
+      if (!this.#repeated.has(position)) this.#deps.history.recorder.note(position, note);
     if (positions.length > 0 && action !== 'park') this.mark(action === 'drop' ? 'skipped' : 'retried');
   }
 
   mark(mark: Mark): void {
-    setMark(this.#deps.evidence.recorder, { kind: 'subscription', name: this.subscription }, mark, this.#atMs);
+    setMark(this.#deps.history.recorder, { kind: 'subscription', name: this.subscription }, mark, this.#atMs);
   }
 
   /** Whoever has acted looks at the timeline next. */
   async written(): Promise<void> {
-    await waitAtMost(this.#deps.evidence.recorder.writeNotes(), NOTE_WAIT_MS);
+    await waitAtMost(this.#deps.history.recorder.writeNotes(), NOTE_WAIT_MS);
   }
 }

@@ -99,7 +99,7 @@ export async function historyOf(
     visibleRepeats(request, deps, position, item),
     deliveries.historyOf(position),
     visibleNames(request, deps),
-    hasScope(request, 'items:read') ? deps.evidence.store.notesOf(position).catch(() => null) : null,
+    hasScope(request, 'items:read') ? deps.history.store.notesOf(position).catch(() => null) : null,
   ]);
   const visible = all.filter(({ subscription }) => names.has(subscription));
   return {

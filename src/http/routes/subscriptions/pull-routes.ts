@@ -58,8 +58,8 @@ export function pullRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps & S
     deliveries,
     nowMs: Date.now,
     random: Math.random,
-    onReported: (subscription, reported) => noteAttempts(deps.evidence.recorder, subscription, reported),
-    onEnded: (subscription, ended) => countAttempts(deps.evidence.recorder, subscription, ended),
+    onReported: (subscription, reported) => noteAttempts(deps.history.recorder, subscription, reported),
+    onEnded: (subscription, ended) => countAttempts(deps.history.recorder, subscription, ended),
   });
   const waitingPulls = new WaitingPulls(deps);
 

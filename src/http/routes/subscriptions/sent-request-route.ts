@@ -19,7 +19,7 @@ import { ProblemError } from '../../server/response/problems.ts';
 import { whyNotSetup } from '../../admission/access/setup-access.ts';
 import { pulledOriginalOf } from './pulled-original.ts';
 import { subscriptionOf } from '../../admission/access/subscription-access.ts';
-import { FRESH_HEADERS, READ_EVIDENCE } from '../common/responses.ts';
+import { FRESH_HEADERS, READ_HISTORY } from '../common/responses.ts';
 import type { SubscriptionRouteDeps } from './deps.ts';
 
 export const sentRequestQuery = z.object({
@@ -36,7 +36,7 @@ const MAX_READS = 2;
 
 export function sentRequestRoute(app: FastifyInstance, deps: SubscriptionRouteDeps & SubscriptionDeps): void {
   const reads = pLimit(MAX_READS);
-  app.get<Route>('/v1/subscriptions/:name/requests/:id', READ_EVIDENCE, async (request, reply) => {
+  app.get<Route>('/v1/subscriptions/:name/requests/:id', READ_HISTORY, async (request, reply) => {
     const body = await reads(async () => bodyOf(reply, piecesOf(await requestFor(request))));
     return reply.headers(FRESH_HEADERS).send(body);
   });
@@ -54,7 +54,7 @@ export function sentRequestRoute(app: FastifyInstance, deps: SubscriptionRouteDe
     if (position === null || item === null || spaceOf(item.source) !== space)
       throw new ProblemError('item-not-found', 'no item has this id');
     const [{ notes }, histories] = await Promise.all([
-      deps.evidence.store.notesOf(position),
+      deps.history.store.notesOf(position),
       deps.deliveries.historyOf(position),
     ]);
     const history = histories.find(({ subscription }) => subscription === name);

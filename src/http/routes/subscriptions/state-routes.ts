@@ -113,14 +113,14 @@ async function resendFailed(name: string, statuses: readonly number[], deps: Sta
 async function answersTo(
   items: readonly ParkedItem[],
   name: string,
-  { evidence }: StateDeps,
+  { history }: StateDeps,
 ): Promise<(string | null)[]> {
   const troubles = items.map(({ position, parkedAtMs, reason }) => ({
     position,
     state: 'parked' as const,
     failure: { atMs: parkedAtMs, reason },
   }));
-  return (await failuresOf(evidence.store, name, troubles)).map(({ answer }) => answer);
+  return (await failuresOf(history.store, name, troubles)).map(({ answer }) => answer);
 }
 
 function parkedJson(

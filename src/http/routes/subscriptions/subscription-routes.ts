@@ -29,7 +29,7 @@ export async function subscriptionRoutes(app: FastifyInstance, deps: Subscriptio
   actionRoutes(app, all);
   errorRoutes(app, all);
   historyRoutes(app, reading);
-  timelineRoute(app, { ...all, evidence: reading.evidence });
+  timelineRoute(app, { ...all, history: reading.history });
   sentRequestRoute(app, reading);
   await app.register(itemPage, reading);
 }

@@ -29,7 +29,7 @@ export async function statesOf(request: FastifyRequest, deps: StateDeps) {
 /** `withWeek` adds the attempts of the day and the week, which would be too much to read for a whole list. */
 export async function stateOf(request: FastifyRequest, deps: StateDeps, name: string, { withWeek = false } = {}) {
   const subscription = deps.subscriptionConfigs().get(name);
-  const read = readerOf(deps.evidence.store, seriesFor(request, subscription ?? { name }));
+  const read = readerOf(deps.history.store, seriesFor(request, subscription ?? { name }));
   // The state is also the response to an action, which must not seem to have failed.
   const figuresIn = (range: Range) => read(range).then(figuresOf, () => null);
   const [state, ofFilter = [], lastHour, ofWeek] = await Promise.all([

@@ -16,19 +16,19 @@ import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
 import { audit } from '../../admission/access/audit.ts';
 import { findVisible, hasScope, spaceIn } from '../../admission/access/authentication.ts';
 import { seesRepeatsOf, unlessOfOthers } from '../../admission/access/own-items.ts';
-import type * as schemas from '../contract/evidence-schemas.ts';
+import type * as schemas from '../contract/history-schemas.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { visibleRepeats } from './item-history.ts';
 import { visibleNames } from '../../admission/access/subscription-access.ts';
-import { READ_OWN_EVIDENCE, sendFresh, timeOf, withTime } from '../common/responses.ts';
+import { READ_OWN_HISTORY, sendFresh, timeOf, withTime } from '../common/responses.ts';
 import type { SubscriptionRouteDeps } from './deps.ts';
 
 const ERASED = '(erased)';
 
 export function timelineRoute(app: FastifyInstance, deps: SubscriptionRouteDeps & SubscriptionDeps): void {
-  const { deliveries, subscriptionConfigs, store, evidence } = deps;
+  const { deliveries, subscriptionConfigs, store, history } = deps;
 
-  app.get<{ Params: { id: string } }>('/v1/items/:id/timeline', READ_OWN_EVIDENCE, async (request, reply) => {
+  app.get<{ Params: { id: string } }>('/v1/items/:id/timeline', READ_OWN_HISTORY, async (request, reply) => {
     const position = parseItemId(request.params.id);
     const item = position && (await findVisible(request, store, position));
     if (position === null || item === null) throw new ProblemError('item-not-found', 'no item has this id');
@@ -40,7 +40,7 @@ export function timelineRoute(app: FastifyInstance, deps: SubscriptionRouteDeps 
       deliveries.statesOf([...names], [item]),
       deliveries.historyOf(position),
       visibleRepeats(request, deps, position, item),
-      evidence.store.notesOf(position).catch(() => null),
+      history.store.notesOf(position).catch(() => null),
     ]);
     const isShown = ({ kind }: Note): boolean => kind !== 'repeat' || seesRepeatsOf(request, item);
     const { entries, gap } = timelineOf({
@@ -85,7 +85,7 @@ export function timelineRoute(app: FastifyInstance, deps: SubscriptionRouteDeps 
     const item = position && unlessOfOthers(request, await store.find(position, spaceIn(request)));
     if (position === null || item === null) throw new ProblemError('item-not-found', 'no item has this id');
     audit(deps.auditLog, request, { event: 'erase', outcome: 'history', itemId: item.id });
-    await evidence.store.redact(position, ERASED);
+    await history.store.redact(position, ERASED);
     // Last, because it waits for the replicas, which then have the notes too.
     await deliveries.redact(position, ERASED);
     return reply.code(204).send();

@@ -25,10 +25,10 @@ export function recordCheck(
   status: number,
   source: Source,
   request: FastifyRequest,
-  { evidence }: WebhookRouteDeps,
+  { history }: WebhookRouteDeps,
 ): void {
   checks.add(request);
-  evidence.recorder.rejected(checkListOf(source), reason, () => ({
+  history.recorder.rejected(checkListOf(source), reason, () => ({
     detail: DETAILS[reason],
     status,
     ...describeRequest(request, source),

@@ -9,7 +9,7 @@ import type { Source } from '../../../features/sources/source.ts';
 import { isNotion, verificationTokenIn } from '../../../features/sources/verification-token.ts';
 import type { Webhook } from '../../../features/sources/webhook.ts';
 import { describeRequest } from '../../../features/rejected/describe-request.ts';
-import type { Evidence } from '../../../features/history/recorder.ts';
+import type { HistoryAccess } from '../../../features/history/recorder.ts';
 import type { SetupDeps } from '../../../features/setup/ports.ts';
 import type { AuditLog } from '../../../lib/observability/audit-log.ts';
 import { audit } from '../../admission/access/audit.ts';
@@ -19,7 +19,7 @@ const ADOPTS_FOR_MS = 3_600_000;
 const SHOWN_FOR_MS = 86_400_000;
 
 type Deps = {
-  readonly evidence: Evidence;
+  readonly history: HistoryAccess;
   readonly setup: SetupDeps;
   readonly auditLog: AuditLog | null;
 };
@@ -37,7 +37,7 @@ export async function takeVerificationToken(
   const token = source.asksFor === 'api-key' ? null : verificationTokenIn(webhook.unpacked, isNotion(source));
   if (token === null) return false;
   const key = deps.setup.known.keys.at(-1);
-  deps.evidence.recorder.rejected(listOf(source), key === undefined ? 'plain' : 'encrypted', () => ({
+  deps.history.recorder.rejected(listOf(source), key === undefined ? 'plain' : 'encrypted', () => ({
     detail: key === undefined ? token : encrypt(key, [token], Buffer.from(listOf(source))),
     status: 200,
     ...describeRequest(request, source),
@@ -62,8 +62,8 @@ async function adopt(token: string, { name }: Source, request: FastifyRequest, d
 }
 
 /** Newest first. None while Redis does not respond. */
-export async function verificationTokensOf(source: Source, { evidence, setup }: Deps) {
-  const handshakes = await evidence.store.rejectionsOf(listOf(source)).catch(() => []);
+export async function verificationTokensOf(source: Source, { history, setup }: Deps) {
+  const handshakes = await history.store.rejectionsOf(listOf(source)).catch(() => []);
   const opened = (detail: string): string[] =>
     setup.known.keys.flatMap((key) => (decrypt(key, detail, Buffer.from(listOf(source))) as string[] | null) ?? []);
   return handshakes

@@ -5,7 +5,7 @@ import { inSpace } from '../../../model/space.ts';
 import type { Source } from '../../../features/sources/source.ts';
 import type { SourceWatch } from '../../../features/sources/source-watch.ts';
 import type { Metrics } from '../../../lib/observability/metrics.ts';
-import type { Evidence } from '../../../features/history/recorder.ts';
+import type { HistoryAccess } from '../../../features/history/recorder.ts';
 import { isFailureOfService } from '../../server/response/error-handler.ts';
 import { wasPassedOn } from './passed-on.ts';
 
@@ -14,7 +14,7 @@ const testEvents = new WeakSet<FastifyRequest>();
 type Deps = {
   readonly sourceWatch: SourceWatch;
   readonly metrics: Metrics;
-  readonly evidence: Evidence;
+  readonly history: HistoryAccess;
 };
 
 /** The service signs a test event itself, so it says nothing about the sender or the secret. Call it before the save. */
@@ -54,10 +54,10 @@ export function recordSavedLate(
   stored: readonly StoredOutcome[],
   { space, name }: Source,
   request: FastifyRequest,
-  { evidence }: Deps,
+  { history }: Deps,
 ): void {
   const counts = stored.every(({ kind }) => kind === 'duplicate') ? [0, 1, 0, 1] : [1, 0, 0, 1];
-  evidence.recorder.count({ kind: 'source', name: inSpace(space, name) }, counts, !testEvents.has(request));
+  history.recorder.count({ kind: 'source', name: inSpace(space, name) }, counts, !testEvents.has(request));
 }
 
 /** For a webhook that ended before its items were saved. */

@@ -56,7 +56,7 @@ export async function webhookRoutes(app: FastifyInstance, deps: WebhookRouteDeps
   for (const types of [/^/, '*'])
     addBodyParser(app, types, (unpacked, _request, sent): Received => ({ sent, unpacked }), { takesCharsets: true });
 
-  const unknownSources = new UnknownSources(deps.evidence.recorder, deps.nowMs);
+  const unknownSources = new UnknownSources(deps.history.recorder, deps.nowMs);
   const limits = new SourceLimits();
   const budgets = createBudgets();
   const bodies = new Map<string, MemoryShare>();

@@ -2,7 +2,7 @@
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
 import { decodeCursor, encodeCursor } from '../../../model/list-cursor.ts';
 import { earliest, idOf, positionOf, type StreamPosition } from '../../../model/log-id.ts';
-import type { ItemHistory, ListCursor } from '../../../model/ports.ts';
+import type { TakeoverHistory, ListCursor } from '../../../model/ports.ts';
 import { ProblemError } from '../response/problems.ts';
 
 export type Cursors = {
@@ -61,16 +61,16 @@ const MARKED = /^(.*?)(?:--([0-9a-f]{8}))?$/s;
  * A site that is cut off goes on giving ids. A reader that brings its position from there would pass what this site has
  * saved meanwhile, so it goes back to the cut.
  */
-export function acrossTakeovers(cursors: Cursors, history: ItemHistory | undefined): Cursors {
-  const own = history?.mark;
-  if (history === undefined) return cursors;
+export function acrossTakeovers(cursors: Cursors, takeovers: TakeoverHistory | undefined): Cursors {
+  const own = takeovers?.mark;
+  if (takeovers === undefined) return cursors;
   return {
     encode: (cursor) => cursors.encode(cursor) + (own === '' ? '' : `--${own}`),
     decode(text) {
       const [, plain = '', mark = ''] = MARKED.exec(text) ?? [];
       const cursor = cursors.decode(plain);
       if (cursor?.order !== 'asc' || mark === own) return cursor;
-      const cut = history.sharedWith(mark);
+      const cut = takeovers.sharedWith(mark);
       const positions = cursor.positions.map((at, i) => at && positionOf(earliest(idOf(at), cut(i)), i));
       return { ...cursor, positions };
     },

@@ -9,7 +9,7 @@ import { allowedHostsOf } from '../../../../src/app/config.ts';
 import { packWebhook } from '../../../../src/features/sources/kept-webhook.ts';
 import type { AppDeps } from '../../../../src/http/app.ts';
 import { load, SENTINELS } from '../../../support/load-config.ts';
-import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../../support/no-history.ts';
 import { sourceWith, webhook } from '../../../support/sources.ts';
 import { createTestApp, keysFor, PROXY_ADDRESS } from '../../../support/test-app.ts';
 
@@ -98,10 +98,10 @@ describe('a signature that covers the URL', () => {
   });
 
   test('is rejected with the URL that was used, without its sub-path and query', async () => {
-    const recorder = new Recorder(NO_EVIDENCE, Date.now);
+    const recorder = new Recorder(NO_HISTORY, Date.now);
     const rejected = vi.spyOn(recorder, 'rejected');
-    const evidence = { recorder, store: NO_EVIDENCE };
-    await using service = await open({ evidence, sources: new Map([['one', source]]) });
+    const history = { recorder, store: NO_HISTORY };
+    await using service = await open({ history, sources: new Map([['one', source]]) });
     await service.send(`${PATH}/hidden?token=hidden`, { ...TRUSTED, ...signed('https://other.example') }, '{}');
     const detail = rejected.mock.calls[0]?.[2]().detail;
     expect(detail).toContain(

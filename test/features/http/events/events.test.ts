@@ -1,10 +1,10 @@
-// Lists, searches and evidence: their filters, and what a key learns of others.
+// Lists, searches and the history: their filters, and what a key learns of others.
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { EventPage, SearchPage } from '../../../../client/events.ts';
 import { ItemsClient } from '../../../../client/index.ts';
 import type { KeyCheck } from '../../../../src/features/auth/keyring.ts';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
-import type { EvidenceStore } from '../../../../src/features/history/store.ts';
+import type { HistoryStore } from '../../../../src/features/history/store.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { type Item, itemAt } from '../../../../src/model/item.ts';
 import { encodeCursor } from '../../../../src/model/list-cursor.ts';
@@ -16,7 +16,7 @@ import type { Scan, Unreadable } from '../../../../src/features/search/event-log
 import { readSubscriptions } from '../../../../src/features/delivery/subscription-file.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
 import { memoryEventLog } from '../../../support/memory-event-log.ts';
-import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../../support/no-history.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 import { MemoryItems, PARTITIONS, sharedTestApp } from '../../../support/test-app.ts';
 
@@ -47,8 +47,8 @@ let expiredUntilMs: number | null = null;
 const scan: Scan = async function* (range, options) {
   for await (const slice of log.scan(range, options)) yield { ...slice, ...(unreadable && { unreadable }) };
 };
-const read = vi.fn<EvidenceStore['read']>((...asked) => NO_EVIDENCE.read(...asked));
-const notesOf = vi.fn<EvidenceStore['notesOf']>((position) => NO_EVIDENCE.notesOf(position));
+const read = vi.fn<HistoryStore['read']>((...asked) => NO_HISTORY.read(...asked));
+const notesOf = vi.fn<HistoryStore['notesOf']>((position) => NO_HISTORY.notesOf(position));
 const service = await sharedTestApp({
   keys: KEYS,
   store,
@@ -59,7 +59,7 @@ const service = await sharedTestApp({
   ),
   subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: null },
   sources: sourcesIn(JSON.stringify({ sources: { shop: { verify: 'none', space: 'acme' } } }), {}),
-  evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: { ...NO_EVIDENCE, read, notesOf } },
+  history: { recorder: new Recorder(NO_HISTORY, Date.now), store: { ...NO_HISTORY, read, notesOf } },
 });
 beforeEach(() => {
   deliveries.reset();

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import type { Timeline } from '../../../../client/index.ts';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
-import type { EvidenceStore, ItemNote } from '../../../../src/features/history/store.ts';
+import type { HistoryStore, ItemNote } from '../../../../src/features/history/store.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { expiredItemAt } from '../../../../src/model/item.ts';
 import { formatItemId } from '../../../../src/model/log-id.ts';
@@ -14,7 +14,7 @@ import { GONE } from '../../../../src/features/delivery/subscription-status.ts';
 import { event } from '../../../../stack/events.ts';
 import { positionAt } from '../../../support/delivery-examples.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
-import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../../support/no-history.ts';
 import { problemOf } from '../../../support/problem-of.ts';
 import { type Headers, MemoryItems, sharedTestApp } from '../../../support/test-app.ts';
 
@@ -36,20 +36,20 @@ const find: ItemStore['find'] = async (position) => {
 };
 const audited: AuditEvent[] = [];
 const written: ItemNote[] = [];
-const evidence: EvidenceStore = {
-  ...NO_EVIDENCE,
+const history: HistoryStore = {
+  ...NO_HISTORY,
   addNotes: async (notes) => void written.push(...notes),
   notesOf: async (wanted) => ({
     notes: written.filter(({ position }) => formatItemId(position) === formatItemId(wanted)).map(({ note }) => note),
     mayLackSome: false,
   }),
 };
-const recorder = new Recorder(evidence, () => deliveries.nowMs);
+const recorder = new Recorder(history, () => deliveries.nowMs);
 const service = await sharedTestApp({
   store: { ...new MemoryItems().store, find },
   subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: null },
   auditLog: { record: (one) => void audited.push(one), close: async () => {} },
-  evidence: { recorder, store: evidence },
+  history: { recorder, store: history },
 });
 beforeEach(async () => {
   await recorder.flush();
@@ -345,7 +345,7 @@ test('each parked item has its own answer', async () => {
   }
   await recorder.flush();
   using _ = vi
-    .spyOn(evidence, 'lastFailures')
+    .spyOn(history, 'lastFailures')
     .mockResolvedValue(written.flatMap(({ note }) => (note.kind === 'attempt' ? [note] : [])));
   expect(await read('subscriptions/shop/parked')).toMatchObject({ parked });
 });

@@ -14,7 +14,7 @@ import { ServiceFailure } from '../../../../src/model/errors.ts';
 import type { LateWebhook } from '../../../../src/model/late-webhook.ts';
 import { requestOf } from '../../../../src/model/original.ts';
 import { itemsOf } from '../../../../src/features/sources/webhook-items.ts';
-import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../../support/no-history.ts';
 import { NO_RETENTION } from '../../../support/no-setup.ts';
 import { collect } from '../../../support/scripted-service.ts';
 import { sourcesIn, sourceWith, webhook } from '../../../support/sources.ts';
@@ -37,7 +37,7 @@ const service = await sharedTestApp({
 const lateDeps: LateSaveDeps = {
   admission: new BatchAdmission(10_000),
   auditLog: null,
-  evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: NO_EVIDENCE },
+  history: { recorder: new Recorder(NO_HISTORY, Date.now), store: NO_HISTORY },
   metrics: service.metrics,
   nowMs: () => performance.now(),
   retention: NO_RETENTION,

@@ -8,7 +8,7 @@ import { PROXY_TIMEOUT_MS } from '../../../../src/http/routes/webhooks/passed-on
 import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { itemAt } from '../../../../src/model/item.ts';
 import type { SaveOutcome } from '../../../../src/model/save.ts';
-import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../../support/no-history.ts';
 import { sourceWith } from '../../../support/sources.ts';
 import { createTestApp } from '../../../support/test-app.ts';
 
@@ -30,11 +30,11 @@ test.each([
   ['failed', PROXY_TIMEOUT_MS, {}, 1],
 ])('a save that has %s after a close at %i ms, with %j, counts %i times', async (outcome, closedMs, headers, times) => {
   let nowMs = 0;
-  const recorder = new Recorder(NO_EVIDENCE, Date.now);
+  const recorder = new Recorder(NO_HISTORY, Date.now);
   const rejected = vi.spyOn(recorder, 'rejected');
   await using service = await createTestApp({
     sources: new Map([['one', sourceWith({ verify: 'none', timeout: '10m' })]]),
-    evidence: { recorder, store: NO_EVIDENCE },
+    history: { recorder, store: NO_HISTORY },
     isTrustedProxy: () => true,
     nowMs: () => nowMs,
   });

@@ -3,17 +3,17 @@ import type { FastifyRequest } from 'fastify';
 import { expect, test, vi } from 'vitest';
 import { createKey, EMPTY_KEY_FILE, type KeyRecord } from '../../../../src/features/auth/key-file.ts';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
-import type { EvidenceStore } from '../../../../src/features/history/store.ts';
+import type { HistoryStore } from '../../../../src/features/history/store.ts';
 import { unauthorized } from '../../../../src/http/admission/access/authentication.ts';
 import { ClientWatch } from '../../../../src/http/routes/clients/client-watch.ts';
 import { MetricSet } from '../../../../src/lib/observability/metric-set.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
-import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../../support/no-history.ts';
 
 const WANTED = { client: 'job', scopes: ['items:write'], expiresAt: null };
 const first = createKey(EMPTY_KEY_FILE, { ...WANTED, expectEvery: '26h' }, new Date());
 
-function watching(keys: readonly KeyRecord[], store = NO_EVIDENCE) {
+function watching(keys: readonly KeyRecord[], store = NO_HISTORY) {
   useFakeTime();
   const clientSaves = new MetricSet().counter('saves', 'Saves.', { client: [], outcome: [] });
   const clientDiffering = new MetricSet().counter('differing', 'Differing.', { client: [] });
@@ -58,8 +58,8 @@ test('after a rotation, a client is still expected, and is named if it sends its
 });
 
 test('all posts of a second share one write to Redis, and a quiet second has none', async () => {
-  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
-  const { watch } = watching(first.file.keys, { ...NO_EVIDENCE, addTallies });
+  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
+  const { watch } = watching(first.file.keys, { ...NO_HISTORY, addTallies });
   for (let n = 0; n < 20; n++) {
     watch.accepted({ caller: { client: 'job' } } as FastifyRequest, 1, 0);
     await vi.advanceTimersByTimeAsync(100);

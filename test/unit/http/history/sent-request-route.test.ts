@@ -10,7 +10,7 @@ import { formatItemId } from '../../../../src/model/log-id.ts';
 import type { ItemStore } from '../../../../src/model/ports.ts';
 import { readSubscriptions } from '../../../../src/features/delivery/subscription-file.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
-import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../../support/no-history.ts';
 import { MemoryItems, sharedTestApp } from '../../../support/test-app.ts';
 
 const from = 'beginning';
@@ -36,9 +36,9 @@ let keyring = new Keyring(EMPTY_KEY_FILE);
 const service = await sharedTestApp({
   store: { ...new MemoryItems().store, find },
   subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: null },
-  evidence: {
-    recorder: new Recorder(NO_EVIDENCE, Date.now),
-    store: { ...NO_EVIDENCE, notesOf: async () => ({ notes, mayLackSome: false }) },
+  history: {
+    recorder: new Recorder(NO_HISTORY, Date.now),
+    store: { ...NO_HISTORY, notesOf: async () => ({ notes, mayLackSome: false }) },
   },
   keys: {
     areRequired: () => true,

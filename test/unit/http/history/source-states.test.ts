@@ -1,8 +1,8 @@
 // GET /v1/sources, and the traffic of a source.
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
-import type { EvidenceStore, Rejection } from '../../../../src/features/history/store.ts';
-import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import type { HistoryStore, Rejection } from '../../../../src/features/history/store.ts';
+import { NO_HISTORY } from '../../../support/no-history.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 import { createTestApp, keysFor, sharedTestApp } from '../../../support/test-app.ts';
 
@@ -21,7 +21,7 @@ const rejection = (atMs: number, reason: string): Rejection => ({
   bodyBytes: null,
   headerNames: [],
 });
-const read = vi.fn<EvidenceStore['read']>(async () => ({
+const read = vi.fn<HistoryStore['read']>(async () => ({
   points: [
     { atMs: NOW_MS - 60_000, counts: [1, 2, 3, 2] },
     { atMs: NOW_MS, counts: [10, 20, 0, 0, 4] },
@@ -38,7 +38,7 @@ const service = await sharedTestApp({
   sources: sourcesIn(JSON.stringify({ sources: entries }), { '/etc/secret': 'our-secret' }),
   // A client of another space has the name of a source.
   senders: () => ['shop', 'anonymous', 'code', 'till', 'acme/shop'],
-  evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: { ...NO_EVIDENCE, read, rejectionsOf } },
+  history: { recorder: new Recorder(NO_HISTORY, Date.now), store: { ...NO_HISTORY, read, rejectionsOf } },
 });
 
 test('each source is listed once, with what it asks for, its last hour and its newest rejection', async () => {
@@ -100,7 +100,7 @@ test('the traffic of a source in a space is read under its name with that space'
   await using spaced = await createTestApp({
     sources: sourcesIn(JSON.stringify({ sources: { shop: { verify: 'none', space: 'acme' } } })),
     keys: { ...check, callerOf: (header) => ({ ...check.callerOf(header)!, client: 'acme/reader' }) },
-    evidence: { recorder: new Recorder(NO_EVIDENCE, Date.now), store: { ...NO_EVIDENCE, read } },
+    history: { recorder: new Recorder(NO_HISTORY, Date.now), store: { ...NO_HISTORY, read } },
   });
   expect((await spaced.get('/v1/sources/shop/traffic', { authorization: 'key' })).statusCode).toBe(200);
   expect(read.mock.lastCall?.[0]).toEqual({ kind: 'source', name: 'acme/shop' });

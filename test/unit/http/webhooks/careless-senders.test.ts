@@ -1,15 +1,15 @@
 // Requests that bend HTTP are saved, or are among the rejections of their source.
 import { beforeEach, expect, test, vi } from 'vitest';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
-import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../../support/no-history.ts';
 import { CLOSE, parse, sharedSocketApp, soon } from '../../../support/raw-socket.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 
-const recorder = new Recorder(NO_EVIDENCE, Date.now);
+const recorder = new Recorder(NO_HISTORY, Date.now);
 const recorded = vi.spyOn(recorder, 'rejected');
 const { service, open, exchange, expectAllClosed } = await sharedSocketApp({
   sources: sourcesIn('{"sources":{"meter":{"verify":"none"}}}'),
-  evidence: { recorder, store: NO_EVIDENCE },
+  history: { recorder, store: NO_HISTORY },
 });
 beforeEach(() => void recorded.mockClear());
 const rejections = () => recorded.mock.calls.map(([source, reason]) => `${source} ${reason}`);

@@ -4,7 +4,7 @@ import type { InjectOptions } from 'fastify';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
-import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../../support/no-history.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';
 
@@ -26,11 +26,11 @@ const entries = {
   ),
   twitch: by('twitch', { header: 'x-signature', prefix: '', signs: '{body}' }),
 };
-const recorder = new Recorder(NO_EVIDENCE, Date.now);
+const recorder = new Recorder(NO_HISTORY, Date.now);
 const recorded = vi.spyOn(recorder, 'rejected');
 const service = await sharedTestApp({
   sources: sourcesIn(JSON.stringify({ sources: entries }), { '/etc/secret': SECRET }),
-  evidence: { recorder, store: NO_EVIDENCE },
+  history: { recorder, store: NO_HISTORY },
 });
 beforeEach(() => void recorded.mockClear());
 const checks = () => recorded.mock.calls.filter(([list]) => list.endsWith(':checks')).map(([, reason]) => reason);

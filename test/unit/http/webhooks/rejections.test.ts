@@ -2,22 +2,22 @@
 import { createHmac } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
-import type { EvidenceStore } from '../../../../src/features/history/store.ts';
+import type { HistoryStore } from '../../../../src/features/history/store.ts';
 import { MemoryShare, SMALL_BODY_BYTES } from '../../../../src/http/server/memory-share.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { SourceWatch } from '../../../../src/features/sources/source-watch.ts';
 import { readSeries } from '../../../support/metrics-text.ts';
-import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../../support/no-history.ts';
 import { sourceWith } from '../../../support/sources.ts';
 import { createTestApp, type Headers, MAX_CONTENT_BYTES } from '../../../support/test-app.ts';
 
 test('a rejection is kept for the space of its source, without a secret that was sent in the wrong place', async () => {
-  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
   const source = sourceWith({ space: 'acme', verify: { scheme: 'github', secretFile: 'secret' } }, 'our-Secret');
   await using service = await createTestApp({
     sources: new Map([['one', source]]),
-    evidence: { recorder, store: NO_EVIDENCE },
+    history: { recorder, store: NO_HISTORY },
   });
   const response = await service.post('{}', { 'user-agent': 'shop our-Secret', 'our-Secret': '1' }, '/v1/sources/one');
   expect(response.statusCode).toBe(401);
@@ -27,15 +27,15 @@ test('a rejection is kept for the space of its source, without a secret that was
 });
 
 test('a wrong token is not kept, also if it is in a header that is shown otherwise', async () => {
-  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
   const source = sourceWith(
     { verify: { scheme: 'token', in: 'header:user-agent', secretFile: 'secret' } },
     'our-Secret',
   );
   await using service = await createTestApp({
     sources: new Map([['one', source]]),
-    evidence: { recorder, store: NO_EVIDENCE },
+    history: { recorder, store: NO_HISTORY },
   });
   await service.post('{}', { 'user-agent': 'the-next-secret' }, '/v1/sources/one');
   await recorder.flush();
@@ -55,10 +55,10 @@ test.each([
   [{ scheme: 'basic' }, { authorization: 'Basic YTpi' }, 'the password in the header authorization is wrong'],
   [{ scheme: 'microsoft-graph' }, {}, 'the clientState in the body is wrong'],
 ])('the reason says where the proof was looked for: %j %j', async (verify, headers, detail) => {
-  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
   const sources = new Map([['one', sourceWith({ verify: { ...verify, secretFile: 'secret' } }, 'user:our-secret')]]);
-  await using service = await createTestApp({ sources, evidence: { recorder, store: NO_EVIDENCE } });
+  await using service = await createTestApp({ sources, history: { recorder, store: NO_HISTORY } });
   await service.post('{}', headers, '/v1/sources/one');
   await recorder.flush();
   expect(JSON.stringify(addTallies.mock.calls)).toContain(detail);
@@ -90,10 +90,10 @@ test('each webhook is counted and logged once, by its outcome', async () => {
 
 /** What is kept of a request to a source with this entry. */
 async function keptOf(entry: object, body: string, headers: Headers) {
-  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
   const sources = new Map([['one', sourceWith(entry, 'our-secret')]]);
-  await using service = await createTestApp({ sources, evidence: { recorder, store: NO_EVIDENCE } });
+  await using service = await createTestApp({ sources, history: { recorder, store: NO_HISTORY } });
   await service.post(body, headers, '/v1/sources/one');
   await recorder.flush();
   return addTallies.mock.lastCall?.[0].rejections[0]?.rejection;
@@ -179,12 +179,12 @@ test('a rejection names its method and address, and is small however large the h
 });
 
 test('a source with "allow" takes only those addresses, also behind a trusted proxy, and lists the others', async () => {
-  const addTallies = vi.fn<EvidenceStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_EVIDENCE, addTallies }, Date.now);
+  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
   const source = sourceWith({ verify: 'none', allow: ['192.0.2.0/24', '2001:db8::/32'] });
   await using service = await createTestApp({
     sources: new Map([['one', source]]),
-    evidence: { recorder, store: NO_EVIDENCE },
+    history: { recorder, store: NO_HISTORY },
     isTrustedProxy: (address) => address === '10.0.0.1',
   });
   const from = async (remoteAddress: string, forwarded?: string, path = '') => {

@@ -6,7 +6,7 @@ import { beforeEach, expect, test, vi } from 'vitest';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { answerToCheck } from '../../../../src/features/sources/echo.ts';
-import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../../support/no-history.ts';
 import { secretOf, sourcesIn, sourceWith, webhook } from '../../../support/sources.ts';
 import { sharedTestApp } from '../../../support/test-app.ts';
 
@@ -36,9 +36,9 @@ const entries = {
   slack: { verify: { scheme: 'slack', secretFile: 'secret' }, checks: [{ body: '{query:own}' }] },
 };
 const sources = sourcesIn(JSON.stringify({ sources: entries }), { '/etc/secret': SECRET, '/etc/token': TOKEN });
-const recorder = new Recorder(NO_EVIDENCE, Date.now);
+const recorder = new Recorder(NO_HISTORY, Date.now);
 const recorded = vi.spyOn(recorder, 'rejected');
-const service = await sharedTestApp({ sources, allowedHosts: ['*'], evidence: { recorder, store: NO_EVIDENCE } });
+const service = await sharedTestApp({ sources, allowedHosts: ['*'], history: { recorder, store: NO_HISTORY } });
 beforeEach(() => void recorded.mockClear());
 
 const FORM = { 'content-type': 'application/x-www-form-urlencoded' };

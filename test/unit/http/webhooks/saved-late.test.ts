@@ -4,7 +4,7 @@ import { Recorder } from '../../../../src/features/history/recorder.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
 import { itemAt } from '../../../../src/model/item.ts';
 import type { SaveOutcome } from '../../../../src/model/save.ts';
-import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../../support/no-history.ts';
 import { sourceWith } from '../../../support/sources.ts';
 import { createTestApp } from '../../../support/test-app.ts';
 
@@ -14,12 +14,12 @@ test.each([
   ['saved', [1, 0, 0, 1]],
   ['duplicate', [0, 1, 0, 1]],
 ] as const)('one that is %s after its 503 is counted, and one that fails is not', async (kind, counts) => {
-  const recorder = new Recorder(NO_EVIDENCE, Date.now);
+  const recorder = new Recorder(NO_HISTORY, Date.now);
   const count = vi.spyOn(recorder, 'count');
   const source = { ...sourceWith({ space: 'acme', verify: 'none' }), timeoutMs: 10 };
   await using service = await createTestApp({
     sources: new Map([['one', source]]),
-    evidence: { recorder, store: NO_EVIDENCE },
+    history: { recorder, store: NO_HISTORY },
   });
   const saves = [Promise.withResolvers<SaveOutcome>(), Promise.withResolvers<SaveOutcome>()] as const;
   for (const { promise } of saves) {

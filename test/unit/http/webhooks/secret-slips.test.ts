@@ -5,15 +5,15 @@ import { doubtsAbout } from '../../../../src/lib/json-file/file-findings.ts';
 import { secretLinesIn } from '../../../../src/lib/json-file/secret-file.ts';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
 import type { Source } from '../../../../src/features/sources/source.ts';
-import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../../support/no-history.ts';
 import { sourceWith } from '../../../support/sources.ts';
 import { type Headers, sharedTestApp } from '../../../support/test-app.ts';
 
 const SECRET = 'whsec_0123456789abcdefXYZ';
 const sources = new Map<string, Source>();
-const recorder = new Recorder(NO_EVIDENCE, Date.now);
+const recorder = new Recorder(NO_HISTORY, Date.now);
 const recorded = vi.spyOn(recorder, 'rejected');
-const service = await sharedTestApp({ sources, evidence: { recorder, store: NO_EVIDENCE } });
+const service = await sharedTestApp({ sources, history: { recorder, store: NO_HISTORY } });
 
 const signedWith = (secret: string) => ({
   'x-hub-signature-256': `sha256=${createHmac('sha256', secret).update('{}').digest('hex')}`,

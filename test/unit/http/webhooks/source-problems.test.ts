@@ -3,11 +3,11 @@ import { createHmac, generateKeyPairSync } from 'node:crypto';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { KeptQueue } from '../../../../src/features/rejected/kept-queue.ts';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
-import type { EvidenceStore, Tallies } from '../../../../src/features/history/store.ts';
+import type { HistoryStore, Tallies } from '../../../../src/features/history/store.ts';
 import { SourceHealth } from '../../../../src/features/sender-health/source-health.ts';
 import { createMetrics } from '../../../../src/lib/observability/metrics.ts';
 import { SourceWatch } from '../../../../src/features/sources/source-watch.ts';
-import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../../support/no-history.ts';
 import { NO_KEPT } from '../../../support/no-kept.ts';
 import { NO_RETENTION } from '../../../support/no-setup.ts';
 import { sourcesIn } from '../../../support/sources.ts';
@@ -29,26 +29,26 @@ const signed = (secret: string, body: string) => ({
   'x-hub-signature-256': `sha256=${createHmac('sha256', secret).update(body).digest('hex')}`,
 });
 
-/** Each request comes a second after the last one, and its evidence is written at once. */
+/** Each request comes a second after the last one, and its history is written at once. */
 async function start() {
   let nowMs = Date.now();
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => nowMs);
   onTestFinished(() => clock.mockRestore());
   const written: Tallies['rejections'][number][] = [];
   const sourceWatch = new SourceWatch({ repeated() {}, accepted() {}, warn() {}, dateMs: () => nowMs });
-  const store: EvidenceStore = {
-    ...NO_EVIDENCE,
+  const store: HistoryStore = {
+    ...NO_HISTORY,
     addTallies: async ({ rejections }) => void written.unshift(...rejections),
     rejectionsOf: async (list) => written.filter(({ source }) => source === list).map(({ rejection }) => rejection),
     read: async ({ name }) => ({ points: [], lastEventMs: sourceWatch.acceptedMs(name) || null }),
   };
-  const evidence = { recorder: new Recorder(store, () => nowMs), store };
+  const history = { recorder: new Recorder(store, () => nowMs), store };
   const kept = { queue: new KeptQueue(NO_KEPT, () => 1), store: NO_KEPT };
-  const service = await createTestApp({ sources, sourceWatch, evidence, kept });
+  const service = await createTestApp({ sources, sourceWatch, history, kept });
   onTestFinished(async () => service[Symbol.asyncDispose]());
   const metrics = createMetrics({ ...METRIC_LABELS, pendingSaves: () => 0 });
   const health = new SourceHealth({
-    evidence,
+    history,
     kept,
     metrics,
     publicUrl: null,
@@ -67,7 +67,7 @@ async function start() {
     post: async (path: string, body = '{}', headers = {}) => {
       nowMs += 1_000;
       const { statusCode } = await service.post(body, headers, path.startsWith('/') ? path : `/v1/sources/${path}`);
-      await evidence.recorder.flush();
+      await history.recorder.flush();
       return statusCode;
     },
   };

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import {
   awaitConfirmation,
   countRule,
-  type Evidence,
+  type Observations,
   everyReplicaRule,
   judge,
 } from '../../../../src/redis/confirm/acknowledgement.ts';
@@ -19,7 +19,7 @@ const role = (offset: number, replicas: Record<string, number>) => ({
   replicas: new Map(Object.entries(replicas)),
 });
 /** Both replicas have everything, and all views agree. */
-const GOOD: Evidence = {
+const GOOD: Observations = {
   before: role(100, { [B]: 90, [C]: 90 }),
   after: role(120, { [B]: 100, [C]: 110 }),
   sent: { required: new Set([B, C]) },
@@ -32,7 +32,7 @@ describe('a commit', () => {
     expect(judge(GOOD)).toBeNull();
   });
 
-  test.each<[string, Partial<Evidence>, string]>([
+  test.each<[string, Partial<Observations>, string]>([
     ['the node was no master before', { before: null }, 'not_master'],
     ['the node was no master after', { after: null }, 'not_master'],
     ['the Sentinels name another master', { peer: B }, 'other_master'],
@@ -81,7 +81,7 @@ describe('with the fence, a commit', () => {
     expect([judge({ ...onlyAt(C), fence }), judge({ ...onlyAt(B), fence })]).toEqual([null, 'short_wait']);
   });
 
-  test.each<[string, NonNullable<Evidence['fence']>]>([
+  test.each<[string, NonNullable<Observations['fence']>]>([
     ['was closed meanwhile', { expected: level, found: 'closed' }],
     ['has changed meanwhile', { expected: level, found: { ...level, number: 3 } }],
     ['is of another sequence', { expected: level, found: { ...level, sequence: 't' } }],

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { type ItemNote, MAX_AGE_MS, type Rejection } from '../../src/features/history/store.ts';
 import type { ItemPosition } from '../../src/model/log-id.ts';
-import { countsKey, evidenceKeyStart, partitionLockKey } from '../../src/redis/data/keys.ts';
-import { evidenceKeysIn, evidenceTextIn } from '../support/evidence-service.ts';
+import { countsKey, historyKeyStart, partitionLockKey } from '../../src/redis/data/keys.ts';
+import { historyKeysIn, historyTextIn } from '../support/history-service.ts';
 import { openTestStore, redisAtMaster } from '../support/open-store.ts';
 
 const DAY_MS = 86_400_000;
@@ -18,12 +18,12 @@ function noteFor(position: ItemPosition, answer: string, result: 'failed' | 'del
 }
 
 async function opened() {
-  const { evidence, keyspace } = await openTestStore();
-  const state = `${evidenceKeyStart(keyspace, 0)}state`;
+  const { history, keyspace } = await openTestStore();
+  const state = `${historyKeyStart(keyspace, 0)}state`;
   return {
-    evidence,
+    history,
     keyspace,
-    text: () => evidenceTextIn(redis, keyspace.prefix),
+    text: () => historyTextIn(redis, keyspace.prefix),
     mark: (name: string, value: string) => redis.hset(countsKey(keyspace, 0), name, value),
     /** Makes the notes of partition 0 older. */
     pass: async (ms: number): Promise<void> => {
@@ -35,19 +35,19 @@ async function opened() {
       );
     },
     answersOf: async (position: ItemPosition) => {
-      const { notes, mayLackSome } = await evidence.notesOf(position);
+      const { notes, mayLackSome } = await history.notesOf(position);
       return { answers: notes.map((note) => ('answer' in note ? note.answer : null)), mayLackSome };
     },
     lastAnswersOf: async (...positions: ItemPosition[]) =>
-      (await evidence.lastFailures('billing', positions)).map((note) => note?.answer ?? null),
+      (await history.lastFailures('billing', positions)).map((note) => note?.answer ?? null),
   };
 }
 
 test('notes of different weeks are all shown, and only the oldest leave after 30 days', async () => {
-  const { evidence, pass, answersOf, lastAnswersOf } = await opened();
-  await evidence.addNotes([noteFor(at(1), 'first'), noteFor(at(2), 'only')]);
+  const { history, pass, answersOf, lastAnswersOf } = await opened();
+  await history.addNotes([noteFor(at(1), 'first'), noteFor(at(2), 'only')]);
   await pass(20 * DAY_MS);
-  await evidence.addNotes([noteFor(at(1), 'second')]);
+  await history.addNotes([noteFor(at(1), 'second')]);
   expect(await answersOf(at(1))).toEqual({ answers: ['first', 'second'], mayLackSome: false });
   expect(await lastAnswersOf(at(1), at(2))).toEqual(['second', 'only']);
 
@@ -57,9 +57,9 @@ test('notes of different weeks are all shown, and only the oldest leave after 30
 });
 
 test('the last failure of an item is neither its success, nor an action, nor that of another partition', async () => {
-  const { evidence, lastAnswersOf } = await opened();
+  const { history, lastAnswersOf } = await opened();
   const action = { kind: 'action', subscription: 'billing', atMs: 2, action: 'resend', by: null } as const;
-  await evidence.addNotes([
+  await history.addNotes([
     noteFor(at(1), 'no currency'),
     noteFor(at(1, 0, 1), 'no customer'),
     { position: at(1), note: action },
@@ -69,13 +69,13 @@ test('the last failure of an item is neither its success, nor an action, nor tha
 });
 
 test('notes leave with each content that expires, also within one millisecond', async () => {
-  const { evidence, text, mark } = await opened();
+  const { history, text, mark } = await opened();
   const positions = [at(5, 9), at(5, 10), at(6)];
-  await evidence.addNotes(positions.map((position, n) => noteFor(position, `about item ${n}`)));
+  await history.addNotes(positions.map((position, n) => noteFor(position, `about item ${n}`)));
   const left = [];
   for (const { ms, seq } of positions) {
     await mark('expired', `${ms}-${seq}`);
-    await evidence.addNotes([noteFor(at(7), 'another')]);
+    await history.addNotes([noteFor(at(7), 'another')]);
     left.push(
       (await text())
         .match(/(?<=about item )\d/g)
@@ -87,25 +87,25 @@ test('notes leave with each content that expires, also within one millisecond', 
 });
 
 test('a note that finds no room is known to be missing', async () => {
-  const { evidence, answersOf } = await opened();
-  await evidence.addNotes(Array.from({ length: 200 }, (_, n) => noteFor(at(n + 1), 'x'.repeat(15_000))));
+  const { history, answersOf } = await opened();
+  await history.addNotes(Array.from({ length: 200 }, (_, n) => noteFor(at(n + 1), 'x'.repeat(15_000))));
   expect(await answersOf(at(200))).toEqual({ answers: [], mayLackSome: true });
 });
 
 test('a flood of repeats pushes out no failure', async () => {
-  const { evidence, lastAnswersOf } = await opened();
-  await evidence.addNotes([noteFor(at(1), 'no currency')]);
+  const { history, lastAnswersOf } = await opened();
+  await history.addNotes([noteFor(at(1), 'no currency')]);
   const changes = [{ in: 'body', path: '', saved: 'x'.repeat(15_000), repeated: null }] as const;
   const note = { kind: 'repeat', atMs: 1, changes, hasMoreChanges: false } as const;
   for (let round = 0; round < 8; round++)
-    await evidence.addNotes(Array.from({ length: 20 }, (_, n) => ({ position: at(2 + round, n), note })));
+    await history.addNotes(Array.from({ length: 20 }, (_, n) => ({ position: at(2 + round, n), note })));
   expect(await lastAnswersOf(at(1))).toEqual(['no currency']);
 });
 
 test('after an erasure of version 0.3.0, no last failure is shown', async () => {
-  const { evidence, mark, lastAnswersOf } = await opened();
+  const { history, mark, lastAnswersOf } = await opened();
   const erased = at(1);
-  await evidence.addNotes([noteFor(erased, 'about the erased')]);
+  await history.addNotes([noteFor(erased, 'about the erased')]);
   await mark('deleted', '1');
   expect(await lastAnswersOf(erased)).toEqual([null]);
 });
@@ -117,18 +117,18 @@ const rejected = (atMs: number) => ({
 });
 
 test('nothing is written or read in a partition while it is moved', async () => {
-  const { evidence, keyspace } = await opened();
+  const { history, keyspace } = await opened();
   await redis.set(partitionLockKey(keyspace, 0), 'moving');
-  await evidence.addNotes([noteFor(at(1), 'no currency')]);
-  await expect(evidence.addTallies(rejected(Date.now()))).rejects.toMatchObject({ code: 'store-unavailable' });
+  await history.addNotes([noteFor(at(1), 'no currency')]);
+  await expect(history.addTallies(rejected(Date.now()))).rejects.toMatchObject({ code: 'store-unavailable' });
 
-  expect(await evidenceKeysIn(redis, keyspace.prefix)).toEqual([]);
-  await expect(evidence.notesOf(at(1))).rejects.toMatchObject({ code: 'store-unavailable' });
+  expect(await historyKeysIn(redis, keyspace.prefix)).toEqual([]);
+  await expect(history.notesOf(at(1))).rejects.toMatchObject({ code: 'store-unavailable' });
 });
 
 test('rejections, which have addresses, expire even if no instance runs', async () => {
-  const { evidence, keyspace } = await opened();
-  await evidence.addTallies(rejected(Date.now()));
-  const key = (await evidenceKeysIn(redis, keyspace.prefix)).find((one) => one.includes('rejections')) ?? '';
+  const { history, keyspace } = await opened();
+  await history.addTallies(rejected(Date.now()));
+  const key = (await historyKeysIn(redis, keyspace.prefix)).find((one) => one.includes('rejections')) ?? '';
   expect((await redis.pttl(key)) / MAX_AGE_MS).toBeCloseTo(1);
 });

@@ -1,7 +1,7 @@
-// A store of evidence that keeps nothing, as when Redis is short of memory. Tests of evidence use Redis.
-import type { EvidenceStore } from '../../src/features/history/store.ts';
+// A history store that keeps nothing, as when Redis is short of memory. Tests of the history use Redis.
+import type { HistoryStore } from '../../src/features/history/store.ts';
 
-export const NO_EVIDENCE: EvidenceStore = {
+export const NO_HISTORY: HistoryStore = {
   addNotes: async () => {},
   markLost: () => {},
   addTallies: async () => {},

@@ -1,14 +1,14 @@
-// What the routes of evidence pass on from the stores.
+// What the routes of the history pass on from the stores.
 import { beforeEach, expect, test, vi } from 'vitest';
 import type { Timeline } from '../../../../client/index.ts';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
-import { type EvidenceStore, MAX_AGE_MS } from '../../../../src/features/history/store.ts';
+import { type HistoryStore, MAX_AGE_MS } from '../../../../src/features/history/store.ts';
 import { expiredItemAt } from '../../../../src/model/item.ts';
 import type { ItemStore } from '../../../../src/model/ports.ts';
 import { readSubscriptions } from '../../../../src/features/delivery/subscription-file.ts';
 import { event } from '../../../../stack/events.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
-import { NO_EVIDENCE } from '../../../support/no-evidence.ts';
+import { NO_HISTORY } from '../../../support/no-history.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 import { createTestApp, keysFor, MemoryItems, sharedTestApp } from '../../../support/test-app.ts';
 
@@ -19,12 +19,12 @@ const find: ItemStore['find'] = async (position) => {
   const [item = null] = deliveries.items;
   return item !== null && deliveries.gone.has(item.id) ? expiredItemAt(position) : item;
 };
-const store: EvidenceStore = { ...NO_EVIDENCE, notesOf: async () => ({ notes: [], mayLackSome: false }) };
-const recorder = new Recorder(NO_EVIDENCE, Date.now);
+const store: HistoryStore = { ...NO_HISTORY, notesOf: async () => ({ notes: [], mayLackSome: false }) };
+const recorder = new Recorder(NO_HISTORY, Date.now);
 const service = await sharedTestApp({
   store: { ...new MemoryItems().store, find },
   subscriptions: { subscriptionConfigs: () => configs, deliveries, pushMark: null },
-  evidence: { recorder, store },
+  history: { recorder, store },
 });
 beforeEach(() => deliveries.reset());
 
@@ -100,11 +100,11 @@ test('nor are they complete if there are more than a hundred', async () => {
 
 test('the rejections of a source in a space are read under its name with that space', async () => {
   const check = keysFor({ key: ['items:read'] });
-  const rejectionsOf = vi.fn<EvidenceStore['rejectionsOf']>(async () => []);
+  const rejectionsOf = vi.fn<HistoryStore['rejectionsOf']>(async () => []);
   await using spaced = await createTestApp({
     sources: sourcesIn(JSON.stringify({ sources: { shop: { verify: 'none', space: 'acme' } } })),
     keys: { ...check, callerOf: (header) => ({ ...check.callerOf(header)!, client: 'acme/reader' }) },
-    evidence: { recorder, store: { ...store, rejectionsOf } },
+    history: { recorder, store: { ...store, rejectionsOf } },
   });
   for (const path of ['/v1/sources', '/v1/sources/shop/rejections']) await spaced.get(path, { authorization: 'key' });
   expect(rejectionsOf.mock.calls).toEqual([['acme/shop'], ['acme/shop']]);

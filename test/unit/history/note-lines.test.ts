@@ -1,6 +1,6 @@
 // The stored format of attempts.
 import { expect, test } from 'vitest';
-import { lineOf, notesIn } from '../../../../src/features/history/redis/note-lines.ts';
+import { lineOf, notesIn } from '../../../src/features/history/redis/note-lines.ts';
 
 test.each([
   ['of 1.0.0 or of a pull', '["attempt","shop",5,"abcdef",1,"failed","no response",null,null,null]\n', undefined],

@@ -1,9 +1,9 @@
-// Rejected webhooks, and who may see evidence.
+// Rejected webhooks, and who may see the history.
 import { createHmac, hash } from 'node:crypto';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ItemsClient } from '../../client/index.ts';
-import { evidenceService, evidenceTextIn } from '../support/evidence-service.ts';
+import { historyService, historyTextIn } from '../support/history-service.ts';
 
 const SECRET = 'whsec_0123456789abcdef0123456789abcdef';
 const KEYS = {
@@ -27,7 +27,7 @@ const keys = Object.entries(KEYS).map(([client, rights]) => ({
 }));
 
 const signed = { verify: { scheme: 'stripe', secretFile: 'secret' } };
-const { url, redis, send, timelineWhen } = await evidenceService({
+const { url, redis, send, timelineWhen } = await historyService({
   sources: { payments: signed, flooded: signed, open: { verify: 'none' }, theirs: { verify: 'none', space: 'acme' } },
   subscriptions: {
     billing: { from: 'beginning', sources: ['open'] },
@@ -67,7 +67,7 @@ test('readers see why webhooks were rejected; the sender cannot tell a missing s
       lastEventAt: expect.any(String),
       lastHour: { saved: 1, duplicate: 1, rejected: 3 },
     });
-  expect(await evidenceTextIn(redis)).not.toMatch(/a-password|a-token|erika|v1=|whsec/);
+  expect(await historyTextIn(redis)).not.toMatch(/a-password|a-token|erika|v1=|whsec/);
 });
 
 test('readers see the checks of an address apart from rejections, and other spaces do not', async () => {
@@ -80,7 +80,7 @@ test('readers see the checks of an address apart from rejections, and other spac
     'no-event': { method: 'HEAD', status: 200, count: 1 },
   });
   expect(await open.rejections()).toEqual([]);
-  expect(await evidenceTextIn(redis)).not.toContain('a-challenge');
+  expect(await historyTextIn(redis)).not.toContain('a-challenge');
   await expect(as('stranger').source('open').checks()).rejects.toMatchObject({ status: 404 });
   await expect(as('sender').source('open').checks()).rejects.toMatchObject({ status: 403 });
 });

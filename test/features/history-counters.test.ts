@@ -10,23 +10,23 @@ const SHOP = { kind: 'source', name: 'shop' } as const;
 const START_MS = Math.floor(Date.now() / 7_200_000) * 7_200_000;
 
 async function opened() {
-  const { evidence } = await openTestStore();
+  const { history } = await openTestStore();
   return {
-    evidence,
+    history,
     count: (minute: number, counts: number[], isEvent = true) =>
-      evidence.addTallies({
+      history.addTallies({
         atMs: START_MS + minute * MINUTE_MS,
         counts: [{ series: SHOP, counts, isEvent }],
         rejections: [],
       }),
     /** The steps that have counts, by their minute. */
     countsAt: async (minute: number, range: 'hour' | 'day') => {
-      const { points } = await evidence.read(SHOP, range, START_MS + minute * MINUTE_MS);
+      const { points } = await history.read(SHOP, range, START_MS + minute * MINUTE_MS);
       const counted = points.filter(({ counts }) => counts.length > 0);
       return Object.fromEntries(counted.map(({ atMs, counts }) => [(atMs - START_MS) / MINUTE_MS, counts]));
     },
     reject: (atMs: number, reason: string) =>
-      evidence.addTallies({
+      history.addTallies({
         atMs,
         counts: [],
         rejections: [{ source: 'shop', rejection: { atMs, reason } as Rejection }],
@@ -35,14 +35,14 @@ async function opened() {
 }
 
 test('counts add up in the step of each range, and only an event is the last one', async () => {
-  const { evidence, count, countsAt } = await opened();
+  const { history, count, countsAt } = await opened();
   await count(0, [1, 2, 0]);
   await count(0.5, [10, 0, 0]);
   await count(1, [0, 0, 5], false);
   expect(await countsAt(1, 'hour')).toEqual({ 0: [11, 2, 0], 1: [0, 0, 5] });
   expect(await countsAt(1, 'day')).toEqual({ 0: [11, 2, 5] });
-  expect(await evidence.read(SHOP, 'hour', START_MS)).toMatchObject({ lastEventMs: START_MS + MINUTE_MS / 2 });
-  expect(await evidence.read({ ...SHOP, kind: 'subscription' }, 'hour', START_MS)).toMatchObject({ lastEventMs: null });
+  expect(await history.read(SHOP, 'hour', START_MS)).toMatchObject({ lastEventMs: START_MS + MINUTE_MS / 2 });
+  expect(await history.read({ ...SHOP, kind: 'subscription' }, 'hour', START_MS)).toMatchObject({ lastEventMs: null });
 });
 
 test('the counts of an hour ago are neither shown nor added to those of now', async () => {
@@ -55,44 +55,44 @@ test('the counts of an hour ago are neither shown nor added to those of now', as
 });
 
 test('a flood of rejections pushes out its own oldest ones, and not those with another reason', async () => {
-  const { evidence, reject } = await opened();
+  const { history, reject } = await opened();
   await reject(START_MS, 'too-large');
   for (let n = 1; n <= 25; n++) await reject(START_MS + n, 'signature');
-  const kept = (await evidence.rejectionsOf('shop')).map(({ atMs }) => atMs - START_MS);
+  const kept = (await history.rejectionsOf('shop')).map(({ atMs }) => atMs - START_MS);
   expect(kept).toEqual([...Array.from({ length: 19 }, (_, i) => 25 - i), 0]);
-  expect(await evidence.rejectionsOf('other')).toEqual([]);
+  expect(await history.rejectionsOf('other')).toEqual([]);
 });
 
 test('a rejection leaves when it is 30 days older than a new one', async () => {
-  const { evidence, reject } = await opened();
+  const { history, reject } = await opened();
   await reject(START_MS, 'old');
   await reject(START_MS + MAX_AGE_MS, 'new');
-  expect(await evidence.rejectionsOf('shop')).toMatchObject([{ reason: 'new' }]);
+  expect(await history.rejectionsOf('shop')).toMatchObject([{ reason: 'new' }]);
 });
 
 test('tallies that are sent again count once, also if later ones came between', async () => {
-  const { evidence, count, countsAt } = await opened();
+  const { history, count, countsAt } = await opened();
   const tallies = {
     atMs: START_MS,
     counts: [{ series: SHOP, counts: [0, 0, 5], isEvent: false }],
     rejections: [{ source: 'shop', rejection: { atMs: START_MS, reason: 'store-unavailable' } as Rejection }],
   };
-  await evidence.addTallies(tallies);
-  await evidence.addTallies(tallies);
+  await history.addTallies(tallies);
+  await history.addTallies(tallies);
   await count(0, [0, 0, 5]);
-  await evidence.addTallies(tallies);
+  await history.addTallies(tallies);
   expect(await countsAt(0, 'hour')).toEqual({ 0: [0, 0, 10] });
-  expect(await evidence.rejectionsOf('shop')).toHaveLength(1);
+  expect(await history.rejectionsOf('shop')).toHaveLength(1);
 });
 
 test('counts that have waited for an hour replace neither newer counts nor the last event', async () => {
-  const { evidence, count, countsAt } = await opened();
+  const { history, count, countsAt } = await opened();
   await count(-10, [1, 0, 0]);
   await count(-11, [2, 0, 0]);
   await count(-70, [7, 0, 0]);
   expect(await countsAt(-10, 'hour')).toEqual({ '-11': [2, 0, 0], '-10': [1, 0, 0] });
   expect(await countsAt(-10, 'day')).toEqual({ '-75': [7, 0, 0], '-15': [3, 0, 0] });
-  expect(await evidence.read(SHOP, 'hour', START_MS)).toMatchObject({ lastEventMs: START_MS - 10 * MINUTE_MS });
+  expect(await history.read(SHOP, 'hour', START_MS)).toMatchObject({ lastEventMs: START_MS - 10 * MINUTE_MS });
 });
 
 const failure = (n: number) => ({ count: 1, firstMs: START_MS + n, lastMs: START_MS + n, itemId: `${n}-0-0` });
@@ -101,16 +101,16 @@ describe('the attempts of a subscription', () => {
   const CRM = { kind: 'subscription', name: 'crm' } as const;
 
   async function openedCrm() {
-    const { evidence } = await openTestStore();
+    const { history } = await openTestStore();
     return {
       add: (minute: number, attempts?: AttemptTally) =>
-        evidence.addTallies({
+        history.addTallies({
           atMs: START_MS + minute * MINUTE_MS,
           counts: [{ series: CRM, counts: [1], isEvent: true, ...(attempts && { attempts }) }],
           rejections: [],
         }),
       lastAt: async (minute: number, range: Range) =>
-        (await evidence.read(CRM, range, START_MS + minute * MINUTE_MS)).points.at(-1),
+        (await history.read(CRM, range, START_MS + minute * MINUTE_MS)).points.at(-1),
     };
   }
 

@@ -1,4 +1,4 @@
-// A service with its own Redis, sources and subscriptions, for tests that look at evidence from outside.
+// A service with its own Redis, sources and subscriptions, for tests that look at the history from outside.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
@@ -17,7 +17,7 @@ type Options = {
   readonly settings?: (folder: string) => Readonly<Record<string, string>>;
 };
 
-export async function evidenceService({ subscriptions = {}, sources = SOURCES, files = {}, settings }: Options) {
+export async function historyService({ subscriptions = {}, sources = SOURCES, files = {}, settings }: Options) {
   const server = await RedisServer.started();
   const redis = new Redis(server.url, { maxRetriesPerRequest: null }).on('error', () => {});
   atEnd(() => redis.disconnect());
@@ -64,16 +64,16 @@ export async function evidenceService({ subscriptions = {}, sources = SOURCES, f
   };
 }
 
-export const evidenceKeysIn = async (redis: Redis, prefix = ''): Promise<string[]> => {
+export const historyKeysIn = async (redis: Redis, prefix = ''): Promise<string[]> => {
   const keys: string[] = [];
   for await (const some of redis.scanStream({ match: `${prefix}*evidence.*`, count: 1_000 }))
     keys.push(...(some as string[]));
   return [...new Set(keys)];
 };
 
-/** All evidence that Redis has, but no kept webhooks, which no route returns. */
-export async function evidenceTextIn(redis: Redis, prefix = ''): Promise<string> {
+/** All the history that Redis has, but no kept webhooks, which no route returns. */
+export async function historyTextIn(redis: Redis, prefix = ''): Promise<string> {
   const read = async (key: string) => ((await redis.type(key)) === 'hash' ? redis.hgetall(key) : redis.get(key));
-  const keys = (await evidenceKeysIn(redis, prefix)).filter((key) => !key.includes('evidence.kept.'));
+  const keys = (await historyKeysIn(redis, prefix)).filter((key) => !key.includes('evidence.kept.'));
   return JSON.stringify(await Promise.all(keys.map(read)));
 }

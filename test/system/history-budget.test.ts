@@ -1,10 +1,10 @@
-// Evidence stays within its budget, leaves with its item, and never fails a save or a delivery.
+// The history stays within its budget, leaves with its item, and never fails a save or a delivery.
 import { describe, expect, test } from 'vitest';
 import { type AttemptNote, type ItemNote, MAX_AGE_MS } from '../../src/features/history/store.ts';
 import { type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
-import { countsKey, evidenceKeyStart, itemsKey } from '../../src/redis/data/keys.ts';
+import { countsKey, historyKeyStart, itemsKey } from '../../src/redis/data/keys.ts';
 import { newArchivePlace, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
-import { evidenceKeysIn, evidenceService, evidenceTextIn } from '../support/evidence-service.ts';
+import { historyKeysIn, historyService, historyTextIn } from '../support/history-service.ts';
 import { expire, openTestStore, redisAtMaster, saveAged, saved, type TestStore } from '../support/open-store.ts';
 
 const MIB = 1_048_576;
@@ -16,7 +16,7 @@ function noteFor(position: ItemPosition, answer: string, result: AttemptNote['re
 
 describe('in a Sentinel set', async () => {
   const redis = await redisAtMaster();
-  const textOf = ({ keyspace }: TestStore): Promise<string> => evidenceTextIn(redis, keyspace.prefix);
+  const textOf = ({ keyspace }: TestStore): Promise<string> => historyTextIn(redis, keyspace.prefix);
 
   test('notes leave with the content of their item, and late ones are not written', async () => {
     await using store = await openTestStore({
@@ -25,15 +25,15 @@ describe('in a Sentinel set', async () => {
     });
     const old = await saveAged(redis, store.keyspace, 'old', 7_200_000);
     const recent = await saveAged(redis, store.keyspace, 'recent', 0);
-    await store.evidence.addNotes([noteFor(old, 'about the old'), noteFor(recent, 'about the recent')]);
+    await store.history.addNotes([noteFor(old, 'about the old'), noteFor(recent, 'about the recent')]);
     expect(await textOf(store)).toContain('about the old');
     await expire(redis, store.keyspace, 3_600_000);
-    expect(await store.evidence.lastFailures('billing', [old, recent])).toMatchObject([null, { status: 500 }]);
-    expect((await store.evidence.notesOf(old)).notes).toEqual([]);
+    expect(await store.history.lastFailures('billing', [old, recent])).toMatchObject([null, { status: 500 }]);
+    expect((await store.history.notesOf(old)).notes).toEqual([]);
     await expect.poll(() => textOf(store)).not.toContain('about the old');
-    await store.evidence.addNotes([noteFor(old, 'about the old')]);
+    await store.history.addNotes([noteFor(old, 'about the old')]);
     expect(await textOf(store)).not.toContain('about the old');
-    expect(await store.evidence.notesOf(recent)).toMatchObject({
+    expect(await store.history.notesOf(recent)).toMatchObject({
       notes: [{ answer: 'about the recent' }],
       mayLackSome: false,
     });
@@ -48,37 +48,37 @@ describe('in a Sentinel set', async () => {
     ) as [ItemPosition, ItemPosition];
     await (await openArchiver(place)).trimAll();
     await store.erasure.erase(erased);
-    await store.evidence.addNotes([noteFor(erased, 'about the erased'), noteFor(kept, 'about the kept')]);
+    await store.history.addNotes([noteFor(erased, 'about the erased'), noteFor(kept, 'about the kept')]);
     expect(await textOf(store)).not.toContain('about the erased');
-    expect((await store.evidence.notesOf(kept)).notes).toMatchObject([{ answer: 'about the kept' }]);
+    expect((await store.history.notesOf(kept)).notes).toMatchObject([{ answer: 'about the kept' }]);
   });
 
   test('after version 0.3.0 has erased an item, the notes of its partition are removed', async () => {
     await using store = await openTestStore();
     const [position] = (await saved(store, ...webhooks(0, 1))) as [ItemPosition];
-    await store.evidence.addNotes([noteFor(position, 'about the erased')]);
+    await store.history.addNotes([noteFor(position, 'about the erased')]);
     await redis.xdel(itemsKey(store.keyspace, position.partition), `${position.ms}-${position.seq}`);
     await redis.hincrby(countsKey(store.keyspace, position.partition), 'deleted', 1);
-    expect(await store.evidence.notesOf(position)).toEqual({ notes: [], mayLackSome: true });
-    await store.evidence.addNotes([noteFor(position, 'about the erased')]);
+    expect(await store.history.notesOf(position)).toEqual({ notes: [], mayLackSome: true });
+    await store.history.addNotes([noteFor(position, 'about the erased')]);
     expect(await textOf(store)).not.toContain('about the erased');
   });
 
   test('old notes are removed, and all keys expire even if no instance runs', async () => {
     await using store = await openTestStore();
     const [position] = (await saved(store, ...webhooks(0, 1))) as [ItemPosition];
-    await store.evidence.addNotes([noteFor(position, 'long ago')]);
+    await store.history.addNotes([noteFor(position, 'long ago')]);
     const counts = [{ series: { kind: 'source', name: 'shop' } as const, counts: [1, 0, 0], isEvent: true }];
-    await store.evidence.addTallies({ atMs: Date.now(), counts, rejections: [] });
-    const keys = await evidenceKeysIn(redis, store.keyspace.prefix);
+    await store.history.addTallies({ atMs: Date.now(), counts, rejections: [] });
+    const keys = await historyKeysIn(redis, store.keyspace.prefix);
     expect(keys).toHaveLength(6);
     for (const key of keys) expect((await redis.pttl(key)) / MAX_AGE_MS).toBeCloseTo(1);
 
-    const state = `${evidenceKeyStart(store.keyspace, position.partition)}state`;
+    const state = `${historyKeyStart(store.keyspace, position.partition)}state`;
     const pools = (await redis.hget(state, 'pools')) ?? '';
     await redis.hset(state, 'pools', pools.replace(/"startMs":\d+/, `"startMs":${Date.now() - MAX_AGE_MS - 60_000}`));
-    await store.evidence.addNotes([noteFor(position, 'today')]);
-    expect(await store.evidence.notesOf(position)).toMatchObject({ notes: [{ answer: 'today' }], mayLackSome: true });
+    await store.history.addNotes([noteFor(position, 'today')]);
+    expect(await store.history.notesOf(position)).toMatchObject({ notes: [{ answer: 'today' }], mayLackSome: true });
     expect(await textOf(store)).not.toContain('long ago');
   });
 
@@ -88,12 +88,12 @@ describe('in a Sentinel set', async () => {
     });
     const old = await saveAged(redis, store.keyspace, 'old', 60_000);
     const recent = await saveAged(redis, store.keyspace, 'recent', 0);
-    store.evidence.markLost(old);
-    expect(await store.evidence.notesOf(old)).toMatchObject({ mayLackSome: true });
-    await store.evidence.addNotes([noteFor(recent, 'about the recent')]);
-    const { evidence } = await openTestStore({ keyspace: store.keyspace });
-    expect(await evidence.notesOf(old)).toMatchObject({ mayLackSome: true });
-    expect(await evidence.notesOf(recent)).toMatchObject({ mayLackSome: false });
+    store.history.markLost(old);
+    expect(await store.history.notesOf(old)).toMatchObject({ mayLackSome: true });
+    await store.history.addNotes([noteFor(recent, 'about the recent')]);
+    const { history } = await openTestStore({ keyspace: store.keyspace });
+    expect(await history.notesOf(old)).toMatchObject({ mayLackSome: true });
+    expect(await history.notesOf(recent)).toMatchObject({ mayLackSome: false });
   });
 
   test('an erasure removes the notes of its item from each pool, and no others', async () => {
@@ -102,11 +102,11 @@ describe('in a Sentinel set', async () => {
     });
     const [erased, kept] = (await saved(store, ...webhooks(0, 2))) as [ItemPosition, ItemPosition];
     const late = [noteFor(erased, 'about the erased'), noteFor(erased, 'about the erased', 'delivered')];
-    await store.evidence.addNotes([...late, noteFor(kept, 'first')]);
+    await store.history.addNotes([...late, noteFor(kept, 'first')]);
     await store.erasure.erase(erased);
-    await store.evidence.addNotes([...late, noteFor(kept, 'second')]);
+    await store.history.addNotes([...late, noteFor(kept, 'second')]);
     expect(await textOf(store)).not.toContain('about the erased');
-    expect(await store.evidence.notesOf(kept)).toMatchObject({
+    expect(await store.history.notesOf(kept)).toMatchObject({
       notes: [{ answer: 'first' }, { answer: 'second' }],
       mayLackSome: false,
     });
@@ -120,8 +120,8 @@ describe('in a Sentinel set', async () => {
     const earlier = await saveAged(redis, store.keyspace, 'earlier', -3_600_000);
     const later = await saveAged(redis, store.keyspace, 'later', -7_200_000);
     for (const position of [later, earlier]) await store.erasure.erase(position);
-    await store.evidence.addNotes([noteFor(kept, 'about the kept')]);
-    await store.evidence.addNotes([noteFor(earlier, 'about the erased'), noteFor(later, 'about the erased')]);
+    await store.history.addNotes([noteFor(kept, 'about the kept')]);
+    await store.history.addNotes([noteFor(earlier, 'about the erased'), noteFor(later, 'about the erased')]);
     expect(await textOf(store)).toContain('about the kept');
     expect(await textOf(store)).not.toContain('about the erased');
   });
@@ -129,18 +129,18 @@ describe('in a Sentinel set', async () => {
   test('an item that fails for ever keeps its last notes, and says that others are missing', async () => {
     await using store = await openTestStore();
     const [position] = (await saved(store, ...webhooks(0, 1))) as [ItemPosition];
-    await store.evidence.addNotes(Array.from({ length: 100 }, (_, n) => noteFor(position, `${n} `.padEnd(900, 'x'))));
-    const { notes, mayLackSome } = await store.evidence.notesOf(position);
+    await store.history.addNotes(Array.from({ length: 100 }, (_, n) => noteFor(position, `${n} `.padEnd(900, 'x'))));
+    const { notes, mayLackSome } = await store.history.notesOf(position);
     expect([notes.length < 20, mayLackSome]).toEqual([true, true]);
-    expect(await store.evidence.lastFailures('billing', [position])).toMatchObject([
+    expect(await store.history.lastFailures('billing', [position])).toMatchObject([
       { answer: expect.stringMatching(/^99 /) },
     ]);
-    expect(await store.evidence.lastFailures('bill', [position])).toEqual([null]);
+    expect(await store.history.lastFailures('bill', [position])).toEqual([null]);
   });
 });
 
 describe('in a small Redis', async () => {
-  const { url, client, redis, service, timelineWhen } = await evidenceService({
+  const { url, client, redis, service, timelineWhen } = await historyService({
     subscriptions: { billing: { from: 'beginning' } },
   });
   const post = async <T>(action: string, body: object): Promise<T> => {
@@ -177,7 +177,7 @@ describe('in a small Redis', async () => {
   }
   const usedBytes = async (): Promise<number> => Number(/used_memory:(\d+)/.exec(await redis.info('memory'))?.[1]);
   const noteBytes = async (): Promise<number> => {
-    const keys = (await evidenceKeysIn(redis)).filter((key) => /\.\d$/.test(key));
+    const keys = (await historyKeysIn(redis)).filter((key) => /\.\d$/.test(key));
     const sizes = await Promise.all(keys.map((key) => redis.call('MEMORY', 'USAGE', key, 'SAMPLES', 0)));
     return sizes.reduce<number>((sum, size) => sum + Number(size), 0);
   };

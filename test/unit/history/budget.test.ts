@@ -1,8 +1,8 @@
 // How much memory the notes of a partition get, and when nothing is written.
 import { expect, test, vi } from 'vitest';
-import type { Shards } from '../../../../src/redis/data/shards.ts';
-import { Budget, roomFor } from '../../../../src/features/history/redis/budget.ts';
-import { useFakeTime } from '../../../support/fake-time.ts';
+import type { Shards } from '../../../src/redis/data/shards.ts';
+import { Budget, roomFor } from '../../../src/features/history/redis/budget.ts';
+import { useFakeTime } from '../../support/fake-time.ts';
 
 const MIB = 1_048_576;
 

@@ -1,5 +1,5 @@
-// The store of evidence in Redis.
-import type { EvidenceStore } from '../store.ts';
+// The store of the history in Redis.
+import type { HistoryStore } from '../store.ts';
 import type { ItemStore } from '../../../model/ports.ts';
 import { PollLoop } from '../../../lib/poll-loop.ts';
 import type { Shards } from '../../../redis/data/shards.ts';
@@ -12,13 +12,13 @@ const TIDY_EVERY_MS = 30_000;
 /** The notes of an item should leave soon after its content. */
 const TIDY_WITH_RETENTION_EVERY_MS = 5_000;
 
-export type OpenEvidence = EvidenceStore & {
+export type OpenHistory = HistoryStore & {
   /** Tidies regularly. Call it when the layout of the data is known. */
   run(hasRetention: boolean): void;
   close(): void;
 };
 
-export function openEvidence(shards: Shards, items: Pick<ItemStore, 'find'>): OpenEvidence {
+export function openHistory(shards: Shards, items: Pick<ItemStore, 'find'>): OpenHistory {
   const budget = new Budget(shards);
   const notes = new RedisNotes({ shards, budget, items });
   const tallies = new RedisTallies(shards);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ItemsClient } from '../../client/index.ts';
 import type { AttemptTally } from '../../src/features/history/attempt-tally.ts';
-import { evidenceService, evidenceTextIn } from '../support/evidence-service.ts';
+import { historyService, historyTextIn } from '../support/history-service.ts';
 
 const keyOf = (name: string): string => `items_${name.padEnd(12, '0')}_${'k'.repeat(43)}`;
 const keys = Object.entries({
@@ -23,7 +23,7 @@ const keys = Object.entries({
   expiresAt: null,
   ...rest,
 }));
-const { url, service, redis } = await evidenceService({
+const { url, service, redis } = await historyService({
   sources: { form: { verify: 'none' } },
   files: { keys: JSON.stringify({ version: 1, keys }) },
   settings: (folder) => ({ API_KEYS_FILE: join(folder, 'keys') }),
@@ -73,7 +73,7 @@ test('the status names those that keep being rejected or are silent, and says wh
 });
 
 test('rejections have no API key, and no unusual name of a field', async () => {
-  const text = await evidenceTextIn(redis);
+  const text = await historyTextIn(redis);
   expect(text).toContain('/order is not a known field');
   expect(text).not.toMatch(/kkkk|ann@/);
 });

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { ZodOpenApiPathsObject } from 'zod-openapi';
 import { text } from '../../src/http/routes/contract/common-schemas.ts';
-import { errorGroupItems, errorGroups, timeline } from '../../src/http/routes/contract/evidence-schemas.ts';
+import { errorGroupItems, errorGroups, timeline } from '../../src/http/routes/contract/history-schemas.ts';
 import { itemId } from '../../src/http/routes/contract/item-schemas.ts';
 import { access, outage, status, testNotice } from '../../src/http/routes/contract/service-schemas.ts';
 import {
@@ -148,7 +148,7 @@ const ACCESS = {
   may: { save: false, read: true, erase: false, deliver: false, manage: false, watch: false, setup: false },
 };
 
-export const evidenceOperations: ZodOpenApiPathsObject = {
+export const historyOperations: ZodOpenApiPathsObject = {
   '/v1/items/{id}/timeline': {
     get: {
       operationId: 'getItemTimeline',
