@@ -18,7 +18,7 @@ import {
   totals,
 } from '../../src/http/routes/contract/traffic-schemas.ts';
 import { trafficQuery } from '../../src/http/routes/common/responses.ts';
-import { acceptBody } from '../../src/http/routes/webhooks/kept-routes.ts';
+import { acceptBody } from '../../src/http/routes/webhooks/rejected-routes.ts';
 import { ATTEMPT_FIGURES, ITEM, jsonOf } from './examples.ts';
 import { BODY_CODES } from './item-operations.ts';
 import { headersOf } from './headers.ts';

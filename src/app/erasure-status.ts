@@ -23,7 +23,7 @@ const MAX_HELD = { files: 100, plainBytes: 16 * 2 ** 20 };
 const HELD_MARGIN_MS = 2_000;
 
 type Needs = {
-  readonly store: Pick<RedisStore, 'erasureFacts' | 'kept'>;
+  readonly store: Pick<RedisStore, 'erasureFacts' | 'rejected'>;
   readonly holdingPlace: FileStore | undefined;
   /** The arrival of the oldest webhook that other machines hold, which can be on their own disks. */
   readonly heldElsewhereSinceMs?: number | undefined;
@@ -38,7 +38,7 @@ export async function readErasureStatus(needs: Needs, query: ErasureQuery): Prom
   const facts = await store.erasureFacts();
   const { atMs = facts.nowMs } = query;
   const [rejected, held, standbys] = await Promise.all([
-    store.kept.remains(space, atMs),
+    store.rejected.remains(space, atMs),
     place === undefined ? null : inTime(() => heldIn(place, atMs, space)).catch(() => 'unknown' as const),
     place === undefined || site === undefined
       ? []

@@ -25,7 +25,7 @@ import { Findings, findingsOf } from './findings.ts';
 import { lookForNotices } from './look-for-notices.ts';
 import { findLostFile } from './open-file.ts';
 import { openHolding } from './open-holding.ts';
-import { openKept } from './open-kept.ts';
+import { openRejected } from './open-rejected.ts';
 import { openMigrations } from './open-migrations.ts';
 import { openNotices } from './open-notices.ts';
 import { openRecorder } from './open-recorder.ts';
@@ -114,7 +114,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
       senders,
       clients: keys.clients,
       countDue: (rule) => retention.job.countFor(rule),
-      countKept: async (source) => (await store.kept.read(source, 0)).count,
+      countRejected: async (source) => (await store.rejected.read(source, 0)).count,
       newestEvents: async (source, space) => (await store.items.list('desc', 10, { space, source })).items,
       contentRetentionMs,
       isPassive: () => readiness.passiveBecause !== null,
@@ -135,8 +135,8 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   const useKeys = (): void => clients.useKeys(keys.check.areRequired() ? keys.records() : null);
   useKeys();
   files.fileChanges.on('change', useKeys);
-  const kept = openKept(store.kept, sources.entries);
-  undo.defer(kept.close);
+  const rejected = openRejected(store.rejected, sources.entries);
+  undo.defer(rejected.close);
 
   const queue = new SaveQueue(
     { store, clock: systemClock, random: Math.random, observer: observeSaves(metrics) },
@@ -198,7 +198,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   metrics.instanceInfo.set({ name: roster.name }, 1);
   const self = { id, name: roster.name, version: withCommit(version), startedAt: Date.now() };
   const { PUBLIC_URL: publicUrl = null, MAX_CONTENT_BYTES: maxContentBytes } = config;
-  const sourceHealth = new SourceHealth({ history, kept, metrics, publicUrl, maxContentBytes, retention });
+  const sourceHealth = new SourceHealth({ history, rejected, metrics, publicUrl, maxContentBytes, retention });
   const lastWebhooks = watchLastWebhooks({
     sources: sources.entries,
     lastWebhookMs: (source) => sourceHealth.lastWebhookMs(source),
@@ -267,7 +267,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     setup,
     migrations,
     retention,
-    kept,
+    rejected,
     queue,
     saving: { ...saving, clients, turns, floods: new Floods(saving.nowMs) },
     holding,

@@ -1,7 +1,7 @@
 // Opens and closes everything that uses Redis.
 import type { RetentionStore } from '../features/erasure/retention/ports.ts';
 import type { StoreFacts } from '../features/erasure/status.ts';
-import type { KeptStore } from '../features/rejected/kept-store.ts';
+import type { RejectedStore } from '../features/rejected/rejected-store.ts';
 import type { HistoryStore } from '../features/history/store.ts';
 import type { FileStore } from '../lib/object-store/file-store.ts';
 import type { HoldingStore } from '../features/holding/ports.ts';
@@ -30,7 +30,7 @@ import { ContentExpiry } from '../features/erasure/redis/content-expiry.ts';
 import { readErasureFacts } from '../features/erasure/redis/erasure-facts.ts';
 import { Forgetting } from '../features/erasure/redis/forgetting.ts';
 import { RedisItemErasure } from '../features/erasure/redis/item-erasure.ts';
-import { RedisKeptStore } from '../features/rejected/redis/kept.ts';
+import { RedisRejectedStore } from '../features/rejected/redis/rejected.ts';
 import { openHistory } from '../features/history/redis/open-history.ts';
 import { RedisHoldingStore } from '../features/holding/redis/holding-store.ts';
 import { RedisNoticeStore } from '../features/notices/redis/notices.ts';
@@ -104,7 +104,7 @@ export type RedisStore = OpenStore & {
   readonly load: StoreLoad;
   readonly deliveries: Deliveries;
   readonly history: HistoryStore;
-  readonly kept: KeptStore;
+  readonly rejected: RejectedStore;
   readonly eventLog: EventLog;
   readonly holding: HoldingStore;
   readonly site: SiteStore;
@@ -193,7 +193,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     items,
     deliveries,
     history,
-    kept: new RedisKeptStore(shards),
+    rejected: new RedisRejectedStore(shards),
     eventLog: confirmedEventLog(events, confirming),
     holding: new RedisHoldingStore(shards),
     site: siteStoreOf(shards, 'service'),

@@ -183,7 +183,7 @@ test('after Back, the source without a secret is offered, named in the list, and
   await expect.poll(async () => (await client.sources()).map(({ name }) => name)).not.toContain('stripe');
 });
 
-test('a wrong secret is corrected beside the kept webhooks, and a pasted token is questioned', async () => {
+test('a wrong secret is corrected beside the rejected webhooks, and a pasted token is questioned', async () => {
   const [right, wrong] = [randomBytes(16).toString('hex'), randomBytes(16).toString('hex')];
   await client.setup.put('sources', 'issues', { verify: { scheme: 'github' } });
   await client.setup.setSecrets('sources', 'issues', { secrets: [wrong] });

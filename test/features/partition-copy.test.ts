@@ -14,7 +14,7 @@ import {
   repeatsKey,
 } from '../../src/redis/data/keys.ts';
 import { RedisItemErasure } from '../../src/features/erasure/redis/item-erasure.ts';
-import { RedisKeptStore } from '../../src/features/rejected/redis/kept.ts';
+import { RedisRejectedStore } from '../../src/features/rejected/redis/rejected.ts';
 import { slotOf } from '../../src/redis/masters/cluster-nodes.ts';
 import type { WatchedShard } from '../../src/redis/masters/watched-shard.ts';
 import { KeyClaims } from '../../src/features/items/redis/save/key-claims.ts';
@@ -108,8 +108,8 @@ describe('the copy equals the source', () => {
     await expectEqualData();
   });
 
-  test('with kept webhooks, if one is removed and another added meanwhile', async () => {
-    const kept = new RedisKeptStore(shards);
+  test('with rejected webhooks, if one is removed and another added meanwhile', async () => {
+    const kept = new RedisRejectedStore(shards);
     const keep = (id: string) => {
       const webhook = { source: 'shop', id, atMs: Date.now(), costBytes: 1, record: Buffer.from(id) };
       return kept.add({ webhooks: [webhook], notKept: [], sources: 1 });

@@ -71,7 +71,7 @@ export const historyKeysIn = async (redis: Redis, prefix = ''): Promise<string[]
   return [...new Set(keys)];
 };
 
-/** All the history that Redis has, but no kept webhooks, which no route returns. */
+/** All the history that Redis has, but no rejected webhooks, which no route returns. */
 export async function historyTextIn(redis: Redis, prefix = ''): Promise<string> {
   const read = async (key: string) => ((await redis.type(key)) === 'hash' ? redis.hgetall(key) : redis.get(key));
   const keys = (await historyKeysIn(redis, prefix)).filter((key) => !key.includes('evidence.kept.'));

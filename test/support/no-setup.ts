@@ -16,7 +16,7 @@ const known = new KnownSetup({ store, supportsOrderKeys: true, changed: () => {}
 const shared = { known, store, inFile: () => new Map(), whyNoKey: () => 'This test has no key.' };
 
 export const NOTHING_DUE = { countDue: async () => ({ events: 0, isComplete: true }), contentRetentionMs: null };
-export const EMPTY_SOURCES = { countKept: async () => 0, newestEvents: async () => [] };
+export const EMPTY_SOURCES = { countRejected: async () => 0, newestEvents: async () => [] };
 export const NO_RETENTION: SourceRetention = {
   contentRetentionMs: null,
   nextErasureMs: () => null,

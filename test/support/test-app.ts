@@ -3,7 +3,7 @@ import type { FastifyInstance, LightMyRequestResponse } from 'fastify';
 import { afterAll, beforeEach } from 'vitest';
 import type { Scope } from '../../src/features/auth/key-file.ts';
 import type { KeyCheck } from '../../src/features/auth/keyring.ts';
-import { KeptQueue } from '../../src/features/rejected/kept-queue.ts';
+import { RejectedQueue } from '../../src/features/rejected/rejected-queue.ts';
 import { Recorder } from '../../src/features/history/recorder.ts';
 import { ProxyWatch } from '../../src/http/admission/access/proxy-watch.ts';
 import { type AppDeps, buildApp } from '../../src/http/app.ts';
@@ -29,7 +29,7 @@ import { MemoryDeliveries } from './memory-deliveries.ts';
 import { memoryEventLog } from './memory-event-log.ts';
 import { MemoryFeed } from './memory-feed.ts';
 import { NO_HISTORY } from './no-history.ts';
-import { NO_KEPT } from './no-kept.ts';
+import { NO_REJECTED } from './no-rejected.ts';
 import { NO_RETENTION, NO_SETUP } from './no-setup.ts';
 
 export const PARTITIONS = 16;
@@ -185,7 +185,7 @@ export type TestApp = AsyncDisposable & {
 
 /** One Redis node that has never rewritten its files. */
 const UNREPORTED = {
-  kept: NO_KEPT,
+  rejected: NO_REJECTED,
   erasureFacts: async () => ({
     nowMs: Date.now(),
     sweptMs: null,
@@ -249,7 +249,7 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     sourceWatch: watchSources(metrics, logger),
     clients: new ClientWatch(metrics, { count: () => {}, rejected: () => {} }),
     history: { recorder: new Recorder(NO_HISTORY, Date.now), store: NO_HISTORY },
-    kept: { queue: new KeptQueue(NO_KEPT, () => 1), store: NO_KEPT },
+    rejected: { queue: new RejectedQueue(NO_REJECTED, () => 1), store: NO_REJECTED },
     snapshot: async () => null,
     notices: null,
     servesMetrics: true,

@@ -2,7 +2,7 @@
 import { hiddenIn } from '../../../client/erase-person.ts';
 import type { ErasureStatus } from '../../../client/erasure.ts';
 import { useSession } from '../session.ts';
-import { KeptCard } from '../sources/kept.tsx';
+import { RejectedCard } from '../sources/rejected.tsx';
 import { Notice } from '../ui/parts.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
 
@@ -12,14 +12,14 @@ export function HiddenEvents({ status }: { readonly status: ErasureStatus }) {
       {hiddenIn(status).map(({ kind, detail, sources = [] }) => (
         <div key={kind} class="stack">
           <Notice tone="warn">{detail}</Notice>
-          {sources.length > 0 && <KeptCards names={sources.map(({ name }) => name)} />}
+          {sources.length > 0 && <RejectedCards names={sources.map(({ name }) => name)} />}
         </div>
       ))}
     </>
   );
 }
 
-function KeptCards({ names }: { readonly names: readonly string[] }) {
+function RejectedCards({ names }: { readonly names: readonly string[] }) {
   const { client } = useSession();
   const sources = useData('sources', (signal) => client.sources({ signal }), LIVE_MS).value ?? [];
   return (
@@ -28,7 +28,7 @@ function KeptCards({ names }: { readonly names: readonly string[] }) {
         ({ name, kept }) =>
           kept &&
           names.includes(name) && (
-            <KeptCard key={name} name={name} kept={kept} title={`Rejected requests to ${name}`} />
+            <RejectedCard key={name} name={name} kept={kept} title={`Rejected requests to ${name}`} />
           ),
       )}
     </>

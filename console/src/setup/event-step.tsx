@@ -5,7 +5,7 @@ import { titleOf } from '../events/event-table.tsx';
 import { counted, sentence } from '../format.ts';
 import { pathTo } from '../router.ts';
 import { useSession } from '../session.ts';
-import { messageFor, NotKept } from '../sources/kept.tsx';
+import { messageFor, NotKept } from '../sources/rejected.tsx';
 import { MissingKey } from '../sources/missing-key.tsx';
 import { reasonText } from '../sources/source-texts.ts';
 import { Action } from '../ui/actions.tsx';

@@ -19,7 +19,7 @@ import { Ago } from '../ui/time.tsx';
 import { TrafficCard, useTraffic } from '../ui/traffic.tsx';
 import { LIVE_MS, useData } from '../use-data.ts';
 import { Checks } from './checks.tsx';
-import { hasKept, KeptCard } from './kept.tsx';
+import { hasKept, RejectedCard } from './rejected.tsx';
 import { MissingKeyOfSource } from './missing-key.tsx';
 import { RejectionRow } from './rejections.tsx';
 import { addressOf, ClientTable, lastHourPath, SourceTable } from './source-table.tsx';
@@ -102,7 +102,7 @@ export function SourcesView() {
               </Card>
             )}
             {sources.filter(hasKept).map((source) => (
-              <KeptCard key={source.name} {...source} title={`Recover rejected webhooks of ${source.name}`} />
+              <RejectedCard key={source.name} {...source} title={`Recover rejected webhooks of ${source.name}`} />
             ))}
             {withRejections(clients).map(({ name }) => (
               <Rejections key={name} of={client.client(name)} title={`Rejected posts: ${clientTitle(name)}`} />
@@ -189,7 +189,7 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
             </>
           ) : (
             <>
-              {hasKept(source) && <KeptCard {...source} title="Recover rejected webhooks" />}
+              {hasKept(source) && <RejectedCard {...source} title="Recover rejected webhooks" />}
               <LossNotices {...source} />
               {configured?.entry['dedupKey'] !== undefined && <MissingKeyOfSource source={configured} />}
               <Figures source={source}>

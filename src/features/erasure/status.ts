@@ -1,5 +1,5 @@
 // Decides for each location whether it still has what was erased up to a time. No I/O.
-import { KEPT_AGE_MS, type KeptRemains } from '../rejected/kept-store.ts';
+import { MAX_REJECTED_AGE_MS, type RejectedRemains } from '../rejected/rejected-store.ts';
 
 /** After a failover, a node reads the time from another master than the one that has erased. */
 export const CLOCK_MARGIN_MS = 2_000;
@@ -35,7 +35,7 @@ export type ErasureLocation = {
   readonly state: (typeof LOCATION_STATES)[number];
   readonly detail: string;
   readonly dueAt: string | null;
-  readonly sources?: KeptRemains['sources'];
+  readonly sources?: RejectedRemains['sources'];
   /** When a rejected webhook last became an event, if that was after the erasure. */
   readonly acceptedAt?: string;
 };
@@ -67,7 +67,7 @@ export type ErasureFacts = StoreFacts & {
   readonly standbys: readonly Reported[];
   /** Webhooks from before the time. Null without a holding location. */
   readonly held: 'none' | 'some' | 'unknown' | null;
-  readonly rejected: KeptRemains;
+  readonly rejected: RejectedRemains;
 };
 
 /** Without `atMs`, it is about now. `space` is empty for clients without one, and null for all spaces together. */
@@ -194,10 +194,13 @@ function rejectedIn(view: View): ErasureLocation {
   if (sources.length > 0) {
     const counts = sources.map(({ name, count }) => `${count} from "${name}"`).join(', ');
     const detail = `Rejected webhooks are kept for recovery, and no search finds them: ${counts}. Accept them and search again, or discard them.`;
-    return { ...located('rejected-webhooks', 'pending', detail, { dueMs: atMs + KEPT_AGE_MS + NODES_MS }), sources };
+    return {
+      ...located('rejected-webhooks', 'pending', detail, { dueMs: atMs + MAX_REJECTED_AGE_MS + NODES_MS }),
+      sources,
+    };
   }
   // The store forgets after a week when the last one has left. None from before stays longer than a week.
-  const goneMs = Math.min(atMs + KEPT_AGE_MS, Math.max(rejected.goneMs, nowMs - KEPT_AGE_MS));
+  const goneMs = Math.min(atMs + MAX_REJECTED_AGE_MS, Math.max(rejected.goneMs, nowMs - MAX_REJECTED_AGE_MS));
   // What has left before the erasure is covered by the states of the nodes.
   if (goneMs <= atMs || areRewritten(view, goneMs))
     return { ...located('rejected-webhooks', 'done', 'None from before is kept.'), sources };

@@ -1,8 +1,8 @@
 // Keeps a webhook with a wrong signature, so that it can be accepted when the secret is corrected.
 import { hash } from 'node:crypto';
-import type { NotKeptReason } from './kept-store.ts';
+import type { NotKeptReason } from './rejected-store.ts';
 import { inSpace } from '../../model/space.ts';
-import { packWebhook } from '../sources/kept-webhook.ts';
+import { packWebhook } from '../sources/rejected-webhook.ts';
 import { otherFormatOf, ownSignatureOf } from '../sources/signature-format.ts';
 import { isPresent } from '../sources/signing/signed-text.ts';
 import { looksSigned, type Verifier } from '../sources/signing/verify.ts';
@@ -10,21 +10,21 @@ import { isSignature } from '../sources/signing/auth-scheme.ts';
 import { isAlwaysNew, type Source } from '../sources/source.ts';
 import type { Webhook } from '../sources/webhook.ts';
 import { MAX_BODY_BYTES } from '../../model/body/limits.ts';
-import type { KeptWebhooks } from './kept-queue.ts';
+import type { RejectedWebhooks } from './rejected-queue.ts';
 
 /** Also for a source with a lower limit, which can be raised before the webhook is accepted. */
 const ALWAYS_KEPT_BYTES = 1_048_576;
 /** 96 bits. */
 const ID_LENGTH = 16;
 
-export type KeepDeps = { readonly kept: KeptWebhooks; readonly maxContentBytes: number };
+export type KeepDeps = { readonly rejected: RejectedWebhooks; readonly maxContentBytes: number };
 
 /** Returns at once whether it is kept. What is not kept is counted. */
 export function keepRejected(
   webhook: Webhook,
   source: Source,
   receivedMs: number,
-  { kept, maxContentBytes }: KeepDeps,
+  { rejected, maxContentBytes }: KeepDeps,
 ): boolean {
   if (!source.keepsRejected || source.signer === null) return false;
   const name = inSpace(source.space, source.name);
@@ -34,10 +34,10 @@ export function keepRejected(
     // The sender's own retry would be saved as a second event.
     (isAlwaysNew(source) ? 'always-new' : bodyBytes > maxKeptBytes(source, maxContentBytes) ? 'too-large' : null);
   if (reason !== null) {
-    kept.queue.countNotKept(name, reason, receivedMs);
+    rejected.queue.countNotKept(name, reason, receivedMs);
     return false;
   }
-  return kept.queue.keep({
+  return rejected.queue.keep({
     source: name,
     id: hash('sha256', `${name} ${webhook.id}`, 'base64url').slice(0, ID_LENGTH),
     atMs: receivedMs,

@@ -8,7 +8,7 @@ import { spellingsOf } from '../sources/webhook.ts';
 import type { Problem } from '../status/report.ts';
 import { problemsOfSource, problemsOfUnknownNames, type SourceFacts } from '../status/source-problems.ts';
 import type { Metrics } from '../../lib/observability/metrics.ts';
-import { KeptStates, type KeptStatesDeps } from '../rejected/kept-states.ts';
+import { RejectedStates, type RejectedStatesDeps } from '../rejected/rejected-states.ts';
 import type { HistoryAccess } from '../history/recorder.ts';
 import type { SourceRetention } from '../erasure/retention/ports.ts';
 import { MAX_CLOCK_DIFFERENCE_MS, QuietSince } from './quiet-since.ts';
@@ -34,7 +34,7 @@ const isPast = (ms: number): boolean => ms < Date.now() + MAX_CLOCK_DIFFERENCE_M
 
 export const seriesOf = ({ space, name }: Source): Series => ({ kind: 'source', name: inSpace(space, name) });
 
-export type SourceHealthDeps = KeptStatesDeps & {
+export type SourceHealthDeps = RejectedStatesDeps & {
   readonly history: HistoryAccess;
   readonly metrics: Metrics;
   readonly retention: SourceRetention;
@@ -42,12 +42,12 @@ export type SourceHealthDeps = KeptStatesDeps & {
 
 export class SourceHealth {
   readonly #deps: SourceHealthDeps;
-  readonly #keptStates: KeptStates;
+  readonly #rejectedStates: RejectedStates;
   readonly #quiet: QuietSince;
 
   constructor(deps: SourceHealthDeps) {
     this.#deps = deps;
-    this.#keptStates = new KeptStates(deps);
+    this.#rejectedStates = new RejectedStates(deps);
     this.#quiet = new QuietSince(deps.history);
   }
 
@@ -72,7 +72,7 @@ export class SourceHealth {
     const [{ points, lastEventMs: storedMs }, rejections, kept, day] = await Promise.all([
       store.read(series, 'hour', nowMs),
       store.rejectionsOf(series.name),
-      this.#keptStates.of(source),
+      this.#rejectedStates.of(source),
       source.hasEventId ? null : store.read(series, 'day', nowMs),
     ]);
     const lastEventMs = storedMs !== null && isPast(storedMs) ? storedMs : null;

@@ -13,7 +13,7 @@ import type { Surroundings } from './entry-rules.ts';
 /** `source` has its space. Both throw `ServiceFailure`. */
 export type SourceContents = {
   /** The rejected webhooks that can be recovered. */
-  readonly countKept: (source: string) => Promise<number>;
+  readonly countRejected: (source: string) => Promise<number>;
   /** A few are enough. */
   readonly newestEvents: (source: string, space: string) => Promise<readonly NewItem[]>;
 };
@@ -53,7 +53,7 @@ export async function effectsOn(source: Source, next: Source | undefined, deps: 
     ...(staying === undefined
       ? []
       : [...handlerWarnings(source, staying, resigned), ...(await keyWarnings(source, staying, deps))]),
-    ...(await keptWarnings(source, staying, deps)),
+    ...(await rejectedWarnings(source, staying, deps)),
     ...(await strandedWarnings(source, staying, resigned, deps)),
   ];
 }
@@ -70,8 +70,8 @@ function handlerWarnings(source: Source, next: Source, resigned: readonly Subscr
   return has.length < had.length ? [`${start} One that still verifies with a removed secret rejects every push.`] : [];
 }
 
-async function keptWarnings({ space, name }: Source, next: Source | undefined, deps: Deps): Promise<string[]> {
-  const kept = next?.signer ? 0 : await deps.countKept(inSpace(space, name));
+async function rejectedWarnings({ space, name }: Source, next: Source | undefined, deps: Deps): Promise<string[]> {
+  const kept = next?.signer ? 0 : await deps.countRejected(inSpace(space, name));
   if (kept === 0) return [];
   return [`${count(kept, 'rejected webhook')} can then no longer be recovered. Accept the valid ones first.`];
 }

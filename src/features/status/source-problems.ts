@@ -37,6 +37,7 @@ export type SourceFacts = {
   readonly rejectedLastHour: number;
   readonly savedLateLastHour: number;
   readonly differingLastDay: number;
+  /** The rejected webhooks that can be recovered, which the API calls `kept`. */
   readonly kept: { readonly count: number; readonly valid: number | null; readonly oldestMs?: number | null };
 };
 

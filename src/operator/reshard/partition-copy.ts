@@ -10,7 +10,7 @@ import {
   indexKey,
   isKeyOf,
   itemsKey,
-  keptKeys,
+  rejectedKeys,
   keysOfSubscription,
   type Keyspace,
   metaKey,
@@ -33,7 +33,7 @@ const BYTES_PER_READ = 4_194_304;
 const KEYS_PER_DUMP = 64;
 const RECORDS_PER_READ = 1_000;
 /** Each can have a megabyte. */
-const KEPT_PER_READ = 64;
+const REJECTED_PER_READ = 64;
 const NAMES_PER_DELETE = 1_000;
 const BUCKETS_PER_COUNT = 2_048;
 /** A command for each bucket would keep the partition of a large index locked for seconds. */
@@ -55,8 +55,8 @@ export class PartitionCopy {
   #next = '-';
   /** How far the list of new records of idempotency keys has been copied. */
   #newRecords = 0;
-  /** The keys of kept webhooks that have been copied. */
-  #kept = new Set<string>();
+  /** The keys of rejected webhooks that have been copied. */
+  #rejected = new Set<string>();
   copied = 0;
 
   /** `target` must have the slot or be importing it. */
@@ -81,7 +81,7 @@ export class PartitionCopy {
     // Redis 7.4 and later search only the slot of this pattern, others all keys.
     const records = `${recordKeyPrefix(this.#keyspace, this.#partition)}*`;
     for await (const names of keysLike(this.#source, records)) await this.#copyRecords(names);
-    await this.#copyKept();
+    await this.#copyRejected();
     // The items that the copied index has; then newer ones, until few are left.
     while ((await this.#copyItems(last?.[0] ?? '0-0')) > 0);
     while ((await this.#copyItems()) >= ENTRIES_PER_READ / 10);
@@ -111,7 +111,7 @@ export class PartitionCopy {
       ...subscriptions.flatMap((name) => Object.values(keysOfSubscription(this.#keyspace, this.#partition, name))),
     ]);
     await sendImported(this.#target, [['HDEL', this.#counts, MOVING, ...erased.map(([field]) => field)]]);
-    await this.#copyWhole(await this.#copyKept());
+    await this.#copyWhole(await this.#copyRejected());
     await this.#finishLog();
     const sizes: Command[] = [['XLEN', this.#items], ...indexSizes(this.#keyspace, this.#partition)];
     const [here, there] = await Promise.all([sendAll(this.#source, sizes), sendImported(this.#target, sizes)]);
@@ -190,19 +190,19 @@ export class PartitionCopy {
     await sendImported(this.#target, commands);
   }
 
-  /** Makes the kept webhooks of the target equal to those of the source. Returns the keys that list them, see kept.lua. */
-  async #copyKept(): Promise<string[]> {
+  /** Makes the rejected webhooks of the target equal to those of the source. Returns the keys that list them, see rejected.lua. */
+  async #copyRejected(): Promise<string[]> {
     if (this.#partition !== 0) return [];
-    const { sources, indexStart, recordStart } = keptKeys(this.#keyspace);
+    const { sources, indexStart, recordStart } = rejectedKeys(this.#keyspace);
     const indexes = (await this.#source.hkeys(sources)).map((source) => indexStart + source);
     const reads = indexes.map((index): Command => ['ZRANGE', index, 0, -1]);
     const members = ((await sendAll(this.#source, reads)) as string[][]).flat();
     const names = new Set(members.map((member) => recordStart + member.split(' ', 1)[0]));
-    const added = [...names].filter((name) => !this.#kept.has(name));
-    for (const some of chunksOf(added, KEPT_PER_READ)) await this.#copyRecords(some);
-    const removals = [...this.#kept].filter((name) => !names.has(name)).map((name): Command => ['DEL', name]);
+    const added = [...names].filter((name) => !this.#rejected.has(name));
+    for (const some of chunksOf(added, REJECTED_PER_READ)) await this.#copyRecords(some);
+    const removals = [...this.#rejected].filter((name) => !names.has(name)).map((name): Command => ['DEL', name]);
     await sendImported(this.#target, removals);
-    this.#kept = names;
+    this.#rejected = names;
     return [sources, ...indexes];
   }
 

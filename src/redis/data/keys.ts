@@ -192,8 +192,8 @@ export const setupKeys = (keyspace: Keyspace) => {
 export const ownItemsKey = (keyspace: Keyspace, partition: number): string =>
   `${subscriptionsKey(keyspace, partition)}own.items`;
 
-/** The keys of rejected webhooks that are kept, see kept.lua. All are in partition 0. */
-export const keptKeys = (keyspace: Keyspace) => {
+/** The keys of rejected webhooks, which they call `kept`, see rejected.lua. All are in partition 0. */
+export const rejectedKeys = (keyspace: Keyspace) => {
   const start = `${historyKeyStart(keyspace, 0)}kept.`;
   return { sources: `${start}sources`, indexStart: `${start}index.`, recordStart: `${start}webhook.` };
 };

@@ -13,7 +13,7 @@ import { spelled, spellingOf } from '../../../src/model/header-case.ts';
 import type { Item } from '../../../src/model/item.ts';
 import { credentialsOf, lackingIn, requestFor } from '../../../src/features/push-request/outgoing-request.ts';
 import { Connection } from '../../../src/push/connection.ts';
-import { packWebhook, unpackWebhook } from '../../../src/features/sources/kept-webhook.ts';
+import { packWebhook, unpackWebhook } from '../../../src/features/sources/rejected-webhook.ts';
 import { itemsOf } from '../../../src/features/sources/webhook-items.ts';
 import { startEndpoint } from '../../support/push.ts';
 import { SECRETS, sentBy } from '../../support/senders.ts';

@@ -28,7 +28,7 @@ import { MemoryDeliveries } from '../../support/memory-deliveries.ts';
 import { readSeries } from '../../support/metrics-text.ts';
 import { identityOfContent, newItem } from '../../support/new-item.ts';
 import { NO_HISTORY } from '../../support/no-history.ts';
-import { NO_KEPT } from '../../support/no-kept.ts';
+import { NO_REJECTED } from '../../support/no-rejected.ts';
 import { recordedReporting } from '../../support/reporting.ts';
 import { MemorySetupStore } from '../../support/setup-app.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
@@ -61,7 +61,7 @@ function memoryStore() {
     deliveries: new MemoryDeliveries(),
     storedSetup: new MemorySetupStore(),
     history: { ...NO_HISTORY, addTallies: vi.fn<() => Promise<void>>(async () => {}) },
-    kept: NO_KEPT,
+    rejected: NO_REJECTED,
     reports: aggregatorDeps('unused'),
     load: { roomWaits: () => 0, workedMs: async () => new Map() },
     usedFiles: { wasUsed: async (name: string) => used.has(name), remember: async (name: string) => used.add(name) },

@@ -1,14 +1,14 @@
 // A location counts as clean only on its own report of work that began after the erasure.
 import { describe, expect, test } from 'vitest';
 import { CLOCK_MARGIN_MS, type ErasureStatus, type StoreFacts } from '../../../src/features/erasure/status.ts';
-import type { KeptRemains } from '../../../src/features/rejected/kept-store.ts';
+import type { RejectedRemains } from '../../../src/features/rejected/rejected-store.ts';
 import { lineOf, newHeldFile } from '../../../src/features/holding/held-file.ts';
 import { LABEL, writeLabel } from '../../../src/features/holding/label.ts';
 import { readErasureStatus } from '../../../src/app/erasure-status.ts';
 import { nextClaim, writeClaim, writeReport } from '../../../src/features/site/site-files.ts';
 import { lateWebhook } from '../../support/late-webhook.ts';
 import { MemoryFiles } from '../../support/memory-files.ts';
-import { NO_KEPT } from '../../support/no-kept.ts';
+import { NO_REJECTED } from '../../support/no-rejected.ts';
 import { problemOf } from '../../support/problem-of.ts';
 import { createTestApp } from '../../support/test-app.ts';
 
@@ -18,7 +18,7 @@ const nodes = (...times: number[]) => times.map((cleanMs, i) => ({ name: `redis-
 const CLEAN: StoreFacts = { nowMs: AT + HOUR, sweptMs: AT + 1, nodes: nodes(AT + CLOCK_MARGIN_MS), noteMs: 8 * DAY };
 
 type Given = Partial<StoreFacts> & {
-  rejected?: Omit<KeptRemains, 'acceptedMs'>;
+  rejected?: Omit<RejectedRemains, 'acceptedMs'>;
   place?: MemoryFiles;
   site?: string;
   heldElsewhereSinceMs?: number;
@@ -35,7 +35,7 @@ function statusOf({
 }: Given = {}) {
   const store = {
     erasureFacts: async () => ({ ...CLEAN, ...facts }),
-    kept: { ...NO_KEPT, remains: async () => ({ ...rejected, acceptedMs: 0 }) },
+    rejected: { ...NO_REJECTED, remains: async () => ({ ...rejected, acceptedMs: 0 }) },
   };
   return readErasureStatus({ store, holdingPlace: place, site, heldElsewhereSinceMs }, { atMs: AT, space });
 }

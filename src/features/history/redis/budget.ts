@@ -14,8 +14,8 @@ const STOP_WRITING_ABOVE = 0.8;
 const DELETE_ABOVE = 0.9;
 const ASK_EVERY_MS = 2_000;
 /** For rejected webhooks that are kept, beside the history. */
-const KEPT_SHARE = 0.05;
-const MAX_KEPT_BYTES = 64 * MIB;
+const REJECTED_SHARE = 0.05;
+const MAX_REJECTED_BYTES = 64 * MIB;
 /** With fewer sources, reserves stay free for those that are added later. */
 const MIN_RESERVES = 4;
 
@@ -32,10 +32,10 @@ export function roomFor({ usedBytes, limitBytes }: Memory, partitions: number): 
 }
 
 /** Each source has a reserve, and can also use the shared bytes. */
-export type KeptRoom = { readonly allBytes: number; readonly reserveBytes: number; readonly sharedBytes: number };
+export type RejectedQuota = { readonly allBytes: number; readonly reserveBytes: number; readonly sharedBytes: number };
 
-export function keptRoomFor(memory: Memory, sources: number): KeptRoom {
-  const wanted = Math.min(MAX_KEPT_BYTES, KEPT_SHARE * memory.limitBytes || Infinity);
+export function rejectedQuotaFor(memory: Memory, sources: number): RejectedQuota {
+  const wanted = Math.min(MAX_REJECTED_BYTES, REJECTED_SHARE * memory.limitBytes || Infinity);
   const allBytes = roomFor(memory, 1).mayWrite ? Math.floor(wanted) : 0;
   const sharedBytes = Math.floor(allBytes / 2);
   return { allBytes, reserveBytes: Math.floor(sharedBytes / Math.max(MIN_RESERVES, sources)), sharedBytes };

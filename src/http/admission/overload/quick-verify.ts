@@ -7,12 +7,12 @@ import { verify } from '../../../features/sources/signing/verify.ts';
 import type { Source } from '../../../features/sources/source.ts';
 import { bodyOf, type Webhook } from '../../../features/sources/webhook.ts';
 import type { Described } from '../../../features/rejected/describe-request.ts';
-import type { KeptWebhooks } from '../../../features/rejected/kept-queue.ts';
+import type { RejectedWebhooks } from '../../../features/rejected/rejected-queue.ts';
 import { queryOf } from '../../server/request/sub-path.ts';
 import { noteRefusal } from '../rejections/rejections.ts';
 import type { Floods } from './floods.ts';
 
-export type QuickVerifyDeps = { readonly floods: Floods; readonly kept: KeptWebhooks };
+export type QuickVerifyDeps = { readonly floods: Floods; readonly rejected: RejectedWebhooks };
 
 /** Null if only the route can tell. The body stays unread, and the route verifies it again. */
 export function isVerified(
@@ -51,6 +51,6 @@ export function isVerified(
     return null;
   }
   deps.floods.failed(source, client);
-  if (source.keepsRejected) deps.kept.queue.countNotKept(inSpace(space, name), 'overloaded', Date.now());
+  if (source.keepsRejected) deps.rejected.queue.countNotKept(inSpace(space, name), 'overloaded', Date.now());
   return false;
 }

@@ -1,6 +1,6 @@
 // Schemas of sources and clients, and of the traffic.
 import { z } from 'zod';
-import { NOT_KEPT_REASONS } from '../../../features/rejected/kept-store.ts';
+import { NOT_KEPT_REASONS } from '../../../features/rejected/rejected-store.ts';
 import { MAX_LISTED_CLIENTS } from '../../server/limits.ts';
 import { attemptFigures, responseTimes } from './attempt-schemas.ts';
 import { count, text, time, nextPage } from './common-schemas.ts';

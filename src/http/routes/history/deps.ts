@@ -5,11 +5,11 @@ import type { Snapshot } from '../../../features/status/report.ts';
 import type { Reporter } from '../../../features/notices/reporter.ts';
 import type { SetupAccessDeps } from '../../admission/access/setup-access.ts';
 import type { ProxyDeps } from '../../admission/access/forwarded.ts';
-import type { KeptRouteDeps } from '../webhooks/kept-routes.ts';
+import type { RejectedRouteDeps } from '../webhooks/rejected-routes.ts';
 import type { ClientRouteDeps } from '../clients/client-routes.ts';
 
 export type HistoryRouteDeps = SourceHealthDeps &
-  KeptRouteDeps &
+  RejectedRouteDeps &
   ClientRouteDeps &
   SetupAccessDeps &
   ProxyDeps & {

@@ -1,6 +1,6 @@
 // What came to the webhook sources of a space, and what was rejected.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { KEPT_AGE_MS } from '../../../features/rejected/kept-store.ts';
+import { MAX_REJECTED_AGE_MS } from '../../../features/rejected/rejected-store.ts';
 import type { Rejection } from '../../../features/history/store.ts';
 import { nameIn } from '../../../model/space.ts';
 import type { Source } from '../../../features/sources/source.ts';
@@ -9,8 +9,8 @@ import { onlyClientOf } from '../../admission/access/own-items.ts';
 import type * as schemas from '../contract/traffic-schemas.ts';
 import { parseQuery } from '../../server/request/validation.ts';
 import { checkListOf } from '../webhooks/checks.ts';
-import { keptRoutes } from '../webhooks/kept-routes.ts';
-import type { VerifiedState } from '../../../features/rejected/kept-states.ts';
+import { rejectedRoutes } from '../webhooks/rejected-routes.ts';
+import type { VerifiedState } from '../../../features/rejected/rejected-states.ts';
 import {
   ratesOf,
   READ_HISTORY,
@@ -65,7 +65,7 @@ export function sourceRoutes(app: FastifyInstance, deps: HistoryRouteDeps): void
     return sendFresh<typeof schemas.sourceTraffic>(reply, await trafficOf(store, seriesOf(named(request)), range));
   });
 
-  keptRoutes(app, deps);
+  rejectedRoutes(app, deps);
 }
 
 async function stateOf(health: SourceHealth, source: Source, { retention }: HistoryRouteDeps) {
@@ -97,7 +97,7 @@ const rejectionJson = ({ acceptedBeforeMs: _before, ...rejection }: Rejection) =
 const keptJson = ({ count, valid, oldest, notKept }: VerifiedState) => ({
   count,
   valid,
-  expiresAt: timeOf(oldest && Math.floor(oldest / 1_000) + KEPT_AGE_MS),
+  expiresAt: timeOf(oldest && Math.floor(oldest / 1_000) + MAX_REJECTED_AGE_MS),
   notKept: notKept.map(({ firstMs, lastMs, ...rest }) => ({
     ...rest,
     firstAt: timeOf(firstMs),

@@ -8,7 +8,7 @@ import { ProblemError } from '../response/problems.ts';
 export const SOURCE_ROUTE = '/v1/sources/:source';
 const BELOW_SOURCE = /^(\/+v1\/+sources\/+[^/?#]+)\/+([^/?][^?]*)(\?.*)?$/s;
 /** The routes below a source. A new one would take its path away from senders. */
-const KEPT_ROUTES = /^kept(?:\/+accept)?\/*$/;
+const REJECTED_ROUTES = /^kept(?:\/+accept)?\/*$/;
 const READING_ROUTES = /^(?:rejections|checks|traffic)\/*$/;
 export const SENDING = ['POST', 'PUT', 'PATCH'];
 export const MAX_LENGTH = 1_000;
@@ -20,7 +20,7 @@ export const MAX_LENGTH = 1_000;
 export function routedUrl(request: Pick<IncomingMessage, 'url' | 'headers' | 'method'>): string {
   const url = originForm(request);
   const [, ofSource, below = '', query = ''] = BELOW_SOURCE.exec(url) ?? [];
-  if (ofSource === undefined || KEPT_ROUTES.test(below)) return url;
+  if (ofSource === undefined || REJECTED_ROUTES.test(below)) return url;
   return READING_ROUTES.test(below) && !SENDING.includes(request.method ?? '') ? url : ofSource + query;
 }
 

@@ -3,10 +3,10 @@ import { createHmac } from 'node:crypto';
 import { describe, expect, test, vi } from 'vitest';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
 import { ProxyWatch } from '../../../../src/http/admission/access/proxy-watch.ts';
-import { verifyKept } from '../../../../src/features/rejected/accept-kept.ts';
+import { verifyRejected } from '../../../../src/features/rejected/accept-rejected.ts';
 import { atOnce } from '../../../../src/lib/slices.ts';
 import { allowedHostsOf } from '../../../../src/app/config.ts';
-import { packWebhook } from '../../../../src/features/sources/kept-webhook.ts';
+import { packWebhook } from '../../../../src/features/sources/rejected-webhook.ts';
 import type { AppDeps } from '../../../../src/http/app.ts';
 import { load, SENTINELS } from '../../../support/load-config.ts';
 import { NO_HISTORY } from '../../../support/no-history.ts';
@@ -117,7 +117,7 @@ describe('a signature that covers the URL', () => {
       source,
     );
     const verified = (publicUrl: string | null) =>
-      atOnce(verifyKept({ record, position: 1 }, source, { publicUrl, maxContentBytes: 1_024 }));
+      atOnce(verifyRejected({ record, position: 1 }, source, { publicUrl, maxContentBytes: 1_024 }));
     expect([verified(null), verified('https://example.com/hooks')]).toMatchObject(['invalid', { receivedMs: 1 }]);
   });
 });

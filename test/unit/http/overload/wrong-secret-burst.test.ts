@@ -1,11 +1,11 @@
 // A burst with a wrong secret is kept for recovery. A flood that cannot be kept is refused cheaply.
 import { request } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { KeptQueue } from '../../../../src/features/rejected/kept-queue.ts';
-import type { KeptStore } from '../../../../src/features/rejected/kept-store.ts';
+import { RejectedQueue } from '../../../../src/features/rejected/rejected-queue.ts';
+import type { RejectedStore } from '../../../../src/features/rejected/rejected-store.ts';
 import { Floods } from '../../../../src/http/admission/overload/floods.ts';
 import { Turns } from '../../../../src/http/admission/overload/turns.ts';
-import { NO_KEPT } from '../../../support/no-kept.ts';
+import { NO_REJECTED } from '../../../support/no-rejected.ts';
 import { sign } from '../../../support/source-app.ts';
 import { sourceWith } from '../../../support/sources.ts';
 import { createTestApp } from '../../../support/test-app.ts';
@@ -15,10 +15,15 @@ async function burstWith(signature: string) {
   const state = { nowMs: 0, isStopped: true };
   const nowMs = () => state.nowMs;
   const turns = new Turns({ nowMs, isStoreBehind: () => state.isStopped });
-  const add = vi.fn<KeptStore['add']>(async () => new Map());
-  const queue = new KeptQueue({ add }, () => 1);
+  const add = vi.fn<RejectedStore['add']>(async () => new Map());
+  const queue = new RejectedQueue({ add }, () => 1);
   const sources = new Map([['one', sourceWith({ verify: { scheme: 'github', secretFile: 'secret' } })]]);
-  const service = await createTestApp({ sources, turns, floods: new Floods(nowMs), kept: { queue, store: NO_KEPT } });
+  const service = await createTestApp({
+    sources,
+    turns,
+    floods: new Floods(nowMs),
+    rejected: { queue, store: NO_REJECTED },
+  });
   const url = await service.app.listen({ host: '127.0.0.1', port: 0 });
   onTestFinished(() => {
     state.isStopped = false;

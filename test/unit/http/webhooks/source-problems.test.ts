@@ -1,14 +1,14 @@
 // Which requests to a source cause a problem, and which end one.
 import { createHmac, generateKeyPairSync } from 'node:crypto';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { KeptQueue } from '../../../../src/features/rejected/kept-queue.ts';
+import { RejectedQueue } from '../../../../src/features/rejected/rejected-queue.ts';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
 import type { HistoryStore, Tallies } from '../../../../src/features/history/store.ts';
 import { SourceHealth } from '../../../../src/features/sender-health/source-health.ts';
 import { createMetrics } from '../../../../src/lib/observability/metrics.ts';
 import { SourceWatch } from '../../../../src/features/sources/source-watch.ts';
 import { NO_HISTORY } from '../../../support/no-history.ts';
-import { NO_KEPT } from '../../../support/no-kept.ts';
+import { NO_REJECTED } from '../../../support/no-rejected.ts';
 import { NO_RETENTION } from '../../../support/no-setup.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 import { createTestApp, MAX_CONTENT_BYTES, METRIC_LABELS } from '../../../support/test-app.ts';
@@ -43,13 +43,13 @@ async function start() {
     read: async ({ name }) => ({ points: [], lastEventMs: sourceWatch.acceptedMs(name) || null }),
   };
   const history = { recorder: new Recorder(store, () => nowMs), store };
-  const kept = { queue: new KeptQueue(NO_KEPT, () => 1), store: NO_KEPT };
-  const service = await createTestApp({ sources, sourceWatch, history, kept });
+  const rejected = { queue: new RejectedQueue(NO_REJECTED, () => 1), store: NO_REJECTED };
+  const service = await createTestApp({ sources, sourceWatch, history, rejected });
   onTestFinished(async () => service[Symbol.asyncDispose]());
   const metrics = createMetrics({ ...METRIC_LABELS, pendingSaves: () => 0 });
   const health = new SourceHealth({
     history,
-    kept,
+    rejected,
     metrics,
     publicUrl: null,
     maxContentBytes: MAX_CONTENT_BYTES,
@@ -61,7 +61,7 @@ async function start() {
     sourceWatch,
     written,
     problems,
-    keep: vi.spyOn(kept.queue, 'keep'),
+    keep: vi.spyOn(rejected.queue, 'keep'),
     pass: (ms: number) => void (nowMs += ms),
     keys: async () => (await problems()).map(({ kind, name }) => `${kind} ${name}`),
     post: async (path: string, body = '{}', headers = {}) => {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { differences } from '../../../../src/features/history/differences.ts';
 import { contentDiffers } from '../../../../src/model/content.ts';
 import { atOnce } from '../../../../src/lib/slices.ts';
-import { packWebhook, unpackWebhook } from '../../../../src/features/sources/kept-webhook.ts';
+import { packWebhook, unpackWebhook } from '../../../../src/features/sources/rejected-webhook.ts';
 import { meets, where } from '../../../../src/features/delivery/item-filter.ts';
 import { hmac, HOST, SECRET } from '../../../support/senders.ts';
 import { sourcesIn, webhook } from '../../../support/sources.ts';

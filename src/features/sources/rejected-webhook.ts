@@ -17,9 +17,9 @@ type Head = Pick<Webhook, 'id' | 'method' | 'path' | 'headers' | 'headerNames' |
   readonly sentBytes?: number;
 };
 
-export type KeptWebhook = { readonly webhook: Webhook; readonly receivedMs: number };
+export type RejectedWebhook = { readonly webhook: Webhook; readonly receivedMs: number };
 
-export function packWebhook({ webhook, receivedMs }: KeptWebhook, source: Source): Buffer {
+export function packWebhook({ webhook, receivedMs }: RejectedWebhook, source: Source): Buffer {
   const { id, method, path, headerNames = [], bytes, unpacked } = webhook;
   const isPacked = unpacked !== bytes;
   const head: Head = {
@@ -56,7 +56,7 @@ function withoutCredentials(webhook: Webhook, source: Source): Pick<Webhook, 'he
 }
 
 /** Null for a record that is damaged, or of a later format. */
-export function unpackWebhook(record: Buffer): KeptWebhook | null {
+export function unpackWebhook(record: Buffer): RejectedWebhook | null {
   const plain = plainOf(record);
   if (plain === null) return null;
   const end = plain.indexOf('\n');

@@ -1,4 +1,4 @@
-// Kept webhooks in their first format can be accepted. They expire within days, so the data of a release cannot have them.
+// Rejected webhooks in their first format can be accepted. They expire within days, so the data of a release cannot have them.
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { historyService } from '../support/history-service.ts';

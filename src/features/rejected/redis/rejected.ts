@@ -1,28 +1,33 @@
-// Writes and reads rejected webhooks that are kept, see kept.lua. All are in partition 0.
+// Writes and reads rejected webhooks that are kept, see rejected.lua. All are in partition 0.
 import { readFileSync } from 'node:fs';
 import {
-  KEPT_AGE_MS,
-  type KeptRemains,
-  type KeptStore,
-  type KeptWrite,
+  MAX_REJECTED_AGE_MS,
+  type RejectedRemains,
+  type RejectedStore,
+  type RejectedWrite,
   NOT_KEPT_REASONS,
   type NotKept,
   type ToKeep,
-} from '../kept-store.ts';
+} from '../rejected-store.ts';
 import { ServiceFailure } from '../../../model/errors.ts';
 import { nameIn } from '../../../model/space.ts';
 import { isRefusal, reasonOf } from '../../../redis/connection/faults.ts';
-import { keptKeys, partitionLockKey } from '../../../redis/data/keys.ts';
+import { rejectedKeys, partitionLockKey } from '../../../redis/data/keys.ts';
 import type { Shards } from '../../../redis/data/shards.ts';
-import { Budget, type KeptRoom, keptRoomFor } from '../../history/redis/budget.ts';
+import { Budget, type RejectedQuota, rejectedQuotaFor } from '../../history/redis/budget.ts';
 import { PartitionScript } from '../../../redis/data/script.ts';
 
-const SOURCE = readFileSync(new URL('kept.lua', import.meta.url), 'utf8');
+const SOURCE = readFileSync(new URL('rejected.lua', import.meta.url), 'utf8');
 
 /** Positions are texts, because Lua would round them when it writes them. */
 type Calls = {
   add: {
-    args: { webhooks: Omit<ToKeep, 'record'>[]; notKept: KeptWrite['notKept']; sources: string[]; room: KeptRoom };
+    args: {
+      webhooks: Omit<ToKeep, 'record'>[];
+      notKept: RejectedWrite['notKept'];
+      sources: string[];
+      room: RejectedQuota;
+    };
     /** The room of each of the sources. */
     reply: number[];
   };
@@ -40,7 +45,7 @@ type Calls = {
 
 const positionIn = (digits: Buffer): number => Number(digits.toString());
 
-export class RedisKeptStore implements KeptStore {
+export class RedisRejectedStore implements RejectedStore {
   readonly #shards: Shards;
   readonly #budget: Budget;
   readonly #script: PartitionScript;
@@ -51,7 +56,7 @@ export class RedisKeptStore implements KeptStore {
     this.#script = new PartitionScript(shards, SOURCE, 'evidence');
   }
 
-  async add({ webhooks, notKept, sources: sharing }: KeptWrite): Promise<ReadonlyMap<string, number>> {
+  async add({ webhooks, notKept, sources: sharing }: RejectedWrite): Promise<ReadonlyMap<string, number>> {
     const sources = [...new Set(webhooks.map(({ source }) => source))];
     const heads = webhooks.map(({ record: _record, ...head }) => head);
     const args = { webhooks: heads, notKept, sources, room: await this.#room(sharing) };
@@ -63,7 +68,7 @@ export class RedisKeptStore implements KeptStore {
     return new Map(sources.map((source, i) => [source, rooms[i] ?? 0]));
   }
 
-  async read(source: string, after: number): ReturnType<KeptStore['read']> {
+  async read(source: string, after: number): ReturnType<RejectedStore['read']> {
     const [count, oldest, newest, json, webhooks] = await this.#run('read', { source, after: String(after) });
     const counted = JSON.parse(json.toString()) as Record<string, Omit<NotKept, 'reason'> | undefined>;
     return {
@@ -83,7 +88,7 @@ export class RedisKeptStore implements KeptStore {
     return this.#run('removeAll', { source });
   }
 
-  async remains(space: string | null, untilMs: number): Promise<KeptRemains> {
+  async remains(space: string | null, untilMs: number): Promise<RejectedRemains> {
     const all = await this.#run('remains', { ...(space !== null && { space }), until: String(1_000 * (untilMs + 1)) });
     const sources = all
       .filter(([, count]) => count > 0)
@@ -95,12 +100,12 @@ export class RedisKeptStore implements KeptStore {
     };
   }
 
-  async #room(sources: number): Promise<KeptRoom> {
+  async #room(sources: number): Promise<RejectedQuota> {
     try {
-      return keptRoomFor((await this.#budget.masterOf(0)).memory, sources);
+      return rejectedQuotaFor((await this.#budget.masterOf(0)).memory, sources);
     } catch (error) {
       // Some providers refuse INFO.
-      if (isRefusal(error as Error)) return keptRoomFor({ usedBytes: 0, limitBytes: 0 }, sources);
+      if (isRefusal(error as Error)) return rejectedQuotaFor({ usedBytes: 0, limitBytes: 0 }, sources);
       throw new ServiceFailure('store-unavailable', `the memory of Redis is unknown: ${reasonOf(error as Error)}`);
     }
   }
@@ -111,7 +116,7 @@ export class RedisKeptStore implements KeptStore {
     records: readonly Buffer[] = [],
   ): Promise<Calls[K]['reply']> {
     const { keyspace } = this.#shards;
-    const call = JSON.stringify({ kind, keys: keptKeys(keyspace), maxAgeMs: KEPT_AGE_MS, ...args });
+    const call = JSON.stringify({ kind, keys: rejectedKeys(keyspace), maxAgeMs: MAX_REJECTED_AGE_MS, ...args });
     const reply = await this.#script.runWithBytes(0, [partitionLockKey(keyspace, 0)], [call, ...records]);
     return reply as Calls[K]['reply'];
   }

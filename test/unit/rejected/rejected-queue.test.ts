@@ -1,7 +1,7 @@
 // Rejected webhooks wait for their store within a limit, and each is written or counted.
 import { expect, test, vi } from 'vitest';
-import { KeptQueue } from '../../../src/features/rejected/kept-queue.ts';
-import type { KeptWrite } from '../../../src/features/rejected/kept-store.ts';
+import { RejectedQueue } from '../../../src/features/rejected/rejected-queue.ts';
+import type { RejectedWrite } from '../../../src/features/rejected/rejected-store.ts';
 import { ServiceFailure } from '../../../src/model/errors.ts';
 
 const LARGE = Buffer.alloc(1_750_000);
@@ -9,14 +9,14 @@ const LARGE = Buffer.alloc(1_750_000);
 function opened(roomBytes = Infinity) {
   const store = {
     isAway: false,
-    writes: [] as KeptWrite[],
-    async add(write: KeptWrite) {
+    writes: [] as RejectedWrite[],
+    async add(write: RejectedWrite) {
       if (store.isAway) throw new ServiceFailure('store-unavailable', 'away');
       store.writes.push(write);
       return new Map(write.webhooks.map(({ source }) => [source, roomBytes]));
     },
   };
-  const queue = new KeptQueue(store, () => 2);
+  const queue = new RejectedQueue(store, () => 2);
   return {
     store,
     queue,

@@ -1,13 +1,13 @@
-// Verifies kept webhooks with the present secrets, and saves the valid ones. No other way leads from them to an item.
+// Verifies rejected webhooks with the present secrets, and saves the valid ones. No other way leads from them to an item.
 import { oldFormsIn } from '../old-digests/forms.ts';
-import type { Kept } from './kept-store.ts';
+import type { RejectedRecord } from './rejected-store.ts';
 import { setMark } from '../history/marks.ts';
 import { type LateWebhook, prepareLate } from '../../model/late-webhook.ts';
 import { requestToken } from '../../model/request-token.ts';
 import { inSpace } from '../../model/space.ts';
 import { giveTurn, inSlices, type Steps } from '../../lib/slices.ts';
 import { answerToCheck } from '../sources/echo.ts';
-import { type KeptWebhook, unpackWebhook } from '../sources/kept-webhook.ts';
+import { type RejectedWebhook, unpackWebhook } from '../sources/rejected-webhook.ts';
 import { verifySteps } from '../sources/signing/verify.ts';
 import { isSignature } from '../sources/signing/auth-scheme.ts';
 import type { Source } from '../sources/source.ts';
@@ -18,16 +18,16 @@ import { type LateSaveDeps, saveLater } from '../intake/late-save.ts';
 import { withEventInQuery } from '../sources/query-event.ts';
 import { isLarge, readEarly } from '../intake/read-large.ts';
 import { checkedElements } from '../intake/webhook-limits.ts';
-import type { KeptWebhooks } from './kept-queue.ts';
+import type { RejectedWebhooks } from './rejected-queue.ts';
 
 /** nginx waits 4.5 s for the routes of sources. */
 const WORK_MS = 1_500;
 const HOUR_MS = 3_600_000;
 
 /** `items` is empty for a sender's check of the address. */
-type Valid = KeptWebhook & { readonly items: (oldForms?: OldForms) => Iterable<WebhookItem> };
+type Valid = RejectedWebhook & { readonly items: (oldForms?: OldForms) => Iterable<WebhookItem> };
 
-export type KeptDeps = { readonly maxContentBytes: number; readonly publicUrl: string | null };
+export type RejectedDeps = { readonly maxContentBytes: number; readonly publicUrl: string | null };
 
 /** A missing or wrong PUBLIC_URL may be why it was rejected. Its last URL is the one without the path of a proxy. */
 function withPublicUrl(webhook: Webhook, publicUrl: string | null): Webhook {
@@ -37,16 +37,16 @@ function withPublicUrl(webhook: Webhook, publicUrl: string | null): Webhook {
 }
 
 /** As of its arrival, because a signed time is old by now. */
-export function* verifyKept(
-  { record }: Kept,
+export function* verifyRejected(
+  { record }: RejectedRecord,
   source: Source,
-  { maxContentBytes, publicUrl }: KeptDeps,
+  { maxContentBytes, publicUrl }: RejectedDeps,
 ): Steps<Valid | 'invalid' | 'tooLarge'> {
   yield;
-  const kept = record && unpackWebhook(record);
-  if (kept === null || source.signer === null) return 'invalid';
-  const { receivedMs } = kept;
-  const webhook = withPublicUrl(kept.webhook, publicUrl);
+  const rejected = record && unpackWebhook(record);
+  if (rejected === null || source.signer === null) return 'invalid';
+  const { receivedMs } = rejected;
+  const webhook = withPublicUrl(rejected.webhook, publicUrl);
   if (isLarge(webhook.unpacked)) yield* readEarly(webhook.body, source);
   const proof = yield* verifySteps(
     { ...source.signer, ways: source.signer.ways.filter(isSignature) },
@@ -55,14 +55,15 @@ export function* verifyKept(
   );
   if (typeof proof === 'string') return 'invalid';
   const isCheck = answerToCheck(source, webhook, source.signer.secrets[proof.secret ?? 0] ?? '') !== undefined;
-  if (isCheck || verificationTokenIn(webhook.unpacked, isNotion(source)) !== null) return { ...kept, items: () => [] };
+  if (isCheck || verificationTokenIn(webhook.unpacked, isNotion(source)) !== null)
+    return { ...rejected, items: () => [] };
   const event = withEventInQuery(webhook, source);
   const elements = yield* checkedElements(source, event, maxContentBytes);
   if ('tooLarge' in elements) return 'tooLarge';
-  return { ...kept, items: (oldForms) => eachItemOf(source, event, proof, elements, oldForms) };
+  return { ...rejected, items: (oldForms) => eachItemOf(source, event, proof, elements, oldForms) };
 }
 
-export type AcceptDeps = KeptDeps & LateSaveDeps & { readonly kept: KeptWebhooks };
+export type AcceptDeps = RejectedDeps & LateSaveDeps & { readonly rejected: RejectedWebhooks };
 
 type Outcome = 'saved' | 'duplicate' | 'erased' | 'checks';
 /** `next` is null at the end. */
@@ -70,7 +71,7 @@ export type Acceptance = Record<'valid' | 'invalid' | 'tooLarge' | Outcome, numb
 type Wanted = { readonly after: number; readonly isDryRun: boolean; readonly by: LateWebhook['request'] };
 
 /** Goes on from `after` for a short time. One after the other, so that items get the order of their arrival. */
-export async function acceptKept(
+export async function acceptRejected(
   source: Source,
   { after, isDryRun, by }: Wanted,
   deps: AcceptDeps,
@@ -79,13 +80,13 @@ export async function acceptKept(
   const endMs = deps.nowMs() + WORK_MS;
   let last = after;
   for (;;) {
-    const { webhooks, newest } = await deps.kept.store.read(inSpace(source.space, source.name), last);
-    for (const kept of webhooks) {
+    const { webhooks, newest } = await deps.rejected.store.read(inSpace(source.space, source.name), last);
+    for (const rejected of webhooks) {
       if (last !== after && deps.nowMs() > endMs) return { ...counts, next: last };
-      const verified = await inSlices(verifyKept(kept, source, deps));
+      const verified = await inSlices(verifyRejected(rejected, source, deps));
       counts[typeof verified === 'string' ? verified : 'valid']++;
-      if (typeof verified !== 'string' && !isDryRun) counts[await acceptOne(verified, kept, source, by, deps)]++;
-      last = kept.position;
+      if (typeof verified !== 'string' && !isDryRun) counts[await acceptOne(verified, rejected, source, by, deps)]++;
+      last = rejected.position;
     }
     if (newest === null || newest <= last) return { ...counts, next: null };
   }
@@ -94,7 +95,7 @@ export async function acceptKept(
 /** The copy is removed only when all its items are confirmed. Until then, trying again is safe. */
 async function acceptOne(
   { webhook, receivedMs, items }: Valid,
-  { position }: Kept,
+  { position }: RejectedRecord,
   { space, name }: Source,
   request: LateWebhook['request'],
   deps: AcceptDeps,
@@ -110,7 +111,7 @@ async function acceptOne(
   await prepareLate(accepted);
   const stored = late.length === 0 ? [] : await saveLater(accepted, deps);
   // Of two requests that accept it at once, both find their token in the item.
-  const isFirst = await deps.kept.store.remove(source, position);
+  const isFirst = await deps.rejected.store.remove(source, position);
   setMark(deps.history.recorder, { kind: 'source', name: source }, 'recovered');
   // It stays among the rejected ones of the last hour, which would look as if it were lost.
   if (isFirst && stored.length > 0 && Date.now() - receivedMs < HOUR_MS)

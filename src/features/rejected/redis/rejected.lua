@@ -16,7 +16,7 @@
 --   1 lock  string  of partition 0, see keys.ts
 --
 -- ARGV:
---   1 json  the call, see `Calls` in kept.ts. It names the keys, see notes.lua. Further arguments are the records to add
+--   1 json  the call, see `Calls` in rejected.ts. It names the keys, see notes.lua. Further arguments are the records to add
 --
 -- Returns the reply of the call.
 

@@ -1,6 +1,6 @@
 // Brings rejected webhooks to their store. No response waits for it, and strangers cannot make it grow.
 import { setTimeout } from 'node:timers/promises';
-import type { KeptStore, KeptWrite, NotKeptReason, ToKeep } from './kept-store.ts';
+import type { RejectedStore, RejectedWrite, NotKeptReason, ToKeep } from './rejected-store.ts';
 
 const MIB = 1_048_576;
 /** Of webhooks that wait or are being written. One source leaves room for the others, and its largest webhook for its next ones. */
@@ -28,19 +28,19 @@ type Rejected = Pick<ToKeep, 'source' | 'id' | 'atMs'> & {
   readonly pack: () => Buffer;
 };
 
-export class KeptQueue {
-  readonly #store: Pick<KeptStore, 'add'>;
+export class RejectedQueue {
+  readonly #store: Pick<RejectedStore, 'add'>;
   readonly #sources: () => number;
   readonly #waiting: ToKeep[] = [];
   readonly #waitingBytes = new Map<string, number>();
   /** By source and reason. */
-  readonly #notKept = new Map<string, KeptWrite['notKept'][number]>();
+  readonly #notKept = new Map<string, RejectedWrite['notKept'][number]>();
   #room: { readonly bytes: ReadonlyMap<string, number>; readonly untilMs: number } = { bytes: new Map(), untilMs: 0 };
   #writing: Promise<void> | null = null;
   #isClosed = false;
 
   /** `sources` returns how many share the budget. */
-  constructor(store: Pick<KeptStore, 'add'>, sources: () => number) {
+  constructor(store: Pick<RejectedStore, 'add'>, sources: () => number) {
     this.#store = store;
     this.#sources = sources;
   }
@@ -123,4 +123,4 @@ export class KeptQueue {
 }
 
 /** Rejected webhooks that can be accepted later. */
-export type KeptWebhooks = { readonly queue: KeptQueue; readonly store: KeptStore };
+export type RejectedWebhooks = { readonly queue: RejectedQueue; readonly store: RejectedStore };

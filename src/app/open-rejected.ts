@@ -1,6 +1,6 @@
 // Keeps the rejected webhooks of this instance.
-import { KeptQueue } from '../features/rejected/kept-queue.ts';
-import type { KeptStore } from '../features/rejected/kept-store.ts';
+import { RejectedQueue } from '../features/rejected/rejected-queue.ts';
+import type { RejectedStore } from '../features/rejected/rejected-store.ts';
 import { isSignature } from '../features/sources/signing/auth-scheme.ts';
 import type { Source } from '../features/sources/source.ts';
 import { waitAtMost } from '../lib/timeout.ts';
@@ -11,8 +11,8 @@ const GRACE_MS = 1_500;
 const needsRoom = ({ keepsRejected, signer }: Source): boolean =>
   keepsRejected && signer?.ways.some(isSignature) === true;
 
-export function openKept(store: KeptStore, sources: () => ReadonlyMap<string, Source>) {
-  const queue = new KeptQueue(store, () => [...sources().values()].filter(needsRoom).length);
+export function openRejected(store: RejectedStore, sources: () => ReadonlyMap<string, Source>) {
+  const queue = new RejectedQueue(store, () => [...sources().values()].filter(needsRoom).length);
   const close = (): Promise<void> => waitAtMost(queue.close(), GRACE_MS);
   return { queue, store, close };
 }

@@ -3,8 +3,8 @@ import { generateKeyPairSync } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { Acceptance, SourceState } from '../../client/index.ts';
-import { KeptQueue } from '../../src/features/rejected/kept-queue.ts';
-import { unpackWebhook } from '../../src/features/sources/kept-webhook.ts';
+import { RejectedQueue } from '../../src/features/rejected/rejected-queue.ts';
+import { unpackWebhook } from '../../src/features/sources/rejected-webhook.ts';
 import type { Source } from '../../src/features/sources/source.ts';
 import { openTestStore } from '../support/open-store.ts';
 import { hmac, NAMES, NOW_MS, requestTo, SECRET, type Sent, senderSources, sentBy } from '../support/senders.ts';
@@ -22,7 +22,7 @@ const wrong = senderSources({
 });
 const right = senderSources();
 
-const { kept: redisStore } = await openTestStore();
+const { rejected: redisStore } = await openTestStore();
 // Redis has the real time, and these tests another one.
 const store = {
   add: (write) => {
@@ -34,12 +34,12 @@ const store = {
     return redisStore.add({ ...write, webhooks, notKept });
   },
 } satisfies Pick<typeof redisStore, 'add'>;
-const queue = new KeptQueue(store, () => 1);
+const queue = new RejectedQueue(store, () => 1);
 const sources = new Map<string, Source>();
 const service = await sharedTestApp({
   sources,
   senders: () => [...sources.keys()],
-  kept: { queue, store: redisStore },
+  rejected: { queue, store: redisStore },
 });
 
 beforeEach(async () => {

@@ -1,32 +1,32 @@
-// How many kept webhooks of a source are valid now. Consoles ask every few seconds, so each is verified only once.
-import type { KeptState } from './kept-store.ts';
+// How many rejected webhooks of a source are valid now. Consoles ask every few seconds, so each is verified only once.
+import type { RejectedState } from './rejected-store.ts';
 import { inSpace } from '../../model/space.ts';
 import { inSlices } from '../../lib/slices.ts';
 import type { Source } from '../sources/source.ts';
 import { waitAtMost } from '../../lib/timeout.ts';
-import { type KeptDeps, verifyKept } from './accept-kept.ts';
-import type { KeptWebhooks } from './kept-queue.ts';
+import { type RejectedDeps, verifyRejected } from './accept-rejected.ts';
+import type { RejectedWebhooks } from './rejected-queue.ts';
 
 /** A response does not wait longer. The verifying goes on, for a later one. */
 const WAIT_MS = 1_000;
 
-export type VerifiedState = KeptState & { readonly valid: number | null };
+export type VerifiedState = RejectedState & { readonly valid: number | null };
 
 type Progress = {
   /** Oldest first. */
   verified: { readonly position: number; readonly isValid: boolean }[];
-  state: KeptState | null;
+  state: RejectedState | null;
   running: Promise<VerifiedState> | null;
 };
 
-export type KeptStatesDeps = KeptDeps & { readonly kept: KeptWebhooks };
+export type RejectedStatesDeps = RejectedDeps & { readonly rejected: RejectedWebhooks };
 
-export class KeptStates {
-  readonly #deps: KeptStatesDeps;
+export class RejectedStates {
+  readonly #deps: RejectedStatesDeps;
   /** A change of a secret or of the sources file makes a new `Source`. */
   readonly #progress = new WeakMap<Source, Progress>();
 
-  constructor(deps: KeptStatesDeps) {
+  constructor(deps: RejectedStatesDeps) {
     this.#deps = deps;
   }
 
@@ -40,15 +40,15 @@ export class KeptStates {
   }
 
   async #verifyNew(source: Source, progress: Progress): Promise<VerifiedState> {
-    const { kept } = this.#deps;
+    const { rejected } = this.#deps;
     progress.state = null;
     let isWhole = progress.verified.length === 0;
     for (;;) {
       const after = progress.verified.at(-1)?.position ?? 0;
-      const { webhooks, ...state } = await kept.store.read(inSpace(source.space, source.name), after);
+      const { webhooks, ...state } = await rejected.store.read(inSpace(source.space, source.name), after);
       progress.state = state;
       for (const one of webhooks) {
-        const isValid = typeof (await inSlices(verifyKept(one, source, this.#deps))) !== 'string';
+        const isValid = typeof (await inSlices(verifyRejected(one, source, this.#deps))) !== 'string';
         progress.verified.push({ position: one.position, isValid });
       }
       if ((state.newest ?? 0) > (webhooks.at(-1)?.position ?? after)) continue;

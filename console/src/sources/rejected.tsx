@@ -21,7 +21,7 @@ export const hasKept = (source: SourceState): source is SourceState & Props =>
 
 type CardProps = Props & Partial<Pick<SourceState, 'lastRejection'>> & { readonly title: string };
 
-export function KeptCard({ name, kept, lastRejection, title }: CardProps) {
+export function RejectedCard({ name, kept, lastRejection, title }: CardProps) {
   const { client, access } = useSession();
   const [isDiscarding, setDiscarding] = useState(false);
   const { count, valid, expiresAt } = kept;

@@ -7,7 +7,7 @@ import { rejectOtherWebsites } from '../../admission/access/other-websites.ts';
 import type * as schemas from '../contract/traffic-schemas.ts';
 import { sendFresh } from '../common/responses.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import { type AcceptDeps, acceptKept } from '../../../features/rejected/accept-kept.ts';
+import { type AcceptDeps, acceptRejected } from '../../../features/rejected/accept-rejected.ts';
 import { visibleSource } from '../../admission/access/source-access.ts';
 import { readBody } from '../../server/request/json-body.ts';
 import type { CorsOrigins } from '../../admission/access/cors.ts';
@@ -27,9 +27,9 @@ export const acceptBody = z.strictObject(
   'must be an object',
 );
 
-export type KeptRouteDeps = AcceptDeps & { readonly corsOrigins: CorsOrigins };
+export type RejectedRouteDeps = AcceptDeps & { readonly corsOrigins: CorsOrigins };
 
-export function keptRoutes(app: FastifyInstance, deps: KeptRouteDeps): void {
+export function rejectedRoutes(app: FastifyInstance, deps: RejectedRouteDeps): void {
   const preHandler = async (request: FastifyRequest) => rejectOtherWebsites(request, deps.corsOrigins);
 
   const accepting = { config: { scope: 'subscriptions:manage' }, preHandler } as const;
@@ -40,7 +40,7 @@ export function keptRoutes(app: FastifyInstance, deps: KeptRouteDeps): void {
     if (!dryRun) audit(deps.auditLog, request, { event: 'source', outcome: 'accept', source: source.name });
     const { id: requestId, ip: address, caller } = request;
     const by = { requestId, address, client: caller?.client, keyId: caller?.keyId };
-    const { next, ...counts } = await acceptKept(source, { after: Number(cursor), isDryRun: dryRun, by }, deps);
+    const { next, ...counts } = await acceptRejected(source, { after: Number(cursor), isDryRun: dryRun, by }, deps);
     const nextCursor = next === null ? null : String(next);
     return sendFresh<typeof schemas.acceptance>(reply, { ...counts, nextCursor, next: nextCursor });
   });
@@ -51,7 +51,7 @@ export function keptRoutes(app: FastifyInstance, deps: KeptRouteDeps): void {
     const { space, name } = visibleSource(request, deps);
     audit(deps.auditLog, request, { event: 'source', outcome: 'discard', source: name });
     return sendFresh<typeof schemas.discarded>(reply, {
-      discarded: await deps.kept.store.removeAll(inSpace(space, name)),
+      discarded: await deps.rejected.store.removeAll(inSpace(space, name)),
     });
   });
 }

@@ -1,7 +1,7 @@
 // A store of rejected webhooks that keeps nothing. Tests of keeping use Redis.
-import type { KeptStore } from '../../src/features/rejected/kept-store.ts';
+import type { RejectedStore } from '../../src/features/rejected/rejected-store.ts';
 
-export const NO_KEPT: KeptStore = {
+export const NO_REJECTED: RejectedStore = {
   add: async () => new Map(),
   read: async () => ({ count: 0, oldest: null, newest: null, notKept: [], webhooks: [] }),
   remove: async () => false,
