@@ -91,8 +91,8 @@ export function renderFindings(findings: Findings, examples = 5): string {
   const { totals, counts } = findings;
   const lines = [
     `${totals.attempts} requests with ${totals.contents} contents: ${totals.saved} saved, ${totals.replayed} replayed, ` +
-      `${totals.duplicates} duplicates, ${totals.held} held, refused: ${tally(totals.refused)}, unknown: ${tally(totals.unknown)}`,
-    `stored: ${tally(totals.stored)}; ${totals.comparedBodies} bodies of webhooks compared`,
+      `${totals.duplicates} duplicates, ${totals.held} held, refused: ${counter(totals.refused)}, unknown: ${counter(totals.unknown)}`,
+    `stored: ${counter(totals.stored)}; ${totals.comparedBodies} bodies of webhooks compared`,
     ...KINDS.flatMap((kind) => [
       `${kind}: ${counts[kind]}${counts[kind] === 0 ? '' : ` (${FINDING_KINDS[kind]})`}`,
       ...findings.examples[kind].slice(0, examples).flatMap((finding) => renderFinding(finding, findings.attempts)),
@@ -133,7 +133,7 @@ function renderOutcome(outcome: Outcome): string {
   }
 }
 
-function tally(counts: Readonly<Record<string, number>>): string {
+function counter(counts: Readonly<Record<string, number>>): string {
   return (
     Object.entries(counts)
       .map(([name, n]) => `${n} × ${name}`)

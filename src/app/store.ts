@@ -46,7 +46,7 @@ import { readStorage, RedisItemStore } from '../features/items/redis/read/item-s
 import { MasterProofs } from '../features/items/redis/read/master-proofs.ts';
 import { RedisRetentionStore } from '../features/erasure/redis/retention-store.ts';
 import { openSaveLayers } from './save-layers.ts';
-import { RedisAnswerTally } from '../features/items/redis/save/answer-tally.ts';
+import { RedisAnswerCounter } from '../features/items/redis/save/answer-counter.ts';
 import type { LockObserver } from '../features/items/redis/save/content-locks.ts';
 import { KeyClaims } from '../features/items/redis/save/key-claims.ts';
 import type { StoreHooks } from '../features/items/redis/save/save-store.ts';
@@ -156,7 +156,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   const { logs, trimmedKeys } = archive;
   const clock = new ClockAhead(shards);
   const feed = new RedisItemFeed(new FeedTails(shards, logs), deadlineMs);
-  const tally = new RedisAnswerTally(shards);
+  const answerCounter = new RedisAnswerCounter(shards);
   const confirming = { proofs: new MasterProofs(shards), keyspace, deadlineMs };
   const items = new ConfirmedItems(new RedisItemStore(shards, logs, deadlineMs, data.hasOldDigests), confirming);
   const events = new RedisEventLog({ shards, files: settings.archive ?? null, observer: archive.observer, deadlineMs });
@@ -218,7 +218,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       },
     },
     feed,
-    tally,
+    answerCounter,
     reports: {
       sets: () => topology.setReports(),
       storage: () => readStorage(shards, contentRetentionMs ?? null, forgetAfterMs),
@@ -289,7 +289,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       history.close();
       archive.watch.close();
       archive.health?.close();
-      tally.close();
+      answerCounter.close();
       await topology.close(graceMs);
     },
   };

@@ -197,7 +197,7 @@ export type CountedAnswer = keyof Pick<ItemCounts, 'duplicates' | 'replayed'>;
 /** An existing item that was sent again. */
 export type Repeat = { readonly id: string; readonly contentDiffers: boolean };
 
-export interface AnswerTally {
+export interface AnswerCounter {
   /** Counts a response for an existing item. It is written later, in the background. */
   add(identity: Identity, answer: CountedAnswer, repeat?: Repeat): void;
 }
@@ -227,7 +227,7 @@ export interface OpenStore {
   readonly items: ItemStore;
   readonly erasure: ItemErasure;
   readonly feed: ItemFeed;
-  readonly tally: AnswerTally;
+  readonly answerCounter: AnswerCounter;
   /** The number of logs, which is that of positions in a cursor. Throws `ServiceFailure` until it is known. */
   partitions(): number;
   readonly checks: {

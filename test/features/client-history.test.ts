@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ItemsClient } from '../../client/index.ts';
-import type { AttemptTally } from '../../src/features/history/attempt-tally.ts';
+import type { AttemptCounter } from '../../src/features/history/attempt-counter.ts';
 import { historyService, historyTextIn } from '../support/history-service.ts';
 
 const keyOf = (name: string): string => `items_${name.padEnd(12, '0')}_${'k'.repeat(43)}`;
@@ -134,7 +134,9 @@ test('a post with a wrong URL or method counts for its API key, unlike other req
 const timedIn = async (space: string): Promise<number> => {
   const [key = ''] = await redis.keys(`*evidence.hour.posts.${space}`);
   const steps = Object.entries(await redis.hgetall(key)).filter(([field]) => field.endsWith('+'));
-  const counts = steps.flatMap(([, json]) => Object.values((JSON.parse(json) as [number, AttemptTally])[1].durations));
+  const counts = steps.flatMap(([, json]) =>
+    Object.values((JSON.parse(json) as [number, AttemptCounter])[1].durations),
+  );
   return counts.reduce((sum, count) => sum + count, 0);
 };
 const postsFor = async (name: string) => (await as(name).traffic('hour')).points.flatMap(({ posts }) => posts ?? []);

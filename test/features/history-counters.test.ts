@@ -1,6 +1,6 @@
 // Counts over time and rejected webhooks in Redis, which have a fixed size.
 import { describe, expect, test } from 'vitest';
-import { type AttemptTally, sumOfAttempts } from '../../src/features/history/attempt-tally.ts';
+import { type AttemptCounter, sumOfAttempts } from '../../src/features/history/attempt-counter.ts';
 import { MAX_AGE_MS, type Range, type Rejection } from '../../src/features/history/store.ts';
 import { openTestStore } from '../support/open-store.ts';
 
@@ -14,7 +14,7 @@ async function opened() {
   return {
     history,
     count: (minute: number, counts: number[], isEvent = true) =>
-      history.addTallies({
+      history.addCounters({
         atMs: START_MS + minute * MINUTE_MS,
         counts: [{ series: SHOP, counts, isEvent }],
         rejections: [],
@@ -26,7 +26,7 @@ async function opened() {
       return Object.fromEntries(counted.map(({ atMs, counts }) => [(atMs - START_MS) / MINUTE_MS, counts]));
     },
     reject: (atMs: number, reason: string) =>
-      history.addTallies({
+      history.addCounters({
         atMs,
         counts: [],
         rejections: [{ source: 'shop', rejection: { atMs, reason } as Rejection }],
@@ -70,17 +70,17 @@ test('a rejection leaves when it is 30 days older than a new one', async () => {
   expect(await history.rejectionsOf('shop')).toMatchObject([{ reason: 'new' }]);
 });
 
-test('tallies that are sent again count once, also if later ones came between', async () => {
+test('counters that are sent again count once, also if later ones came between', async () => {
   const { history, count, countsAt } = await opened();
-  const tallies = {
+  const counters = {
     atMs: START_MS,
     counts: [{ series: SHOP, counts: [0, 0, 5], isEvent: false }],
     rejections: [{ source: 'shop', rejection: { atMs: START_MS, reason: 'store-unavailable' } as Rejection }],
   };
-  await history.addTallies(tallies);
-  await history.addTallies(tallies);
+  await history.addCounters(counters);
+  await history.addCounters(counters);
   await count(0, [0, 0, 5]);
-  await history.addTallies(tallies);
+  await history.addCounters(counters);
   expect(await countsAt(0, 'hour')).toEqual({ 0: [0, 0, 10] });
   expect(await history.rejectionsOf('shop')).toHaveLength(1);
 });
@@ -103,8 +103,8 @@ describe('the attempts of a subscription', () => {
   async function openedCrm() {
     const { history } = await openTestStore();
     return {
-      add: (minute: number, attempts?: AttemptTally) =>
-        history.addTallies({
+      add: (minute: number, attempts?: AttemptCounter) =>
+        history.addCounters({
           atMs: START_MS + minute * MINUTE_MS,
           counts: [{ series: CRM, counts: [1], isEvent: true, ...(attempts && { attempts }) }],
           rejections: [],
@@ -118,19 +118,19 @@ describe('the attempts of a subscription', () => {
     const { add, lastAt } = await openedCrm();
     // The others are as version 1.1.0 wrote them.
     const news = { postponed: 2, errors: { abc: [3, START_MS + 3, '3-0-0'] } } as const;
-    const tallies = [
+    const counters = [
       { durations: { 50: 2 }, causes: {}, streak: 2 },
       { durations: { 50: 1, 15_000: 1 }, causes: { 500: failure(1), timeout: failure(2) }, streak: 0 },
       { durations: {}, causes: { 500: { ...failure(3), ...news } }, streak: 1 },
       { durations: { 11_000: 4 }, causes: {}, streak: 4 },
     ];
-    for (const tally of tallies) await add(0, tally);
+    for (const counter of counters) await add(0, counter);
     const sum = {
       durations: { 50: 3, 11_000: 4, 15_000: 1 },
       causes: { 500: { ...failure(3), ...news, count: 2, firstMs: START_MS + 1 }, timeout: failure(2) },
       streak: 5,
     };
-    expect(sumOfAttempts(tallies)).toEqual(sum);
+    expect(sumOfAttempts(counters)).toEqual(sum);
     for (const range of ['hour', 'day', 'week'] as const) expect((await lastAt(0, range))?.attempts).toEqual(sum);
   });
 

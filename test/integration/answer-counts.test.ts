@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
 import { formatItemId, type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
 import { countsKey, placeOf, repeatsKey } from '../../src/redis/data/keys.ts';
-import { RedisAnswerTally } from '../../src/features/items/redis/save/answer-tally.ts';
+import { RedisAnswerCounter } from '../../src/features/items/redis/save/answer-counter.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { command, DECIDES_AT_ONCE, onlyShard, openTestStore, redisAtMaster } from '../support/open-store.ts';
 
@@ -26,7 +26,7 @@ test('unwritten counts are written when the store disconnects', async () => {
   const leaving = await openTestStore({ keyspace: store.keyspace });
   await waitFor(() => leaving.ping(), { what: 'the connection for counts is not up' });
   for (const answer of ['duplicates', 'duplicates', 'replayed'] as const) {
-    leaving.tally.add(command(randomUUID()).identity, answer);
+    leaving.answerCounter.add(command(randomUUID()).identity, answer);
   }
   await leaving[Symbol.asyncDispose]();
   // It is sent before the disconnect, so a slow Redis still reads it.
@@ -42,8 +42,8 @@ test('an item shows when it was sent again, and how often with another content',
   const position = { ...(parseItemId(id) as ItemPosition), partition };
   const repeated = formatItemId(position);
   for (const contentDiffers of [false, true, false])
-    store.tally.add(first!, 'duplicates', { id: repeated, contentDiffers });
-  store.tally.add(other!, 'replayed', { id: '1700000000000-6-3', contentDiffers: false });
+    store.answerCounter.add(first!, 'duplicates', { id: repeated, contentDiffers });
+  store.answerCounter.add(other!, 'replayed', { id: '1700000000000-6-3', contentDiffers: false });
   await expect
     .poll(() => store.deliveries.repeatsOf(position), { timeout: 20_000 })
     .toEqual([{ atMs: expect.any(Number), count: 3, differing: 1 }]);
@@ -53,9 +53,9 @@ test('a partition keeps only about its last 10,000 notes of repeats', async () =
   const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 1 };
   const key = repeatsKey(keyspace, 0);
   await redis.eval("for n = 1, 10500 do redis.call('XADD', KEYS[1], '*', 'i', '1-0', 'n', 1, 'd', 0) end", 1, key);
-  const tally = new RedisAnswerTally(onlyShard(redis, keyspace));
-  tally.add(command('x').identity, 'duplicates', { id: '2-0-0', contentDiffers: false });
-  tally.close();
+  const answerCounter = new RedisAnswerCounter(onlyShard(redis, keyspace));
+  answerCounter.add(command('x').identity, 'duplicates', { id: '2-0-0', contentDiffers: false });
+  answerCounter.close();
   // Redis removes them a hundred at a time.
   expect(Math.floor((await redis.xlen(key)) / 200)).toBe(50);
 });
@@ -64,14 +64,14 @@ test('failed writes are retried', async () => {
   const before = await totals();
   const cut = redis.duplicate({ lazyConnect: true });
   cut.disconnect();
-  const tally = new RedisAnswerTally(onlyShard(cut, store.keyspace));
+  const answerCounter = new RedisAnswerCounter(onlyShard(cut, store.keyspace));
   const writes = vi.spyOn(cut, 'eval');
-  tally.add(command('x').identity, 'duplicates');
-  tally.add(command('x').identity, 'replayed');
+  answerCounter.add(command('x').identity, 'duplicates');
+  answerCounter.add(command('x').identity, 'replayed');
   await vi.waitUntil(() => writes.mock.calls.length > 0, { timeout: 20_000 });
   expect(await totals()).toEqual(before);
   await cut.connect();
-  tally.add(command('y').identity, 'duplicates');
+  answerCounter.add(command('y').identity, 'duplicates');
   await waitFor(async () => (await totals())['duplicate'] === before['duplicate']! + 2, {
     what: 'both were not counted',
   });

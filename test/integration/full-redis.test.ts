@@ -102,7 +102,7 @@ test('a full Redis confirms that an item does not exist, and that a list has end
 test('duplicates are still counted', async () => {
   await using store = await openTestStore({ access: accessTo(own.sentinels) });
   await setMaxMemory('1');
-  store.tally.add(command('hot').identity, 'duplicates');
+  store.answerCounter.add(command('hot').identity, 'duplicates');
   await expect.poll(() => store.items.counts()).toMatchObject({ duplicates: 1, replayed: 0 });
 });
 

@@ -120,7 +120,7 @@ test('nothing is written or read in a partition while it is moved', async () => 
   const { history, keyspace } = await opened();
   await redis.set(partitionLockKey(keyspace, 0), 'moving');
   await history.addNotes([noteFor(at(1), 'no currency')]);
-  await expect(history.addTallies(rejected(Date.now()))).rejects.toMatchObject({ code: 'store-unavailable' });
+  await expect(history.addCounters(rejected(Date.now()))).rejects.toMatchObject({ code: 'store-unavailable' });
 
   expect(await historyKeysIn(redis, keyspace.prefix)).toEqual([]);
   await expect(history.notesOf(at(1))).rejects.toMatchObject({ code: 'store-unavailable' });
@@ -128,7 +128,7 @@ test('nothing is written or read in a partition while it is moved', async () => 
 
 test('rejections, which have addresses, expire even if no instance runs', async () => {
   const { history, keyspace } = await opened();
-  await history.addTallies(rejected(Date.now()));
+  await history.addCounters(rejected(Date.now()));
   const key = (await historyKeysIn(redis, keyspace.prefix)).find((one) => one.includes('rejections')) ?? '';
   expect((await redis.pttl(key)) / MAX_AGE_MS).toBeCloseTo(1);
 });

@@ -7,7 +7,7 @@ import { allPartitions } from '../../src/redis/data/shards.ts';
 import { ContentExpiry } from '../../src/features/erasure/redis/content-expiry.ts';
 import { RedisItemErasure } from '../../src/features/erasure/redis/item-erasure.ts';
 import { MasterProofs } from '../../src/features/items/redis/read/master-proofs.ts';
-import { RedisAnswerTally } from '../../src/features/items/redis/save/answer-tally.ts';
+import { RedisAnswerCounter } from '../../src/features/items/redis/save/answer-counter.ts';
 import { KeyClaims } from '../../src/features/items/redis/save/key-claims.ts';
 import { RedisSaveStore } from '../../src/features/items/redis/save/save-store.ts';
 import { idsOf, numbered, PARK, subscribe } from '../support/delivery-examples.ts';
@@ -66,13 +66,13 @@ test('duplicates are counted afterwards', async () => {
   const { keyspace, shards, end } = await moving();
   const counted = () => redis.hget(countsKey(keyspace, 0), 'duplicates');
   using writes = vi.spyOn(redis, 'eval');
-  const tally = new RedisAnswerTally(shards);
-  tally.add(command('again').identity, 'duplicates');
+  const answerCounter = new RedisAnswerCounter(shards);
+  answerCounter.add(command('again').identity, 'duplicates');
   await expect.poll(() => writes.mock.calls.length).toBeGreaterThan(0);
   expect(await counted()).toBeNull();
   await end();
   await expect.poll(counted).toBe('1');
-  tally.close();
+  answerCounter.close();
 });
 
 test('a Sentinel set that is being imported into a cluster saves nothing for an instance that knows no cluster', async () => {

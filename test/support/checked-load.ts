@@ -14,10 +14,10 @@ import {
   expectStoredOnce,
   inParallel,
   listAll,
-  newTally,
+  newCounter,
   post,
   statusOfPost,
-  type Tally,
+  type Counter,
   expectUnnoticed,
 } from './http-load.ts';
 
@@ -27,7 +27,7 @@ export class CheckedLoad {
   readonly #url: string;
   readonly #feed: FeedConsumer;
   /** Of the clients with idempotency keys, which are the same text as the content, and of those that erase. */
-  readonly #tally: Tally;
+  readonly #counter: Counter;
   /** Items that were there before, and expire meanwhile. */
   readonly #aged: readonly string[];
 
@@ -35,8 +35,8 @@ export class CheckedLoad {
     this.#url = url;
     this.#aged = aged;
     this.#feed = new FeedConsumer(url);
-    this.#tally = newTally(url);
-    this.#tally.unknown.push(...aged);
+    this.#counter = newCounter(url);
+    this.#counter.unknown.push(...aged);
   }
 
   async during(work: () => Promise<unknown>): Promise<void> {
@@ -53,7 +53,7 @@ export class CheckedLoad {
   }
 
   async #saveWithKeys(signal: AbortSignal): Promise<void> {
-    const { created, unknown } = this.#tally;
+    const { created, unknown } = this.#counter;
     while (!signal.aborted) {
       const content = `with key ${randomUUID()}`;
       const status = await statusOfPost(this.#url, content, { 'idempotency-key': content });
@@ -70,7 +70,7 @@ export class CheckedLoad {
       const eraseAt = savedItems() + Math.random() * 200;
       await waitFor(() => signal.aborted || savedItems() >= eraseAt, { what: 'nothing was saved' });
       const erased = created.status === 201 && (await fetch(`${this.#url}/v1/items/${id}`, { method: 'DELETE' }));
-      if (!erased || erased.status !== 204) this.#tally.unknown.push(content);
+      if (!erased || erased.status !== 204) this.#counter.unknown.push(content);
     }
   }
 
@@ -90,7 +90,7 @@ export class CheckedLoad {
     });
     expectNone(some.filter((_, i) => !answers[i]));
     // Another item with the key gets 422. The same item gets its first response again.
-    const keyed = this.#tally.created;
+    const keyed = this.#counter.created;
     const statuses = await inParallel(keyed.length, (i) => {
       const key = { 'idempotency-key': keyed[i]! };
       return Promise.all(['another item', keyed[i]].map((content) => statusOfPost(this.#url, content, key)));

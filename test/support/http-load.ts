@@ -73,7 +73,7 @@ export async function inParallel<T>(count: number, work: (n: number) => Promise<
   return results;
 }
 
-export type Tally = {
+export type Counter = {
   /** Contents that were answered with 201. */
   readonly created: string[];
   /** Contents with any other response, or none. They may be stored. */
@@ -87,35 +87,35 @@ export type Load = {
   readonly count: () => number;
   /** Waits until this many further contents are saved. */
   readonly more: (count?: number) => Promise<void>;
-  readonly stop: () => Promise<Tally>;
+  readonly stop: () => Promise<Counter>;
 };
 
 /** Those of all clients in this process. */
-const tallies: { readonly place: string; readonly tally: Tally }[] = [];
+const counters: { readonly place: string; readonly counter: Counter }[] = [];
 /** With the test file, because the stack of a later one can get the same port. */
 const placeOf = (url: string): string => `${expect.getState().testPath} ${url}`;
 
 /** For clients whose contents `expectStoredOnce` checks, too. */
-export function newTally(url: string): Tally {
-  const tally: Tally = { created: [], unknown: [], failures: {} };
-  tallies.push({ place: placeOf(url), tally });
-  return tally;
+export function newCounter(url: string): Counter {
+  const counter: Counter = { created: [], unknown: [], failures: {} };
+  counters.push({ place: placeOf(url), counter });
+  return counter;
 }
 
 /** Posts new contents. Every client waits for its response before the next post, so a slow stack is not flooded. */
 export function startLoad(url: string, clients = 16): Load {
-  const tally = newTally(url);
-  const label = tallies.length;
+  const counter = newCounter(url);
+  const label = counters.length;
   const stopping = new AbortController();
   const running = Array.from({ length: clients }, async (_, client) => {
     for (let n = 0; !stopping.signal.aborted; n++) {
       const content = `load ${label} ${client} ${n}`;
       const result = await outcome(url, content);
-      (result === '201' ? tally.created : tally.unknown).push(content);
-      if (result !== '201') tally.failures[result] = (tally.failures[result] ?? 0) + 1;
+      (result === '201' ? counter.created : counter.unknown).push(content);
+      if (result !== '201') counter.failures[result] = (counter.failures[result] ?? 0) + 1;
     }
   });
-  const count = () => tally.created.length;
+  const count = () => counter.created.length;
   const stop = atEnd(async () => {
     stopping.abort();
     await Promise.all(running);
@@ -126,7 +126,7 @@ export function startLoad(url: string, clients = 16): Load {
       const before = count();
       await waitFor(() => count() > before + more, { what: `${more} further contents were not saved` });
     },
-    stop: async () => (await stop(), tally),
+    stop: async () => (await stop(), counter),
   };
 }
 
@@ -135,19 +135,19 @@ export async function expectUnnoticed(
   url: string,
   work: (load: Load) => Promise<unknown>,
   { clients, except = /^$/ }: { readonly clients?: number; readonly except?: RegExp } = {},
-): Promise<Tally> {
+): Promise<Counter> {
   const load = startLoad(url, clients);
   await load.more();
   await work(load);
   await load.more();
-  const tally = await load.stop();
-  expect(Object.entries(tally.failures).filter(([failure]) => !except.test(failure))).toEqual([]);
-  return tally;
+  const counter = await load.stop();
+  expect(Object.entries(counter.failures).filter(([failure]) => !except.test(failure))).toEqual([]);
+  return counter;
 }
 
-/** Every acknowledged content of all tallies, and each of the others, is stored once, and nothing else is. */
+/** Every acknowledged content of all counters, and each of the others, is stored once, and nothing else is. */
 export async function expectStoredOnce(url: string, others: readonly string[] = []): Promise<void> {
-  const own = tallies.flatMap((one) => (one.place === placeOf(url) ? [one.tally] : []));
+  const own = counters.flatMap((one) => (one.place === placeOf(url) ? [one.counter] : []));
   const saved = [...own.flatMap(({ created }) => created), ...others];
   const sent = new Set([...saved, ...own.flatMap(({ unknown }) => unknown)]);
   const stored = Map.groupBy(await contentsAt(url), (content) => content);

@@ -4,7 +4,7 @@ import type { HistoryStore } from '../../src/features/history/store.ts';
 export const NO_HISTORY: HistoryStore = {
   addNotes: async () => {},
   markLost: () => {},
-  addTallies: async () => {},
+  addCounters: async () => {},
   notesOf: async () => ({ notes: [], mayLackSome: true }),
   withNotes: async () => [],
   notesIn: async (_partition, positions) => positions.map(() => []),

@@ -20,7 +20,7 @@ type World = {
   random?: () => number;
   probe?: Probe;
   /** Replaces parts of the store, other than its saves. */
-  parts?: Partial<Pick<QueueStore, 'claimKey' | 'checks' | 'tally'>>;
+  parts?: Partial<Pick<QueueStore, 'claimKey' | 'checks' | 'answerCounter'>>;
 };
 
 type RequestOptions = {
@@ -44,7 +44,7 @@ export function setUp(world: World = {}) {
     {
       store: {
         saves: store,
-        tally: { add: (_key, answer) => counted[answer]++ },
+        answerCounter: { add: (_key, answer) => counted[answer]++ },
         claimKey: null,
         checks: { savesForbiddenBy: null },
         ...parts,

@@ -69,7 +69,7 @@ describe('in a Sentinel set', async () => {
     const [position] = (await saved(store, ...webhooks(0, 1))) as [ItemPosition];
     await store.history.addNotes([noteFor(position, 'long ago')]);
     const counts = [{ series: { kind: 'source', name: 'shop' } as const, counts: [1, 0, 0], isEvent: true }];
-    await store.history.addTallies({ atMs: Date.now(), counts, rejections: [] });
+    await store.history.addCounters({ atMs: Date.now(), counts, rejections: [] });
     const keys = await historyKeysIn(redis, store.keyspace.prefix);
     expect(keys).toHaveLength(6);
     for (const key of keys) expect((await redis.pttl(key)) / MAX_AGE_MS).toBeCloseTo(1);

@@ -130,7 +130,7 @@ test('a save that succeeded after all is neither doubled nor counted as a repeat
   expect(await send(url, 'doors', 'opened')).toEqual(HELD);
   await resumeAll(...replicas);
   await handedIn();
-  // The tally of this repeat is written after any that the hand-in has caused.
+  // The counter of this repeat is written after any that the hand-in has caused.
   for (const _ of [1, 2])
     await fetch(`${url}/v1/items`, {
       method: 'POST',

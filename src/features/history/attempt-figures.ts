@@ -1,12 +1,12 @@
 // The failure rate and the response times of a subscription.
 import {
-  type AttemptTally,
+  type AttemptCounter,
   byFrequency,
-  type CauseTally,
+  type CauseCounter,
   percentileMs,
   sumOfAttempts,
   sumOfCause,
-} from './attempt-tally.ts';
+} from './attempt-counter.ts';
 import { readCause } from './failure-causes.ts';
 import type { HistoryStore, Range, Series, SeriesReading } from './store.ts';
 
@@ -21,15 +21,15 @@ export function readerOf(store: Pick<HistoryStore, 'read'>, series: Series): (ra
 }
 
 /** Steps that release 1.0.0 has stored have only the counts. */
-export const tallyOf = ({ counts: [delivered = 0, failed = 0], attempts }: Points[number]): AttemptTally =>
+export const counterOf = ({ counts: [delivered = 0, failed = 0], attempts }: Points[number]): AttemptCounter =>
   attempts ?? { durations: {}, causes: {}, streak: failed === 0 ? delivered : 0 };
 
-export const responseTimesOf = (tally: Pick<AttemptTally, 'durations'> = { durations: {} }) => ({
-  medianMs: percentileMs(tally, 50),
-  p95Ms: percentileMs(tally, 95),
+export const responseTimesOf = (counter: Pick<AttemptCounter, 'durations'> = { durations: {} }) => ({
+  medianMs: percentileMs(counter, 50),
+  p95Ms: percentileMs(counter, 95),
 });
 
-const spanOf = ({ count, postponed = 0, firstMs, lastMs, itemId }: CauseTally) => ({
+const spanOf = ({ count, postponed = 0, firstMs, lastMs, itemId }: CauseCounter) => ({
   count,
   postponed,
   firstAt: new Date(firstMs).toISOString(),
@@ -37,16 +37,16 @@ const spanOf = ({ count, postponed = 0, firstMs, lastMs, itemId }: CauseTally) =
   lastId: itemId,
 });
 
-function exampleOf({ errors, lastMs, itemId }: CauseTally) {
+function exampleOf({ errors, lastMs, itemId }: CauseCounter) {
   const [, atMs, id] = byFrequency(errors)[0]?.[1] ?? [0, lastMs, itemId];
   return { id, at: new Date(atMs).toISOString() };
 }
 
-const sizeOf = ({ count = 0, postponed = 0 }: Partial<CauseTally> = {}): number => count + postponed;
+const sizeOf = ({ count = 0, postponed = 0 }: Partial<CauseCounter> = {}): number => count + postponed;
 
 /** The most failures in steps that follow each other. One stray failure at noon must not hide that the outage was at night. */
-function peakOf(cause: string, points: Points): CauseTally | undefined {
-  let [peak, run]: (CauseTally | undefined)[] = [];
+function peakOf(cause: string, points: Points): CauseCounter | undefined {
+  let [peak, run]: (CauseCounter | undefined)[] = [];
   for (const { attempts } of points) {
     const added = attempts?.causes[cause];
     run = added && sumOfCause(run, added);
@@ -57,13 +57,13 @@ function peakOf(cause: string, points: Points): CauseTally | undefined {
 
 export function figuresOf(points: Points) {
   const [delivered = 0, failed = 0] = [0, 1].map((i) => total(points.map(({ counts }) => counts[i] ?? 0)));
-  const tally = sumOfAttempts(points.map(tallyOf));
+  const counter = sumOfAttempts(points.map(counterOf));
   return {
     delivered,
     failed,
     failureRate: delivered + failed === 0 ? null : failed / (delivered + failed),
-    ...responseTimesOf(tally),
-    failures: Object.entries(tally.causes)
+    ...responseTimesOf(counter),
+    failures: Object.entries(counter.causes)
       .map(([cause, all]) => ({
         ...readCause(cause),
         ...spanOf(all),

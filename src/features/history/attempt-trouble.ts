@@ -1,8 +1,8 @@
 // Decides whether a subscription fails often, or comes close to its timeout.
 import type { SubscriptionState } from '../delivery/deliveries.ts';
 import type { SubscriptionConfig } from '../delivery/subscription-file.ts';
-import { figuresOf, type Points, readerOf, responseTimesOf, tallyOf, total } from './attempt-figures.ts';
-import { sumOfAttempts } from './attempt-tally.ts';
+import { figuresOf, type Points, readerOf, responseTimesOf, counterOf, total } from './attempt-figures.ts';
+import { sumOfAttempts } from './attempt-counter.ts';
 import { seriesOf } from './attempts.ts';
 import type { HistoryStore, Range } from './store.ts';
 
@@ -25,20 +25,20 @@ function highFailureRateIn(points: Points, minutes: number) {
   const { delivered, failed, failureRate, failures } = figuresOf(points);
   if (failed < MIN_FAILED || failureRate === null || failureRate < HIGH_FAILURE_RATE) return undefined;
   const sinceFailure = points.slice(points.findLastIndex(({ counts }) => (counts[1] ?? 0) > 0));
-  if (isOver(failureRate, sumOfAttempts(sinceFailure.map(tallyOf)).streak)) return undefined;
+  if (isOver(failureRate, sumOfAttempts(sinceFailure.map(counterOf)).streak)) return undefined;
   const { cause = 'other', status = null } = failures[0] ?? {};
   return { minutes, failed, attempts: delivered + failed, cause, status };
 }
 
 /** The attempts that took at least `fromMs`. */
 function countIn(points: Points, fromMs: number): number {
-  const durations = points.flatMap((point) => Object.entries(tallyOf(point).durations));
+  const durations = points.flatMap((point) => Object.entries(counterOf(point).durations));
   return total(durations.map(([ms, count]) => (Number(ms) >= fromMs ? count : 0)));
 }
 
 function nearTimeoutIn(points: Points, minutes: number, hour: Points, timeoutSeconds: number) {
   const limitMs = NEAR_TIMEOUT * 1_000 * timeoutSeconds;
-  const { medianMs, p95Ms } = responseTimesOf(sumOfAttempts(points.map(tallyOf)));
+  const { medianMs, p95Ms } = responseTimesOf(sumOfAttempts(points.map(counterOf)));
   const slow = countIn(points, limitMs);
   if (medianMs === null || p95Ms === null || p95Ms < limitMs || slow < MIN_SLOW) return undefined;
   // The short steps of the hour show sooner that a fix works.

@@ -5,7 +5,7 @@ import type { EndedAttempt } from '../delivery/dispatcher.ts';
 import type { Subscription } from '../delivery/deliveries.ts';
 import { isResponseTime } from '../delivery/response-time.ts';
 import type { SubscriptionConfig } from '../delivery/subscription-file.ts';
-import { type AttemptTally, roundedMs, sumOfAttempts } from './attempt-tally.ts';
+import { type AttemptCounter, roundedMs, sumOfAttempts } from './attempt-counter.ts';
 import { groupIdOf } from './error-pattern.ts';
 import { causeOf } from './failure-causes.ts';
 import type { Recorder } from './recorder.ts';
@@ -52,7 +52,7 @@ export function countAttempts(
 ): void {
   if (ended.length === 0) return;
   const atMs = Date.now();
-  const counted = ended.map((attempt) => tallyOf(attempt, atMs, subscription.push !== undefined));
+  const counted = ended.map((attempt) => counterOf(attempt, atMs, subscription.push !== undefined));
   const delivered = counted.filter(({ streak }) => streak > 0).length;
   recorder.add({
     series: seriesOf(subscription),
@@ -62,7 +62,7 @@ export function countAttempts(
   });
 }
 
-function tallyOf({ position, result, error, details }: EndedAttempt, atMs: number, isPush: boolean): AttemptTally {
+function counterOf({ position, result, error, details }: EndedAttempt, atMs: number, isPush: boolean): AttemptCounter {
   const { durationMs = null, status = null, answer = '' } = details ?? {};
   const postponed = Number(result === 'postponed');
   const isOfHandler = postponed === 0 && (!isPush || isResponseTime(status, error));

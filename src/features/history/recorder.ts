@@ -3,7 +3,7 @@ import type { NewItem } from '../../model/content.ts';
 import type { Item } from '../../model/item.ts';
 import { type ItemPosition, parseItemId } from '../../model/log-id.ts';
 import { aloneInSlices, type Steps } from '../../lib/slices.ts';
-import { roundedMs } from './attempt-tally.ts';
+import { roundedMs } from './attempt-counter.ts';
 import { differences } from './differences.ts';
 import {
   type Counts,
@@ -13,11 +13,11 @@ import {
   type Note,
   type Rejection,
   type Series,
-  sumOfTallies,
-  type Tallies,
-  type Tally,
+  sumOfCounters,
+  type CounterBatch,
+  type Counter,
 } from './store.ts';
-import { UnwrittenTallies } from './unwritten-tallies.ts';
+import { UnwrittenCounters } from './unwritten-counters.ts';
 
 /** Successes come in large numbers, and nobody waits for them. */
 const USUAL_DELAY_MS = 3_000;
@@ -25,7 +25,7 @@ const USUAL_DELAY_MS = 3_000;
 const FULL_BATCH = 500;
 /** A failure or an action is written at once, unless the last write was less than this long ago. */
 const URGENT_PAUSE_MS = 50;
-const TALLY_DELAY_MS = 1_000;
+const COUNTERS_DELAY_MS = 1_000;
 /** Notes that wait or are being written. Most have 200 bytes, the largest 5 KB. */
 const MAX_NOTES = 10_000;
 /** Repeated requests that are compared within a second. The first one is compared whatever its size. */
@@ -48,18 +48,18 @@ export class Recorder {
   #compared = { count: 0, bytes: 0, untilMs: 0 };
   #next: { readonly timer: NodeJS.Timeout; readonly isUrgent: boolean } | null = null;
   #writtenMs = Number.NEGATIVE_INFINITY;
-  readonly #counts = new Map<string, Tally>();
-  /** Apart from the counts, because adding a tally would copy all durations for each request. */
+  readonly #counts = new Map<string, Counter>();
+  /** Apart from the counts, because adding a counter would copy all durations for each request. */
   readonly #timed = new Map<string, { readonly series: Series; readonly durations: Record<string, number> }>();
   /** By source and reason. */
   readonly #rejections = new Map<string, { source: string; rejection: Rejection; count: number }>();
-  readonly #unwritten: UnwrittenTallies;
-  #tallyTimer: NodeJS.Timeout | null = null;
+  readonly #unwritten: UnwrittenCounters;
+  #countersTimer: NodeJS.Timeout | null = null;
 
   constructor(store: HistoryStore, nowMs: () => number) {
     this.#store = store;
     this.#nowMs = nowMs;
-    this.#unwritten = new UnwrittenTallies(store);
+    this.#unwritten = new UnwrittenCounters(store);
   }
 
   note(position: ItemPosition, note: Note): void {
@@ -92,11 +92,11 @@ export class Recorder {
     this.add({ series, counts, isEvent, eventMs });
   }
 
-  add(tally: Tally): void {
-    const key = keyOf(tally.series);
+  add(counter: Counter): void {
+    const key = keyOf(counter.series);
     const known = this.#counts.get(key);
-    this.#counts.set(key, known === undefined ? tally : sumOfTallies(known, tally));
-    this.#tallyLater();
+    this.#counts.set(key, known === undefined ? counter : sumOfCounters(known, counter));
+    this.#writeCountersLater();
   }
 
   timed(series: Series, durationMs: number): void {
@@ -104,7 +104,7 @@ export class Recorder {
     const timed = this.#timed.get(key) ?? { series, durations: {} };
     timed.durations[ms] = (timed.durations[ms] ?? 0) + 1;
     this.#timed.set(key, timed);
-    this.#tallyLater();
+    this.#writeCountersLater();
   }
 
   /** Only the first one of each reason within a second is described. */
@@ -117,7 +117,7 @@ export class Recorder {
       rejection: { atMs: this.#nowMs(), reason, count: 1, ...describe() },
       count: 1,
     });
-    this.#tallyLater();
+    this.#writeCountersLater();
   }
 
   /** Writes the notes now. Never rejects. */
@@ -140,7 +140,7 @@ export class Recorder {
 
   /** Writes everything now. Never rejects. */
   async flush(): Promise<void> {
-    await Promise.all([this.writeNotes(), this.#writeTallies()]);
+    await Promise.all([this.writeNotes(), this.#writeCounters()]);
   }
 
   #writeLater(isUrgent: boolean): void {
@@ -150,17 +150,17 @@ export class Recorder {
     this.#next = { timer: setTimeout(() => void this.writeNotes(), delayMs).unref(), isUrgent };
   }
 
-  #tallyLater(): void {
-    this.#tallyTimer ??= setTimeout(() => void this.#writeTallies(), TALLY_DELAY_MS).unref();
+  #writeCountersLater(): void {
+    this.#countersTimer ??= setTimeout(() => void this.#writeCounters(), COUNTERS_DELAY_MS).unref();
   }
 
-  async #writeTallies(): Promise<void> {
+  async #writeCounters(): Promise<void> {
     for (const { series, durations } of this.#timed.values())
       this.add({ series, counts: [], isEvent: false, attempts: { durations, causes: {}, streak: 0 } });
     this.#timed.clear();
-    clearTimeout(this.#tallyTimer ?? undefined);
-    this.#tallyTimer = null;
-    const tallies: Tallies = {
+    clearTimeout(this.#countersTimer ?? undefined);
+    this.#countersTimer = null;
+    const batch: CounterBatch = {
       atMs: this.#nowMs(),
       counts: [...this.#counts.values()],
       rejections: [...this.#rejections.values()].map(({ source, rejection, count }) => ({
@@ -170,9 +170,9 @@ export class Recorder {
     };
     this.#counts.clear();
     this.#rejections.clear();
-    if (tallies.counts.length + tallies.rejections.length > 0) this.#unwritten.add(tallies);
+    if (batch.counts.length + batch.rejections.length > 0) this.#unwritten.add(batch);
     await this.#unwritten.write();
-    if (!this.#unwritten.isEmpty) this.#tallyLater();
+    if (!this.#unwritten.isEmpty) this.#writeCountersLater();
   }
 }
 

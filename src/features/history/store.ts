@@ -1,6 +1,6 @@
 // What the history consists of, and what a store must do with it. Times are in ms since 1970.
 import type { ItemPosition } from '../../model/log-id.ts';
-import { type AttemptTally, sumOfAttempts } from './attempt-tally.ts';
+import { type AttemptCounter, sumOfAttempts } from './attempt-counter.ts';
 
 /** Nothing is kept longer. */
 export const MAX_AGE_MS = 30 * 86_400_000;
@@ -104,19 +104,19 @@ export const sumOf = (a: Counts, b: Counts): Counts =>
 /** `name` includes the space, so that nothing is shown to another one if the file changes. */
 export type Series = { readonly kind: keyof typeof COUNTED; readonly name: string };
 
-/** `isEvent`: `eventMs`, or else the time of the tallies, becomes the `lastEventMs` of the series. */
-export type Tally = {
+/** `isEvent`: `eventMs`, or else the time of the batch, becomes the `lastEventMs` of the series. */
+export type Counter = {
   readonly series: Series;
   readonly counts: Counts;
   readonly isEvent: boolean;
   readonly eventMs?: number | undefined;
-  readonly attempts?: AttemptTally;
+  readonly attempts?: AttemptCounter;
 };
 
-const eventMsOf = ({ isEvent, eventMs = Infinity }: Tally): number => (isEvent ? eventMs : -Infinity);
+const eventMsOf = ({ isEvent, eventMs = Infinity }: Counter): number => (isEvent ? eventMs : -Infinity);
 
 /** `later` was counted after `earlier`, but can be of a webhook that arrived before. */
-export const sumOfTallies = (earlier: Tally, later: Tally): Tally => ({
+export const sumOfCounters = (earlier: Counter, later: Counter): Counter => ({
   ...(eventMsOf(later) >= eventMsOf(earlier) ? later : earlier),
   counts: sumOf(earlier.counts, later.counts),
   ...((earlier.attempts ?? later.attempts) && {
@@ -124,15 +124,15 @@ export const sumOfTallies = (earlier: Tally, later: Tally): Tally => ({
   }),
 });
 
-export type Tallies = {
+export type CounterBatch = {
   readonly atMs: number;
-  readonly counts: readonly Tally[];
+  readonly counts: readonly Counter[];
   readonly rejections: readonly { readonly source: string; readonly rejection: Rejection }[];
 };
 
 export type SeriesReading = {
   /** Of each step up to the current one, oldest first. */
-  readonly points: readonly { readonly atMs: number; readonly counts: Counts; readonly attempts?: AttemptTally }[];
+  readonly points: readonly { readonly atMs: number; readonly counts: Counts; readonly attempts?: AttemptCounter }[];
   readonly lastEventMs: number | null;
 };
 
@@ -143,7 +143,7 @@ export interface HistoryStore {
   /** A note of this item was dropped before it came here. */
   markLost(position: ItemPosition): void;
   /** After a failure, pass the same object again before any other. It is added only once. */
-  addTallies(tallies: Tallies): Promise<void>;
+  addCounters(batch: CounterBatch): Promise<void>;
   notesOf(position: ItemPosition): Promise<KeptNotes>;
   /** Replaces the errors in the notes of an item with this text, and removes their responses and differences. */
   redact(position: ItemPosition, text: string): Promise<void>;

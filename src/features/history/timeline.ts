@@ -45,7 +45,7 @@ const GAPS = {
   noSuccess: 'The time and answer of a successful attempt are no longer kept, or are not recorded yet.',
 } as const;
 
-/** The tally of repeats is written a little later, by the clock of Redis. */
+/** The count of repeats is written a little later, by the clock of Redis. */
 const SAME_REPEAT_MS = 60_000;
 
 /** `gap` is a sentence if something may be missing. */
@@ -141,18 +141,18 @@ function withoutRepetitions(notes: readonly (AttemptNote | ActionNote)[]): (Atte
   return [...unique.values()];
 }
 
-function repeatsIn(tallied: readonly ItemRepeat[], notes: readonly RepeatNote[]): Repeated[] {
+function repeatsIn(repeats: readonly ItemRepeat[], notes: readonly RepeatNote[]): Repeated[] {
   const unused = [...notes];
   const withoutNote = ({ atMs, differing }: ItemRepeat): number => {
     const near = unused.filter((note) => Math.abs(note.atMs - atMs) < SAME_REPEAT_MS).slice(0, differing);
     for (const note of near) unused.splice(unused.indexOf(note), 1);
     return differing - near.length;
   };
-  const counted = tallied.flatMap((tally): Repeated[] => {
-    const common = { kind: 'repeated', atMs: tally.atMs, hasMoreChanges: false } as const;
+  const counted = repeats.flatMap((counter): Repeated[] => {
+    const common = { kind: 'repeated', atMs: counter.atMs, hasMoreChanges: false } as const;
     return [
-      { ...common, count: tally.count - tally.differing, differs: false, changes: [] },
-      { ...common, count: withoutNote(tally), differs: true, changes: null },
+      { ...common, count: counter.count - counter.differing, differs: false, changes: [] },
+      { ...common, count: withoutNote(counter), differs: true, changes: null },
     ];
   });
   const noted = notes.map((note): Repeated => ({ ...note, kind: 'repeated', count: 1, differs: true }));

@@ -30,7 +30,7 @@ type SaveObserver = {
 };
 
 /** What the queue needs of the store. */
-export type QueueStore = Pick<OpenStore, 'saves' | 'claimKey' | 'tally'> & {
+export type QueueStore = Pick<OpenStore, 'saves' | 'claimKey' | 'answerCounter'> & {
   readonly checks: Pick<OpenStore['checks'], 'savesForbiddenBy'>;
 };
 
@@ -172,7 +172,7 @@ export class SaveQueue {
     else if ('item' in result && isRepeat(request, result)) {
       const answer = result.kind === 'duplicate' ? 'duplicates' : 'replayed';
       const contentDiffers = 'contentDiffers' in result && result.contentDiffers === true;
-      this.#deps.store.tally.add(request.identity, answer, { id: result.item.id, contentDiffers });
+      this.#deps.store.answerCounter.add(request.identity, answer, { id: result.item.id, contentDiffers });
     }
     this.#count(request, -1);
     if (this.#pending === 0) for (const wake of this.#idle) wake();

@@ -51,7 +51,12 @@ export class Instance {
       afterArrivals: (work) => void scheduler.after(TURN_MS, work),
     };
     const random = new Random(around.seed, name, 'retries');
-    const store = { saves: this.#openStore(), claimKey: null, tally: UNOBSERVED, checks: { savesForbiddenBy: null } };
+    const store = {
+      saves: this.#openStore(),
+      claimKey: null,
+      answerCounter: UNOBSERVED,
+      checks: { savesForbiddenBy: null },
+    };
     this.queue = new SaveQueue(
       { store, clock, observer: UNOBSERVED, random: () => random.next() },
       { maxPendingSaves: 10_000, maxBusyMs: LOCK_WAIT_MS },

@@ -1,6 +1,6 @@
 // The traffic of sources comes from the metrics.
 import { expect, test } from 'vitest';
-import type { Tallies } from '../../../src/features/history/store.ts';
+import type { CounterBatch } from '../../../src/features/history/store.ts';
 import { createMetrics } from '../../../src/lib/observability/metrics.ts';
 import { openRecorder } from '../../../src/app/open-recorder.ts';
 import { NO_HISTORY } from '../../support/no-history.ts';
@@ -8,8 +8,8 @@ import { sourcesIn } from '../../support/sources.ts';
 import { METRIC_LABELS } from '../../support/test-app.ts';
 
 test('invalid and failed webhooks count as rejected, in the space of their source, up to the shutdown', async () => {
-  const written: Tallies['counts'][number][] = [];
-  const store = { ...NO_HISTORY, addTallies: async ({ counts }: Tallies) => void written.push(...counts) };
+  const written: CounterBatch['counts'][number][] = [];
+  const store = { ...NO_HISTORY, addCounters: async ({ counts }: CounterBatch) => void written.push(...counts) };
   const metrics = createMetrics({ ...METRIC_LABELS, pendingSaves: () => 0 });
   const sources = sourcesIn(JSON.stringify({ sources: { shop: { verify: 'none', space: 'acme' } } }));
   const { close } = openRecorder(store, metrics, () => sources);

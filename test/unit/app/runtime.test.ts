@@ -56,11 +56,11 @@ function memoryStore() {
     items: new MemoryItems().store,
     data: { shards: { all: [] }, followChanges: () => async () => false },
     claimKey: null,
-    tally: { add() {} },
+    answerCounter: { add() {} },
     feed: { close() {} },
     deliveries: new MemoryDeliveries(),
     storedSetup: new MemorySetupStore(),
-    history: { ...NO_HISTORY, addTallies: vi.fn<() => Promise<void>>(async () => {}) },
+    history: { ...NO_HISTORY, addCounters: vi.fn<() => Promise<void>>(async () => {}) },
     rejected: NO_REJECTED,
     reports: aggregatorDeps('unused'),
     load: { roomWaits: () => 0, workedMs: async () => new Map() },
@@ -170,8 +170,8 @@ describe('at a shutdown', () => {
     await pass(DRAIN_MS - 1);
     await post('/v1/sources/shop', { id: 1 });
     await Promise.all([close(), pass(1)]);
-    expect(store.history.addTallies.mock.calls).toMatchObject([[{ counts: [{ series: { name: 'shop' } }] }]]);
-    expect(store.history.addTallies).toHaveBeenCalledBefore(store.close);
+    expect(store.history.addCounters.mock.calls).toMatchObject([[{ counts: [{ series: { name: 'shop' } }] }]]);
+    expect(store.history.addCounters).toHaveBeenCalledBefore(store.close);
   });
 
   test('no regular work is left', async () => {

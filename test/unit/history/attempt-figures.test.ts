@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { figuresOf, type Points } from '../../../src/features/history/attempt-figures.ts';
-import { roundedMs } from '../../../src/features/history/attempt-tally.ts';
+import { roundedMs } from '../../../src/features/history/attempt-counter.ts';
 import { troubleOf } from '../../../src/features/history/attempt-trouble.ts';
 import { countAttempts } from '../../../src/features/history/attempts.ts';
 import { causeOf } from '../../../src/features/history/failure-causes.ts';
@@ -30,8 +30,8 @@ const times = (count: number, ...attempts: Attempt[]): Attempt[] =>
 
 /** What is written for these attempts, which are reported one by one. The item of attempt `n` has the id `n-0-0`. */
 async function stepOf(attempts: readonly Attempt[], name = 'crm'): Promise<Points[number]> {
-  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
+  const addCounters = vi.fn<HistoryStore['addCounters']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addCounters }, Date.now);
   attempts.forEach(({ error = null, result, ...details }, n) => {
     const attempt = { position: { ms: n, seq: 0, partition: 0 }, receipt: 'receipt', attemptNumber: 1, error, details };
     countAttempts(recorder, configs.get(name)!, [
@@ -39,7 +39,7 @@ async function stepOf(attempts: readonly Attempt[], name = 'crm'): Promise<Point
     ]);
   });
   await recorder.flush();
-  return { atMs: 0, counts: [], ...addTallies.mock.lastCall?.[0].counts[0] };
+  return { atMs: 0, counts: [], ...addCounters.mock.lastCall?.[0].counts[0] };
 }
 
 test('the median and the p95 are at most 8 % off, however the attempts are spread over the steps', async () => {

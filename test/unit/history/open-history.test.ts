@@ -17,7 +17,7 @@ const noteAt = (ms: number, result = 'failed'): ItemNote => ({
   position: at(ms),
   note: { kind: 'attempt', subscription: 'billing', result } as AttemptNote,
 });
-const TALLIES = {
+const COUNTERS = {
   atMs: 1,
   counts: [{ series: { kind: 'source', name: 'shop' }, counts: [1, 0, 0], isEvent: true }],
   rejections: [],
@@ -67,20 +67,20 @@ test('a loss during a write is reported with the next one, and only once', async
 test('while memory is short, counts are written but no notes, and Redis learns of the loss', async () => {
   const { history, script } = historyAt(85);
   await history.addNotes([noteAt(2)]);
-  await history.addTallies(TALLIES);
+  await history.addCounters(COUNTERS);
   expect(script.mock.calls).toMatchObject([[{ kind: 'write', lostMs: 2, rest: [] }], [{ kind: 'add' }]]);
 });
 
 test('counts that cannot be written are an error, so that their writer keeps them', async () => {
   const { history, script } = historyAt();
   script.mockImplementation(fail);
-  await expect(history.addTallies(TALLIES)).rejects.toMatchObject({ code: 'store-unavailable' });
+  await expect(history.addCounters(COUNTERS)).rejects.toMatchObject({ code: 'store-unavailable' });
 });
 
 test('counts are written to a Redis that does not know the script yet', async () => {
   const { history, script } = historyAt();
   script.mockRejectedValueOnce(new Error('NOSCRIPT No matching script.'));
-  await history.addTallies(TALLIES);
+  await history.addCounters(COUNTERS);
   expect(script).toHaveBeenCalledTimes(2);
 });
 

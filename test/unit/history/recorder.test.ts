@@ -3,7 +3,13 @@ import { beforeEach, expect, test, vi } from 'vitest';
 import { countAttempts, noteAttempts } from '../../../src/features/history/attempts.ts';
 import { Recorder } from '../../../src/features/history/recorder.ts';
 import { countSourceTraffic } from '../../../src/features/history/source-traffic.ts';
-import type { AttemptNote, HistoryStore, ItemNote, Rejection, Tallies } from '../../../src/features/history/store.ts';
+import type {
+  AttemptNote,
+  HistoryStore,
+  ItemNote,
+  Rejection,
+  CounterBatch,
+} from '../../../src/features/history/store.ts';
 import { itemAt } from '../../../src/model/item.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { NO_HISTORY } from '../../support/no-history.ts';
@@ -34,13 +40,13 @@ test('of a flood of differing repeats, few are compared', async () => {
 });
 
 test('of a flood of rejected webhooks, one is described and all are counted', async () => {
-  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
+  const addCounters = vi.fn<HistoryStore['addCounters']>(async () => {});
   const describe = vi.fn<() => Rejection>(() => ({ detail: 'wrong' }) as Rejection);
-  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
+  const recorder = new Recorder({ ...NO_HISTORY, addCounters }, Date.now);
   for (let n = 0; n < 1_000; n++) recorder.rejected('shop', 'signature-wrong', describe);
   await recorder.flush();
   expect(describe).toHaveBeenCalledOnce();
-  expect(addTallies.mock.calls).toMatchObject([[{ rejections: [{ rejection: { count: 1_000 } }] }]]);
+  expect(addCounters.mock.calls).toMatchObject([[{ rejections: [{ rejection: { count: 1_000 } }] }]]);
 });
 
 test('notes that are written make room for more', async () => {
@@ -63,14 +69,14 @@ test('of large repeats, one is compared in a second', async () => {
 });
 
 test('attempts add up for their subscription in its space', async () => {
-  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
+  const addCounters = vi.fn<HistoryStore['addCounters']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addCounters }, Date.now);
   const attempt = { position: POSITION, receipt: 'receipt', attemptNumber: 1, error: null, details: undefined };
   const billing = { name: 'billing', space: 'acme' };
   countAttempts(recorder, billing, [{ ...attempt, result: 'parked' }]);
   countAttempts(recorder, billing, [{ ...attempt, result: 'delivered' }]);
   await recorder.flush();
-  expect(addTallies.mock.calls).toMatchObject([[{ counts: [{ series: { name: 'acme/billing' }, counts: [1, 1] }] }]]);
+  expect(addCounters.mock.calls).toMatchObject([[{ counts: [{ series: { name: 'acme/billing' }, counts: [1, 1] }] }]]);
 });
 
 test('each webhook of a source counts once, also at the end, and only one that its sender got through is an event', async () => {
@@ -94,23 +100,23 @@ test('each webhook of a source counts once, also at the end, and only one that i
 });
 
 test('a webhook that is saved late does not set the time of the last event back', async () => {
-  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
+  const addCounters = vi.fn<HistoryStore['addCounters']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addCounters }, Date.now);
   for (const eventMs of [9, 7]) recorder.count({ kind: 'source', name: 'shop' }, [1], true, eventMs);
   await recorder.flush();
-  expect(addTallies.mock.calls).toMatchObject([[{ counts: [{ counts: [2], eventMs: 9 }] }]]);
+  expect(addCounters.mock.calls).toMatchObject([[{ counts: [{ counts: [2], eventMs: 9 }] }]]);
 });
 
 test('counts and rejections are written by themselves, and only once', async () => {
-  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
+  const addCounters = vi.fn<HistoryStore['addCounters']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addCounters }, Date.now);
   for (let round = 0; round < 2; round++) {
     recorder.rejected('shop', 'signature-wrong', () => ({ detail: 'wrong' }) as Rejection);
     recorder.count({ kind: 'source', name: 'shop' }, [0, 0, 1]);
     await vi.advanceTimersByTimeAsync(5_000);
   }
   const once = [{ counts: [{ counts: [0, 0, 1] }], rejections: [{ rejection: { count: 1 } }] }];
-  expect(addTallies.mock.calls).toMatchObject([once, once]);
+  expect(addCounters.mock.calls).toMatchObject([once, once]);
 });
 
 test('a failure is written at once, also behind a success, and a success a little later', async () => {
@@ -146,9 +152,9 @@ test('a second after a flood, repeats are compared again, and each is written on
   expect(addNotes.mock.calls.map(([notes]) => notes.length)).toEqual([50, 1]);
 });
 
-test('tallies of different kinds, sources and reasons stay apart, and one event among them is enough', async () => {
-  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
+test('counters of different kinds, sources and reasons stay apart, and one event among them is enough', async () => {
+  const addCounters = vi.fn<HistoryStore['addCounters']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addCounters }, Date.now);
   for (const isEvent of [false, true, false]) recorder.count({ kind: 'source', name: 'shop' }, [1, 0, 0], isEvent);
   recorder.count({ kind: 'subscription', name: 'shop' }, [0, 1]);
   const rejections = [
@@ -162,7 +168,7 @@ test('tallies of different kinds, sources and reasons stay apart, and one event 
     { counts: [3, 0, 0], isEvent: true },
     { counts: [0, 1], isEvent: false },
   ];
-  expect(addTallies.mock.calls).toMatchObject([[{ counts, rejections }]]);
+  expect(addCounters.mock.calls).toMatchObject([[{ counts, rejections }]]);
 });
 
 test('less is kept of the answer to a success than to a failure, and no half of a character', async () => {
@@ -205,13 +211,13 @@ test.each<[string, (recorder: Recorder) => void]>([
   ['a count', (recorder) => recorder.count({ kind: 'subscription', name: 'billing' }, [1, 0])],
   ['a rejection', (recorder) => recorder.rejected('shop', 'too-large', () => ({}) as Rejection)],
 ])('%s alone is written after a second', async (_name, record) => {
-  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
-  record(new Recorder({ ...NO_HISTORY, addTallies }, Date.now));
+  const addCounters = vi.fn<HistoryStore['addCounters']>(async () => {});
+  record(new Recorder({ ...NO_HISTORY, addCounters }, Date.now));
   await vi.advanceTimersByTimeAsync(1_000);
-  expect(addTallies).toHaveBeenCalledOnce();
+  expect(addCounters).toHaveBeenCalledOnce();
 });
 
-test.each(['addNotes', 'addTallies'])('a flush waits for %s, and leaves no timer', async (write) => {
+test.each(['addNotes', 'addCounters'])('a flush waits for %s, and leaves no timer', async (write) => {
   const store = Promise.withResolvers<void>();
   const recorder = new Recorder({ ...NO_HISTORY, [write]: () => store.promise }, Date.now);
   for (const result of ['delivered', 'failed']) recorder.note(POSITION, { kind: 'attempt', result } as AttemptNote);
@@ -227,7 +233,7 @@ test.each(['addNotes', 'addTallies'])('a flush waits for %s, and leaves no timer
 
 test('a flush with nothing to write leaves the store alone', async () => {
   const write = vi.fn<() => Promise<void>>(async () => {});
-  await new Recorder({ ...NO_HISTORY, addNotes: write, addTallies: write }, Date.now).flush();
+  await new Recorder({ ...NO_HISTORY, addNotes: write, addCounters: write }, Date.now).flush();
   expect(write).not.toHaveBeenCalled();
 });
 
@@ -240,14 +246,14 @@ test('the totals of sources are not read after the end', async () => {
 });
 
 test('each differing repeat of a webhook counts for its source, also in a flood, and that of a client does not', async () => {
-  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
+  const addCounters = vi.fn<HistoryStore['addCounters']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addCounters }, Date.now);
   const original = { method: 'POST', query: '', headers: {} };
   for (let n = 0; n < 99; n++)
     recorder.repeated(itemAt(POSITION, contentOf('[]'), 'acme/shop'), { ...contentOf(`[${n}]`), original });
   recorder.repeated(itemAt(POSITION, contentOf('[]'), 'till'), contentOf('[1]'));
   await recorder.flush();
-  expect(addTallies.mock.calls).toMatchObject([
+  expect(addCounters.mock.calls).toMatchObject([
     [{ counts: [{ series: { name: 'acme/shop' }, counts: [0, 0, 0, 0, 99] }] }],
   ]);
 });
@@ -264,10 +270,10 @@ test('of 3,000 successes a second, none is dropped', async () => {
 });
 
 test('the counts of many clients are written in parts, and each once although a write fails', async () => {
-  const written: Tallies[] = [];
-  const addTallies = vi.fn<HistoryStore['addTallies']>(async (tallies) => void written.push(tallies));
-  addTallies.mockRejectedValueOnce(new Error('away'));
-  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
+  const written: CounterBatch[] = [];
+  const addCounters = vi.fn<HistoryStore['addCounters']>(async (counters) => void written.push(counters));
+  addCounters.mockRejectedValueOnce(new Error('away'));
+  const recorder = new Recorder({ ...NO_HISTORY, addCounters }, Date.now);
   const names = Array.from({ length: 450 }, (_, n) => `client-${n}`);
   for (const name of names) {
     recorder.count({ kind: 'source', name }, [1]);

@@ -42,8 +42,8 @@ test('every response is counted once', async () => {
 
 test('a repeat is noted with its item, and with whether its content differs', async () => {
   const noted: (Repeat | undefined)[] = [];
-  const tally = { add: (_identity: unknown, _answer: unknown, repeat?: Repeat) => void noted.push(repeat) };
-  const { queue, request } = setUp({ parts: { tally } });
+  const answerCounter = { add: (_identity: unknown, _answer: unknown, repeat?: Repeat) => void noted.push(repeat) };
+  const { queue, request } = setUp({ parts: { answerCounter } });
   for (const text of ['first', 'first', 'other']) await saveIn(queue, request(text, { dedupKey: 'k' }));
   for (const text of ['no key', 'no key']) await saveIn(queue, request(text));
   expect(noted).toEqual([

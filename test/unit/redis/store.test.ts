@@ -7,7 +7,7 @@ import { ContentExpiry } from '../../../src/features/erasure/redis/content-expir
 import { RedisNotes } from '../../../src/features/history/redis/notes.ts';
 import { ArchiveWatch } from '../../../src/features/archive/redis/archive-watch.ts';
 import { RedisItemFeed } from '../../../src/features/items/redis/read/item-feed.ts';
-import { RedisAnswerTally } from '../../../src/features/items/redis/save/answer-tally.ts';
+import { RedisAnswerCounter } from '../../../src/features/items/redis/save/answer-counter.ts';
 import { KeyClaims } from '../../../src/features/items/redis/save/key-claims.ts';
 import { RedisSaveStore } from '../../../src/features/items/redis/save/save-store.ts';
 import { openStore, type StoreSettings } from '../../../src/app/store.ts';
@@ -119,7 +119,7 @@ test('contents that cannot be removed are reported', async () => {
 
 test('a closed store does nothing more, and gives its connections the time for their replies', async () => {
   const { store, close, expire, tidy } = open({ contentRetentionMs: 1_000 });
-  const parts = [RedisItemFeed, RedisDeliveries, RedisAnswerTally, ArchiveWatch].map(({ prototype }) =>
+  const parts = [RedisItemFeed, RedisDeliveries, RedisAnswerCounter, ArchiveWatch].map(({ prototype }) =>
     vi.spyOn(prototype, 'close'),
   );
   await store.checkDataVersion();

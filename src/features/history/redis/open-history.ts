@@ -5,7 +5,7 @@ import { PollLoop } from '../../../lib/poll-loop.ts';
 import type { Shards } from '../../../redis/data/shards.ts';
 import { Budget } from './budget.ts';
 import { RedisNotes } from './notes.ts';
-import { RedisTallies } from './tallies.ts';
+import { RedisCounters } from './counters.ts';
 
 /** Each write tidies its own partition, too. */
 const TIDY_EVERY_MS = 30_000;
@@ -21,12 +21,12 @@ export type OpenHistory = HistoryStore & {
 export function openHistory(shards: Shards, items: Pick<ItemStore, 'find'>): OpenHistory {
   const budget = new Budget(shards);
   const notes = new RedisNotes({ shards, budget, items });
-  const tallies = new RedisTallies(shards);
+  const counters = new RedisCounters(shards);
   let tidying: PollLoop | null = null;
   return {
     addNotes: (some) => notes.add(some),
     markLost: (position) => notes.markLost(position),
-    addTallies: (some) => tallies.add(some),
+    addCounters: (some) => counters.add(some),
     notesOf: (position) => notes.notesOf(position),
     redact: (position, text) => notes.redact(position, text),
     withNotes: (partition) => notes.withNotes(partition),
@@ -34,9 +34,9 @@ export function openHistory(shards: Shards, items: Pick<ItemStore, 'find'>): Ope
     lastFailures: (subscription, positions) => notes.lastFailures(subscription, positions),
     haveDifferingRepeat: (positions) => notes.haveDifferingRepeat(positions),
     withDifferingRepeat: (partition) => notes.withDifferingRepeat(partition),
-    read: (series, range, nowMs) => tallies.read(series, range, nowMs),
-    lastEvents: (series) => tallies.lastEvents(series),
-    rejectionsOf: (source) => tallies.rejectionsOf(source),
+    read: (series, range, nowMs) => counters.read(series, range, nowMs),
+    lastEvents: (series) => counters.lastEvents(series),
+    rejectionsOf: (source) => counters.rejectionsOf(source),
     run(hasRetention) {
       tidying ??= new PollLoop(() => notes.tidy(), hasRetention ? TIDY_WITH_RETENTION_EVERY_MS : TIDY_EVERY_MS);
     },

@@ -58,13 +58,13 @@ test('after a rotation, a client is still expected, and is named if it sends its
 });
 
 test('all posts of a second share one write to Redis, and a quiet second has none', async () => {
-  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
-  const { watch } = watching(first.file.keys, { ...NO_HISTORY, addTallies });
+  const addCounters = vi.fn<HistoryStore['addCounters']>(async () => {});
+  const { watch } = watching(first.file.keys, { ...NO_HISTORY, addCounters });
   for (let n = 0; n < 20; n++) {
     watch.accepted({ caller: { client: 'job' } } as FastifyRequest, 1, 0);
     await vi.advanceTimersByTimeAsync(100);
   }
   await vi.advanceTimersByTimeAsync(10_000);
   const second = [{ counts: [{ counts: [10, 0] }] }];
-  expect(addTallies.mock.calls).toMatchObject([second, second]);
+  expect(addCounters.mock.calls).toMatchObject([second, second]);
 });

@@ -12,8 +12,8 @@ import { sourceWith } from '../../../support/sources.ts';
 import { createTestApp, type Headers, MAX_CONTENT_BYTES } from '../../../support/test-app.ts';
 
 test('a rejection is kept for the space of its source, without a secret that was sent in the wrong place', async () => {
-  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
+  const addCounters = vi.fn<HistoryStore['addCounters']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addCounters }, Date.now);
   const source = sourceWith({ space: 'acme', verify: { scheme: 'github', secretFile: 'secret' } }, 'our-Secret');
   await using service = await createTestApp({
     sources: new Map([['one', source]]),
@@ -22,13 +22,13 @@ test('a rejection is kept for the space of its source, without a secret that was
   const response = await service.post('{}', { 'user-agent': 'shop our-Secret', 'our-Secret': '1' }, '/v1/sources/one');
   expect(response.statusCode).toBe(401);
   await recorder.flush();
-  expect(addTallies.mock.calls).toMatchObject([[{ rejections: [{ source: 'acme/one' }] }]]);
-  expect(JSON.stringify(addTallies.mock.calls)).not.toMatch(/our-secret/i);
+  expect(addCounters.mock.calls).toMatchObject([[{ rejections: [{ source: 'acme/one' }] }]]);
+  expect(JSON.stringify(addCounters.mock.calls)).not.toMatch(/our-secret/i);
 });
 
 test('a wrong token is not kept, also if it is in a header that is shown otherwise', async () => {
-  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
+  const addCounters = vi.fn<HistoryStore['addCounters']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addCounters }, Date.now);
   const source = sourceWith(
     { verify: { scheme: 'token', in: 'header:user-agent', secretFile: 'secret' } },
     'our-Secret',
@@ -40,7 +40,7 @@ test('a wrong token is not kept, also if it is in a header that is shown otherwi
   await service.post('{}', { 'user-agent': 'the-next-secret' }, '/v1/sources/one');
   await recorder.flush();
   const rejection = { reason: 'signature-wrong', userAgent: null, contentType: 'application/json', bodyBytes: 2 };
-  expect(addTallies.mock.calls).toMatchObject([[{ rejections: [{ rejection }] }]]);
+  expect(addCounters.mock.calls).toMatchObject([[{ rejections: [{ rejection }] }]]);
 });
 
 test.each([
@@ -55,13 +55,13 @@ test.each([
   [{ scheme: 'basic' }, { authorization: 'Basic YTpi' }, 'the password in the header authorization is wrong'],
   [{ scheme: 'microsoft-graph' }, {}, 'the clientState in the body is wrong'],
 ])('the reason says where the proof was looked for: %j %j', async (verify, headers, detail) => {
-  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
+  const addCounters = vi.fn<HistoryStore['addCounters']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addCounters }, Date.now);
   const sources = new Map([['one', sourceWith({ verify: { ...verify, secretFile: 'secret' } }, 'user:our-secret')]]);
   await using service = await createTestApp({ sources, history: { recorder, store: NO_HISTORY } });
   await service.post('{}', headers, '/v1/sources/one');
   await recorder.flush();
-  expect(JSON.stringify(addTallies.mock.calls)).toContain(detail);
+  expect(JSON.stringify(addCounters.mock.calls)).toContain(detail);
 });
 
 test('each webhook is counted and logged once, by its outcome', async () => {
@@ -90,13 +90,13 @@ test('each webhook is counted and logged once, by its outcome', async () => {
 
 /** What is kept of a request to a source with this entry. */
 async function keptOf(entry: object, body: string, headers: Headers) {
-  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
+  const addCounters = vi.fn<HistoryStore['addCounters']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addCounters }, Date.now);
   const sources = new Map([['one', sourceWith(entry, 'our-secret')]]);
   await using service = await createTestApp({ sources, history: { recorder, store: NO_HISTORY } });
   await service.post(body, headers, '/v1/sources/one');
   await recorder.flush();
-  return addTallies.mock.lastCall?.[0].rejections[0]?.rejection;
+  return addCounters.mock.lastCall?.[0].rejections[0]?.rejection;
 }
 const STRIPE = { verify: { scheme: 'stripe', secretFile: 'secret' } };
 
@@ -179,8 +179,8 @@ test('a rejection names its method and address, and is small however large the h
 });
 
 test('a source with "allow" takes only those addresses, also behind a trusted proxy, and lists the others', async () => {
-  const addTallies = vi.fn<HistoryStore['addTallies']>(async () => {});
-  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, Date.now);
+  const addCounters = vi.fn<HistoryStore['addCounters']>(async () => {});
+  const recorder = new Recorder({ ...NO_HISTORY, addCounters }, Date.now);
   const source = sourceWith({ verify: 'none', allow: ['192.0.2.0/24', '2001:db8::/32'] });
   await using service = await createTestApp({
     sources: new Map([['one', source]]),
@@ -204,7 +204,7 @@ test('a source with "allow" takes only those addresses, also behind a trusted pr
   expect([refused, service.items.saves]).toEqual([refused.map(() => 403), []]);
   await recorder.flush();
   const rejection = { reason: 'address-not-allowed', status: 403, address: '198.51.100.9' };
-  const listed = addTallies.mock.calls.flatMap(([{ rejections }]) => rejections.map((one) => one.rejection));
+  const listed = addCounters.mock.calls.flatMap(([{ rejections }]) => rejections.map((one) => one.rejection));
   expect(listed[0]).toMatchObject({ ...rejection, detail: expect.stringContaining('TRUST_PROXY') });
   expect(listed.reduce((sum, { count }) => sum + count, 0)).toBe(refused.length);
 

@@ -3,7 +3,7 @@ import { createHmac, generateKeyPairSync } from 'node:crypto';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { RejectedQueue } from '../../../../src/features/rejected/rejected-queue.ts';
 import { Recorder } from '../../../../src/features/history/recorder.ts';
-import type { HistoryStore, Tallies } from '../../../../src/features/history/store.ts';
+import type { HistoryStore, CounterBatch } from '../../../../src/features/history/store.ts';
 import { SourceHealth } from '../../../../src/features/sender-health/source-health.ts';
 import { createMetrics } from '../../../../src/lib/observability/metrics.ts';
 import { SourceWatch } from '../../../../src/features/sources/source-watch.ts';
@@ -34,11 +34,11 @@ async function start() {
   let nowMs = Date.now();
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => nowMs);
   onTestFinished(() => clock.mockRestore());
-  const written: Tallies['rejections'][number][] = [];
+  const written: CounterBatch['rejections'][number][] = [];
   const sourceWatch = new SourceWatch({ repeated() {}, accepted() {}, warn() {}, dateMs: () => nowMs });
   const store: HistoryStore = {
     ...NO_HISTORY,
-    addTallies: async ({ rejections }) => void written.unshift(...rejections),
+    addCounters: async ({ rejections }) => void written.unshift(...rejections),
     rejectionsOf: async (list) => written.filter(({ source }) => source === list).map(({ rejection }) => rejection),
     read: async ({ name }) => ({ points: [], lastEventMs: sourceWatch.acceptedMs(name) || null }),
   };

@@ -22,7 +22,7 @@ import {
   subscriptionsKey,
 } from '../../../../redis/data/keys.ts';
 import type { Shard, Shards } from '../../../../redis/data/shards.ts';
-import { readLastEventMs } from '../../../history/redis/tallies.ts';
+import { readLastEventMs } from '../../../history/redis/counters.ts';
 import { bucketOf } from '../index-entries.ts';
 import { erasedKeyStart } from '../../../items/redis/save/erased-note.ts';
 import {

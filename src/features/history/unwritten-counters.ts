@@ -1,5 +1,5 @@
 // Counts and rejections on their way to the store. They wait while it is away, because that is when webhooks are lost.
-import { type HistoryStore, RANGES, sumOfTallies, type Tallies } from './store.ts';
+import { type HistoryStore, RANGES, sumOfCounters, type CounterBatch } from './store.ts';
 
 /** One for each minute. Beyond that, the oldest ones are joined: their counts stay, and their times become rough. */
 const MAX_WAITING = 60;
@@ -7,16 +7,16 @@ const MAX_WAITING = 60;
 /** So many series, and as many rejections. A series costs Redis about ten commands, and there can be one for each API key. */
 const MAX_IN_WRITE = 200;
 
-const minuteOf = ({ atMs }: Tallies): number => Math.floor(atMs / RANGES.hour.stepMs);
+const minuteOf = ({ atMs }: CounterBatch): number => Math.floor(atMs / RANGES.hour.stepMs);
 
-export class UnwrittenTallies {
-  readonly #store: Pick<HistoryStore, 'addTallies'>;
+export class UnwrittenCounters {
+  readonly #store: Pick<HistoryStore, 'addCounters'>;
   /** It may have been added already, so it is sent again unchanged. */
-  #sent: Tallies | undefined;
-  readonly #waiting: Tallies[] = [];
+  #sent: CounterBatch | undefined;
+  readonly #waiting: CounterBatch[] = [];
   #writing: Promise<void> | null = null;
 
-  constructor(store: Pick<HistoryStore, 'addTallies'>) {
+  constructor(store: Pick<HistoryStore, 'addCounters'>) {
     this.#store = store;
   }
 
@@ -24,11 +24,11 @@ export class UnwrittenTallies {
     return this.#sent === undefined && this.#waiting.length === 0;
   }
 
-  add(tallies: Tallies): void {
+  add(batch: CounterBatch): void {
     const waiting = this.#waiting;
     const last = waiting.at(-1);
-    if (last !== undefined && minuteOf(last) === minuteOf(tallies)) waiting.splice(-1, 1, joined(last, tallies));
-    else waiting.push(tallies);
+    if (last !== undefined && minuteOf(last) === minuteOf(batch)) waiting.splice(-1, 1, joined(last, batch));
+    else waiting.push(batch);
     if (waiting.length > MAX_WAITING) waiting.splice(0, 2, joined(waiting[0]!, waiting[1]!));
   }
 
@@ -42,12 +42,12 @@ export class UnwrittenTallies {
 
   async #writeAll(): Promise<void> {
     while ((this.#sent ??= this.#takeNext()) !== undefined) {
-      await this.#store.addTallies(this.#sent);
+      await this.#store.addCounters(this.#sent);
       this.#sent = undefined;
     }
   }
 
-  #takeNext(): Tallies | undefined {
+  #takeNext(): CounterBatch | undefined {
     const oldest = this.#waiting.shift();
     if (oldest === undefined || Math.max(oldest.counts.length, oldest.rejections.length) <= MAX_IN_WRITE) return oldest;
     const { atMs, counts, rejections } = oldest;
@@ -56,7 +56,7 @@ export class UnwrittenTallies {
   }
 }
 
-function joined(earlier: Tallies, later: Tallies): Tallies {
+function joined(earlier: CounterBatch, later: CounterBatch): CounterBatch {
   const counted = Map.groupBy([...earlier.counts, ...later.counts], ({ series }) => `${series.kind} ${series.name}`);
   const rejected = Map.groupBy(
     [...earlier.rejections, ...later.rejections],
@@ -64,7 +64,7 @@ function joined(earlier: Tallies, later: Tallies): Tallies {
   );
   return {
     atMs: later.atMs,
-    counts: [...counted.values()].map((all) => all.reduce((a, b) => sumOfTallies(a, b))),
+    counts: [...counted.values()].map((all) => all.reduce((a, b) => sumOfCounters(a, b))),
     rejections: [...rejected.values()].map((all) =>
       all.reduce((a, b) => ({ ...a, rejection: { ...a.rejection, count: a.rejection.count + b.rejection.count } })),
     ),

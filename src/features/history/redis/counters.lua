@@ -2,8 +2,8 @@
 -- Keeps counts over time, and the recent rejected webhooks of each source. Both have a fixed size.
 --
 -- A range of a series is a hash that is used as a ring: number of a step modulo their count -> "STEP COUNT COUNT…". The field
--- `last` is the time of the last event. For a subscription and for posts, that number with a `+` has JSON: [STEP, TALLY], see
--- features/history/attempt-tally.ts. It is a field of its own, which old data lacks.
+-- `last` is the time of the last event. For a subscription and for posts, that number with a `+` has JSON: [STEP, COUNTER], see
+-- features/history/attempt-counter.ts. It is a field of its own, which old data lacks.
 --
 -- The rejections of a source are a string with a line for each, "TIME REASON JSON", oldest first. Each process has a string
 -- with the serial number of its last write, so that it can repeat one safely.
@@ -12,7 +12,7 @@
 --   1 lock  string  of partition 0, see keys.ts
 --
 -- ARGV:
---   1 json  the call, see `Calls` in tallies.ts. It names the keys, see notes.lua
+--   1 json  the call, see `Calls` in counters.ts. It names the keys, see notes.lua
 --
 -- Returns the reply of the call.
 

@@ -1,7 +1,7 @@
 // Counts responses for existing items, and notes which items were sent again, to show it on the page of an item.
 import { readFileSync } from 'node:fs';
 import type { Identity } from '../../../../model/content.ts';
-import type { AnswerTally, CountedAnswer, Repeat } from '../../../../model/ports.ts';
+import type { AnswerCounter, CountedAnswer, Repeat } from '../../../../model/ports.ts';
 import { countsKey, partitionLockKey, partitionOf, repeatsKey } from '../../../../redis/data/keys.ts';
 import type { Shards } from '../../../../redis/data/shards.ts';
 
@@ -16,7 +16,7 @@ const MAX_KEPT = 10_000;
 type Answers = Record<CountedAnswer, number> & { readonly repeats: Map<string, { all: number; differing: number }> };
 
 /** Writes in the background. A lost reply can count requests twice, and a killed process loses its last counts. */
-export class RedisAnswerTally implements AnswerTally {
+export class RedisAnswerCounter implements AnswerCounter {
   readonly #shards: Shards;
   /** By partition. */
   #unwritten = new Map<number, Answers>();

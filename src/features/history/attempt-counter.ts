@@ -1,10 +1,10 @@
 // How long the attempts of a subscription took, and why they failed, in a size that does not grow with their number.
 
 /** The attempts with one kind of error, and the last of them. */
-type ErrorTally = readonly [count: number, lastMs: number, itemId: string];
+type ErrorCounter = readonly [count: number, lastMs: number, itemId: string];
 
 /** The attempts that failed for one cause. `itemId` is that of the last one. */
-export type CauseTally = {
+export type CauseCounter = {
   readonly count: number;
   readonly firstMs: number;
   readonly lastMs: number;
@@ -12,14 +12,14 @@ export type CauseTally = {
   /** Attempts that are not in `count`. Releases up to 1.1 wrote neither this nor `errors`. */
   readonly postponed?: number;
   /** The most frequent kinds, by a digest that is too short to reveal their text. */
-  readonly errors?: Readonly<Record<string, ErrorTally>>;
+  readonly errors?: Readonly<Record<string, ErrorCounter>>;
 };
 
-export type AttemptTally = {
+export type AttemptCounter = {
   /** The number of attempts for each duration, see `roundedMs`. */
   readonly durations: Readonly<Record<string, number>>;
   /** By an HTTP status, or by a word of failure-causes.ts. */
-  readonly causes: Readonly<Record<string, CauseTally>>;
+  readonly causes: Readonly<Record<string, CauseCounter>>;
   /** The successes since the last failure. */
   readonly streak: number;
 };
@@ -38,13 +38,13 @@ export function roundedMs(ms: number): number {
   return unit * ROUND_DIGITS.reduce((best, one) => (Math.abs(one - digits) < Math.abs(best - digits) ? one : best));
 }
 
-/** Redis keeps fewer for each step, see tallies.lua. */
+/** Redis keeps fewer for each step, see counters.lua. */
 const MAX_ERRORS = 32;
 
-export const byFrequency = (errors: CauseTally['errors'] = {}) =>
+export const byFrequency = (errors: CauseCounter['errors'] = {}) =>
   Object.entries(errors).toSorted(([, a], [, b]) => b[0] - a[0] || b[1] - a[1]);
 
-export function sumOfCause(earlier: CauseTally | undefined, later: CauseTally): CauseTally {
+export function sumOfCause(earlier: CauseCounter | undefined, later: CauseCounter): CauseCounter {
   if (earlier === undefined) return later;
   const errors = Object.fromEntries(byFrequency(earlier.errors).slice(0, MAX_ERRORS));
   for (const [kind, [count, ...last]] of Object.entries(later.errors ?? {}))
@@ -53,24 +53,24 @@ export function sumOfCause(earlier: CauseTally | undefined, later: CauseTally): 
   return { ...later, count: earlier.count + later.count, firstMs: earlier.firstMs, postponed, errors };
 }
 
-/** Of tallies in the order of their time. tallies.lua adds in the same way. */
-export function sumOfAttempts(tallies: Iterable<AttemptTally>): AttemptTally {
+/** Of counters in the order of their time. counters.lua adds in the same way. */
+export function sumOfAttempts(counters: Iterable<AttemptCounter>): AttemptCounter {
   const durations: Record<string, number> = {};
-  const causes: Record<string, CauseTally> = {};
+  const causes: Record<string, CauseCounter> = {};
   let streak = 0;
-  for (const tally of tallies) {
-    streak += tally.streak;
-    for (const [ms, count] of Object.entries(tally.durations)) durations[ms] = (durations[ms] ?? 0) + count;
-    for (const [cause, added] of Object.entries(tally.causes)) {
+  for (const counter of counters) {
+    streak += counter.streak;
+    for (const [ms, count] of Object.entries(counter.durations)) durations[ms] = (durations[ms] ?? 0) + count;
+    for (const [cause, added] of Object.entries(counter.causes)) {
       causes[cause] = sumOfCause(causes[cause], added);
-      streak = tally.streak;
+      streak = counter.streak;
     }
   }
   return { durations, causes, streak };
 }
 
 /** The duration that so many percent of the attempts did not exceed. Null without any. */
-export function percentileMs({ durations }: Pick<AttemptTally, 'durations'>, percent: number): number | null {
+export function percentileMs({ durations }: Pick<AttemptCounter, 'durations'>, percent: number): number | null {
   // Keys that are whole numbers come in ascending order.
   const counts = Object.entries(durations);
   let rank = Math.ceil((percent * counts.reduce((total, [, count]) => total + count, 0)) / 100);

@@ -1,7 +1,7 @@
-// Writes and reads counts over time and rejected webhooks, see tallies.lua. All are in partition 0.
+// Writes and reads counts over time and rejected webhooks, see counters.lua. All are in partition 0.
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import type { AttemptTally } from '../attempt-tally.ts';
+import type { AttemptCounter } from '../attempt-counter.ts';
 import {
   MAX_AGE_MS,
   type Range,
@@ -9,13 +9,13 @@ import {
   type Rejection,
   type Series,
   type SeriesReading,
-  type Tallies,
+  type CounterBatch,
 } from '../store.ts';
 import { historyKeyStart, type Keyspace, partitionLockKey } from '../../../redis/data/keys.ts';
 import type { Shards } from '../../../redis/data/shards.ts';
 import { PartitionScript } from '../../../redis/data/script.ts';
 
-const SOURCE = readFileSync(new URL('tallies.lua', import.meta.url), 'utf8');
+const SOURCE = readFileSync(new URL('counters.lua', import.meta.url), 'utf8');
 /** The range whose hash has the time of the last event. */
 const WITH_LAST_EVENT: Range = 'hour';
 const SERIES_PER_READ = 1_000;
@@ -27,7 +27,7 @@ type Ring = {
   stepMs: number;
   counts: readonly number[];
   last: string | undefined;
-  attempts: AttemptTally | undefined;
+  attempts: AttemptCounter | undefined;
 };
 type Calls = {
   add: {
@@ -56,11 +56,11 @@ export async function readLastEventMs(shards: Shards, series: Series): Promise<n
   return last === null ? null : Number(last);
 }
 
-export class RedisTallies {
+export class RedisCounters {
   readonly #shards: Shards;
   readonly #script: PartitionScript;
   readonly #writerId = randomUUID();
-  readonly #serials = new WeakMap<Tallies, number>();
+  readonly #serials = new WeakMap<CounterBatch, number>();
   #lastSerial = 0;
 
   constructor(shards: Shards) {
@@ -69,10 +69,10 @@ export class RedisTallies {
   }
 
   /** Also while memory is short: their size is fixed, and a full Redis rejects webhooks. */
-  async add(tallies: Tallies): Promise<void> {
-    const { atMs, counts: counted, rejections } = tallies;
-    const serial = this.#serials.get(tallies) ?? ++this.#lastSerial;
-    this.#serials.set(tallies, serial);
+  async add(batch: CounterBatch): Promise<void> {
+    const { atMs, counts: counted, rejections } = batch;
+    const serial = this.#serials.get(batch) ?? ++this.#lastSerial;
+    this.#serials.set(batch, serial);
     const rings = counted.flatMap(({ series, counts, isEvent, eventMs = atMs, attempts }) =>
       Object.entries(RANGES).map(([range, { stepMs, steps }]): Ring => {
         const step = Math.floor(atMs / stepMs);
@@ -110,7 +110,7 @@ export class RedisTallies {
     const points = wanted.map((step, i) => {
       const [storedStep, ...counts] = (values[i] ?? '').split(' ').map(Number);
       if (storedStep !== step) return { atMs: step * stepMs, counts: [] };
-      const [attemptsStep, attempts] = JSON.parse(values[steps + i] ?? '[]') as [number?, AttemptTally?];
+      const [attemptsStep, attempts] = JSON.parse(values[steps + i] ?? '[]') as [number?, AttemptCounter?];
       return { atMs: step * stepMs, counts, ...(attemptsStep === step && attempts && { attempts }) };
     });
     return { points, lastEventMs: last === null ? null : Number(last) };

@@ -1,22 +1,22 @@
 // What a source rejects while the store is away is counted when it is back.
 import { beforeEach, expect, test, vi } from 'vitest';
 import { Recorder } from '../../../src/features/history/recorder.ts';
-import type { Rejection, Tallies } from '../../../src/features/history/store.ts';
+import type { Rejection, CounterBatch } from '../../../src/features/history/store.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { NO_HISTORY } from '../../support/no-history.ts';
 
 beforeEach(() => useFakeTime());
 
 /** Rejects a webhook every ten seconds of an outage. A write that fails was added all the same, if it is the first one. */
-async function writtenAfterOutage(minutes: number): Promise<Tallies[]> {
-  const added = new Set<Tallies>();
+async function writtenAfterOutage(minutes: number): Promise<CounterBatch[]> {
+  const added = new Set<CounterBatch>();
   let isAway = true;
   let nowMs = 0;
-  const addTallies = async (tallies: Tallies): Promise<void> => {
-    if (!isAway || added.size === 0) added.add(tallies);
+  const addCounters = async (counters: CounterBatch): Promise<void> => {
+    if (!isAway || added.size === 0) added.add(counters);
     if (isAway) throw new Error('Command timed out');
   };
-  const recorder = new Recorder({ ...NO_HISTORY, addTallies }, () => nowMs);
+  const recorder = new Recorder({ ...NO_HISTORY, addCounters }, () => nowMs);
   for (; nowMs < minutes * 60_000; nowMs += 10_000) {
     recorder.count({ kind: 'source', name: 'code' }, [0, 0, 1]);
     recorder.rejected('code', 'store-unavailable', () => ({}) as Rejection);
@@ -28,7 +28,7 @@ async function writtenAfterOutage(minutes: number): Promise<Tallies[]> {
   return [...added];
 }
 
-const countsOf = (all: Tallies[]) => all.map(({ counts }) => counts[0]?.counts[2] ?? 0);
+const countsOf = (all: CounterBatch[]) => all.map(({ counts }) => counts[0]?.counts[2] ?? 0);
 
 test('each is counted once and in its minute, without a further webhook', async () => {
   const written = await writtenAfterOutage(3);
