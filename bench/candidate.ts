@@ -52,7 +52,7 @@ export function startForEvents(
   );
 }
 
-/** The source for the sender of the benchmarks, and a holding place. */
+/** The source for the sender of the benchmarks, and a holding location. */
 export function settingsForEvents(workshop: Workshop, name: string): Record<string, string> {
   const file = join(workshop.dir, 'signed-sources.json');
   writeFileSync(join(workshop.dir, 'sender.secret'), SECRET);

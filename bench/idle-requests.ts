@@ -56,7 +56,7 @@ async function start(folder: string, settings: Readonly<Record<string, string>>)
 const [atA, atB] = [await countedAs('active site'), await countedAs('standby')];
 await start('a', { SITE: 'a', HOLD_URL: `${atA}/holding`, ARCHIVE_URL: `${atA}/a` });
 await start('b', { SITE: 'b', HOLD_URL: `${atB}/holding`, ARCHIVE_URL: `${atB}/b`, STANDBY_OF: `${atB}/a` });
-await start('empty', { HOLD_URL: `${await countedAs('only a holding place')}/empty` });
+await start('empty', { HOLD_URL: `${await countedAs('only a holding location')}/empty` });
 const stuck = `${await countedAs('the same with a damaged file')}/stuck`;
 const files = await openFileStore(parsePlace(stuck)!, { region, credentials });
 const { file, bytes } = newHeldFile([{ receivedMs: Date.now(), bytes: Buffer.from('{}\n') }], ANYBODY);

@@ -34,7 +34,7 @@ export type ServiceStatus = {
   /** Null if the service was built without git. */
   readonly commit: string | null;
   readonly openProblems: readonly OpenProblem[];
-  /** The webhooks that wait on disk for Redis, and when the oldest came. Null without a holding place. */
+  /** The webhooks that wait on disk for Redis, and when the oldest came. Null without a holding location. */
   readonly holding: { readonly webhooks: number; readonly since: string | null } | null;
   /** When the last backup began, and when a drill last proved one. Null with a managed Redis. */
   readonly backup: { readonly at: string | null; readonly drillAt: string | null } | null;

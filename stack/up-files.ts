@@ -1,4 +1,4 @@
-// The files of sources and subscriptions that `npm run up` uses: your own, or examples. Also its holding place.
+// The files of sources and subscriptions that `npm run up` uses: your own, or examples. Also its holding location.
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -8,7 +8,7 @@ import { checkFiles, type FilePaths, misnamedFiles } from '../src/operator/check
 import { FileError, readTextFile } from '../src/lib/json-file/json-file.ts';
 import { readSources, type Source } from '../src/features/sources/source-file.ts';
 import { type SubscriptionConfig, readSubscriptions } from '../src/features/delivery/subscription-file.ts';
-import { holdingPlace } from './holding-place.ts';
+import { holdingLocation } from './holding-location.ts';
 
 export type UpFiles = {
   readonly paths: FilePaths;
@@ -103,7 +103,7 @@ export function upFiles(
     const subscriptions = existsSync(paths.subscriptions)
       ? [...readSubscriptions(readTextFile(paths.subscriptions)).values()]
       : [];
-    const holdUrl = holdingPlace(dir, settings['HOLD_URL']);
+    const holdUrl = holdingLocation(dir, settings['HOLD_URL']);
     return { paths, holdUrl, hasKeys, notWritten, examples, sources, subscriptions, findings, mistaken };
   } catch (error) {
     if (!(error instanceof FileError)) throw error;

@@ -33,7 +33,7 @@ export const takeover: Scenario = {
     for (const [i, size] of sizes.entries()) {
       await fill(join(dir, 'a'), first, sizes[i - 1] ?? 0, size);
       say(`the first site has ${size} events`);
-      // Its own holding place, so that the first site never sees the claim.
+      // Its own holding location, so that the first site never sees the claim.
       const home = join(dir, 'b');
       cpSync(first.HOLD_URL, join(home, 'holding'), { recursive: true });
       const places = { HOLD_URL: join(home, 'holding'), ARCHIVE_URL: join(home, 'archive') };

@@ -37,10 +37,10 @@ export type WorstInput = {
   readonly storage?: string;
   /** The instance gets an archive. It needs a `storage` of its own. */
   readonly hasArchive?: boolean;
-  /** The instance gets a holding place. It needs a `storage` of its own. */
+  /** The instance gets a holding location. It needs a `storage` of its own. */
   readonly holds?: boolean;
-  /** Its figures include the hand-in of what was held. */
-  readonly isHandedIn?: boolean;
+  /** Its figures include saving what was held. */
+  readonly isSavedAfterHolding?: boolean;
   /** Stores what it needs, which is not measured. To send different requests, return a function of their number. */
   readonly prepare: (service: Service) => Requests | Promise<Requests>;
 };

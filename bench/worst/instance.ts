@@ -27,7 +27,7 @@ export type Instance = Service &
     /** Null if the instance has ended, or hangs for lack of memory. */
     read(): Promise<Reading | null>;
     /** After `pauseWrites`: Redis takes writes until all held webhooks are saved. */
-    handIn(): Promise<void>;
+    saveHeld(): Promise<void>;
   };
 
 function writeKeys(dir: string) {
@@ -143,7 +143,7 @@ export async function startInstance(
 
   const pauseWrites = async (): Promise<void> => void (await admin.call('CLIENT', 'PAUSE', 3_600_000, 'WRITE'));
   const holdsNothing = async (): Promise<boolean> => (await readdir(join(dir, 'hold', HELD))).length === 0;
-  async function handIn(): Promise<void> {
+  async function saveHeld(): Promise<void> {
     await admin.call('CLIENT', 'UNPAUSE');
     await waitFor(holdsNothing, { what: 'the held webhooks were not saved', everyMs: 500, timeoutMs: 300_000 });
     await pauseWrites();
@@ -154,7 +154,7 @@ export async function startInstance(
     ...service,
     archive,
     pauseWrites,
-    handIn,
+    saveHeld,
     url,
     read: () =>
       fetch(`http://127.0.0.1:${meterPort}`, {

@@ -64,14 +64,14 @@ export type Cost = {
 };
 
 export async function measure(instance: Instance, input: WorstInput): Promise<Cost> {
-  const { prepare, status, isStranger, isHandedIn } = input;
+  const { prepare, status, isStranger, isSavedAfterHolding } = input;
   const requests = await prepare(instance);
   const same = typeof requests === 'function' ? undefined : encoded(requests, isStranger);
   const nth = (n: number) => same ?? encoded((requests as (n: number) => WorstRequest)(n), isStranger);
   const run = async (all: readonly ReturnType<typeof encoded>[]) => {
     await instance.read();
     const answers = await Promise.all(all.map((one) => send(instance.url, one)));
-    if (isHandedIn === true) await instance.handIn();
+    if (isSavedAfterHolding === true) await instance.saveHeld();
     return { answers, ...((await instance.read()) ?? { stallMs: NaN, cpuMs: NaN, peakMb: Infinity }) };
   };
 

@@ -1,10 +1,10 @@
-// What only runs with a holding place can have: files that remain, and erased webhooks that are handed in again.
+// What only runs with a holding location can have: files that remain, and erased webhooks that are saved again.
 import type { Erasures } from '../journal/journal.ts';
 import type { NamedListing } from './copy.ts';
 import type { FindingList } from './findings.ts';
 
 export type Holding = {
-  /** Those of the place, when the hand-in had ended or stalled. */
+  /** Those of the place, when saving them had ended or stalled. */
   readonly files: readonly string[];
   /** See `Journal.erasedHeld`. */
   readonly erased: ReadonlySet<string>;

@@ -13,7 +13,7 @@ import type { Orders } from '../load/orders.ts';
 import type { Endpoint } from '../load/endpoint.ts';
 import type { Sender } from '../load/sender.ts';
 import type { ArchiveDisk } from '../system/archiver/archive-disk.ts';
-import type { HoldingPlace } from '../system/holding-place.ts';
+import type { HoldingLocation } from '../system/holding-location.ts';
 import type { Host, Network } from '../system/network.ts';
 import type { ChaosStack } from '../system/servers.ts';
 import { Deaths } from './deaths.ts';
@@ -35,7 +35,7 @@ export type ChaosOptions = {
   /** Null without archivers. */
   readonly archive: ArchiveDisk | null;
   /** Null unless the instances hold webhooks, like `sender`. */
-  readonly holding: HoldingPlace | null;
+  readonly holding: HoldingLocation | null;
   readonly sender: Sender | null;
   /** Of the system. */
   readonly dir: string;
@@ -211,7 +211,7 @@ export class Chaos extends Subject {
     writeSources(this.dir, source);
   }
 
-  /** Ends all faults: cuts, pauses, killed parts, shifted clocks, and those of the archive and the holding place. */
+  /** Ends all faults: cuts, pauses, killed parts, shifted clocks, and those of the archive and the holding location. */
   async recover(): Promise<void> {
     await this.#options.network?.heal();
     const { archive, holding } = this.#options;

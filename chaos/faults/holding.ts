@@ -1,11 +1,11 @@
-// Makes the instances hold webhooks, and stops them in the middle of a hand-in.
+// Makes the instances hold webhooks, and stops them while they save these.
 import type { Instance } from '../../stack/instance.ts';
 import { waitFor } from '../../stack/wait.ts';
 import type { HoldingPoint } from '../system/archiver/signals.ts';
 import type { Chaos } from './chaos.ts';
 
 const TIMEOUT_MS = 60_000;
-/** More than an instance saves at a time, so that a hand-in has work left when it deletes its first file. */
+/** More than an instance saves at a time, so that it has work left when it deletes its first file. */
 const BACKLOG = 400;
 const BACKLOG_SENDERS = 100;
 
@@ -39,8 +39,8 @@ export function freezeAt(chaos: Chaos, point: HoldingPoint): Promise<Instance> {
   return frozenAt(chaos, point);
 }
 
-/** Lets a backlog be held, and freezes the instance that hands it in. `meanwhile` runs before Redis can save again. */
-export async function freezeHandIn(
+/** Lets a backlog be held, and freezes the instance that saves it. `meanwhile` runs before Redis can save again. */
+export async function freezeSavingHeld(
   chaos: Chaos,
   point: HoldingPoint,
   meanwhile = async (): Promise<void> => {},

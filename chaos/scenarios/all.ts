@@ -4,7 +4,7 @@ import { ARCHIVE_AND_REDIS } from './archive-and-redis.ts';
 import { ARCHIVERS } from './archivers.ts';
 import { BURST } from './bursts.ts';
 import { CUTS } from './cuts.ts';
-import { HAND_INS } from './hand-ins.ts';
+import { SAVING_HELD } from './saving-held.ts';
 import { HOLDING, HOLDING_IN_BUCKET } from './holding.ts';
 import { INSTANCES } from './instances.ts';
 import { MANAGED } from './managed.ts';
@@ -44,7 +44,7 @@ export const SCENARIOS: readonly Scenario[] = [
   archiveNemesis(isInNamespace()),
   ...SCALING,
   ...HOLDING,
-  ...HAND_INS,
+  ...SAVING_HELD,
   BURST,
   ...HOLDING_IN_BUCKET,
   ...MANAGED,

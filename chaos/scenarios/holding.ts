@@ -1,4 +1,4 @@
-// Faults of Redis, of instances and of the holding place, while a sender that never repeats posts webhooks.
+// Faults of Redis, of instances and of the holding location, while a sender that never repeats posts webhooks.
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../../stack/root.ts';
@@ -147,7 +147,7 @@ const IN_FOLDER: readonly Scenario[] = [
   },
   {
     name: 'long-list',
-    what: 'a held webhook has 10,000 events, and the source of others is removed before the hand-in',
+    what: 'a held webhook has 10,000 events, and the source of others is removed before they are saved',
     mustSee: [held, fact(LIST_HELD), fact(SOURCE_GONE)],
     run: (chaos) =>
       whileFull(chaos, async () => {

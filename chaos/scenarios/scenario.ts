@@ -2,7 +2,7 @@
 import type { Plan } from '../../stack/managed-redis.ts';
 import type { Chaos } from '../faults/chaos.ts';
 import type { Evidence } from '../faults/evidence.ts';
-import type { PlaceKind } from '../system/holding-place.ts';
+import type { LocationKind } from '../system/holding-location.ts';
 
 /** A requirement: network cuts, a Sentinel set, or a cluster of three masters with data. */
 export type Need = 'namespace' | 'sentinels' | 'shards';
@@ -35,7 +35,7 @@ export type Scenario = {
   /** The Redis nodes record what they sync, see `recorded-syncs.ts`. */
   readonly recordsSyncs?: boolean;
   /** The instances hold webhooks there, and a sender that never repeats joins the load. */
-  readonly holds?: PlaceKind;
+  readonly holds?: LocationKind;
   /** Versions of objects are saved in random order, and two further subscriptions with `outdated` copy them. */
   readonly shuffles?: boolean;
   /** No archiver runs. */

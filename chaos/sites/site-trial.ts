@@ -9,7 +9,7 @@ import { type Entry, nameOf, type ShownItem, Traffic } from './traffic.ts';
 import { startSites } from './two-sites.ts';
 
 const WARM_UP = 200;
-/** For the last hand-in, and for the consumer. */
+/** For saving the last held webhooks, and for the consumer. */
 const SETTLE_MS = 60_000;
 const CONTROL_SETTLE_MS = 15_000;
 

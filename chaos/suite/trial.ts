@@ -196,7 +196,7 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   const findings =
     stored &&
     check({ ...stored, attempts: journal, deliveries, erased, reads, holding: left, versions: versions?.journal });
-  // Only now, so that a removed source is away during the whole hand-in.
+  // Only now, so that a removed source is away until all held webhooks are saved.
   if (holding !== null) writeSources(dir);
   if (findings !== null && !findings.clean) worse('red', describe(findings));
   const stats = load.stats();

@@ -1,6 +1,6 @@
 // The instance of the scenarios of holding. Its folder has faults when it is told to, and a red control removes a protection.
 import { Holder } from '../../src/features/holding/holder.ts';
-import { HoldingPlace } from '../../src/features/holding/holding-place.ts';
+import { HoldingLocation } from '../../src/features/holding/holding-location.ts';
 import { Turns } from '../../src/http/admission/overload/turns.ts';
 import { loadConfig } from '../../src/app/config.ts';
 import { runAsProcess } from '../../src/app/entry.ts';
@@ -23,8 +23,8 @@ if (control === 'hold-answer-first') {
 
 if (control === 'hold-delete-first') {
   // oxlint-disable-next-line typescript/unbound-method -- called with its own `this` below
-  const { read } = HoldingPlace.prototype;
-  HoldingPlace.prototype.read = async function (file) {
+  const { read } = HoldingLocation.prototype;
+  HoldingLocation.prototype.read = async function (file) {
     const bytes = await read.call(this, file);
     await this.remove(file);
     return bytes;

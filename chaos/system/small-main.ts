@@ -1,4 +1,4 @@
-// The process of the small deployment. It records what it syncs, in the archive and the holding place, for a power cut.
+// The process of the small deployment. It records what it syncs, in the archive and the holding location, for a power cut.
 import { Signals } from './archiver/signals.ts';
 import { watchDisk } from './archiver/watched-disk.ts';
 

@@ -14,7 +14,7 @@ import { Endpoint, TIMEOUT_SECONDS } from '../load/endpoint.ts';
 import { COPYING_SUBSCRIPTIONS } from '../load/versions.ts';
 import { ArchiveDisk } from './archiver/archive-disk.ts';
 import { mixedLauncher } from './earlier-release.ts';
-import { holdingBucket, holdingFolder, type HoldingPlace, type PlaceKind } from './holding-place.ts';
+import { holdingBucket, holdingFolder, type HoldingLocation, type LocationKind } from './holding-location.ts';
 import { isInNamespace } from './namespace.ts';
 import { Network } from './network.ts';
 import { recordingLauncher } from './recorded-syncs.ts';
@@ -39,7 +39,7 @@ export type SystemOptions = {
   /** `usual`: one archiver with its defaults. `trimming`: two that trim at once and can have faults. By default, there is none. */
   readonly archivers?: 'usual' | 'trimming' | undefined;
   /** Where the instances hold webhooks. By default, they hold none. */
-  readonly holds?: PlaceKind | undefined;
+  readonly holds?: LocationKind | undefined;
   /** Adds the subscriptions with `outdated`. */
   readonly shuffles?: boolean | undefined;
   /** When a silent master counts as down. By default so soon that a very busy machine fails over all the time. */
@@ -74,7 +74,7 @@ export class System implements AsyncDisposable {
   readonly endpoint: Endpoint;
   /** Null without archivers. */
   readonly archive: ArchiveDisk | null;
-  readonly holding: HoldingPlace | null;
+  readonly holding: HoldingLocation | null;
   readonly clockDir: string;
   readonly logDir: string;
   readonly dir: string;
@@ -171,10 +171,10 @@ function startStackOf(options: StackOptions, shards: number, plan: Plan | undefi
 }
 
 async function openHolding(
-  kind: PlaceKind | undefined,
+  kind: LocationKind | undefined,
   dir: string,
   cleanup: AsyncDisposableStack,
-): Promise<HoldingPlace | null> {
+): Promise<HoldingLocation | null> {
   if (kind === undefined) return null;
   if (kind === 'bucket') return holdingBucket(dir, cleanup);
   const folder = holdingFolder(dir);

@@ -9,7 +9,7 @@ import {
 import type { FileStore } from '../lib/object-store/file-store.ts';
 import { inTime } from '../lib/object-store/in-time.ts';
 import { webhooksIn } from '../features/holding/held-file.ts';
-import { listHeld } from '../features/holding/holding-place.ts';
+import { listHeld } from '../features/holding/holding-location.ts';
 import { readLabel } from '../features/holding/label.ts';
 import { spaceOf } from '../model/space.ts';
 import type { RedisStore } from './store.ts';
@@ -24,7 +24,7 @@ const HELD_MARGIN_MS = 2_000;
 
 type Needs = {
   readonly store: Pick<RedisStore, 'erasureFacts' | 'rejected'>;
-  readonly holdingPlace: FileStore | undefined;
+  readonly holdingLocation: FileStore | undefined;
   /** The arrival of the oldest webhook that other machines hold, which can be on their own disks. */
   readonly heldElsewhereSinceMs?: number | undefined;
   /** SITE. */
@@ -33,7 +33,7 @@ type Needs = {
 
 /** Throws `ServiceFailure`. A holding location that cannot be read only leaves its parts pending. */
 export async function readErasureStatus(needs: Needs, query: ErasureQuery): Promise<ErasureStatus> {
-  const { store, holdingPlace: place, heldElsewhereSinceMs = Infinity, site } = needs;
+  const { store, holdingLocation: place, heldElsewhereSinceMs = Infinity, site } = needs;
   const { space } = query;
   const facts = await store.erasureFacts();
   const { atMs = facts.nowMs } = query;

@@ -1,11 +1,11 @@
-// Opens the holding place, and reports it in the metrics and the log.
+// Opens the holding location, and reports it in the metrics and the log.
 import type { FileStore } from '../lib/object-store/file-store.ts';
 import { FolderStore } from '../lib/object-store/folder-store.ts';
 import { Holding } from '../features/holding/holding.ts';
-import { LIMITS } from '../features/holding/holding-place.ts';
+import { LIMITS } from '../features/holding/holding-location.ts';
 import type { Hold, HoldingState, HoldingStore } from '../features/holding/ports.ts';
 import { WriteThread } from '../features/holding/write-thread.ts';
-import { HAND_IN } from '../http/admission/overload/senders.ts';
+import { HELD_WEBHOOKS } from '../http/admission/overload/senders.ts';
 import { type LateSaveDeps, saveLater } from '../features/intake/late-save.ts';
 import { PART_EVENTS } from '../features/intake/save-each.ts';
 import { costOfBytes } from '../features/items/fair-queue.ts';
@@ -24,18 +24,18 @@ type Needs = LateSaveDeps & {
   readonly readiness: Readiness;
   readonly logger: Logger;
   readonly turns: Turns;
-  /** The holding place. */
+  /** The holding location. */
   readonly files: FileStore | undefined;
   readonly holdingStore: HoldingStore;
   readonly forgetAfterMs?: number | undefined;
 };
 
-type HandedIn = (webhooks: number, sinceMs: number) => void;
+type SavedHeldListener = (webhooks: number, sinceMs: number) => void;
 
 export type OpenHolding = {
   readonly hold: Hold;
   state(): HoldingState;
-  onHandedIn(listener: HandedIn): void;
+  onSavedHeld(listener: SavedHeldListener): void;
   /** Labels a new place before the instance is ready, so that it can hold from its first webhook on. */
   prepare(): Promise<void>;
   close(): void;
@@ -51,7 +51,7 @@ export function openHolding(needs: Needs): OpenHolding | null {
   );
   addHoldingGauges(metrics.set, () => (files === undefined ? null : holding.state));
   if (files === undefined) return null;
-  const listeners: HandedIn[] = [];
+  const listeners: SavedHeldListener[] = [];
   const holding = new Holding({
     files,
     writeFile:
@@ -62,16 +62,16 @@ export function openHolding(needs: Needs): OpenHolding | null {
     async save(webhook, isWithdrawn) {
       const firstPart = webhook.items.slice(0, PART_EVENTS);
       await turns.goOn(
-        HAND_IN,
+        HELD_WEBHOOKS,
         firstPart.reduce((cost, { item }) => cost + costOfBytes(item.content.text.length), 0),
       );
-      return saveLater(webhook, needs, { betweenParts: (events) => turns.goOn(HAND_IN, events), isWithdrawn });
+      return saveLater(webhook, needs, { betweenParts: (events) => turns.goOn(HELD_WEBHOOKS, events), isWithdrawn });
     },
     maxItems: admission.batchWindow,
     partItems: PART_EVENTS,
     limits: LIMITS,
     observer: {
-      handedIn(webhooks, sinceMs) {
+      savedHeld(webhooks, sinceMs) {
         logger.info({ webhooks }, 'held webhooks were saved');
         if (Date.now() - sinceMs > (needs.forgetAfterMs ?? Infinity))
           logger.warn({ since: new Date(sinceMs).toISOString() }, HELD_TOO_LONG);
@@ -86,7 +86,7 @@ export function openHolding(needs: Needs): OpenHolding | null {
       return isHeld;
     },
     state: () => holding.state,
-    onHandedIn: (listener) => void listeners.push(listener),
+    onSavedHeld: (listener) => void listeners.push(listener),
     prepare: async () => void (await waitAtMost(holding.pair(), PREPARE_MS)),
     close: () => holding.stop(),
   };

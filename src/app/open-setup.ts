@@ -1,7 +1,7 @@
 // Opens the stored sources and subscriptions, and keeps those in force up to date.
 import { EventEmitter } from 'node:events';
 import type { FileStore } from '../lib/object-store/file-store.ts';
-import { listHeld } from '../features/holding/holding-place.ts';
+import { listHeld } from '../features/holding/holding-location.ts';
 import { SetupCopy } from '../features/holding/setup-copy.ts';
 import { ServiceFailure } from '../model/errors.ts';
 import { PollLoop } from '../lib/poll-loop.ts';
@@ -31,7 +31,7 @@ type Needs = Pick<Surroundings, 'clients' | 'senders' | 'deliveries'> &
     readonly store: SetupStore;
     readonly sources: BothOrigins<Source>;
     readonly subscriptions: BothOrigins<SubscriptionConfig>;
-    /** The holding place. */
+    /** The holding location. */
     readonly files: FileStore | undefined;
     /** Whether another site is the active one, and writes the copy. */
     readonly isPassive?: () => boolean;

@@ -38,7 +38,7 @@ export type OpenSite = {
   problems(): readonly SiteProblem[];
   /** To compare the encryption keys of the sites. */
   useSetup(setup: SiteSurvey['setup']): void;
-  /** The same store, which hands in only for the active site, and also what former sites have held. */
+  /** The same store, which lets only the active site save held webhooks, also those of former sites. */
   holdingIn(store: HoldingStore): HoldingStore;
   readonly takeovers: TakeoverHistory;
   close(): void;
@@ -49,7 +49,7 @@ type Needs = {
   readonly metrics: Metrics;
   readonly logger: Logger;
   readonly store: SiteStore;
-  /** The holding place. */
+  /** The holding location. */
   readonly files: FileStore | undefined;
 };
 

@@ -105,7 +105,7 @@ export async function start(
 
 function appDepsOf(
   { config, logger, readiness }: Start,
-  { keys, sourceWatch, holdingPlace }: StartedFiles,
+  { keys, sourceWatch, holdingLocation }: StartedFiles,
   {
     store,
     site,
@@ -131,7 +131,7 @@ function appDepsOf(
     erasure: store.erasure,
     erasureStatus: (query) =>
       readErasureStatus(
-        { store, holdingPlace, site: config.SITE, heldElsewhereSinceMs: roster.heldElsewhereSinceMs() },
+        { store, holdingLocation, site: config.SITE, heldElsewhereSinceMs: roster.heldElsewhereSinceMs() },
         query,
       ),
     feed: store.feed,

@@ -1,4 +1,4 @@
-// The first part of an instance's start: API keys, sources, the audit log, the archive and the holding place. It needs no Redis.
+// The first part of an instance's start: API keys, sources, the audit log, the archive and the holding location. It needs no Redis.
 import { EventEmitter } from 'node:events';
 import { inSpace } from '../model/space.ts';
 import { type AuditLog, openAuditLog } from '../lib/observability/audit-log.ts';
@@ -44,9 +44,9 @@ export async function startFiles({ config, logger, metrics, readiness, undo }: S
   undo.defer(async () => auditLog?.close());
   const archive = config.ARCHIVE_URL && (await openArchiveFiles(config.ARCHIVE_URL, config));
   undo.defer(() => archive?.close());
-  const holdingPlace = config.HOLD_URL && (await openFiles('HOLD', config.HOLD_URL, config));
-  undo.defer(() => holdingPlace?.close());
-  return { fileChanges, reporting, keys, sourceWatch, sources, sourceNames, auditLog, archive, holdingPlace };
+  const holdingLocation = config.HOLD_URL && (await openFiles('HOLD', config.HOLD_URL, config));
+  undo.defer(() => holdingLocation?.close());
+  return { fileChanges, reporting, keys, sourceWatch, sources, sourceNames, auditLog, archive, holdingLocation };
 }
 
 /** Null if the audit log is off. */

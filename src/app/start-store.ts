@@ -53,7 +53,7 @@ export type StartedStore = Awaited<ReturnType<typeof startStore>>;
 
 export async function startStore(start: Start, files: StartedFiles, version: string, hooks: StoreHooks) {
   const { config, logger, metrics, readiness, undo } = start;
-  const { reporting, keys, sources, sourceNames, sourceWatch, archive, holdingPlace } = files;
+  const { reporting, keys, sources, sourceNames, sourceWatch, archive, holdingLocation } = files;
 
   // The store serves only while its site is active, and the site learns of a takeover also through the store.
   let site: OpenSite | null = null;
@@ -64,7 +64,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   const settings = { ...storeSettings(config), archive, isSiteActive, isWebhookSource, hasWebhookSources };
   const store = openStore(settings, observeStore(metrics, logger), hooks);
   undo.defer(() => store.close(REDIS_GRACE_MS));
-  site = openSite(config, { store: store.site, files: holdingPlace, readiness, metrics, logger });
+  site = openSite(config, { store: store.site, files: holdingLocation, readiness, metrics, logger });
   undo.defer(() => site?.close());
   addUpkeepMetrics(metrics.set, {
     certificates: config.TLS,
@@ -109,7 +109,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
       deliveries: store.deliveries,
       sources,
       subscriptions,
-      files: holdingPlace,
+      files: holdingLocation,
       changes,
       senders,
       clients: keys.clients,
@@ -159,7 +159,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   const forgetAfterMs = config.FORGET_AFTER;
   const holding = openHolding({
     ...saving,
-    files: holdingPlace,
+    files: holdingLocation,
     holdingStore,
     readiness,
     logger,
@@ -256,7 +256,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     sourceWatch,
   });
   undo.defer(() => notices.stop());
-  holding?.onHandedIn((...held) => notices.handedIn(...held));
+  holding?.onSavedHeld((...held) => notices.savedHeld(...held));
 
   return {
     store,

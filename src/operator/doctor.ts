@@ -23,7 +23,7 @@ import type { Step } from './step.ts';
 
 const CONNECT_MS = 5_000;
 
-/** The copy in the holding place can also be read while Redis is down. */
+/** The copy in the holding location can also be read while Redis is down. */
 async function recordsOf(config: Config): Promise<Records> {
   if (config.HOLD_URL === undefined) return withStore(config, readRecords);
   using undo = new DisposableStack();

@@ -21,11 +21,11 @@ async function withStatus<T>(
 ): Promise<T> {
   // By its settings alone, the small deployment looks like a managed Redis, whose files are out of reach.
   const config: Config = { ...loadConfig(env, readFile), ...(deployment === 'small' && { isSmall: true }) };
-  const holdingPlace = config.HOLD_URL && (await openFiles('HOLD', config.HOLD_URL, config));
+  const holdingLocation = config.HOLD_URL && (await openFiles('HOLD', config.HOLD_URL, config));
   try {
     return await withStore(config, (store) => {
       const read: ReadStatus = (atMs) =>
-        readErasureStatus({ store, holdingPlace, site: config.SITE }, { atMs, space: null });
+        readErasureStatus({ store, holdingLocation, site: config.SITE }, { atMs, space: null });
       return use((atMs) =>
         retryUntil(
           performance.now() + RETRY_MS,
@@ -35,7 +35,7 @@ async function withStatus<T>(
       );
     });
   } finally {
-    holdingPlace?.close();
+    holdingLocation?.close();
   }
 }
 

@@ -20,7 +20,7 @@ import { copyArchive, listAll, type Progress, verifyArchive } from '../features/
 import { isMissing } from '../lib/object-store/errors.ts';
 import type { FileStore } from '../lib/object-store/file-store.ts';
 import { FolderStore } from '../lib/object-store/folder-store.ts';
-import { listHeld } from '../features/holding/holding-place.ts';
+import { listHeld } from '../features/holding/holding-location.ts';
 import { readSettings } from '../app/config.ts';
 import { settingsSchema } from '../app/settings.ts';
 import { counted } from '../features/status/problems.ts';

@@ -8,7 +8,7 @@ import { runArchiveCommand } from '../archiver/archive-command.ts';
 import { loadArchiverConfig } from '../archiver/archiver-config.ts';
 import { connectToRedis } from '../archiver/connect-archiver.ts';
 import type { FileStore } from '../lib/object-store/file-store.ts';
-import { listHeld } from '../features/holding/holding-place.ts';
+import { listHeld } from '../features/holding/holding-location.ts';
 import { latest, msOf } from '../model/log-id.ts';
 import { retryUntil } from '../model/retry.ts';
 import { loadConfig } from '../app/config.ts';

@@ -128,7 +128,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     to: '(): boolean => false;',
   }),
   'a-held-file-goes-early': inSaves({
-    file: 'src/features/holding/hand-in.ts',
+    file: 'src/features/holding/held-saver.ts',
     from: '.saved.add(index).size === file.webhooks)',
     to: '.saved.add(index).size === 1)',
   }),

@@ -334,7 +334,7 @@ describe.skipIf(cut === undefined)('the Helm chart', { timeout: 1_800_000 }, () 
       const items = (await Array.fromAsync(client.list())).flatMap((page) => page.items);
       return items.flatMap(({ source, content }) => (source === 'code' ? (content as { id: string }).id : []));
     };
-    await waitFor(async () => (await storedIds()).length >= statuses.size, { what: 'they are not handed in' });
+    await waitFor(async () => (await storedIds()).length >= statuses.size, { what: 'they are not saved' });
     expect((await storedIds()).toSorted()).toEqual([...statuses.keys()].toSorted());
   });
 

@@ -8,7 +8,7 @@ import { FolderStore } from '../../src/lib/object-store/folder-store.ts';
 import { readNewestParts } from '../../src/features/archive/format/journal-file.ts';
 import { listOurs } from '../../src/features/archive/format/names.ts';
 import { readSetupFile, SETUP } from '../../src/features/archive/format/setup-file.ts';
-import { holdingPlace } from '../../stack/holding-place.ts';
+import { holdingLocation } from '../../stack/holding-location.ts';
 import { setupSettings } from '../../stack/up-setup.ts';
 import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
 import { archiveCommand, consume, loseAllData, type Taken } from '../support/archive-stack.ts';
@@ -24,7 +24,7 @@ test('entries, secrets, a position and a parked item outlast both, and no webhoo
   const dir = temporaryFolder('setup-loss');
   // With its own folder, the stack would tell the archiver to rebuild.
   const archive = new FolderStore(join(dir, 'named'));
-  const places = { ARCHIVE_URL: archive.place, HOLD_URL: holdingPlace(dir, undefined) };
+  const places = { ARCHIVE_URL: archive.place, HOLD_URL: holdingLocation(dir, undefined) };
   const env = { ...setupSettings(dir, dir, {}), ...places, LOG_LEVEL: 'debug' };
   // After a full sync, the data is only in snapshots, and compression would hide a secret in them.
   const stack = await openStack({ dir, env, archivers: 1, redisArgs: ['--rdbcompression', 'no'] });

@@ -59,7 +59,7 @@ type Options = {
   readonly store?: MemorySetupStore;
   /** The entries of the sources file. */
   readonly inFile?: object;
-  /** The holding place. */
+  /** The holding location. */
   readonly files?: FileStore;
   readonly due?: Partial<ForgetAfterDeps>;
   readonly deps?: Partial<AppDeps>;

@@ -229,7 +229,8 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     submit: (request, waiter) => void items.save(request).then(waiter, waiter),
     store: items.store,
     erasure: items.erasure,
-    erasureStatus: (query) => readErasureStatus({ store: UNREPORTED, holdingPlace: undefined, site: undefined }, query),
+    erasureStatus: (query) =>
+      readErasureStatus({ store: UNREPORTED, holdingLocation: undefined, site: undefined }, query),
     events: new EventFinder(items.eventLog, items.store),
     feed: new MemoryFeed(PARTITIONS),
     times: ENDLESS_TIMES,

@@ -1,4 +1,4 @@
-// Sites whose archives and holding place are in memory, for tests that move the clock.
+// Sites whose archives and holding location are in memory, for tests that move the clock.
 import { vi } from 'vitest';
 import { FileWriter } from '../../src/features/archive/format/file-writer.ts';
 import { storeJournal } from '../../src/features/archive/format/journal-file.ts';
@@ -14,7 +14,7 @@ export const FIRST = 'aaaa';
 
 export const placeNamed = (place: string): MemoryFiles => Object.assign(new MemoryFiles(), { place });
 
-export async function newHoldingPlace(): Promise<MemoryFiles> {
+export async function newHoldingLocation(): Promise<MemoryFiles> {
   const holding = placeNamed('holding');
   await writeHoldingLabel(holding, 'ours');
   return holding;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, inject, test } from 'vitest';
 import type { FileStore } from '../../src/lib/object-store/file-store.ts';
 import { FolderStore } from '../../src/lib/object-store/folder-store.ts';
-import { listHeld } from '../../src/features/holding/holding-place.ts';
+import { listHeld } from '../../src/features/holding/holding-location.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import { event, SOURCES } from '../../stack/events.ts';
 import { loginSettings } from '../../stack/secrets.ts';
@@ -42,10 +42,10 @@ function installation(place: Record<string, string> = { HOLD_URL: join(dir, rand
     await resumeAll(...redis.nodes);
     await setMaxMemory('0');
   });
-  const handedIn = async () => {
+  const allSaved = async () => {
     await expect.poll(() => listHeld(files)).toEqual([]);
   };
-  return { settings, folder, handedIn, start: (more = {}) => new ServiceProcess({ ...settings, ...more }) };
+  return { settings, folder, allSaved, start: (more = {}) => new ServiceProcess({ ...settings, ...more }) };
 }
 
 async function send(url: string, source: string, body: string | Buffer, headers = {}): Promise<unknown> {
@@ -68,7 +68,7 @@ describe.each(['folder', 'bucket'])('in a %s', (kind) => {
     'what comes while Redis is frozen is saved once, in order and byte for byte, also if its instance is gone',
     async () => {
       const { ARCHIVE_URL: bucket = '', ...access } = garage?.settingsFor('held') ?? {};
-      const { start, handedIn } =
+      const { start, allSaved } =
         kind === 'folder' ? installation() : installation({ ...access, HOLD_URL: bucket }, await garage!.open('held'));
       const first = start();
       const firstUrl = await first.ready();
@@ -82,7 +82,7 @@ describe.each(['folder', 'bucket'])('in a %s', (kind) => {
       await expect.poll(() => metricsAt(url)).toContain('\nheld_webhooks 5\n');
 
       await resumeAll(...redis.nodes);
-      await handedIn();
+      await allSaved();
       const bodies = await Promise.all((await itemsAt(url)).map((item) => bodyOf(url, item)));
       expect(bodies).toEqual(
         [event(0).body, event(1).body, binary, binary, event(2).body].map((body) => Buffer.from(body)),
@@ -92,7 +92,7 @@ describe.each(['folder', 'bucket'])('in a %s', (kind) => {
 });
 
 test('a full Redis: the timeline has both times, and only a repeat of the sender counts as one', async () => {
-  const { start, handedIn, folder } = installation();
+  const { start, allSaved, folder } = installation();
   const audit = join(dir, `${randomUUID()}.log`);
   const url = await start({ AUDIT_LOG: audit }).ready();
   await setMaxMemory('1');
@@ -104,7 +104,7 @@ test('a full Redis: the timeline has both times, and only a repeat of the sender
   const copies = (await listHeld(files)).map(({ name }) => [name, readFileSync(join(folder, name))] as const);
   expect(copies).not.toEqual([]);
   await setMaxMemory('0');
-  await handedIn();
+  await allSaved();
   const [item, ...others] = await itemsAt(url);
   expect(others).toEqual([]);
   const { entries } = await read<{ entries: { at: string }[] }>(url, `/v1/items/${item!.id}/timeline`);
@@ -116,21 +116,21 @@ test('a full Redis: the timeline has both times, and only a repeat of the sender
   // As after a crash between the save and the deletion, with an erasure in between.
   expect((await fetch(`${url}/v1/items/${item!.id}`, { method: 'DELETE' })).status).toBe(204);
   for (const [name, bytes] of copies) await files.write(name, bytes);
-  await handedIn();
+  await allSaved();
   expect(await itemsAt(url)).toEqual([]);
   expect(await read(url, '/v1/stats')).toMatchObject({ saved: 1, duplicates: 1, replayed: 0 });
 });
 
 test('a save that succeeded after all is neither doubled nor counted as a repeat', async () => {
-  const { start, handedIn } = installation();
+  const { start, allSaved } = installation();
   const url = await start().ready();
   const master = await redis.masterNode();
   const replicas = redis.nodes.filter((node) => node !== master);
   await pauseAll(...replicas);
   expect(await send(url, 'doors', 'opened')).toEqual(HELD);
   await resumeAll(...replicas);
-  await handedIn();
-  // The counter of this repeat is written after any that the hand-in has caused.
+  await allSaved();
+  // The counter of this repeat is written after any that saving the held webhooks has caused.
   for (const _ of [1, 2])
     await fetch(`${url}/v1/items`, {
       method: 'POST',
@@ -156,14 +156,14 @@ test('an unmounted place takes nothing, and is named', async () => {
   expect(await sendEvent(url, 0)).toEqual(HELD);
 });
 
-test('files of format 1 are handed in', async () => {
-  const { start, folder, handedIn } = installation();
+test('files of format 1 are saved', async () => {
+  const { start, folder, allSaved } = installation();
   const sample = join(ROOT, 'test/released/held-format-1');
   cpSync(join(sample, 'place'), folder, { recursive: true });
   // They belong to another Redis.
   writeFileSync(join(folder, 'holding.json'), '');
   const url = await start().ready();
-  await handedIn();
+  await allSaved();
   const bodies = await Promise.all(
     (await itemsAt(url)).map(async (item) => (await bodyOf(url, item)).toString('base64')),
   );

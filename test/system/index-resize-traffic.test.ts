@@ -77,10 +77,10 @@ test('webhooks are held during a resize whose command is killed, and each is sav
 
   const again = new ServiceProcess(shared, undefined, args);
   expect(await again.ended(), again.stdout + again.stderr).toMatchObject({ code: 0 });
-  const isHandedIn = async () => {
+  const isSavedAfterHolding = async () => {
     const { saved, duplicates } = await stats();
     return saved + duplicates >= 100 && { saved };
   };
-  expect(await service.until(isHandedIn, 'the held webhooks were not saved')).toEqual({ saved: 75 });
+  expect(await service.until(isSavedAfterHolding, 'the held webhooks were not saved')).toEqual({ saved: 75 });
   expect(await client.hget('meta:{0}', 'buckets')).toBe('32');
 });

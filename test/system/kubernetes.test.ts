@@ -214,7 +214,7 @@ function nginxIn(manifests: readonly Manifest[]): { servers: string[] | null; st
 }
 
 test.skipIf(!hasHelm())(
-  'with a holding place, nginx also starts without Redis, and reaches instances that are not ready (needs helm)',
+  'with a holding location, nginx also starts without Redis, and reaches instances that are not ready (needs helm)',
   () => {
     const ready = [3_000, 3_001, 9_464].map((port) => `items-api.items.svc:${port} resolve max_fails=0`);
     // For the reports of refused webhooks.

@@ -8,7 +8,7 @@ import { Stripe } from 'stripe';
 import { Webhook } from 'svix';
 import { expect, test } from 'vitest';
 import { ItemsClient } from '../../client/items-client.ts';
-import { holdingPlace } from '../../stack/holding-place.ts';
+import { holdingLocation } from '../../stack/holding-location.ts';
 import { setupSettings } from '../../stack/up-setup.ts';
 import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
 import { atEnd } from '../support/ending.ts';
@@ -33,7 +33,7 @@ atEnd(() => handler.close());
 const handlerUrl = `http://127.0.0.1:${(handler.address() as AddressInfo).port}`;
 
 const dir = temporaryFolder('setup');
-const env = { ...setupSettings(dir, dir, {}), HOLD_URL: holdingPlace(dir, undefined), LOG_LEVEL: 'debug' };
+const env = { ...setupSettings(dir, dir, {}), HOLD_URL: holdingLocation(dir, undefined), LOG_LEVEL: 'debug' };
 // After a full sync, the data is only in snapshots, and compression would hide a secret in them.
 const stack = await openStack({ dir, env, push: true, redisArgs: ['--rdbcompression', 'no'] });
 const responses: string[] = [];
@@ -133,7 +133,7 @@ test('an instance that starts while Redis is away verifies and holds, and the ev
   await pushOf('evt_held', '/stripe');
 });
 
-test('no secret is in the files of Redis, the holding place, a log or a response', async () => {
+test('no secret is in the files of Redis, the holding location, a log or a response', async () => {
   await client.setup.list();
   await client.setup.history();
   await client.subscriptions();

@@ -209,11 +209,11 @@ const senders = [
 ];
 
 const held = (name: string, rules: object, bodyOf: (n: number) => string): WorstInput => ({
-  name: `sender, held and handed in, ${name}`,
+  name: `sender, held and then saved, ${name}`,
   status: 200,
   storage: name,
   holds: true,
-  isHandedIn: true,
+  isSavedAfterHolding: true,
   async prepare(service) {
     await service.configure('sources', 'held', { verify: 'none', timeout: '60s', ...rules });
     await service.pauseWrites();

@@ -1,4 +1,4 @@
-// The disk with the archive or the holding place, as a scenario sees it: it can be unmounted, and lose power.
+// The disk with the archive or the holding location, as a scenario sees it: it can be unmounted, and lose power.
 import {
   copyFileSync,
   existsSync,

@@ -8,7 +8,7 @@ import type { SitePlaces } from './site-places.ts';
 
 export type Takeovers = { readonly newest: Claim | null; readonly listing: SiteListing };
 
-/** The journal knows the claims, too, in case the holding place was replaced. Throws `FileError`. */
+/** The journal knows the claims, too, in case the holding location was replaced. Throws `FileError`. */
 export async function readTakeovers({ holding, own }: SitePlaces): Promise<Takeovers> {
   const notes = (await readNewestParts(own)).flatMap(({ meta }) => Object.keys(meta));
   const listing = await listSites(holding);

@@ -250,7 +250,7 @@ async function sayWhatIsMissing(
 }
 
 async function sayWhatIsLocked({ site, own, holding, say }: TakeOverDeps): Promise<void> {
-  // The standby follows the copy in the holding place, which can be newer than the one that the rebuild will restore.
+  // The standby follows the copy in the holding location, which can be newer than the one that the rebuild will restore.
   const setups = [await readSetup(own), await new SetupCopy(holding).read()];
   const records = setups.flatMap((setup) =>
     Object.values(setup?.records ?? {}).flatMap((text) => storedEntryIn(text) ?? []),

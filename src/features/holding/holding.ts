@@ -1,12 +1,12 @@
-// Runs the holding place of one instance: holds webhooks, watches the place, and hands in when Redis can save.
+// Runs the holding location of one instance: holds webhooks, watches the place, and saves them when Redis is back.
 import type { FileStore } from '../../lib/object-store/file-store.ts';
 import { FolderStore } from '../../lib/object-store/folder-store.ts';
 import type { LateWebhook } from '../../model/late-webhook.ts';
 import { PollLoop } from '../../lib/poll-loop.ts';
-import { HandIn } from './hand-in.ts';
+import { HeldSaver } from './held-saver.ts';
 import { HELD, type HeldFile } from './held-file.ts';
 import { Holder } from './holder.ts';
-import { HoldingPlace, type PlaceLimits, reasonOf, type WriteFile } from './holding-place.ts';
+import { HoldingLocation, type LocationLimits, reasonOf, type WriteFile } from './holding-location.ts';
 import { ANYBODY, LABEL, readLabel } from './label.ts';
 import { ListingPace, type Situation } from './listing-pace.ts';
 import type { Hold, HoldingState, HoldingStore, Turn } from './ports.ts';
@@ -14,7 +14,7 @@ import type { Hold, HoldingState, HoldingStore, Turn } from './ports.ts';
 const TICK_MS = 500;
 /** A long listing takes at most this share of the time. */
 const LIST_SHARE = 0.2;
-/** A listing that took longer was not long, but has waited for a place that stalled. That must not delay the hand-in. */
+/** A listing that took longer was not long, but has waited for a place that stalled. That must not delay the saves. */
 const MAX_LIST_MS_PER_FILE = 0.5;
 const PROBE_MS = 300_000;
 const FAILED_PROBE_MS = 2_000;
@@ -35,22 +35,22 @@ export type HoldingDeps = {
   readonly maxItems: number;
   /** `save` submits a longer list in several parts. */
   readonly partItems: number;
-  readonly observer: { handedIn(webhooks: number, sinceMs: number): void };
-  readonly limits: PlaceLimits;
+  readonly observer: { savedHeld(webhooks: number, sinceMs: number): void };
+  readonly limits: LocationLimits;
 };
 
 type Label = 'present' | 'lost' | 'unwritable' | 'unknown';
 
 export class Holding {
   readonly #deps: HoldingDeps;
-  readonly #place: HoldingPlace;
+  readonly #place: HoldingLocation;
   readonly #holder: Holder;
-  readonly #handIn: HandIn;
+  readonly #saver: HeldSaver;
   readonly #pace: ListingPace;
   readonly #checks: PollLoop;
   /** Null until Redis has answered. */
   #owners: readonly [string, ...string[]] | null = null;
-  #isHandingIn = false;
+  #isSavingHeld = false;
   #couldSave = false;
   #listFailure: string | null = null;
   /** On the monotonic clock. */
@@ -62,7 +62,7 @@ export class Holding {
   constructor(deps: HoldingDeps) {
     this.#deps = deps;
     const hasSecondSite = deps.store.confirm !== undefined;
-    this.#place = new HoldingPlace(deps.files, deps.limits, hasSecondSite, deps.writeFile);
+    this.#place = new HoldingLocation(deps.files, deps.limits, hasSecondSite, deps.writeFile);
     this.#holder = new Holder(
       (lines) => this.#place.write(lines, this.#owners?.[0] ?? null),
       deps.files instanceof FolderStore,
@@ -75,7 +75,7 @@ export class Holding {
     };
     const turn = files.isBucket === true ? store.listingTurn(`${files.place}/${HELD}`) : null;
     this.#pace = new ListingPace(turn, hasSecondSite);
-    this.#handIn = new HandIn({ ...deps, place: this.#place, isOurs });
+    this.#saver = new HeldSaver({ ...deps, place: this.#place, isOurs });
     this.#checks = new PollLoop((nowMs) => this.#tick(nowMs), TICK_MS);
   }
 
@@ -101,7 +101,7 @@ export class Holding {
     return this.#label(owners[0]).catch((): Label => 'unknown');
   }
 
-  /** A hand-in ends with the saves that it has begun. */
+  /** The saves of held webhooks that have begun are finished first. */
   stop(): void {
     this.#checks.close();
   }
@@ -121,7 +121,7 @@ export class Holding {
     const { place } = this.#deps.files;
     const isForeign = (file: HeldFile): boolean => this.#owners !== null && !this.#isPassive && !this.#isOurs(file);
     const foreign = webhooksIn(files.filter(isForeign));
-    const [fault, ...others] = this.#handIn.faultsOf(files);
+    const [fault, ...others] = this.#saver.faultsOf(files);
     return [
       obstacle !== null && `Webhooks cannot be held in ${place}: ${obstacle}.`,
       this.#listFailure !== null &&
@@ -147,7 +147,7 @@ export class Holding {
     const isPaired = await this.#check(nowMs, canSave);
     this.#checkBeganMs = null;
     if (isPaired && this.#listFailure === null) this.#pace.listed();
-    if (isPaired && !this.#isHandingIn) void this.#handInAll();
+    if (isPaired && !this.#isSavingHeld) void this.#saveAllHeld();
   }
 
   #situation(canSave: boolean): Situation {
@@ -155,7 +155,7 @@ export class Holding {
     const isPassive = this.#isPassive;
     const awaitsRedis = !isPassive && (!canSave || this.#owners === null);
     const isTroubled = awaitsRedis || this.#obstacle !== null;
-    const mayLeave = (file: HeldFile): boolean => isPassive || (this.#isOurs(file) && !this.#handIn.isStuck(file));
+    const mayLeave = (file: HeldFile): boolean => isPassive || (this.#isOurs(file) && !this.#saver.isStuck(file));
     return {
       isTroubled,
       files: files.length === 0 ? 'none' : files.some(mayLeave) ? 'waiting' : 'stuck',
@@ -197,24 +197,24 @@ export class Holding {
     return 'present';
   }
 
-  async #handInAll(): Promise<void> {
+  async #saveAllHeld(): Promise<void> {
     const { store, canSave, observer } = this.#deps;
-    const files = this.#handIn.due(this.#place.files).filter(this.#isOurs);
+    const files = this.#saver.due(this.#place.files).filter(this.#isOurs);
     if (files.length === 0) return;
-    this.#isHandingIn = true;
+    this.#isSavingHeld = true;
     const takeTurn = async (): Promise<Turn | null> => {
       // A site that was cut off finds the held files as soon as it finds the claim. Files that stay are not worth that listing.
-      if (!files.every((file) => this.#handIn.isStuck(file))) await store.confirm?.();
+      if (!files.every((file) => this.#saver.isStuck(file))) await store.confirm?.();
       return store.takeTurn();
     };
     const turn = await takeTurn().catch(() => null);
     if (turn !== null) {
-      const webhooks = await this.#handIn.pass(files, () => canSave() && !turn.isLost && !this.#checks.isClosed);
+      const webhooks = await this.#saver.pass(files, () => canSave() && !turn.isLost && !this.#checks.isClosed);
       turn.release();
       const sinceMs = files.reduce((oldest, file) => Math.min(oldest, file.sinceMs), Infinity);
-      if (webhooks > 0) observer.handedIn(webhooks, sinceMs);
+      if (webhooks > 0) observer.savedHeld(webhooks, sinceMs);
     }
-    this.#isHandingIn = false;
+    this.#isSavingHeld = false;
   }
 }
 

@@ -1,7 +1,7 @@
-// The file that marks a holding place. An unmounted volume leaves an empty, writable folder, whose files would be hidden later.
+// The file that marks a holding location. An unmounted volume leaves an empty, writable folder, whose files would be hidden later.
 //
 // It also names the owner of new files, for instances that have not reached Redis yet. The owner stands for the data in Redis.
-// Files of another owner are not handed in: a Redis that came back empty would lose them again when its backup is restored.
+// Files of another owner are not saved: a Redis that came back empty would lose them again when its backup is restored.
 import { isMissing } from '../../lib/object-store/errors.ts';
 import { type FileStore, writeVerified } from '../../lib/object-store/file-store.ts';
 import { FORMAT } from './held-file.ts';

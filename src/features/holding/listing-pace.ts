@@ -1,4 +1,4 @@
-// Decides when the holding place is listed. A folder costs nothing, but a bucket charges for each listing.
+// Decides when the holding location is listed. A folder costs nothing, but a bucket charges for each listing.
 import { type ListingTurn, SLOW_LIST_MS } from '../../lib/object-store/listing-turn.ts';
 
 const BUSY_LIST_MS = 1_000;

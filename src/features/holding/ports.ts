@@ -13,7 +13,7 @@ export interface HoldingStore {
   /** Whether this place has had a label. */
   wasUsed(place: string): Promise<boolean>;
   remember(place: string): Promise<void>;
-  /** Null while another instance hands in, or Redis is full. It only saves work: two at once would save nothing twice. */
+  /** Null while another instance saves the held webhooks, or Redis is full. It only saves work: two at once would save nothing twice. */
   takeTurn(): Promise<Turn | null>;
   listingTurn(folder: string): ListingTurn;
   /** Only with a second site, before a change in the place that both share. Throws unless this site is still the active one. */
@@ -23,7 +23,7 @@ export interface HoldingStore {
 /** Resolves with whether the webhook is on disk. It is left out if `isNeeded` is false when its write begins. Never rejects. */
 export type Hold = (webhook: LateWebhook, isNeeded: () => boolean) => Promise<boolean>;
 
-/** The holding place as this instance last saw it. */
+/** The holding location as this instance last saw it. */
 export type HoldingState = {
   readonly webhooks: number;
   readonly bytes: number;

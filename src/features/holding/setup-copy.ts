@@ -1,9 +1,9 @@
-// The copy of the stored set-up in the holding place, with its secrets still encrypted. An instance that starts while Redis is
+// The copy of the stored set-up in the holding location, with its secrets still encrypted. An instance that starts while Redis is
 // away verifies webhooks by it.
 import { isMissing } from '../../lib/object-store/errors.ts';
 import { type FileStore, overwrite } from '../../lib/object-store/file-store.ts';
 import type { SetupSnapshot } from '../setup/stored-entry.ts';
-import { reasonOf } from './holding-place.ts';
+import { reasonOf } from './holding-location.ts';
 import { LABEL, readLabel } from './label.ts';
 
 /** Beside the label, where no listing of held files looks. */

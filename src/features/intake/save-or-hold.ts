@@ -24,7 +24,7 @@ const HOLD_AFTER_MS = 1_000;
 const OUTAGE_AFTER_MS = 2_000;
 
 export type IntakeDeps = LookupDeps & {
-  /** Null without a holding place. */
+  /** Null without a holding location. */
   readonly hold: Hold | null;
   /** How many events of a list may be unconfirmed at once. */
   readonly admission: { readonly batchWindow: number };
@@ -142,7 +142,7 @@ async function saveEvents(saving: Saving): Promise<Stored> {
   );
 }
 
-/** The save goes on during the write, and whichever succeeds first decides. So a slow holding place delays no save. */
+/** The save goes on during the write, and whichever succeeds first decides. So a slow holding location delays no save. */
 async function raceWithHold(
   saved: Promise<Stored>,
   saving: Saving,
@@ -180,7 +180,7 @@ async function raceWithHold(
     return result;
   }
   request.recordStored(result);
-  // A webhook that reached the holding place is counted when it is handed in.
+  // A webhook that reached the holding location is counted when it is saved.
   void held.then((isHeld) => isHeld || request.wasPassedOn() || countStored(result, source, deps));
   return result;
 }

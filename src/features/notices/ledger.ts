@@ -61,7 +61,7 @@ type Entry = Pick<Problem, 'kind' | 'name' | 'summary' | 'path'> & {
   /** How many days old it was at its last notice. */
   readonly toldDay?: number | undefined;
   readonly goneMs?: number | undefined;
-  /** Held webhooks that have been saved. */
+  /** How many held webhooks have been saved. The name is part of the stored JSON. */
   readonly handedIn?: number | undefined;
 };
 
@@ -86,7 +86,7 @@ export type Round = {
   /** Of the problems that `goneIn` has named, by their key. */
   readonly endings: ReadonlyMap<string, Ending>;
   /** Held webhooks that were saved since the last round. They can have come and gone unseen. */
-  readonly handedIn: { readonly webhooks: number; readonly sinceMs: number } | null;
+  readonly savedHeld: { readonly webhooks: number; readonly sinceMs: number } | null;
   /** The subscriptions that get notices. */
   readonly listeners: readonly string[];
   /** They are paused for a while. What begins and ends meanwhile is never reported, and the rest afterwards. */
@@ -116,8 +116,8 @@ export function nextLedger(ledger: Ledger, round: Round): Ledger {
     const known = (open[key]?.sinceMs ?? 0) > nowMs + MINUTE_MS ? undefined : open[key];
     if (first !== undefined) open[key] = { ...(known ?? entryOf(first, nowMs)), goneMs: undefined };
   }
-  if (round.handedIn !== null) {
-    const { webhooks, sinceMs } = round.handedIn;
+  if (round.savedHeld !== null) {
+    const { webhooks, sinceMs } = round.savedHeld;
     const held = webhooksHeld(webhooks);
     const known = open[keyOf(held)] ?? entryOf(held, sinceMs);
     open[keyOf(held)] = { ...known, handedIn: (known.handedIn ?? 0) + webhooks };
@@ -189,9 +189,9 @@ function isConsequence({ kind, name }: Entry, { problems, listeners }: Round): b
 }
 
 function endingIn({ endings, nowMs }: Round, entry: Entry & Gone): Ending {
-  const { summary, sinceMs, goneMs, handedIn } = entry;
-  if (handedIn !== undefined) {
-    const held = `${counted(handedIn, 'webhook was', 'webhooks were')} held on disk, because Redis could not save them in time`;
+  const { summary, sinceMs, goneMs, handedIn: savedHeld } = entry;
+  if (savedHeld !== undefined) {
+    const held = `${counted(savedHeld, 'webhook was', 'webhooks were')} held on disk, because Redis could not save them in time`;
     return {
       state: 'resolved',
       text: `${held}. They are saved now. That is normal for long lists of events. If you did not expect it, read the log of Redis.`,

@@ -69,7 +69,7 @@ export class Reporter {
   readonly #rounds: PollLoop;
   /** As last read or written. */
   #ledger = EMPTY_LEDGER;
-  #handedIn: Round['handedIn'] = null;
+  #savedHeld: Round['savedHeld'] = null;
   /** The addresses of the last request of an operator, until it is stored, and of a push worker on this machine. */
   #operatorOrigin: string | null = null;
   #localOrigin: string | null = null;
@@ -88,10 +88,10 @@ export class Reporter {
   }
 
   /** `sinceMs`: when the oldest one arrived. */
-  handedIn(webhooks: number, sinceMs: number): void {
+  savedHeld(webhooks: number, sinceMs: number): void {
     if (this.#subscribedTo(NOTICES).length === 0) return;
-    const known = this.#handedIn ?? { webhooks: 0, sinceMs };
-    this.#handedIn = { webhooks: known.webhooks + webhooks, sinceMs: known.sinceMs };
+    const known = this.#savedHeld ?? { webhooks: 0, sinceMs };
+    this.#savedHeld = { webhooks: known.webhooks + webhooks, sinceMs: known.sinceMs };
     void this.#rounds.now();
   }
 
@@ -168,7 +168,7 @@ export class Reporter {
   async #round(listeners: readonly string[], monitors: readonly string[]): Promise<void> {
     const { store, intervalMs } = this.#deps;
     const names = [...listeners, ...monitors];
-    const isOurs = (await store.takeTurn(TURN_SHARE * intervalMs)) || this.#handedIn !== null;
+    const isOurs = (await store.takeTurn(TURN_SHARE * intervalMs)) || this.#savedHeld !== null;
     const look = isOurs && listeners.length > 0 ? await this.#deps.look() : NO_LOOK;
     const stored = await store.read(names);
     if (stored === null || look === null) return;
@@ -198,14 +198,14 @@ export class Reporter {
     const { problems, endingOf } = look;
     const gone = goneIn(this.#ledger, problems);
     const endings = new Map(await Promise.all(gone.map(async (one) => [keyOf(one), await endingOf(one)] as const)));
-    const [handedIn, nowMs] = [this.#handedIn, Date.now()];
+    const [savedHeld, nowMs] = [this.#savedHeld, Date.now()];
     const before = { ...this.#ledger, consoleOrigin: this.#consoleOrigin };
-    const round = { problems, endings, handedIn, listeners, nowMs, isMuted: this.#isMuted(listeners) };
+    const round = { problems, endings, savedHeld, listeners, nowMs, isMuted: this.#isMuted(listeners) };
     const next = listeners.length === 0 ? before : nextLedger(before, round);
     if (!(await write(monitors.length === 0 ? next : withHeartbeat(next, nowMs)))) return;
     this.#operatorOrigin = null;
-    const left = (this.#handedIn?.webhooks ?? 0) - (handedIn?.webhooks ?? 0);
-    this.#handedIn = left > 0 ? { webhooks: left, sinceMs: nowMs } : null;
+    const left = (this.#savedHeld?.webhooks ?? 0) - (savedHeld?.webhooks ?? 0);
+    this.#savedHeld = left > 0 ? { webhooks: left, sinceMs: nowMs } : null;
     await flush();
     this.#failure = null;
   }

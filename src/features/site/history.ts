@@ -30,7 +30,7 @@ export function sharedUpTo(cuts: readonly Cut[], a: string, b: string): SharedUp
 /** Whether its takeover has stopped before the cut, so that its archive has never had an item of its own. */
 export const isUnfinished = ({ key, from, archive }: Claim, { claims, cuts }: SiteListing): boolean =>
   from !== archive &&
-  // Otherwise the holding place was replaced, and has lost the cut with the claim.
+  // Otherwise the holding location was replaced, and has lost the cut with the claim.
   claims.some((claim) => claim.key === key) &&
   !cuts.some(({ name }) => name === cutName(archive));
 

@@ -1,4 +1,4 @@
-// What sites write into the holding place. docs/reference/file-formats.md describes the files.
+// What sites write into the holding location. docs/reference/file-formats.md describes the files.
 import { hash, randomBytes } from 'node:crypto';
 import { FileError, unlessLost } from '../../lib/object-store/errors.ts';
 import { type FileStore, overwrite, type StoredFile, writeVerified } from '../../lib/object-store/file-store.ts';

@@ -1,4 +1,4 @@
-// What an instance knows about both sites, from the files that they write into the holding place.
+// What an instance knows about both sites, from the files that they write into the holding location.
 import { isMissing } from '../../lib/object-store/errors.ts';
 import type { FileStore } from '../../lib/object-store/file-store.ts';
 import { inTime } from '../../lib/object-store/in-time.ts';

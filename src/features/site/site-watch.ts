@@ -1,4 +1,4 @@
-// Finds out whether this site is active. A holding place that is away changes nothing: the site keeps its role.
+// Finds out whether this site is active. A holding location that is away changes nothing: the site keeps its role.
 import { explain } from '../../lib/object-store/errors.ts';
 import type { FileStore } from '../../lib/object-store/file-store.ts';
 import { inTime } from '../../lib/object-store/in-time.ts';

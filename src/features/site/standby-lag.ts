@@ -11,7 +11,7 @@ export type SiteView = {
   readonly newest: Claim | null;
   /** Null until they were read. */
   readonly reports: readonly SiteReport[] | null;
-  /** Why the holding place cannot be read, or null. */
+  /** Why the holding location cannot be read, or null. */
   readonly failure: string | null;
   readonly startedAtMs: number;
   /** Whether an archive of an old site waits for the recovery. */

@@ -55,7 +55,7 @@ export type AggregatorDeps = StoreReports & {
   /** Throws without Redis. */
   readonly problemsOfSources: () => Promise<readonly Problem[]>;
   readonly subscriptions: () => readonly SubscriptionCounts[];
-  /** Null without a holding place. */
+  /** Null without a holding location. */
   readonly holding: () => { readonly webhooks: number; readonly sinceMs: number | null } | null;
   readonly intervalMs: number;
 };

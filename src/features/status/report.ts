@@ -220,7 +220,7 @@ export type SubscriptionCounts = {
   readonly expiresAt?: string;
 };
 
-/** The webhooks that wait in the holding place. All instances see the same ones. */
+/** The webhooks that wait in the holding location. All instances see the same ones. */
 export type HoldingReport = {
   readonly webhooks: number;
   /** When the oldest one arrived, as in RFC 3339. */
@@ -259,7 +259,7 @@ export type Snapshot = {
   /** Sums over all responding instances, ordered by name. */
   readonly sources: readonly SourceCounts[];
   readonly subscriptions: readonly SubscriptionCounts[];
-  /** Null without a holding place. */
+  /** Null without a holding location. */
   readonly holding: HoldingReport | null;
   /** Null with a managed Redis, and until Redis has answered. */
   readonly backup: BackupReport | null;

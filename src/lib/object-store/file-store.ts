@@ -1,4 +1,4 @@
-// What the archive, the holding place and the sites need of a folder or a bucket. Redis decides between writers,
+// What the archive, the holding location and the sites need of a folder or a bucket. Redis decides between writers,
 // so there are no locks or conditional writes.
 import { FileError, unlessLost, VanishedFile } from './errors.ts';
 

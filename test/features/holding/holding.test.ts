@@ -1,4 +1,4 @@
-// Holding and handing in, with files and a store in memory, and a clock that the test moves.
+// Holding webhooks and saving them, with files and a store in memory, and a clock that the test moves.
 import fc from 'fast-check';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { FileError } from '../../../src/lib/object-store/errors.ts';
@@ -7,7 +7,7 @@ import { FolderStore } from '../../../src/lib/object-store/folder-store.ts';
 import { ThreadShare } from '../../../src/lib/object-store/thread-share.ts';
 import { lineOf, newHeldFile } from '../../../src/features/holding/held-file.ts';
 import { Holding } from '../../../src/features/holding/holding.ts';
-import { LIMITS } from '../../../src/features/holding/holding-place.ts';
+import { LIMITS } from '../../../src/features/holding/holding-location.ts';
 import { LABEL } from '../../../src/features/holding/label.ts';
 import type { HoldingStore } from '../../../src/features/holding/ports.ts';
 import { ServiceFailure } from '../../../src/model/errors.ts';
@@ -62,7 +62,7 @@ function world() {
       maxItems: 4,
       partItems: 4,
       limits: { ...LIMITS, ...limits },
-      observer: { handedIn() {} },
+      observer: { savedHeld() {} },
     });
     onTestFinished(() => holding.stop());
     return holding;
@@ -104,7 +104,7 @@ describe('holding', () => {
     expect(holding.state).toMatchObject({ webhooks: 0, bytes: 0, sinceMs: null });
   });
 
-  test('an instance that has never reached Redis holds, and another one hands in', async () => {
+  test('an instance that has never reached Redis holds, and another one saves', async () => {
     const { holding, hold, redis, start } = await inOutage();
     const late = start();
     expect(await hold('one', late)).toBe(true);
@@ -284,7 +284,7 @@ describe('the label', () => {
   });
 });
 
-describe('handing in', () => {
+describe('saving the held webhooks', () => {
   test('goes by the time of arrival through overlapping files, and saves each webhook once', async () => {
     const times = fc.array(fc.array(fc.nat(1_000), { minLength: 1, maxLength: 6 }), { maxLength: 25 });
     await fc.assert(

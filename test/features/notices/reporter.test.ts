@@ -74,7 +74,7 @@ function world(subscriptions: object = OPS) {
 test('without a subscription of the space, the store is not even asked', async () => {
   const { state, start } = world({ all: {}, named: { sources: ['notices'] } });
   const reporter = start();
-  reporter.handedIn(3, Date.now());
+  reporter.savedHeld(3, Date.now());
   await minutes(10);
   expect([await reporter.test(), state.calls]).toEqual([null, 0]);
 });
@@ -179,7 +179,7 @@ test('a pause with an end mutes notices, and only what is still open is reported
   const endMs = Date.now() + 600_000;
   const reporter = start({ pauses: () => new Map([['ops', endMs]]) });
   state.problems = [PARKED, problem('redis-node', 'redis-1', '/console', 'It is down.')];
-  reporter.handedIn(3, Date.now());
+  reporter.savedHeld(3, Date.now());
   await minutes(5);
   state.problems = [PARKED];
   await minutes(4);

@@ -20,7 +20,7 @@ export type DoorSurroundings = InstanceSurroundings & {
   readonly heldFiles: Disk;
   /** 0 while it answers. */
   redisSilenceMs(): number;
-  handsIn(request: SaveRequest): void;
+  savesHeld(request: SaveRequest): void;
 };
 
 type DoorOptions = { readonly isBucket: boolean; readonly deadlineMs: number };
@@ -58,7 +58,7 @@ export class WebhookDoor {
     this.holding = openHolding({
       ...deps,
       submit(request, waiter) {
-        around.handsIn(request);
+        around.savesHeld(request);
         submit(request, waiter);
       },
       files: { ...filesOf(this.files, { disk: () => around.heldFiles, isFolder: false }), isBucket },

@@ -44,7 +44,7 @@ export class WebhookLedger {
     };
   }
 
-  handedIn(name: string): void {
+  savedHeld(name: string): void {
     const tries = (this.#tries.get(name) ?? 0) + 1;
     this.#tries.set(name, tries);
     if (tries > 1) this.#story.count('a held event is tried again');

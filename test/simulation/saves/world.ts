@@ -114,8 +114,8 @@ export class World implements DoorSurroundings {
     return nowMs < this.#outagesUntilMs['redis-away'] ? nowMs - this.#awaySinceMs : 0;
   }
 
-  handsIn({ item }: SaveRequest): void {
-    this.#webhookLedger.handedIn(nameIn(item.content.text));
+  savesHeld({ item }: SaveRequest): void {
+    this.#webhookLedger.savedHeld(nameIn(item.content.text));
   }
 
   memoryInfo(): string {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { unpackRelease } from '../../../chaos/system/earlier-release.ts';
 import { ItemsClient } from '../../../client/index.ts';
 import { askRedis } from '../../../stack/ask-redis.ts';
-import { holdingPlace } from '../../../stack/holding-place.ts';
+import { holdingLocation } from '../../../stack/holding-location.ts';
 import { Ports } from '../../../stack/ports.ts';
 import { Relay } from '../../../stack/relay.ts';
 import { ROOT } from '../../../stack/root.ts';
@@ -54,7 +54,7 @@ export async function deploy(commit?: string, faults: readonly Edit[] = []) {
   };
   const env = {
     REDIS_URL: `redis://127.0.0.1:${toRedis.port}`,
-    HOLD_URL: holdingPlace(dir, undefined),
+    HOLD_URL: holdingLocation(dir, undefined),
     SOURCES_FILE: write('sources.json', JSON.stringify({ sources: SOURCES })),
     SUBSCRIPTIONS_FILE: write('subscriptions.json', JSON.stringify({ subscriptions })),
   };

@@ -11,7 +11,7 @@ import { MemoryFiles } from '../../support/memory-files.ts';
 import { createTestApp } from '../../support/test-app.ts';
 import { type AppDeps, buildApp } from '../../../src/http/app.ts';
 
-async function handIn(webhooks: readonly LateWebhook[], turns: Turns) {
+async function saveHeld(webhooks: readonly LateWebhook[], turns: Turns) {
   const build = vi.fn<typeof buildApp>(buildApp);
   const service = await createTestApp({ turns }, build);
   onTestFinished(() => service[Symbol.asyncDispose]());
@@ -42,7 +42,7 @@ test('held webhooks wait for their turns', async () => {
   let isBehind = true;
   const asked = new Set<string>();
   const turns = new Turns({ nowMs: () => 0, isStoreBehind: (key) => asked.add(key).size > 0 && isBehind });
-  const { submit, isHeld } = await handIn([lateWebhook('one'), lateWebhook('two')], turns);
+  const { submit, isHeld } = await saveHeld([lateWebhook('one'), lateWebhook('two')], turns);
 
   await expect.poll(() => turns.waiting + submit.mock.calls.length).toBe(2);
   expect(submit).not.toHaveBeenCalled();
@@ -58,7 +58,7 @@ test('no held webhook overtakes a list, however long that is', async () => {
     ...lateWebhook('', Date.now() + at),
     items: Array.from({ length }, () => lateWebhook(String(count++)).items).flat(),
   }));
-  const { submit, isHeld } = await handIn(lists, new Turns({ nowMs: () => 0, isStoreBehind: () => false }));
+  const { submit, isHeld } = await saveHeld(lists, new Turns({ nowMs: () => 0, isStoreBehind: () => false }));
   await expect.poll(isHeld).toBe(false);
   expect(submit.mock.calls.map(([{ item }]) => Number(item.content.text))).toEqual([...Array(count).keys()]);
 });

@@ -37,7 +37,7 @@ function statusOf({
     erasureFacts: async () => ({ ...CLEAN, ...facts }),
     rejected: { ...NO_REJECTED, remains: async () => ({ ...rejected, acceptedMs: 0 }) },
   };
-  return readErasureStatus({ store, holdingPlace: place, site, heldElsewhereSinceMs }, { atMs: AT, space });
+  return readErasureStatus({ store, holdingLocation: place, site, heldElsewhereSinceMs }, { atMs: AT, space });
 }
 
 const pendingIn = ({ locations }: ErasureStatus): string[] =>

@@ -28,7 +28,7 @@ function run(
   const told: (Outgoing['notice'] & { second: number; dedupKey: string })[] = [];
   for (let second = 0; second <= seconds; second += 15) {
     const given = at(second);
-    const round = { problems: [], handedIn: null, listeners: ['ops'], nowMs: START_MS + 1_000 * second };
+    const round = { problems: [], savedHeld: null, listeners: ['ops'], nowMs: START_MS + 1_000 * second };
     const whole = { ...round, ...(Array.isArray(given) ? { problems: given } : given) };
     const endings = new Map(goneIn(ledger, whole.problems).map((gone) => [keyOf(gone), endingAt(second)]));
     const next = nextLedger(ledger, { ...whole, endings });
@@ -128,17 +128,17 @@ test.each<[Problem, Problem]>([
 });
 
 test('held webhooks that came and went between two rounds are told in one notice', () => {
-  const handedIn = { webhooks: 2, sinceMs: START_MS - 5_000 };
-  const { told } = run(HOUR, (second) => ({ handedIn: second === 0 ? handedIn : null }));
+  const savedHeld = { webhooks: 2, sinceMs: START_MS - 5_000 };
+  const { told } = run(HOUR, (second) => ({ savedHeld: second === 0 ? savedHeld : null }));
   expect(told).toMatchObject([
     { kind: 'webhooks-held', state: 'resolved', second: 15, text: expect.stringMatching(/^2 webhooks were held/) },
   ]);
 });
 
 test('held webhooks that wait are told, and then that they are saved', () => {
-  const handedIn = { webhooks: 3, sinceMs: START_MS };
+  const savedHeld = { webhooks: 3, sinceMs: START_MS };
   const { brief } = run(HOUR, (second) =>
-    second < 60 ? [webhooksHeld(3)] : { handedIn: second === 60 ? handedIn : null },
+    second < 60 ? [webhooksHeld(3)] : { savedHeld: second === 60 ? savedHeld : null },
   );
   expect(brief).toEqual(['30 webhooks-held open', '120 webhooks-held resolved']);
 });

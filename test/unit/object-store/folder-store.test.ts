@@ -125,10 +125,10 @@ test('a folder that hangs takes one thread, however often it was opened', async 
 });
 
 test('errors call a folder by its noun', async () => {
-  const files = new FolderStore(temporaryFolder('holding'), 'the holding place');
-  await expect(files.read('one', 0, 1)).rejects.toThrow('one is missing in the holding place');
+  const files = new FolderStore(temporaryFolder('holding'), 'the holding location');
+  await expect(files.read('one', 0, 1)).rejects.toThrow('one is missing in the holding location');
   await files.write('one', BYTES);
-  await expect(files.write('one/two', BYTES)).rejects.toThrow('the holding place cannot write one/two');
+  await expect(files.write('one/two', BYTES)).rejects.toThrow('the holding location cannot write one/two');
 });
 
 test('when a folder has hung for long, all that waits or comes fails with the reason, and never runs', async () => {

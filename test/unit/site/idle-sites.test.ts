@@ -10,7 +10,7 @@ import { nextClaim, readReport, reportName, writeClaim, writeCut } from '../../.
 import { type SiteStore, SiteWatch } from '../../../src/features/site/site-watch.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { asBucket, listingTurns } from '../../support/metered-bucket.ts';
-import { addJournal, FIRST, newArchive, newHoldingPlace, placeNamed } from '../../support/two-sites.ts';
+import { addJournal, FIRST, newArchive, newHoldingLocation, placeNamed } from '../../support/two-sites.ts';
 
 beforeEach(useFakeTime);
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
@@ -45,7 +45,7 @@ async function startSite(name: 'a' | 'b', places: readonly FileStore[]) {
 }
 
 async function newBucket() {
-  const holding = await newHoldingPlace();
+  const holding = await newHoldingLocation();
   return { holding, ...asBucket(holding) };
 }
 

@@ -3,7 +3,7 @@ import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { FolderStore } from '../../../src/lib/object-store/folder-store.ts';
-import { listHeld } from '../../../src/features/holding/holding-place.ts';
+import { listHeld } from '../../../src/features/holding/holding-location.ts';
 import { acrossTakeovers, cursorsFor } from '../../../src/http/server/request/cursors.ts';
 import { MAX_ID, positionOf } from '../../../src/model/log-id.ts';
 import { sharedUpTo } from '../../../src/features/site/history.ts';

@@ -1,4 +1,4 @@
-// What the active site finds out from the holding place: a standby that lacks an encryption key, and a lost way to the claims.
+// What the active site finds out from the holding location: a standby that lacks an encryption key, and a lost way to the claims.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { FileStore } from '../../../src/lib/object-store/file-store.ts';
 import { openEntry } from '../../../src/features/setup/open-entry.ts';
@@ -8,7 +8,7 @@ import { SiteWatch } from '../../../src/features/site/site-watch.ts';
 import { siteProblemsIn } from '../../../src/features/site/standby-lag.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { asBucket, listingTurns } from '../../support/metered-bucket.ts';
-import { entriesWith, FIRST, NEW_KEY, newHoldingPlace, OLD_KEY } from '../../support/two-sites.ts';
+import { entriesWith, FIRST, NEW_KEY, newHoldingLocation, OLD_KEY } from '../../support/two-sites.ts';
 
 beforeEach(useFakeTime);
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
@@ -33,7 +33,7 @@ function startInstance(name: 'a' | 'b', place: FileStore, setup: SiteSurvey['set
 }
 
 async function twoSites() {
-  const holding = await newHoldingPlace();
+  const holding = await newHoldingLocation();
   const { written } = asBucket(holding);
   // A time that never lags.
   const copy = { at: '2999-01-01T00:00:00Z', failure: null };
@@ -85,7 +85,7 @@ test('a standby that was given up raises no alarm', async () => {
   expect(problems()).toEqual([]);
 });
 
-test('a site whose holding place has become an empty folder says that it would miss a takeover', async () => {
+test('a site whose holding location has become an empty folder says that it would miss a takeover', async () => {
   const { holding, problems } = await twoSites();
   const files = new Map(holding.bytes);
   holding.bytes.clear();

@@ -31,7 +31,7 @@ import {
   NEW_KEY,
   OLD_KEY,
   newArchive,
-  newHoldingPlace,
+  newHoldingLocation,
   placeNamed,
   untilEnded,
 } from '../../support/two-sites.ts';
@@ -51,7 +51,7 @@ async function takingOver(places: SitePlaces, options: Partial<TakeOverDeps> = {
 
 /** `b` is the standby of `a`. */
 async function twoSites() {
-  const [holding, ofA, ofB] = [await newHoldingPlace(), await newArchive('archive-a'), placeNamed('archive-b')];
+  const [holding, ofA, ofB] = [await newHoldingLocation(), await newArchive('archive-a'), placeNamed('archive-b')];
   const b = { site: standby('b'), own: ofB, other: ofA, holding };
   return { holding, ofA, ofB, b };
 }
@@ -96,11 +96,13 @@ describe('an archive that a takeover has replaced', () => {
     await expect(takingOver({ ...a, other: ofA })).rejects.toThrow('has an earlier archive');
   });
 
-  test('is refused although the holding place has lost the claim, because its journal knows that', async () => {
+  test('is refused although the holding location has lost the claim, because its journal knows that', async () => {
     const { a, ofA, holding } = await afterTakeover();
     const [claim] = (await listSites(holding)).claims;
     await addJournal(ofA, 2, [`claim ${claim?.key}`]);
-    await expect(takingOver({ ...a, own: ofA, holding: await newHoldingPlace() })).rejects.toThrow('earlier archive');
+    await expect(takingOver({ ...a, own: ofA, holding: await newHoldingLocation() })).rejects.toThrow(
+      'earlier archive',
+    );
   });
 
   test('is the last resort when the current one is lost, and the command says all that it lacks', async () => {
@@ -154,7 +156,7 @@ test('a takeover only rebuilds after a late upload has replaced its label', asyn
 });
 
 test('a recovery stays due if another takeover writes its mark before this one has read it back', async () => {
-  const holding = await newHoldingPlace();
+  const holding = await newHoldingLocation();
   const mark = { number: 1, archive: FIRST, state: 'due' } as const;
   const read = holding.read.bind(holding);
   vi.spyOn(holding, 'read').mockImplementationOnce(async (...range) => {
@@ -185,7 +187,7 @@ test('before the first takeover, a copy of another archive than that of the othe
   expect(await takingOver(places, { acceptsLoss: true })).toContain('5. The site b is active');
 });
 
-test.each(['archive', 'holding place'])(
+test.each(['archive', 'holding location'])(
   'a takeover first names secrets in the %s whose key it lacks',
   async (where) => {
     const { b, ofA, holding } = await twoSites();

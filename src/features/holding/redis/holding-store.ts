@@ -10,7 +10,7 @@ import { addToMeta } from '../../../redis/data/meta-hash.ts';
 import type { Shards } from '../../../redis/data/shards.ts';
 import { ContentLocks } from '../../items/redis/save/content-locks.ts';
 
-/** How long a killed instance delays the hand-in. */
+/** How long a killed instance delays the saving of held webhooks. */
 const TURN_TTL_MS = 3_000;
 /** Beginnings of fields in the meta hash. */
 const TAKEN_OVER = 'held for ';
@@ -63,6 +63,7 @@ export class RedisHoldingStore implements HoldingStore {
   }
 
   async takeTurn(): Promise<Turn | null> {
+    // Instances of the previous release take the lock under this name, too.
     const key = `${partitionLockKey(this.#shards.keyspace, 0)}:hand-in`;
     const result = (await this.#locks.acquire(this.#redis, [[key]], TURN_TTL_MS)).get(key);
     if (result?.outcome !== 'acquired') return null;

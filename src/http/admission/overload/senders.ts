@@ -45,7 +45,7 @@ export const senderOfClient = (request: Pick<FastifyRequest, 'caller' | 'ip'>): 
 });
 
 /** The held webhooks of all sources, which are never refused. The key is that of saves without a sender, see `senderOf`. */
-export const HAND_IN: Sender = {
+export const HELD_WEBHOOKS: Sender = {
   key: '',
   weight: 1,
   maxBacklogMs: Infinity,

@@ -46,7 +46,7 @@ export function sealedRoute(app: FastifyInstance, deps: SetupRouteDeps): void {
     // Workers that start while Redis is away need the address of the chat to say so.
     if (!known && setup.known.snapshot.stamp !== '' && !deps.readiness.report().storeReachable)
       return sendFresh<typeof schemas.sealed>(reply, sealedOf(setup));
-    // A site that is not active has only the copy from the holding place, and would fail each request until a takeover.
+    // A site that is not active has only the copy from the holding location, and would fail each request until a takeover.
     const isActive = (): boolean => deps.readiness.passiveBecause === null;
     // An instance that is behind must not take the workers back.
     if (isActive()) await setup.known.refresh();

@@ -37,7 +37,7 @@ export function recordStored(
   if (stored.length > 1) request.saveLog = { mode: 'source', source: source.name, saved, duplicates };
 }
 
-/** It is counted for its source when it is handed in. */
+/** It is counted for its source when it is saved. */
 export function recordHeld(source: Source, request: FastifyRequest, { sourceWatch }: Deps): void {
   if (!testEvents.has(request)) sourceWatch.accepted(source, request, []);
   request.saveLog = { outcome: 'held', source: source.name };

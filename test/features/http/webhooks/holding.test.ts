@@ -124,7 +124,7 @@ test.each([
   expect(heldAtMs - service.hold.mock.calls[0]![0].receivedMs).toBe(waitMs);
 });
 
-describe('a holding place that fails', () => {
+describe('a holding location that fails', () => {
   test.each([true, false])('does not delay a save, which is counted once (file written: %s)', async (isWritten) => {
     const written = Promise.withResolvers<boolean>();
     await using service = await open(() => written.promise);
@@ -136,7 +136,7 @@ describe('a holding place that fails', () => {
     expect(service.hold.mock.calls[0]?.[1]()).toBe(false);
     written.resolve(isWritten);
     await new Promise(setImmediate);
-    // The hand-in counts what is in a file.
+    // What is in a file is counted when it is saved.
     expect(await service.counted()).toEqual(isWritten ? [] : [{ saved: 1, failed: 0 }]);
   });
 

@@ -7,9 +7,9 @@ import { compressAside } from '../../lib/zstd.ts';
 import { HELD, type HeldFile, heldFileIn, type HeldLine, newHeldFile, plainOf } from './held-file.ts';
 import { LABEL, readLabel, writeBesideLabel, writeLabel } from './label.ts';
 
-export type PlaceLimits = { readonly maxBytes: number; readonly maxFiles: number; readonly minFreeBytes: number };
+export type LocationLimits = { readonly maxBytes: number; readonly maxFiles: number; readonly minFreeBytes: number };
 /** Redis may share the disk, and needs room to rewrite its files. */
-export const LIMITS: PlaceLimits = { maxBytes: 2 ** 30, maxFiles: 100_000, minFreeBytes: 2 ** 28 };
+export const LIMITS: LocationLimits = { maxBytes: 2 ** 30, maxFiles: 100_000, minFreeBytes: 2 ** 28 };
 /** A small disk of its own keeps only this share free. */
 const MIN_FREE_SHARE = 0.1;
 
@@ -22,9 +22,9 @@ export const reasonOf = (error: unknown): string => explain(error as Error);
 /** See `writeBesideLabel`. */
 export type WriteFile = (name: string, bytes: Buffer) => Promise<boolean>;
 
-export class HoldingPlace {
+export class HoldingLocation {
   readonly #store: FileStore;
-  readonly #limits: PlaceLimits;
+  readonly #limits: LocationLimits;
   readonly #noLabel: string;
   readonly #writeBesideLabel: WriteFile;
   /** The last listing, with our own changes since. */
@@ -40,7 +40,7 @@ export class HoldingPlace {
   /** When webhooks were last written, on the monotonic clock. */
   writtenMs = -Infinity;
 
-  constructor(store: FileStore, limits: PlaceLimits, isShared = false, writeFile?: WriteFile) {
+  constructor(store: FileStore, limits: LocationLimits, isShared = false, writeFile?: WriteFile) {
     this.#writeBesideLabel = writeFile ?? ((name, bytes) => writeBesideLabel(store, name, bytes));
     this.#store = store;
     this.#limits = limits;
@@ -108,7 +108,7 @@ export class HoldingPlace {
     this.#freeBytes = (disk?.freeBytes ?? Infinity) - reserveBytes;
   }
 
-  /** Null if it is gone: another instance has handed it in. Throws `FileError`. */
+  /** Null if it is gone: another instance has saved it. Throws `FileError`. */
   async read(file: HeldFile): Promise<Buffer | null> {
     try {
       return await this.#store.read(file.name, 0, file.size + 1);

@@ -1,4 +1,4 @@
-// Faults while held webhooks are handed in.
+// Faults while held webhooks are saved.
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RedisNode } from '../../stack/redis-node.ts';
@@ -6,39 +6,39 @@ import { waitFor } from '../../stack/wait.ts';
 import { readPages } from '../check/read-api.ts';
 import { metricOf } from '../faults/archive.ts';
 import type { Chaos } from '../faults/chaos.ts';
-import { freezeHandIn, startAlive } from '../faults/holding.ts';
+import { freezeSavingHeld, startAlive } from '../faults/holding.ts';
 import { erase } from '../load/eraser.ts';
 import { fact, failover, held, type Scenario } from './scenario.ts';
 
 const ERASED = 'erased items whose files were still there';
 const NOT_OURS = 'files that waited while Redis was empty';
-/** Longer than the lock of a hand-in lasts. */
+/** Longer than the lock for saving held webhooks lasts. */
 const FROZEN_MS = 6_000;
 const RETURN_TIMEOUT_MS = 180_000;
 
-export const HAND_INS: readonly Scenario[] = [
+export const SAVING_HELD: readonly Scenario[] = [
   {
     name: 'hand-in-kill',
-    what: 'the instance that hands in is killed before and after it deletes a file, and frozen for 6 s before',
+    what: 'the instance that saves held webhooks is killed before and after it deletes a file, and frozen for 6 s before',
     holds: 'folder',
     mustSee: [held],
     async run(chaos) {
       for (const point of ['before-unlink', 'after-unlink'] as const) {
-        const killed = await freezeHandIn(chaos, point);
+        const killed = await freezeSavingHeld(chaos, point);
         await chaos.kill(killed);
         await startAlive(chaos, killed);
       }
-      await freezeHandIn(chaos, 'before-unlink');
+      await freezeSavingHeld(chaos, 'before-unlink');
       await chaos.rest(FROZEN_MS);
     },
   },
   {
     name: 'hand-in-failover',
-    what: 'master kill -9 during a hand-in',
+    what: 'master kill -9 while held webhooks are saved',
     holds: 'folder',
     mustSee: [held, failover],
     async run(chaos) {
-      const frozen = await freezeHandIn(chaos, 'before-unlink');
+      const frozen = await freezeSavingHeld(chaos, 'before-unlink');
       const master = await chaos.master();
       await chaos.kill(master);
       chaos.resume(frozen);
@@ -47,14 +47,14 @@ export const HAND_INS: readonly Scenario[] = [
   },
   {
     name: 'hand-in-erasure',
-    what: 'items are erased between their save and the deletion of their file, which is then handed in again',
+    what: 'items are erased between their save and the deletion of their file, which is then saved again',
     holds: 'folder',
     // Its files would keep the erased items for hours.
     lacksArchive: true,
     mustSee: [held, fact(ERASED)],
     async run(chaos) {
       const { sender, stack } = chaos;
-      const killed = await freezeHandIn(chaos, 'before-unlink');
+      const killed = await freezeSavingHeld(chaos, 'before-unlink');
       // Keeps the other instances from the files.
       chaos.holdingDisk.unmount();
       await chaos.kill(killed);
@@ -70,7 +70,7 @@ export const HAND_INS: readonly Scenario[] = [
   },
   {
     name: 'hand-in-empty-redis',
-    what: 'Redis loses all data during a hand-in, and is restored from a backup while the instances run',
+    what: 'Redis loses all data while held webhooks are saved, and is restored from a backup while the instances run',
     holds: 'folder',
     // It would fill Redis before the restore.
     lacksArchive: true,
@@ -79,7 +79,7 @@ export const HAND_INS: readonly Scenario[] = [
     async run(chaos) {
       const backupOf = ({ name }: RedisNode): string => join(chaos.dir, 'backups', name);
       // A restore would lose what clients saved after the backup.
-      const frozen = await freezeHandIn(chaos, 'before-unlink', () => chaos.kill(chaos.stack.nginx));
+      const frozen = await freezeSavingHeld(chaos, 'before-unlink', () => chaos.kill(chaos.stack.nginx));
       chaos.pause(...chaos.instances);
       await restartRedis(chaos, (node) => {
         cpSync(node.dir, backupOf(node), { recursive: true });

@@ -3,7 +3,7 @@ import pLimit from 'p-limit';
 import { ServiceFailure } from '../../model/errors.ts';
 import { type LateWebhook, prepareLate } from '../../model/late-webhook.ts';
 import { type HeldFile, webhooksIn } from './held-file.ts';
-import { type HoldingPlace, reasonOf } from './holding-place.ts';
+import { type HoldingLocation, reasonOf } from './holding-location.ts';
 
 /** What is being saved at a time: enough for full commits, and little for a new webhook to wait behind. */
 const WINDOW_ITEMS = 200;
@@ -15,8 +15,8 @@ const MAX_REMOVALS = 8;
 /** A file with a fault of its own is tried again after this time. */
 const FAULT_PAUSE_MS = 15_000;
 
-type HandInDeps = {
-  readonly place: Pick<HoldingPlace, 'read' | 'remove'>;
+type HeldSaverDeps = {
+  readonly place: Pick<HoldingLocation, 'read' | 'remove'>;
   /** Throws unless all items are confirmed. Items that still wait are not saved once `isWithdrawn` is true. */
   readonly save: (webhook: LateWebhook, isWithdrawn: () => boolean) => Promise<unknown>;
   /** Whether Redis has the data that this file belongs to. */
@@ -39,12 +39,12 @@ const UNREADABLE = {
 const endsPass = (error: unknown): boolean =>
   error instanceof ServiceFailure && ['storage-full', 'overloaded', 'draining'].includes(error.code);
 
-export class HandIn {
-  readonly #deps: HandInDeps;
+export class HeldSaver {
+  readonly #deps: HeldSaverDeps;
   #progress = new Map<string, Progress>();
   readonly #removals = pLimit(MAX_REMOVALS);
 
-  constructor(deps: HandInDeps) {
+  constructor(deps: HeldSaverDeps) {
     this.#deps = deps;
   }
 

@@ -5,7 +5,7 @@ import { parsePlace } from '../src/lib/object-store/place.ts';
 import { LABEL } from '../src/features/holding/label.ts';
 
 /** HOLD_URL for the instances: that of the user, or a folder in `dir`. They run in another directory, so paths are whole. */
-export function holdingPlace(dir: string, given: string | undefined): string {
+export function holdingLocation(dir: string, given: string | undefined): string {
   if (given !== undefined) {
     const place = parsePlace(given);
     return place?.kind === 'folder' ? resolve(place.path) : given;

@@ -1,4 +1,4 @@
-// The holding place of `npm run up`.
+// The holding location of `npm run up`.
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';

@@ -6,9 +6,9 @@ import type { Part } from '../../stack/part.ts';
 import { ArchiveDisk } from './archiver/archive-disk.ts';
 import { startGarage } from './garage.ts';
 
-export type PlaceKind = 'folder' | 'bucket';
+export type LocationKind = 'folder' | 'bucket';
 
-export type HoldingPlace = {
+export type HoldingLocation = {
   /** Of the instances. */
   readonly settings: Readonly<Record<string, string>>;
   readonly disk?: ArchiveDisk;
@@ -17,7 +17,7 @@ export type HoldingPlace = {
   files(): Promise<string[]>;
 };
 
-export function holdingFolder(dir: string): HoldingPlace & { readonly disk: ArchiveDisk } {
+export function holdingFolder(dir: string): HoldingLocation & { readonly disk: ArchiveDisk } {
   const disk = new ArchiveDisk(dir, 'holding');
   return {
     settings: { HOLD_URL: disk.path, CHAOS_HOLDING_SIGNALS: disk.signals.dir },
@@ -27,7 +27,7 @@ export function holdingFolder(dir: string): HoldingPlace & { readonly disk: Arch
   };
 }
 
-export async function holdingBucket(dir: string, cleanup: AsyncDisposableStack): Promise<HoldingPlace> {
+export async function holdingBucket(dir: string, cleanup: AsyncDisposableStack): Promise<HoldingLocation> {
   const { server, endpoint, name, region, credentials } = await startGarage(join(dir, 'garage'), cleanup);
   const client = new S3Client({ endpoint, region, credentials: { ...credentials }, forcePathStyle: true });
   cleanup.defer(() => client.destroy());
