@@ -1,7 +1,7 @@
 // Fills the store directly with the save script: millions of items in minutes.
 import { setTimeout } from 'node:timers/promises';
 import { identityOf, NO_DETAILS } from '../src/model/content.ts';
-import type { OpenStore, SaveCommand, Verdict } from '../src/model/ports.ts';
+import type { OpenStore, SaveCommand, SaveResult } from '../src/model/ports.ts';
 
 /** Items per commit, and concurrent commits. More would not be faster. */
 const BATCH = 500;
@@ -16,11 +16,11 @@ export const FILLED_BYTES = 100;
 export async function commitSurely(
   store: Pick<OpenStore, 'saves'>,
   commands: readonly SaveCommand[],
-): Promise<readonly Verdict[]> {
+): Promise<readonly SaveResult[]> {
   for (let attempt = 1; ; attempt++) {
-    const verdicts = await store.saves.commit(commands);
-    const unknown = verdicts.find(({ kind }) => kind === 'unknown');
-    if (unknown?.kind !== 'unknown') return verdicts;
+    const results = await store.saves.commit(commands);
+    const unknown = results.find(({ kind }) => kind === 'unknown');
+    if (unknown?.kind !== 'unknown') return results;
     if (attempt === ATTEMPTS) throw new Error(`the store does not save: ${unknown.detail}`);
     await setTimeout(PAUSE_MS);
   }

@@ -29,8 +29,8 @@ class Saver {
       const batch = this.#waiting;
       this.#waiting = [];
       const commands = batch.map(({ command }) => command);
-      const verdicts = await commitSurely(this.#store, commands);
-      for (const [i, verdict] of verdicts.entries()) batch[i]?.decide(verdict.kind === 'saved');
+      const results = await commitSurely(this.#store, commands);
+      for (const [i, result] of results.entries()) batch[i]?.decide(result.kind === 'saved');
     }
     this.#isCommitting = false;
   }

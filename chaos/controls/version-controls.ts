@@ -5,5 +5,5 @@ export const VERSION_CONTROLS: Readonly<Record<string, (call: string) => string>
   // No confirmation raises a version.
   'versions-not-raised': (call) => call.replaceAll(/"object":"\w+",/g, ''),
   // A parked item raises it, too.
-  'versions-unconfirmed': (call) => call.replaceAll(/("object":"\w+"[^}]*"verdict":)"park"/g, '$1"done"'),
+  'versions-unconfirmed': (call) => call.replaceAll(/("object":"\w+"[^}]*"disposition":)"park"/g, '$1"done"'),
 };

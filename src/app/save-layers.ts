@@ -34,9 +34,9 @@ export function openSaveLayers(deps: SaveLayersDeps): SaveStore {
 const watched = (saves: SaveStore, clock: ClockAhead, loss: DataLoss | null): SaveStore => ({
   shardOf: (identity) => saves.shardOf(identity),
   async commit(commands, overtaking) {
-    const verdicts = await saves.commit(clock.dated(commands), overtaking);
-    clock.acknowledged(verdicts);
-    loss?.acknowledged(verdicts);
-    return verdicts;
+    const results = await saves.commit(clock.dated(commands), overtaking);
+    clock.acknowledged(results);
+    loss?.acknowledged(results);
+    return results;
   },
 });

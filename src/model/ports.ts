@@ -35,7 +35,7 @@ type OtherDigest = {
 };
 
 /** The store's decision about one item. All but `unknown` are on all required replicas. */
-export type Verdict =
+export type SaveResult =
   | {
       /** `duplicate`: the item exists. Claims with its `token` get `replayed`. */
       readonly kind: 'saved' | 'duplicate';
@@ -49,8 +49,8 @@ export type Verdict =
       readonly reused: readonly string[];
       /** Claims with a new idempotency key that a full store cannot remember. They get an error. */
       readonly unrecorded: readonly string[];
-      /** The verdict that counts, if the store needs more time for this item. The others of its commit do not wait. Never rejects. */
-      readonly later?: Promise<Verdict | Error>;
+      /** The result that counts, if the store needs more time for this item. The others of its commit do not wait. Never rejects. */
+      readonly later?: Promise<SaveResult | Error>;
     }
   /** All claims used their idempotency key for another item. Nothing was saved. */
   | { readonly kind: 'key_reused' }
@@ -76,10 +76,10 @@ export type Room = { readonly freeBytes: number } | null;
 export type NextRoom = () => Promise<Room>;
 
 /**
- * Resolves when the commit before has ended, with the verdicts of the commands that would overtake a save that it has left
+ * Resolves when the commit before has ended, with the results of the commands that would overtake a save that it has left
  * waiting for room, by `identity.hex`. Never rejects.
  */
-export type Overtaking = Promise<ReadonlyMap<string, Verdict>>;
+export type Overtaking = Promise<ReadonlyMap<string, SaveResult>>;
 
 export type ItemPage = {
   readonly items: readonly Item[];
@@ -111,14 +111,14 @@ export type ListCursor = { readonly order: ListOrder; readonly positions: readon
 export interface SaveStore {
   /**
    * The name of the shard that has this item. Items of one shard are committed together, and no shard waits for another.
-   * An item can move to another shard. The verdict of a save that was sent to the former one is `unknown`.
+   * An item can move to another shard. The result of a save that was sent to the former one is `unknown`.
    */
   shardOf(identity: Identity): string;
   /**
-   * Decides the commands and returns their verdicts in the same order. Identities must be unique. Faults of the store are
-   * verdicts, not errors. With `overtaking`, it prepares the commit, but saves nothing before that has resolved.
+   * Decides the commands and returns their results in the same order. Identities must be unique. Faults of the store are
+   * results, not errors. With `overtaking`, it prepares the commit, but saves nothing before that has resolved.
    */
-  commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly Verdict[]>;
+  commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly SaveResult[]>;
 }
 
 /** A null and the end of a list are confirmed like a save. Without that, the methods throw `ServiceFailure`. */

@@ -6,7 +6,7 @@ import { reasonOf } from '../../src/redis/connection/faults.ts';
 import type { Keyspace } from '../../src/redis/data/keys.ts';
 import { waitFor } from '../../stack/wait.ts';
 import {
-  finalVerdicts,
+  finalResults,
   listAll,
   newArchivePlace,
   openArchiver,
@@ -68,7 +68,7 @@ test('its archiver rebuilds Redis without a command, and the instance goes on an
   await expect.poll(() => store.ping()).toBe(false);
 
   await states();
-  expect(await finalVerdicts(store, [webhook(0)])).toMatchObject([{ kind: 'duplicate' }]);
+  expect(await finalResults(store, [webhook(0)])).toMatchObject([{ kind: 'duplicate' }]);
   expect(await listAll(writer)).toEqual(before);
   expect(await waitFor(() => writer.holding.owners(), { what: 'it did not go on' })).toContain(owner);
   const problems = async () => (await store.checkDataVersion().catch(() => null)) ?? store.checks.problems;

@@ -9,7 +9,7 @@ import { FolderStore } from '../../src/lib/object-store/folder-store.ts';
 import { termOfOrigin } from '../../src/features/search/terms.ts';
 import { listSegments } from '../../src/features/archive/format/names.ts';
 import { verifyArchive } from '../../src/features/archive/format/verify.ts';
-import { finalVerdicts, listAll, newArchivePlace, openArchiver, openStoreAt } from '../support/archive.ts';
+import { finalResults, listAll, newArchivePlace, openArchiver, openStoreAt } from '../support/archive.ts';
 import { idsOf, subscribe } from '../support/delivery-examples.ts';
 import { command } from '../support/open-store.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -34,7 +34,7 @@ test('an empty Redis is rebuilt from an archive of format 1', async () => {
   const items = [...(await listAll(store)), ...(await listAll(store, 'asc', { space: 'acme' }))];
   expect(JSON.parse(JSON.stringify(items))).toEqual(JSON.parse(readFileSync(join(RELEASED, 'items.json'), 'utf8')));
   expect(await store.items.counts()).toMatchObject({ saved: 14, deleted: 1, stored: 12, expired: 1 });
-  expect(await finalVerdicts(store, [command('expired')])).toMatchObject([{ kind: 'duplicate', item: null }]);
+  expect(await finalResults(store, [command('expired')])).toMatchObject([{ kind: 'duplicate', item: null }]);
 });
 
 test('its subscription goes on where it was', async () => {

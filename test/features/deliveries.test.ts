@@ -62,7 +62,7 @@ describe('a waiting pull', () => {
     expect(idsOf(first)).toEqual(ids);
     const again = here.take(WAITS);
     await here.take();
-    await there.settle(first, { verdict: 'release' });
+    await there.settle(first, { disposition: 'release' });
     expect(await again).toMatchObject([{ item: { id: ids[0] }, attemptNumber: 1 }]);
   });
 
@@ -185,9 +185,9 @@ test('no second has more items than the rate, over all instances, and a waiting 
 test('leases, retries and pauses end after the times that were given, and a parked item has its time', async () => {
   const { there, ids, deliveries } = await twoInstances(numbered(5));
   const [, extended, failed, putOff, parked] = await there.take({ leaseMs: HOUR_MS });
-  await there.settle([extended], { verdict: 'extend', leaseMs: 2 * HOUR_MS });
+  await there.settle([extended], { disposition: 'extend', leaseMs: 2 * HOUR_MS });
   await there.settle([failed], { ...LATER, afterMs: 3 * HOUR_MS });
-  await there.settle([putOff], { verdict: 'release', afterMs: 4 * HOUR_MS });
+  await there.settle([putOff], { disposition: 'release', afterMs: 4 * HOUR_MS });
   await there.settle([parked], PARK);
   await deliveries.pause(there.name, 5 * HOUR_MS);
   const times = [
@@ -213,7 +213,7 @@ test('the order queues have the room of all partitions', async () => {
 
 test('an item that was alone in its pull is to blame for a silence, also after a longer lease', async () => {
   const { take, settle } = (await twoInstances(numbered(1))).there;
-  await settle(await take(), { verdict: 'extend', ...ENDED });
+  await settle(await take(), { disposition: 'extend', ...ENDED });
   expect(await take()).toMatchObject([{ attemptNumber: 2, mayBeParked: true }]);
 });
 
@@ -293,7 +293,7 @@ test('the last failure is the latest of all partitions', async () => {
 
 test('the history numbers an attempt as its worker saw it, also after a release', async () => {
   const { here, ids } = await twoInstances(numbered(1));
-  await here.settle(await here.take(), { verdict: 'release' });
+  await here.settle(await here.take(), { disposition: 'release' });
   const [delivery] = await here.take();
   await here.settle([delivery], LATER);
   expect(delivery?.attemptNumber).toBe(1);
@@ -347,9 +347,9 @@ describe('a connection', () => {
     const take = () => dispatcher.take(subscription, { max: 1, leaseMs: HOUR_MS, ...WAITS });
     await save(numbered(4));
     const reports: Report[] = [];
-    for (const verdict of ['done', 'park', 'release', 'retry'] as const) {
+    for (const disposition of ['done', 'park', 'release', 'retry'] as const) {
       const { receipt } = (await take())[0]!;
-      reports.push({ receipt, verdict, reason: 'down', afterMs: verdict === 'retry' ? 0 : HOUR_MS });
+      reports.push({ receipt, disposition, reason: 'down', afterMs: disposition === 'retry' ? 0 : HOUR_MS });
     }
     for (let n = 0; n < 2; n++) {
       lost = losses;
@@ -499,8 +499,8 @@ test('an item is failing if it has failed, was put off, or its lease has ended',
   await take({ max: 1 });
   await take(ENDED);
   await settle([failed], LATER);
-  await settle([putOff], { verdict: 'release', afterMs: LATER.afterMs });
-  await settle([released], { verdict: 'release' });
+  await settle([putOff], { disposition: 'release', afterMs: LATER.afterMs });
+  await settle([released], { disposition: 'release' });
   await settle([resent], DONE);
   await resend(ids[3]);
   const failure = { reason: LATER.reason };
@@ -657,7 +657,7 @@ test('failing and parked items have their last failure, and the attempts that ha
   const [twice, parked, putOff, done] = await here.take({ max: 4 });
   await here.settle([twice], { ...AT_ONCE, reason: 'first' });
   await here.settle([parked], { ...PARK, reason: 'for good' });
-  await here.settle([putOff], { verdict: 'release', afterMs: HOUR_MS });
+  await here.settle([putOff], { disposition: 'release', afterMs: HOUR_MS });
   await here.settle([done], DONE);
   const troubles = () => deliveries.troublesOf(here.name, ids.map(positionAt));
   const again = (await here.take()).filter(({ item }) => item.id === ids[0]);
@@ -778,7 +778,7 @@ describe('the limit of leased retries', () => {
 
     const fresh = await save(numbered(2, { isNew: true }));
     // An item that was given back untouched is no retry.
-    await there.settle(await there.take({ limits }), { verdict: 'release' });
+    await there.settle(await there.take({ limits }), { disposition: 'release' });
     expect(idsOf(await there.take({ limits })).toSorted()).toEqual(fresh.toSorted());
     await here.settle(retries.slice(0, 1), DONE);
     expect(await there.take({ limits })).toMatchObject([{ isRetry: true }]);

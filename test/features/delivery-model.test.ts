@@ -28,14 +28,14 @@ const order = fc.constantFrom<Partial<Subscription>>(
   { orderKey: '/order', whenParked: 'continue' },
 );
 const result = fc.constantFrom<AttemptResult>(
-  { verdict: 'done' },
-  { verdict: 'done' },
-  { verdict: 'retry', afterMs: 0, reason: 'HTTP 500' },
-  { verdict: 'park', reason: 'no such order' },
-  { verdict: 'park', reason: 'nobody tried', isUntried: true },
-  { verdict: 'extend', leaseMs: LONG_MS },
-  { verdict: 'release' },
-  { verdict: 'release', afterMs: LONG_MS },
+  { disposition: 'done' },
+  { disposition: 'done' },
+  { disposition: 'retry', afterMs: 0, reason: 'HTTP 500' },
+  { disposition: 'park', reason: 'no such order' },
+  { disposition: 'park', reason: 'nobody tried', isUntried: true },
+  { disposition: 'extend', leaseMs: LONG_MS },
+  { disposition: 'release' },
+  { disposition: 'release', afterMs: LONG_MS },
 );
 const step = fc.oneof(
   // The values of the order key.

@@ -50,7 +50,7 @@ test('an item without delivery goes only where a person sends it', async () => {
   expect(idsOf(await take())).toEqual(ids);
   expect(await outcomes([id])).toEqual(['filtered']);
   expect(await resend(id)).toBe('resent');
-  await settle(await take(), { verdict: 'done' });
+  await settle(await take(), { disposition: 'done' });
   expect(await outcomes([id])).toEqual(['done']);
 });
 

@@ -240,7 +240,7 @@ describe('a subscription of release 0.3.0', () => {
     const { take, settle, change } = await subscribe(store);
     const [failed, released] = await take(ENDED);
     await settle([failed], AT_ONCE);
-    await settle([released], { verdict: 'release' });
+    await settle([released], { disposition: 'release' });
     await redis.hset(keysOfSubscription(store.keyspace, 0, NAME).tried, ids[2]!.replace(/-0$/, ''), '1 1000 0');
     await makeOld(store);
     await migrated(store, ofType('paid'));
@@ -353,7 +353,8 @@ describe('queues with a rounded order key', () => {
         const leased = firsts.filter((one, i) => heads[i] === 'leased' && one.item.content.text.includes('paid'));
         const tried = firsts.filter((_, i) => heads[i] === 'parked' || heads[i] === 'waiting');
         for (const [i, one] of firsts.entries()) {
-          const result = { parked: PARK, waiting: AT_ONCE }[heads[i] as string] ?? ({ verdict: 'release' } as const);
+          const result =
+            { parked: PARK, waiting: AT_ONCE }[heads[i] as string] ?? ({ disposition: 'release' } as const);
           if (!leased.includes(one)) await settle([one], result);
         }
         await makeOld(store);

@@ -161,7 +161,7 @@ test('while a partition of a cluster moves, a commit saves the items of the othe
   const during = await script.commit(commands);
   expect(during.map(({ kind }) => kind)).toEqual(isMoving.map((moving) => (moving ? 'unknown' : 'saved')));
   expect(
-    new Set(during.filter(({ kind }) => kind === 'unknown').map((verdict) => 'detail' in verdict && verdict.detail)),
+    new Set(during.filter(({ kind }) => kind === 'unknown').map((result) => 'detail' in result && result.detail)),
   ).toEqual(new Set(['not confirmed: moved']));
   expect(seen.filter((event) => event !== 'lock acquired')).toEqual(['moved']);
   await redis.del(partitionLockKey(keyspace, 2));

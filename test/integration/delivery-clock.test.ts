@@ -35,7 +35,7 @@ test('a retry that was due and a lease that had ended come at once, and others k
   const [due, later, leased, ended] = await take();
   await settle([due], AT_ONCE);
   await settle([later], LATER);
-  await settle([ended], { verdict: 'extend', ...ENDED });
+  await settle([ended], { disposition: 'extend', ...ENDED });
   await moveTimesAhead();
   const again = await take();
   expect(idsOf(again)).toEqual([ids[0], ids[3]]);

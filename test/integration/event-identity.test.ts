@@ -6,7 +6,7 @@ import { identityOf, identityOfEvent, PLACE_HEX_DIGITS } from '../../src/model/c
 import { type ItemPosition } from '../../src/model/log-id.ts';
 import type { SaveCommand } from '../../src/model/ports.ts';
 import { countsKey, expiredSourcesKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
-import { finalVerdicts, underSharedDigest, webhook } from '../support/archive.ts';
+import { finalResults, underSharedDigest, webhook } from '../support/archive.ts';
 import { newItem } from '../support/new-item.ts';
 import {
   command,
@@ -34,26 +34,26 @@ const event = (text: string, source: string): SaveCommand => ({
 const save = (...commands: SaveCommand[]) => saveIn(store, commands);
 
 async function saveIn(own: typeof store, commands: SaveCommand[]): Promise<{ readonly position: ItemPosition }[]> {
-  return (await confirmed(own, commands)).map((verdict) => {
-    if (!('position' in verdict)) throw new Error(verdict.kind);
-    return verdict;
+  return (await confirmed(own, commands)).map((result) => {
+    if (!('position' in result)) throw new Error(result.kind);
+    return result;
   });
 }
 
 test('nobody can keep an event from its source by posting it first, and its repetitions stay known', async () => {
   const text = randomUUID();
   // All in one commit, so that each sees the one before.
-  const verdicts = await save(posted(text, 'acme'), event(text, 'shop'), event(text, 'bank'));
-  expect(verdicts).toMatchObject([
+  const results = await save(posted(text, 'acme'), event(text, 'shop'), event(text, 'bank'));
+  expect(results).toMatchObject([
     { kind: 'saved', source: 'acme' },
     { kind: 'saved', source: 'shop' },
     { kind: 'saved', source: 'bank' },
   ]);
   // Also if the item of the client is gone.
-  await store.erasure.erase(verdicts[0]!.position);
+  await store.erasure.erase(results[0]!.position);
   expect(await save(event(text, 'shop'), event(text, 'bank'))).toMatchObject([
-    { kind: 'duplicate', position: verdicts[1]!.position },
-    { kind: 'duplicate', position: verdicts[2]!.position },
+    { kind: 'duplicate', position: results[1]!.position },
+    { kind: 'duplicate', position: results[2]!.position },
   ]);
 });
 
@@ -68,13 +68,13 @@ test('a post beside an event under an old digest is saved once, and can be erase
   const old = webhook(1, { hasKey: false });
   await saveIn(own, [underSharedDigest(old)]);
   const post = command(old.item.content, { isIdempotencyKey: true });
-  const [verdict] = await finalVerdicts(own, [post]);
-  const { position } = verdict as { position: ItemPosition };
-  expect(verdict).toMatchObject({ kind: 'saved' });
+  const [result] = await finalResults(own, [post]);
+  const { position } = result as { position: ItemPosition };
+  expect(result).toMatchObject({ kind: 'saved' });
   // A retry finds its own save.
-  expect(await finalVerdicts(own, [post])).toMatchObject([{ position, token: post.token, reused: [] }]);
+  expect(await finalResults(own, [post])).toMatchObject([{ position, token: post.token, reused: [] }]);
   expect(await own.erasure.erase(position)).toBe('erased');
-  expect(await finalVerdicts(own, [old])).toMatchObject([{ kind: 'duplicate' }]);
+  expect(await finalResults(own, [old])).toMatchObject([{ kind: 'duplicate' }]);
 });
 
 test('in data that began with this version, a save looks for no other digest', async () => {
@@ -86,13 +86,13 @@ test('in data that began with this version, a save looks for no other digest', a
   expect(commit.mock.calls.flatMap(([sent]) => sent.map(({ other }) => other))).toEqual(Array(6).fill(undefined));
 });
 
-test('posts beside events under old digests share one further commit, and each gets its own verdict', async () => {
+test('posts beside events under old digests share one further commit, and each gets its own result', async () => {
   await using own = await openOld(DECIDES_AT_ONCE);
   const events = [1, 2, 3].map((n) => underSharedDigest(webhook(n, { hasKey: false })));
   await saveIn(own, events);
   const posts = [command('new'), ...events.map(({ item }) => command(item.content))];
   using commit = vi.spyOn(RedisSaveStore.prototype, 'commit');
-  expect(await finalVerdicts(own, posts)).toMatchObject(posts.map(({ token }) => ({ kind: 'saved', token })));
+  expect(await finalResults(own, posts)).toMatchObject(posts.map(({ token }) => ({ kind: 'saved', token })));
   expect(commit.mock.lastCall?.[0]).toHaveLength(3);
 });
 
@@ -159,11 +159,11 @@ test('an expired item of a client keeps no event from its source, also among mor
     texts.map((text, i) => (i % 3 === 0 ? posted(text, 'acme') : posted(text, 'shop'))),
   );
   await expireAll(own);
-  const verdicts = await saveIn(
+  const results = await saveIn(
     own,
     texts.map((text) => event(text, 'shop')),
   );
-  expect(verdicts).toMatchObject(texts.map((_, i) => ({ kind: i % 3 === 0 ? 'saved' : 'duplicate' })));
+  expect(results).toMatchObject(texts.map((_, i) => ({ kind: i % 3 === 0 ? 'saved' : 'duplicate' })));
 });
 
 test('one source of items without a key is noted once, whatever items with a key lie between', async () => {

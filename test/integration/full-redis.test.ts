@@ -2,7 +2,7 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { afterEach, expect, inject, test, vi } from 'vitest';
 import { compareIds, idOf, parseItemId } from '../../src/model/log-id.ts';
-import { systemClock, type Verdict } from '../../src/model/ports.ts';
+import { systemClock, type SaveResult } from '../../src/model/ports.ts';
 import { saveConfirmed } from '../../src/model/save.ts';
 import { SaveQueue } from '../../src/features/items/save-queue.ts';
 import { RoomWait } from '../../src/features/archive/redis/room-wait.ts';
@@ -142,7 +142,7 @@ test('while an archiver makes room, the small items of a sender stay behind one 
     await waitFor(() => commit.mock.calls.length > 2 || queue.pending === 0, { what: 'nothing was sent again' });
     await setMaxMemory('0');
     const ids = (await Promise.all(outcomes)).map(({ item }) => idOf(parseItemId(item.id)!));
-    const kinds = commit.mock.settledResults.flatMap(({ value }) => value as Verdict[]).map(({ kind }) => kind);
+    const kinds = commit.mock.settledResults.flatMap(({ value }) => value as SaveResult[]).map(({ kind }) => kind);
     // On a busy machine, a lock can expire. Its retry keeps no order.
     return kinds.includes('making_room') && !kinds.includes('unknown') && ids;
   }
@@ -153,7 +153,7 @@ test('while an archiver makes room, the small items of a sender stay behind one 
 test('a commit leaves out the items that would overtake one that waits for room', async () => {
   await using store = await openTestStore({ access: accessTo(own.sentinels), ...DECIDES_AT_ONCE });
   const [behind, other] = [command('behind'), command('of another sender')];
-  const waiting: Verdict = { kind: 'making_room', nextRoom: async () => null };
+  const waiting: SaveResult = { kind: 'making_room', nextRoom: async () => null };
   const overtaking = Promise.resolve(new Map([[behind.identity.hex, waiting]]));
   const saves = { shardOf: () => '', commit: () => store.saves.commit([behind, other], overtaking) };
   expect(await confirmed({ saves }, [behind, other])).toMatchObject([waiting, { token: other.token }]);

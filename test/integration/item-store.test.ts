@@ -1,18 +1,18 @@
 // The save script and its acknowledgement with a real Redis set.
 import { describe, expect, test } from 'vitest';
 import { formatItemId, type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
-import type { SaveCommand, Verdict } from '../../src/model/ports.ts';
+import type { SaveCommand, SaveResult } from '../../src/model/ports.ts';
 import { indexKey, itemsKey, placeOf, recordKey } from '../../src/redis/data/keys.ts';
 import { command, decided, DECIDES_AT_ONCE, openTestStore, redisAtMaster } from '../support/open-store.ts';
 
 const store = await openTestStore(DECIDES_AT_ONCE);
 const redis = await redisAtMaster();
 
-const decide = (...commands: SaveCommand[]): Promise<readonly Verdict[]> => decided(store, commands);
+const decide = (...commands: SaveCommand[]): Promise<readonly SaveResult[]> => decided(store, commands);
 
-const idOf = (verdict: Verdict | undefined): string => {
-  if (verdict === undefined || !('position' in verdict)) throw new Error(`no item: ${verdict?.kind}`);
-  return formatItemId(verdict.position);
+const idOf = (result: SaveResult | undefined): string => {
+  if (result === undefined || !('position' in result)) throw new Error(`no item: ${result?.kind}`);
+  return formatItemId(result.position);
 };
 
 const large = (n: number, text: string) => command(text, { dedupKey: `large ${n}` });
@@ -21,8 +21,8 @@ describe('a commit', () => {
   test('returns about 16 MiB of originals, and leaves other duplicates for the next commit', async () => {
     const numbers = Array.from({ length: 20 }, (_, n) => n);
     for (const n of numbers) await decide(large(n, String(n).padEnd(1_048_576, 'x')));
-    const verdicts = await decide(...numbers.map((n) => large(n, 'another content')));
-    expect(verdicts.map(({ kind }) => kind)).toEqual(numbers.map((n) => (n < 16 ? 'duplicate' : 'postponed')));
+    const results = await decide(...numbers.map((n) => large(n, 'another content')));
+    expect(results.map(({ kind }) => kind)).toEqual(numbers.map((n) => (n < 16 ? 'duplicate' : 'postponed')));
     expect(await decide(...numbers.slice(16).map((n) => large(n, 'another content')))).toMatchObject(
       Array.from({ length: 4 }, () => ({ kind: 'duplicate' })),
     );
@@ -41,10 +41,10 @@ describe('a commit', () => {
 
   test('keeps texts as they are, byte for byte', async () => {
     const texts = ['\0', ' a ', 'a\r\n', 'é🙂', '{"a":1}', 'x'.repeat(65_536), '\ufeffa', '*3\r\n$1\r\n'];
-    const verdicts = await decide(...texts.map((text) => command(text)));
-    for (const [i, verdict] of verdicts.entries()) {
-      if (!('position' in verdict)) throw new Error(verdict.kind);
-      expect(await store.items.find(verdict.position)).toMatchObject({ content: { text: texts[i] } });
+    const results = await decide(...texts.map((text) => command(text)));
+    for (const [i, result] of results.entries()) {
+      if (!('position' in result)) throw new Error(result.kind);
+      expect(await store.items.find(result.position)).toMatchObject({ content: { text: texts[i] } });
     }
   });
 
@@ -65,8 +65,8 @@ describe('a commit', () => {
 
 /** Saves new items one after the other in one batch. Returns their times and sequences. */
 async function orderOf(what: string): Promise<[ms: number, seq: number][]> {
-  const verdicts = await decide(...Array.from({ length: 40 }, (_, n) => command(`${what} ${n}`)));
-  const positions = verdicts.map((verdict) => parseItemId(idOf(verdict)) as ItemPosition);
+  const results = await decide(...Array.from({ length: 40 }, (_, n) => command(`${what} ${n}`)));
+  const positions = results.map((result) => parseItemId(idOf(result)) as ItemPosition);
   expect(new Set(positions.map(({ partition }) => partition)).size).toBe(store.keyspace.partitions);
   return positions.map(({ ms, seq }) => [ms, seq]);
 }

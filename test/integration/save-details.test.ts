@@ -53,8 +53,8 @@ test.each<[string, Partial<NewItem>]>([
     original: requestWith('first'),
   });
   await decided(store, [first]);
-  const [verdict] = await decided(store, [having(first, members)]);
-  expect(verdict).toEqual(expect.objectContaining({ kind: 'duplicate', item: first.item }));
+  const [result] = await decided(store, [having(first, members)]);
+  expect(result).toEqual(expect.objectContaining({ kind: 'duplicate', item: first.item }));
 });
 
 test('stored requests count towards the limit of a reply', async () => {

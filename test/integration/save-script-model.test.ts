@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { identityOfEvent } from '../../src/model/content.ts';
 import { formatItemId, type ItemPosition, positionOf } from '../../src/model/log-id.ts';
 import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
-import { finalVerdicts, underSharedDigest } from '../support/archive.ts';
+import { finalResults, underSharedDigest } from '../support/archive.ts';
 import { FakeRedis } from '../support/fake-store.ts';
 import {
   accessTo,
@@ -21,7 +21,7 @@ import {
   useOldDigests,
 } from '../support/open-store.ts';
 import { ownRedisSet } from '../support/own-redis-set.ts';
-import type { Verdict } from '../../src/model/ports.ts';
+import type { SaveResult } from '../../src/model/ports.ts';
 
 const own = await ownRedisSet({ downAfterMs: 20_000 });
 const isWebhookSource = (source: string): boolean => source === 'shop' || source === 'bank';
@@ -46,12 +46,12 @@ const step = fc.oneof(
 );
 
 /** Ids differ between the model and Redis, but items must not. */
-function comparable(verdicts: readonly Verdict[], ids: Map<string, string>): unknown[] {
-  return verdicts.map((verdict) => {
-    if (!('position' in verdict)) return verdict;
-    const id = formatItemId(verdict.position);
+function comparable(results: readonly SaveResult[], ids: Map<string, string>): unknown[] {
+  return results.map((result) => {
+    if (!('position' in result)) return result;
+    const id = formatItemId(result.position);
     if (!ids.has(id)) ids.set(id, `item ${ids.size}`);
-    return { ...verdict, position: ids.get(id) };
+    return { ...result, position: ids.get(id) };
   });
 }
 
@@ -97,10 +97,10 @@ test('decides like the model, and leaves one item and one index entry for each c
           }),
         );
         if (next.isFull) await redis.config('SET', 'maxmemory', '1');
-        const verdicts = await decided(store, commands);
+        const results = await decided(store, commands);
         await redis.config('SET', 'maxmemory', '0');
         const expected = commands.map((one) => model.decide(one, 'mine', next.isFull));
-        expect(comparable(verdicts, real)).toEqual(comparable(expected, modelled));
+        expect(comparable(results, real)).toEqual(comparable(expected, modelled));
       }
       expect(erasures.map(([outcome]) => outcome)).toEqual(erasures.map(([, modelledOutcome]) => modelledOutcome));
       for (const content of ['a', 'b', 'c']) {
@@ -146,9 +146,9 @@ test('posts are compared with all posts, and events with those of their source, 
         if (does === 'expire') await expire(redis, store.keyspace, -60_000);
         if (does === 'erase' && model.delete(group)) await store.erasure.erase(position!);
         if (!does.startsWith('send')) continue;
-        const [verdict] = await finalVerdicts(store, [await commandOf(source, does)]);
-        expect(verdict).toMatchObject(position === undefined ? { kind: 'saved' } : { kind: 'duplicate', position });
-        model.set(group, (verdict as { position: ItemPosition }).position);
+        const [result] = await finalResults(store, [await commandOf(source, does)]);
+        expect(result).toMatchObject(position === undefined ? { kind: 'saved' } : { kind: 'duplicate', position });
+        model.set(group, (result as { position: ItemPosition }).position);
       }
     }),
     { numRuns: 60 },

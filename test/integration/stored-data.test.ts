@@ -155,14 +155,14 @@ test('after a restore of data with another layout, an instance saves nothing, an
   await ask('FLUSHALL');
   await write('meta', FORMER);
   await ask('CLIENT', 'KILL', 'TYPE', 'normal');
-  const [verdict] = await waitFor(
+  const [result] = await waitFor(
     async () => {
-      const verdicts = await store.saves.commit([command('after')]);
-      return verdicts[0]?.kind === 'unknown' && verdicts[0].detail.includes('connection') ? null : verdicts;
+      const results = await store.saves.commit([command('after')]);
+      return results[0]?.kind === 'unknown' && results[0].detail.includes('connection') ? null : results;
     },
     { what: 'the store did not reconnect' },
   );
-  expect(verdict).toMatchObject({ kind: 'unknown', detail: 'not confirmed: setup' });
+  expect(result).toMatchObject({ kind: 'unknown', detail: 'not confirmed: setup' });
   expect(await ask('KEYS', '*')).toEqual(['meta']);
   expect(await checked(store)).toEqual({
     refusal: expect.stringMatching(/was replaced, and now has 16 partitions .* instead of 12/),

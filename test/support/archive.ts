@@ -14,7 +14,7 @@ import type { ReconcilerOptions } from '../../src/archiver/reconciler.ts';
 import type { SealThreads } from '../../src/archiver/seal-threads.ts';
 import { Identity, identityOfEvent, type NewItem } from '../../src/model/content.ts';
 import type { Item } from '../../src/model/item.ts';
-import type { ListCursor, ListOptions, ListOrder, SaveCommand, Verdict } from '../../src/model/ports.ts';
+import type { ListCursor, ListOptions, ListOrder, SaveCommand, SaveResult } from '../../src/model/ports.ts';
 import { retryUntil } from '../../src/model/retry.ts';
 import { Interrupted } from '../../src/features/archive/redis/store/archiver-store.ts';
 import { openArchiverStore } from '../../src/features/archive/redis/store/open-archiver-store.ts';
@@ -171,10 +171,13 @@ export const underSharedDigest = (command: SaveCommand): SaveCommand => ({
 export const webhooks = (first: number, count: number): SaveCommand[] =>
   Array.from({ length: count }, (_, i) => webhook(first + i));
 
-/** The verdicts, also those that come later. */
-export async function finalVerdicts(store: TestStore, commands: readonly SaveCommand[]): Promise<(Verdict | Error)[]> {
-  const verdicts = await confirmed(store, commands);
-  return Promise.all(verdicts.map(async (verdict) => ('later' in verdict ? verdict.later : verdict)));
+/** The results, also those that come later. */
+export async function finalResults(
+  store: TestStore,
+  commands: readonly SaveCommand[],
+): Promise<(SaveResult | Error)[]> {
+  const results = await confirmed(store, commands);
+  return Promise.all(results.map(async (result) => ('later' in result ? result.later : result)));
 }
 
 /** All pages. */

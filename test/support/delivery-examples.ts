@@ -25,10 +25,10 @@ const LONG_MS = 600_000;
 export const THOROUGH = { waitMs: 0, searchMs: LONG_MS };
 /** A lease that has ended when the next call comes. */
 export const ENDED = { leaseMs: 0 };
-export const DONE = { verdict: 'done' } as const;
-export const LATER = { verdict: 'retry', afterMs: LONG_MS, reason: 'HTTP 500' } as const;
+export const DONE = { disposition: 'done' } as const;
+export const LATER = { disposition: 'retry', afterMs: LONG_MS, reason: 'HTTP 500' } as const;
 export const AT_ONCE = { ...LATER, afterMs: 0 };
-export const PARK = { verdict: 'park', reason: 'no such order' } as const;
+export const PARK = { disposition: 'park', reason: 'no such order' } as const;
 export const ORDERED = { orderKey: '/order' };
 export const ofType = (...types: string[]) => ({ where: where.parse({ '/type': types }) });
 
@@ -172,7 +172,7 @@ export function transitionExamples(open: OpenExampleStore): void {
 
     test('stays with its worker after an extension', async () => {
       const { take, settle, state } = await start(numbered(1));
-      expect(await settle(await take(ENDED), { verdict: 'extend', leaseMs: LONG_MS })).toEqual(['settled']);
+      expect(await settle(await take(ENDED), { disposition: 'extend', leaseMs: LONG_MS })).toEqual(['settled']);
       expect(await take()).toEqual([]);
       expect(await state()).toMatchObject({ leased: 1 });
     });
@@ -183,7 +183,7 @@ export function transitionExamples(open: OpenExampleStore): void {
       const second = { attemptNumber: 2, isRetry: true, failingSinceMs: first!.leasedUntilMs, mayBeParked: true };
       expect(await take()).toMatchObject([second]);
       expect(await history(ids[0])).toMatchObject({ attempts: [{ attemptNumber: 1, outcome: 'no response' }] });
-      expect(await settle([first], { verdict: 'extend', leaseMs: LONG_MS })).toEqual(['taken-over']);
+      expect(await settle([first], { disposition: 'extend', leaseMs: LONG_MS })).toEqual(['taken-over']);
       expect(await settle([first], LATER)).toEqual(['taken-over']);
     });
 
@@ -231,9 +231,9 @@ export function transitionExamples(open: OpenExampleStore): void {
     test('is fresh again after a release, and a retry after one with a delay; neither counts', async () => {
       const { take, settle, state } = await start(numbered(3));
       const [untouched, seen, later] = await take();
-      await settle([untouched], { verdict: 'release' });
-      await settle([seen], { verdict: 'release', afterMs: 0 });
-      await settle([later], { verdict: 'release', afterMs: LONG_MS });
+      await settle([untouched], { disposition: 'release' });
+      await settle([seen], { disposition: 'release', afterMs: 0 });
+      await settle([later], { disposition: 'release', afterMs: LONG_MS });
       const uncounted = { attemptNumber: 1, failingSinceMs: null };
       expect(await take()).toMatchObject([
         { ...uncounted, isRetry: false },
@@ -409,7 +409,7 @@ export function transitionExamples(open: OpenExampleStore): void {
       const { ids, name, deliveries, take, settle, outcomes } = await start(orders, ORDERED);
       const [first, other] = await take();
       await settle([first], DONE);
-      await settle([other], { verdict: 'release' });
+      await settle([other], { disposition: 'release' });
       await deliveries.seek(name, 'now');
       expect(idsOf(await take())).toEqual([ids[2]]);
       expect(await outcomes([ids[1]])).toEqual(['skipped']);

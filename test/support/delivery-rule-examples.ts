@@ -108,7 +108,7 @@ export function ruleExamples(open: OpenExampleStore): void {
     test('resends an item whose lease has ended as a failed one, and a ready one as it is', async () => {
       const { ids, take, settle, resend, history } = await start(numbered(2));
       const [, untouched] = await take(ENDED);
-      await settle([untouched], { verdict: 'release' });
+      await settle([untouched], { disposition: 'release' });
       for (const id of ids) expect(await resend(id)).toBe('resent');
       expect(await history(ids[0])).toMatchObject({ attempts: [{ outcome: 'no response' }] });
       expect(await take()).toMatchObject([{ isRetry: true }, { isRetry: false }]);
@@ -236,14 +236,17 @@ export function ruleExamples(open: OpenExampleStore): void {
       },
     );
 
-    test.each([PARK, null])('resends a single item at once, whatever a later one of its key does', async (verdict) => {
-      const { ids, take, settle, resend } = await start(numbered(2, { order: 1 }), ORDERED);
-      await settle(await take(), DONE);
-      const later = await take();
-      if (verdict !== null) await settle(later, verdict);
-      await resend(ids[0]);
-      expect(idsOf(await take())).toEqual([ids[0]]);
-    });
+    test.each([PARK, null])(
+      'resends a single item at once, whatever a later one of its key does',
+      async (settlement) => {
+        const { ids, take, settle, resend } = await start(numbered(2, { order: 1 }), ORDERED);
+        await settle(await take(), DONE);
+        const later = await take();
+        if (settlement !== null) await settle(later, settlement);
+        await resend(ids[0]);
+        expect(idsOf(await take())).toEqual([ids[0]]);
+      },
+    );
 
     test('removes a subscription, and nothing that comes late brings it back', async () => {
       const { ids, name, deliveries, take, settle, state } = await start(numbered(1));
@@ -263,8 +266,8 @@ export function ruleExamples(open: OpenExampleStore): void {
       const { take, settle, resend, ids } = await start(numbered(1));
       const taken = await take();
       await settle(taken, LATER);
-      expect(await settle(taken, { verdict: 'extend', leaseMs: 0 })).toEqual(['taken-over']);
-      await settle(taken, { verdict: 'release' });
+      expect(await settle(taken, { disposition: 'extend', leaseMs: 0 })).toEqual(['taken-over']);
+      await settle(taken, { disposition: 'release' });
       expect(await take()).toEqual([]);
       await resend(ids[0]);
       expect(await take()).toMatchObject([{ attemptNumber: 2 }]);
@@ -273,7 +276,7 @@ export function ruleExamples(open: OpenExampleStore): void {
     test('does not end the next attempt at an item that was given back', async () => {
       const { take, settle } = await start(numbered(1));
       const first = await take();
-      await settle(first, { verdict: 'release' });
+      await settle(first, { disposition: 'release' });
       await take();
       expect(await settle(first, PARK)).toEqual(['taken-over']);
     });
@@ -292,7 +295,7 @@ export function ruleExamples(open: OpenExampleStore): void {
       const { ids, erase, take, settle } = await start(numbered(2, { order: 1 }), ORDERED);
       const taken = await take();
       await erase(ids[0]!);
-      await settle(taken, { verdict: 'extend', leaseMs: LATER.afterMs });
+      await settle(taken, { disposition: 'extend', leaseMs: LATER.afterMs });
       expect(await take()).toEqual([]);
     });
   });
@@ -317,8 +320,8 @@ export function ruleExamples(open: OpenExampleStore): void {
       const { take, settle } = await start(numbered(2));
       const [failed, putOff] = await take();
       await settle([failed], AT_ONCE);
-      await settle([putOff], { verdict: 'release', afterMs: 0 });
-      await settle(await take(), { verdict: 'release' });
+      await settle([putOff], { disposition: 'release', afterMs: 0 });
+      await settle(await take(), { disposition: 'release' });
       expect(await take()).toMatchObject([{ isRetry: true }, { isRetry: true }]);
     });
 
@@ -367,7 +370,7 @@ export function ruleExamples(open: OpenExampleStore): void {
 
     test('are not to blame for a shared silence after their leases were extended', async () => {
       const { take, settle } = await start(numbered(2));
-      await settle(await take(), { verdict: 'extend', leaseMs: 0 });
+      await settle(await take(), { disposition: 'extend', leaseMs: 0 });
       expect(await take()).toMatchObject([{ mayBeParked: false }, { mayBeParked: false }]);
     });
 

@@ -2,13 +2,21 @@
 import type { Identity, NewItem } from '../../src/model/content.ts';
 import type { ItemPosition } from '../../src/model/log-id.ts';
 import type { Probe } from '../../src/features/items/redis/save/save-store.ts';
-import type { Claim, Clock, EraseOutcome, Overtaking, SaveCommand, SaveStore, Verdict } from '../../src/model/ports.ts';
+import type {
+  Claim,
+  Clock,
+  EraseOutcome,
+  Overtaking,
+  SaveCommand,
+  SaveStore,
+  SaveResult,
+} from '../../src/model/ports.ts';
 
 /** How a commit fails: before it had an effect, or after. */
 export type CommitFault = {
   readonly when: 'before' | 'after';
-  /** One verdict for all commands, or one for each. */
-  readonly result: Verdict | readonly Verdict[];
+  /** One result for all commands, or one for each. */
+  readonly result: SaveResult | readonly SaveResult[];
 };
 
 type Saved = {
@@ -26,7 +34,7 @@ export class FakeRedis {
   #seq = 0;
 
   /** Decides one content. `isFull` means that nothing can be stored. */
-  decide({ identity: key, item, claims }: SaveCommand, lockToken: string, isFull = false): Verdict {
+  decide({ identity: key, item, claims }: SaveCommand, lockToken: string, isFull = false): SaveResult {
     const known = this.saved.get(key.hex);
     const holder = this.holders.get(key.hex);
     this.unlock(key.hex, lockToken);
@@ -79,7 +87,7 @@ export class FakeRedis {
 
 const tokensOf = (claims: readonly Claim[]): string[] => claims.map(({ token }) => token);
 
-const verdictsOf = ({ result }: CommitFault, commands: readonly SaveCommand[]): readonly Verdict[] =>
+const resultsOf = ({ result }: CommitFault, commands: readonly SaveCommand[]): readonly SaveResult[] =>
   'kind' in result ? commands.map(() => result) : result;
 
 /** How long a lock lasts whose commit never came. */
@@ -109,7 +117,7 @@ export class FakeStore implements SaveStore {
     return 'only';
   }
 
-  async commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly Verdict[]> {
+  async commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly SaveResult[]> {
     const { redis, name, probe } = this.#deps;
     this.commits.push(commands);
     await probe?.('before-lock');
@@ -118,12 +126,12 @@ export class FakeStore implements SaveStore {
     if (this.gate !== null) await this.gate;
     const withheld = overtaking && (await overtaking);
     const fault = this.faults.shift();
-    if (fault?.when === 'before') return verdictsOf(fault, commands);
-    const verdicts = commands.map(
+    if (fault?.when === 'before') return resultsOf(fault, commands);
+    const results = commands.map(
       (command) => withheld?.get(command.identity.hex) ?? redis.decide(command, name, this.isFull),
     );
     await probe?.('after-acknowledgement');
-    return fault === undefined ? verdicts : verdictsOf(fault, commands);
+    return fault === undefined ? results : resultsOf(fault, commands);
   }
 
   #lock(keys: readonly Identity[]): void {

@@ -131,21 +131,21 @@ export class MemorySubscription {
     if (replays > 1 || (replays === 1 && this.#placeOf(id) >= this.#sought)) return 'taken-over';
     const entry = this.entries.get(id);
     if (entry === undefined || entry.state === 'parked' || entry.state === 'queued') {
-      if (entry?.state === 'parked' && one.verdict === 'done') this.#finish(entry, 'done');
-      return one.verdict === 'extend' ? 'taken-over' : 'settled';
+      if (entry?.state === 'parked' && one.disposition === 'done') this.#finish(entry, 'done');
+      return one.disposition === 'extend' ? 'taken-over' : 'settled';
     }
-    if (Number(serial) !== entry.serial && !(one.verdict === 'done' && entry.key === '')) return 'taken-over';
+    if (Number(serial) !== entry.serial && !(one.disposition === 'done' && entry.key === '')) return 'taken-over';
     const { nowMs, gone } = this.#store;
-    if (gone.get(id) === 'erased' && one.verdict !== 'extend') this.#finish(entry, null);
-    else if (one.verdict === 'done') {
+    if (gone.get(id) === 'erased' && one.disposition !== 'extend') this.#finish(entry, null);
+    else if (one.disposition === 'done') {
       if (entry.serial > 1 || entry.state !== 'leased') this.#note(entry, 'done');
       this.#finish(entry, 'done');
-    } else if (one.verdict === 'park') {
+    } else if (one.disposition === 'park') {
       if (one.isUntried === true) entry.attempt--;
       return this.#park(entry, one.reason, whenParked);
-    } else if (entry.state !== 'leased') return one.verdict === 'extend' ? 'taken-over' : 'settled';
-    else if (one.verdict === 'extend') entry.dueMs = nowMs + one.leaseMs;
-    else if (one.verdict === 'retry') this.#fail(entry, one.afterMs, one.reason);
+    } else if (entry.state !== 'leased') return one.disposition === 'extend' ? 'taken-over' : 'settled';
+    else if (one.disposition === 'extend') entry.dueMs = nowMs + one.leaseMs;
+    else if (one.disposition === 'retry') this.#fail(entry, one.afterMs, one.reason);
     else {
       const state = one.afterMs === undefined && !entry.wasRetry ? 'ready' : 'waiting';
       Object.assign(entry, { state, dueMs: nowMs + (one.afterMs ?? 0), attempt: entry.attempt - 1 });

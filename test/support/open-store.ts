@@ -6,7 +6,7 @@ import Redlock, { type Lock } from 'redlock';
 import { type Content, type Identity, identityOf, type ItemDetails, NO_DETAILS } from '../../src/model/content.ts';
 import { type ItemPosition, positionOf } from '../../src/model/log-id.ts';
 import type { Claim } from '../../src/model/ports.ts';
-import type { OpenStore, SaveCommand, Verdict } from '../../src/model/ports.ts';
+import type { OpenStore, SaveCommand, SaveResult } from '../../src/model/ports.ts';
 import { findLayoutOfFormat2 } from '../../src/migrations/1-format.ts';
 import type { StoreAccess } from '../../src/redis/connection/connection-options.ts';
 import { OLD_DIGESTS } from '../../src/redis/data/data-version.ts';
@@ -99,11 +99,11 @@ async function untilConfirming(store: OpenStore): Promise<void> {
 export async function confirmed(
   { saves }: Pick<OpenStore, 'saves'>,
   commands: readonly SaveCommand[],
-): Promise<readonly Verdict[]> {
+): Promise<readonly SaveResult[]> {
   return waitFor(
     async () => {
-      const verdicts = await saves.commit(commands);
-      return verdicts.every(({ kind }) => kind !== 'unknown') && verdicts;
+      const results = await saves.commit(commands);
+      return results.every(({ kind }) => kind !== 'unknown') && results;
     },
     { what: 'the commit was not confirmed' },
   );
@@ -116,9 +116,9 @@ export async function unconfirmed(
   failure: string,
 ): Promise<void> {
   const isSo = async (): Promise<boolean> => {
-    const [verdict] = await saves.commit(commands);
-    if (verdict?.kind !== 'unknown') throw new Hopeless('the commit was confirmed');
-    return verdict.failure === failure;
+    const [result] = await saves.commit(commands);
+    if (result?.kind !== 'unknown') throw new Hopeless('the commit was confirmed');
+    return result.failure === failure;
   };
   await waitFor(isSo, { what: `the commit was not ${failure}` });
 }
@@ -133,18 +133,18 @@ export const DECIDES_AT_ONCE = { acks: 2, ackTimeoutMs: 60_000 } as const;
 export async function decided(
   { saves }: Pick<OpenStore, 'saves'>,
   commands: readonly SaveCommand[],
-): Promise<readonly Verdict[]> {
-  const verdicts = await saves.commit(commands);
-  const unknown = verdicts.find(({ kind }) => kind === 'unknown');
+): Promise<readonly SaveResult[]> {
+  const results = await saves.commit(commands);
+  const unknown = results.find(({ kind }) => kind === 'unknown');
   if (unknown?.kind === 'unknown') throw new Error(unknown.detail);
-  return verdicts;
+  return results;
 }
 
 /** Saves the commands like `confirmed`, and returns where the items are. */
 export async function saved(store: Pick<OpenStore, 'saves'>, ...commands: SaveCommand[]): Promise<ItemPosition[]> {
-  return (await confirmed(store, commands)).map((verdict) => {
-    if (!('position' in verdict)) throw new Error(`not saved: ${verdict.kind}`);
-    return verdict.position;
+  return (await confirmed(store, commands)).map((result) => {
+    if (!('position' in result)) throw new Error(`not saved: ${result.kind}`);
+    return result.position;
   });
 }
 

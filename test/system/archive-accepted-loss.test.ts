@@ -7,7 +7,7 @@ import { repair } from '../../src/archiver/repair.ts';
 import { formatItemId } from '../../src/model/log-id.ts';
 import { memberOf } from '../../src/features/archive/redis/catalog.ts';
 import {
-  finalVerdicts,
+  finalResults,
   listAll,
   newArchivePlace,
   openArchiver,
@@ -68,7 +68,7 @@ test('lost items are named, count as missed where they were unfinished, and are 
   expect(await halfway.state()).toMatchObject({ missed: 4, unread: 2 });
   expect(await store.items.counts()).toMatchObject({ saved: 9, deleted: 5, stored: 4, expired: 0 });
 
-  expect(await finalVerdicts(store, repeats())).toMatchObject(LOST.map(() => ({ kind: 'saved' })));
+  expect(await finalResults(store, repeats())).toMatchObject(LOST.map(() => ({ kind: 'saved' })));
   const all = (await listAll(store)).map(({ id }) => id);
   expect(all).toHaveLength(9);
   expect(idsOf(await unread.take())).toEqual(all);
@@ -87,14 +87,14 @@ test('the items of a file that 0.4.0 has given up are duplicates, until the loss
   const { segment: keysOnly } = await copyFromRedis(context, state!, segment, { version: 1 });
   await archiverStore.step(state!, 'replace', { old: memberOf(segment), member: memberOf(keysOnly) });
 
-  expect(await finalVerdicts(store, repeats())).toMatchObject(LOST.map(() => ({ kind: 'duplicate', item: null })));
+  expect(await finalResults(store, repeats())).toMatchObject(LOST.map(() => ({ kind: 'duplicate', item: null })));
 
   const said: string[] = [];
   const options = { acceptsLoss: true, say: (line: string) => void said.push(line) };
   for (let run = 0; run < 2; run++) await patiently(() => repair(archiver, context, options));
   expect([said[0], said.at(-1)]).toEqual(['No readable file has 5 items.', 'The archive is whole.']);
   expect(await unread.state()).toMatchObject({ missed: 5, unread: 4 });
-  expect(await finalVerdicts(store, repeats())).toMatchObject(LOST.map(() => ({ kind: 'saved' })));
+  expect(await finalResults(store, repeats())).toMatchObject(LOST.map(() => ({ kind: 'saved' })));
 });
 
 test('a rebuild without a file counts its items, and those that each subscription had not read', async () => {
@@ -112,6 +112,6 @@ test('a rebuild without a file counts its items, and those that each subscriptio
     { missed: 0, unread: 0 },
     { missed: 2, unread: 2 },
   ]);
-  expect(await finalVerdicts(store, repeats())).toMatchObject(LOST.map(() => ({ kind: 'saved' })));
+  expect(await finalResults(store, repeats())).toMatchObject(LOST.map(() => ({ kind: 'saved' })));
   expect(await store.deliveries.state('finished')).toMatchObject({ missed: 0, unread: 5 });
 });

@@ -15,7 +15,7 @@ import { waitFor } from '../../stack/wait.ts';
 import {
   backUp,
   damage,
-  finalVerdicts,
+  finalResults,
   listAll,
   newArchivePlace,
   openArchiver,
@@ -78,14 +78,14 @@ test('an erased item is gone at once, and leaves segments and journal with the n
     sealedItems: 78,
     journaledItems: 0,
   });
-  expect(await finalVerdicts(store, [webhook(5)])).toMatchObject([{ kind: 'saved' }]);
+  expect(await finalResults(store, [webhook(5)])).toMatchObject([{ kind: 'saved' }]);
 });
 
 async function withJournaledReason() {
   const { place, store, journal, sweep, states } = await opened();
   const [position] = await saved(store, webhook(0));
   const subscription = await subscribe(store);
-  await subscription.settle(await subscription.take(), { verdict: 'park', reason: 'belongs to jo@example.com' });
+  await subscription.settle(await subscription.take(), { disposition: 'park', reason: 'belongs to jo@example.com' });
   await journal();
   const journaledStates = async () =>
     JSON.stringify(
@@ -123,7 +123,7 @@ test('a retry of a parked item uses up none of the early sweeps, and hides no er
   const isSweepDue = async () => (await states()).some(hasErasures);
   await deliveries.retryParked(name, 'all');
   expect(await isSweepDue()).toBe(false);
-  await settle(await take(), { verdict: 'park', reason: 'again' });
+  await settle(await take(), { disposition: 'park', reason: 'again' });
   await deliveries.redact(position, '(erased)');
   await deliveries.retryParked(name, 'all');
   expect(await isSweepDue()).toBe(true);
@@ -150,8 +150,8 @@ test('a held copy brings no erased webhook back after a rebuild from a copy, or 
 
   for (const next of [copy, backup]) {
     await (await openArchiver(next, { rebuilds: true })).states();
-    const verdicts = await finalVerdicts(await openStoreAt(next), [0, 1, 2, 3, 4, 5, 6].map(held));
-    expect(verdicts).toMatchObject([...positions.map((position) => ({ kind: 'erased', position })), { kind: 'saved' }]);
+    const results = await finalResults(await openStoreAt(next), [0, 1, 2, 3, 4, 5, 6].map(held));
+    expect(results).toMatchObject([...positions.map((position) => ({ kind: 'erased', position })), { kind: 'saved' }]);
     const ttlMs = await redis.pttl(erasedKeyStart(next.keyspace, partition) + webhook(0).identity.hex);
     expect(Math.round(ttlMs / DAY_MS)).toBe(8);
   }
@@ -279,7 +279,7 @@ test('contents expire in the archive as in Redis, and their duplicates are still
   // This item has expired, so erasing it must not lower `stored`.
   await store.erasure.erase(positions[10]!);
   expect(await store.items.counts()).toMatchObject({ stored: 9, expired: 20 });
-  expect(await finalVerdicts(store, [command('aged 0.'), command('aged 20.')])).toMatchObject([
+  expect(await finalResults(store, [command('aged 0.'), command('aged 20.')])).toMatchObject([
     { kind: 'duplicate', item: null },
     { kind: 'duplicate', item: null },
   ]);
@@ -304,6 +304,6 @@ test('after a content has expired, an event of another source with the same body
     return (await store.items.counts()).expired === 1;
   };
   await waitFor(hasExpired, { what: 'the content did not expire' });
-  expect(await finalVerdicts(store, [from('shop')])).toMatchObject([{ kind: 'duplicate', item: null }]);
-  expect(await finalVerdicts(store, [from('code')])).toMatchObject([{ kind: 'saved' }]);
+  expect(await finalResults(store, [from('shop')])).toMatchObject([{ kind: 'duplicate', item: null }]);
+  expect(await finalResults(store, [from('code')])).toMatchObject([{ kind: 'saved' }]);
 });

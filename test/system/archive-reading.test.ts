@@ -12,7 +12,7 @@ import { allPartitions } from '../../src/redis/data/shards.ts';
 import { waitFor } from '../../stack/wait.ts';
 import {
   damage,
-  finalVerdicts,
+  finalResults,
   listAll,
   newArchivePlace,
   openArchiver,
@@ -115,19 +115,19 @@ test('a duplicate gets its original and its token from the archive', async () =>
   await trimAll();
   const [first] = commands as [(typeof commands)[number]];
   const changed = { ...webhook(0), item: { ...first.item, content: { kind: 'json', text: '{}' } } } as const;
-  const [verdict] = await finalVerdicts(store, [changed]);
+  const [result] = await finalResults(store, [changed]);
   const { token, source } = first.claims[0]!;
-  expect(verdict).toMatchObject({ kind: 'duplicate', position: positions[0], item: first.item, token, source });
+  expect(result).toMatchObject({ kind: 'duplicate', position: positions[0], item: first.item, token, source });
 });
 
 test('an event without a key is saved although another source has sent the same body, and only once', async () => {
   const { store, positions, trimAll } = await opened([underSharedDigest(from('shop'))]);
   await useOldDigests(redis, store);
   await trimAll();
-  expect(await finalVerdicts(store, [from('shop')])).toMatchObject([{ kind: 'duplicate', position: positions[0] }]);
-  expect(await finalVerdicts(store, [from('code')])).toMatchObject([{ kind: 'saved', source: 'code' }]);
+  expect(await finalResults(store, [from('shop')])).toMatchObject([{ kind: 'duplicate', position: positions[0] }]);
+  expect(await finalResults(store, [from('code')])).toMatchObject([{ kind: 'saved', source: 'code' }]);
   await trimAll();
-  expect(await finalVerdicts(store, [from('code')])).toMatchObject([{ kind: 'duplicate', source: 'code' }]);
+  expect(await finalResults(store, [from('code')])).toMatchObject([{ kind: 'duplicate', source: 'code' }]);
   expect(await listAll(store)).toHaveLength(2);
 });
 
@@ -142,13 +142,13 @@ test.each(['archived', 'archived and expired'])(
     await trimAll();
     for (const position of state === 'archived' ? [] : positions)
       await redis.hset(countsKey(place.keyspace, position.partition), 'expired', idOf(position), 'archived', 0);
-    expect(await finalVerdicts(store, [post(0, 'app')])).toMatchObject([{ kind: 'saved' }]);
+    expect(await finalResults(store, [post(0, 'app')])).toMatchObject([{ kind: 'saved' }]);
     await journal();
 
     const next = newArchivePlace(place.files);
     await (await openArchiver(next, { rebuilds: true })).states();
     const rebuilt = await openStoreAt(next, settings);
-    expect(await finalVerdicts(rebuilt, [post(0, 'job'), post(1, 'job'), ...events])).toMatchObject([
+    expect(await finalResults(rebuilt, [post(0, 'job'), post(1, 'job'), ...events])).toMatchObject([
       { kind: 'duplicate', source: 'app' },
       { kind: 'saved' },
       ...positions.map((position) => ({ kind: 'duplicate', position })),
@@ -178,7 +178,7 @@ test('without the files, reads fail and saves go on', async () => {
       await expect(reader.items.list('asc', 10)).rejects.toThrow('cannot read the archive');
       await expect(reader.items.list('desc', 10)).rejects.toThrow('cannot read the archive');
     }
-    expect(await finalVerdicts(store, [webhook(0), text, webhook(500)])).toMatchObject([
+    expect(await finalResults(store, [webhook(0), text, webhook(500)])).toMatchObject([
       { kind: 'duplicate', position: positions[0] },
       expect.any(ServiceFailure),
       { kind: 'saved' },

@@ -13,7 +13,7 @@ import {
   type ArchivePlace,
   backUp,
   damage,
-  finalVerdicts,
+  finalResults,
   listAll,
   newArchivePlace,
   openArchiver,
@@ -89,8 +89,8 @@ test('an empty Redis saves nothing until it is rebuilt, and then has every item 
   expect(await listAll(again)).toEqual(await listAll(store));
   expect(await listAll(again, 'asc', { space: 'acme' })).toHaveLength(1);
   expect(await again.items.counts()).toEqual(await store.items.counts());
-  const verdicts = await finalVerdicts(again, [webhook(0), webhook(3), webhook(319), webhook(204)]);
-  expect(verdicts).toMatchObject(['duplicate', 'duplicate', 'duplicate', 'saved'].map((kind) => ({ kind })));
+  const results = await finalResults(again, [webhook(0), webhook(3), webhook(319), webhook(204)]);
+  expect(results).toMatchObject(['duplicate', 'duplicate', 'duplicate', 'saved'].map((kind) => ({ kind })));
 });
 
 test('a rebuild from journal files that overlap has each item once, in segments of the usual size', async () => {

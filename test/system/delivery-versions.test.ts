@@ -257,7 +257,7 @@ describe('a pull', () => {
 });
 
 const OBJECTS = ['a', 'b', 'c'];
-const result = fc.constantFrom<AttemptResult>(DONE, DONE, DONE, AT_ONCE, PARK, { verdict: 'release' });
+const result = fc.constantFrom<AttemptResult>(DONE, DONE, DONE, AT_ONCE, PARK, { disposition: 'release' });
 const step = fc.oneof(
   {
     weight: 4,

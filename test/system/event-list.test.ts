@@ -28,11 +28,11 @@ test('events are listed by their state, and a space sees only its own subscripti
   for (let n = 0; n < 70;) {
     for (const { attempt, item } of await deliveries.take(billing, { max: 100, leaseMs: 600_000, waitMs: 1_000 })) {
       const state = n % 2 === 0 ? 'parked' : n % 5 === 0 ? 'failing' : 'done';
-      const verdict =
+      const settlement =
         state === 'done'
-          ? ({ verdict: 'done' } as const)
-          : ({ verdict: state === 'parked' ? 'park' : 'retry', afterMs: 600_000, reason: 'no' } as const);
-      await deliveries.settle(billing, [{ attempt, ...verdict }]);
+          ? ({ disposition: 'done' } as const)
+          : ({ disposition: state === 'parked' ? 'park' : 'retry', afterMs: 600_000, reason: 'no' } as const);
+      await deliveries.settle(billing, [{ attempt, ...settlement }]);
       settled[state]?.push(item.id);
       n++;
     }

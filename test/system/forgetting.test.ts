@@ -4,7 +4,7 @@ import { verifyArchive } from '../../src/features/archive/format/verify.ts';
 import { type ItemPosition, msOf } from '../../src/model/log-id.ts';
 import { entryOf } from '../../src/features/archive/redis/archived-entry.ts';
 import { countsKey, indexKey, itemsKey, metaKey, placeOf } from '../../src/redis/data/keys.ts';
-import { backUp, finalVerdicts, newArchivePlace, openArchiver, openStoreAt, webhook } from '../support/archive.ts';
+import { backUp, finalResults, newArchivePlace, openArchiver, openStoreAt, webhook } from '../support/archive.ts';
 import { subscribe } from '../support/delivery-examples.ts';
 import { forget, forgettingPartition, PERIOD_MS } from '../support/forgetting.ts';
 import { command, onlyShard, redisAtMaster, saveAged, saved, useOldDigests } from '../support/open-store.ts';
@@ -115,7 +115,7 @@ test('a duplicate of a forgotten item is new, and a rebuild or a restore keeps i
     expect(await (await subscribe(rebuilt)).state()).toMatchObject({ unread: 2, missed: 18 });
     expect(await rebuilt.items.find(old[1]!)).toMatchObject({ contentExpired: true });
     expect(await rebuilt.items.lookup(command('old 1').identity)).toBeNull();
-    expect(await finalVerdicts(rebuilt, [command('old 0'), command('expired 0')])).toMatchObject([
+    expect(await finalResults(rebuilt, [command('old 0'), command('expired 0')])).toMatchObject([
       { kind: 'duplicate', position: again },
       { kind: 'duplicate', item: null },
     ]);
@@ -141,7 +141,5 @@ test('an item that has left the files, but not yet the index, makes no event of 
   await forget(redis, onlyShard(redis, keyspace));
   await sweep();
   expect(await redis.hget(countsKey(keyspace, partition), 'unindexed')).toBeNull();
-  expect(await finalVerdicts(store, [webhook(1, { hasKey: false, source: 'code' })])).toMatchObject([
-    { kind: 'saved' },
-  ]);
+  expect(await finalResults(store, [webhook(1, { hasKey: false, source: 'code' })])).toMatchObject([{ kind: 'saved' }]);
 });

@@ -150,22 +150,22 @@ describe('in a small Redis', async () => {
     return (await response.json()) as T;
   };
   /** Reports so many items with this answer. */
-  async function report(count: number, verdict: 'done' | 'park', answer: string): Promise<void> {
+  async function report(count: number, result: 'done' | 'park', answer: string): Promise<void> {
     for (let left = count; left > 0;) {
       const { deliveries } = await post<{ deliveries: { receipt: string }[] }>('pull', {
         max: Math.min(100, left),
         waitSeconds: 5,
         leaseSeconds: 600,
       });
-      await post('settle', { [verdict]: deliveries.map(({ receipt }) => ({ receipt, answer })) });
+      await post('settle', { [result]: deliveries.map(({ receipt }) => ({ receipt, answer })) });
       left -= deliveries.length;
     }
   }
   let saves = 0;
-  async function handled(count: number, verdict: 'done' | 'park', answer: string): Promise<string[]> {
+  async function handled(count: number, saveResult: 'done' | 'park', answer: string): Promise<string[]> {
     const contents = Array.from({ length: count }, () => ({ n: saves++ }));
     const results = await Array.fromAsync(client.saveStream(contents));
-    await report(count, verdict, answer);
+    await report(count, saveResult, answer);
     const ids = results.map((result) => ('id' in result ? result.id : ''));
     return ids.toSorted((a, b) => (parseItemId(a)?.ms ?? 0) - (parseItemId(b)?.ms ?? 0));
   }

@@ -12,7 +12,7 @@ import {
   type ArchivePlace,
   archiverSettings,
   backUp,
-  finalVerdicts,
+  finalResults,
   listAll,
   newArchivePlace,
   openArchiver,
@@ -50,7 +50,7 @@ const indexKeys = async ({ keyspace }: ArchivePlace): Promise<string[]> =>
 async function expectWhole(place: ArchivePlace, positions: unknown[], buckets: number, given?: TestStore) {
   const store = given ?? (await openStoreAt(place));
   const duplicates = positions.map((position) => ({ kind: 'duplicate', position }));
-  expect(await finalVerdicts(store, ITEMS)).toMatchObject(duplicates);
+  expect(await finalResults(store, ITEMS)).toMatchObject(duplicates);
   expect(await listAll(store)).toHaveLength(ITEMS.length);
   const sizes = await Promise.all([...new Set(await indexKeys(place))].map((key) => redis.hlen(key)));
   expect(sizes.reduce((a, b) => a + b)).toBe(ITEMS.length);

@@ -24,8 +24,8 @@ test('it holds up no other partition', async () => {
   const isMoving = commands.map(({ identity }) => placeOf(keyspace, identity).partition === 2);
   const slot = slotOf(2);
   await redis.cluster('SETSLOT', slot, 'MIGRATING', await voter.cluster('MYID'));
-  const verdicts = await saves.commit(commands);
-  expect(verdicts.map(({ kind }) => kind)).toEqual(isMoving.map((moving) => (moving ? 'unknown' : 'saved')));
+  const results = await saves.commit(commands);
+  expect(results.map(({ kind }) => kind)).toEqual(isMoving.map((moving) => (moving ? 'unknown' : 'saved')));
   await tails.poll(shards.shardOf(0));
   expect(tails.all.map((tail) => tail !== null)).toEqual([true, true, false, true]);
   await redis.cluster('SETSLOT', slot, 'STABLE');

@@ -76,9 +76,9 @@ test('a subscription continues where it was', async () => {
   expect(taken.length).toBeGreaterThan(10);
   const [retried, parked, ...rest] = taken.map(({ attempt }) => attempt);
   await before!.settle(subscription, [
-    { attempt: retried!, verdict: 'retry', afterMs: 600_000, reason: 'HTTP 500' },
-    { attempt: parked!, verdict: 'park', reason: 'no such order' },
-    ...rest.slice(1).map((attempt) => ({ attempt, verdict: 'done' }) as const),
+    { attempt: retried!, disposition: 'retry', afterMs: 600_000, reason: 'HTTP 500' },
+    { attempt: parked!, disposition: 'park', reason: 'no such order' },
+    ...rest.slice(1).map((attempt) => ({ attempt, disposition: 'done' }) as const),
   ]);
   const state = await before!.state(subscription.name);
   const to = await moves.shardOf(other!);
@@ -86,7 +86,7 @@ test('a subscription continues where it was', async () => {
   await waitFor(() => movePartition(moves, 0, to).catch(() => null), { what: 'the partition was not moved' });
   expect(await after!.state(subscription.name)).toEqual(state);
   expect(await after!.take(subscription, options)).toEqual([]);
-  expect(await after!.settle(subscription, [{ attempt: rest[0]!, verdict: 'done' }])).toEqual(['settled']);
+  expect(await after!.settle(subscription, [{ attempt: rest[0]!, disposition: 'done' }])).toEqual(['settled']);
   for (const redis of clients) redis.disconnect();
 });
 

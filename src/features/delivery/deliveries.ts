@@ -119,19 +119,19 @@ export type Delivery = {
 
 /** The result of an attempt. `reason` is stored and shown; at most 500 characters. */
 export type AttemptResult =
-  | { readonly verdict: 'done' }
-  | { readonly verdict: 'retry'; readonly afterMs: number; readonly reason: string }
+  | { readonly disposition: 'done' }
+  | { readonly disposition: 'retry'; readonly afterMs: number; readonly reason: string }
   /** Sets the item aside until somebody retries or drops it. */
   | {
-      readonly verdict: 'park';
+      readonly disposition: 'park';
       readonly reason: string;
       /** Nobody tried the item, so this attempt does not count. */
       readonly isUntried?: boolean;
     }
   /** The lease ends this much later than now. */
-  | { readonly verdict: 'extend'; readonly leaseMs: number }
+  | { readonly disposition: 'extend'; readonly leaseMs: number }
   /** Gives the item back, and the attempt does not count. Without `afterMs`, it is untouched, and comes again at once. */
-  | { readonly verdict: 'release'; readonly afterMs?: number | undefined };
+  | { readonly disposition: 'release'; readonly afterMs?: number | undefined };
 
 export type Settlement = { readonly attempt: string } & AttemptResult;
 

@@ -18,11 +18,11 @@ export type AttemptDetails = {
 
 /** What a worker reports. Without `afterMs`, the subscription decides when an item comes again. */
 export type Report = { readonly receipt: string; readonly details?: AttemptDetails } & (
-  | { readonly verdict: 'done' }
-  | { readonly verdict: 'release'; readonly afterMs?: number | undefined; readonly reason?: string | undefined }
-  | { readonly verdict: 'retry'; readonly afterMs?: number | undefined; readonly reason: string }
-  | { readonly verdict: 'park'; readonly reason: string }
-  | { readonly verdict: 'extend'; readonly leaseMs?: number | undefined }
+  | { readonly disposition: 'done' }
+  | { readonly disposition: 'release'; readonly afterMs?: number | undefined; readonly reason?: string | undefined }
+  | { readonly disposition: 'retry'; readonly afterMs?: number | undefined; readonly reason: string }
+  | { readonly disposition: 'park'; readonly reason: string }
+  | { readonly disposition: 'extend'; readonly leaseMs?: number | undefined }
 );
 
 /** `invalid`: the receipt is not one of this subscription. */
@@ -58,7 +58,7 @@ const MAX_PARKING_MS = 15_000;
 
 const parkedForSilence = ({ attempt, attemptNumber }: Delivery): Settlement => ({
   attempt,
-  verdict: 'park',
+  disposition: 'park',
   reason: `no response from a worker in ${attemptNumber - 1} attempts`,
   isUntried: true,
 });
@@ -128,30 +128,30 @@ export class Dispatcher {
     const receipted = readReceipt(receipt, subscription.name, secret);
     if (receipted === null) return null;
     const settlement = this.#settlement(subscription, report, receipted);
-    const { verdict, attempt } = settlement;
+    const { disposition, attempt } = settlement;
     const error = ('reason' in report ? report.reason : null) ?? null;
-    if (verdict === 'extend' || (verdict === 'release' && error === null)) return { settlement, ended: null };
+    if (disposition === 'extend' || (disposition === 'release' && error === null)) return { settlement, ended: null };
     const position = this.#deps.deliveries.itemOf(attempt);
     const { attemptNumber } = receipted;
-    return { settlement, ended: { position, receipt, attemptNumber, result: RESULTS[verdict], error, details } };
+    return { settlement, ended: { position, receipt, attemptNumber, result: RESULTS[disposition], error, details } };
   }
 
   #settlement(subscription: SubscriptionConfig, report: Report, receipted: Proven): Settlement {
     const { attempt, attemptNumber } = receipted;
-    switch (report.verdict) {
+    switch (report.disposition) {
       case 'done':
-        return { attempt, verdict: 'done' };
+        return { attempt, disposition: 'done' };
       case 'release':
-        return { attempt, verdict: 'release', afterMs: report.afterMs };
+        return { attempt, disposition: 'release', afterMs: report.afterMs };
       case 'extend':
-        return { attempt, verdict: 'extend', leaseMs: report.leaseMs ?? subscription.leaseMs };
+        return { attempt, disposition: 'extend', leaseMs: report.leaseMs ?? subscription.leaseMs };
       case 'park':
-        return { attempt, verdict: 'park', reason: report.reason };
+        return { attempt, disposition: 'park', reason: report.reason };
       case 'retry': {
         const { reason, afterMs = pauseAfter(subscription, attemptNumber, this.#deps.random()) } = report;
         return isLastAttempt(subscription, receipted, this.#deps.nowMs())
-          ? { attempt, verdict: 'park', reason }
-          : { attempt, verdict: 'retry', afterMs, reason };
+          ? { attempt, disposition: 'park', reason }
+          : { attempt, disposition: 'retry', afterMs, reason };
       }
     }
   }

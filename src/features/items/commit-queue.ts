@@ -1,7 +1,7 @@
 // Group commit: the saves of one shard gather while it commits, and leave with its next commit. Other shards do not wait.
 import { costOfBytes, FairQueue } from './fair-queue.ts';
 import type { PendingSave } from './pending-save.ts';
-import type { Clock, NextRoom, Overtaking, SaveStore, Verdict } from '../../model/ports.ts';
+import type { Clock, NextRoom, Overtaking, SaveStore, SaveResult } from '../../model/ports.ts';
 import { RoomQueue } from './room-queue.ts';
 
 // Limits how long a commit blocks the store: 500 items of 1 KB take about 10 ms.
@@ -36,8 +36,8 @@ type Queued = { readonly save: PendingSave; readonly length: number };
 
 type Commit = {
   readonly senders: ReadonlySet<string>;
-  /** When it ends: the senders whose saves must wait for room, with that verdict. */
-  readonly refused: PromiseWithResolvers<ReadonlyMap<string, Verdict>>;
+  /** When it ends: the senders whose saves must wait for room, with that result. */
+  readonly refused: PromiseWithResolvers<ReadonlyMap<string, SaveResult>>;
 };
 
 type CommitQueueDeps = {
@@ -46,7 +46,7 @@ type CommitQueueDeps = {
   /** A commit is over. */
   readonly committed: (batchSize: number, durationMs: number) => void;
   /** The save left the queue: with the result of a commit that began at `sentMs`. */
-  readonly settled: (save: PendingSave, result: Verdict | Error, sentMs: number) => void;
+  readonly settled: (save: PendingSave, result: SaveResult | Error, sentMs: number) => void;
   /** The save left the queue: no request waits for it any more. */
   readonly expired: (save: PendingSave) => void;
 };
@@ -177,30 +177,28 @@ export class CommitQueue {
     const before = this.#commits.values().find(({ senders }) => !senders.isDisjointFrom(commit.senders));
     this.#commits.add(commit);
     const sentMs = clock.nowMs();
-    const verdicts = await this.#send(batch, sentMs, before).catch((error: Error) => error);
-    commit.refused.resolve(refusalsIn(batch, verdicts));
+    const results = await this.#send(batch, sentMs, before).catch((error: Error) => error);
+    commit.refused.resolve(refusalsIn(batch, results));
     // Lets the next commit leave first, so that the store works while these requests are answered.
     if (this.#commits.size > 1) await commit.refused.promise.then(() => null);
     this.#commits.delete(commit);
     this.#commitSoon();
-    // The store reports its faults as verdicts, so an error here is a bug.
-    const resultOf = (i: number): Verdict | Error =>
-      verdicts instanceof Error
-        ? verdicts
-        : (verdicts[i] ?? new Error('the store returned fewer verdicts than commands'));
+    // The store reports its faults as results, so an error here is a bug.
+    const resultOf = (i: number): SaveResult | Error =>
+      results instanceof Error ? results : (results[i] ?? new Error('the store returned fewer verdicts than commands'));
     batch.forEach((save, i) => settled(save, resultOf(i), sentMs));
   }
 
-  async #send(batch: readonly PendingSave[], sentMs: number, before?: Commit): Promise<readonly Verdict[]> {
+  async #send(batch: readonly PendingSave[], sentMs: number, before?: Commit): Promise<readonly SaveResult[]> {
     const { store, clock, committed } = this.#deps;
     for (const save of batch) save.enter('commit');
     const commands = batch.map((save) => save.command());
-    const verdicts = await store.commit(commands, before && overtakingIn(batch, before));
+    const results = await store.commit(commands, before && overtakingIn(batch, before));
     const endedMs = clock.nowMs();
     committed(batch.length, endedMs - sentMs);
-    this.#measure(sentMs, endedMs, !verdicts.every(({ kind }) => kind === 'unknown'));
-    if (verdicts.some(({ kind }) => kind === 'saved' || kind === 'duplicate')) this.#workedMs = endedMs;
-    return verdicts;
+    this.#measure(sentMs, endedMs, !results.every(({ kind }) => kind === 'unknown'));
+    if (results.some(({ kind }) => kind === 'saved' || kind === 'duplicate')) this.#workedMs = endedMs;
+    return results;
   }
 
   /** Commits without a decision, as in a failover, do not predict later ones. */
@@ -216,10 +214,10 @@ export class CommitQueue {
   }
 }
 
-function refusalsIn(batch: readonly PendingSave[], verdicts: readonly Verdict[] | Error): Map<string, Verdict> {
-  const refusals = new Map<string, Verdict>();
-  if (verdicts instanceof Error) return refusals;
-  batch.forEach(({ sender }, i) => verdicts[i]?.kind === 'making_room' && refusals.set(sender, verdicts[i]));
+function refusalsIn(batch: readonly PendingSave[], results: readonly SaveResult[] | Error): Map<string, SaveResult> {
+  const refusals = new Map<string, SaveResult>();
+  if (results instanceof Error) return refusals;
+  batch.forEach(({ sender }, i) => results[i]?.kind === 'making_room' && refusals.set(sender, results[i]));
   return refusals;
 }
 
@@ -227,5 +225,5 @@ function refusalsIn(batch: readonly PendingSave[], verdicts: readonly Verdict[] 
 async function overtakingIn(batch: readonly PendingSave[], before: Commit): Overtaking {
   const refused = await before.refused.promise;
   const overtaking = batch.filter(({ sender }) => refused.has(sender));
-  return new Map(overtaking.map(({ identity, sender }) => [identity.hex, refused.get(sender) as Verdict]));
+  return new Map(overtaking.map(({ identity, sender }) => [identity.hex, refused.get(sender) as SaveResult]));
 }

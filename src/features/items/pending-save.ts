@@ -3,7 +3,7 @@ import { contentDiffersSoon, type Identity, type NewItem } from '../../model/con
 import { ServiceFailure } from '../../model/errors.ts';
 import { expiredItemAt, itemAt } from '../../model/item.ts';
 import { formatItemId, type ItemPosition } from '../../model/log-id.ts';
-import type { Claim, SaveCommand, Verdict } from '../../model/ports.ts';
+import type { Claim, SaveCommand, SaveResult } from '../../model/ports.ts';
 import { isRepeatable } from '../../model/request-token.ts';
 import { type SaveOutcome, type SaveRequest, type SaveStep, senderOf, type Waiter } from '../../model/save.ts';
 
@@ -11,13 +11,13 @@ type Waiting = { readonly request: SaveRequest; readonly waiter: Waiter };
 /** Called before each response. Returns true if it takes the waiter over. */
 type OnAnswer = (request: SaveRequest, result: SaveOutcome | Error, waiter: Waiter) => boolean;
 
-/** The verdicts that answer requests. */
-type Decision = Extract<Verdict, { kind: 'saved' | 'duplicate' | 'key_reused' }>;
+/** The results that answer requests. */
+type Decision = Extract<SaveResult, { kind: 'saved' | 'duplicate' | 'key_reused' }>;
 
 // Limits the size of a command. Further claims go into the next one.
 const MAX_CLAIMS = 64;
 
-type Unknown = Extract<Verdict, { kind: 'unknown' }>;
+type Unknown = Extract<SaveResult, { kind: 'unknown' }>;
 
 const NOT_SENT = { failure: 'store-unavailable', detail: 'the deadline passed before the save could be sent' } as const;
 
@@ -105,7 +105,7 @@ export class PendingSave {
    * Applies the result of the commit that began at `sentMs`, and answers the requests that it decides. Returns the next step;
    * null if no request is left.
    */
-  settle(result: Verdict | Error, sentMs: number, nowMs: number, maxBusyMs: number): SaveStep | null {
+  settle(result: SaveResult | Error, sentMs: number, nowMs: number, maxBusyMs: number): SaveStep | null {
     if (result instanceof Error) return this.#answerAll(result);
     this.#lacksRoom = result.kind === 'making_room';
     switch (result.kind) {

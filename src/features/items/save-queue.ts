@@ -18,7 +18,7 @@ import type { Identity } from '../../model/content.ts';
 import { ServiceFailure } from '../../model/errors.ts';
 import { CommitQueue } from './commit-queue.ts';
 import { PendingSave } from './pending-save.ts';
-import type { Clock, OpenStore, Verdict } from '../../model/ports.ts';
+import type { Clock, OpenStore, SaveResult } from '../../model/ports.ts';
 import { retryDelayMs } from '../../model/retry.ts';
 import { type SaveOutcome, type SaveRequest, senderOf, type Waiter } from '../../model/save.ts';
 import { TransientMap } from '../../model/transient-map.ts';
@@ -203,7 +203,7 @@ export class SaveQueue {
     return queue;
   }
 
-  readonly #settled = (save: PendingSave, result: Verdict | Error, sentMs: number): void => {
+  readonly #settled = (save: PendingSave, result: SaveResult | Error, sentMs: number): void => {
     if (!(result instanceof Error)) this.#noteRoom(result);
     if ('later' in result) return void result.later.then((final) => this.#settled(save, final, sentMs));
     const { clock, random } = this.#deps;
@@ -216,10 +216,10 @@ export class SaveQueue {
     void clock.delay(retryDelayMs(random())).then(() => this.#retryAll());
   };
 
-  #noteRoom(verdict: Verdict): void {
-    if (verdict.kind === 'saved') this.#savedMs = this.#deps.clock.nowMs();
-    if (verdict.kind === 'saved' || verdict.kind === 'unknown' || verdict.kind === 'full') this.#lacksRoom = false;
-    if (verdict.kind === 'making_room') this.#lacksRoom = true;
+  #noteRoom(result: SaveResult): void {
+    if (result.kind === 'saved') this.#savedMs = this.#deps.clock.nowMs();
+    if (result.kind === 'saved' || result.kind === 'unknown' || result.kind === 'full') this.#lacksRoom = false;
+    if (result.kind === 'making_room') this.#lacksRoom = true;
   }
 
   #retryAll(): void {

@@ -1,6 +1,6 @@
 // Ids contain a time, and never go back. So after the clock of Redis was ahead once, new items are dated in the future.
 import { positionOf } from '../../model/log-id.ts';
-import type { SaveCommand, Verdict } from '../../model/ports.ts';
+import type { SaveCommand, SaveResult } from '../../model/ports.ts';
 import { countsKey, itemsKey } from './keys.ts';
 import { allPartitions, readEach, type Shards } from './shards.ts';
 
@@ -40,8 +40,8 @@ export class ClockAhead {
     return commands.map((one) => ({ ...one, item: { ...one.item, details: { ...one.item.details, savedAt } } }));
   }
 
-  acknowledged(verdicts: readonly Verdict[]): void {
-    for (const one of verdicts) if (one.kind === 'saved') this.#newestMs = Math.max(this.#newestMs, one.position.ms);
+  acknowledged(results: readonly SaveResult[]): void {
+    for (const one of results) if (one.kind === 'saved') this.#newestMs = Math.max(this.#newestMs, one.position.ms);
   }
 
   /** The later of two clocks, so that an instance whose own is behind changes no item. */

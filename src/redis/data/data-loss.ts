@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
 import { isBefore, type ItemPosition, positionOf } from '../../model/log-id.ts';
-import type { Verdict } from '../../model/ports.ts';
+import type { SaveResult } from '../../model/ports.ts';
 import type { Meta } from './data-version.ts';
 import { countsKey, type Keyspace, metaKey } from './keys.ts';
 import { addToMeta } from './meta-hash.ts';
@@ -46,10 +46,10 @@ export class DataLoss {
     this.#observer = observer;
   }
 
-  acknowledged(verdicts: readonly Verdict[]): void {
-    for (const verdict of verdicts) {
-      if (verdict.kind !== 'saved') continue;
-      if (this.#newest === null || isBefore(this.#newest, verdict.position)) this.#newest = verdict.position;
+  acknowledged(results: readonly SaveResult[]): void {
+    for (const result of results) {
+      if (result.kind !== 'saved') continue;
+      if (this.#newest === null || isBefore(this.#newest, result.position)) this.#newest = result.position;
     }
   }
 

@@ -422,7 +422,7 @@ test('an export names undelivered events, and only its owner can read it, also i
   for (const n of [1, 2, 3]) await to.post(`{"content":${n}}`);
   deliveries.add(...(await itemsOf(to)));
   const [first] = await deliveries.take(shipping, { max: 2, leaseMs: 60_000, waitMs: 0 });
-  await deliveries.settle(shipping, [{ attempt: first!.attempt, verdict: 'park', reason: 'no such order' }]);
+  await deliveries.settle(shipping, [{ attempt: first!.attempt, disposition: 'park', reason: 'no such order' }]);
   for (const path of [fileOf(), join(dir, 'new.ndjson')]) {
     expect((await run(to, 'export', '--out', path)).stderr).toContain('shipping: 1 parked, 1 waiting, up to 1 queued.');
     expect(statSync(path).mode & 0o777).toBe(0o600);

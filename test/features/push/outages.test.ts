@@ -25,12 +25,12 @@ type Entry = string | { receipt: string; afterSeconds?: number; error?: string }
 type Body = Partial<Record<'done' | 'retry' | 'release', Entry[]>> & { max?: number; maxRetries?: number };
 
 const reportsIn = (body: Body): Report[] =>
-  (['done', 'retry', 'release'] as const).flatMap((verdict) =>
-    (body[verdict] ?? []).map((entry) => {
+  (['done', 'retry', 'release'] as const).flatMap((disposition) =>
+    (body[disposition] ?? []).map((entry) => {
       const { receipt, afterSeconds, error = '' } = typeof entry === 'string' ? { receipt: entry } : entry;
       return {
         receipt,
-        verdict,
+        disposition,
         reason: error,
         afterMs: afterSeconds === undefined ? undefined : afterSeconds * 1_000,
       };

@@ -205,7 +205,7 @@ describe('an endpoint that is down', () => {
     const postponed = () =>
       settles.mock.calls
         .flatMap(([subscription, all]) => (subscription.name === name ? all : []))
-        .find(({ verdict }) => verdict === 'release');
+        .find(({ disposition }) => disposition === 'release');
     await expect.poll(postponed).toMatchObject({ afterMs: 3_600_000 });
   });
 
@@ -252,5 +252,5 @@ test('a request has the mark of the service, its lease outlasts its time limit, 
   expect(takes.mock.calls.find(([subscription]) => subscription.name === name)?.[1].leaseMs).toBeGreaterThan(300_000);
   expect(await state()).toMatchObject({ done: 0, parked: 0 });
   const settled = settles.mock.calls.flatMap(([subscription, all]) => (subscription.name === name ? all : []));
-  expect(settled.filter(({ verdict }) => verdict !== 'extend')).toMatchObject([{ verdict: 'release' }]);
+  expect(settled.filter(({ disposition }) => disposition !== 'extend')).toMatchObject([{ disposition: 'release' }]);
 });

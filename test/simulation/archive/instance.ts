@@ -38,9 +38,9 @@ const WITH_VERSIONS: Subscription = {
 };
 export const LEASE_MS = 1_500;
 const RESULTS: Readonly<Record<'done' | 'park' | 'retry', AttemptResult>> = {
-  done: { verdict: 'done' },
-  park: { verdict: 'park', reason: 'rejected' },
-  retry: { verdict: 'retry', afterMs: LEASE_MS, reason: 'HTTP 500' },
+  done: { disposition: 'done' },
+  park: { disposition: 'park', reason: 'rejected' },
+  retry: { disposition: 'retry', afterMs: LEASE_MS, reason: 'HTTP 500' },
 };
 
 /** It keeps no cache between two calls, so that each reads what is stored. */
@@ -112,13 +112,14 @@ export class Instance {
     }
   }
 
-  /** One pull and its report. With the verdict `none`, the leases end by themselves. */
-  async pull(max: number, verdict: keyof typeof RESULTS | 'none'): Promise<Delivered[]> {
+  /** One pull and its report. With the disposition `none`, the leases end by themselves. */
+  async pull(max: number, disposition: keyof typeof RESULTS | 'none'): Promise<Delivered[]> {
     const deliveries = this.#deliveries();
     try {
       await deliveries.create(this.#subscription);
       const taken = await deliveries.take(this.#subscription, { max, leaseMs: LEASE_MS, waitMs: 0 });
-      const settlements = verdict === 'none' ? [] : taken.map(({ attempt }) => ({ attempt, ...RESULTS[verdict] }));
+      const settlements =
+        disposition === 'none' ? [] : taken.map(({ attempt }) => ({ attempt, ...RESULTS[disposition] }));
       if (settlements.length > 0) await deliveries.settle(this.#subscription, settlements);
       return taken.map(({ item, freshness }) => ({ id: item.id, freshness }));
     } finally {
@@ -127,8 +128,8 @@ export class Instance {
   }
 
   /** The same, and returns only the ids. */
-  async consume(max: number, verdict: keyof typeof RESULTS | 'none'): Promise<string[]> {
-    return (await this.pull(max, verdict)).map(({ id }) => id);
+  async consume(max: number, disposition: keyof typeof RESULTS | 'none'): Promise<string[]> {
+    return (await this.pull(max, disposition)).map(({ id }) => id);
   }
 
   /** Those of these items that the subscription will never hand out again. */

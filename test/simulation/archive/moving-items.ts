@@ -5,9 +5,9 @@ import type { Action, Fault, Plan, PlanEvent } from './plan.ts';
 const MOVES: readonly Action[] = [
   { do: 'retry parked' },
   { do: 'retry parked' },
-  { do: 'consume', count: 10, verdict: 'park' },
-  { do: 'consume', count: 1, verdict: 'done' },
-  { do: 'consume', count: 3, verdict: 'retry' },
+  { do: 'consume', count: 10, disposition: 'park' },
+  { do: 'consume', count: 1, disposition: 'done' },
+  { do: 'consume', count: 3, disposition: 'retry' },
 ];
 
 export function withMovingItems(plan: Plan): Plan {
@@ -27,7 +27,7 @@ export function withMovingItems(plan: Plan): Plan {
       meanwhile: [...moves, { afterMs: ms + 600, do: 'try a rebuild' }],
     };
     return [
-      { atMs, do: 'consume', count: random.one([1, 3]), verdict: 'park' },
+      { atMs, do: 'consume', count: random.one([1, 3]), disposition: 'park' },
       { atMs, ...pause },
     ];
   });

@@ -51,7 +51,7 @@ export type Action =
   | {
       readonly do: 'erase newest' | 'erase oldest' | 'read' | 'back up' | 'snapshot' | 'try a rebuild' | 'retry parked';
     }
-  | { readonly do: 'consume'; readonly count: number; readonly verdict: 'done' | 'park' | 'retry' | 'none' }
+  | { readonly do: 'consume'; readonly count: number; readonly disposition: 'done' | 'park' | 'retry' | 'none' }
   | { readonly do: 'short of memory' | 'failover' | 'failover of an erasure' | 'unmount'; readonly ms: number }
   | TornWrite
   | { readonly do: 'configure'; readonly source: string }

@@ -295,7 +295,7 @@ export const SCENES_OF_LOSSES: Scenes = {
   },
   'a second catch-up begins to restore a later state of a subscription, and stops'(s) {
     s.hasLargeSubscription();
-    s.act({ do: 'retry parked' }, { do: 'consume', count: 1, verdict: 'done' });
+    s.act({ do: 'retry parked' }, { do: 'consume', count: 1, disposition: 'done' });
     const arrive = s.delay('write:journal', 'journal');
     s.lose('empty Redis');
     const release = s.hold('step:finish', 'journal');

@@ -47,7 +47,7 @@ export class Script {
   hasLargeSubscription(): void {
     this.#deployment = { ...this.#deployment, hasSubscription: true, limits: { entriesPerStep: 1 } };
     this.act({ do: 'save', name: this.#names++, count: 6 });
-    this.act({ do: 'consume', count: 3, verdict: 'park' }, { do: 'consume', count: 3, verdict: 'done' });
+    this.act({ do: 'consume', count: 3, disposition: 'park' }, { do: 'consume', count: 3, disposition: 'done' });
     this.visit('journal');
   }
 

@@ -99,8 +99,12 @@ class Planner {
     this.at(0, { do: 'save', name: this.#names++, count: 3, isLarge: random.chance(0.05) });
     if (random.chance(isQuiet ? 0.3 : 0.9)) this.at(600, { do: 'short of memory', ms: 1_200 });
     if (hasSubscription) {
-      const verdicts = ['done', 'done', 'done', 'park', 'retry', 'none'] as const;
-      const consume = (): Action => ({ do: 'consume', count: random.one([1, 3, 10]), verdict: random.one(verdicts) });
+      const dispositions = ['done', 'done', 'done', 'park', 'retry', 'none'] as const;
+      const consume = (): Action => ({
+        do: 'consume',
+        count: random.one([1, 3, 10]),
+        disposition: random.one(dispositions),
+      });
       this.add(isQuiet ? [0, 1] : [3, 8], consume);
     }
     if (isQuiet) return;

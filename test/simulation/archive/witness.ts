@@ -73,8 +73,8 @@ export const epochOf = (round: number): number => Math.floor(round / 1e9);
 export function stepsIn({ kind, name }: Call, outcome: PromiseSettledResult<unknown>): Step[] {
   if (!kind.startsWith('step:') || outcome.status === 'rejected') return [];
   return (JSON.parse(name) as Args[]).flatMap((args, i) => {
-    const [verdict, value] = (outcome.value as [string, unknown][])[i] ?? [];
-    if (verdict !== 'done') return [];
+    const [kindOfReply, value] = (outcome.value as [string, unknown][])[i] ?? [];
+    if (kindOfReply !== 'done') return [];
     const step = {
       args,
       isAccepted: value === 1,

@@ -321,14 +321,14 @@ export class World {
     if (outcome === 'erased' || vanished.size === 0) ledger.erased(item, outcome);
   }
 
-  async #consume({ count, verdict }: Extract<Action, { do: 'consume' }>): Promise<void> {
+  async #consume({ count, disposition }: Extract<Action, { do: 'consume' }>): Promise<void> {
     const { scheduler, instance, ledger, story, plan, vanished } = this.#at;
     if (!this.#isUsable || !plan.hasSubscription || vanished.size > 0 || (await this.#meetsResize())) return;
-    const got = await scheduler.atOnce(() => instance.pull(count, verdict));
+    const got = await scheduler.atOnce(() => instance.pull(count, disposition));
     story.note(
-      `consumer gets ${got.flatMap(({ id, freshness }) => [id, freshness ?? []].flat()).join(' ')}: ${verdict}`,
+      `consumer gets ${got.flatMap(({ id, freshness }) => [id, freshness ?? []].flat()).join(' ')}: ${disposition}`,
     );
-    ledger.delivered(got, verdict === 'done');
+    ledger.delivered(got, disposition === 'done');
   }
 
   async #configure(source: string): Promise<void> {

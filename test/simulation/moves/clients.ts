@@ -80,7 +80,7 @@ export class Clients {
     await this.request({ do: 'read' });
     await scheduler.atOnce(() => this.#instance.retryParked());
     // After several expired leases, items come one at a time.
-    while (await scheduler.atOnce(() => this.#perform({ do: 'consume', count: 100, verdict: 'done' })));
+    while (await scheduler.atOnce(() => this.#perform({ do: 'consume', count: 100, disposition: 'done' })));
     const { texts, keys } = ledger.checkDelivered();
     await scheduler.atOnce(() =>
       Promise.all([...texts.map((text) => this.#save(text)), ...keys.map((key) => this.#claim(key, 'another item'))]),
@@ -104,8 +104,8 @@ export class Clients {
         return outcome;
       }
       case 'consume': {
-        const ids = await instance.consume(request.count, request.verdict);
-        ledger.delivered(ids, request.verdict === 'done');
+        const ids = await instance.consume(request.count, request.disposition);
+        ledger.delivered(ids, request.disposition === 'done');
         return ids.join(' ');
       }
       case 'configure': {

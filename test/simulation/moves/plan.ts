@@ -7,7 +7,7 @@ import { Random } from '../random.ts';
 export type Request =
   | { readonly do: 'send'; readonly item: number; readonly key?: number }
   | { readonly do: 'erase'; readonly item: number }
-  | { readonly do: 'consume'; readonly count: number; readonly verdict: 'done' | 'park' | 'retry' | 'none' }
+  | { readonly do: 'consume'; readonly count: number; readonly disposition: 'done' | 'park' | 'retry' | 'none' }
   | { readonly do: 'configure'; readonly source: string }
   | { readonly do: 'expire'; readonly ms: number; readonly forgets: boolean }
   | { readonly do: 'read' };
@@ -139,7 +139,7 @@ class Planner {
       return {
         do: 'consume',
         count: random.one([1, 5]),
-        verdict: random.one(['done', 'done', 'park', 'retry', 'none']),
+        disposition: random.one(['done', 'done', 'park', 'retry', 'none']),
       };
     if (kind < 0.9) return { do: 'configure', source: random.one(['shop', 'crm']) };
     if (kind < 0.97 && this.#expires)

@@ -1,6 +1,6 @@
 // The way of a save in one instance, from the real parts. Its two connections are actors, so each keeps only its own order.
 import type { Redis } from 'ioredis';
-import type { Clock, SaveCommand, SaveStore, Verdict } from '../../../src/model/ports.ts';
+import type { Clock, SaveCommand, SaveStore, SaveResult } from '../../../src/model/ports.ts';
 import { SaveQueue } from '../../../src/features/items/save-queue.ts';
 import { countRule } from '../../../src/redis/confirm/acknowledgement.ts';
 import type { Keyspace } from '../../../src/redis/data/keys.ts';
@@ -24,7 +24,7 @@ export type InstanceSurroundings = Surroundings & {
   isReplicaLate(): boolean;
   /** The instance has asked how much memory is free, while it had no commit. */
   looked(instance: Instance): void;
-  committed(instance: Instance, command: SaveCommand, verdict: Verdict): void;
+  committed(instance: Instance, command: SaveCommand, result: SaveResult): void;
   lockLost(): void;
 };
 
@@ -87,9 +87,9 @@ export class Instance {
       shardOf: (identity) => store.shardOf(identity),
       commit: async (batch, overtaking) => {
         this.#commits++;
-        const verdicts = await store.commit(batch, overtaking).finally(() => this.#commits--);
-        for (const [i, verdict] of verdicts.entries()) around.committed(this, batch[i] as SaveCommand, verdict);
-        return verdicts;
+        const results = await store.commit(batch, overtaking).finally(() => this.#commits--);
+        for (const [i, result] of results.entries()) around.committed(this, batch[i] as SaveCommand, result);
+        return results;
       },
     };
   }

@@ -1,7 +1,7 @@
 // Knows what senders have asked and were told, and compares it with the logs in Redis.
 import type { Redis } from 'ioredis';
 import { ServiceFailure } from '../../../src/model/errors.ts';
-import type { Verdict } from '../../../src/model/ports.ts';
+import type { SaveResult } from '../../../src/model/ports.ts';
 import type { SaveOutcome } from '../../../src/model/save.ts';
 import { decompressed } from '../../../src/redis/data/compression.ts';
 import { itemsKey, type Keyspace } from '../../../src/redis/data/keys.ts';
@@ -81,7 +81,7 @@ export class Ledger {
     };
   }
 
-  attempted(instance: Instance, name: string, { kind }: Verdict): void {
+  attempted(instance: Instance, name: string, { kind }: SaveResult): void {
     for (const entry of this.#openAt(instance).filter((one) => one.name === name)) {
       entry.offers = 0;
       entry.wasRetried ||= kind === 'unknown' || kind === 'busy';

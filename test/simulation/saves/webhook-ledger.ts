@@ -1,5 +1,5 @@
 // Knows what the senders of webhooks were told, and compares it with the logs in Redis.
-import type { Verdict } from '../../../src/model/ports.ts';
+import type { SaveResult } from '../../../src/model/ports.ts';
 import type { Scheduler } from '../scheduler.ts';
 import type { Story } from '../story.ts';
 import { isBefore, nameIn, type Stored } from './ledger.ts';
@@ -50,7 +50,7 @@ export class WebhookLedger {
     if (tries > 1) this.#story.count('a held event is tried again');
   }
 
-  attempted(name: string, { kind }: Verdict): void {
+  attempted(name: string, { kind }: SaveResult): void {
     if (this.#tries.has(name) && (kind === 'unknown' || kind === 'busy')) this.#tries.set(name, Infinity);
   }
 

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { FileError } from '../../../src/lib/object-store/errors.ts';
 import { identityOf, type NewItem, NO_DETAILS } from '../../../src/model/content.ts';
 import { ServiceFailure } from '../../../src/model/errors.ts';
-import type { SaveCommand, Verdict } from '../../../src/model/ports.ts';
+import type { SaveCommand, SaveResult } from '../../../src/model/ports.ts';
 import { requestToken } from '../../../src/model/request-token.ts';
 import type { SaveRequest } from '../../../src/model/save.ts';
 import { compressed } from '../../../src/redis/data/compression.ts';
@@ -134,12 +134,12 @@ export class World implements DoorSurroundings {
     this.#story.count('lock lost');
   }
 
-  committed(instance: Instance, { item }: SaveCommand, verdict: Verdict): void {
+  committed(instance: Instance, { item }: SaveCommand, result: SaveResult): void {
     const name = nameIn(item.content.text);
-    this.#story.count(`verdict ${verdict.kind}`);
-    if (verdict.kind !== 'saved') this.#story.note(`${instance.name} commits ${name}: ${verdict.kind}`);
-    this.#ledger.attempted(instance, name, verdict);
-    this.#webhookLedger.attempted(name, verdict);
+    this.#story.count(`result ${result.kind}`);
+    if (result.kind !== 'saved') this.#story.note(`${instance.name} commits ${name}: ${result.kind}`);
+    this.#ledger.attempted(instance, name, result);
+    this.#webhookLedger.attempted(name, result);
   }
 
   async arrive(call: Call): Promise<void> {

@@ -1,7 +1,7 @@
 // The save queue and the save script, without the locks, which the simulation of saves has.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { FileStore } from '../../../src/lib/object-store/file-store.ts';
-import type { Clock, SaveStore, Verdict } from '../../../src/model/ports.ts';
+import type { Clock, SaveStore, SaveResult } from '../../../src/model/ports.ts';
 import { SaveQueue } from '../../../src/features/items/save-queue.ts';
 import type { Submit } from '../../../src/model/save.ts';
 import { ConfirmedScript } from '../../../src/redis/confirm/confirmed-script.ts';
@@ -17,7 +17,7 @@ import {
 import { type Actor, UNOBSERVED } from '../actor.ts';
 
 const CLOCK: Clock = { nowMs: () => performance.now(), delay: (ms) => sleep(ms), afterArrivals: queueMicrotask };
-const UNKNOWN: Verdict = { kind: 'unknown', failure: 'store-unavailable', detail: 'not confirmed' };
+const UNKNOWN: SaveResult = { kind: 'unknown', failure: 'store-unavailable', detail: 'not confirmed' };
 
 export function openSaves({ shards, redis }: Actor, files: FileStore): Submit {
   const script = new ConfirmedScript(SAVE_SCRIPT, UNOBSERVED);

@@ -33,14 +33,14 @@ async function afterTaking(count: number) {
 
 test('an attempt ends with each report, except a longer lease and a release without a reason', async () => {
   const { receipts, report, ended } = await afterTaking(5);
-  const verdicts = [
-    { verdict: 'extend' },
-    { verdict: 'release' },
-    { verdict: 'release', reason: 'down' },
-    { verdict: 'park', reason: 'broken' },
-    { verdict: 'done' },
+  const dispositions = [
+    { disposition: 'extend' },
+    { disposition: 'release' },
+    { disposition: 'release', reason: 'down' },
+    { disposition: 'park', reason: 'broken' },
+    { disposition: 'done' },
   ] as const;
-  await report(verdicts.map((verdict, i) => ({ ...verdict, receipt: receipts[i]! })));
+  await report(dispositions.map((disposition, i) => ({ ...disposition, receipt: receipts[i]! })));
   expect(ended.map(({ result, error }) => [result, error])).toEqual([
     ['postponed', 'down'],
     ['parked', 'broken'],
@@ -50,7 +50,7 @@ test('an attempt ends with each report, except a longer lease and a release with
 
 test('each report has its own outcome, also beside an invalid one', async () => {
   const { receipts, report } = await afterTaking(2);
-  const outcomes = await report(['wrong', ...receipts].map((receipt) => ({ receipt, verdict: 'done' })));
+  const outcomes = await report(['wrong', ...receipts].map((receipt) => ({ receipt, disposition: 'done' })));
   expect(outcomes).toEqual(['invalid', 'settled', 'settled']);
 });
 
@@ -58,14 +58,14 @@ test('an attempt is noted as failed instead of parked if another worker has take
   const { deliveries, take, receipts, report, ended } = await afterTaking(1);
   deliveries.nowMs += 1_001;
   expect(await take()).toHaveLength(1);
-  await report([{ receipt: receipts[0]!, verdict: 'park', reason: 'broken' }]);
+  await report([{ receipt: receipts[0]!, disposition: 'park', reason: 'broken' }]);
   expect(ended.at(-1)).toMatchObject({ receipt: receipts[0], result: 'failed' });
 });
 
 test('an attempt is noted as failed instead of parked if too many are parked', async () => {
   const { deliveries, receipts, report, ended } = await afterTaking(2);
   deliveries.maxWaiting = 1;
-  await report(['wrong', ...receipts].map((receipt) => ({ receipt, verdict: 'park', reason: 'broken' })));
+  await report(['wrong', ...receipts].map((receipt) => ({ receipt, disposition: 'park', reason: 'broken' })));
   expect(ended.map(({ receipt, result }) => [receipt, result])).toEqual([
     [receipts[0], 'parked'],
     [receipts[1], 'parked'],
@@ -76,7 +76,7 @@ test('an attempt is noted as failed instead of parked if too many are parked', a
 test('an attempt is noted, even if its report cannot be stored', async () => {
   const { deliveries, receipts, report, ended } = await afterTaking(1);
   deliveries.isDown = true;
-  await expect(report([{ receipt: receipts[0]!, verdict: 'retry', reason: 'broken' }])).rejects.toThrow('is down');
+  await expect(report([{ receipt: receipts[0]!, disposition: 'retry', reason: 'broken' }])).rejects.toThrow('is down');
   expect(ended).toMatchObject([{ result: 'failed', error: 'broken' }]);
 });
 
@@ -162,10 +162,10 @@ test('the store gets the times of a report, or else those of the subscription fo
   const { receipt } = (await take())[0]!;
   using settle = vi.spyOn(deliveries, 'settle');
   await dispatcher.report(subscription, [
-    { receipt, verdict: 'extend' },
-    { receipt, verdict: 'extend', leaseMs: 500 },
-    { receipt, verdict: 'retry', reason: 'down' },
-    { receipt, verdict: 'retry', reason: 'down', afterMs: 0 },
+    { receipt, disposition: 'extend' },
+    { receipt, disposition: 'extend', leaseMs: 500 },
+    { receipt, disposition: 'retry', reason: 'down' },
+    { receipt, disposition: 'retry', reason: 'down', afterMs: 0 },
   ]);
   expect(settle.mock.lastCall?.[1]).toMatchObject([
     { leaseMs: 7_000 },

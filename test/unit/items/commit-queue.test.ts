@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { CommitQueue } from '../../../src/features/items/commit-queue.ts';
 import { PendingSave } from '../../../src/features/items/pending-save.ts';
-import type { Verdict } from '../../../src/model/ports.ts';
+import type { SaveResult } from '../../../src/model/ports.ts';
 import { setUp } from '../../support/save-queue.ts';
 import { settle, VirtualClock } from '../../support/virtual-clock.ts';
 
@@ -13,13 +13,13 @@ function openQueue() {
   const clock = new VirtualClock();
   const { request } = setUp({ clock });
   const sizes: number[] = [];
-  const running: ((verdict: Verdict) => void)[] = [];
+  const running: ((result: SaveResult) => void)[] = [];
   const durationsMs: number[] = [];
   const expired: PendingSave[] = [];
   const commit = (commands: readonly unknown[]) =>
-    new Promise<Verdict[]>((resolve) => {
+    new Promise<SaveResult[]>((resolve) => {
       sizes.push(commands.length);
-      running.push((verdict) => resolve(commands.map(() => verdict)));
+      running.push((result) => resolve(commands.map(() => result)));
     });
   const queue = new CommitQueue({
     store: { commit },
@@ -40,9 +40,9 @@ function openQueue() {
     await settle();
   }
   /** Ends the oldest commit after this time. */
-  async function finish(afterMs = 0, verdict: Verdict = { kind: 'busy' }): Promise<void> {
+  async function finish(afterMs = 0, result: SaveResult = { kind: 'busy' }): Promise<void> {
     await clock.advance(afterMs);
-    running.shift()?.(verdict);
+    running.shift()?.(result);
     await settle();
   }
   return { queue, clock, sizes, durationsMs, expired, add, finish };
@@ -138,10 +138,13 @@ test('it is idle only without saves, and since its last commit ended', async () 
 
 test('a commit that decides some of its items, as while one partition moves, is no failure', async () => {
   const { request, clock } = setUp();
-  const verdicts: Verdict[] = [{ kind: 'unknown', failure: 'store-unavailable', detail: 'moved' }, { kind: 'busy' }];
+  const saveResults: SaveResult[] = [
+    { kind: 'unknown', failure: 'store-unavailable', detail: 'moved' },
+    { kind: 'busy' },
+  ];
   const results: unknown[] = [];
   const queue = new CommitQueue({
-    store: { commit: async () => verdicts },
+    store: { commit: async () => saveResults },
     clock,
     committed() {},
     settled: (_save, result) => results.push(result),
@@ -156,5 +159,5 @@ test('a commit that decides some of its items, as while one partition moves, is 
       ),
     );
   await settle();
-  expect([results, queue.isFailing]).toEqual([verdicts, false]);
+  expect([results, queue.isFailing]).toEqual([saveResults, false]);
 });

@@ -1,8 +1,8 @@
-// Which requests a command speaks for, and what each verdict means for them.
+// Which requests a command speaks for, and what each result means for them.
 import { expect, test } from 'vitest';
 import { EncodedContent, identityOf, type NewItem } from '../../../src/model/content.ts';
 import { PendingSave } from '../../../src/features/items/pending-save.ts';
-import type { Verdict } from '../../../src/model/ports.ts';
+import type { SaveResult } from '../../../src/model/ports.ts';
 import type { SaveRequest } from '../../../src/model/save.ts';
 
 const ITEM: NewItem = { content: { kind: 'string', text: '1' }, details: { dedupKey: 'k' } };
@@ -40,9 +40,9 @@ function saveOf(...requests: Partial<SaveRequest>[]) {
   }
   const pending = save as PendingSave;
   const tokens = (): string[] => pending.command().claims.map(({ token }) => token);
-  const commit = (verdict: Verdict, atMs = 0) => {
+  const commit = (result: SaveResult, atMs = 0) => {
     pending.command();
-    return pending.settle(verdict, atMs, atMs, MAX_BUSY_MS);
+    return pending.settle(result, atMs, atMs, MAX_BUSY_MS);
   };
   return { pending, answers, tokens, commit };
 }

@@ -1,7 +1,7 @@
 // Saves that wait while a full store makes room: their order, and how often they are sent.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Room, SaveCommand, Verdict } from '../../../src/model/ports.ts';
+import type { Room, SaveCommand, SaveResult } from '../../../src/model/ports.ts';
 import { DEADLINE_MS, outcomeOf, saveIn, setUp } from '../../support/save-queue.ts';
 
 const nameOf = ({ item }: Pick<SaveCommand, 'item'>): string => item.content.text.trimEnd();
@@ -23,7 +23,7 @@ function fullStore({ commitMs = 10, compression = 1 } = {}) {
     const fits = bytes <= state.freeBytes;
     if (fits) state.saved.push(...sent.map(nameOf));
     if (fits) state.freeBytes -= bytes;
-    const refusal: Verdict = state.isMakingRoom ? { kind: 'making_room', nextRoom } : { kind: 'full' };
+    const refusal: SaveResult = state.isMakingRoom ? { kind: 'making_room', nextRoom } : { kind: 'full' };
     return commands.map((one) => withheld?.get(one.identity.hex) ?? (fits ? redis.decide(one, 'me') : refusal));
   };
   const save = (name: string, bytes = 10, sender = 'shop') => world.save(name.padEnd(bytes), { sender });

@@ -103,7 +103,7 @@ describe('a commit that throws', () => {
     const { save, request, store, redis, clock, seen } = setUp();
     const { hex } = request('moved').identity;
     redis.holders.set(hex, 'elsewhere');
-    // One verdict for two contents: the first is settled, and the commit throws for the second.
+    // One result for two contents: the first is settled, and the commit throws for the second.
     store.faults.push({ when: 'before', result: [{ kind: 'busy' }] });
     const saves = [save('moved'), save('thrown')];
     await settle();

@@ -1,7 +1,7 @@
 // The save path over several shards in memory: some stop responding, and items move between them.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { SaveCommand, Verdict } from '../../../src/model/ports.ts';
+import type { SaveCommand, SaveResult } from '../../../src/model/ports.ts';
 import { DEADLINE_MS, holdCommits, outcomeOf, saveIn, setUp } from '../../support/save-queue.ts';
 import { settle } from '../../support/virtual-clock.ts';
 
@@ -10,7 +10,7 @@ const SHARDS = ['a', 'b', 'c'] as const;
 const COMMIT_TIMEOUT_MS = 1_500;
 const MAX_RETRY_MS = 100;
 
-const UNKNOWN: Verdict = { kind: 'unknown', failure: 'store-unavailable', detail: 'timeout' };
+const UNKNOWN: SaveResult = { kind: 'unknown', failure: 'store-unavailable', detail: 'timeout' };
 
 type ShardFault = 'commits are lost' | 'replies are lost';
 
@@ -38,8 +38,8 @@ function setUpShards(maxPendingSaves = 100) {
     const fault = faults.get(shard);
     const isHere = ({ item }: SaveCommand) => shardOfText(item.content.text) === shard;
     const here = fault === 'commits are lost' ? [] : commands.filter(isHere);
-    const verdicts = await decide(here);
-    if (fault === undefined) return commands.map((command) => verdicts[here.indexOf(command)] ?? UNKNOWN);
+    const results = await decide(here);
+    if (fault === undefined) return commands.map((command) => results[here.indexOf(command)] ?? UNKNOWN);
     await clock.delay(COMMIT_TIMEOUT_MS);
     return commands.map(() => UNKNOWN);
   };

@@ -2,7 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { ItemDetails } from '../../../src/model/content.ts';
 import { ServiceFailure } from '../../../src/model/errors.ts';
-import type { OpenStore, Verdict } from '../../../src/model/ports.ts';
+import type { OpenStore, SaveResult } from '../../../src/model/ports.ts';
 import type { SaveOutcome } from '../../../src/model/save.ts';
 import { holdCommits, saveIn, setUp } from '../../support/save-queue.ts';
 import { settle, VirtualClock } from '../../support/virtual-clock.ts';
@@ -213,9 +213,9 @@ describe('a store', () => {
     expect([await saving, store.commits]).toEqual(['draining', []]);
   });
 
-  test('that needs more time for one item delays no other, and its later verdict counts', async () => {
+  test('that needs more time for one item delays no other, and its later result counts', async () => {
     const { save, store } = setUp();
-    const later = Promise.withResolvers<Verdict>();
+    const later = Promise.withResolvers<SaveResult>();
     const position = { ms: 1, seq: 0, partition: 0 };
     const archived = { position, item: null, source: '', token: '', reused: [], unrecorded: [], later: later.promise };
     store.faults.push({ when: 'before', result: [{ kind: 'duplicate', ...archived }, { kind: 'full' }] });

@@ -1,11 +1,11 @@
-// Completes the verdicts about duplicates whose original has left Redis. The archive is read after the commit, so no other
+// Completes the results for duplicates whose original has left Redis. The archive is read after the commit, so no other
 // save waits for it.
 import type { Redis } from 'ioredis';
 import { idOf, isEmpty, only } from '../../../model/log-id.ts';
 import { TooLate } from '../../../lib/object-store/in-time.ts';
 import type { Identity } from '../../../model/content.ts';
 import { ServiceFailure } from '../../../model/errors.ts';
-import type { Overtaking, SaveCommand, SaveStore, Verdict } from '../../../model/ports.ts';
+import type { Overtaking, SaveCommand, SaveStore, SaveResult } from '../../../model/ports.ts';
 import { failureOf, reasonOf } from '../../../redis/connection/faults.ts';
 import type { Shards } from '../../../redis/data/shards.ts';
 import { savedItem } from '../../../redis/data/stream-entry.ts';
@@ -15,12 +15,12 @@ import { divide, readWatermarks } from './watermarks.ts';
 
 const ERASED = 'TRYAGAIN the item was erased meanwhile';
 
-type Duplicate = Extract<Verdict, { kind: 'saved' | 'duplicate' }>;
+type Duplicate = Extract<SaveResult, { kind: 'saved' | 'duplicate' }>;
 
-const lacksOriginal = (verdict: Verdict): verdict is Duplicate => verdict.kind === 'duplicate' && verdict.item === null;
+const lacksOriginal = (result: SaveResult): result is Duplicate => result.kind === 'duplicate' && result.item === null;
 
 /** The commit is repeated. */
-export function withoutOriginal(error: Error): Verdict {
+export function withoutOriginal(error: Error): SaveResult {
   const reason = reasonOf(error);
   return { kind: 'unknown', failure: failureOf(reason), detail: `the original was not read: ${reason}` };
 }
@@ -40,36 +40,34 @@ export class ArchivedOriginals implements SaveStore {
     return this.#saves.shardOf(identity);
   }
 
-  async commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly Verdict[]> {
-    const verdicts = await this.#saves.commit(commands, overtaking);
-    if (!verdicts.some(lacksOriginal)) return verdicts;
-    const complete = (verdict: Verdict, i: number): Promise<Verdict> =>
-      lacksOriginal(verdict)
-        ? this.#complete(commands[i] as SaveCommand, verdict).catch(withoutOriginal)
-        : Promise.resolve(verdict);
-    return Promise.all(verdicts.map(complete));
+  async commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly SaveResult[]> {
+    const results = await this.#saves.commit(commands, overtaking);
+    if (!results.some(lacksOriginal)) return results;
+    const complete = (result: SaveResult, i: number): Promise<SaveResult> =>
+      lacksOriginal(result)
+        ? this.#complete(commands[i] as SaveCommand, result).catch(withoutOriginal)
+        : Promise.resolve(result);
+    return Promise.all(results.map(complete));
   }
 
   /** Waits only for Redis. */
-  async #complete(command: SaveCommand, verdict: Duplicate): Promise<Verdict> {
-    const { partition } = verdict.position;
-    const id = idOf(verdict.position);
+  async #complete(command: SaveCommand, result: Duplicate): Promise<SaveResult> {
+    const { partition } = result.position;
+    const id = idOf(result.position);
     const redis = this.#shards.shardOf(partition).commands;
     const marks = await readWatermarks(redis, this.#shards.keyspace, partition);
-    if (!isEmpty(divide(only(id), marks).expired)) return verdict;
-    const later = this.#withOriginal(redis, verdict, id).catch((error: Error) =>
-      withoutArchive(error, command, verdict),
-    );
-    return { ...verdict, later };
+    if (!isEmpty(divide(only(id), marks).expired)) return result;
+    const later = this.#withOriginal(redis, result, id).catch((error: Error) => withoutArchive(error, command, result));
+    return { ...result, later };
   }
 
-  async #withOriginal(redis: Redis, verdict: Duplicate, id: string): Promise<Verdict> {
-    const { partition } = verdict.position;
+  async #withOriginal(redis: Redis, result: Duplicate, id: string): Promise<SaveResult> {
+    const { partition } = result.position;
     const item = await this.#archive.item(redis, partition, id);
-    if (item !== null) return { ...verdict, item: savedItem(entryOf(item)[1]), source: item.source, token: item.token };
+    if (item !== null) return { ...result, item: savedItem(entryOf(item)[1]), source: item.source, token: item.token };
     // A repair of the archive can have left only its key.
     const [key] = await this.#archive.keys(redis, partition, only(id), 1);
-    return key === undefined ? withoutOriginal(new Error(ERASED)) : { ...verdict, source: key.source };
+    return key === undefined ? withoutOriginal(new Error(ERASED)) : { ...result, source: key.source };
   }
 }
 
@@ -77,8 +75,8 @@ export class ArchivedOriginals implements SaveStore {
  * The sender of a webhook gets only the id, unless the item may be that of another source. All other responses need the original.
  * A slow archive is asked again: a busy instance also gets repeated requests, and only the original tells them from duplicates.
  */
-function withoutArchive(error: Error, { item, other }: SaveCommand, verdict: Duplicate): Verdict | Error {
+function withoutArchive(error: Error, { item, other }: SaveCommand, result: Duplicate): SaveResult | Error {
   if (!(error instanceof ServiceFailure)) return withoutOriginal(error);
   if (item.original === undefined || other !== undefined) return error;
-  return error.cause instanceof TooLate ? withoutOriginal(error) : verdict;
+  return error.cause instanceof TooLate ? withoutOriginal(error) : result;
 }

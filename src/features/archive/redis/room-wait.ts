@@ -2,7 +2,7 @@
 // This file tells whether an archiver makes room, and how much there is. features/items/room-queue.ts decides who gets it.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Identity } from '../../../model/content.ts';
-import type { Overtaking, Room, SaveCommand, SaveStore, Verdict } from '../../../model/ports.ts';
+import type { Overtaking, Room, SaveCommand, SaveStore, SaveResult } from '../../../model/ports.ts';
 import { readMemory } from '../../../redis/connection/node-info.ts';
 import { countsKey, partitionOf } from '../../../redis/data/keys.ts';
 import type { Shard, Shards } from '../../../redis/data/shards.ts';
@@ -27,19 +27,19 @@ export class RoomWait implements SaveStore {
     return this.#saves.shardOf(identity);
   }
 
-  async commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly Verdict[]> {
-    const verdicts = await this.#saves.commit(commands, overtaking);
-    const isRefused = (verdict: Verdict, i: number): boolean => needsRoom(verdict, commands[i] as SaveCommand);
-    const refused = commands[verdicts.findIndex(isRefused)];
-    if (refused === undefined) return verdicts;
+  async commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly SaveResult[]> {
+    const results = await this.#saves.commit(commands, overtaking);
+    const isRefused = (result: SaveResult, i: number): boolean => needsRoom(result, commands[i] as SaveCommand);
+    const refused = commands[results.findIndex(isRefused)];
+    if (refused === undefined) return results;
     const partition = partitionOf(this.#shards.keyspace, refused.identity);
     // Before the commit ends, so that no later save of these senders is sent meanwhile.
     const mayWait = await this.#watch.mayWait(partition);
     // After a wait, only a new commit may decide: the item can have been saved or erased meanwhile.
-    const waiting: Verdict = { kind: 'making_room', nextRoom: () => this.#watch.next(partition) };
-    return verdicts.map((verdict, i) => {
-      if (!isRefused(verdict, i)) return verdict;
-      return mayWait ? waiting : withoutWaiting(verdict);
+    const waiting: SaveResult = { kind: 'making_room', nextRoom: () => this.#watch.next(partition) };
+    return results.map((result, i) => {
+      if (!isRefused(result, i)) return result;
+      return mayWait ? waiting : withoutWaiting(result);
     });
   }
 }
@@ -102,9 +102,9 @@ export class RoomWatch {
 }
 
 /** A new item, or a duplicate whose requests all have a new idempotency key, which Redis must remember. */
-const needsRoom = (verdict: Verdict, { claims }: SaveCommand): boolean =>
-  verdict.kind === 'full' || (verdict.kind === 'duplicate' && verdict.unrecorded.length === claims.length);
+const needsRoom = (result: SaveResult, { claims }: SaveCommand): boolean =>
+  result.kind === 'full' || (result.kind === 'duplicate' && result.unrecorded.length === claims.length);
 
 /** A duplicate still answers requests that have joined, unless its original would have to be read from the archive. */
-const withoutWaiting = (verdict: Verdict): Verdict =>
-  'item' in verdict && verdict.item !== null ? verdict : { kind: 'full' };
+const withoutWaiting = (result: SaveResult): SaveResult =>
+  'item' in result && result.item !== null ? result : { kind: 'full' };

@@ -143,7 +143,7 @@ export class RedisDeliveries implements Deliveries {
   ): Promise<readonly SettleOutcome[]> {
     const asked = settlements.map((settlement) => ({
       ...parseAttempt(settlement.attempt),
-      verdict: settlement.verdict,
+      disposition: settlement.disposition,
       ms: 'afterMs' in settlement ? settlement.afterMs : 'leaseMs' in settlement ? settlement.leaseMs : undefined,
       reason: 'reason' in settlement ? shortened(settlement.reason) : undefined,
       isUntried: 'isUntried' in settlement ? settlement.isUntried : undefined,

@@ -5,7 +5,7 @@ import type { Attempt } from './attempt.ts';
 
 /** `gone` is for items that no worker gets, see settle.lua. */
 export type ScriptSettlement = Attempt & {
-  readonly verdict: 'done' | 'retry' | 'park' | 'extend' | 'release' | 'gone';
+  readonly disposition: 'done' | 'retry' | 'park' | 'extend' | 'release' | 'gone';
   readonly ms?: number | undefined;
   readonly reason?: string | undefined;
   readonly isUntried?: boolean | undefined;

@@ -85,7 +85,9 @@ async function orRelease<T>(
   try {
     return await work;
   } catch (error) {
-    const released = leased.flat().map(({ attempt }) => ({ ...parseAttempt(attempt), verdict: 'release' as const }));
+    const released = leased
+      .flat()
+      .map(({ attempt }) => ({ ...parseAttempt(attempt), disposition: 'release' as const }));
     settle(subscription, released).catch(() => {});
     throw error;
   }

@@ -184,7 +184,7 @@ export class Pulls {
   #deliver(pull: Pull, deliveries: readonly Delivery[]): void {
     if (deliveries.length === 0) return;
     if (pull.options.signal?.aborted !== true) return this.#finish(pull, deliveries);
-    const released = deliveries.map(({ attempt }) => ({ ...parseAttempt(attempt), verdict: 'release' as const }));
+    const released = deliveries.map(({ attempt }) => ({ ...parseAttempt(attempt), disposition: 'release' as const }));
     // If this fails, they are due again after their lease.
     this.#deps.settle(pull.subscription, released).catch(() => {});
     this.#finish(pull, []);

@@ -14,7 +14,7 @@ function run.undo(call)
     else
       local name, number, id, serial, replay, key = line:match('^(%S+) (%d+) (%S+) (%d+) (%d+) (%S*)$')
       local one = { partition = tonumber(number), id = id, serial = tonumber(serial), replay = tonumber(replay), key = key }
-      one.verdict = 'release'
+      one.disposition = 'release'
       run.settle({ name = name, settlements = { one } })
     end
   end

@@ -11,7 +11,7 @@ do
   local PARK_LATER_MS = 600000
 
   -- What the latest attempt of an open item can report. Each returns its outcome, or nil for REPLY.SETTLED.
-  local verdicts = {}
+  local dispositions = {}
 
   local COUNT_OF_FRESHNESS = { outdated = 'marked', tied = 'tied', unknown = 'unversioned' }
 
@@ -23,12 +23,12 @@ do
     if COUNT_OF_FRESHNESS[one.freshness] and not hasVersion then count(item.part, COUNT_OF_FRESHNESS[one.freshness], 1) end
   end
 
-  function verdicts.done(item, tries, one)
+  function dispositions.done(item, tries, one)
     if tries.isStored then noteAttempt(item.part, item.id, tries, 'done') end
     finishDone(item, one)
   end
 
-  function verdicts.park(item, tries, one, holdsKey)
+  function dispositions.park(item, tries, one, holdsKey)
     if one.isUntried then tries.uncounted = tries.uncounted + 1 end
     if command('ZCARD', item.part.parked) >= maxWaiting then
       fail(item, tries, now + PARK_LATER_MS, one.reason)
@@ -39,23 +39,23 @@ do
   end
 
   -- Without a lease, the call is a repetition, and the item waits already.
-  function verdicts.retry(item, tries, one)
+  function dispositions.retry(item, tries, one)
     if not hasLease(item) then return REPLY.REPEATED end
     fail(item, tries, now + one.ms, one.reason)
   end
 
-  function verdicts.release(item, tries, one)
+  function dispositions.release(item, tries, one)
     if not hasLease(item) then return REPLY.REPEATED end
     release(item, tries, one.ms and now + one.ms)
   end
 
-  function verdicts.extend(item, _, one)
+  function dispositions.extend(item, _, one)
     if not hasLease(item) then return REPLY.TAKEN_OVER end
     extend(item, now + one.ms)
   end
 
   -- From the instance: it found no entry. It may have asked a node that was behind, so the master looks again.
-  function verdicts.gone(item, tries)
+  function dispositions.gone(item, tries)
     local log = item.part.log
     local entry = command('XRANGE', log.items, item.id, item.id)[1]
     if not entry then return finish(item, hasExpired(log, item.id) and 'expired' or nil) end
@@ -74,20 +74,20 @@ do
     if isReplayed(part, one) then return REPLY.TAKEN_OVER end
     local item = openAt(part, one.id, one.key)
     if not item then
-      local parked = one.verdict == 'done' and parkedAt(part, one.id)
+      local parked = one.disposition == 'done' and parkedAt(part, one.id)
       if parked and one.object then return REPLY.TAKEN_OVER end
       if parked then return finishDone(parked, one) end
-      return one.verdict == 'extend' and REPLY.TAKEN_OVER or REPLY.REPEATED
+      return one.disposition == 'extend' and REPLY.TAKEN_OVER or REPLY.REPEATED
     end
     local tries = triesOf(part, one.id)
     -- Any attempt can finish an item without a key or version. Else the next item would begin while another worker has this one.
-    local isLateDone = one.verdict == 'done' and item.key == '' and not one.object
+    local isLateDone = one.disposition == 'done' and item.key == '' and not one.object
     if tries.serial ~= one.serial and not isLateDone then return REPLY.TAKEN_OVER end
-    if one.verdict == 'done' and one.object and item.key == '' and not isLeased(item) then return REPLY.TAKEN_OVER end
-    if one.verdict ~= 'extend' then tell(part.name, FREED) end
+    if one.disposition == 'done' and one.object and item.key == '' and not isLeased(item) then return REPLY.TAKEN_OVER end
+    if one.disposition ~= 'extend' then tell(part.name, FREED) end
     -- The reason of a failure can quote the content.
-    if tries.isErased and one.verdict ~= 'extend' then return finish(item, nil) end
-    return verdicts[one.verdict](item, tries, one, holdsKey)
+    if tries.isErased and one.disposition ~= 'extend' then return finish(item, nil) end
+    return dispositions[one.disposition](item, tries, one, holdsKey)
   end
 
   function run.settle(call)
@@ -100,12 +100,12 @@ do
       else
         -- Without a position, the subscription was removed.
         outcomes[i] = part.pos and settleOne(part, one, call.holdsKey) or REPLY.SETTLED
-        local ending = table.concat({ '!', call.name, one.partition, one.id, one.serial, one.verdict }, ' ')
+        local ending = table.concat({ '!', call.name, one.partition, one.id, one.serial, one.disposition }, ' ')
         if outcomes[i] == REPLY.REPEATED and lostEndings[ending] then outcomes[i] = REPLY.SETTLED end
         lostEndings[ending] = nil
         if outcomes[i] == REPLY.SETTLED then handedOut[#handedOut + 1] = ending end
         -- An unread item was handed out by a removed subscription of the same name.
-        local isConfirmed = one.object and one.verdict == 'done' and outcomes[i] ~= REPLY.TAKEN_OVER and part.pos
+        local isConfirmed = one.object and one.disposition == 'done' and outcomes[i] ~= REPLY.TAKEN_OVER and part.pos
         if isConfirmed and not isAfter(one.id, part.pos) then versions.raise(call.name, one) end
       end
     end

@@ -45,11 +45,11 @@ export async function withContents(pulls: readonly Leased[], sources: Sources): 
     for (const taken of items.toSorted(byId)) {
       const entry = sources.offered.get(nameOf(taken)) ?? read.get(taken);
       if (entry === undefined) {
-        returned.push({ ...taken, verdict: 'release' });
+        returned.push({ ...taken, disposition: 'release' });
       } else if (entry === null) {
-        returned.push({ ...taken, verdict: 'gone' });
+        returned.push({ ...taken, disposition: 'gone' });
       } else if (entry instanceof Error) {
-        returned.push({ ...taken, verdict: 'release', ms: UNREADABLE_PAUSE_MS });
+        returned.push({ ...taken, disposition: 'release', ms: UNREADABLE_PAUSE_MS });
         failure = entry;
       } else {
         const { attemptNumber, failingSinceMs, isRetry, mayBeParked } = taken;

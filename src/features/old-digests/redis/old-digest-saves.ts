@@ -2,7 +2,7 @@
 import { type Identity, spareDigestOf } from '../../../model/content.ts';
 import { ServiceFailure } from '../../../model/errors.ts';
 import { idOf, isAfter, only } from '../../../model/log-id.ts';
-import type { Overtaking, SaveCommand, SaveStore, Verdict } from '../../../model/ports.ts';
+import type { Overtaking, SaveCommand, SaveStore, SaveResult } from '../../../model/ports.ts';
 import { countsKey } from '../../../redis/data/keys.ts';
 import type { Shards } from '../../../redis/data/shards.ts';
 import type { ArchivedItems } from '../../archive/redis/archived-items.ts';
@@ -17,7 +17,7 @@ export type OldDigestDeps = {
   readonly hasWebhookSources?: (() => boolean) | undefined;
 };
 
-type Duplicate = Extract<Verdict, { kind: 'saved' | 'duplicate' }>;
+type Duplicate = Extract<SaveResult, { kind: 'saved' | 'duplicate' }>;
 
 export class OldDigestSaves implements SaveStore {
   readonly #saves: SaveStore;
@@ -32,34 +32,34 @@ export class OldDigestSaves implements SaveStore {
     return this.#saves.shardOf(identity);
   }
 
-  commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly Verdict[]> {
+  commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly SaveResult[]> {
     return this.#deps.hasOldDigests()
       ? this.#commit(commands.map(withOtherDigest), overtaking)
       : this.#saves.commit(commands, overtaking);
   }
 
-  async #commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly Verdict[]> {
-    const verdicts = await this.#saves.commit(commands, overtaking);
-    const withSources = verdicts.map((verdict, i) => this.#withSource(commands[i] as SaveCommand, verdict));
+  async #commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly SaveResult[]> {
+    const results = await this.#saves.commit(commands, overtaking);
+    const withSources = results.map((result, i) => this.#withSource(commands[i] as SaveCommand, result));
     return this.#checked(commands, withSources);
   }
 
   /** Repeats the saves that met an item of somebody else, in one commit: all others would wait behind one commit for each. */
-  #checked(commands: readonly SaveCommand[], verdicts: readonly Verdict[]): Verdict[] {
+  #checked(commands: readonly SaveCommand[], results: readonly SaveResult[]): SaveResult[] {
     const repeated: SaveCommand[] = [];
-    const again = Promise.withResolvers<readonly Verdict[]>();
-    const checked = verdicts.map((verdict, i): Verdict => {
+    const again = Promise.withResolvers<readonly SaveResult[]>();
+    const checked = results.map((result, i): SaveResult => {
       const command = commands[i] as SaveCommand;
-      if (verdict.kind !== 'duplicate' || command.other === undefined) return verdict;
-      if (verdict.later !== undefined) {
-        const check = (read: Verdict | Error) =>
+      if (result.kind !== 'duplicate' || command.other === undefined) return result;
+      if (result.later !== undefined) {
+        const check = (read: SaveResult | Error) =>
           read instanceof Error ? read : finalAt(0, this.#checked([command], [read]));
-        return { ...verdict, later: verdict.later.then(check) };
+        return { ...result, later: result.later.then(check) };
       }
-      const retry = this.#retryOf(command, verdict);
-      if (retry === null) return verdict;
+      const retry = this.#retryOf(command, result);
+      if (retry === null) return result;
       const at = repeated.push(retry) - 1;
-      return { ...verdict, later: again.promise.then((all) => finalAt(at, all)).catch((error: Error) => error) };
+      return { ...result, later: again.promise.then((all) => finalAt(at, all)).catch((error: Error) => error) };
     });
     if (repeated.length > 0) again.resolve(this.#commit(repeated));
     return checked;
@@ -75,11 +75,11 @@ export class OldDigestSaves implements SaveStore {
   }
 
   /** Of an item without a content, only the archive may know the source. */
-  #withSource(command: SaveCommand, verdict: Verdict): Verdict {
+  #withSource(command: SaveCommand, result: SaveResult): SaveResult {
     const { other } = command;
-    if (verdict.kind !== 'duplicate' || other === undefined || verdict.item !== null || verdict.source) return verdict;
-    if (other.kind === 'spare' && this.#deps.hasWebhookSources?.() === false) return verdict;
-    const complete = async (read: Verdict | Error): Promise<Verdict | Error> => {
+    if (result.kind !== 'duplicate' || other === undefined || result.item !== null || result.source) return result;
+    if (other.kind === 'spare' && this.#deps.hasWebhookSources?.() === false) return result;
+    const complete = async (read: SaveResult | Error): Promise<SaveResult | Error> => {
       if (read instanceof Error || read.kind !== 'duplicate' || read.item !== null || read.source) return read;
       try {
         return { ...read, source: await this.#sourceOf(read, other.kind) };
@@ -89,7 +89,7 @@ export class OldDigestSaves implements SaveStore {
         return other.kind === 'spare' ? read : error;
       }
     };
-    return { ...verdict, later: (verdict.later ?? Promise.resolve(verdict)).then(complete) };
+    return { ...result, later: (result.later ?? Promise.resolve(result)).then(complete) };
   }
 
   /** Empty if nobody knows it. */
@@ -118,7 +118,7 @@ function withOtherDigest(command: SaveCommand): SaveCommand {
   return { ...command, other: { kind: 'spare', hex: spareDigestOf(identity.hex, claims[0]?.source ?? '') } };
 }
 
-async function finalAt(index: number, verdicts: readonly Verdict[]): Promise<Verdict | Error> {
-  const verdict = verdicts[index] as Verdict;
-  return 'later' in verdict ? verdict.later : verdict;
+async function finalAt(index: number, results: readonly SaveResult[]): Promise<SaveResult | Error> {
+  const result = results[index] as SaveResult;
+  return 'later' in result ? result.later : result;
 }

@@ -108,7 +108,7 @@ export function pullRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps & S
     signal.removeEventListener('abort', abort);
     let items = taken.status === 'fulfilled' ? taken.value : [];
     const giveBack = (): void => {
-      const released = items.map(({ receipt }) => ({ receipt, verdict: 'release' }) as const);
+      const released = items.map(({ receipt }) => ({ receipt, disposition: 'release' }) as const);
       // If this fails, somebody else gets them after the lease.
       dispatcher.report(subscription, released).catch(() => {});
       items = [];
@@ -213,7 +213,9 @@ const msOf = (seconds: number | undefined): number | undefined =>
 type Settle = z.output<typeof settleBody>;
 
 const doneReport = (one: Settle['done'][number]): Report =>
-  typeof one === 'string' ? { receipt: one, verdict: 'done' } : { receipt: one.receipt, verdict: 'done', details: one };
+  typeof one === 'string'
+    ? { receipt: one, disposition: 'done' }
+    : { receipt: one.receipt, disposition: 'done', details: one };
 
 const withDigest = (reports: Report[], requestDigest: string | undefined): Report[] =>
   requestDigest === undefined
@@ -224,21 +226,23 @@ function reportsIn({ done, release, retry, park, extend }: Settle): Report[] {
   return [
     ...done.map(doneReport),
     ...release.map((one): Report => {
-      if (typeof one === 'string') return { receipt: one, verdict: 'release' };
+      if (typeof one === 'string') return { receipt: one, disposition: 'release' };
       const { receipt, afterSeconds, error, ...details } = one;
-      return { receipt, verdict: 'release', afterMs: msOf(afterSeconds), reason: error, details };
+      return { receipt, disposition: 'release', afterMs: msOf(afterSeconds), reason: error, details };
     }),
     ...retry.map(({ receipt, afterSeconds, error, ...details }) => ({
       receipt,
-      verdict: 'retry' as const,
+      disposition: 'retry' as const,
       afterMs: msOf(afterSeconds),
       reason: error,
       details,
     })),
-    ...park.map(({ receipt, error, ...details }) => ({ receipt, verdict: 'park', reason: error, details }) as const),
+    ...park.map(
+      ({ receipt, error, ...details }) => ({ receipt, disposition: 'park', reason: error, details }) as const,
+    ),
     ...extend.map(({ receipt, leaseSeconds }) => ({
       receipt,
-      verdict: 'extend' as const,
+      disposition: 'extend' as const,
       leaseMs: msOf(leaseSeconds),
     })),
   ];

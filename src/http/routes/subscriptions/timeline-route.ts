@@ -54,12 +54,12 @@ export function timelineRoute(app: FastifyInstance, deps: SubscriptionRouteDeps 
     });
     const mayAct = hasScope(request, 'subscriptions:manage');
     const reasons = await Promise.all(states.map((state) => whyParked(deliveries, state, position)));
-    const verdicts = await Promise.all(
-      states.map((state) => verdictOf(state, subscriptionConfigs().get(state.subscription), item)),
+    const filterResults = await Promise.all(
+      states.map((state) => filterResultOf(state, subscriptionConfigs().get(state.subscription), item)),
     );
     const shown = states.map((state, index) => {
-      const [subscription, verdict] = [subscriptionConfigs().get(state.subscription), verdicts[index]];
-      const isUnwanted = isUndecided(state) && verdict?.isWanted === false;
+      const [subscription, filterResult] = [subscriptionConfigs().get(state.subscription), filterResults[index]];
+      const isUnwanted = isUndecided(state) && filterResult?.isWanted === false;
       return {
         subscription: state.subscription,
         state: state.state,
@@ -68,7 +68,7 @@ export function timelineRoute(app: FastifyInstance, deps: SubscriptionRouteDeps 
         isFailing: state.isFailing,
         dueAt: isUnwanted ? null : timeOf(dueMsWithDelay(state, subscription, position.ms)),
         parkedBecause: reasons[index] ?? null,
-        actions: mayAct && subscription !== undefined ? actionsFor(state, subscription, item, verdict) : [],
+        actions: mayAct && subscription !== undefined ? actionsFor(state, subscription, item, filterResult) : [],
       };
     });
     return sendFresh<typeof schemas.timeline>(reply, {
@@ -110,13 +110,13 @@ async function whyParked(
 }
 
 /** What the filter says of the item today, where that matters. */
-type Verdict = { readonly passes: boolean; readonly isWanted: boolean } | undefined;
+type FilterResult = { readonly passes: boolean; readonly isWanted: boolean } | undefined;
 
-async function verdictOf(
+async function filterResultOf(
   state: ItemState,
   subscription: SubscriptionConfig | undefined,
   item: Item | ExpiredItem,
-): Promise<Verdict> {
+): Promise<FilterResult> {
   const isNeeded = isUndecided(state) || (state.state === 'finished' && state.outcome !== 'done');
   if (!isNeeded || subscription === undefined || 'contentExpired' in item) return undefined;
   const passes = await passesFilterSoon(subscription, item);
@@ -128,13 +128,13 @@ function actionsFor(
   { state, outcome, isQueued }: ItemState,
   subscription: SubscriptionConfig,
   item: Item | ExpiredItem,
-  verdict: Verdict,
+  filterResult: FilterResult,
 ): Action[] {
   if (state === 'leased') return [];
-  if (state === 'unread') return verdict?.isWanted === true ? ['drop'] : [];
+  if (state === 'unread') return filterResult?.isWanted === true ? ['drop'] : [];
   if (isQueued) return ['drop'];
   if (state === 'finished')
-    return refusalToResend(subscription, item, outcome, verdict?.passes) === null ? ['resend'] : [];
+    return refusalToResend(subscription, item, outcome, filterResult?.passes) === null ? ['resend'] : [];
   const resend: Action[] = 'contentExpired' in item ? [] : ['resend'];
   return state === 'parked' ? [...resend, 'drop'] : [...resend, 'park', 'drop'];
 }

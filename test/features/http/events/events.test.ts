@@ -81,7 +81,7 @@ async function parkAll(name: string, reasonOf = (_n: number) => 'no'): Promise<v
   const taken = await deliveries.take(subscription, { max: 200, leaseMs: 1_000, waitMs: 0 });
   await deliveries.settle(
     subscription,
-    taken.map(({ attempt }, n) => ({ attempt, verdict: 'park', reason: reasonOf(n) })),
+    taken.map(({ attempt }, n) => ({ attempt, disposition: 'park', reason: reasonOf(n) })),
   );
 }
 

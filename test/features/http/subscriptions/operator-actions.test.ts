@@ -67,10 +67,10 @@ const pull = async (name: string, body: object = {}) =>
   (await post(`${name}/pull`, body)).json<{ deliveries: { receipt: string; item: { id: string } }[] }>().deliveries;
 
 /** Saves an item that then fails in `shop`. */
-async function failed(verdict: 'park' | 'retry', error = 'no currency'): Promise<string> {
+async function failed(disposition: 'park' | 'retry', error = 'no currency'): Promise<string> {
   const id = save();
   const [taken] = await pull('shop');
-  await post('shop/settle', { [verdict]: [{ receipt: taken?.receipt, error }] });
+  await post('shop/settle', { [disposition]: [{ receipt: taken?.receipt, error }] });
   return id;
 }
 
@@ -329,11 +329,11 @@ test('an action gets its response although its notes cannot be written', async (
   expect((await post('shop/park', { ids: [id] })).json()).toEqual({ results: [{ id, outcome: 'parked' }] });
 });
 
-test.each(['release', 'retry', 'park'])('what a worker says about an attempt is kept with %s', async (verdict) => {
+test.each(['release', 'retry', 'park'])('what a worker says about an attempt is kept with %s', async (disposition) => {
   save();
   const [taken] = await pull('shop');
   const details = { error: 'status 429', durationMs: 12, status: 429, answer: 'slow down' };
-  await post('shop/settle', { [verdict]: [{ receipt: taken?.receipt, ...details }] });
+  await post('shop/settle', { [disposition]: [{ receipt: taken?.receipt, ...details }] });
   await recorder.flush();
   expect(written).toMatchObject([{ note: details }]);
 });

@@ -55,14 +55,14 @@ test('a timeline offers no action in a subscription that has left the file', asy
 
 test('a group of errors has the time of its last failure, and the state of each item', async () => {
   const items = [];
-  for (const [verdict, state] of [
+  for (const [result, state] of [
     ['park', 'parked'],
     ['retry', 'failing'],
   ] as const) {
     deliveries.nowMs += 1_000;
     items.unshift({ id: save().id, state });
     const [taken] = (await post('pull', {})).json<{ deliveries: { receipt: string }[] }>().deliveries;
-    await post('settle', { [verdict]: [{ receipt: taken?.receipt, error: 'no currency' }] });
+    await post('settle', { [result]: [{ receipt: taken?.receipt, error: 'no currency' }] });
   }
   expect((await service.get('/v1/subscriptions/shop/errors')).json()).toMatchObject({
     groups: [{ lastAt: new Date(deliveries.nowMs).toISOString(), failing: 1, parked: 1, items }],

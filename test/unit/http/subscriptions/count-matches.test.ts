@@ -54,7 +54,7 @@ async function withFinishedItems() {
   const take = () => deliveries.take(shop, { max: 100, leaseMs: 1_000, waitMs: 0 });
   await deliveries.settle(
     shop,
-    (await take()).map(({ attempt }) => ({ attempt, verdict: 'done' })),
+    (await take()).map(({ attempt }) => ({ attempt, disposition: 'done' })),
   );
   const service = await createTestApp({
     store: { ...new MemoryItems().store, list },

@@ -63,7 +63,7 @@ describe('with API keys', () => {
     const { id } = deliveries.save('1', 'acme/shop');
     const former = { name: 'former', space: 'acme', from: 'beginning' } as const;
     const [taken] = await deliveries.take(former, { max: 1, leaseMs: 1_000, waitMs: 0 });
-    await deliveries.settle(former, [{ attempt: taken!.attempt, verdict: 'park', reason: 'broken' }]);
+    await deliveries.settle(former, [{ attempt: taken!.attempt, disposition: 'park', reason: 'broken' }]);
     const seenBy = async (space?: string): Promise<string> => {
       const { headers } = keyWith(['items:read', 'subscriptions:manage'], { space });
       const paths = ['subscriptions', 'subscriptions/former/parked', `items/${id}/deliveries`];

@@ -1,7 +1,7 @@
 // When an instance says that acknowledged items have vanished, and for how long.
 import type { Redis } from 'ioredis';
 import { beforeEach, expect, test, vi } from 'vitest';
-import type { Verdict } from '../../../../src/model/ports.ts';
+import type { SaveResult } from '../../../../src/model/ports.ts';
 import { DataLoss } from '../../../../src/redis/data/data-loss.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
 
@@ -36,7 +36,7 @@ async function watched() {
   return { data, loss, noticed, check };
 }
 
-const verdict = (ms: number, seq: number, kind: 'saved' | 'duplicate' = 'saved'): Verdict => ({
+const result = (ms: number, seq: number, kind: 'saved' | 'duplicate' = 'saved'): SaveResult => ({
   kind,
   position: { ms, seq, partition: 0 },
   item: null,
@@ -47,15 +47,15 @@ const verdict = (ms: number, seq: number, kind: 'saved' | 'duplicate' = 'saved')
 });
 
 test.each([
-  ['has the newest item', [verdict(5, 1), verdict(5, 2)], '5-2', 0],
-  ['lacks the last item of a millisecond', [verdict(5, 1), verdict(5, 2)], '5-1', 1],
-  ['lacks an item that was confirmed before an older one', [verdict(6, 0), verdict(5, 2)], '5-2', 1],
-  ['lacks an item that followed a duplicate in its commit', [verdict(1, 0, 'duplicate'), verdict(5, 0)], '4-0', 1],
-  ['lacks its only item', [verdict(5, 0)], null, 1],
-  ['has a duplicate that an earlier release saved without the clock', [verdict(5, 0, 'duplicate')], null, 0],
-])('a Redis that %s', async (_name, verdicts, clock, losses) => {
+  ['has the newest item', [result(5, 1), result(5, 2)], '5-2', 0],
+  ['lacks the last item of a millisecond', [result(5, 1), result(5, 2)], '5-1', 1],
+  ['lacks an item that was confirmed before an older one', [result(6, 0), result(5, 2)], '5-2', 1],
+  ['lacks an item that followed a duplicate in its commit', [result(1, 0, 'duplicate'), result(5, 0)], '4-0', 1],
+  ['lacks its only item', [result(5, 0)], null, 1],
+  ['has a duplicate that an earlier release saved without the clock', [result(5, 0, 'duplicate')], null, 0],
+])('a Redis that %s', async (_name, results, clock, losses) => {
   const { data, loss, noticed, check } = await watched();
-  loss.acknowledged(verdicts);
+  loss.acknowledged(results);
   data.clock = clock;
   await check();
   expect(noticed).toHaveLength(losses);
@@ -64,7 +64,7 @@ test.each([
 test('an item that is saved during a check counts from the next one', async () => {
   const { loss, noticed, check } = await watched();
   const checking = check();
-  loss.acknowledged([verdict(5, 0)]);
+  loss.acknowledged([result(5, 0)]);
   await checking;
   expect(noticed).toEqual([]);
   await check();
@@ -75,7 +75,7 @@ test('an item that is saved while a loss is found can be lost, too', async () =>
   const { data, loss, noticed, check } = await watched();
   data.meta = {};
   const checking = check();
-  loss.acknowledged([verdict(5, 0)]);
+  loss.acknowledged([result(5, 0)]);
   await checking;
   await check();
   expect(noticed).toEqual([expect.stringContaining('came back empty'), expect.stringContaining('newest items')]);
@@ -83,7 +83,7 @@ test('an item that is saved while a loss is found can be lost, too', async () =>
 
 test('a replica that is behind is no loss, until it is master', async () => {
   const { data, loss, noticed, check } = await watched();
-  loss.acknowledged([verdict(5, 0)]);
+  loss.acknowledged([result(5, 0)]);
   data.isReplica = true;
   expect([await check(), noticed]).toEqual([null, []]);
   data.isReplica = false;
@@ -104,7 +104,7 @@ test('the last loss is reported for a day, with a command that ends all reports'
   data.meta = {};
   await check();
   vi.advanceTimersByTime(HOUR_MS);
-  loss.acknowledged([verdict(5, 0)]);
+  loss.acknowledged([result(5, 0)]);
   const report = await check();
   expect(report).toContain('data vanished at 2026-03-01T09:00Z: the newest items are missing');
   expect(report?.split('HDEL ')[1]?.split(' ').toSorted()).toEqual([

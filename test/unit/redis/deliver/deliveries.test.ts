@@ -9,7 +9,7 @@ type Call = { kind: string; master: number; partition: number; isFirst?: boolean
 
 const BILLING = { name: 'billing' };
 const POSITION = { ms: 1_000, seq: 0, partition: 0 };
-const DONE = [{ attempt: '0-1000-0.1.0.', verdict: 'done' }] as const;
+const DONE = [{ attempt: '0-1000-0.1.0.', disposition: 'done' }] as const;
 const FAILED = ['!error', 'ERR other'];
 
 /** At first, each master has the partition with its number. `reply` stands for the script. */
@@ -101,7 +101,7 @@ test('each of many reports has its own outcome, in the order of the reports', as
     (call as Call & { settlements: { serial: number }[] }).settlements.map(({ serial }) => serial % 3),
   );
   const serials = Array.from({ length: 250 }, (_, n) => n);
-  const reports = serials.map((n) => ({ attempt: `${n % 2}-1000-0.${n}.0.`, verdict: 'done' as const }));
+  const reports = serials.map((n) => ({ attempt: `${n % 2}-1000-0.${n}.0.`, disposition: 'done' as const }));
   const outcomes = ['taken-over', 'settled', 'too-many-parked'];
   expect(await deliveries.settle(BILLING, reports)).toEqual(serials.map((n) => outcomes[n % 3]));
 });

@@ -259,7 +259,7 @@ describe('a waiting pull', () => {
     const result = pull({ ...WAITS, signal: ending.signal });
     await pass();
     expect(result.ids).toEqual([]);
-    expect(settle.mock.calls).toMatchObject([[BILLING, [{ id: '1-0', verdict: 'release' }]]]);
+    expect(settle.mock.calls).toMatchObject([[BILLING, [{ id: '1-0', disposition: 'release' }]]]);
   });
 
   test('takes nothing if it was aborted before', async () => {
@@ -444,7 +444,7 @@ describe('an item without an entry', () => {
     log.at.mockResolvedValueOnce(null);
     const result = pull();
     await pass();
-    expect(settle.mock.calls).toMatchObject([[BILLING, [{ id: '1-0', verdict: 'gone' }]]]);
+    expect(settle.mock.calls).toMatchObject([[BILLING, [{ id: '1-0', disposition: 'gone' }]]]);
     expect(result.ids).toEqual(['2-0-0']);
   });
 
@@ -469,7 +469,7 @@ test('an item that cannot be read is put off, and fails only a pull that has no 
   pulls.tell(NEWS.due);
   await pass();
   expect(results).toMatchObject([{ error: failure }, { ids: ['2-0-0'] }]);
-  expect(settle.mock.calls).toMatchObject([[BILLING, [{ id: '1-0', verdict: 'release', ms: 5_000 }]]]);
+  expect(settle.mock.calls).toMatchObject([[BILLING, [{ id: '1-0', disposition: 'release', ms: 5_000 }]]]);
 });
 
 test('a pull fails only if the log cannot be read three times in a row', async () => {

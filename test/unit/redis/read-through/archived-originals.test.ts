@@ -1,8 +1,8 @@
-// The verdict about a duplicate whose original has left Redis. It must never hide an event that is not saved.
+// The result for a duplicate whose original has left Redis. It must never hide an event that is not saved.
 import { expect, test, vi } from 'vitest';
 import { TooLate } from '../../../../src/lib/object-store/in-time.ts';
 import { ServiceFailure } from '../../../../src/model/errors.ts';
-import type { SaveCommand, SaveStore, Verdict } from '../../../../src/model/ports.ts';
+import type { SaveCommand, SaveStore, SaveResult } from '../../../../src/model/ports.ts';
 import { OldDigestSaves } from '../../../../src/features/old-digests/redis/old-digest-saves.ts';
 import type { ArchivedItems } from '../../../../src/features/archive/redis/archived-items.ts';
 import { ArchivedOriginals } from '../../../../src/features/archive/redis/archived-originals.ts';
@@ -20,7 +20,7 @@ const SLOW = () => Promise.reject(new ServiceFailure('store-unavailable', '', { 
 const DOWN = () => Promise.reject(new Error('Connection is closed.'));
 
 /** `marks` are `expired`, `trimmed` and `sealed`. The store finds a duplicate at first, and saves from then on. */
-async function verdictOf(
+async function resultOf(
   command: SaveCommand,
   marks: () => Promise<unknown>,
   archived: () => Promise<unknown>,
@@ -36,8 +36,8 @@ async function verdictOf(
   const archive = { item: archived, keys: async () => (await archived()) ?? [] } as unknown as ArchivedItems;
   const originals = new ArchivedOriginals({ commit } as unknown as SaveStore, shards, archive);
   const store = new OldDigestSaves(originals, { shards, archive, hasOldDigests: () => hasOldDigests });
-  const [verdict] = (await store.commit([command])) as [Verdict];
-  return 'later' in verdict ? verdict.later : verdict;
+  const [result] = (await store.commit([command])) as [SaveResult];
+  return 'later' in result ? result.later : result;
 }
 
 test.each([
@@ -46,9 +46,9 @@ test.each([
 ])(
   'while the archive is away, a webhook is a duplicate of an item that is %s, unless that may be under an old digest of another source',
   async (_, marks) => {
-    expect(await verdictOf(WITH_KEY, marks, AWAY)).toEqual(DUPLICATE);
-    expect(await verdictOf(WITHOUT_KEY, marks, AWAY)).toBeInstanceOf(ServiceFailure);
-    expect(await verdictOf(WITHOUT_KEY, marks, AWAY, false)).toEqual(DUPLICATE);
+    expect(await resultOf(WITH_KEY, marks, AWAY)).toEqual(DUPLICATE);
+    expect(await resultOf(WITHOUT_KEY, marks, AWAY)).toBeInstanceOf(ServiceFailure);
+    expect(await resultOf(WITHOUT_KEY, marks, AWAY, false)).toEqual(DUPLICATE);
   },
 );
 
@@ -58,15 +58,15 @@ test.each([
   ['Redis does not say where the original is', DOWN, AWAY],
   ['Redis does not say whether the original exists', TRIMMED, DOWN],
 ])('the save is repeated if %s', async (_, marks, archived) => {
-  expect(await verdictOf(WITH_KEY, marks, archived)).toMatchObject({ kind: 'unknown' });
+  expect(await resultOf(WITH_KEY, marks, archived)).toMatchObject({ kind: 'unknown' });
 });
 
 test('the archive is not asked about an item that has expired and is not sealed', async () => {
-  expect(await verdictOf(WITHOUT_KEY, async () => ['5-0', null, '4-0'], AWAY)).toMatchObject(DUPLICATE);
+  expect(await resultOf(WITHOUT_KEY, async () => ['5-0', null, '4-0'], AWAY)).toMatchObject(DUPLICATE);
 });
 
 test('a post of an expired content is a duplicate also while the archive is away', async () => {
-  expect(await verdictOf(post('expired'), EXPIRED, AWAY)).toEqual(DUPLICATE);
+  expect(await resultOf(post('expired'), EXPIRED, AWAY)).toEqual(DUPLICATE);
 });
 
 test.each([
@@ -76,11 +76,11 @@ test.each([
   ['', 'duplicate'],
 ])('the body of an expired event of the source "%s" comes from the shop: %s', async (source, kind) => {
   const keys = async () => [{ digest: WITHOUT_KEY.identity.ofContent, source }];
-  expect(await verdictOf(WITHOUT_KEY, EXPIRED, keys)).toMatchObject({ kind });
+  expect(await resultOf(WITHOUT_KEY, EXPIRED, keys)).toMatchObject({ kind });
 });
 
 test('a content that another client has posted stays a duplicate', async () => {
   const original = { id: '5-0', digest: WITH_KEY.identity.hex, source: 'other', token: 't', kind: 'json' };
   const item = async () => ({ ...original, content: '{}', details: null, original: null });
-  expect(await verdictOf(WITH_KEY, TRIMMED, item)).toMatchObject({ kind: 'duplicate', source: 'other' });
+  expect(await resultOf(WITH_KEY, TRIMMED, item)).toMatchObject({ kind: 'duplicate', source: 'other' });
 });

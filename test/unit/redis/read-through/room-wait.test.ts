@@ -1,6 +1,6 @@
 // When a new item waits for the archiver to make room in a full Redis.
 import { expect, test, vi } from 'vitest';
-import type { SaveStore, Verdict } from '../../../../src/model/ports.ts';
+import type { SaveStore, SaveResult } from '../../../../src/model/ports.ts';
 import { openArchive } from '../../../../src/features/archive/redis/open-archive.ts';
 import { RoomWait } from '../../../../src/features/archive/redis/room-wait.ts';
 import { ClockAhead } from '../../../../src/redis/data/clock-ahead.ts';
@@ -18,23 +18,23 @@ const NOW_MS = 1_000_000;
 const FULL = { kind: 'full' };
 const RETRY = { kind: 'making_room', nextRoom: expect.any(Function) };
 
-/** A master without a limit, and a store that gives these verdicts. */
-function answering(verdicts: readonly object[], relievedAt = async (): Promise<number | null> => NOW_MS) {
+/** A master without a limit, and a store that gives these results. */
+function answering(results: readonly object[], relievedAt = async (): Promise<number | null> => NOW_MS) {
   const info = vi.fn<() => Promise<string>>(async () => '');
   const commands = {
     info,
     time: async () => [NOW_MS / 1_000, 0],
     hget: async (key: string) => (key === countsKey(KEYSPACE, 2) ? relievedAt() : null),
   };
-  const saves = { shardOf: () => 'only', commit: async () => verdicts } as unknown as SaveStore;
+  const saves = { shardOf: () => 'only', commit: async () => results } as unknown as SaveStore;
   const shards = singleShard({ commands } as unknown as Shard, KEYSPACE);
   return { info, saves, shards, store: new RoomWait(saves, shards) };
 }
 
 const finalOf = (store: SaveStore, ...contents: string[]) => store.commit(contents.map((content) => command(content)));
 
-const roomAfter = async (verdict: Verdict | undefined) =>
-  verdict?.kind === 'making_room' ? verdict.nextRoom() : 'no wait';
+const roomAfter = async (result: SaveResult | undefined) =>
+  result?.kind === 'making_room' ? result.nextRoom() : 'no wait';
 
 test.each([
   ['has just freed some, in any partition', async () => NOW_MS - 9_000, RETRY],
@@ -42,25 +42,25 @@ test.each([
   ['has freed some by a clock that was far ahead', async () => NOW_MS + 60_000, FULL],
   ['has never freed any', async () => null, FULL],
   ['cannot be asked for', () => Promise.reject(new Error('Connection is closed.')), RETRY],
-])('with an archiver that %s', async (_, relievedAt, verdict) => {
+])('with an archiver that %s', async (_, relievedAt, result) => {
   const known = { kind: 'duplicate', unrecorded: [] };
-  expect(await finalOf(answering([known, FULL], relievedAt).store, 'known', 'new')).toEqual([known, verdict]);
+  expect(await finalOf(answering([known, FULL], relievedAt).store, 'known', 'new')).toEqual([known, result]);
 });
 
 test.each([
   ['with', new MemoryFiles(), RETRY],
   ['without', null, FULL],
-])('in an instance %s an archive', async (_name, files, verdict) => {
+])('in an instance %s an archive', async (_name, files, result) => {
   const { saves, shards } = answering([FULL]);
   const archive = openArchive(shards, files, { archiveFailed() {} });
   using _ = vi.spyOn(RedisSaveStore.prototype, 'commit').mockImplementation((all) => saves.commit(all));
   const deps = { shards, data: sameData, observer: recordingObservers([]) };
-  const verdicts = await finalOf(
+  const results = await finalOf(
     openSaveLayers({ ...deps, archive, clock: new ClockAhead(shards), loss: null, hasOldDigests: () => false }),
     'new',
   );
-  expect(verdicts).toEqual([verdict]);
-  await roomAfter(verdicts[0]);
+  expect(results).toEqual([result]);
+  await roomAfter(results[0]);
   expect(archive.roomWaits()).toBe(files === null ? 0 : 1);
 });
 

@@ -19,7 +19,7 @@
 local keyTtlSeconds, records, digests, isFull = ARGV[1], ARGV[2], ARGV[3], ARGV[4] == '1'
 local DIGEST_BYTES = 20
 
-local verdicts = {}
+local results = {}
 
 local function claim(record, digest, new)
   local usedFor = redis.call('GET', record)
@@ -39,9 +39,9 @@ for line in records:gmatch('[^\n]+') do
   local moved = type(isMoving) == 'table' and isMoving.err or isMoving == 1 and 'TRYAGAIN the partition is being moved'
   local new = {}
   for record in rest:gmatch('%S+') do
-    local digest = digests:sub(#verdicts * DIGEST_BYTES + 1, (#verdicts + 1) * DIGEST_BYTES)
-    verdicts[#verdicts + 1] = moved or claim(record, digest, new)
+    local digest = digests:sub(#results * DIGEST_BYTES + 1, (#results + 1) * DIGEST_BYTES)
+    results[#results + 1] = moved or claim(record, digest, new)
   end
   if #new > 0 then redis.call('RPUSHX', newRecords, unpack(new)) end
 end
-return verdicts
+return results

@@ -113,10 +113,10 @@ const isTemporary = (error: Error): boolean => error instanceof ServiceFailure &
 function answer(claims: readonly Waiting[], result: ScriptResult): void {
   claims.forEach(({ resolve, reject }, i) => {
     if (result.kind !== 'confirmed') return reject(notClaimed(result.reason));
-    const verdict = (result.reply as (number | string)[])[i];
-    if (typeof verdict === 'string') reject(notClaimed(reasonOf(new Error(verdict))));
-    else if (verdict === -1) reject(notClaimed('oom'));
-    else resolve(verdict === 1);
+    const reply = (result.reply as (number | string)[])[i];
+    if (typeof reply === 'string') reject(notClaimed(reasonOf(new Error(reply))));
+    else if (reply === -1) reject(notClaimed('oom'));
+    else resolve(reply === 1);
   });
 }
 

@@ -128,7 +128,7 @@ local function nextClaim()
   return token, source, record
 end
 
--- The verdict about an item whose claims are not checked.
+-- The result for an item whose claims are not checked.
 local function undecided(claims, kind, detail)
   for _ = 1, claims do nextClaim() end
   return { kind, detail }
@@ -238,9 +238,9 @@ local function decideNext(content, request)
   return { 'saved', id, source, creator, reused }
 end
 
-local verdicts = {}
-for i = 5, #ARGV - 1, 2 do verdicts[#verdicts + 1] = decideNext(ARGV[i], ARGV[i + 1]) end
+local results = {}
+for i = 5, #ARGV - 1, 2 do results[#results + 1] = decideNext(ARGV[i], ARGV[i + 1]) end
 if clockMs then redis.call('HSET', clock, 'clock', string.format('%d-%d', clockMs, clockSeq)) end
 for counts, n in pairs(saved) do redis.call('HINCRBY', counts, 'saved', n) end
 if written and next(saved) == nil then redis.call('HINCRBY', written, 'commits', 1) end
-return verdicts
+return results

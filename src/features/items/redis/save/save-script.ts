@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import type { NewItem } from '../../../../model/content.ts';
 import { positionOf } from '../../../../model/log-id.ts';
 import { storedOriginal } from '../../../../model/original.ts';
-import type { SaveCommand, Verdict } from '../../../../model/ports.ts';
+import type { SaveCommand, SaveResult } from '../../../../model/ports.ts';
 import type { ScriptCall } from '../../../../redis/confirm/confirmed-script.ts';
 import { withIds } from '../../../../redis/data/ids-in-lua.ts';
 import {
@@ -42,7 +42,7 @@ export type PackedCommand = { readonly command: SaveCommand; readonly packed: st
 export type LockedCommand = PackedCommand & { readonly lockKey: string; readonly lockValue: string };
 
 /** What the script decided about an item, or why it could not. */
-export type Decision = Verdict | { readonly kind: 'unlocked' } | { readonly kind: 'moved'; readonly error: Error };
+export type Decision = SaveResult | { readonly kind: 'unlocked' } | { readonly kind: 'moved'; readonly error: Error };
 
 /** The reply for one item: the id of a new one, or else a kind and its values. */
 export type SaveReply = Buffer | [kind: Buffer, ...values: unknown[]];

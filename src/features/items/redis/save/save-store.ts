@@ -1,7 +1,7 @@
 // Commits items: takes their locks, runs save-items.lua on their master, waits until the replicas confirm, and releases the locks.
 import type { Redis } from 'ioredis';
 import type { Identity } from '../../../../model/content.ts';
-import type { Overtaking, SaveCommand, SaveStore, Verdict } from '../../../../model/ports.ts';
+import type { Overtaking, SaveCommand, SaveStore, SaveResult } from '../../../../model/ports.ts';
 import {
   type AckObserver,
   type ConfirmingConnection,
@@ -81,11 +81,11 @@ export class RedisSaveStore implements SaveStore {
     }
   }
 
-  async commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly Verdict[]> {
+  async commit(commands: readonly SaveCommand[], overtaking?: Overtaking): Promise<readonly SaveResult[]> {
     const [first] = commands;
     if (first === undefined) return [];
     const shard = await this.#checkedShard(first.identity);
-    if (typeof shard === 'string') return commands.map(() => unknownVerdict(shard));
+    if (typeof shard === 'string') return commands.map(() => unknownResult(shard));
     const partitions = commands.map(({ identity }) => this.#partitionOf(identity));
     const obstacles = await this.#deps.prepare?.(shard, partitions);
     if (obstacles !== undefined && obstacles.size > 0) {
@@ -96,7 +96,7 @@ export class RedisSaveStore implements SaveStore {
           overtaking,
         )),
       ];
-      return reasons.map((reason) => (reason === undefined ? (others.shift() as Verdict) : unknownVerdict(reason)));
+      return reasons.map((reason) => (reason === undefined ? (others.shift() as SaveResult) : unknownResult(reason)));
     }
     const at = shard.commits;
 
@@ -110,11 +110,11 @@ export class RedisSaveStore implements SaveStore {
       const startedMs = performance.now();
       const withheld = overtaking && (await overtaking);
       // Meanwhile the connection may have gone to another master, whose data nobody has checked yet.
-      if (!this.#deps.data.isCheckedAt(at.redis)) return commands.map(() => unknownVerdict('connection'));
+      if (!this.#deps.data.isCheckedAt(at.redis)) return commands.map(() => unknownResult('connection'));
       if (withheld === undefined || withheld.size === 0) return await this.#save(at, packed, locks, startedMs);
       const others = packed.filter(({ command }) => !withheld.has(command.identity.hex));
-      const verdicts = others.length === 0 ? [] : await this.#save(at, others, locks, startedMs);
-      return commands.map(({ identity }) => withheld.get(identity.hex) ?? (verdicts.shift() as Verdict));
+      const results = others.length === 0 ? [] : await this.#save(at, others, locks, startedMs);
+      return commands.map(({ identity }) => withheld.get(identity.hex) ?? (results.shift() as SaveResult));
     } finally {
       this.#locks.release(shard.locks, locks);
     }
@@ -159,7 +159,7 @@ export class RedisSaveStore implements SaveStore {
     commands: readonly PackedCommand[],
     locks: Locks,
     startedMs: number,
-  ): Promise<Verdict[]> {
+  ): Promise<SaveResult[]> {
     const { shards, observer, probe } = this.#deps;
     // Redis can refuse one lock for lack of memory and have room for the next, whose item must not overtake.
     let noRoom: LockResult | undefined;
@@ -170,25 +170,25 @@ export class RedisSaveStore implements SaveStore {
       return { command, packed, lockKey, lock, lockValue: lock?.outcome === 'acquired' ? lock.lock.value : '' };
     });
     const result = await this.#script.run(at, saveCall(locked, shards));
-    if (result.kind !== 'confirmed') return commands.map(() => unknownVerdict(result.reason));
+    if (result.kind !== 'confirmed') return commands.map(() => unknownResult(result.reason));
     this.#commitMs.set(at.redis, performance.now() - startedMs);
     await probe?.('after-acknowledgement');
 
     const replies = result.reply as SaveReply[];
     const reasons = new Set<UnconfirmedReason>();
-    const verdicts = locked.map(({ command, lock }, i): Verdict => {
+    const results = locked.map(({ command, lock }, i): SaveResult => {
       const decision = decisionIn(replies[i] as SaveReply, command, this.#partitionOf(command.identity));
-      if (decision.kind === 'unlocked') return this.#verdictWithoutLock(lock);
+      if (decision.kind === 'unlocked') return this.#resultWithoutLock(lock);
       if (decision.kind !== 'moved') return decision;
       reasons.add(reasonOf(decision.error));
-      return unknownVerdict(reasonOf(decision.error));
+      return unknownResult(reasonOf(decision.error));
     });
     for (const reason of reasons) observer.unconfirmed(reason, at.shard);
-    return verdicts;
+    return results;
   }
 
   /** A new item that the script did not save, because we do not hold its lock. */
-  #verdictWithoutLock(result: LockResult | undefined): Verdict {
+  #resultWithoutLock(result: LockResult | undefined): SaveResult {
     if (result?.outcome === 'busy') return { kind: 'busy' };
     if (result?.outcome === 'acquired') this.#deps.observer.lockLost();
     const why = result?.outcome === 'unavailable' ? reasonOf(result.error) : 'lost';
@@ -202,7 +202,7 @@ export class RedisSaveStore implements SaveStore {
   }
 }
 
-const unknownVerdict = (reason: UnconfirmedReason): Verdict => ({
+const unknownResult = (reason: UnconfirmedReason): SaveResult => ({
   kind: 'unknown',
   failure: failureOf(reason),
   detail: `not confirmed: ${reason}`,
