@@ -45,6 +45,6 @@ function command(n: number): SaveCommand {
   const item = { content: { kind: 'string', text }, details: NO_DETAILS } as const;
   // As long as a random one.
   const token = String(n).padStart(22, '0');
-  const claims = [{ token, isIdempotencyKey: false, source: 'anonymous' }];
-  return { identity: identityOf(item, 'anonymous'), item, claims };
+  const requesters = [{ token, isIdempotencyKey: false, source: 'anonymous' }];
+  return { identity: identityOf(item, 'anonymous'), item, requesters };
 }

@@ -45,8 +45,8 @@ makeStoreLoad(
   (text) =>
     new Promise((decide) => {
       const item = { content: { kind: 'string', text }, details: NO_DETAILS } as const;
-      const claims = [{ token: randomUUID(), isIdempotencyKey: false, source: 'anonymous' }];
+      const requesters = [{ token: randomUUID(), isIdempotencyKey: false, source: 'anonymous' }];
       const identity = identityOf(item, 'anonymous');
-      savers[next++ % savers.length]?.save({ command: { identity, item, claims }, decide });
+      savers[next++ % savers.length]?.save({ command: { identity, item, requesters }, decide });
     }),
 );

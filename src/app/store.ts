@@ -48,7 +48,7 @@ import { RedisRetentionStore } from '../features/erasure/redis/retention-store.t
 import { openSaveLayers } from './save-layers.ts';
 import { RedisAnswerCounter } from '../features/items/redis/save/answer-counter.ts';
 import type { LockObserver } from '../features/items/redis/save/content-locks.ts';
-import { KeyClaims } from '../features/items/redis/save/key-claims.ts';
+import { KeyReservations } from '../features/items/redis/save/key-reservations.ts';
 import type { StoreHooks } from '../features/items/redis/save/save-store.ts';
 import { siteStoreOf } from '../features/site/redis/site-store.ts';
 import { RedisSetupStore } from '../features/setup/redis/setup-store.ts';
@@ -178,7 +178,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     hasWebhookSources,
   });
   const history = openHistory(shards, items.unconfirmed);
-  const keyClaims = shards.isCluster ? new KeyClaims(shards, observers, archive.isMakingRoom) : null;
+  const keyReservations = shards.isCluster ? new KeyReservations(shards, observers, archive.isMakingRoom) : null;
   const expiry =
     contentRetentionMs === undefined
       ? null
@@ -189,7 +189,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     data: { shards, followChanges: () => changes.follow() },
     saves,
     partitions: () => keyspace.partitions,
-    claimKey: keyClaims && ((request) => keyClaims.claim(request)),
+    reserveKey: keyReservations && ((request) => keyReservations.reserve(request)),
     items,
     deliveries,
     history,

@@ -219,7 +219,7 @@ export class Archiver {
     const reachedMs = sealing.size === 0 ? startedAtMs : sealedAtMs;
     const hasAll = states.length === store.keyspace.partitions;
     if (hasAll && reachedMs !== null) this.completeAtMs = reachedMs;
-    // From start to start, so it only slows an archiver that finds the backlog claimed by others.
+    // From start to start, so it only slows an archiver that finds the backlog leased by others.
     if (reachedMs !== startedAtMs) return Math.min(limits.journalMs, RETRY_MS);
     return hasAll ? limits.journalMs : Math.min(limits.journalMs, 2 * RETRY_MS);
   }

@@ -10,7 +10,7 @@ export type Limits = {
   readonly segmentBytes: number;
   readonly sealAfterMs: number;
   /** For so long after its last progress, other archivers leave a partition to the one that is sealing it. */
-  readonly claimMs: number;
+  readonly partitionLeaseMs: number;
   readonly sweepMs: number;
   /** How long a sweep waits after an erasure, because erasures often come together. */
   readonly erasureDelayMs: number;
@@ -31,7 +31,7 @@ export const LIMITS: Limits = {
   segmentBytes: 16 * 1024 * 1024,
   // Less than the shortest CONTENT_RETENTION, so that items are sealed before they expire.
   sealAfterMs: 12 * 3_600_000,
-  claimMs: 10_000,
+  partitionLeaseMs: 10_000,
   sweepMs: 3_600_000,
   erasureDelayMs: 20_000,
   // More than twice the time limit of a request to a bucket.

@@ -8,7 +8,7 @@ import { memberOf } from '../features/archive/redis/catalog.ts';
 import { buildNext, type BuiltSegment, type OnProgress, Overtaken } from './build-segment.ts';
 import type { Context } from './context.ts';
 import type { Estimates } from './estimates.ts';
-import { SealClaims } from './seal-claim.ts';
+import { PartitionLeases } from './partition-lease.ts';
 import type { SealThreads } from './seal-threads.ts';
 import { ThreadDemand } from './thread-demand.ts';
 import { upload } from './uploads.ts';
@@ -28,7 +28,7 @@ const GROW_AFTER_MS = 1_000;
 type SealOptions = {
   /** Asked when its turn has come. */
   readonly isWanted?: () => Promise<boolean> | boolean;
-  /** Whether to seal although another archiver has claimed the partition. */
+  /** Whether to seal although another archiver has leased the partition. */
   readonly isForced?: boolean;
 };
 
@@ -44,7 +44,7 @@ export class Sealer {
   readonly #estimates: Estimates;
   readonly #threads: SealThreads | undefined;
   readonly #demand: ThreadDemand;
-  readonly #claims: SealClaims;
+  readonly #leases: PartitionLeases;
   /** One for each thread. Beside threads, the main thread builds nothing, or it would delay their files and the trims. */
   readonly #turns = pLimit(1);
   /** The seal of each partition that runs, or waits for its turn. None rejects. */
@@ -62,7 +62,7 @@ export class Sealer {
   ) {
     this.#context = context;
     this.#estimates = estimates;
-    this.#claims = new SealClaims(context);
+    this.#leases = new PartitionLeases(context);
     this.#threads = threads;
     this.#demand = demand;
     if (threads) threads.onChange = () => void (this.#turns.concurrency = Math.max(1, threads.count));
@@ -87,7 +87,7 @@ export class Sealer {
 
   /** Whether this archiver or another one is sealing the partition. */
   isTaken(state: PartitionState): boolean {
-    return this.#begun.has(state.partition) || this.#claims.isClaimed(state);
+    return this.#begun.has(state.partition) || this.#leases.isLeased(state);
   }
 
   unsealedBytes({ saved, sealedItems, oldestUnsealed }: PartitionState): number {
@@ -136,7 +136,7 @@ export class Sealer {
     return sealing;
   }
 
-  /** Seals all items of this state. By default it ignores claims, so that no erasure and no command waits for one. */
+  /** Seals all items of this state. By default it ignores leases, so that no erasure and no command waits for one. */
   async sealAll(first: PartitionState, options: SealOptions = { isForced: true }): Promise<void> {
     for (let state = first; isAfter(state.tail, state.sealed);) {
       const segment = await this.seal(state, options);
@@ -174,8 +174,8 @@ export class Sealer {
 
   async #sealNow(state: PartitionState, isForced: boolean): Promise<Segment | null> {
     const { observer, describe } = this.#context;
-    const claim = await this.#claims.take(state, { isForced, makesRoom: this.failure === null });
-    if (claim === null) return null;
+    const lease = await this.#leases.take(state, { isForced, makesRoom: this.failure === null });
+    if (lease === null) return null;
     let readItems = 0;
     let segment: Segment | null = null;
     try {
@@ -183,7 +183,7 @@ export class Sealer {
       const startedMs = performance.now();
       const built = await this.#build(state, (items) => {
         readItems = items;
-        claim.renew();
+        lease.renew();
       });
       const buildMs = performance.now() - startedMs;
       this.#estimates.measured({ items: built.segment.items, lineBytes: built.lineBytes, buildMs });
@@ -195,7 +195,7 @@ export class Sealer {
     } finally {
       if (segment === null) {
         observer.sealedInVain(readItems);
-        await claim.release();
+        await lease.release();
       }
     }
     return segment;

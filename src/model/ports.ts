@@ -8,9 +8,9 @@ import type { SaveRequest } from './save.ts';
 
 /**
  * A request that a command saves an item for. It is rejected if its idempotency key was used for another item. A new item
- * gets the source and token of the first claim that is not rejected.
+ * gets the source and token of the first requester that is not rejected.
  */
-export type Claim = {
+export type Requester = {
   /** See `requestToken`. */
   readonly token: string;
   /** Whether the token comes from an idempotency key. The store rejects its reuse for another item. */
@@ -18,11 +18,11 @@ export type Claim = {
   readonly source: string;
 };
 
-/** A request to the store to save one item, with at least one claim. */
+/** A request to the store to save one item, with at least one requester. */
 export type SaveCommand = {
   readonly identity: Identity;
   readonly item: NewItem;
-  readonly claims: readonly Claim[];
+  readonly requesters: readonly Requester[];
   readonly other?: OtherDigest;
 };
 
@@ -37,7 +37,7 @@ type OtherDigest = {
 /** The store's decision about one item. All but `unknown` are on all required replicas. */
 export type SaveResult =
   | {
-      /** `duplicate`: the item exists. Claims with its `token` get `replayed`. */
+      /** `duplicate`: the item exists. Requesters with its `token` get `replayed`. */
       readonly kind: 'saved' | 'duplicate';
       readonly position: ItemPosition;
       /** The stored item. It can differ from the request, which has the same identity only. Null if its content has expired. */
@@ -45,14 +45,14 @@ export type SaveResult =
       /** Of the request that saved it. */
       readonly source: string;
       readonly token: string;
-      /** Claims whose idempotency key was used for another item. */
+      /** Requesters whose idempotency key was used for another item. */
       readonly reused: readonly string[];
-      /** Claims with a new idempotency key that a full store cannot remember. They get an error. */
+      /** Requesters with a new idempotency key that a full store cannot remember. They get an error. */
       readonly unrecorded: readonly string[];
       /** The result that counts, if the store needs more time for this item. The others of its commit do not wait. Never rejects. */
       readonly later?: Promise<SaveResult | Error>;
     }
-  /** All claims used their idempotency key for another item. Nothing was saved. */
+  /** All requesters used their idempotency key for another item. Nothing was saved. */
   | { readonly kind: 'key_reused' }
   /** The item has a `receivedMs`, and was erased at this position after that time. Nothing was saved. */
   | { readonly kind: 'erased'; readonly position: ItemPosition }
@@ -223,7 +223,7 @@ export interface OpenStore {
    * Returns whether this idempotency key can be used for this item, and then reserves it. Throws `ServiceFailure` if the
    * deadline passes first. Null if commits check the keys.
    */
-  readonly claimKey: ((request: Pick<SaveRequest, 'token' | 'identity' | 'deadlineMs'>) => Promise<boolean>) | null;
+  readonly reserveKey: ((request: Pick<SaveRequest, 'token' | 'identity' | 'deadlineMs'>) => Promise<boolean>) | null;
   readonly items: ItemStore;
   readonly erasure: ItemErasure;
   readonly feed: ItemFeed;

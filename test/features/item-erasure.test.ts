@@ -292,10 +292,10 @@ describe('a webhook that is saved late', () => {
     text: string,
     { source = 'shop', token = 'first', dedupKey, receivedMs }: Late = {},
   ): SaveCommand => {
-    const { item: plain, claims } = command(text, { source, token, dedupKey });
+    const { item: plain, requesters } = command(text, { source, token, dedupKey });
     const original = { method: 'POST', query: '', headers: {}, ...(receivedMs !== undefined && { receivedMs }) };
     const item = { ...plain, original };
-    return { identity: identityOfEvent(item, source), item, claims };
+    return { identity: identityOfEvent(item, source), item, requesters };
   };
   type Late = { source?: string; token?: string; dedupKey?: string | undefined; receivedMs?: number };
   const HOUR_MS = 3_600_000;

@@ -17,7 +17,7 @@ import { RedisItemErasure } from '../../src/features/erasure/redis/item-erasure.
 import { RedisRejectedStore } from '../../src/features/rejected/redis/rejected.ts';
 import { slotOf } from '../../src/redis/masters/cluster-nodes.ts';
 import type { WatchedShard } from '../../src/redis/masters/watched-shard.ts';
-import { KeyClaims } from '../../src/features/items/redis/save/key-claims.ts';
+import { KeyReservations } from '../../src/features/items/redis/save/key-reservations.ts';
 import { RedisSaveStore } from '../../src/features/items/redis/save/save-store.ts';
 import { RedisSetupStore } from '../../src/features/setup/redis/setup-store.ts';
 import { clearPartition, ERASED, MOVING, PartitionCopy } from '../../src/operator/reshard/partition-copy.ts';
@@ -55,9 +55,10 @@ const observer = recordingObservers([]);
 const shards = { ...onlyShard(source, keyspace), isCluster: true };
 const saves = new RedisSaveStore({ shards, data: sameData, observer });
 const erasure = new RedisItemErasure({ shards, observer, deadlineMs: 600_000, trimmedKeys: async () => [] });
-const claims = new KeyClaims(shards, observer);
+const reservations = new KeyReservations(shards, observer);
 const save = (...texts: string[]) => saved({ saves }, ...texts.map((text) => command(text)));
-const claim = (token: string) => claims.claim({ token, identity: command(token).identity, deadlineMs: Infinity });
+const reserve = (token: string) =>
+  reservations.reserve({ token, identity: command(token).identity, deadlineMs: Infinity });
 
 const withoutView = (name: string) => ({ name, master: name, fresh: () => null }) as unknown as WatchedShard;
 const moveBy = (mover: string) =>
@@ -161,8 +162,8 @@ describe('the copy equals the source', () => {
 
   test('with idempotency keys from before and meanwhile, and the times when they end', async () => {
     await save('any');
-    await claim('key-before');
-    await copyWhile(() => Promise.all(numbered('key', 1_100).map((token) => claim(token.replace(' ', '-')))));
+    await reserve('key-before');
+    await copyWhile(() => Promise.all(numbered('key', 1_100).map((token) => reserve(token.replace(' ', '-')))));
     expect(await target.exists(recordKey(keyspace, 'key-1099'))).toBe(1);
     await expectEqualData();
   });
@@ -170,7 +171,7 @@ describe('the copy equals the source', () => {
   test('if an idempotency key ends meanwhile, before it is copied', async () => {
     await save('any');
     await copyWhile(async () => {
-      await claim('key-gone');
+      await reserve('key-gone');
       await source.del(recordKey(keyspace, 'key-gone'));
     });
     await expectEqualData();
@@ -224,7 +225,7 @@ test('few commands compare all buckets of a large index, because saves wait mean
 describe('clearing a partition', () => {
   test('removes all of its keys but the one to keep', async () => {
     await save('any');
-    await Promise.all(['a', 'b'].map((name) => claim(`key-${name}`)));
+    await Promise.all(['a', 'b'].map((name) => reserve(`key-${name}`)));
     await source.set(LOCK, 'importing');
     await clearPartition(source, keyspace, 0, LOCK);
     expect(await source.keys('*')).toEqual([LOCK]);

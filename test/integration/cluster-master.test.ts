@@ -14,7 +14,7 @@ import type { LogState } from '../../src/features/delivery/redis/delivery-calls.
 import { LogCache } from '../../src/features/delivery/redis/log-cache.ts';
 import { WorkWatch } from '../../src/features/delivery/redis/work-watch.ts';
 import { FeedTails } from '../../src/features/items/redis/read/feed-tails.ts';
-import { KeyClaims } from '../../src/features/items/redis/save/key-claims.ts';
+import { KeyReservations } from '../../src/features/items/redis/save/key-reservations.ts';
 import { RedisSaveStore } from '../../src/features/items/redis/save/save-store.ts';
 import { Ports } from '../../stack/ports.ts';
 import { waitFor } from '../../stack/wait.ts';
@@ -63,7 +63,7 @@ const both: Shards = {
 };
 const observer = recordingObservers([]);
 const saves = new RedisSaveStore({ shards, data: sameData, observer });
-const claims = new KeyClaims(shards, observer);
+const reservations = new KeyReservations(shards, observer);
 
 const commands = webhooks(0, 20);
 const isItemHere = commands.map(({ identity }) => partitionOf(keyspace, identity) !== AWAY);
@@ -74,7 +74,7 @@ const keys = commands.map(({ identity }, n) => {
 const isKeyHere = keys.map(({ token }) => partitionOfToken(keyspace, token) !== AWAY);
 
 await saved({ saves }, ...commands.filter((_, n) => isItemHere[n]));
-for (const key of keys.filter((_, n) => isKeyHere[n])) await claims.claim(key);
+for (const key of keys.filter((_, n) => isKeyHere[n])) await reservations.reserve(key);
 
 describe.each([
   ['with room', '0'],
@@ -89,7 +89,7 @@ describe.each([
   test('decides the idempotency keys of its partitions in a batch that also has others', async () => {
     await redis.config('SET', 'maxmemory', maxmemory);
     const answers = await Promise.all(
-      keys.map((key) => claims.claim(key).catch(({ code, message }: ServiceFailure) => `${code}: ${message}`)),
+      keys.map((key) => reservations.reserve(key).catch(({ code, message }: ServiceFailure) => `${code}: ${message}`)),
     );
     expect(answers).toEqual(
       isKeyHere.map((isHere) => isHere || 'store-unavailable: the idempotency key is not confirmed: moved'),

@@ -8,7 +8,7 @@ import { ContentExpiry } from '../../src/features/erasure/redis/content-expiry.t
 import { RedisItemErasure } from '../../src/features/erasure/redis/item-erasure.ts';
 import { MasterProofs } from '../../src/features/items/redis/read/master-proofs.ts';
 import { RedisAnswerCounter } from '../../src/features/items/redis/save/answer-counter.ts';
-import { KeyClaims } from '../../src/features/items/redis/save/key-claims.ts';
+import { KeyReservations } from '../../src/features/items/redis/save/key-reservations.ts';
 import { RedisSaveStore } from '../../src/features/items/redis/save/save-store.ts';
 import { idsOf, numbered, PARK, subscribe } from '../support/delivery-examples.ts';
 import { command, onlyShard, recordingObservers, redisAtMaster, sameData, saveAged } from '../support/open-store.ts';
@@ -53,13 +53,13 @@ test('contents expire in the other partitions only', async () => {
 
 test('an idempotency key is not recorded before the move has ended', async () => {
   const { keyspace, shards, end } = await moving();
-  const claims = new KeyClaims({ ...shards, isCluster: true }, observer);
+  const reservations = new KeyReservations({ ...shards, isCluster: true }, observer);
   const { token, identity } = command('keyed');
-  await expect(claims.claim({ token, identity, deadlineMs: 0 })).rejects.toThrow('not confirmed: moved');
+  await expect(reservations.reserve({ token, identity, deadlineMs: 0 })).rejects.toThrow('not confirmed: moved');
   expect(await redis.exists(recordKey(keyspace, token))).toBe(0);
-  const claimed = claims.claim({ token, identity, deadlineMs: Infinity });
+  const reserved = reservations.reserve({ token, identity, deadlineMs: Infinity });
   await end();
-  expect(await claimed).toBe(true);
+  expect(await reserved).toBe(true);
 });
 
 test('duplicates are counted afterwards', async () => {

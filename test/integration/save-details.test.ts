@@ -67,8 +67,8 @@ test('stored requests count towards the limit of a reply', async () => {
 });
 
 test('an item that must wait for its lock passes none of its requests to the next item', async () => {
-  const claims = ['a', 'b', 'c'].map((source) => ({ token: randomUUID(), isIdempotencyKey: false, source }));
-  const [held, next] = [command(randomUUID(), { claims }), command(randomUUID(), { source: 'next' })];
+  const requesters = ['a', 'b', 'c'].map((source) => ({ token: randomUUID(), isIdempotencyKey: false, source }));
+  const [held, next] = [command(randomUUID(), { requesters }), command(randomUUID(), { source: 'next' })];
   await lockItem(redis, store.keyspace, held.identity);
   expect(await decided(store, [held, next])).toMatchObject([{ kind: 'busy' }, { kind: 'saved' }]);
   expect(await decided(store, [next])).toMatchObject([{ kind: 'duplicate', source: 'next', token: next.token }]);
@@ -78,7 +78,7 @@ test('of two requests for a new item, one with a used key is told so, and the ot
   const used = { token: randomUUID(), isIdempotencyKey: true, source: 'first' };
   const other = { token: randomUUID(), isIdempotencyKey: false, source: 'second' };
   await decided(store, [command(randomUUID(), used)]);
-  expect(await decided(store, [command(randomUUID(), { claims: [used, other] })])).toMatchObject([
+  expect(await decided(store, [command(randomUUID(), { requesters: [used, other] })])).toMatchObject([
     { kind: 'saved', source: 'second', token: other.token, reused: [used.token] },
   ]);
 });

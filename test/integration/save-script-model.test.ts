@@ -30,13 +30,13 @@ const redis = await redisAtMaster(own.sentinels);
 await useOldDigests(redis, store);
 
 const name = fc.constantFrom('a', 'b', 'c');
-const claim = fc.record({
+const requester = fc.record({
   token: fc.constantFrom('t1', 't2', 't3', 't4'),
   isIdempotencyKey: fc.boolean(),
   source: fc.constantFrom('anonymous', 'acme'),
 });
-const claims = fc.uniqueArray(claim, { selector: ({ token }) => token, minLength: 1, maxLength: 3 });
-const save = fc.record({ content: name, claims });
+const requesters = fc.uniqueArray(requester, { selector: ({ token }) => token, minLength: 1, maxLength: 3 });
+const save = fc.record({ content: name, requesters });
 const saves = fc.uniqueArray(save, { selector: ({ content }) => content, minLength: 1, maxLength: 3 });
 const step = fc.oneof(
   { weight: 3, arbitrary: fc.record({ saves, isFull: fc.boolean() }) },
@@ -93,7 +93,7 @@ test('decides like the model, and leaves one item and one index entry for each c
         }
         const commands = next.saves.map((one) =>
           command(`${run} ${one.content}`, {
-            claims: one.claims.map((each) => ({ ...each, token: `${run} ${each.token}` })),
+            requesters: one.requesters.map((each) => ({ ...each, token: `${run} ${each.token}` })),
           }),
         );
         if (next.isFull) await redis.config('SET', 'maxmemory', '1');

@@ -158,7 +158,7 @@ export function webhook(
   return {
     identity: identityOfEvent(item, from),
     item,
-    claims: [{ token: randomUUID(), isIdempotencyKey: false, source: from }],
+    requesters: [{ token: randomUUID(), isIdempotencyKey: false, source: from }],
   };
 }
 

@@ -3,7 +3,7 @@ import type { Identity, NewItem } from '../../src/model/content.ts';
 import type { ItemPosition } from '../../src/model/log-id.ts';
 import type { Probe } from '../../src/features/items/redis/save/save-store.ts';
 import type {
-  Claim,
+  Requester,
   Clock,
   EraseOutcome,
   Overtaking,
@@ -34,20 +34,20 @@ export class FakeRedis {
   #seq = 0;
 
   /** Decides one content. `isFull` means that nothing can be stored. */
-  decide({ identity: key, item, claims }: SaveCommand, lockToken: string, isFull = false): SaveResult {
+  decide({ identity: key, item, requesters }: SaveCommand, lockToken: string, isFull = false): SaveResult {
     const known = this.saved.get(key.hex);
     const holder = this.holders.get(key.hex);
     this.unlock(key.hex, lockToken);
     if (isFull && known === undefined) return { kind: 'full' };
     if (known === undefined && holder !== undefined && holder !== lockToken) return { kind: 'busy' };
-    const isReused = ({ token, isIdempotencyKey }: Claim): boolean =>
+    const isReused = ({ token, isIdempotencyKey }: Requester): boolean =>
       isIdempotencyKey && (this.keyUses.get(token) ?? key.hex) !== key.hex;
-    const isTurnedAway = ({ token, isIdempotencyKey }: Claim): boolean =>
+    const isTurnedAway = ({ token, isIdempotencyKey }: Requester): boolean =>
       isFull && isIdempotencyKey && !this.keyUses.has(token);
-    const [reused, unrecorded] = [tokensOf(claims.filter(isReused)), tokensOf(claims.filter(isTurnedAway))];
-    const valid = claims.filter((claim) => !isReused(claim) && !isTurnedAway(claim));
+    const [reused, unrecorded] = [tokensOf(requesters.filter(isReused)), tokensOf(requesters.filter(isTurnedAway))];
+    const valid = requesters.filter((requester) => !isReused(requester) && !isTurnedAway(requester));
     for (const { token, isIdempotencyKey } of valid) if (isIdempotencyKey) this.keyUses.set(token, key.hex);
-    if (reused.length === claims.length) return { kind: 'key_reused' };
+    if (reused.length === requesters.length) return { kind: 'key_reused' };
     const [first] = valid;
     const creator = known ?? first;
     if (creator === undefined) throw new Error('a new content is either refused as full or has a claim that stands');
@@ -85,7 +85,7 @@ export class FakeRedis {
   }
 }
 
-const tokensOf = (claims: readonly Claim[]): string[] => claims.map(({ token }) => token);
+const tokensOf = (requesters: readonly Requester[]): string[] => requesters.map(({ token }) => token);
 
 const resultsOf = ({ result }: CommitFault, commands: readonly SaveCommand[]): readonly SaveResult[] =>
   'kind' in result ? commands.map(() => result) : result;

@@ -5,7 +5,7 @@ import { Redis } from 'ioredis';
 import Redlock, { type Lock } from 'redlock';
 import { type Content, type Identity, identityOf, type ItemDetails, NO_DETAILS } from '../../src/model/content.ts';
 import { type ItemPosition, positionOf } from '../../src/model/log-id.ts';
-import type { Claim } from '../../src/model/ports.ts';
+import type { Requester } from '../../src/model/ports.ts';
 import type { OpenStore, SaveCommand, SaveResult } from '../../src/model/ports.ts';
 import { findLayoutOfFormat2 } from '../../src/migrations/1-format.ts';
 import type { StoreAccess } from '../../src/redis/connection/connection-options.ts';
@@ -148,18 +148,18 @@ export async function saved(store: Pick<OpenStore, 'saves'>, ...commands: SaveCo
   });
 }
 
-type CommandOptions = Partial<Claim & Pick<SaveCommand, 'claims'> & ItemDetails>;
+type CommandOptions = Partial<Requester & Pick<SaveCommand, 'requesters'> & ItemDetails>;
 
-/** A command to save a content or text. By default with one claim. */
+/** A command to save a content or text. By default with one requester. */
 export function command(
   what: string | Content,
   options: CommandOptions = {},
 ): SaveCommand & { readonly token: string } {
   const { token = randomUUID(), isIdempotencyKey = false, source = 'anonymous' } = options;
   const content: Content = typeof what === 'string' ? { kind: 'string', text: what } : what;
-  const claims = options.claims ?? [{ token, isIdempotencyKey, source }];
+  const requesters = options.requesters ?? [{ token, isIdempotencyKey, source }];
   const item = { content, details: options.dedupKey === undefined ? NO_DETAILS : { dedupKey: options.dedupKey } };
-  return { identity: identityOf(item, source), item, claims, token };
+  return { identity: identityOf(item, source), item, requesters, token };
 }
 
 /** Records the calls to the observers of the store. */

@@ -20,7 +20,7 @@ type World = {
   random?: () => number;
   probe?: Probe;
   /** Replaces parts of the store, other than its saves. */
-  parts?: Partial<Pick<QueueStore, 'claimKey' | 'checks' | 'answerCounter'>>;
+  parts?: Partial<Pick<QueueStore, 'reserveKey' | 'checks' | 'answerCounter'>>;
 };
 
 type RequestOptions = {
@@ -45,7 +45,7 @@ export function setUp(world: World = {}) {
       store: {
         saves: store,
         answerCounter: { add: (_key, answer) => counted[answer]++ },
-        claimKey: null,
+        reserveKey: null,
         checks: { savesForbiddenBy: null },
         ...parts,
       },

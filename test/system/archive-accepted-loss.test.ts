@@ -54,7 +54,7 @@ async function withLostFile() {
 const repeats = () =>
   LOST.map((one) => ({
     ...one,
-    claims: command('').claims.map((claim) => ({ ...claim, source: one.claims[0]!.source })),
+    requesters: command('').requesters.map((requester) => ({ ...requester, source: one.requesters[0]!.source })),
   }));
 
 test('lost items are named, count as missed where they were unfinished, and are saved anew when they come again', async () => {

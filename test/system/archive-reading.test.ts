@@ -116,7 +116,7 @@ test('a duplicate gets its original and its token from the archive', async () =>
   const [first] = commands as [(typeof commands)[number]];
   const changed = { ...webhook(0), item: { ...first.item, content: { kind: 'json', text: '{}' } } } as const;
   const [result] = await finalResults(store, [changed]);
-  const { token, source } = first.claims[0]!;
+  const { token, source } = first.requesters[0]!;
   expect(result).toMatchObject({ kind: 'duplicate', position: positions[0], item: first.item, token, source });
 });
 

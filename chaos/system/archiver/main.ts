@@ -11,7 +11,7 @@ const limits = {
   journalMs: 500,
   segmentBytes: 128 * 1024,
   sealAfterMs: 2_000,
-  claimMs: 2_000,
+  partitionLeaseMs: 2_000,
   sweepMs: 4_000,
   erasureDelayMs: 500,
   // Memory always counts as short, so every content leaves Redis a few seconds after its save.

@@ -3,7 +3,7 @@ import { contentDiffersSoon, type Identity, type NewItem } from '../../model/con
 import { ServiceFailure } from '../../model/errors.ts';
 import { expiredItemAt, itemAt } from '../../model/item.ts';
 import { formatItemId, type ItemPosition } from '../../model/log-id.ts';
-import type { Claim, SaveCommand, SaveResult } from '../../model/ports.ts';
+import type { Requester, SaveCommand, SaveResult } from '../../model/ports.ts';
 import { isRepeatable } from '../../model/request-token.ts';
 import { type SaveOutcome, type SaveRequest, type SaveStep, senderOf, type Waiter } from '../../model/save.ts';
 
@@ -14,8 +14,8 @@ type OnAnswer = (request: SaveRequest, result: SaveOutcome | Error, waiter: Wait
 /** The results that answer requests. */
 type Decision = Extract<SaveResult, { kind: 'saved' | 'duplicate' | 'key_reused' }>;
 
-// Limits the size of a command. Further claims go into the next one.
-const MAX_CLAIMS = 64;
+// Limits the size of a command. Further requesters go into the next one.
+const MAX_REQUESTERS = 64;
 
 type Unknown = Extract<SaveResult, { kind: 'unknown' }>;
 
@@ -37,7 +37,7 @@ export class PendingSave {
   /** The store was last found full, and making room. That needs no operator, so it counts as an overload. */
   #lacksRoom = false;
   /** In the last command. */
-  #claims: readonly Claim[] = [];
+  #requesters: readonly Requester[] = [];
   /** A request got `saved`. Later requests with the same token get `replayed`. */
   #isAnsweredAsSaved = false;
 
@@ -81,7 +81,7 @@ export class PendingSave {
   }
 
   /**
-   * The command for the next commit. Each idempotency key gets a claim, so that the store remembers it. All other requests
+   * The command for the next commit. Each idempotency key is a requester, so that the store remembers it. All other requests
    * share one. Requests with another content than the first get none, because the store would save the wrong content in
    * their name.
    */
@@ -89,16 +89,18 @@ export class PendingSave {
     const [first] = this.#waiting;
     if (first === undefined) throw new Error('no request waits for this save');
     const { item } = first.request;
-    const claims: Claim[] = [];
+    const requesters: Requester[] = [];
     for (const { request } of this.#waiting) {
       const { token, source } = request;
       const isIdempotencyKey = request.tokenKind === 'key';
-      const hasClaim = claims.some((claim) => (isIdempotencyKey ? claim.token === token : !claim.isIdempotencyKey));
-      if (hasClaim || claims.length === MAX_CLAIMS || !isStoredAlike(request.item, item)) continue;
-      claims.push({ token, isIdempotencyKey, source });
+      const hasRequester = requesters.some((requester) =>
+        isIdempotencyKey ? requester.token === token : !requester.isIdempotencyKey,
+      );
+      if (hasRequester || requesters.length === MAX_REQUESTERS || !isStoredAlike(request.item, item)) continue;
+      requesters.push({ token, isIdempotencyKey, source });
     }
-    this.#claims = claims;
-    return { identity: this.identity, item, claims };
+    this.#requesters = requesters;
+    return { identity: this.identity, item, requesters };
   }
 
   /**
@@ -202,9 +204,9 @@ export class PendingSave {
   /** `undecided`: the request needs another commit. A promise: large contents are being compared. */
   #outcomeOf(request: SaveRequest, decision: Decision): SaveOutcome | Promise<SaveOutcome> | Error | 'undecided' {
     const { token, formerToken, tokenKind, item: sent } = request;
-    // A request without an idempotency key needs no claim: if another request saved the item, this one is a duplicate.
-    const needsClaim = tokenKind === 'key' || decision.kind === 'key_reused';
-    if (needsClaim && !this.#claims.some((claim) => claim.token === token)) return 'undecided';
+    // A request without an idempotency key need not be a requester: if another request saved the item, this one is a duplicate.
+    const mustBeRequester = tokenKind === 'key' || decision.kind === 'key_reused';
+    if (mustBeRequester && !this.#requesters.some((requester) => requester.token === token)) return 'undecided';
     if (decision.kind === 'key_reused' || decision.reused.includes(token)) return { kind: 'key_reused' };
     if (decision.unrecorded.includes(token)) return this.#withoutRoom('storage-full');
     if (decision.item === null) return { kind: 'duplicate', item: expiredItemAt(decision.position) };

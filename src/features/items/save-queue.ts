@@ -30,7 +30,7 @@ type SaveObserver = {
 };
 
 /** What the queue needs of the store. */
-export type QueueStore = Pick<OpenStore, 'saves' | 'claimKey' | 'answerCounter'> & {
+export type QueueStore = Pick<OpenStore, 'saves' | 'reserveKey' | 'answerCounter'> & {
   readonly checks: Pick<OpenStore['checks'], 'savesForbiddenBy'>;
 };
 
@@ -106,11 +106,14 @@ export class SaveQueue {
    * `draining` after `close`, or the last failure of the store at the deadline. Repeating the request is safe.
    */
   submit(request: SaveRequest, waiter: Waiter): void {
-    const { claimKey } = this.#deps.store;
-    if (claimKey === null || request.tokenKind !== 'key') return this.#add(request, waiter);
+    const { reserveKey } = this.#deps.store;
+    if (reserveKey === null || request.tokenKind !== 'key') return this.#add(request, waiter);
     const refusal = this.#refusal();
     if (refusal !== null) return waiter(refusal);
-    claimKey(request).then((isFree) => (isFree ? this.#add(request, waiter) : waiter({ kind: 'key_reused' })), waiter);
+    reserveKey(request).then(
+      (isFree) => (isFree ? this.#add(request, waiter) : waiter({ kind: 'key_reused' })),
+      waiter,
+    );
   }
 
   #add(request: SaveRequest, waiter: Waiter): void {

@@ -71,7 +71,7 @@ export class Instance {
     const headers = { 'x-object': String(object), 'x-version': String(version) };
     const item = { content: { kind: 'string', text }, details: { headers } } as const;
     const identity = identityOf(item, 'shop');
-    const command = { identity, item, claims: [{ token: 'token', isIdempotencyKey: false, source: 'shop' }] };
+    const command = { identity, item, requesters: [{ token: 'token', isIdempotencyKey: false, source: 'shop' }] };
     const call = saveCall([{ command, packed: text, lockKey: 'lock', lockValue: 'ours' }], shards);
     const [, result] = await Promise.all([
       redis.set('lock', 'ours'),

@@ -356,7 +356,7 @@ export function planOf(seed: number): Plan {
       journalMs: theme === 'quiet' ? 500 : 2_000,
       sweepMs: random.one([4_000, 7_000]) * (theme === 'quiet' ? 3 : 1),
       erasureDelayMs: random.one([500, 2_000]),
-      claimMs: 2_000,
+      partitionLeaseMs: 2_000,
       ...random.one(SEALING),
     },
     events: [...planner.events, ...resizes, ...badFiles, ...(theme === 'quiet' ? [] : configurationOf(seed))].toSorted(

@@ -10,7 +10,7 @@ export const NO_GUARDS: Readonly<Record<string, readonly string[]>> = {
   ],
   'It decides when work is done, by whom, or how much at once': [
     'archiver.ts',
-    'seal-claim.ts',
+    'partition-lease.ts',
     'steps.lua steps.claim',
     'steps.lua steps.release',
     'journal.ts #addPart',

@@ -4,7 +4,7 @@ import { identityOf, identityOfEvent, type NewItem, NO_DETAILS } from '../../../
 import { formatItemId } from '../../../src/model/log-id.ts';
 import { ConfirmedScript } from '../../../src/redis/confirm/confirmed-script.ts';
 import { itemsKey, partitionLockKey } from '../../../src/redis/data/keys.ts';
-import { KeyClaims } from '../../../src/features/items/redis/save/key-claims.ts';
+import { KeyReservations } from '../../../src/features/items/redis/save/key-reservations.ts';
 import {
   decisionIn,
   SAVE_SCRIPT,
@@ -83,7 +83,7 @@ export class Clients {
     while (await scheduler.atOnce(() => this.#perform({ do: 'consume', count: 100, disposition: 'done' })));
     const { texts, keys } = ledger.checkDelivered();
     await scheduler.atOnce(() =>
-      Promise.all([...texts.map((text) => this.#save(text)), ...keys.map((key) => this.#claim(key, 'another item'))]),
+      Promise.all([...texts.map((text) => this.#save(text)), ...keys.map((key) => this.#reserve(key, 'another item'))]),
     );
   }
 
@@ -92,7 +92,7 @@ export class Clients {
     switch (request.do) {
       case 'send':
         if (request.key !== undefined && this.#node.canConfirm)
-          await this.#claim(`key ${request.key}`, `item ${request.item}`);
+          await this.#reserve(`key ${request.key}`, `item ${request.item}`);
         return this.#save(`item ${request.item}`);
       case 'erase': {
         const text = `item ${request.item}`;
@@ -124,16 +124,19 @@ export class Clients {
     }
   }
 
-  async #claim(key: string, text: string): Promise<void> {
-    const claim = { token: hash('sha256', key, 'base64url').slice(0, 22), identity: eventOf(text).identity };
-    const isOurs = await new KeyClaims(this.#instance.actor.shards, UNOBSERVED).claim({ ...claim, deadlineMs: 0 });
-    this.#around.ledger.claimed(key, text, isOurs);
+  async #reserve(key: string, text: string): Promise<void> {
+    const reservation = { token: hash('sha256', key, 'base64url').slice(0, 22), identity: eventOf(text).identity };
+    const isOurs = await new KeyReservations(this.#instance.actor.shards, UNOBSERVED).reserve({
+      ...reservation,
+      deadlineMs: 0,
+    });
+    this.#around.ledger.reserved(key, text, isOurs);
   }
 
   /** With the lock of its content held. */
   async #save(text: string): Promise<string> {
     const { redis, shards } = this.#instance.actor;
-    const command = { ...eventOf(text), claims: [{ token: 'token', isIdempotencyKey: false, source: SOURCE }] };
+    const command = { ...eventOf(text), requesters: [{ token: 'token', isIdempotencyKey: false, source: SOURCE }] };
     const call = saveCall([{ command, packed: command.item.content.text, lockKey: 'lock', lockValue: 'ours' }], shards);
     const [, result] = await Promise.all([redis.set('lock', 'ours'), SCRIPT.run(shards.shardOf(0).commits, call)]);
     if (result.kind !== 'confirmed') throw new Error(result.reason);

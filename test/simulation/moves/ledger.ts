@@ -51,7 +51,7 @@ export class Ledger {
       if (state !== 'absent' && Number.parseInt(id) <= beforeMs) this.#items.set(text, { state: 'old' });
   }
 
-  claimed(key: string, text: string, isOurs: boolean): void {
+  reserved(key: string, text: string, isOurs: boolean): void {
     const first = this.#keys.get(key) ?? text;
     this.#keys.set(key, first);
     if (isOurs !== (first === text)) this.#story.violate('key-lost', `${key} of ${first} is ${isOurs} for ${text}`);

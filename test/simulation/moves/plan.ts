@@ -160,7 +160,7 @@ export function planOf(seed: number): Plan {
     planner.traffic(random.one([2, 6]), atMs, forMs);
     [atMs, from] = [atMs + forMs, to];
   }
-  const limits = { journalMs: 2_000, sweepMs: 7_000, erasureDelayMs: 500, claimMs: 2_000, segmentBytes: 500 };
+  const limits = { journalMs: 2_000, sweepMs: 7_000, erasureDelayMs: 500, partitionLeaseMs: 2_000, segmentBytes: 500 };
   return {
     seed,
     durationMs: atMs,

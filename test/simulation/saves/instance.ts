@@ -53,7 +53,7 @@ export class Instance {
     const random = new Random(around.seed, name, 'retries');
     const store = {
       saves: this.#openStore(),
-      claimKey: null,
+      reserveKey: null,
       answerCounter: UNOBSERVED,
       checks: { savesForbiddenBy: null },
     };

@@ -44,7 +44,7 @@ export function openSaves({ shards, redis }: Actor, files: FileStore): Submit {
   const saves = new ArchivedOriginals(store, shards, openArchive(shards, files, UNOBSERVED).archivedItems);
   const queue = new SaveQueue(
     {
-      store: { saves, claimKey: null, answerCounter: UNOBSERVED, checks: { savesForbiddenBy: null } },
+      store: { saves, reserveKey: null, answerCounter: UNOBSERVED, checks: { savesForbiddenBy: null } },
       clock: CLOCK,
       observer: UNOBSERVED,
       random: Math.random,

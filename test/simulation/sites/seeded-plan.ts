@@ -221,7 +221,7 @@ export function planOf(seed: number): Plan {
       journalMs: random.one([3_000, 5_000]),
       sweepMs: random.one([20_000, 60_000]),
       erasureDelayMs: random.one([2_000, 6_000]),
-      claimMs: 2_000,
+      partitionLeaseMs: 2_000,
       ...random.one(SEALING),
     },
     rounds: planners.map(({ round }) => round),

@@ -55,7 +55,7 @@ function memoryStore() {
     saves: new FakeStore({ redis, clock: systemClock, name: 'ours' }),
     items: new MemoryItems().store,
     data: { shards: { all: [] }, followChanges: () => async () => false },
-    claimKey: null,
+    reserveKey: null,
     answerCounter: { add() {} },
     feed: { close() {} },
     deliveries: new MemoryDeliveries(),

@@ -116,7 +116,7 @@ test('the archive is complete as of the beginning of a journal file, and not whi
   expect(archiver.completeAtMs).toBe(startedAtMs);
 });
 
-test('only partitions that are due are sealed, each second while others have claimed them, and lost files are looked for each time', async () => {
+test('only partitions that are due are sealed, each second while others have leased them, and lost files are looked for each time', async () => {
   const { archiver, start, seal, states } = idleArchiver();
   states[1] = DUE;
   const checkLost = vi.spyOn(archiver.damage, 'checkLost');
@@ -153,15 +153,15 @@ test('the journal follows the segments and leaves their partitions out, and the 
 });
 
 test('a backlog of segments delays the journal by one interval at most, and the archive is not complete meanwhile', async () => {
-  const claim = vi.fn<(state: PartitionState) => Promise<boolean>>(() => after(6, false));
-  const { archiver, start, states, seal, journal } = idleArchiver({ step: claim, keyspace: { partitions: 3 } });
+  const lease = vi.fn<(state: PartitionState) => Promise<boolean>>(() => after(6, false));
+  const { archiver, start, states, seal, journal } = idleArchiver({ step: lease, keyspace: { partitions: 3 } });
   states.splice(0, 2, ...[1, 3, 2].map((saved, partition) => ({ ...DUE, partition, saved, sealedItems: 0 })));
   seal.mockRestore();
   const { completeAtMs } = archiver;
   await pass(5);
   start();
   await pass(13);
-  expect(claim.mock.calls.map(([{ partition }]) => partition)).toEqual([1, 2, 1]);
+  expect(lease.mock.calls.map(([{ partition }]) => partition)).toEqual([1, 2, 1]);
   expect([journal.mock.calls.length, archiver.completeAtMs]).toEqual([1, completeAtMs]);
 });
 

@@ -39,7 +39,7 @@ function saveOf(...requests: Partial<SaveRequest>[]) {
     else save.join({ ...usual, ...given }, waiter);
   }
   const pending = save as PendingSave;
-  const tokens = (): string[] => pending.command().claims.map(({ token }) => token);
+  const tokens = (): string[] => pending.command().requesters.map(({ token }) => token);
   const commit = (result: SaveResult, atMs = 0) => {
     pending.command();
     return pending.settle(result, atMs, atMs, MAX_BUSY_MS);
@@ -49,7 +49,7 @@ function saveOf(...requests: Partial<SaveRequest>[]) {
 
 const key = (token: string, item = ITEM) => ({ token, tokenKind: 'key', item }) as const;
 
-test('each idempotency key gets one claim, and all other requests share one', () => {
+test('each idempotency key gets one requester, and all other requests share one', () => {
   expect(saveOf({}, key('a'), {}, key('a'), key('b')).tokens()).toEqual(['t0', 'a', 'b']);
 });
 
@@ -57,7 +57,7 @@ test.each<[string, Partial<NewItem>]>([
   ['another text', { content: { kind: 'string', text: '2' } }],
   ['the same text as JSON', { content: { kind: 'json', text: '1' } }],
   ['other headers', { details: { dedupKey: 'k', headers: { 'x-topic': 'paid' } } }],
-])('a request with %s gets no claim, because the first content would be saved in its name', (_name, change) => {
+])('a request with %s gets no requester, because the first content would be saved in its name', (_name, change) => {
   expect(saveOf({}, key('other', { ...ITEM, ...change }), key('equal', { ...ITEM })).tokens()).toEqual(['t0', 'equal']);
 });
 

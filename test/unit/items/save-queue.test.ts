@@ -7,7 +7,7 @@ import type { SaveOutcome } from '../../../src/model/save.ts';
 import { holdCommits, saveIn, setUp } from '../../support/save-queue.ts';
 import { settle, VirtualClock } from '../../support/virtual-clock.ts';
 
-type ClaimKey = NonNullable<OpenStore['claimKey']>;
+type ReserveKey = NonNullable<OpenStore['reserveKey']>;
 
 describe('group commit', () => {
   test('saves that arrive during a commit leave together after it', async () => {
@@ -187,7 +187,7 @@ test('closing also waits for the saves of a later commit', async () => {
 
 describe('a store', () => {
   test('that checks idempotency keys beforehand decides which saves are committed', async () => {
-    const { save, store } = setUp({ parts: { claimKey: async ({ token }) => token !== 'used' } });
+    const { save, store } = setUp({ parts: { reserveKey: async ({ token }) => token !== 'used' } });
     expect(await save('a', { key: 'used' })).toBe('key_reused');
     expect(store.commits).toEqual([]);
     expect(await save('a', { key: 'new' })).toBe('saved');
@@ -197,7 +197,7 @@ describe('a store', () => {
 
   test('that cannot check an idempotency key fails its request, and gets no item', async () => {
     const failure = new ServiceFailure('not-replicated', 'the idempotency key is not confirmed');
-    const { queue, request, store } = setUp({ parts: { claimKey: () => Promise.reject(failure) } });
+    const { queue, request, store } = setUp({ parts: { reserveKey: () => Promise.reject(failure) } });
     const told: unknown[] = [];
     queue.submit(request('a', { key: 'new' }), (result) => void told.push(result));
     await settle();
@@ -205,11 +205,11 @@ describe('a store', () => {
   });
 
   test('that checks an idempotency key while the queue closes gets no item afterwards', async () => {
-    const claim = Promise.withResolvers<boolean>();
-    const { queue, save, store } = setUp({ parts: { claimKey: () => claim.promise } });
+    const reservation = Promise.withResolvers<boolean>();
+    const { queue, save, store } = setUp({ parts: { reserveKey: () => reservation.promise } });
     const saving = save('a', { key: 'new' });
     await queue.close();
-    claim.resolve(true);
+    reservation.resolve(true);
     expect([await saving, store.commits]).toEqual(['draining', []]);
   });
 
@@ -227,11 +227,11 @@ describe('a store', () => {
 
   test('with an unsafe setup gets neither keys nor items', async () => {
     const savesForbiddenBy = { kind: 'memory', effect: 'forbids', text: 'Redis may evict items' } as const;
-    const claimKey = vi.fn<ClaimKey>(async () => true);
-    const { queue, request, store } = setUp({ parts: { claimKey, checks: { savesForbiddenBy } } });
+    const reserveKey = vi.fn<ReserveKey>(async () => true);
+    const { queue, request, store } = setUp({ parts: { reserveKey, checks: { savesForbiddenBy } } });
     const failure = { code: 'store-unavailable', message: 'nothing is saved: Redis may evict items' };
     await expect(saveIn(queue, request('a', { key: 'new' }))).rejects.toMatchObject(failure);
     await expect(saveIn(queue, request('a'))).rejects.toMatchObject(failure);
-    expect([claimKey.mock.calls, store.commits]).toEqual([[], []]);
+    expect([reserveKey.mock.calls, store.commits]).toEqual([[], []]);
   });
 });

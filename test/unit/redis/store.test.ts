@@ -8,7 +8,7 @@ import { RedisNotes } from '../../../src/features/history/redis/notes.ts';
 import { ArchiveWatch } from '../../../src/features/archive/redis/archive-watch.ts';
 import { RedisItemFeed } from '../../../src/features/items/redis/read/item-feed.ts';
 import { RedisAnswerCounter } from '../../../src/features/items/redis/save/answer-counter.ts';
-import { KeyClaims } from '../../../src/features/items/redis/save/key-claims.ts';
+import { KeyReservations } from '../../../src/features/items/redis/save/key-reservations.ts';
 import { RedisSaveStore } from '../../../src/features/items/redis/save/save-store.ts';
 import { openStore, type StoreSettings } from '../../../src/app/store.ts';
 import * as masters from '../../../src/app/topology/open-masters.ts';
@@ -154,10 +154,10 @@ test('a list of events waits for a master until the deadline', async () => {
   expect(errors).toMatchObject([{ code: 'store-unavailable' }, { code: 'store-unavailable' }]);
 });
 
-test('only in a cluster are idempotency keys claimed before the save', async () => {
-  vi.spyOn(KeyClaims.prototype, 'claim').mockResolvedValue(true);
-  expect(open().store.claimKey).toBeNull();
-  expect(await open({ isCluster: true }).store.claimKey?.({} as never)).toBe(true);
+test('only in a cluster are idempotency keys reserved before the save', async () => {
+  vi.spyOn(KeyReservations.prototype, 'reserve').mockResolvedValue(true);
+  expect(open().store.reserveKey).toBeNull();
+  expect(await open({ isCluster: true }).store.reserveKey?.({} as never)).toBe(true);
 });
 
 test.each([

@@ -102,8 +102,8 @@ export class RoomWatch {
 }
 
 /** A new item, or a duplicate whose requests all have a new idempotency key, which Redis must remember. */
-const needsRoom = (result: SaveResult, { claims }: SaveCommand): boolean =>
-  result.kind === 'full' || (result.kind === 'duplicate' && result.unrecorded.length === claims.length);
+const needsRoom = (result: SaveResult, { requesters }: SaveCommand): boolean =>
+  result.kind === 'full' || (result.kind === 'duplicate' && result.unrecorded.length === requesters.length);
 
 /** A duplicate still answers requests that have joined, unless its original would have to be read from the archive. */
 const withoutWaiting = (result: SaveResult): SaveResult =>

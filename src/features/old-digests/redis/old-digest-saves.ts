@@ -67,7 +67,7 @@ export class OldDigestSaves implements SaveStore {
 
   /** Null if the save is a duplicate of this item. */
   #retryOf({ other, ...command }: SaveCommand, { item, source, position }: Duplicate): SaveCommand | null {
-    if (other?.kind !== 'spare') return source === '' || source === command.claims[0]?.source ? null : command;
+    if (other?.kind !== 'spare') return source === '' || source === command.requesters[0]?.source ? null : command;
     if (item?.original === undefined && this.#deps.isWebhookSource?.(source) !== true) return null;
     const besideEvent = idOf(position);
     // Then it has the spare digest, so a client has posted it.
@@ -112,10 +112,10 @@ export class OldDigestSaves implements SaveStore {
 const NO_SENDER = ' ';
 
 function withOtherDigest(command: SaveCommand): SaveCommand {
-  const { identity, item, claims } = command;
+  const { identity, item, requesters } = command;
   if (identity.ofContent !== undefined) return { ...command, other: { kind: 'shared', hex: identity.ofContent } };
   if (item.details.dedupKey !== undefined || item.original !== undefined) return command;
-  return { ...command, other: { kind: 'spare', hex: spareDigestOf(identity.hex, claims[0]?.source ?? '') } };
+  return { ...command, other: { kind: 'spare', hex: spareDigestOf(identity.hex, requesters[0]?.source ?? '') } };
 }
 
 async function finalAt(index: number, results: readonly SaveResult[]): Promise<SaveResult | Error> {

@@ -56,6 +56,7 @@ type Upload = { readonly ticket: string; readonly readMs: number };
 /** The arguments of steps.lua, uploads.lua and forget.lua. `member` and `old` are members of the catalog. */
 type Steps = {
   journaled: { last: string };
+  /** Takes or renews the lease on a partition. Log lines have the name of the step. */
   claim: { owner: string; after: string; forMs: number; isForced: boolean; makesRoom: boolean };
   release: { owner: string };
   seal: { after: string; last: string; member: string; sealedItems: number };

@@ -24,7 +24,7 @@
 --   restoring NAME  during a catch-up: the stamp of a subscription that is restored in several steps
 --   journaled    the last id in the journal
 --   sealed       the last id in a segment; sealedItems: about how many items were saved until then
---   claimedBy    the archiver that is building the next segment; claimedMs: when it last made progress. See seal-claim.ts
+--   claimedBy    the archiver that has the lease, and builds the next segment; claimedMs: when it last made progress. See partition-lease.ts
 --   trimmed      the entries up to this id have left the log; archived: how many of them are still readable
 --   cleared      no segment has an expired content up to this id
 --   sweptMs      no file has an item that was erased before this time, or a content that had expired by then

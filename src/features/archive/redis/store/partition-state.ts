@@ -32,6 +32,7 @@ const NUMBERS = [
   'raised',
   'sweptMs',
   'fenceMs',
+  // When the lease on the partition was last renewed, see partition-lease.ts.
   'claimedMs',
   'currentMs',
   'unparked',

@@ -102,13 +102,13 @@ end
 
 local function noteRelief(keys) setCount(keys, 'relieved', serverMs()) end
 
-local function dropClaim(keys) redis.call('HDEL', keys.counts, 'claimedBy', 'claimedMs') end
+local function dropLease(keys) redis.call('HDEL', keys.counts, 'claimedBy', 'claimedMs') end
 
--- Takes or renews the claim on the segment that begins at `call.after`. A clock that was ahead must not make one last.
+-- Takes or renews the lease on the segment that begins at `call.after`. A clock that was ahead must not make one last.
 function steps.claim(keys, call)
   if markOf(keys, 'sealed') ~= call.after then return 0 end
-  local isClaimed = math.abs(serverMs() - countOf(keys, 'claimedMs')) < call.forMs
-  if isClaimed and not call.isForced and redis.call('HGET', keys.counts, 'claimedBy') ~= call.owner then return 0 end
+  local isLeased = math.abs(serverMs() - countOf(keys, 'claimedMs')) < call.forMs
+  if isLeased and not call.isForced and redis.call('HGET', keys.counts, 'claimedBy') ~= call.owner then return 0 end
   redis.call('HSET', keys.counts, 'claimedBy', call.owner)
   setCount(keys, 'claimedMs', serverMs())
   if call.makesRoom then noteRelief(keys) end
@@ -116,17 +116,17 @@ function steps.claim(keys, call)
 end
 
 function steps.release(keys, call)
-  if redis.call('HGET', keys.counts, 'claimedBy') == call.owner then dropClaim(keys) end
+  if redis.call('HGET', keys.counts, 'claimedBy') == call.owner then dropLease(keys) end
   return 1
 end
 
--- Of two segments that begin at the same id, only one gets into the catalog, whoever has the claim.
+-- Of two segments that begin at the same id, only one gets into the catalog, whoever has the lease.
 function steps.seal(keys, call)
   if markOf(keys, 'sealed') ~= call.after then return 0 end
   redis.call('ZADD', keys.catalog, 0, call.member)
   redis.call('HSET', keys.counts, 'sealed', call.last)
   setCount(keys, 'sealedItems', call.sealedItems)
-  dropClaim(keys)
+  dropLease(keys)
   noteRelief(keys)
   return 1
 end

@@ -20,7 +20,7 @@ do
 
   -- `id` is what the index has for `digest`. Returns the id of the item that the save repeats, or false, and the digest that a new
   -- one gets. If Redis lacks the source of the item with a shared digest, the caller looks in the archive.
-  function findUnderOther(other, digest, id, claimant, index, items, counts, sources)
+  function findUnderOther(other, digest, id, requesterSource, index, items, counts, sources)
     if not other.isShared then
       local isBeside = id == other.beside
       -- The spare digest is always read, because the event may have been erased since.
@@ -30,6 +30,6 @@ do
     if not shared then return id, digest end
     local entry = redis.call('XRANGE', items, shared, shared)[1]
     local source = entry and entry[2][4]:match('^%w (%S*) ') or expiredSourceOf(shared, counts, sources)
-    return (not source or source == claimant) and shared, digest
+    return (not source or source == requesterSource) and shared, digest
   end
 end

@@ -1,5 +1,5 @@
 -- Saves a batch of items atomically. It alone decides whether an item is new, in decideNext at the end.
--- A claim is one request for an item. save-script.ts writes the arguments, and adds ids.lua and other-digest.lua.
+-- A requester is one of the requests that want to save an item. save-script.ts writes the arguments, and adds ids.lua and other-digest.lua.
 --
 -- It always writes, if only a count: without a write, WAIT confirms nothing (Redis 7.2 and later).
 --
@@ -39,20 +39,20 @@
 --   8 details    JSON of the other stored members; empty if there are none
 --   9 late       empty, or for a webhook that is saved late: its time of arrival, and the start of the keys of notes, see
 --                erase-item.lua
---   10 claims    number of claims
--- then for each claim, in the order of arrival, as in CLAIM:
+--   10 requesters  number of requesters
+-- then for each requester, in the order of arrival, as in REQUESTER:
 --   1 token     the request token
 --   2 source    the source of the request
 --   3 record    the record of its idempotency key: a string with a TTL, the digest of the item that the key was used for.
 --               Empty if the token comes from none
 --
 -- Returns for each item its id if it was saved and no key was reused, or an array:
---   {'saved', id, source, token, reused}  saved now, for the first valid claim
+--   {'saved', id, source, token, reused}  saved now, for the first valid requester
 --   {'duplicate', id, source, token, reused, unrecorded, fields}
 --                                         saved earlier, by the request with this source and token. unrecorded: tokens
 --                                         whose key could not be recorded because of isFull. fields: those of the log
 --                                         entry, absent if they equal the request, EXPIRED if the content has expired
---   {'key_reused'}                        every claim's key was used for another item; nothing was saved
+--   {'key_reused'}                        every requester's key was used for another item; nothing was saved
 --   {'erased', id}                        a late webhook whose item was erased after its arrival; nothing was saved
 --   {'unlocked'}                          a new item, and the caller does not hold its lock; nothing was saved
 --   {'postponed'}                         a duplicate that did not fit into this reply
@@ -64,7 +64,7 @@
 local PARTITION = '(%S+) (%S+) (%S+) (%S+) (%S+) (%d) (%d+)'
 -- Numbers are big-endian, and each text follows its length.
 local ITEM = '>B Bc0 c20 Bc0 Bc0 Bc0 Bc0 I4c0 Bc0 B'
-local CLAIM = '>Bc0 Bc0 Bc0'
+local REQUESTER = '>Bc0 Bc0 Bc0'
 -- The second field of a log entry: kind, source and request token. Sources contain no space.
 local META = '^(%w) (%S*) (.*)$'
 -- Replaces an entry that has left the log: its own kind, no source and no token.
@@ -122,15 +122,15 @@ local function append(items, ...)
   return id
 end
 
-local function nextClaim()
+local function nextRequester()
   local token, source, record
-  token, source, record, at = struct.unpack(CLAIM, batch, at)
+  token, source, record, at = struct.unpack(REQUESTER, batch, at)
   return token, source, record
 end
 
--- The result for an item whose claims are not checked.
-local function undecided(claims, kind, detail)
-  for _ = 1, claims do nextClaim() end
+-- The result for an item whose requesters are not checked.
+local function undecided(requesters, kind, detail)
+  for _ = 1, requesters do nextRequester() end
   return { kind, detail }
 end
 
@@ -158,9 +158,9 @@ local function erasedSince(late, digest)
   local receivedMs, start = late:match('(%d+) (%S+)')
   local hex = digest:gsub('.', function(byte) return string.format('%02x', byte:byte()) end)
   local erasedMs, id, token, source = (redis.call('GET', start .. hex) or ''):match('(%d+) (%S+) (%S*) (%S*)')
-  local claimToken, claimant = struct.unpack(CLAIM, batch, at)
-  if not id or source ~= '' and source ~= claimant then return nil end
-  if token == claimToken or tonumber(erasedMs) >= tonumber(receivedMs) then return id end
+  local requesterToken, requesterSource = struct.unpack(REQUESTER, batch, at)
+  if not id or source ~= '' and source ~= requesterSource then return nil end
+  if token == requesterToken or tonumber(erasedMs) >= tonumber(receivedMs) then return id end
 end
 
 -- New items for each hash of counts, so that each is written once.
@@ -169,10 +169,10 @@ local saved = {}
 local written
 
 local function decideNext(content, request)
-  local partition, bucket, digest, other, lock, lockValue, kind, details, late, claims
-  partition, bucket, digest, other, lock, lockValue, kind, details, late, claims, at = struct.unpack(ITEM, batch, at)
+  local partition, bucket, digest, other, lock, lockValue, kind, details, late, requesters
+  partition, bucket, digest, other, lock, lockValue, kind, details, late, requesters, at = struct.unpack(ITEM, batch, at)
   local items, counts, index, sources, obstacle = unpack(keysOf[partition + 1])
-  if obstacle then return undecided(claims, 'moved', obstacle) end
+  if obstacle then return undecided(requesters, 'moved', obstacle) end
   index, written = index .. bucket, counts
   -- The fields of an entry are found by their position.
   if request ~= '' and details == '' then details = '{}' end
@@ -180,21 +180,21 @@ local function decideNext(content, request)
   other = other ~= '' and readOther(other)
   if late ~= '' then
     local erased = erasedSince(late, digest) or other and other.isShared and erasedSince(late, other.digest)
-    if erased then return undecided(claims, 'erased', erased) end
+    if erased then return undecided(requesters, 'erased', erased) end
   end
 
   local id = redis.call('HGET', index, digest)
   local indexed = digest
   if other then
-    local _, claimant = struct.unpack(CLAIM, batch, at)
-    id, indexed = findUnderOther(other, digest, id, claimant, index, items, counts, sources)
+    local _, requesterSource = struct.unpack(REQUESTER, batch, at)
+    id, indexed = findUnderOther(other, digest, id, requesterSource, index, items, counts, sources)
   end
   local creator, source, original
   if id then
-    if returned >= MAX_RETURNED then return undecided(claims, 'postponed') end
+    if returned >= MAX_RETURNED then return undecided(requesters, 'postponed') end
     local entry = redis.call('XRANGE', items, id, id)[1]
     if not entry and hasLeft(id, counts) then entry = { id, EXPIRED } end
-    if not entry then return undecided(claims, 'damaged', id) end
+    if not entry then return undecided(requesters, 'damaged', id) end
     local fields = entry[2]
     local savedKind
     savedKind, source, creator = fields[4]:match(META)
@@ -204,25 +204,25 @@ local function decideNext(content, request)
       returned = returned + sizeOf(fields[2]) + #(fields[8] or '')
     end
   elseif isFull then
-    return undecided(claims, 'full')
+    return undecided(requesters, 'full')
   elseif redis.call('GET', lock) ~= lockValue then
-    return undecided(claims, 'unlocked')
+    return undecided(requesters, 'unlocked')
   end
 
   local reused, unrecorded = {}, {}
-  for _ = 1, claims do
-    local token, claimant, record = nextClaim()
+  for _ = 1, requesters do
+    local token, requesterSource, record = nextRequester()
     local usedElsewhere = record ~= '' and isReused(record, digest)
     if usedElsewhere == nil then
       unrecorded[#unrecorded + 1] = token
     elseif usedElsewhere then
       reused[#reused + 1] = token
     else
-      -- The first valid claim saves a new item.
-      if not creator then creator, source = token, claimant end
+      -- The first valid requester saves a new item.
+      if not creator then creator, source = token, requesterSource end
     end
   end
-  if #reused == claims then return { 'key_reused' } end
+  if #reused == requesters then return { 'key_reused' } end
   if id then return { 'duplicate', id, source, creator, reused, unrecorded, original } end
   local meta = kind .. ' ' .. source .. ' ' .. creator
   if details == '' then

@@ -33,7 +33,7 @@ export const SAVE_SCRIPT = withIds(
   FILES.map((name) => readFileSync(new URL(name, import.meta.url), 'utf8')).join('\n'),
 );
 export const IDEMPOTENCY_KEY_TTL_SECONDS = 24 * 60 * 60;
-/** Of one item in the argument `batch`, with one claim. */
+/** Of one item in the argument `batch`, with one requester. */
 const EXPECTED_BYTES = 256;
 
 /** A command with its content as `compressed` returns it. */
@@ -58,7 +58,7 @@ export function saveCall(
   const batch = new ByteWriter(commands.length * EXPECTED_BYTES);
   const texts: (string | Buffer)[] = [];
   for (const { command, packed, lockKey, lockValue } of commands) {
-    const { identity, item, claims } = command;
+    const { identity, item, requesters } = command;
     const { partition, bucket } = placeOf(keyspace, identity);
     if (!partitions.includes(partition)) partitions.push(partition);
     batch.byte(partitions.indexOf(partition));
@@ -71,8 +71,8 @@ export function saveCall(
     batch.text(detailsText(item.details));
     const receivedMs = item.original?.receivedMs;
     batch.shortText(receivedMs === undefined ? '' : `${receivedMs} ${erasedKeyStart(keyspace, partition)}`);
-    batch.byte(claims.length);
-    for (const { token, source, isIdempotencyKey } of claims) {
+    batch.byte(requesters.length);
+    for (const { token, source, isIdempotencyKey } of requesters) {
       batch.shortText(token);
       batch.shortText(source);
       // In a cluster, another script has checked the idempotency keys.
@@ -102,9 +102,9 @@ function writeOther(batch: ByteWriter, other: SaveCommand['other']): void {
   batch.hex(bytes.toString('hex'));
 }
 
-export function decisionIn(reply: SaveReply, { claims, item }: SaveCommand, partition: number): Decision {
+export function decisionIn(reply: SaveReply, { requesters, item }: SaveCommand, partition: number): Decision {
   if (Buffer.isBuffer(reply)) {
-    const [first] = claims;
+    const [first] = requesters;
     if (first === undefined) throw new Error('an item was saved without a claim');
     const { source, token } = first;
     const position = positionOf(reply.toString(), partition);

@@ -9,14 +9,14 @@ import { keyLine, newRecordsKey, partitionLockKey, partitionOfToken, recordKey }
 import { IDEMPOTENCY_KEY_TTL_SECONDS } from './save-script.ts';
 import type { Shard, Shards } from '../../../../redis/data/shards.ts';
 
-const SOURCE = readFileSync(new URL('claim-keys.lua', import.meta.url), 'utf8');
+const SOURCE = readFileSync(new URL('reserve-keys.lua', import.meta.url), 'utf8');
 const MAX_WAITING = 10_000;
 /** Limits how long a script blocks Redis. */
 const MAX_BATCH = 500;
 
 /** The request token of an idempotency key, and the item that it is for. */
-type KeyClaim = Pick<SaveRequest, 'token' | 'identity' | 'deadlineMs'>;
-type Waiting = KeyClaim & {
+type KeyReservation = Pick<SaveRequest, 'token' | 'identity' | 'deadlineMs'>;
+type Waiting = KeyReservation & {
   readonly resolve: (isOurs: boolean) => void;
   readonly reject: (error: Error) => void;
 };
@@ -24,11 +24,11 @@ type Waiting = KeyClaim & {
 /** Whether an archiver is freeing memory at the master of this partition. */
 type IsMakingRoom = (partition: number) => Promise<boolean>;
 
-export class KeyClaims {
+export class KeyReservations {
   readonly #shards: Shards;
   readonly #script: ScriptWhenFull;
   readonly #isMakingRoom: IsMakingRoom;
-  /** The claims that wait for the next batch. A shard has an entry only while `#sendAll` is due or running. */
+  /** The reservations that wait for the next batch. A shard has an entry only while `#sendAll` is due or running. */
   readonly #gathering = new Map<Shard, Waiting[]>();
   #waiting = 0;
 
@@ -38,41 +38,41 @@ export class KeyClaims {
     this.#script = new ScriptWhenFull(SOURCE, observer);
   }
 
-  /** See `OpenStore.claimKey`. */
-  async claim(claim: KeyClaim): Promise<boolean> {
+  /** See `OpenStore.reserveKey`. */
+  async reserve(reservation: KeyReservation): Promise<boolean> {
     if (this.#waiting >= MAX_WAITING) throw new ServiceFailure('overloaded', 'too many idempotency keys wait');
     this.#waiting++;
     try {
-      return await retryUntil(claim.deadlineMs, () => this.#attempt(claim), isTemporary);
+      return await retryUntil(reservation.deadlineMs, () => this.#attempt(reservation), isTemporary);
     } finally {
       this.#waiting--;
     }
   }
 
   /** While room is being made, a key waits for it as its item would. */
-  #attempt(claim: KeyClaim): Promise<boolean> {
-    return this.#claimOnce(claim).catch(async (error: Error) => {
-      const mayWait = isFull(error) && (await this.#isMakingRoom(this.#partitionOf(claim)));
+  #attempt(reservation: KeyReservation): Promise<boolean> {
+    return this.#reserveOnce(reservation).catch(async (error: Error) => {
+      const mayWait = isFull(error) && (await this.#isMakingRoom(this.#partitionOf(reservation)));
       throw mayWait ? new ServiceFailure('overloaded', 'Redis is full') : error;
     });
   }
 
-  #claimOnce(key: KeyClaim): Promise<boolean> {
+  #reserveOnce(key: KeyReservation): Promise<boolean> {
     return new Promise((resolve, reject) => {
-      const claim = { ...key, resolve, reject };
+      const reservation = { ...key, resolve, reject };
       let shard: Shard;
       try {
-        shard = this.#shards.shardOf(this.#partitionOf(claim));
+        shard = this.#shards.shardOf(this.#partitionOf(reservation));
       } catch (error) {
-        reject(notClaimed(reasonOf(error as Error)));
+        reject(notReserved(reasonOf(error as Error)));
         return;
       }
       const others = this.#gathering.get(shard);
       if (others !== undefined) {
-        others.push(claim);
+        others.push(reservation);
         return;
       }
-      this.#gathering.set(shard, [claim]);
+      this.#gathering.set(shard, [reservation]);
       setImmediate(() => void this.#sendAll(shard));
     });
   }
@@ -82,13 +82,13 @@ export class KeyClaims {
    * the timeout.
    */
   async #sendAll(shard: Shard): Promise<void> {
-    const claims = this.#gathering.get(shard) ?? [];
-    while (claims.length > 0) await this.#send(shard, claims.splice(0, MAX_BATCH));
+    const reservations = this.#gathering.get(shard) ?? [];
+    while (reservations.length > 0) await this.#send(shard, reservations.splice(0, MAX_BATCH));
     this.#gathering.delete(shard);
   }
 
-  async #send({ commits }: Shard, claims: readonly Waiting[]): Promise<void> {
-    const byPartition = Map.groupBy(claims, (claim) => this.#partitionOf(claim));
+  async #send({ commits }: Shard, reservations: readonly Waiting[]): Promise<void> {
+    const byPartition = Map.groupBy(reservations, (reservation) => this.#partitionOf(reservation));
     const records = [...byPartition].map(([partition, group]) =>
       keyLine([
         partitionLockKey(this.#shards.keyspace, partition),
@@ -102,7 +102,7 @@ export class KeyClaims {
     answer(ordered, await this.#script.run(commits, { keys: [], args }));
   }
 
-  #partitionOf({ token }: KeyClaim): number {
+  #partitionOf({ token }: KeyReservation): number {
     return partitionOfToken(this.#shards.keyspace, token);
   }
 }
@@ -110,15 +110,15 @@ export class KeyClaims {
 const isFull = (error: Error): boolean => error instanceof ServiceFailure && error.code === 'storage-full';
 const isTemporary = (error: Error): boolean => error instanceof ServiceFailure && !isFull(error);
 
-function answer(claims: readonly Waiting[], result: ScriptResult): void {
-  claims.forEach(({ resolve, reject }, i) => {
-    if (result.kind !== 'confirmed') return reject(notClaimed(result.reason));
+function answer(reservations: readonly Waiting[], result: ScriptResult): void {
+  reservations.forEach(({ resolve, reject }, i) => {
+    if (result.kind !== 'confirmed') return reject(notReserved(result.reason));
     const reply = (result.reply as (number | string)[])[i];
-    if (typeof reply === 'string') reject(notClaimed(reasonOf(new Error(reply))));
-    else if (reply === -1) reject(notClaimed('oom'));
+    if (typeof reply === 'string') reject(notReserved(reasonOf(new Error(reply))));
+    else if (reply === -1) reject(notReserved('oom'));
     else resolve(reply === 1);
   });
 }
 
-const notClaimed = (reason: UnconfirmedReason): ServiceFailure =>
+const notReserved = (reason: UnconfirmedReason): ServiceFailure =>
   new ServiceFailure(failureOf(reason), `the idempotency key is not confirmed: ${reason}`);

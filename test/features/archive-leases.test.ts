@@ -1,4 +1,4 @@
-// Each item is sealed once, by the jobs of one archiver and by several archivers, and a claim never keeps it from being sealed.
+// Each item is sealed once, by the jobs of one archiver and by several archivers, and a lease never keeps it from being sealed.
 import { expect, test, vi } from 'vitest';
 import { listOurs, listSegments, segmentFolder } from '../../src/features/archive/format/names.ts';
 import { buildElsewhere } from '../../src/archiver/build-segment.ts';
@@ -9,8 +9,8 @@ import { redisAtMaster } from '../support/open-store.ts';
 const redis = await redisAtMaster();
 const HOUR_MS = 3_600_000;
 
-async function withItems(claimMs = HOUR_MS) {
-  const partition = await numberedPartition(redis, { limits: { claimMs } });
+async function withItems(partitionLeaseMs = HOUR_MS) {
+  const partition = await numberedPartition(redis, { limits: { partitionLeaseMs } });
   await partition.save(3);
   return {
     ...partition,
@@ -38,7 +38,7 @@ test('another archiver leaves a partition alone until its segment is in the cata
 test.each([
   ['has made no progress', -2 * HOUR_MS],
   ['was noted by a clock that was ahead', 2 * HOUR_MS],
-])('a claim that %s is taken over, and only one segment counts', async (_, shiftMs) => {
+])('a lease that %s is taken over, and only one segment counts', async (_, shiftMs) => {
   const { sealer, rival, state, keys, beforeStep, reports, catalog } = await withItems();
   beforeStep('seal', async () => {
     await redis.hincrby(keys.counts, 'claimedMs', shiftMs);
@@ -48,7 +48,7 @@ test.each([
   expect([reports, (await catalog()).length]).toEqual([['journaled 0', 'in vain 3'], 1]);
 });
 
-test('a slow seal renews its claim as it reads', async () => {
+test('a slow seal renews its lease as it reads', async () => {
   const { sealer, state, store, save } = await withItems(0);
   await save(10);
   const step = vi.spyOn(store, 'step');
@@ -91,7 +91,7 @@ test('a thread builds nothing if another master than the one that it has read co
 });
 
 test('three archivers that find a backlog seal under 5 % of the items in vain', async () => {
-  const limits = { journalMs: 20, segmentBytes: 1, claimMs: HOUR_MS, erasureDelayMs: HOUR_MS };
+  const limits = { journalMs: 20, segmentBytes: 1, partitionLeaseMs: HOUR_MS, erasureDelayMs: HOUR_MS };
   const { rival, save, state, files } = await numberedPartition(redis, { limits });
   await save(80);
   const all = [rival(), rival(), rival()];

@@ -21,7 +21,7 @@ local DIGEST_BYTES = 20
 
 local results = {}
 
-local function claim(record, digest, new)
+local function reserve(record, digest, new)
   local usedFor = redis.call('GET', record)
   if usedFor then
     redis.call('SET', record, usedFor, 'KEEPTTL')
@@ -40,7 +40,7 @@ for line in records:gmatch('[^\n]+') do
   local new = {}
   for record in rest:gmatch('%S+') do
     local digest = digests:sub(#results * DIGEST_BYTES + 1, (#results + 1) * DIGEST_BYTES)
-    results[#results + 1] = moved or claim(record, digest, new)
+    results[#results + 1] = moved or reserve(record, digest, new)
   end
   if #new > 0 then redis.call('RPUSHX', newRecords, unpack(new)) end
 end

@@ -1,20 +1,20 @@
-// Tells other archivers that a partition is being sealed, so that they take another one. A claim only saves work: it lapses
+// Tells other archivers that a partition is being sealed, so that they take another one. A lease only saves work: it lapses
 // without progress, and the step `seal` decides without looking at it.
 import { randomUUID } from 'node:crypto';
 import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import type { Context } from './context.ts';
 
-/** Of `claimMs`. The rest is for writing the file. */
+/** Of `partitionLeaseMs`. The rest is for writing the file. */
 const RENEW_AFTER_SHARE = 1 / 5;
 
-export type ClaimOptions = {
+export type LeaseOptions = {
   /** Whether to take the partition from another archiver. */
   readonly isForced: boolean;
   /** Whether saves that find Redis full should wait for this seal, see room-wait.ts. */
   readonly makesRoom: boolean;
 };
 
-export type Claim = {
+export type PartitionLease = {
   /** Call it whenever the seal has made progress. */
   renew(): void;
   /** Only a seal that Redis has not accepted needs it. Never rejects. */
@@ -23,7 +23,7 @@ export type Claim = {
 
 const ignore = (): void => {};
 
-export class SealClaims {
+export class PartitionLeases {
   readonly #context: Context;
   readonly #owner = randomUUID();
 
@@ -31,19 +31,19 @@ export class SealClaims {
     this.#context = context;
   }
 
-  isClaimed({ claimedMs, readAtMs }: PartitionState): boolean {
-    return Math.abs(readAtMs - claimedMs) < this.#context.limits.claimMs;
+  isLeased({ claimedMs, readAtMs }: PartitionState): boolean {
+    return Math.abs(readAtMs - claimedMs) < this.#context.limits.partitionLeaseMs;
   }
 
   /** Null if another archiver has the partition, or if it was sealed since this state. */
-  async take(state: PartitionState, options: ClaimOptions): Promise<Claim | null> {
+  async take(state: PartitionState, options: LeaseOptions): Promise<PartitionLease | null> {
     const { store, limits } = this.#context;
-    const args = { ...options, owner: this.#owner, after: state.sealed, forMs: limits.claimMs };
+    const args = { ...options, owner: this.#owner, after: state.sealed, forMs: limits.partitionLeaseMs };
     let askedMs = performance.now();
     if (!(await store.step(state, 'claim', args))) return null;
     return {
       renew() {
-        if (performance.now() - askedMs < limits.claimMs * RENEW_AFTER_SHARE) return;
+        if (performance.now() - askedMs < limits.partitionLeaseMs * RENEW_AFTER_SHARE) return;
         askedMs = performance.now();
         store.step(state, 'claim', args).catch(ignore);
       },
