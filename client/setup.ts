@@ -44,7 +44,7 @@ export type SetupList = {
   readonly available: boolean;
   /** Why nothing can be changed, and what to do. With `not-local`, the lists are empty. */
   readonly unavailable: { readonly reason: 'no-key' | 'not-local'; readonly detail: string } | null;
-  /** Those of the whole set-up, such as a lost key. */
+  /** Those of the whole configuration, such as a lost key. */
   readonly problems: readonly string[];
   /** By name. A stored entry that a file hides follows the entry of the file. */
   readonly sources: readonly SetupEntry[];

@@ -24,12 +24,12 @@ const SAMPLE_EVERY_MS = 500;
 
 export const footprint: Scenario = {
   name: 'footprint',
-  title: 'Memory and CPU of the idle set-ups, and of the small one at 200 real events a second',
+  title: 'Memory and CPU of the idle deployments, and of the small one at 200 real events a second',
   run: async (context) => [...(await measureDefault(context)), ...(await measureSmall(context))],
 };
 
 async function measureDefault({ workshop, say }: ScenarioContext): Promise<Figure[]> {
-  say('the default set-up, idle');
+  say('the default deployment, idle');
   await using up = (await startUp(workshop, 'default', [], {})).part;
   return await measureIdle('default', up);
 }

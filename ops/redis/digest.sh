@@ -9,7 +9,7 @@
 #   docker compose run --rm -T operator sh /ops/redis/digest.sh redis-2:6379
 #
 # FILE is an earlier output of this script; "-" is standard input. With it, the script ignores items that were saved later.
-# So it prints the same output again, unless items were erased or forgotten or their content has left Redis since, or the set-up
+# So it prints the same output again, unless items were erased or forgotten or their content has left Redis since, or the configuration
 # has changed.
 #
 # For a node of a Redis Cluster, it prints the partitions of its shard.

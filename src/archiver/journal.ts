@@ -94,7 +94,7 @@ export class Journal {
   /**
    * Writes a file about all partitions, even if nothing is new. A Redis that lacks an earlier step then counts as older. It also
    * writes all confirmed versions and large subscriptions again, so that no earlier file is needed for them. `condemned` names
-   * the segments and set-ups that the caller is about to delete.
+   * the segments and configurations that the caller is about to delete.
    */
   checkpoint(condemned: readonly string[] = []): Promise<Journaling> {
     return this.#turns(async () => {
@@ -152,7 +152,7 @@ export class Journal {
     const isComplete =
       !isCutShort && states.every((state, i) => isLeftOut(state) || !isAfter(state.tail, parts[i]?.last ?? NO_ID));
     const result = { states, isComplete, isCutShort };
-    // An archive without items and set-up demands nothing of the next Redis.
+    // An archive without items and configuration demands nothing of the next Redis.
     const hasItems = isBeforeSeal || this.#reconciler.journaled.size > 0 || parts.some(({ last }) => last !== NO_ID);
     const isWanted = hasItems || parts[0]?.setup !== undefined || this.#context.isOfSite === true;
     const hasSections = versions.pages.length > 0 || subscriptions.hasSections;

@@ -36,14 +36,14 @@ export class SetupFiles {
     this.#context = context;
   }
 
-  /** Afterwards a file has the set-up of these states, which must be those for the journal. */
+  /** Afterwards a file has the configuration of these states, which must be those for the journal. */
   async keep(states: readonly PartitionState[]): Promise<void> {
     const { files } = this.#context;
     const [state] = states;
     if (!state?.setup || state.setup.stamp === this.#stamp) return;
     const { stamp } = state.setup;
     if (stamp === '') {
-      // Data that release 0.4.0 has rebuilt or moved lacks the set-up.
+      // Data that release 0.4.0 has rebuilt or moved lacks the configuration.
       const archived = await readSetup(files);
       if (archived !== null) return restoreSetup(this.#context, state, archived);
     } else if ((await readSetup(files, stamp)) === null) await storeSetup(files, state.round, state.setup);
@@ -51,7 +51,7 @@ export class SetupFiles {
   }
 
   /**
-   * Replaces damaged files of the present set-up. Returns the files of other ones, with their replaced secrets, which may go
+   * Replaces damaged files of the present configuration. Returns the files of other ones, with their replaced secrets, which may go
    * after a checkpoint that names them. `listed` must be older than `states`, and a journal file must have these states.
    */
   async tidy(listed: readonly StoredFile[], states: readonly PartitionState[]): Promise<StoredFile[]> {

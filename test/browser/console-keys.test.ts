@@ -162,7 +162,7 @@ test('a key that cannot read is told so', async () => {
   await expectText((await signedIn(keys.program, '/')).main, /cannot read events[^]*items:read/);
 });
 
-test('the overview notes that a set-up without a holding location turns webhooks away, and calls it no problem', async () => {
+test('the overview notes that a deployment without a holding location turns webhooks away, and calls it no problem', async () => {
   const { main } = await signedIn(keys.operator, '/console/overview');
   await expectText(main, 'This deployment rejects webhooks while Redis is down or full');
   expect(await cardOf(main.page(), 'Problems').allInnerTexts()).not.toContainEqual(expect.stringContaining('HOLD_URL'));

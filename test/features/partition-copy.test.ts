@@ -125,7 +125,7 @@ describe('the copy equals the source', () => {
     expect(await target.keys('*kept.webhook.*')).toHaveLength(2);
   });
 
-  test('with the stored set-up and its history, also a change from meanwhile', async () => {
+  test('with the stored configuration and its history, also a change from meanwhile', async () => {
     const setup = new RedisSetupStore(shards, observer);
     await storeRecords(setup, recordOf('before', 1));
     await save('an item');

@@ -93,7 +93,7 @@ test('the digest accepts that the log lacks expired items', async () => {
   expect(await ofIndex()).toEqual(before);
 });
 
-test('a backup has the stored set-up, and the digest finds a change of it', async () => {
+test('a backup has the stored configuration, and the digest finds a change of it', async () => {
   const master = await healthy('master');
   const store = (name: string) => askRedis(master, ['HSET', 'sub:{0}:setup.entries', `sources/${name}`, `"${name}"`]);
   await store('stripe');

@@ -1,4 +1,4 @@
-// The master is killed during changes of the set-up, and then Redis is deleted and rebuilt. No secret may be found anywhere.
+// The master is killed during changes of the configuration, and then Redis is deleted and rebuilt. No secret may be found anywhere.
 import { globSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Stripe } from 'stripe';

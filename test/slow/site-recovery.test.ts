@@ -1,4 +1,4 @@
-// What a takeover and the recovery do with spaces, erasures, cursors and stored set-up. One test follows the other, on two small sites.
+// What a takeover and the recovery do with spaces, erasures, cursors and stored configuration. One test follows the other, on two small sites.
 import { readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -95,7 +95,7 @@ const recovers = (condition: () => Promise<boolean>) =>
   });
 const has = async (text: string): Promise<boolean> => shown(await b.items()).includes(text);
 
-test('the standby verifies by stored set-up and holds, and the active site saves', async () => {
+test('the standby verifies by stored configuration and holds, and the active site saves', async () => {
   await a.surely('PUT', '/v1/setup/sources/stored', { verify: { scheme: 'token', in: 'header:x-token' } });
   const secrets = await a.ask('PUT', '/v1/setup/sources/stored/secrets', { secrets: ['a-token-that-is-long-enough'] });
   expect(secrets, JSON.stringify(secrets)).toMatchObject({ status: 200 });

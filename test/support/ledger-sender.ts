@@ -1,4 +1,4 @@
-// A sender of numbered webhooks to the source "shop", which notes every answer, and the set-up that it needs.
+// A sender of numbered webhooks to the source "shop", which notes every answer, and the configuration that it needs.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { atEnd } from './ending.ts';

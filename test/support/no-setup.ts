@@ -1,4 +1,4 @@
-// The set-up of a test application: no key, and nothing stored.
+// The configuration of a test application: no key, and nothing stored.
 import { EventEmitter } from 'node:events';
 import { SetupEditor } from '../../src/features/setup/editor.ts';
 import { KnownSetup } from '../../src/features/setup/known-setup.ts';
@@ -9,7 +9,7 @@ import { MemoryDeliveries } from './memory-deliveries.ts';
 
 const store: SetupStore = {
   read: async () => ({ stamp: '', records: {} }),
-  commit: () => Promise.reject(new Error('this test stores no set-up')),
+  commit: () => Promise.reject(new Error('this test stores no configuration')),
   history: async () => [],
 };
 const known = new KnownSetup({ store, supportsOrderKeys: true, changed: () => {} });

@@ -1,4 +1,4 @@
-// A test application that stores its set-up in memory, wired as in an instance.
+// A test application that stores its configuration in memory, wired as in an instance.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { addSetupKey } from '../../src/features/auth/setup-key.ts';

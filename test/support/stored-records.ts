@@ -1,4 +1,4 @@
-// Records of the stored set-up, for tests of what only carries them.
+// Records of the stored configuration, for tests of what only carries them.
 import { randomUUID } from 'node:crypto';
 import { type Action, NO_SECRETS, type SetupStore, stateOfSecrets } from '../../src/features/setup/stored-entry.ts';
 import { waitFor } from '../../stack/wait.ts';
@@ -18,5 +18,5 @@ export async function storeRecords(store: SetupStore, records: Record<string, st
     const base = (await store.read(null))?.stamp ?? '';
     return store.commit({ base, stamp: randomUUID(), records, removed: [], changes });
   };
-  await waitFor(commit, { what: 'the set-up was not stored' });
+  await waitFor(commit, { what: 'the configuration was not stored' });
 }

@@ -39,7 +39,7 @@ async function rebuilt(place: ArchivePlace, acceptsLoss = false) {
   return { notices, setup: await (await openStoreAt(place)).storedSetup.read(null) };
 }
 
-test('a set-up without any item is rebuilt as it was, also from a copy, and the key is named', async () => {
+test('a configuration without any item is rebuilt as it was, also from a copy, and the key is named', async () => {
   const { files, store, change, journal } = await withSource();
   await change(recordOf('shöp "1"/😀', 2));
   await journal();
@@ -116,7 +116,7 @@ async function withLostChange(retries: number) {
   return { files, older, arrive: () => writeFileSync(late, bytes) };
 }
 
-test('a set-up that Redis has lost comes back with its journal file, until a sweep has deleted both', async () => {
+test('a configuration that Redis has lost comes back with its journal file, until a sweep has deleted both', async () => {
   const { files, older, arrive } = await withLostChange(0);
   arrive();
   expect((await rebuilt(newArchivePlace(files))).setup?.records).toEqual(recordOf('stripe', 2));
@@ -139,7 +139,7 @@ test.for([0, 100])(
   },
 );
 
-test('no catch-up takes a set-up that a sweep is about to delete', async () => {
+test('no catch-up takes a configuration that a sweep is about to delete', async () => {
   const { files, older, arrive } = await withLostChange(0);
   const removing = vi.spyOn(files, 'remove').mockRejectedValue(new Error('timed out'));
   await expect(older.archiver.sweeper.sweep()).rejects.toThrow('timed out');
@@ -164,7 +164,7 @@ test('without the newest file, a rebuild changes nothing until the loss is accep
   expect((await rebuilt(empty, true)).setup?.records).toEqual(recordOf('stripe', 1));
 });
 
-test('a Redis that release 0.4.0 has rebuilt without the set-up gets it, and no sweep deletes it', async () => {
+test('a Redis that release 0.4.0 has rebuilt without the configuration gets it, and no sweep deletes it', async () => {
   const { place, files, store } = await withSource();
   const before = await store.storedSetup.read(null);
   await redis.del(Object.values(setupKeys(place.keyspace)));

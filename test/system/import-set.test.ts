@@ -71,7 +71,7 @@ const importUntil = (reason: string): Promise<void> =>
     },
   });
 
-test('an item that is saved after the lock has expired arrives too, as do idempotency keys and the set-up, and the set is closed', async () => {
+test('an item that is saved after the lock has expired arrives too, as do idempotency keys and the configuration, and the set is closed', async () => {
   await saveAged(inSet, keyspace, FIRST, 1_000);
   const { token } = requestToken({ source: 'shop', idempotencyKey: 'order 4711' });
   await inSet.set(recordKeyInSet(keyspace, token), 'used', 'EX', 3_600);

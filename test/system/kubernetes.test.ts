@@ -92,19 +92,22 @@ function setupKeysOf(values: object) {
   return setupKeysIn((secret as Manifest & { stringData: { key: string } }).stringData.key);
 }
 
-test.skipIf(!hasHelm())('instances and push workers get a set-up key, and the archiver does not (needs helm)', () => {
-  const manifests = manifestsOf({ settings: { ARCHIVE_URL: 's3://events', PUSH_TARGETS: '10.2.0.0/16' } });
-  const having = (text: string): string[] => namesOf(manifests.filter((one) => JSON.stringify(one).includes(text)));
-  const both = ['Deployment items-api', 'Deployment items-push'];
-  expect([having('"secretName":"items-setup"'), having('"/run/secrets/setup/key"')]).toEqual([both, both]);
-  expect(having('10.2.0.0/16')).toEqual(expect.arrayContaining(both));
-  const seed = 's'.repeat(32);
-  expect(setupKeysOf({ seed })).toEqual(setupKeysOf({ seed }));
-  expect(setupKeysOf({})).not.toEqual(setupKeysOf({}));
-  const keys = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)] as const;
-  expect(setupKeysOf({ setupKeys: [keys[0].toString('hex'), keys[1].toString('base64')] })).toEqual(keys);
-  expect(namesOf(manifestsOf({ replicas: { push: 0 } }))).not.toContain('Deployment items-push');
-});
+test.skipIf(!hasHelm())(
+  'instances and push workers get an encryption key, and the archiver does not (needs helm)',
+  () => {
+    const manifests = manifestsOf({ settings: { ARCHIVE_URL: 's3://events', PUSH_TARGETS: '10.2.0.0/16' } });
+    const having = (text: string): string[] => namesOf(manifests.filter((one) => JSON.stringify(one).includes(text)));
+    const both = ['Deployment items-api', 'Deployment items-push'];
+    expect([having('"secretName":"items-setup"'), having('"/run/secrets/setup/key"')]).toEqual([both, both]);
+    expect(having('10.2.0.0/16')).toEqual(expect.arrayContaining(both));
+    const seed = 's'.repeat(32);
+    expect(setupKeysOf({ seed })).toEqual(setupKeysOf({ seed }));
+    expect(setupKeysOf({})).not.toEqual(setupKeysOf({}));
+    const keys = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)] as const;
+    expect(setupKeysOf({ setupKeys: [keys[0].toString('hex'), keys[1].toString('base64')] })).toEqual(keys);
+    expect(namesOf(manifestsOf({ replicas: { push: 0 } }))).not.toContain('Deployment items-push');
+  },
+);
 
 function wantedIn(values: object) {
   const map = manifestsOf(values).find(

@@ -1,4 +1,4 @@
-// From nothing to a delivered Stripe event through nginx, and what becomes of that set-up in a failover and an outage.
+// From nothing to a delivered Stripe event through nginx, and what becomes of that configuration in a failover and an outage.
 import { once } from 'node:events';
 import { globSync, readFileSync, statSync } from 'node:fs';
 import { createServer, type IncomingHttpHeaders } from 'node:http';

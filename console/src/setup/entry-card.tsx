@@ -1,4 +1,4 @@
-// The set-up of one source or subscription on its page: where it comes from, its secrets, and its buttons.
+// The configuration of one source or subscription on its page: where it comes from, its secrets, and its buttons.
 import type { ComponentChildren } from 'preact';
 import type { SetupEntry, SetupKind, SetupList } from '../../../client/index.ts';
 import { sentence } from '../format.ts';

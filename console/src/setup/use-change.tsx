@@ -1,4 +1,4 @@
-// Makes changes of the set-up. Each is tried first, and one that could lose or double events needs a confirmation.
+// Makes changes of the configuration. Each is tried first, and one that could lose or double events needs a confirmation.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { ProblemError, type SetupResult } from '../../../client/index.ts';

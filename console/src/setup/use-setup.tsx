@@ -1,4 +1,4 @@
-// Loads the set-up, and says why it cannot be changed from here.
+// Loads the configuration, and says why it cannot be changed from here.
 import type { ComponentChildren } from 'preact';
 import type { SetupEntry, SetupKind, SetupList } from '../../../client/index.ts';
 import { sentence } from '../format.ts';

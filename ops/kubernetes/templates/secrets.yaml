@@ -25,7 +25,7 @@
 
 {{- with .Values.settings.REDIS_URL }}{{ $_ := set $secrets "redis-service" (dict "url" .) }}{{ end }}
 
-{{- /* The files of the folder "keys" in the other set-ups. */}}
+{{- /* The files of the folder "keys" in the other deployments. */}}
 {{- $_ := set $secrets "files" (merge (dict
   "sources.json" (dict "sources" .Values.sources | toJson)
   "subscriptions.json" (dict "subscriptions" .Values.subscriptions | toJson)) .Values.secretFiles) }}

@@ -44,7 +44,7 @@ export function onlyWhile(files: FileStore, check: () => Promise<void>): FileSto
 const sweptIn = (parts: readonly JournalPart[]): number =>
   parts.length === 0 ? 0 : Math.min(...parts.map(({ sweptMs = 0 }) => sweptMs));
 
-/** While this stays the same, a journal file relies on no new list of erased items or set-up, and new segments only follow the others. */
+/** While this stays the same, a journal file relies on no new list of erased items or configuration, and new segments only follow the others. */
 const basisOf = (parts: readonly JournalPart[]): string =>
   parts
     .map(({ partition, round, counts, setup = '' }) => `${partition} ${epochOf(round)} ${counts.deleted} ${setup}`)

@@ -1,4 +1,4 @@
-// The copy of the stored set-up in the holding location, with its secrets still encrypted. An instance that starts while Redis is
+// The copy of the stored configuration in the holding location, with its secrets still encrypted. An instance that starts while Redis is
 // away verifies webhooks by it.
 import { isMissing } from '../../lib/object-store/errors.ts';
 import { type FileStore, overwrite } from '../../lib/object-store/file-store.ts';

@@ -1,4 +1,4 @@
-// Makes changes of the set-up. Each is decided on the newest entries, and stored only if no other change came in between.
+// Makes changes of the configuration. Each is decided on the newest entries, and stored only if no other change came in between.
 import { createHmac, randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';

@@ -53,7 +53,7 @@ export class KnownSetup {
     return this.#storeStamp;
   }
 
-  /** Whether the store came back without any set-up. */
+  /** Whether the store came back without any configuration. */
   get isForgotten(): boolean {
     return this.#storeStamp === '' && this.#snapshot.stamp !== '';
   }
@@ -96,7 +96,7 @@ export class KnownSetup {
     this.#use(this.#snapshot);
   }
 
-  /** Counts only while the store has shown no set-up. */
+  /** Counts only while the store has shown no configuration. */
   useCopy(copy: SetupSnapshot): void {
     if (this.#snapshot.stamp === '') this.#use(copy);
   }

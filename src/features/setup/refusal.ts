@@ -1,4 +1,4 @@
-// Why a change of the set-up is not made.
+// Why a change of the configuration is not made.
 
 /** `pointer` leads into the body of the request. */
 export type Mistake = { readonly pointer: string; readonly detail: string };

@@ -1,4 +1,4 @@
-// The set-up that an empty or older Redis has after it has caught up with the archive.
+// The configuration that an empty or older Redis has after it has caught up with the archive.
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { MAX_DELETED, type SetupSnapshot, storedEntryIn } from './stored-entry.ts';

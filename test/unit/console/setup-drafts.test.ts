@@ -1,4 +1,4 @@
-// What the forms of the set-up make of the texts that people type.
+// What the forms of the configuration make of the texts that people type.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { bodyIn, pairsIn, pairsText, starterFor, withUsedDefaults } from '../../../console/src/setup/body-draft.ts';

@@ -50,7 +50,7 @@ export type JournalPart = IdRange & {
   readonly chains?: Readonly<Record<string, Chain | null>>;
   /** Only with a second site, and not from release 0.5.0: the files have had no item that was erased before this time. */
   readonly sweptMs?: number;
-  /** Only in partition 0: the stamp of the stored set-up, see setup-file.ts. */
+  /** Only in partition 0: the stamp of the stored configuration, see setup-file.ts. */
   readonly setup?: string;
   /** Only in partition 0, and not from release 0.5.0. `archive` is the id that the archive had then; a takeover changes it. */
   readonly versions?: { readonly archive: string; readonly kept: KeptVersions };
@@ -59,7 +59,7 @@ export type JournalPart = IdRange & {
 export type AboutJournal = {
   readonly parts: readonly JournalPart[];
   readonly versionPages?: readonly VersionPage[];
-  /** Only in a checkpoint: the names of the segments and set-ups that its sweep deletes. No catch-up relies on them. */
+  /** Only in a checkpoint: the names of the segments and configurations that its sweep deletes. No catch-up relies on them. */
   readonly condemned?: readonly string[];
 };
 

@@ -40,8 +40,8 @@ export async function readSetup(files: FileStore, stamp?: string): Promise<Saved
 }
 
 /**
- * The set-up that a rebuild needs: null if it is lost, and undefined if the journal names none. A journal file can arrive after
- * Redis has lost its set-up, and a sweep has condemned that. The checkpoint of that sweep is younger, and names the right one.
+ * The configuration that a rebuild needs: null if it is lost, and undefined if the journal names none. A journal file can arrive after
+ * Redis has lost its configuration, and a sweep has condemned that. The checkpoint of that sweep is younger, and names the right one.
  */
 export async function readNamedSetup(
   files: FileStore,

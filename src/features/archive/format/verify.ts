@@ -158,7 +158,7 @@ export async function listAll(files: FileStore): Promise<StoredFile[]> {
   for (const partition of await partitionsIn(files)) {
     for await (const segment of listSegments(files, partition)) segments.push(segment);
   }
-  // The set-up is copied first, because the next sweep can delete its files.
+  // The configuration is copied first, because the next sweep can delete its files.
   const [setup, digests] = [await listOurs(files, SETUP), await listOurs(files, DIGESTS)];
   return [...setup, ...digests, ...segments, ...(await listOurs(files, ERASED)), ...journal];
 }

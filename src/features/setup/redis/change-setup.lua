@@ -1,5 +1,5 @@
 #!lua flags=allow-oom
--- Stores one change of the set-up with its history, unless another one came first. It also runs when Redis is full: its
+-- Stores one change of the configuration with its history, unless another one came first. It also runs when Redis is full: its
 -- data is bounded, and a subscription may have to change to make room.
 --
 -- KEYS:

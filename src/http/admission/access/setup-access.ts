@@ -18,7 +18,7 @@ const CURE = `create an API key for it: ${commandName('key')} create --client NA
 
 export type SetupAccessDeps = { readonly setup: SetupDeps; readonly keys: KeyCheck | null };
 
-/** Why this request may not read or change the set-up, and what to do; or null. */
+/** Why this request may not read or change the configuration, and what to do; or null. */
 export function whyNotSetup(request: FastifyRequest, { setup, keys }: SetupAccessDeps): string | null {
   const { caller, headers } = request;
   if (caller !== null || keys?.areRequired() === true)

@@ -30,7 +30,7 @@ async function lastApiVersion({ space = '', name }: Source, { store }: SetupRout
   return items.map(({ content }) => API_VERSION.exec(content.text)?.[1]).find(Boolean);
 }
 
-/** `options` has the guard of the set-up. */
+/** `options` has the guard of the configuration. */
 export function testEventRoute(app: FastifyInstance, options: RouteShorthandOptions, deps: SetupRouteDeps): void {
   app.post('/v1/setup/sources/:name/test', options, async (request, reply) => {
     // Another instance may have stored its secret just now.
