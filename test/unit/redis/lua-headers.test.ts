@@ -2,7 +2,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
-const DIRECTORY = new URL('../../../src/redis/', import.meta.url);
+const DIRECTORY = new URL('../../../src/', import.meta.url);
 
 /** The numbered names of a header, one list for each paragraph that begins with 1. */
 function numberedLists(header: string): string[][] {
@@ -16,7 +16,7 @@ function numberedLists(header: string): string[][] {
 
 const wordsIn = (text: string, pattern: RegExp) => new Set([...text.matchAll(pattern)].map(([, word]) => word));
 
-test.each(globSync('**/*.lua', { cwd: DIRECTORY }))('%s', (script) => {
+test.each(globSync('**/*.lua', { cwd: DIRECTORY, exclude: ['**/node_modules'] }))('%s', (script) => {
   const source = readFileSync(new URL(script, DIRECTORY), 'utf8').replace(/^#!.*\n/, '');
   const header = source.slice(0, source.search(/^[^-\n]/m));
   // A long list of arguments takes several statements.
