@@ -15,7 +15,7 @@ const PROGRAMS = [
   'src/operator/keys/main',
   'src/archiver/main',
   'src/archiver/command',
-  'src/archiver/seal-thread-main',
+  'src/archiver/segment-thread-main',
   'src/operator/check/main',
   'src/features/holding/write-thread-main',
   'src/keeper/main',

@@ -27,7 +27,7 @@ export class CpuQuotas implements AsyncDisposable {
     }
   }
 
-  /** Limits these processes, and each of their sealing threads separately, until the result is disposed. */
+  /** Limits these processes, and each of their segment threads separately, until the result is disposed. */
   limit(pids: readonly number[]): Disposable {
     const undo = new DisposableStack();
     if (this.#share === 1) return undo;
@@ -42,7 +42,7 @@ export class CpuQuotas implements AsyncDisposable {
     };
     const findThreads = (): void => {
       try {
-        for (const id of pids.flatMap(sealingThreadsOf)) enter(id, CGROUPS.threads);
+        for (const id of pids.flatMap(segmentThreadsOf)) enter(id, CGROUPS.threads);
       } catch (error) {
         const hasEnded = ['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '');
         if (!hasEnded) throw error;
@@ -78,7 +78,7 @@ function setQuota(group: string, quotaUs: number | null): void {
   else writeFileSync(`${group}/cpu.cfs_quota_us`, `${quotaUs ?? -1}`);
 }
 
-const sealingThreadsOf = (pid: number): number[] =>
+const segmentThreadsOf = (pid: number): number[] =>
   readdirSync(`/proc/${pid}/task`)
     .filter((id) => readFileSync(`/proc/${pid}/task/${id}/comm`, 'utf8').includes('seal'))
     .map(Number);

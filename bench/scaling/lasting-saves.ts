@@ -9,7 +9,7 @@ import { type Comparison, cpuDetails, type Rate } from './rate.ts';
 const BYTES_PER_CORE = 640 * 2 ** 20;
 /** Of a compressed event. */
 const BYTES_IN_REDIS = 2_800;
-/** Until the sealing threads have started. */
+/** Until the segment threads have started. */
 const SETTLE_MS = 30_000;
 /** Without an archiver, so much more memory has room for the whole load. */
 const ROOM_FOR_BURST = 16;

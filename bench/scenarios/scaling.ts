@@ -17,7 +17,7 @@ const MEASURE: Record<LoadName, (comparison: Comparison) => Promise<Rate[]>> = {
   webhooks: (comparison) => lastingSaves('webhook', comparison),
   pushes: lastingPushes,
 };
-/** One for the instance, one for its sealing thread or push worker, and two for Redis, nginx and the load. */
+/** One for the instance, one for its segment thread or push worker, and two for Redis, nginx and the load. */
 const CORES_PER_INSTANCE = 4;
 const CHART = join(ROOT, '.results/scaling.svg');
 

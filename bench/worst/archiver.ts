@@ -4,5 +4,5 @@ import { startArchiver } from '../../src/archiver/archiver-runtime.ts';
 import { LIMITS } from '../../src/archiver/context.ts';
 import { runAsProcess } from '../../src/app/entry.ts';
 
-const options = { rebuilds: false, limits: { ...LIMITS, sealAfterMs: 0, memoryShare: 0 } };
+const options = { rebuilds: false, limits: { ...LIMITS, segmentAfterMs: 0, memoryShare: 0 } };
 await runAsProcess(loadArchiverConfig, (config, version, logger) => startArchiver(config, version, logger, options));

@@ -70,7 +70,7 @@ export function damage(chaos: Chaos, path: string, how: (typeof DAMAGES)[number]
   else if (how === 'cut short') writeFileSync(path, whole.subarray(0, at));
   else writeFileSync(path, whole.with(at, whole.readUInt8(at) ^ 1));
   return () => {
-    // Two archivers that seal at once leave two files of one version, and neither replaces the other.
+    // Two archivers that write a segment at once leave two files of one version, and neither replaces the other.
     const isReplaced = globSync(path.replace(VERSION, '_v*')).some((other) => versionOf(other) > versionOf(path));
     if (existsSync(path) || !isReplaced) writeFileSync(path, whole);
   };

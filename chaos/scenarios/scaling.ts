@@ -1,4 +1,4 @@
-// Faults of what runs only under a high load: sealing threads, and a backlog that several instances serve.
+// Faults of what runs only under a high load: segment threads, and a backlog that several instances serve.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ArchiverPart } from '../../stack/archiver.ts';
@@ -32,7 +32,7 @@ export const SCALING: readonly Scenario[] = [
     ...SCALED,
     mustSee: [fact(THREADS_SEALED), fact(THREADS_FAILED), failover],
     async run(chaos) {
-      await sealOnThreads(chaos, chaos.stack.archivers);
+      await writeOnThreads(chaos, chaos.stack.archivers);
       for (const fault of THREAD_FAULTS) await failThread(chaos, fault);
       chaos.fact(THREADS_FAILED);
       const master = await chaos.master();
@@ -54,7 +54,7 @@ export const SCALING: readonly Scenario[] = [
     async run(chaos) {
       const [archiver, ...others] = chaos.stack.archivers as [ArchiverPart, ...ArchiverPart[]];
       await Promise.all(others.map((one) => one.stop()));
-      await sealOnThreads(chaos, [archiver]);
+      await writeOnThreads(chaos, [archiver]);
       await stopUnderBacklog(chaos, archiver);
     },
   },
@@ -73,7 +73,7 @@ export const SCALING: readonly Scenario[] = [
     mustSee: [fact(THREADS_SEALED), fact(EARLIER_SEALED), fact(SPREAD), fact(REPEATED)],
     async run(chaos) {
       const earlier = chaos.stack.archivers.find(isEarlier) as ArchiverPart;
-      await sealOnThreads(
+      await writeOnThreads(
         chaos,
         chaos.stack.archivers.filter((one) => one !== earlier),
       );
@@ -92,8 +92,8 @@ function followLog({ logPath }: Part): () => string {
   return () => readFileSync(logPath).toString('utf8', from);
 }
 
-/** A slow disk makes seals wait as a high load does, so the archivers start their threads by themselves. */
-async function sealOnThreads(chaos: Chaos, archivers: readonly ArchiverPart[]): Promise<void> {
+/** A slow disk makes segments wait as a high load does, so the archivers start their threads by themselves. */
+async function writeOnThreads(chaos: Chaos, archivers: readonly ArchiverPart[]): Promise<void> {
   const { signals } = chaos.archive;
   chaos.fault('slow the disk of the archive down');
   signals.isSlow = true;

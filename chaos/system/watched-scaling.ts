@@ -1,9 +1,9 @@
-// Preloaded in a scenario with `scales`, below the code of the service. It records what sealing threads build and which
+// Preloaded in a scenario with `scales`, below the code of the service. It records what segment threads build and which
 // shares of a backlog an instance serves, and gives a thread its fault in the middle of a segment.
 import { subscribe } from 'node:diagnostics_channel';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { parentPort, threadName } from 'node:worker_threads';
-import type { Report } from '../../src/archiver/seal-threads.ts';
+import type { Report } from '../../src/archiver/segment-threads.ts';
 import { SHARE_HEADER } from '../../src/features/delivery/partition-share.ts';
 import { Signals } from './archiver/signals.ts';
 

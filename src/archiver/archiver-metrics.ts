@@ -42,7 +42,7 @@ export function createArchiverMetrics(
   gauge(
     'archive_seal_threads',
     'Threads that build segments. They run only under load.',
-    () => archiver()?.sealer.threadCount ?? 0,
+    () => archiver()?.segmentWriter.threadCount ?? 0,
   );
   gauge('archive_trimmed_items', 'Items whose content is only in the archive.', () => sumOf('archived'));
   gauge('archive_pending_erasures', 'Erased items whose bytes may still be in a file.', () => sumOf('erasures'));

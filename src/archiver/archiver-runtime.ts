@@ -16,7 +16,7 @@ import { Archiver, type Job } from './archiver.ts';
 import { connectToRedis, UNOBSERVED } from './connect-archiver.ts';
 import { type ArchiverObserver, type Context, LIMITS } from './context.ts';
 import { TOLERANCE_MS } from './problem-report.ts';
-import { maxThreadsOf, SealThreads, startSealThread } from './seal-threads.ts';
+import { maxThreadsOf, SegmentThreads, startSegmentThread } from './segment-threads.ts';
 import { SiteJob } from './site/site-job.ts';
 import { openSitePlaces } from './site/site-places.ts';
 
@@ -54,10 +54,10 @@ export async function startArchiver(
   const readiness = new Readiness(TOLERANCE_MS);
   const redis = connectToRedis(config, files, { ...UNOBSERVED, ...observeConnections(metrics, logger) });
   undo.defer(() => redis.close());
-  const threads = new SealThreads({
+  const threads = new SegmentThreads({
     maxThreads: maxThreadsOf(config),
     hasOwnCores: config.SEAL_THREADS !== undefined,
-    start: () => startSealThread(config),
+    start: () => startSegmentThread(config),
     noticed: (level, text) => logger[level](text),
   });
   undo.defer(() => threads.close());

@@ -1,4 +1,4 @@
-// Runs the four jobs of the archiver, which README.md explains. A round seals and then writes the journal; the others run beside it.
+// Runs the four jobs of the archiver, which README.md explains. A round writes segments and then writes the journal; the others run beside it.
 import { MAX_GIVE_WAY_MS } from '../features/history/busy.ts';
 import { explain } from '../lib/object-store/errors.ts';
 import { inTime } from '../lib/object-store/in-time.ts';
@@ -13,11 +13,12 @@ import { Journal } from './journal.ts';
 import { besideLabel } from './labelled-store.ts';
 import { type Condition, problemsIn } from './problem-report.ts';
 import { ArchiveReconciler, type ReconcilerOptions } from './reconciler.ts';
-import { Sealer } from './seal.ts';
-import type { SealThreads } from './seal-threads.ts';
+import { SegmentWriter } from './segment-writer.ts';
+import type { SegmentThreads } from './segment-threads.ts';
 import { hasErasures, Sweeper } from './sweep.ts';
 import { Trimmer } from './trim.ts';
 
+/** The values of the metrics label `job`. `seal` writes segments. */
 export const JOBS = ['journal', 'seal', 'trim', 'sweep'] as const;
 export type Job = (typeof JOBS)[number];
 
@@ -26,7 +27,7 @@ const MEMORY_INTERVAL_MS = { tight: 200, roomy: 1_000 };
 const RETRY_MS = 1_000;
 /** Each attempt lists files, and a bucket charges for that. */
 const SWEEP_RETRY_MS = 30_000;
-/** In `sweepMs`. A sweep for an erasure seals small segments, and each of them makes searches and rebuilds slower. */
+/** In `sweepMs`. A sweep for an erasure writes small segments, and each of them makes searches and rebuilds slower. */
 const MAX_EARLY_SWEEPS = 5;
 /** Instances repeat that they are busy every second, by their own clocks. */
 const BUSY_FOR_MS = 3_000;
@@ -34,13 +35,13 @@ const BUSY_FOR_MS = 3_000;
 type Attempt = <T>(job: Job, run: () => Promise<T>) => Promise<T | null>;
 
 /** The partitions whose items go into segments in this round. */
-type Sealing = ReadonlySet<number>;
-const NO_SEALING: Sealing = new Set();
+type Partitions = ReadonlySet<number>;
+const NO_PARTITIONS: Partitions = new Set();
 
 export class Archiver {
   readonly reconciler: ArchiveReconciler;
   readonly journal: Journal;
-  readonly sealer: Sealer;
+  readonly segmentWriter: SegmentWriter;
   readonly trimmer: Trimmer;
   readonly sweeper: Sweeper;
   readonly damage: Damage;
@@ -68,13 +69,17 @@ export class Archiver {
   /** When the last sweep ended; infinite while one runs. Erasures that were seen before may be done. */
   #sweepEndedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(given: Context, options: ReconcilerOptions, threads?: SealThreads) {
+  constructor(given: Context, options: ReconcilerOptions, threads?: SegmentThreads) {
     const context = { ...given, files: besideLabel(given.files) };
     const estimates = new Estimates();
     this.#context = context;
     this.reconciler = new ArchiveReconciler(context, options);
     this.journal = new Journal(context, this.reconciler, estimates);
-    this.sealer = new Sealer({ ...context, describe: (one) => this.journal.describe(one) }, estimates, threads);
+    this.segmentWriter = new SegmentWriter(
+      { ...context, describe: (one) => this.journal.describe(one) },
+      estimates,
+      threads,
+    );
     this.damage = new Damage(context);
     this.trimmer = new Trimmer(context, this);
     this.sweeper = new Sweeper(context, this);
@@ -150,7 +155,7 @@ export class Archiver {
     this.#isClosed = true;
     for (const loop of this.#loops) loop.close();
     await Promise.allSettled(this.#running);
-    await this.sealer.settled();
+    await this.segmentWriter.settled();
   }
 
   /** For a stop: begins no further job, and writes journal files until the archive has all items, or `signal` aborts. */
@@ -159,8 +164,9 @@ export class Archiver {
     for (const loop of this.#loops) loop.close();
     const startedAtMs = Date.now();
     let isWriting = true;
-    // The journal neither waits for the threads nor relies on them. Each of its files skips what they have sealed by then.
-    if (this.sealer.threadCount > 0) this.#sealBacklog(() => isWriting && this.sealer.threadCount > 0).catch(() => {});
+    // The journal neither waits for the threads nor relies on them. Each of its files skips what their segments have by then.
+    if (this.segmentWriter.threadCount > 0)
+      this.#writeBacklog(() => isWriting && this.segmentWriter.threadCount > 0).catch(() => {});
     try {
       // Any other pause means that partitions are away, and the stop cannot wait for them.
       while (!signal.aborted && (await this.#journalOnce()) === 0);
@@ -171,9 +177,9 @@ export class Archiver {
   }
 
   /** From the last partition on, because the journal begins with the first. */
-  async #sealBacklog(isWanted: () => boolean): Promise<void> {
-    const due = (await this.reconciler.states()).filter((state) => this.sealer.isDue(state));
-    await Promise.all(due.toReversed().map((state) => this.sealer.sealAll(state, { isWanted })));
+  async #writeBacklog(isWanted: () => boolean): Promise<void> {
+    const due = (await this.reconciler.states()).filter((state) => this.segmentWriter.isDue(state));
+    await Promise.all(due.toReversed().map((state) => this.segmentWriter.writeAll(state, { isWanted })));
   }
 
   /** Since when items may be missing in the archive. Null only after `finishJournal` has succeeded. */
@@ -181,16 +187,16 @@ export class Archiver {
     return this.#isFinished ? null : Math.min(this.completeAtMs, this.journal.lacksSinceMs ?? Infinity);
   }
 
-  /** Seals first, so that under load an item is read and written once. If that fails, the journal takes all items. */
+  /** Writes segments first, so that under load an item is read and written once. If that fails, the journal takes all items. */
   async #round(attempt: Attempt): Promise<number | null> {
     if (await this.#mustGiveWay()) return attempt('journal', async () => RETRY_MS);
     const startedAtMs = Date.now();
     const hadFailed = this.#failures.has('seal');
-    const sealing = await attempt('seal', () => this.#sealOnce(startedAtMs));
+    const inSegments = await attempt('seal', () => this.#writeDueSegments(startedAtMs));
     if (this.#isClosed || this.#givesWay) return null;
-    const pauseMs = await attempt('journal', () => this.#journalOnce(sealing ?? NO_SEALING, startedAtMs));
+    const pauseMs = await attempt('journal', () => this.#journalOnce(inSegments ?? NO_PARTITIONS, startedAtMs));
     // Only one quick retry, because each round writes a journal file.
-    return pauseMs !== null && sealing === null && !hadFailed ? Math.min(pauseMs, RETRY_MS) : pauseMs;
+    return pauseMs !== null && inSegments === null && !hadFailed ? Math.min(pauseMs, RETRY_MS) : pauseMs;
   }
 
   /** Webhooks come first, as long as Redis has room for them and the archive is not too far behind. */
@@ -204,19 +210,20 @@ export class Archiver {
     return (this.#givesWay = busyAtMs !== null && Math.abs(Date.now() - busyAtMs) < BUSY_FOR_MS);
   }
 
-  async #journalOnce(sealing = NO_SEALING, startedAtMs = Date.now()): Promise<number> {
+  async #journalOnce(inSegments = NO_PARTITIONS, startedAtMs = Date.now()): Promise<number> {
     const { store, limits } = this.#context;
     const startedMs = performance.now();
     // Threads get no work until the next round.
-    const isOverdue = (): boolean => this.sealer.canUseThreads && performance.now() - startedMs > limits.journalMs;
+    const isOverdue = (): boolean =>
+      this.segmentWriter.canUseThreads && performance.now() - startedMs > limits.journalMs;
     const mustEnd = async (): Promise<boolean> => !this.#isClosed && (isOverdue() || this.#mustGiveWay());
-    const { states, isComplete } = await this.journal.write(sealing, mustEnd);
+    const { states, isComplete } = await this.journal.write(inSegments, mustEnd);
     this.states = states;
     if (states.some(hasErasures) && startedMs >= this.#sweepEndedMs) this.#sweepEarly();
     if (!isComplete) return 0;
-    this.sealer.journaled(states.filter(({ partition }) => !sealing.has(partition)));
-    const sealedAtMs = this.#completeness.reachedBy(states.filter(({ partition }) => sealing.has(partition)));
-    const reachedMs = sealing.size === 0 ? startedAtMs : sealedAtMs;
+    this.segmentWriter.journaled(states.filter(({ partition }) => !inSegments.has(partition)));
+    const segmentsAtMs = this.#completeness.reachedBy(states.filter(({ partition }) => inSegments.has(partition)));
+    const reachedMs = inSegments.size === 0 ? startedAtMs : segmentsAtMs;
     const hasAll = states.length === store.keyspace.partitions;
     if (hasAll && reachedMs !== null) this.completeAtMs = reachedMs;
     // From start to start, so it only slows an archiver that finds the backlog leased by others.
@@ -234,23 +241,23 @@ export class Archiver {
   }
 
   /** One segment for each partition that is due. A backlog delays the journal by one interval at most, so the largest go first. */
-  async #sealOnce(startedAtMs: number): Promise<Sealing> {
+  async #writeDueSegments(startedAtMs: number): Promise<Partitions> {
     const endMs = performance.now() + this.#context.limits.journalMs;
     const states = await this.reconciler.states();
     this.#completeness.began(startedAtMs, states);
     await this.damage.checkLost(states);
     const due = states
-      .filter((state) => this.sealer.isDue(state))
-      .toSorted((a, b) => this.sealer.unsealedBytes(b) - this.sealer.unsealedBytes(a));
+      .filter((state) => this.segmentWriter.isDue(state))
+      .toSorted((a, b) => this.segmentWriter.unsealedBytes(b) - this.segmentWriter.unsealedBytes(a));
     let hasFailed = false;
     const hasTime = async (): Promise<boolean> =>
       !hasFailed && performance.now() < endMs && !(await this.#mustGiveWay());
-    const seals = due.map((state, i) =>
-      this.sealer.seal(state, { isWanted: async () => (i === 0 || (await hasTime())) && !this.#isClosed }),
+    const writes = due.map((state, i) =>
+      this.segmentWriter.write(state, { isWanted: async () => (i === 0 || (await hasTime())) && !this.#isClosed }),
     );
-    await Promise.all(seals.map((seal) => seal.catch(() => (hasFailed = true))));
-    // Throws the first failure, now that no seal of this round runs.
-    await Promise.all(seals);
+    await Promise.all(writes.map((write) => write.catch(() => (hasFailed = true))));
+    // Throws the first failure, now that this round writes no segment any more.
+    await Promise.all(writes);
     return new Set(due.map(({ partition }) => partition));
   }
 

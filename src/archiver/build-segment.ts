@@ -1,4 +1,4 @@
-// Builds a segment from what Redis has. That takes nearly all CPU time of a seal, so it can run on another thread.
+// Builds a segment from what Redis has. That takes nearly all CPU time of writing it, so it can run on another thread.
 import { FileWriter, finishSegment } from '../features/archive/format/file-writer.ts';
 import { forgottenAfter } from '../features/archive/format/forgotten.ts';
 import { itemIn } from '../features/archive/format/line.ts';
@@ -14,7 +14,7 @@ import type { Context } from './context.ts';
 /** Of items whose content expired before they were archived, in one segment. */
 const MAX_KEYS = 100_000;
 
-/** The items were sealed or have expired meanwhile, so the partition has moved on. */
+/** The items have reached a segment or have expired meanwhile, so the partition has moved on. */
 export class Overtaken extends Interrupted {}
 
 /** `lineBytes` is the size before compression. */

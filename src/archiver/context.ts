@@ -6,10 +6,10 @@ import type { ArchiverStore } from '../features/archive/redis/store/archiver-sto
 export type Limits = {
   /** How often new items go into the journal. A lost Redis costs the items of this time. */
   readonly journalMs: number;
-  /** A segment is written when a partition has so many bytes, or when its oldest item has waited for `sealAfterMs`. */
+  /** A segment is written when a partition has so many bytes, or when its oldest item has waited for `segmentAfterMs`. */
   readonly segmentBytes: number;
-  readonly sealAfterMs: number;
-  /** For so long after its last progress, other archivers leave a partition to the one that is sealing it. */
+  readonly segmentAfterMs: number;
+  /** For so long after its last progress, other archivers leave a partition to the one that is writing its segment. */
   readonly partitionLeaseMs: number;
   readonly sweepMs: number;
   /** How long a sweep waits after an erasure, because erasures often come together. */
@@ -29,8 +29,8 @@ export type Limits = {
 export const LIMITS: Limits = {
   journalMs: 10_000,
   segmentBytes: 16 * 1024 * 1024,
-  // Less than the shortest CONTENT_RETENTION, so that items are sealed before they expire.
-  sealAfterMs: 12 * 3_600_000,
+  // Less than the shortest CONTENT_RETENTION, so that items are in a segment before they expire.
+  segmentAfterMs: 12 * 3_600_000,
   partitionLeaseMs: 10_000,
   sweepMs: 3_600_000,
   erasureDelayMs: 20_000,

@@ -33,7 +33,7 @@ export type Journaling = {
 
 type WriteOptions = {
   readonly isForced?: boolean;
-  readonly isBeforeSeal?: boolean;
+  readonly isBeforeSegment?: boolean;
   readonly condemned?: readonly string[];
   readonly leftOut?: ReadonlySet<number>;
   readonly mustEnd?: (() => Promise<boolean>) | undefined;
@@ -114,7 +114,7 @@ export class Journal {
     await this.#turns(async () => {
       if (isDescribed()) return;
       const states = await this.#reconciler.states(this.#purpose);
-      await this.#write(states, { leftOut: new Set(states.map((state) => state.partition)), isBeforeSeal: true });
+      await this.#write(states, { leftOut: new Set(states.map((state) => state.partition)), isBeforeSegment: true });
     });
     if (!isDescribed()) throw new Interrupted(`partition ${partition} is not available`);
   }
@@ -125,7 +125,7 @@ export class Journal {
 
   async #write(
     states: readonly PartitionState[],
-    { isForced = false, isBeforeSeal = false, condemned = [], leftOut, mustEnd }: WriteOptions,
+    { isForced = false, isBeforeSegment = false, condemned = [], leftOut, mustEnd }: WriteOptions,
   ): Promise<Journaling & { isCutShort: boolean }> {
     const { files, store, observer, probe } = this.#context;
     this.lacksSinceMs = lackOf(states, archivedUpTo);
@@ -153,7 +153,7 @@ export class Journal {
       !isCutShort && states.every((state, i) => isLeftOut(state) || !isAfter(state.tail, parts[i]?.last ?? NO_ID));
     const result = { states, isComplete, isCutShort };
     // An archive without items and configuration demands nothing of the next Redis.
-    const hasItems = isBeforeSeal || this.#reconciler.journaled.size > 0 || parts.some(({ last }) => last !== NO_ID);
+    const hasItems = isBeforeSegment || this.#reconciler.journaled.size > 0 || parts.some(({ last }) => last !== NO_ID);
     const isWanted = hasItems || parts[0]?.setup !== undefined || this.#context.isOfSite === true;
     const hasSections = versions.pages.length > 0 || subscriptions.hasSections;
     if (!hasSections && !(isWanted && (isForced || parts.some((part) => this.#isNew(part))))) {

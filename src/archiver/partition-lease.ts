@@ -1,4 +1,4 @@
-// Tells other archivers that a partition is being sealed, so that they take another one. A lease only saves work: it lapses
+// Tells other archivers that a segment of a partition is being written, so that they take another one. A lease only saves work: it lapses
 // without progress, and the step `seal` decides without looking at it.
 import { randomUUID } from 'node:crypto';
 import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
@@ -10,14 +10,14 @@ const RENEW_AFTER_SHARE = 1 / 5;
 export type LeaseOptions = {
   /** Whether to take the partition from another archiver. */
   readonly isForced: boolean;
-  /** Whether saves that find Redis full should wait for this seal, see room-wait.ts. */
+  /** Whether saves that find Redis full should wait for this segment, see room-wait.ts. */
   readonly makesRoom: boolean;
 };
 
 export type PartitionLease = {
-  /** Call it whenever the seal has made progress. */
+  /** Call it whenever the segment has made progress. */
   renew(): void;
-  /** Only a seal that Redis has not accepted needs it. Never rejects. */
+  /** Only a segment that Redis has not accepted needs it. Never rejects. */
   release(): Promise<void>;
 };
 
@@ -35,7 +35,7 @@ export class PartitionLeases {
     return Math.abs(readAtMs - claimedMs) < this.#context.limits.partitionLeaseMs;
   }
 
-  /** Null if another archiver has the partition, or if it was sealed since this state. */
+  /** Null if another archiver has the partition, or if it got a segment since this state. */
   async take(state: PartitionState, options: LeaseOptions): Promise<PartitionLease | null> {
     const { store, limits } = this.#context;
     const args = { ...options, owner: this.#owner, after: state.sealed, forMs: limits.partitionLeaseMs };

@@ -37,7 +37,7 @@ export async function repair(archiver: Archiver, context: Context, { say, accept
   for (const { state, segment, items } of losses)
     if (acceptsLoss || items === 0) givenUp += await damage.giveUp(state, segment, acceptsLoss);
 
-  await sweeper.sealAll();
+  await sweeper.writeAllSegments();
   await sweeper.sweep();
   if (damage.lost.size > 0) {
     say(

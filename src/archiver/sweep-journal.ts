@@ -55,7 +55,7 @@ export class JournalRanges {
     return [...this.#ranges.values()].flat();
   }
 
-  /** Whether all files are readable, and have all items that are not sealed. */
+  /** Whether all files are readable, and have all items that are in no segment. */
   isWhole(files: readonly StoredFile[], states: readonly PartitionState[]): boolean {
     const ranges = Map.groupBy(
       this.allRanges.filter((range) => !isEmpty(range)),
@@ -72,7 +72,7 @@ export class JournalRanges {
     return isForgetting(state) && this.allRanges.some(hasSome);
   }
 
-  /** Whether readable segments have all items of the file. An unreadable file counts, because it has caused all items to be sealed. */
+  /** Whether readable segments have all items of the file. An unreadable file counts, because it has caused all items to go into segments. */
   isSealed(
     { name }: StoredFile,
     states: readonly PartitionState[],

@@ -14,15 +14,19 @@ import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';
 import type { Forgetter } from './forgetter.ts';
 import type { LateFiles } from './late-files.ts';
-import { sealAll, type SealDeps } from './seal-all.ts';
+import { writeAllSegments, type SegmentDeps } from './write-all-segments.ts';
 import type { Inventory } from './sweep-inventory.ts';
 import { compareWithCatalog, type Comparison } from './unused-segments.ts';
 import { upload } from './uploads.ts';
 
-/** A seal can make a late file the next version of its segment, and a rewrite then ends that. */
+/** A new segment can make a late file the next version of its segment, and a rewrite then ends that. */
 const MAX_OUTRUNS = 3;
 
-type CleanerDeps = SealDeps & { readonly damage: Damage; readonly forgetter: Forgetter; readonly lateFiles: LateFiles };
+type CleanerDeps = SegmentDeps & {
+  readonly damage: Damage;
+  readonly forgetter: Forgetter;
+  readonly lateFiles: LateFiles;
+};
 
 /** What a sweep has done in a partition. It counts once the former files are deleted. */
 export type Cleaned = Comparison & {
@@ -112,13 +116,13 @@ export class SegmentCleaner {
       if (late.length === 0) return { ...comparison, keepsLateFile: false };
       const now = await this.#context.store.confirm(state);
       const free = late.filter((file) => !comparison.unreadable.some((one) => overlaps(one, file)));
-      // No seal ends after the tail, so these have items that Redis has lost.
+      // No segment ends after the tail, so these have items that Redis has lost.
       const unreachable = free.filter(({ last }) => isAfter(last, now.tail));
       if (free.length === unreachable.length || outruns === MAX_OUTRUNS) {
         const needless = [...comparison.needless, ...unreachable];
         return { ...comparison, needless, keepsLateFile: unreachable.length < late.length };
       }
-      if (free.some(({ last }) => isAfter(last, now.sealed))) await sealAll(this.#deps);
+      if (free.some(({ last }) => isAfter(last, now.sealed))) await writeAllSegments(this.#deps);
       for (const file of free.filter(({ last }) => !isAfter(last, now.sealed))) {
         const segment = await this.#readerOf(state).catalog.continuing(idBefore(file.last));
         if (segment.version + 1 !== file.version) continue;

@@ -17,7 +17,7 @@ import type { Journal } from './journal.ts';
 import { requireLabel } from './labelled-store.ts';
 import { type JournalRange, LateFiles } from './late-files.ts';
 import { migratePartition } from './migrate.ts';
-import { sealAll, type SealDeps } from './seal-all.ts';
+import { writeAllSegments, type SegmentDeps } from './write-all-segments.ts';
 import type { Inventory } from './sweep-inventory.ts';
 import { JournalRanges } from './sweep-journal.ts';
 import { type Cleaned, SegmentCleaner } from './sweep-segments.ts';
@@ -27,7 +27,7 @@ import { upload } from './uploads.ts';
 /** Of one partition in one pass. */
 const MAX_ERASURES = 10_000;
 
-type SweeperDeps = SealDeps & { readonly journal: Journal; readonly damage: Damage };
+type SweeperDeps = SegmentDeps & { readonly journal: Journal; readonly damage: Damage };
 
 const hasErasedReasons = ({ redacted, redactedSwept }: PartitionState): boolean => redacted > redactedSwept;
 
@@ -72,8 +72,8 @@ export class Sweeper {
     while (await this.#pass());
   }
 
-  sealAll(): Promise<void> {
-    return sealAll(this.#deps);
+  writeAllSegments(): Promise<void> {
+    return writeAllSegments(this.#deps);
   }
 
   /** Adds segments to the gathered filters as long as `isWanted`, and returns how many. */
@@ -94,7 +94,7 @@ export class Sweeper {
   async #pass(): Promise<boolean> {
     const inventory = await this.#takeInventory();
     const replacedSetups = await this.#deps.journal.setup.tidy(inventory.setupFiles, inventory.states);
-    await this.#sealIfNeeded(inventory);
+    await this.#writeSegmentsIfNeeded(inventory);
     const cleaned = await this.#rewriteSegments(inventory);
     // The erasures of the inventory may have been read from a Redis that had lost them.
     if (cleaned.some(({ state }) => hasCaughtUpSince(inventory, state))) return true;
@@ -127,16 +127,16 @@ export class Sweeper {
     return { unfinished, setupFiles, states, erased, hasErased, mustEmptyJournal, journalFiles };
   }
 
-  /** Forgotten items are counted from their segments, so they are sealed first. */
+  /** Forgotten items are counted from their segments, so these are written first. */
   async #markForgotten(states: readonly PartitionState[]): Promise<void> {
     if (!states.some(({ forgettable, sealed }) => isAfter(forgettable, sealed))) return this.#forgetter.mark(states);
-    await this.sealAll();
+    await this.writeAllSegments();
     await this.#forgetter.mark(await this.#deps.reconciler.allStates());
   }
 
-  /** Any journal file can have an erased item, or an endpoint's error that quotes it. With all items sealed, none is needed. */
-  async #sealIfNeeded({ states, mustEmptyJournal, journalFiles }: Inventory): Promise<void> {
-    if (mustEmptyJournal || !this.#journalRanges.isWhole(journalFiles, states)) await this.sealAll();
+  /** Any journal file can have an erased item, or an endpoint's error that quotes it. With all items in segments, none is needed. */
+  async #writeSegmentsIfNeeded({ states, mustEmptyJournal, journalFiles }: Inventory): Promise<void> {
+    if (mustEmptyJournal || !this.#journalRanges.isWhole(journalFiles, states)) await this.writeAllSegments();
   }
 
   async #rewriteSegments(inventory: Inventory): Promise<Cleaned[]> {

@@ -1,7 +1,7 @@
-// Whether another sealing thread would help. Each one loads and compiles the code again, and competes with the instances.
+// Whether another segment thread would help. Each one loads and compiles the code again, and competes with the instances.
 import { cpus } from 'node:os';
 
-/** So the backlog lasts if the archiver has urgent seals for more than two thirds of the time. */
+/** So the backlog lasts if the archiver has urgent writes for more than two thirds of the time. */
 const DRAIN_RATE = 2;
 const MIN_IDLE_CORES = 0.5;
 const MIN_SAMPLE_MS = 500;
@@ -15,8 +15,8 @@ export class ThreadDemand {
   waitsForFiles = false;
   readonly #lastingMs: number;
   readonly #idleMs: () => number;
-  #urgentSeals = 0;
-  /** Fills while there are urgent seals, and drains while there are none. */
+  #urgentWrites = 0;
+  /** Fills while there are urgent writes, and drains while there are none. */
   #backlog = { ms: 0, atMs: 0 };
   #sample = { idleMs: 0, atMs: -Infinity, hasFreeCore: false };
 
@@ -25,13 +25,13 @@ export class ThreadDemand {
     this.#idleMs = idleMs;
   }
 
-  /** An urgent seal has been asked for. Returns the function to call at its end. */
+  /** An urgent write has been asked for. Returns the function to call at its end. */
   begin(): () => void {
     this.#count(1);
     return () => this.#count(-1);
   }
 
-  /** Ask about once a second while a seal waits. */
+  /** Ask about once a second while a write waits. */
   wantsThread(hasOwnCores: boolean): boolean {
     this.#count(0);
     const hasFreeCore = hasOwnCores || this.#hasFreeCore();
@@ -40,9 +40,9 @@ export class ThreadDemand {
 
   #count(change: number): void {
     const atMs = performance.now();
-    const ms = this.#backlog.ms + (atMs - this.#backlog.atMs) * (this.#urgentSeals > 0 ? 1 : -DRAIN_RATE);
+    const ms = this.#backlog.ms + (atMs - this.#backlog.atMs) * (this.#urgentWrites > 0 ? 1 : -DRAIN_RATE);
     this.#backlog = { ms: Math.max(0, Math.min(ms, 2 * this.#lastingMs)), atMs };
-    this.#urgentSeals += change;
+    this.#urgentWrites += change;
   }
 
   #hasFreeCore(): boolean {

@@ -7,7 +7,7 @@ import type { PartitionState } from '../features/archive/redis/store/partition-s
 import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';
 import type { ArchiveReconciler } from './reconciler.ts';
-import type { Sealer } from './seal.ts';
+import type { SegmentWriter } from './segment-writer.ts';
 
 /** Under a burst, memory counts as tight this long before it is short. */
 const LOOK_AHEAD_MS = 6_000;
@@ -17,7 +17,11 @@ const ROOM_BYTES = 56 * 1024 * 1024;
 const MAX_SHARE_WITH_ROOM = 0.75;
 const MIN_SEGMENT_BYTES = 32 * 1024;
 
-type TrimmerDeps = { readonly reconciler: ArchiveReconciler; readonly sealer: Sealer; readonly damage: Damage };
+type TrimmerDeps = {
+  readonly reconciler: ArchiveReconciler;
+  readonly segmentWriter: SegmentWriter;
+  readonly damage: Damage;
+};
 
 export class Trimmer {
   /** Why memory is short and nothing can be trimmed; null otherwise. */
@@ -32,8 +36,8 @@ export class Trimmer {
   readonly #earlier = new Map<string, { readonly usedBytes: number; readonly atMs: number }>();
   #isRaised = false;
   #hasUnlimited = false;
-  /** Of a seal that an earlier run has begun, until it is reported. */
-  #sealFailure: Error | null = null;
+  /** Of a segment that an earlier run has begun, until it is reported. */
+  #segmentFailure: Error | null = null;
 
   constructor(context: Context, deps: TrimmerDeps) {
     this.#context = context;
@@ -42,10 +46,10 @@ export class Trimmer {
 
   /** Does one step for each master whose memory is short. Returns whether it has done any. */
   async relieve(): Promise<boolean> {
-    const sealFailure = this.#sealFailure;
-    this.#sealFailure = null;
+    const segmentFailure = this.#segmentFailure;
+    this.#segmentFailure = null;
     const hasWorked = await this.#relieveAll();
-    if (sealFailure !== null) throw sealFailure;
+    if (segmentFailure !== null) throw segmentFailure;
     return hasWorked;
   }
 
@@ -119,34 +123,34 @@ export class Trimmer {
     const [oldest] = states
       .flatMap((state) => (state.untrimmed === null ? [] : [{ state, segment: state.untrimmed }]))
       .toSorted((a, b) => compareIds(a.segment.last, b.segment.last));
-    if (oldest === undefined) return this.#sealEarly(memory, states);
+    if (oldest === undefined) return this.#writeSegmentEarly(memory, states);
     if (this.obstacle !== null) return false;
 
     const { store, observer, probe } = this.#context;
     const { state, segment } = oldest;
-    // It may have been sealed weeks ago.
+    // It may have been written weeks ago.
     if (!(await this.#deps.damage.check(state, segment))) return true;
     await probe?.('before-trim');
     if (!(await store.step(state, 'trim', { member: memberOf(segment), last: segment.last })))
-      return this.#sealEarly(memory, states);
+      return this.#writeSegmentEarly(memory, states);
     observer.trimmed(segment);
     return true;
   }
 
   /** Segments get smaller as the memory fills. So an index that takes half of it causes no flood of tiny files. */
-  #sealEarly({ shard, usedBytes, limitBytes }: Memory, states: readonly PartitionState[]): boolean {
-    const { sealer } = this.#deps;
+  #writeSegmentEarly({ shard, usedBytes, limitBytes }: Memory, states: readonly PartitionState[]): boolean {
+    const { segmentWriter } = this.#deps;
     const minBytes = Math.max(MIN_SEGMENT_BYTES, (limitBytes - usedBytes) / (4 * states.length));
-    if (!this.hasRoom) sealer.hurry(shard, minBytes);
-    const due = states.filter((state) => sealer.unsealedBytes(state) >= minBytes);
+    if (!this.hasRoom) segmentWriter.hurry(shard, minBytes);
+    const due = states.filter((state) => segmentWriter.unsealedBytes(state) >= minBytes);
     const [fullest] = due
-      .filter((state) => !sealer.isTaken(state))
-      .toSorted((a, b) => sealer.unsealedBytes(b) - sealer.unsealedBytes(a));
-    const begins = fullest !== undefined && (this.hasRoom ? sealer.isIdle : !sealer.hasWaiting);
+      .filter((state) => !segmentWriter.isTaken(state))
+      .toSorted((a, b) => segmentWriter.unsealedBytes(b) - segmentWriter.unsealedBytes(a));
+    const begins = fullest !== undefined && (this.hasRoom ? segmentWriter.isIdle : !segmentWriter.hasWaiting);
     // Waiting for it would delay the trims of the segments that get ready meanwhile.
-    if (begins) sealer.seal(fullest).catch((error: Error) => (this.#sealFailure = error));
+    if (begins) segmentWriter.write(fullest).catch((error: Error) => (this.#segmentFailure = error));
     // Otherwise the job would seem to work again with each attempt.
-    if (due.length > 0 && sealer.failure !== null) throw sealer.failure;
+    if (due.length > 0 && segmentWriter.failure !== null) throw segmentWriter.failure;
     return begins;
   }
 }

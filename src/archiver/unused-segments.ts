@@ -26,7 +26,7 @@ export async function compareWithCatalog(
   const current = await Array.fromAsync(new PartitionReader(context.store.keyspace, state).catalog.allAfter(NO_ID));
   const names = new Set(listed.map(({ name }) => name));
   const unused = unusedIn(listed, current);
-  // A segment must be readable before a file beside it goes. One that is not listed was usually sealed after the listing.
+  // A segment must be readable before a file beside it goes. One that is not listed was usually written after the listing.
   const doubtful = current.filter(
     (segment) =>
       !names.has(segment.name) || (!written.has(segment.name) && unused.some((file) => overlaps(file, segment))),

@@ -51,8 +51,8 @@ type Parts = {
   readonly gaps: readonly IdRange[];
   /** The readable files with items of the gaps, ordered by their beginning: the journal, and segments that fit no chain. */
   readonly sources: readonly JournalRange[];
-  /** The segments up to this id were sealed before the newest journal file. */
-  readonly journaledSeals: string;
+  /** The segments up to this id were written before the newest journal file. */
+  readonly journaledSegmentsEnd: string;
   /** Above that of every file. */
   readonly version: number;
 };
@@ -119,7 +119,14 @@ export class ChainPlan {
     }
     sources.sort((a, b) => compareIds(a.after, b.after));
     const version = listed.reduce((highest, segment) => Math.max(highest, segment.version + 1), 0);
-    return new ChainPlan(context, { state, chain, gaps, sources, journaledSeals: journaled.newest.sealed, version });
+    return new ChainPlan(context, {
+      state,
+      chain,
+      gaps,
+      sources,
+      journaledSegmentsEnd: journaled.newest.sealed,
+      version,
+    });
   }
 
   private constructor(context: Context, parts: Parts) {
@@ -163,9 +170,9 @@ export class ChainPlan {
     for (const segment of chain) segments.push(await this.#withLog(segment, true, takeUnlisted));
     for (const gap of gaps) {
       const fromRedis = { after: gap.after, last: earliest(gap.last, this.#inRedis) };
-      segments.push(...(await this.#sealRedis(fromRedis)));
+      segments.push(...(await this.#segmentsFromRedis(fromRedis)));
       const rest = { after: latest(gap.after, fromRedis.last), last: gap.last };
-      for (const segment of await this.#sealSources(rest))
+      for (const segment of await this.#segmentsFromSources(rest))
         segments.push(await this.#withLog(segment, false, takeUnlisted));
     }
     return segments.toSorted((a, b) => compareIds(a.last, b.last));
@@ -182,7 +189,7 @@ export class ChainPlan {
    */
   async #withLog(segment: Segment, isListed: boolean, takeUnlisted: () => Promise<boolean>): Promise<Segment> {
     const { files, store, observer } = this.#context;
-    const { state, journaledSeals, version } = this.#parts;
+    const { state, journaledSegmentsEnd, version } = this.#parts;
     if (!overlaps(segment, { after: latest(state.sealed, state.left), last: state.tail })) return segment;
     const file = await openSegment(files, segment, 'parts');
     const keys = await file.keys();
@@ -191,8 +198,9 @@ export class ChainPlan {
     const reader = new PartitionReader(store.keyspace, state);
     for await (const { items } of reader.items(segment)) {
       for (const item of items.filter(({ id }) => !ids.has(id))) {
-        // A journal file after the seal would have come with the list of that erasure.
-        const mayBeErased = !isAfter(item.id, this.#inRedis) || (isListed && isAfter(segment.last, journaledSeals));
+        // A journal file after the segment would have come with the list of that erasure.
+        const mayBeErased =
+          !isAfter(item.id, this.#inRedis) || (isListed && isAfter(segment.last, journaledSegmentsEnd));
         if (!mayBeErased && !(await takeUnlisted())) throw differentHistories(item, segment);
         extra.push({ key: item, line: item.unpack(lineOf) });
       }
@@ -213,7 +221,7 @@ export class ChainPlan {
     return storeSegment(files, writer, file.table.about, Math.max(version, segment.version + 1));
   }
 
-  async #sealRedis(range: IdRange): Promise<Segment[]> {
+  async #segmentsFromRedis(range: IdRange): Promise<Segment[]> {
     const { files, limits } = this.#context;
     const { state, sources, version } = this.#parts;
     const trimmed = {
@@ -237,7 +245,7 @@ export class ChainPlan {
     return segments;
   }
 
-  async #sealSources(range: IdRange): Promise<Segment[]> {
+  async #segmentsFromSources(range: IdRange): Promise<Segment[]> {
     if (isEmpty(range)) return [];
     const { files, limits } = this.#context;
     const { state, version } = this.#parts;

@@ -3,7 +3,7 @@
 import { createHmac, randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Endpoint } from '../features/push-request/read-endpoints.ts';
-import { decrypt, encrypt } from '../features/setup/sealing.ts';
+import { decrypt, encrypt } from '../features/setup/encryption.ts';
 import { localTokenSlots, MAX_SLOT_SECONDS, type SwapToken } from '../features/delivery/token-slots.ts';
 import { type Grant, renewAfterMs, type TokenSupply } from './access-tokens.ts';
 import { type Granted, type NotGranted, TOKEN_TIMEOUT_SECONDS } from './token-request.ts';

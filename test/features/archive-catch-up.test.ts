@@ -121,8 +121,8 @@ test('an accepted loss is logged, with the damaged file and the lost items', asy
 /** Redis has the items 1 and 2 in a segment. The archive has erased item 1 since, and has the items 3 and 4. */
 async function restoredBackup() {
   const backup = await behind();
-  const { files, seal, addJournal } = backup;
-  const [former] = await seal(2);
+  const { files, writeSegments, addJournal } = backup;
+  const [former] = await writeSegments(2);
   const writer = new FileWriter();
   writer.add(itemOf(2));
   const next = await storeSegment(files, writer, { ...former!, expired: NO_ID }, 1);
@@ -143,8 +143,8 @@ test('a backup gets the newer version of a segment in place of its own, and only
 });
 
 test('a backup takes an earlier version of a trimmed segment if its own is missing', async () => {
-  const { archiver, files, run, seal, erase, leaveLog, addJournal, catalog } = await behind();
-  const { name } = (await seal(2))[0]!;
+  const { archiver, files, run, writeSegments, erase, leaveLog, addJournal, catalog } = await behind();
+  const { name } = (await writeSegments(2))[0]!;
   const former = files.bytes.get(name)!;
   await leaveLog('trimmed', 2);
   await erase(1);

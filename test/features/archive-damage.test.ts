@@ -34,7 +34,7 @@ async function sealed(...counts: number[]) {
       const [position] = await saved(store, webhook(ids.length));
       ids.push(`${position?.ms}-${position?.seq}`);
     }
-    await jobs.sealAll();
+    await jobs.writeAllSegments();
   }
   /** As the instances do for contents that have left Redis. */
   const expireUpTo = (n: number) => redis.hset(countsKey(place.keyspace, 0), 'expired', ids[n]!);
@@ -86,7 +86,7 @@ test('a segment that is given up keeps no expired content, and does not count it
 async function withoutFiles(trimmed: number) {
   const partition = await numberedPartition(redis);
   const { archiver, files, state } = partition;
-  const segments = await partition.seal(2, 2, 2);
+  const segments = await partition.writeSegments(2, 2, 2);
   const backup = new Map(files.bytes);
   for (const { name } of segments) await files.remove(name);
   await partition.leaveLog('trimmed', trimmed);
@@ -143,8 +143,8 @@ test('a lost segment is no longer a problem when its contents have expired', asy
 });
 
 test('a missing segment that is given up loses only the contents that have left Redis and have not expired', async () => {
-  const { archiver, files, state, seal, leaveLog, contentsIn } = await numberedPartition(redis);
-  const [segment] = await seal(5);
+  const { archiver, files, state, writeSegments, leaveLog, contentsIn } = await numberedPartition(redis);
+  const [segment] = await writeSegments(5);
   await files.remove(segment!.name);
   await leaveLog('expired', 1);
   await leaveLog('trimmed', 3);
@@ -153,8 +153,8 @@ test('a missing segment that is given up loses only the contents that have left 
 });
 
 test('the samples go through all segments, and begin again only after a day', async () => {
-  const { archiver, files, state, seal } = await numberedPartition(redis);
-  await seal(1, 1, 1);
+  const { archiver, files, state, writeSegments } = await numberedPartition(redis);
+  await writeSegments(1, 1, 1);
   vi.useFakeTimers({ toFake: ['performance'] });
   onTestFinished(() => void vi.useRealTimers());
   const read = vi.spyOn(files, 'read');

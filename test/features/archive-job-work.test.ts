@@ -28,7 +28,7 @@ function listedIn(files: MemoryFiles, folder: string): string[] {
 
 async function withSegments(count: number) {
   const partition = await numberedPartition(redis);
-  await partition.seal(...Array.from({ length: count }, () => 1));
+  await partition.writeSegments(...Array.from({ length: count }, () => 1));
   await partition.archiver.journal.write();
   return partition;
 }
@@ -46,11 +46,11 @@ const segmentsIn = (files: MemoryFiles) => Array.fromAsync(listSegments(files, 0
 test.each([3, 30])(
   'a standby with %i segments lists only the new ones, and writes them before the journal',
   async (count) => {
-    const { files, copy, standby, seal, archiver } = await withStandby(count);
+    const { files, copy, standby, writeSegments, archiver } = await withStandby(count);
     const [there, here] = [listedIn(files, 'items'), listedIn(copy, 'items')];
     using writes = vi.spyOn(copy, 'write');
     for (let round = 0; round < 2; round++) {
-      await seal(1, 1);
+      await writeSegments(1, 1);
       await archiver.journal.write();
       await standby.pass();
     }
@@ -72,8 +72,8 @@ test('a standby that gets a checkpoint also gets the segments that replace the c
 });
 
 test('a standby writes no further file once a takeover has given the copy its own id', async () => {
-  const { copy, standby, seal, archiver } = await withStandby(1);
-  await seal(1, 1);
+  const { copy, standby, writeSegments, archiver } = await withStandby(1);
+  await writeSegments(1, 1);
   await archiver.journal.write();
   const journal = await Array.fromAsync(copy.list(JOURNAL));
   vi.spyOn(copy, 'write').mockImplementationOnce(async (name, bytes) => {
@@ -85,11 +85,11 @@ test('a standby writes no further file once a takeover has given the copy its ow
 });
 
 test.each([3, 30])('a later sweep of %i segments reads the catalog twice, and the gathering once', async (count) => {
-  const { archiver, files, seal } = await withSegments(count);
+  const { archiver, files, writeSegments } = await withSegments(count);
   const { sweeper } = archiver;
   await sweeper.sweep();
   await sweeper.gather(() => true);
-  await seal(1);
+  await writeSegments(1);
   using reads = vi.spyOn(Catalog.prototype, 'allAfter');
   const listed = listedIn(files, 'items');
   await sweeper.sweep();

@@ -14,24 +14,24 @@ async function withItems(partitionLeaseMs = HOUR_MS) {
   await partition.save(3);
   return {
     ...partition,
-    sealer: partition.archiver.sealer,
+    segmentWriter: partition.archiver.segmentWriter,
     written: () => listOurs(partition.files, segmentFolder(0)),
   };
 }
 
 test('two jobs with the same state write one segment', async () => {
-  const { sealer, state, written } = await withItems();
+  const { segmentWriter, state, written } = await withItems();
   const same = await state();
-  await Promise.all([sealer.seal(same), sealer.seal(same)]);
+  await Promise.all([segmentWriter.write(same), segmentWriter.write(same)]);
   expect(await written()).toHaveLength(1);
 });
 
 test('another archiver leaves a partition alone until its segment is in the catalog', async () => {
-  const { sealer, rival, state, beforeStep, written } = await withItems();
-  const other = rival().sealer;
+  const { segmentWriter, rival, state, beforeStep, written } = await withItems();
+  const other = rival().segmentWriter;
   const seen: unknown[] = [];
-  beforeStep('seal', async () => seen.push(other.isTaken(await state()), await other.seal(await state())));
-  await sealer.seal(await state());
+  beforeStep('seal', async () => seen.push(other.isTaken(await state()), await other.write(await state())));
+  await segmentWriter.write(await state());
   expect([...seen, other.isTaken(await state()), (await written()).length]).toEqual([true, null, false, 1]);
 });
 
@@ -39,33 +39,33 @@ test.each([
   ['has made no progress', -2 * HOUR_MS],
   ['was noted by a clock that was ahead', 2 * HOUR_MS],
 ])('a lease that %s is taken over, and only one segment counts', async (_, shiftMs) => {
-  const { sealer, rival, state, keys, beforeStep, reports, catalog } = await withItems();
+  const { segmentWriter, rival, state, keys, beforeStep, reports, catalog } = await withItems();
   beforeStep('seal', async () => {
     await redis.hincrby(keys.counts, 'claimedMs', shiftMs);
-    await rival().sealer.seal(await state());
+    await rival().segmentWriter.write(await state());
   });
-  await sealer.seal(await state());
+  await segmentWriter.write(await state());
   expect([reports, (await catalog()).length]).toEqual([['journaled 0', 'in vain 3'], 1]);
 });
 
-test('a slow seal renews its lease as it reads', async () => {
-  const { sealer, state, store, save } = await withItems(0);
+test('a slow write of a segment renews its lease as it reads', async () => {
+  const { segmentWriter, state, store, save } = await withItems(0);
   await save(10);
   const step = vi.spyOn(store, 'step');
-  await sealer.seal(await state());
+  await segmentWriter.write(await state());
   const names = step.mock.calls.map(([, name]) => name);
   expect(names.filter((name) => name !== 'beginUpload')).toEqual(['claim', 'claim', 'claim', 'seal']);
 });
 
 test('an archiver that cannot write frees the partition, and its further attempts let no save wait for room', async () => {
-  const { sealer, rival, state, files, keys } = await withItems();
+  const { segmentWriter, rival, state, files, keys } = await withItems();
   const write = vi.spyOn(files, 'write').mockRejectedValue(new Error('no disk'));
   for (const promisesRoom of [1, 0]) {
-    await expect(sealer.seal(await state())).rejects.toThrow('no disk');
+    await expect(segmentWriter.write(await state())).rejects.toThrow('no disk');
     expect(await redis.hdel(keys.counts, 'relieved')).toBe(promisesRoom);
   }
   write.mockRestore();
-  expect(await rival().sealer.seal(await state())).toMatchObject({ items: 3 });
+  expect(await rival().segmentWriter.write(await state())).toMatchObject({ items: 3 });
 });
 
 test.each(['before', 'while'])('a thread builds nothing from a Redis that loses steps %s it reads', async (when) => {
@@ -90,7 +90,7 @@ test('a thread builds nothing if another master than the one that it has read co
   await expect(buildElsewhere(store, ordered, {})).rejects.toThrow('the connection to Redis has changed');
 });
 
-test('three archivers that find a backlog seal under 5 % of the items in vain', async () => {
+test('three archivers that find a backlog read under 5 % of the items in vain', async () => {
   const limits = { journalMs: 20, segmentBytes: 1, partitionLeaseMs: HOUR_MS, erasureDelayMs: HOUR_MS };
   const { rival, save, state, files } = await numberedPartition(redis, { limits });
   await save(80);

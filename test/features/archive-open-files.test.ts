@@ -22,9 +22,9 @@ async function filled() {
   const place = newArchivePlace();
   const store = await openStoreAt(place);
   await saved(store, ...webhooks(0, 100), command('no JSON,\n"ü" \u2028 \0'));
-  const { journal, sealAll } = await openArchiver(place);
+  const { journal, writeAllSegments } = await openArchiver(place);
   await journal();
-  await sealAll();
+  await writeAllSegments();
   await saved(store, ...webhooks(100, 20));
   await journal();
   const env = { PATH: [dirname(duckdb ?? ''), process.env['PATH']].join(delimiter) };

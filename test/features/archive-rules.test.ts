@@ -79,8 +79,8 @@ describe('any readable file with an item is a source for it', () => {
     ['an erasure', [2, 3], [2, 3]],
     ['an expiry', [2, 3], [1, 2, 3]],
   ])('a copy from before %s has all other items of the segment', async (what, contents, index) => {
-    const { archiver, seal, erase, leaveLog, copy, repair, contentsIn, indexed } = await installation();
-    await seal(3);
+    const { archiver, writeSegments, erase, leaveLog, copy, repair, contentsIn, indexed } = await installation();
+    await writeSegments(3);
     await leaveLog('trimmed', 3);
     const restoreCopy = copy();
     await (what === 'an erasure' ? erase(1) : leaveLog('expired', 1));
@@ -90,8 +90,8 @@ describe('any readable file with an item is a source for it', () => {
   });
 
   test('files whose ranges leave a gap are enough if the items of the gap are erased', async () => {
-    const { files, seal, erase, leaveLog, addFile, repair, contentsIn } = await installation();
-    const [segment] = await seal(4);
+    const { files, writeSegments, erase, leaveLog, addFile, repair, contentsIn } = await installation();
+    const [segment] = await writeSegments(4);
     await leaveLog('trimmed', 4);
     await erase(2);
     await files.remove(segment!.name);
@@ -101,8 +101,8 @@ describe('any readable file with an item is a source for it', () => {
   });
 
   test('a missing segment whose items are all erased is no loss', async () => {
-    const { files, seal, erase, leaveLog, repair, reports } = await installation();
-    const [segment] = await seal(1);
+    const { files, writeSegments, erase, leaveLog, repair, reports } = await installation();
+    const [segment] = await writeSegments(1);
     await leaveLog('trimmed', 1);
     await erase(1);
     await files.remove(segment!.name);
@@ -113,8 +113,8 @@ describe('any readable file with an item is a source for it', () => {
     ['lacks an item', [itemOf(1)]],
     ['has another item with its id', [itemOf(1), itemOf(2, 0, 'of a former history')]],
   ])('a file for the same range that %s is not enough, and the loss is counted first', async (_, items) => {
-    const { files, seal, leaveLog, addFile, repair, reports, contentsIn, indexed } = await installation();
-    const [segment] = await seal(2);
+    const { files, writeSegments, leaveLog, addFile, repair, reports, contentsIn, indexed } = await installation();
+    const [segment] = await writeSegments(2);
     await leaveLog('trimmed', 2);
     await files.remove(segment!.name);
     await addFile(0, 2, 0, items);
@@ -126,10 +126,10 @@ describe('any readable file with an item is a source for it', () => {
   });
 
   test('no sweep deletes a journal file with some items of a lost segment', async () => {
-    const { archiver, files, save, seal, leaveLog, repair, contentsIn, state } = await installation();
+    const { archiver, files, save, writeSegments, leaveLog, repair, contentsIn, state } = await installation();
     await save(2);
     await archiver.journal.write();
-    const [segment] = await seal(1);
+    const [segment] = await writeSegments(1);
     await leaveLog('trimmed', 3);
     await files.remove(segment!.name);
     expect([await repair(), await repair(), (await state()).sweptMs]).toEqual([1, 1, 0]);
@@ -138,8 +138,8 @@ describe('any readable file with an item is a source for it', () => {
   });
 
   test('a running archiver notices an earlier version that a person has brought back', async () => {
-    const { archiver, files, seal, erase, leaveLog, catalog, state, contentsIn } = await installation();
-    const [{ name } = { name: '' }] = await seal(2);
+    const { archiver, files, writeSegments, erase, leaveLog, catalog, state, contentsIn } = await installation();
+    const [{ name } = { name: '' }] = await writeSegments(2);
     const former = files.bytes.get(name)!;
     await leaveLog('trimmed', 2);
     await erase(1);
@@ -154,8 +154,8 @@ describe('any readable file with an item is a source for it', () => {
   });
 
   test('a sweep reads the segment of the catalog before it deletes another file with its range', async () => {
-    const { archiver, files, seal, leaveLog, addFile, contentsIn } = await installation();
-    const [, , third] = await seal(1, 1, 1);
+    const { archiver, files, writeSegments, leaveLog, addFile, contentsIn } = await installation();
+    const [, , third] = await writeSegments(1, 1, 1);
     await leaveLog('trimmed', 3);
     files.bytes.get(third!.name)!.fill(0);
     await addFile(2, 3);
@@ -164,8 +164,8 @@ describe('any readable file with an item is a source for it', () => {
   });
 
   test('an erasure that a copy lacks is listed again, so that no snapshot brings its item back', async () => {
-    const { archiver, seal, erase, copy, snapshot, rebuild, repair, indexed } = await installation();
-    await seal(2);
+    const { archiver, writeSegments, erase, copy, snapshot, rebuild, repair, indexed } = await installation();
+    await writeSegments(2);
     await archiver.journal.write();
     const [restoreCopy, restoreSnapshot] = [copy(), await snapshot()];
     await erase(1);
@@ -178,8 +178,8 @@ describe('any readable file with an item is a source for it', () => {
   });
 
   test('so is one that was listed after the copy, and still waits for its sweep', async () => {
-    const { archiver, seal, erase, copy, snapshot, rebuild, repair, indexed } = await installation();
-    await seal(2);
+    const { archiver, writeSegments, erase, copy, snapshot, rebuild, repair, indexed } = await installation();
+    await writeSegments(2);
     await archiver.journal.write();
     const [restoreCopy, restoreSnapshot] = [copy(), await snapshot()];
     await erase(1);
@@ -212,8 +212,9 @@ describe('any readable file with an item is a source for it', () => {
     ['in a segment', 2, 0],
     ['only in the journal', 0, 2],
   ])('and if the erasure was swept before the restore, and the copy has its item %s', async (_, sealed, saved) => {
-    const { archiver, save, seal, erase, copy, snapshot, newProcess, rebuild, repair, indexed } = await installation();
-    await seal(sealed);
+    const { archiver, save, writeSegments, erase, copy, snapshot, newProcess, rebuild, repair, indexed } =
+      await installation();
+    await writeSegments(sealed);
     await save(saved);
     await archiver.journal.write();
     const [restoreCopy, restoreSnapshot] = [copy(), await snapshot()];
@@ -228,8 +229,9 @@ describe('any readable file with an item is a source for it', () => {
   });
 
   test('nor if that sweep has not looked at the segment of the item', async () => {
-    const { archiver, save, seal, erase, copy, snapshot, newProcess, rebuild, repair, indexed } = await installation();
-    await seal(1, 1, 1);
+    const { archiver, save, writeSegments, erase, copy, snapshot, newProcess, rebuild, repair, indexed } =
+      await installation();
+    await writeSegments(1, 1, 1);
     await save(2);
     await archiver.journal.write();
     const [restoreCopy, restoreSnapshot] = [copy(), await snapshot()];
@@ -244,8 +246,9 @@ describe('any readable file with an item is a source for it', () => {
   });
 
   test('an earlier version that a catch-up takes loses its erased items again', async () => {
-    const { archiver, files, save, seal, erase, catalog, snapshot, addFile, repair, contentsIn } = await installation();
-    await seal(2);
+    const { archiver, files, save, writeSegments, erase, catalog, snapshot, addFile, repair, contentsIn } =
+      await installation();
+    await writeSegments(2);
     await erase(1);
     await archiver.sweeper.sweep();
     const restoreSnapshot = await snapshot();
@@ -258,8 +261,8 @@ describe('any readable file with an item is a source for it', () => {
   });
 
   test('a rebuild takes the keys of a damaged segment that has more items than the whole one beside it', async () => {
-    const { archiver, files, seal, addFile, emptyRedis, rebuild, indexed, catalog } = await installation();
-    const [segment] = await seal(3);
+    const { archiver, files, writeSegments, addFile, emptyRedis, rebuild, indexed, catalog } = await installation();
+    const [segment] = await writeSegments(3);
     await archiver.sweeper.sweep();
     await addFile(0, 2);
     const { table } = await openSegment(files, segment!, 'parts');
@@ -270,8 +273,8 @@ describe('any readable file with an item is a source for it', () => {
   });
 
   test('so it does of two damaged segments, if the whole one ends within the second', async () => {
-    const { archiver, files, seal, addFile, emptyRedis, rebuild, indexed } = await installation();
-    const segments = await seal(3, 3);
+    const { archiver, files, writeSegments, addFile, emptyRedis, rebuild, indexed } = await installation();
+    const segments = await writeSegments(3, 3);
     await archiver.sweeper.sweep();
     await addFile(0, 4);
     for (const segment of segments) {
@@ -284,8 +287,8 @@ describe('any readable file with an item is a source for it', () => {
   });
 
   test('but never those of a damaged segment that has a whole version', async () => {
-    const { archiver, files, seal, addFile, emptyRedis, rebuild, catalog } = await installation();
-    const [, ...later] = await seal(3, 3, 3);
+    const { archiver, files, writeSegments, addFile, emptyRedis, rebuild, catalog } = await installation();
+    const [, ...later] = await writeSegments(3, 3, 3);
     await archiver.sweeper.sweep();
     await addFile(3, 7);
     for (const segment of [await addFile(0, 3, 1), ...later]) {
@@ -298,8 +301,8 @@ describe('any readable file with an item is a source for it', () => {
   });
 
   test('nor those of one whose items are in whole segments with other ranges', async () => {
-    const { archiver, files, seal, addFile, emptyRedis, rebuild, catalog } = await installation();
-    await seal(2, 1);
+    const { archiver, files, writeSegments, addFile, emptyRedis, rebuild, catalog } = await installation();
+    await writeSegments(2, 1);
     await archiver.sweeper.sweep();
     const damaged = await addFile(0, 3, 1);
     const { table } = await openSegment(files, damaged, 'parts');
@@ -310,8 +313,8 @@ describe('any readable file with an item is a source for it', () => {
   });
 
   test('a rebuild and verify use a segment that fits no chain', async () => {
-    const { archiver, files, seal, addFile, emptyRedis, rebuild, indexed, catalog } = await installation();
-    const [first] = await seal(2, 2);
+    const { archiver, files, writeSegments, addFile, emptyRedis, rebuild, indexed, catalog } = await installation();
+    const [first] = await writeSegments(2, 2);
     await archiver.journal.write();
     await files.remove(first!.name);
     await addFile(0, 3);
@@ -324,8 +327,8 @@ describe('any readable file with an item is a source for it', () => {
 
 describe('each sweep lists all segments', () => {
   test.each([1, 3])('it deletes a late upload of version %i, which has an erased item', async (version) => {
-    const { archiver, seal, erase, addFile, contentsIn } = await installation();
-    await seal(2, 2);
+    const { archiver, writeSegments, erase, addFile, contentsIn } = await installation();
+    await writeSegments(2, 2);
     await erase(1);
     await archiver.sweeper.sweep();
     await addFile(0, 2, version);
@@ -338,7 +341,7 @@ async function withTwoFiles() {
   const place = await installation();
   await place.save(1);
   await place.archiver.journal.write();
-  await place.seal(0);
+  await place.writeSegments(0);
   await place.archiver.journal.write();
   return place;
 }
@@ -416,8 +419,8 @@ describe('a file that arrives after the sweep of an erasure is found by the next
     ['the next version of a segment', [0, 2, 2], [[2]]],
     ['a segment with an item that Redis has lost', [2, 4, 0], [[2]]],
   ])('%s', async (_, file, contents) => {
-    const { archiver, seal, erase, addFile, contentsIn } = await installation();
-    await seal(2);
+    const { archiver, writeSegments, erase, addFile, contentsIn } = await installation();
+    await writeSegments(2);
     await erase(1);
     await archiver.sweeper.sweep();
     await addFile(...file);
@@ -426,8 +429,8 @@ describe('a file that arrives after the sweep of an erasure is found by the next
   });
 
   test('a segment with other items than Redis has in its range', async () => {
-    const { archiver, save, seal, erase, addFile, contentsIn } = await installation();
-    await seal(2);
+    const { archiver, save, writeSegments, erase, addFile, contentsIn } = await installation();
+    await writeSegments(2);
     await erase(1);
     await archiver.sweeper.sweep();
     await save(2);
@@ -438,8 +441,8 @@ describe('a file that arrives after the sweep of an erasure is found by the next
   });
 
   test('a receipt is pending again while such a file stays beside a lost segment', async () => {
-    const { archiver, files, seal, erase, leaveLog, addFile, catalog, state } = await installation();
-    await seal(3);
+    const { archiver, files, writeSegments, erase, leaveLog, addFile, catalog, state } = await installation();
+    await writeSegments(3);
     await leaveLog('trimmed', 3);
     await erase(1);
     await archiver.sweeper.sweep();
@@ -450,8 +453,8 @@ describe('a file that arrives after the sweep of an erasure is found by the next
   });
 
   test('it stays there also if it ends with an item that Redis has lost', async () => {
-    const { archiver, files, seal, erase, leaveLog, addFile, catalog } = await installation();
-    await seal(3);
+    const { archiver, files, writeSegments, erase, leaveLog, addFile, catalog } = await installation();
+    await writeSegments(3);
     await leaveLog('trimmed', 3);
     await erase(1);
     await archiver.sweeper.sweep();
@@ -462,8 +465,8 @@ describe('a file that arrives after the sweep of an erasure is found by the next
   });
 
   test('a damaged segment, which can have anything', async () => {
-    const { archiver, files, seal, erase, addFile } = await installation();
-    await seal(2);
+    const { archiver, files, writeSegments, erase, addFile } = await installation();
+    await writeSegments(2);
     await erase(1);
     await archiver.sweeper.sweep();
     const { name } = await addFile(0, 2, 2);
@@ -473,8 +476,8 @@ describe('a file that arrives after the sweep of an erasure is found by the next
   });
 
   test('a segment with only the key of a forgotten item, which the index still has', async () => {
-    const { context, files, seal, leaveLog, state } = await installation();
-    await seal(1);
+    const { context, files, writeSegments, leaveLog, state } = await installation();
+    await writeSegments(1);
     await leaveLog('expired', 1);
     const writer = new FileWriter();
     writer.addKey(itemOf(1));
@@ -496,12 +499,12 @@ describe('an upload that was prepared before an erasure', () => {
   /** Another archiver prepares a file with the items 1 and 2, or with their terms. */
   const UPLOADS: [folder: string, (place: Place) => Promise<() => Promise<unknown>>][] = [
     [JOURNAL, ({ save, rival }) => save(2).then(() => () => rival().journal.write())],
-    [SEGMENTS, ({ save, rival }) => save(2).then(() => () => rival().sweeper.sealAll())],
-    ['filters', ({ seal, rival }) => seal(2).then(() => () => rival().sweeper.gather(() => true))],
+    [SEGMENTS, ({ save, rival }) => save(2).then(() => () => rival().sweeper.writeAllSegments())],
+    ['filters', ({ writeSegments, rival }) => writeSegments(2).then(() => () => rival().sweeper.gather(() => true))],
     [
       `${SEGMENTS}/`,
-      async ({ seal, erase, rival }) => {
-        await seal(3);
+      async ({ writeSegments, erase, rival }) => {
+        await writeSegments(3);
         await erase(3);
         return () => rival().sweeper.sweep();
       },
@@ -664,24 +667,24 @@ describe('rounds never repeat', () => {
   });
 
   test('a catch-up is refused if another archiver has sealed since its plan', async () => {
-    const { archiver, context, save, seal, states, catalog } = await installation();
+    const { archiver, context, save, writeSegments, states, catalog } = await installation();
     await save(1);
     await archiver.journal.write();
     const planned = await states();
-    const sealed = await seal(1);
+    const sealed = await writeSegments(1);
     const late = catchUp(context, 'ours', planned, { acceptsLoss: false, isUnexpected: false });
     await expect(late).rejects.toBeInstanceOf(Interrupted);
     expect(await catalog()).toEqual(sealed);
   });
 
-  test('once a catch-up has begun, an archiver that knows only an older journal seals nothing until its end', async () => {
+  test('once a catch-up has begun, an archiver that knows only an older journal writes no segment until its end', async () => {
     const { archiver, store, save, state, catalog } = await installation();
     await save(1);
     await archiver.journal.write();
     const before = await state();
     const emptied = { after: NO_ID, last: undefined, members: [], planEnd: NO_ID };
     await store.catchUp(before, 1_000_000_000, 'catalog', emptied);
-    await expect(archiver.sealer.sealAll(before)).rejects.toBeInstanceOf(Interrupted);
+    await expect(archiver.segmentWriter.writeAll(before)).rejects.toBeInstanceOf(Interrupted);
     expect(await catalog()).toEqual([]);
     expect(await archiver.reconciler.allStates()).toMatchObject([{ catchUps: 1, sealed: '1-0' }]);
   });
@@ -690,7 +693,7 @@ describe('rounds never repeat', () => {
 /** Two files have the same range, and a rebuild would choose the one that the catalog lacks. */
 async function withRival() {
   const place = await installation();
-  await place.seal(2);
+  await place.writeSegments(2);
   await place.archiver.journal.write();
   await place.addFile(0, 2, 2);
   return place;
@@ -730,7 +733,8 @@ describe('no catch-up takes a file that a sweep may delete', () => {
 
 describe('an item whose erasure was lost with Redis stays in a restored snapshot', () => {
   test.each(['before', 'after'])('if the snapshot is from %s its journal file', async (when) => {
-    const { archiver, save, seal, erase, snapshot, rebuild, repair, indexed, contentsIn } = await installation();
+    const { archiver, save, writeSegments, erase, snapshot, rebuild, repair, indexed, contentsIn } =
+      await installation();
     await save(2);
     await archiver.reconciler.states();
     if (when === 'after') await archiver.journal.write();
@@ -738,7 +742,7 @@ describe('an item whose erasure was lost with Redis stays in a restored snapshot
     await save(1);
     await archiver.journal.write();
     await erase(2);
-    await seal(0);
+    await writeSegments(0);
     await restoreSnapshot();
     await rebuild();
     expect([await repair(), await indexed(), await contentsIn(SEGMENTS)]).toEqual([0, [1, 2, 3], [[1, 2, 3]]]);

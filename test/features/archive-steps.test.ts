@@ -32,9 +32,9 @@ async function sealed() {
   const { files, keyspace: given } = newArchivePlace();
   const keyspace = { ...given, partitions: 1 };
   const store = await useFormat5(redis, await openStoreAt({ files, keyspace }));
-  const { archiver, archiverStore, states, journal, sealAll } = await openArchiver({ files, keyspace });
+  const { archiver, archiverStore, states, journal, writeAllSegments } = await openArchiver({ files, keyspace });
   const positions = await saved(store, ...webhooks(0, 5));
-  await sealAll();
+  await writeAllSegments();
   const look = async () => (await states())[0]!;
   const state = await look();
   const segment = { member: memberOf(state.untrimmed!), last: state.sealed };
@@ -77,7 +77,7 @@ test.each(['expired', 'trimmed'])('a reader learns that entries were %s after it
   expect(await new PartitionReader(archiverStore.keyspace, state).left()).toBe(ids[2]);
 });
 
-test('of two archivers, only the first seals or replaces a segment', async () => {
+test('of two archivers, only the first adds or replaces a segment', async () => {
   const { archiverStore, look, state, segment } = await sealed();
   const rival = memberOf({ ...state.untrimmed!, size: 1 });
   expect(await archiverStore.step(state, 'seal', { ...segment, after: NO_ID, member: rival, sealedItems: 5 })).toBe(
@@ -274,8 +274,8 @@ test('the end of an upload leaves an empty Redis empty', async () => {
 });
 
 test('no item is forgotten before an instance has found it old enough', async () => {
-  const { keys, store, seal, state } = await numberedPartition(redis);
-  await seal(2);
+  const { keys, store, writeSegments, state } = await numberedPartition(redis);
+  await writeSegments(2);
   await redis.hset(keys.counts, 'forgettable', '1-0');
   const forget = async (n: number) =>
     store.step(await state(), 'forget', { after: NO_ID, last: `${n}-0`, items: n, deleted: 0 });
@@ -283,8 +283,8 @@ test('no item is forgotten before an instance has found it old enough', async ()
 });
 
 test('an item is not given up if it has expired, or was erased and saved again meanwhile', async () => {
-  const { keys, store, seal, leaveLog, state } = await numberedPartition(redis);
-  await seal(3);
+  const { keys, store, writeSegments, leaveLog, state } = await numberedPartition(redis);
+  await writeSegments(3);
   await leaveLog('trimmed', 3);
   await leaveLog('expired', 1);
   await redis.hset(keys.index, Buffer.from(itemOf(2).digest, 'hex'), '4-0');

@@ -25,8 +25,8 @@ const segmentsIn = (files: MemoryFiles) => Array.fromAsync(listSegments(files, 0
 const rewrites = (reports: string[]): string[] => reports.splice(0).filter((line) => !line.startsWith('journaled'));
 
 test('only segments with erased items or expired contents are written again, once, and each says why', async () => {
-  const { archiver, keys, state, seal, erase, leaveLog, reports, contentsIn } = await numberedPartition(redis);
-  await seal(2, 2, 3, 2);
+  const { archiver, keys, state, writeSegments, erase, leaveLog, reports, contentsIn } = await numberedPartition(redis);
+  await writeSegments(2, 2, 3, 2);
   await leaveLog('expired', 3);
   await erase(5, 7);
   await archiver.sweeper.sweep();
@@ -41,8 +41,8 @@ test('only segments with erased items or expired contents are written again, onc
 });
 
 test('a segment says up to which of its own items the contents have expired', async () => {
-  const { archiver, files, catalog, seal, leaveLog } = await numberedPartition(redis);
-  await seal(2, 2);
+  const { archiver, files, catalog, writeSegments, leaveLog } = await numberedPartition(redis);
+  await writeSegments(2, 2);
   await leaveLog('expired', 3);
   await archiver.sweeper.sweep();
   const readers = await Promise.all((await catalog()).map((segment) => openSegment(files, segment, 'parts')));
@@ -50,8 +50,8 @@ test('a segment says up to which of its own items the contents have expired', as
 });
 
 test('a segment still says so when it is written again after Redis has forgotten the expiry', async () => {
-  const { archiver, files, keys, catalog, seal, erase, leaveLog } = await numberedPartition(redis);
-  await seal(4);
+  const { archiver, files, keys, catalog, writeSegments, erase, leaveLog } = await numberedPartition(redis);
+  await writeSegments(4);
   await leaveLog('expired', 2);
   await archiver.sweeper.sweep();
   await redis.hdel(keys.counts, 'expired', 'cleared');
@@ -62,8 +62,8 @@ test('a segment still says so when it is written again after Redis has forgotten
 });
 
 test('expired contents count as removed only as far as their items are sealed', async () => {
-  const { archiver, state, save, seal, leaveLog } = await numberedPartition(redis);
-  await seal(2);
+  const { archiver, state, save, writeSegments, leaveLog } = await numberedPartition(redis);
+  await writeSegments(2);
   await save(2);
   await archiver.journal.write();
   await leaveLog('expired', 3);
@@ -72,8 +72,8 @@ test('expired contents count as removed only as far as their items are sealed', 
 });
 
 test('an erasure also removes a segment that an earlier sweep has found in order', async () => {
-  const { archiver, seal, erase, contentsIn } = await numberedPartition(redis);
-  await seal(2, 2);
+  const { archiver, writeSegments, erase, contentsIn } = await numberedPartition(redis);
+  await writeSegments(2, 2);
   await archiver.sweeper.sweep();
   await erase(1);
   await archiver.sweeper.sweep();
@@ -81,8 +81,8 @@ test('an erasure also removes a segment that an earlier sweep has found in order
 });
 
 test('a sweep with nothing to do changes no file', async () => {
-  const { archiver, files, seal, erase } = await numberedPartition(redis);
-  await seal(2, 2);
+  const { archiver, files, writeSegments, erase } = await numberedPartition(redis);
+  await writeSegments(2, 2);
   // So that one journal file is left.
   await erase(1);
   await archiver.sweeper.sweep();
@@ -92,8 +92,8 @@ test('a sweep with nothing to do changes no file', async () => {
 });
 
 test('a journal that has lost all its files is written again, although nothing is new', async () => {
-  const { archiver, files, seal, contentsIn } = await numberedPartition(redis);
-  await seal(2);
+  const { archiver, files, writeSegments, contentsIn } = await numberedPartition(redis);
+  await writeSegments(2);
   await archiver.journal.write();
   for await (const { name } of files.list(JOURNAL)) await files.remove(name);
   await archiver.sweeper.sweep();
@@ -142,7 +142,7 @@ test('a configuration that Redis has lost may go only when the newest journal fi
   expect(await archiver.journal.setup.tidy(listed, await states())).toEqual([listed[0]]);
 });
 
-test('items that wait for the next journal file are no gap, and a sweep does not seal them', async () => {
+test('items that wait for the next journal file are no gap, and a sweep writes no segment for them', async () => {
   const { archiver, state, save } = await numberedPartition(redis);
   await save(33, 1024 * 1024);
   await archiver.sweeper.sweep();
@@ -150,8 +150,9 @@ test('items that wait for the next journal file are no gap, and a sweep does not
 });
 
 test('a sweep that loses a race for a segment removes no file, and the erasure stays due', async () => {
-  const { archiver, rival, files, state, seal, erase, beforeStep, dueErasures } = await numberedPartition(redis);
-  const [segment] = await seal(2);
+  const { archiver, rival, files, state, writeSegments, erase, beforeStep, dueErasures } =
+    await numberedPartition(redis);
+  const [segment] = await writeSegments(2);
   await erase(1);
   beforeStep('replace', async () => rival().damage.found(await state(), segment!));
   await expect(archiver.sweeper.sweep()).rejects.toBeInstanceOf(Interrupted);
@@ -159,8 +160,8 @@ test('a sweep that loses a race for a segment removes no file, and the erasure s
 });
 
 test.each([SEGMENTS, UNFINISHED])('an erasure stays due while a file in %s cannot be removed', async (folder) => {
-  const { archiver, files, seal, erase, dueErasures } = await numberedPartition(redis);
-  await seal(2);
+  const { archiver, files, writeSegments, erase, dueErasures } = await numberedPartition(redis);
+  await writeSegments(2);
   await files.write(`${UNFINISHED}/half`, Buffer.from('order 1'));
   await erase(1);
   files.remove = async (name) => {
@@ -187,15 +188,15 @@ test.each([
   ['among its samples', 0],
   ['in the listing', 2],
 ])('a sweep fails if it cannot replace a segment that it misses %s', async (_, n) => {
-  const { archiver, files, seal, failStep } = await numberedPartition(redis);
-  await files.remove((await seal(1, 1, 1))[n]!.name);
+  const { archiver, files, writeSegments, failStep } = await numberedPartition(redis);
+  await files.remove((await writeSegments(1, 1, 1))[n]!.name);
   failStep('replace');
   await expect(archiver.sweeper.sweep()).rejects.toThrow('no replica');
 });
 
 test('the files of archivers that lost a race are removed, unless they may stand in for a lost segment', async () => {
-  const { archiver, files, seal, leaveLog } = await numberedPartition(redis);
-  const [, lost] = await seal(2, 2, 2);
+  const { archiver, files, writeSegments, leaveLog } = await numberedPartition(redis);
+  const [, lost] = await writeSegments(2, 2, 2);
   await leaveLog('trimmed', 6);
   await files.write(lost!.name, Buffer.from('torn'));
   for (const [after, last] of [
@@ -215,8 +216,8 @@ test.each([
   ['stays if the sweep cannot write the segment again', 6, ['0-2 v0', '2-4 v0', '4-5 v0']],
   ['goes once the sweep has written the segment again', 4, ['0-2 v0', '2-4 v0', '4-6 v1']],
 ])('a file beside a missing segment %s', async (_, trimmed, left) => {
-  const { archiver, files, seal, leaveLog } = await numberedPartition(redis);
-  await files.remove((await seal(2, 2, 2))[2]!.name);
+  const { archiver, files, writeSegments, leaveLog } = await numberedPartition(redis);
+  await files.remove((await writeSegments(2, 2, 2))[2]!.name);
   await leaveLog('trimmed', trimmed);
   await storeSegment(files, new FileWriter(), { partition: 0, after: '4-0', last: '5-0', expired: NO_ID }, 0);
   await archiver.sweeper.sweep();
@@ -224,8 +225,8 @@ test.each([
 });
 
 test('a lost segment keeps only its own erasures due', async () => {
-  const { archiver, files, state, seal, erase, leaveLog, dueErasures } = await numberedPartition(redis);
-  const [lost] = await seal(2, 2);
+  const { archiver, files, state, writeSegments, erase, leaveLog, dueErasures } = await numberedPartition(redis);
+  const [lost] = await writeSegments(2, 2);
   await leaveLog('trimmed', 4);
   await files.remove(lost!.name);
   await erase(1, 3);
@@ -234,8 +235,8 @@ test('a lost segment keeps only its own erasures due', async () => {
 });
 
 test('a sweep notes when it began, so that an erasure during it does not count as swept', async () => {
-  const { archiver, state, seal, erase, beforeStep } = await numberedPartition(redis);
-  await seal(2, 2);
+  const { archiver, state, writeSegments, erase, beforeStep } = await numberedPartition(redis);
+  await writeSegments(2, 2);
   await erase(1);
   const beforeMs = (await state()).readAtMs;
   let duringMs = 0;
@@ -252,8 +253,8 @@ test('a sweep notes when it began, so that an erasure during it does not count a
 });
 
 test('an erasure after the last segment stays due, and delays no other', async () => {
-  const { archiver, keys, state, seal, erase, dueErasures } = await numberedPartition(redis);
-  await seal(2);
+  const { archiver, keys, state, writeSegments, erase, dueErasures } = await numberedPartition(redis);
+  await writeSegments(2);
   await erase(1);
   // A catch-up with a longer plan can leave it, if one with a shorter plan finishes.
   await redis.sadd(keys.sweep, '3-0');
@@ -262,8 +263,8 @@ test('an erasure after the last segment stays due, and delays no other', async (
 });
 
 test('of more erasures than one pass takes, only the last pass notes its time', async () => {
-  const { archiver, keys, store, seal } = await numberedPartition(redis);
-  await seal(2);
+  const { archiver, keys, store, writeSegments } = await numberedPartition(redis);
+  await writeSegments(2);
   await redis.sadd(keys.sweep, ...Array.from({ length: 10_001 }, (_, n) => `1-${n + 1}`));
   const steps = vi.spyOn(store, 'step');
   await archiver.sweeper.sweep();
@@ -284,8 +285,8 @@ test.each([
   ['follows a sweep in its next pass', false],
   ['does not count as swept while it keeps files, because the archive has a gap', true],
 ])('a standby %s', async (_, hasGap) => {
-  const { context, files, state, seal, erase } = await numberedPartition(redis);
-  const [, other] = await seal(2, 2);
+  const { context, files, state, writeSegments, erase } = await numberedPartition(redis);
+  const [, other] = await writeSegments(2, 2);
   const { journal, sweeper } = new Archiver({ ...context, isOfSite: true }, { rebuilds: false });
   const copy = new MemoryFiles();
   const standby = new StandbyCopy(files, copy);
@@ -307,8 +308,8 @@ test.each([
   ['does not count as swept while an upload that has failed can still arrive', 3_600_000],
   ['deletes the file of such an upload when its time is over', 0],
 ])('a standby %s', async (_, uploadMs) => {
-  const { context, files, state, seal, erase } = await numberedPartition(redis);
-  await seal(2);
+  const { context, files, state, writeSegments, erase } = await numberedPartition(redis);
+  await writeSegments(2);
   const { journal, sweeper } = new Archiver({ ...context, isOfSite: true }, { rebuilds: false });
   const copy = new MemoryFiles();
   const standby = new StandbyCopy(files, copy, uploadMs);
@@ -325,8 +326,8 @@ test.each([
 });
 
 test('an erasure of release 0.3.0 is counted once, and not taken from another partition or a newer item', async () => {
-  const { archiver, files, keys, state, seal, erase, failStep, contentsIn } = await numberedPartition(redis);
-  await seal(3);
+  const { archiver, files, keys, state, writeSegments, erase, failStep, contentsIn } = await numberedPartition(redis);
+  await writeSegments(3);
   const writer = new FileWriter();
   for (const item of [itemOf(1, 1, 'of another partition'), itemOf(4)]) writer.add(item);
   await storeJournal(files, writer, { parts: [] });
@@ -344,8 +345,8 @@ test('an erasure of release 0.3.0 is counted once, and not taken from another pa
 });
 
 test('a cold segment is a problem until it is back, and delays only its own erasures', async () => {
-  const { archiver, files, state, seal, erase, reports, contentsIn } = await numberedPartition(redis);
-  const [cold] = await seal(2, 2);
+  const { archiver, files, state, writeSegments, erase, reports, contentsIn } = await numberedPartition(redis);
+  const [cold] = await writeSegments(2, 2);
   const read = files.read.bind(files);
   files.read = (name, ...part) =>
     name === cold?.name ? Promise.reject(new ColdFile(name, 'the archive', null)) : read(name, ...part);
@@ -361,9 +362,9 @@ test('a cold segment is a problem until it is back, and delays only its own eras
 });
 
 test('after an erasure, it warns if the place keeps the former files', async () => {
-  const { archiver, files, seal, erase, reports } = await numberedPartition(redis);
+  const { archiver, files, writeSegments, erase, reports } = await numberedPartition(redis);
   Object.assign(files, { formerCopies: async () => ({ text: 'old versions stay', isCertain: true }) });
-  await seal(2);
+  await writeSegments(2);
   await archiver.sweeper.sweep();
   await erase(1);
   await archiver.sweeper.sweep();

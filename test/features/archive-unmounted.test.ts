@@ -43,9 +43,9 @@ test('an erasure stays due if the sweep has deleted its files only in the empty 
   const probe = (point: FaultPoint): void => {
     if (point === 'before-removal') mount ??= unmount(place.files);
   };
-  const { sealAll, sweep, states } = await openArchiver(place, { probe });
+  const { writeAllSegments, sweep, states } = await openArchiver(place, { probe });
   const [position] = await saved(store, ...webhooks(0, 10));
-  await sealAll();
+  await writeAllSegments();
   await store.erasure.erase(position!);
 
   await expect(sweep()).rejects.toThrow('no longer has the archive');

@@ -104,7 +104,7 @@ async function serve(place: ArchivePlace, limits: Partial<Limits> = {}) {
     deliveries,
     save,
     journal: () => archiver.journal.write(),
-    sealAll: async () => archiver.sealer.sealAll((await archiver.reconciler.allStates())[0]!),
+    writeAllSegments: async () => archiver.segmentWriter.writeAll((await archiver.reconciler.allStates())[0]!),
     place,
     state,
     deliver,
@@ -230,7 +230,7 @@ describe('the journal', () => {
     for (let i = 0; i < 3; i++) await site.journal();
     expect(await versionsInFiles(site)).toEqual([3, 1]);
 
-    await site.sealAll();
+    await site.writeAllSegments();
     await site.archiver.sweeper.sweep();
     expect(await versionsInFiles(site)).toEqual([3]);
     expect((await verifyArchive(site.place.files, ignore)).problems).toEqual([]);
@@ -246,7 +246,7 @@ describe('the journal', () => {
     const sinceMs = Date.now() - DAY_MS;
     await redis.hset(site.keyOf('versions'), Object.fromEntries(objects.map((object) => [object, 'n011- 1-0-0'])));
     await redis.zadd(site.keyOf('confirmed'), ...objects.flatMap((one, n) => [sinceMs + Math.floor(n / 300), one]));
-    await site.sealAll();
+    await site.writeAllSegments();
     await site.archiver.journal.checkpoint();
     expect((await versionsInFiles(site)).slice(1)).toEqual([1_200, 1_200, 103]);
 
@@ -297,7 +297,7 @@ describe('the journal', () => {
 describe('a planned takeover marks nothing as newest', () => {
   test('if a file with versions is lost', async () => {
     const site = await withVersion6();
-    await site.sealAll();
+    await site.writeAllSegments();
     await site.marks('a', 7);
     const [oldest] = await listOurs(site.place.files, JOURNAL);
     const next = await handOver(site, () => site.place.files.remove(oldest!.name));

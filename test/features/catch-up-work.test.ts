@@ -13,8 +13,8 @@ const redis = await redisAtMaster();
 /** Segments of five items have left the log, and three more items are in it. Item 1 is erased and swept. */
 async function withSnapshot(segments = 2) {
   const partition = await numberedPartition(redis);
-  const { keys, files, archiver, context, states, seal, save, erase, leaveLog } = partition;
-  await seal(...Array.from({ length: segments }, () => 5));
+  const { keys, files, archiver, context, states, writeSegments, save, erase, leaveLog } = partition;
+  await writeSegments(...Array.from({ length: segments }, () => 5));
   await leaveLog('trimmed', 5 * segments);
   await erase(1);
   await archiver.sweeper.sweep();

@@ -92,7 +92,7 @@ describe('without an archive', () => {
 /** Items 1 to 9 in three segments. 2 and 8 are erased, and swept. */
 async function nineItems() {
   const one = await forgettingPartition(redis);
-  await one.seal(3, 3, 3);
+  await one.writeSegments(3, 3, 3);
   await one.erase(2);
   await one.archiver.sweeper.sweep();
   await one.erase(8);
@@ -133,7 +133,7 @@ describe('with an archive', () => {
     const { archiver, state, save, age, filed } = await forgettingPartition(redis);
     await save(3);
     await archiver.journal.write();
-    await archiver.sealer.seal({ ...(await state()), tail: '2-0' });
+    await archiver.segmentWriter.write({ ...(await state()), tail: '2-0' });
     await age(2);
     await archiver.sweeper.sweep();
     expect(await filed()).toEqual([3]);

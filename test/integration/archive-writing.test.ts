@@ -15,8 +15,8 @@ const redis = await redisAtMaster();
 const fail = () => Promise.reject(new Error('no response'));
 
 test('each item is in one file, unless it is sealed before, and an idle service writes none', async () => {
-  const { archiver, state, save, seal, reports, contentsIn } = await numberedPartition(redis);
-  await seal(1);
+  const { archiver, state, save, writeSegments, reports, contentsIn } = await numberedPartition(redis);
+  await writeSegments(1);
   for (const count of [2, 0, 1, 0]) {
     await save(count);
     await archiver.journal.write();
@@ -29,7 +29,7 @@ test('the first segment waits for a journal file, without which no rebuild could
   const { archiver, files, state, save, reports } = await numberedPartition(redis, { partitions: 2 });
   for (const _ of [1, 2]) {
     await save(1);
-    await archiver.sealer.seal(await state());
+    await archiver.segmentWriter.write(await state());
   }
   expect(reports).toEqual(['journaled 0', 'sealed 0-1 v0', 'sealed 1-2 v0']);
   expect(await readNewestParts(files)).toMatchObject([{ partition: 0 }, { partition: 1 }]);
@@ -103,12 +103,12 @@ test('no item is written before the erasures are listed, in the archive and then
 });
 
 test.each(['journal', 'segment'])('the size of items is learnt from a %s', async (kind) => {
-  const { archiver, state, save, seal } = await numberedPartition(redis);
+  const { archiver, state, save, writeSegments } = await numberedPartition(redis);
   await save(100);
-  await (kind === 'journal' ? archiver.journal.write() : seal(0));
+  await (kind === 'journal' ? archiver.journal.write() : writeSegments(0));
   const one = { ...(await state()), saved: 101, sealedItems: 100, oldestUnsealed: '101-0' };
   // An item has about 200 bytes here, and a typical webhook 8,192.
-  expect(archiver.sealer.unsealedBytes(one)).toBeLessThan(300);
+  expect(archiver.segmentWriter.unsealedBytes(one)).toBeLessThan(300);
 });
 
 test('a file describes a partition that is away, and does not claim to have its items', async () => {
@@ -132,7 +132,7 @@ test('a segment ends when it is full, and erased items count as sealed once the 
   await erase(1);
   const sealedItems = [];
   for (let n = 0; n < 3; n++) {
-    await archiver.sealer.seal(await state());
+    await archiver.segmentWriter.write(await state());
     sealedItems.push((await state()).sealedItems);
   }
   expect(reports).toEqual(['journaled 0', 'sealed 0-9 v0', 'sealed 9-17 v0', 'sealed 17-20 v0']);
@@ -140,21 +140,21 @@ test('a segment ends when it is full, and erased items count as sealed once the 
 });
 
 test('the keys of expired items get a segment of their own, and only that one says that they have expired', async () => {
-  const { files, save, seal, leaveLog } = await numberedPartition(redis);
+  const { files, save, writeSegments, leaveLog } = await numberedPartition(redis);
   await save(3);
   await leaveLog('expired', 2);
-  const readers = await Promise.all((await seal(0)).map((segment) => openSegment(files, segment, 'parts')));
+  const readers = await Promise.all((await writeSegments(0)).map((segment) => openSegment(files, segment, 'parts')));
   expect(readers.map(({ table }) => table.about)).toMatchObject([
     { last: '2-0', expired: '2-0' },
     { last: '3-0', expired: '0-0' },
   ]);
 });
 
-test('a segment that another archiver has sealed first counts as in vain, and ends the sealing', async () => {
+test('a segment that another archiver has written first counts as in vain, and ends the writing', async () => {
   const { archiver, rival, state, save, beforeStep, reports } = await numberedPartition(redis);
   await save(1);
-  beforeStep('seal', async () => rival().sealer.sealAll(await state()));
-  await expect(archiver.sealer.sealAll(await state())).rejects.toBeInstanceOf(Overtaken);
+  beforeStep('seal', async () => rival().segmentWriter.writeAll(await state()));
+  await expect(archiver.segmentWriter.writeAll(await state())).rejects.toBeInstanceOf(Overtaken);
   expect(reports).toEqual(['journaled 0', 'in vain 1']);
 });
 

@@ -160,7 +160,7 @@ test('the service starts everything, rebuilds Redis from its archive, and brings
   expect(await project.run('npx', ...verify)).toContain('The archive is whole. Segments have 1 item,');
 });
 
-test('under load, its archiver seals on threads', async () => {
+test('under load, its archiver writes segments on threads', async () => {
   const port = await (await opened(Ports.reserve())).get('nginx');
   const options = { cwd: project.dir, env: { ...process.env, PATH, SEAL_THREADS: '2' } };
   const up = spawnForTest('npx', ['item-integration', 'up', '--port', `${port}`, '--keep', 'busy'], options);

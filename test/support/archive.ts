@@ -11,7 +11,7 @@ import { readNewestParts } from '../../src/features/archive/format/journal-file.
 import { Archiver } from '../../src/archiver/archiver.ts';
 import { type Context, LIMITS, type Limits } from '../../src/archiver/context.ts';
 import type { ReconcilerOptions } from '../../src/archiver/reconciler.ts';
-import type { SealThreads } from '../../src/archiver/seal-threads.ts';
+import type { SegmentThreads } from '../../src/archiver/segment-threads.ts';
 import { Identity, identityOfEvent, type NewItem } from '../../src/model/content.ts';
 import type { Item } from '../../src/model/item.ts';
 import type { ListCursor, ListOptions, ListOrder, SaveCommand, SaveResult } from '../../src/model/ports.ts';
@@ -87,7 +87,9 @@ export function archiverSettings({ files, keyspace }: ArchivePlace) {
 /** Its segments are small, and Redis always counts as short of memory. */
 export async function openArchiver(
   { files, keyspace: { prefix } }: ArchivePlace,
-  options: Partial<ReconcilerOptions & Pick<Context, 'probe'> & { limits: Partial<Limits>; threads: SealThreads }> = {},
+  options: Partial<
+    ReconcilerOptions & Pick<Context, 'probe'> & { limits: Partial<Limits>; threads: SegmentThreads }
+  > = {},
 ) {
   const keyspace = new StoredKeyspace(prefix);
   const quiet = recordingObservers([]);
@@ -117,9 +119,9 @@ export async function openArchiver(
     options.threads,
   );
   const states = () => patiently(() => archiver.reconciler.allStates());
-  const sealAll = () =>
+  const writeAllSegments = () =>
     patiently(async () => {
-      for (const state of await states()) await archiver.sealer.sealAll(state);
+      for (const state of await states()) await archiver.segmentWriter.writeAll(state);
     });
   const isTrimmed = async (): Promise<boolean> => {
     while (await archiver.trimmer.relieve());
@@ -130,12 +132,12 @@ export async function openArchiver(
     archiverStore: store,
     notices,
     states,
-    sealAll,
+    writeAllSegments,
     journal: () => patiently(() => archiver.journal.write()),
     sweep: () => patiently(() => archiver.sweeper.sweep()),
     /** Moves all items out of Redis. */
     trimAll: async (): Promise<void> => {
-      await sealAll();
+      await writeAllSegments();
       await waitFor(isTrimmed, { what: 'not all was trimmed' });
     },
   };

@@ -94,10 +94,10 @@ export async function numberedPartition(redis: Redis, { limits = {}, partitions 
   }
 
   /** Saves so many items for each new segment. */
-  async function seal(...counts: number[]): Promise<Segment[]> {
+  async function writeSegments(...counts: number[]): Promise<Segment[]> {
     for (const count of counts) {
       await save(count);
-      await archiver.sealer.sealAll(await state());
+      await archiver.segmentWriter.writeAll(await state());
     }
     reports.length = 0;
     return catalog();
@@ -154,7 +154,7 @@ export async function numberedPartition(redis: Redis, { limits = {}, partitions 
     state,
     catalog,
     save,
-    seal,
+    writeSegments,
     erase,
     leaveLog,
     beforeStep,

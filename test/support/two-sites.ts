@@ -6,7 +6,7 @@ import { writeLabel } from '../../src/features/archive/format/label.ts';
 import type { FileStore } from '../../src/lib/object-store/file-store.ts';
 import { writeLabel as writeHoldingLabel } from '../../src/features/holding/label.ts';
 import { NO_ID } from '../../src/model/log-id.ts';
-import { seal } from '../../src/features/setup/sealing.ts';
+import { encryptSecrets } from '../../src/features/setup/encryption.ts';
 import { NO_SECRETS, stateOfSecrets, type StoredEntry } from '../../src/features/setup/stored-entry.ts';
 import { MemoryFiles } from './memory-files.ts';
 
@@ -47,7 +47,7 @@ export const [OLD_KEY, NEW_KEY] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
 export function entriesWith(key: Buffer): StoredEntry[] {
   const record = (subject: Pick<StoredEntry, 'kind' | 'name' | 'entry'>, ...secrets: string[]): StoredEntry => ({
     ...subject,
-    sealed: seal(key, subject, { ...NO_SECRETS, secrets }),
+    sealed: encryptSecrets(key, subject, { ...NO_SECRETS, secrets }),
     secrets: stateOfSecrets({ ...NO_SECRETS, secrets }),
     revision: '1',
     atMs: 0,

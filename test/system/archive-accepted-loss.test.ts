@@ -32,7 +32,7 @@ async function withLostFile() {
   const ids: string[] = [];
   for (const commands of [webhooks(0, 2), LOST, webhooks(10, 2)]) {
     for (const one of commands) ids.push(...(await saved(store, one)).map(formatItemId));
-    await jobs.sealAll();
+    await jobs.writeAllSegments();
   }
   const unread = await subscribe(store, { name: 'unread' });
   const finished = await subscribe(store, { name: 'finished' });

@@ -66,7 +66,7 @@ async function filled() {
   const store = await openStoreAt(place);
   const jobs = await openArchiver(place);
   const positions = await saved(store, ...webhooks(0, 12));
-  await jobs.sealAll();
+  await jobs.writeAllSegments();
   await jobs.journal();
   return { place, store, positions, ...jobs };
 }
@@ -92,13 +92,13 @@ test('verify fails for a lost file, and repair writes it and the label again', a
   expect(await run(place, 'verify')).toEqual(whole);
 });
 
-test('repair does not begin again because the archiver seals beside it, or it would never end under load', async () => {
-  const { place, store, sealAll } = await filled();
+test('repair does not begin again because the archiver writes segments beside it, or it would never end under load', async () => {
+  const { place, store, writeAllSegments } = await filled();
   await saved(store, ...webhooks(12, 12));
   const [first] = pathsIn(place.files, 'items');
   onTestFinished(() => void vi.restoreAllMocks());
   vi.spyOn(Damage.prototype, 'checkSome').mockResolvedValue();
-  const check = vi.spyOn(Damage.prototype, 'check').mockImplementationOnce(() => sealAll().then(() => true));
+  const check = vi.spyOn(Damage.prototype, 'check').mockImplementationOnce(() => writeAllSegments().then(() => true));
   expect(await run(place, 'repair')).toEqual([0, 'The archive is whole.']);
   expect(check.mock.calls.filter(([, { name }]) => first?.endsWith(name))).toHaveLength(1);
 });
@@ -208,9 +208,9 @@ test.each([
   },
 );
 
-test('repair names each file that it writes again, and seals the other items', async () => {
+test('repair names each file that it writes again, and writes segments for the other items', async () => {
   const place = await numbered();
-  const [segment] = await place.seal(2);
+  const [segment] = await place.writeSegments(2);
   await place.files.remove(segment!.name);
   await place.save(1);
   const outcome = await runFully(place, 'repair');
@@ -220,7 +220,7 @@ test('repair names each file that it writes again, and seals the other items', a
 
 test('repair --accept-loss gives up only the lost segments, and adds up their items', async () => {
   const place = await numbered();
-  const [first, whole, third] = await place.seal(1, 1, 2);
+  const [first, whole, third] = await place.writeSegments(1, 1, 2);
   await place.leaveLog('trimmed', 4);
   for (const lost of [first, third]) await place.files.remove(lost!.name);
   expect(await run(place, 'repair', '--accept-loss')).toEqual([
@@ -245,7 +245,7 @@ test('repair goes on if another sweep deletes its new file before it is read bac
 /** As a restore with release 1.2.0 could leave it. The items 2 and 3 are in two segments, and have left Redis. */
 async function withRangeTwice() {
   const place = await numbered();
-  const [, segment] = await place.seal(1, 2, 1);
+  const [, segment] = await place.writeSegments(1, 2, 1);
   const copy = await copyFromRedis(place.context, await place.state(), segment!, {});
   await redis.zadd(place.keys.catalog, 0, memberOf(copy.segment));
   await place.leaveLog('trimmed', 4);
@@ -287,7 +287,7 @@ test('repair replaces a damaged label, but never that of another archive', async
 test('only a rebuild lets an older Redis catch up with a loss, not an archiver, and not repair --accept-loss', async () => {
   const place = await numbered();
   const { archiver, files, keys } = place;
-  const [segment] = await place.seal(2);
+  const [segment] = await place.writeSegments(2);
   await archiver.journal.write();
   await files.remove(segment!.name);
   // As in a backup from before the first item.
@@ -301,7 +301,7 @@ test('only a rebuild lets an older Redis catch up with a loss, not an archiver, 
 test('a check shows its progress at the beginning, every two seconds, and at the end', async () => {
   const place = await numbered();
   const { archiver, files } = place;
-  await place.seal(1, 1, 1, 1);
+  await place.writeSegments(1, 1, 1, 1);
   await archiver.journal.write();
   vi.useFakeTimers({ toFake: ['performance'] });
   onTestFinished(() => void vi.useRealTimers());

@@ -45,12 +45,12 @@ async function opened() {
 }
 
 test('an erased item is gone at once, and leaves segments and journal with the next sweep', async () => {
-  const { place, store, journal, sealAll, trimAll, sweep, states } = await opened();
+  const { place, store, journal, writeAllSegments, trimAll, sweep, states } = await opened();
   const trimmed = await saved(store, ...webhooks(0, 60), webhook(60, { space: 'acme' }));
   await journal();
   await trimAll();
   const sealed = await saved(store, ...webhooks(100, 10));
-  await sealAll();
+  await writeAllSegments();
   const journaled = await saved(store, ...webhooks(200, 10));
   await journal();
   const erased = [trimmed[5]!, sealed[5]!, journaled[5]!];
@@ -193,7 +193,7 @@ test('a content that expires while its segment is damaged leaves the files when 
   expect(await textOfFiles(place.files)).not.toContain('an old secret');
 });
 
-test('a sweep goes on when it is overtaken at sealing, as under a steady load', async () => {
+test('a sweep goes on when it is overtaken at writing a segment, as under a steady load', async () => {
   const place = newArchivePlace();
   const store = await openStoreAt(place);
   const other = await openArchiver(place);
@@ -201,7 +201,7 @@ test('a sweep goes on when it is overtaken at sealing, as under a steady load', 
   const probe = async (point: FaultPoint): Promise<void> => {
     if (point !== 'segment-written') return;
     if (++overtakings > MAX_OVERTAKINGS) throw new Error('The sweep begins again and again.');
-    await other.sealAll();
+    await other.writeAllSegments();
     await saved(store, ...webhooks(100 * overtakings, 5));
   };
   const { sweep } = await openArchiver(place, { probe });
@@ -214,11 +214,11 @@ test('a sweep goes on when it is overtaken at sealing, as under a steady load', 
 });
 
 test('what release 0.3.0 has erased without a note leaves the files, too', async () => {
-  const { place, store, journal, sealAll, sweep } = await opened();
+  const { place, store, journal, writeAllSegments, sweep } = await opened();
   const { keyspace } = store;
   const commands = webhooks(0, 4);
   const positions = await saved(store, ...commands.slice(0, 2));
-  await sealAll();
+  await writeAllSegments();
   positions.push(...(await saved(store, ...commands.slice(2))));
   await journal();
   for (const n of [0, 2]) {
@@ -234,7 +234,7 @@ test('what release 0.3.0 has erased without a note leaves the files, too', async
 });
 
 test('a sweep deletes journal files only when their items are sealed', async () => {
-  const { place, store, journal, sealAll, states, sweep } = await opened();
+  const { place, store, journal, writeAllSegments, states, sweep } = await opened();
   // The instance notes once that it can read the archive, and that change would be journaled, too.
   await expect
     .poll(async () => (await states()).some(({ meta, archive }) => isReadByInstances(meta, archive)))
@@ -247,7 +247,7 @@ test('a sweep deletes journal files only when their items are sealed', async () 
   await journal();
   await sweep();
   expect(pathsIn(place.files, 'journal')).toEqual(written);
-  await sealAll();
+  await writeAllSegments();
   await sweep();
   expect(await verifyArchive(place.files, () => {})).toMatchObject({
     problems: [],
@@ -295,10 +295,10 @@ test('when a content expires in Redis, the older ones in the archive have expire
 });
 
 test('after a content has expired, an event of another source with the same body is still saved', async () => {
-  const { store, sealAll } = await opened();
+  const { store, writeAllSegments } = await opened();
   await useOldDigests(redis, store);
   await saved(store, underSharedDigest(from('shop')));
-  await sealAll();
+  await writeAllSegments();
   const hasExpired = async (): Promise<boolean> => {
     await expire(redis, store.keyspace, 0);
     return (await store.items.counts()).expired === 1;

@@ -231,8 +231,8 @@ test('nothing is trimmed until an instance has read the archive', async () => {
   const place = newArchivePlace();
   const store = await useFormat5(redis, await openStoreAt(place, { archive: undefined }));
   await saved(store, ...webhooks(0, 10));
-  const { archiver, sealAll } = await openArchiver(place);
-  await sealAll();
+  const { archiver, writeAllSegments } = await openArchiver(place);
+  await writeAllSegments();
   await archiver.trimmer.relieve();
   expect(archiver.problems).toEqual([expect.stringContaining('no instance has read the archive')]);
   expect(await redis.hget(metaKey(store.keyspace, 0), 'version')).toBe('5');
@@ -242,9 +242,9 @@ test('nothing is trimmed until an instance has read the archive', async () => {
 });
 
 test('a segment that is damaged before its trim is written again', async () => {
-  const { place, store, sealAll, trimAll, journal, sweep } = await opened();
+  const { place, store, writeAllSegments, trimAll, journal, sweep } = await opened();
   const before = await listAll(store);
-  await sealAll();
+  await writeAllSegments();
   const [first = '', second = ''] = pathsIn(place.files, 'items');
   damage(first);
   rmSync(second);
@@ -284,7 +284,7 @@ test('an archiver trims again after another process has given up the lost segmen
 });
 
 test('while the only copy of items is damaged, nothing is trimmed; it can be brought back or given up', async () => {
-  const { place, store, archiver, states, sealAll, trimAll, sweep } = await opened();
+  const { place, store, archiver, states, writeAllSegments, trimAll, sweep } = await opened();
   await trimAll();
   const [path = ''] = pathsIn(place.files, 'items');
   const undo = damage(path);
@@ -292,7 +292,7 @@ test('while the only copy of items is damaged, nothing is trimmed; it can be bro
   expect(archiver.problems).toEqual([expect.stringContaining('is damaged or missing')]);
   await expect(listAll(store)).rejects.toThrow('cannot read the archive');
   await saved(store, ...webhooks(200, 20));
-  await sealAll();
+  await writeAllSegments();
   expect(await archiver.trimmer.relieve()).toBe(false);
   expect(await entriesInRedis(store)).toBe(20);
 

@@ -47,7 +47,7 @@ async function filled() {
   const positions = await saved(store, ...webhooks(0, 120), webhook(120, { space: 'acme' }));
   await jobs.trimAll();
   positions.push(...(await saved(store, ...webhooks(200, 20))));
-  await jobs.sealAll();
+  await jobs.writeAllSegments();
   positions.push(...(await saved(store, ...webhooks(300, 20))));
   await jobs.journal();
   return { place, store, positions, ...jobs };
@@ -159,7 +159,7 @@ test('a Redis that has lost its last items and saved others gets them back, and 
 test('a Redis with other items in the range of a segment is refused, and keeps them', async () => {
   const place = newArchivePlace();
   const store = await openStoreAt(place);
-  const { journal, sealAll } = await openArchiver(place);
+  const { journal, writeAllSegments } = await openArchiver(place);
   await saved(store, ...webhooks(0, 10));
   await journal();
   const fork = await backUp(redis, place);
@@ -168,7 +168,7 @@ test('a Redis with other items in the range of a segment is refused, and keeps t
   // Erasures that the archive lists do not explain the other items.
   for (const position of await saved(store, ...webhooks(200, 60))) await store.erasure.erase(position);
   await saved(store, ...webhooks(10, 20));
-  await sealAll();
+  await writeAllSegments();
   await journal();
 
   await expect((await openArchiver(fork)).states()).rejects.toThrow('have different histories');
@@ -178,11 +178,11 @@ test('a Redis with other items in the range of a segment is refused, and keeps t
 test('a Redis that lacks no item keeps its entries and its data version when it catches up', async () => {
   const place = newArchivePlace();
   const store = await useFormat5(redis, await openStoreAt(place));
-  const { journal, sealAll, states } = await openArchiver(place);
+  const { journal, writeAllSegments, states } = await openArchiver(place);
   await saved(store, ...webhooks(0, 10));
   await states();
   const backup = await backUp(redis, place);
-  await sealAll();
+  await writeAllSegments();
   await journal();
   const { states: caughtUp, notices } = await openArchiver(backup);
   expect((await caughtUp()).map(({ trimmed }) => trimmed)).toEqual(['0-0', '0-0', '0-0']);
@@ -313,10 +313,10 @@ test('after a rebuild, new items follow those of the archive, even if the clock 
 test('contents that have expired do not come back with a rebuild or a backup', async () => {
   const place = newArchivePlace();
   const store = await openStoreAt(place);
-  const { journal, sealAll } = await openArchiver(place);
+  const { journal, writeAllSegments } = await openArchiver(place);
   const old = await saveAged(redis, place.keyspace, 'old', 2 * DAY_MS);
   await saved(store, ...webhooks(0, 6));
-  await sealAll();
+  await writeAllSegments();
   await journal();
   const backup = await backUp(redis, place);
   await expire(redis, place.keyspace, DAY_MS);
@@ -352,16 +352,16 @@ test('a rebuilt Redis has the counts of duplicates, raises an old format, and sw
 });
 
 test('a rebuild takes the items of a new segment that is damaged from the journal', async () => {
-  const { place, store, journal, sealAll } = await begun();
+  const { place, store, journal, writeAllSegments } = await begun();
   await journal();
-  await sealAll();
+  await writeAllSegments();
   damage(pathsIn(place.files, 'items')[0]!);
   expect(await listAll(await rebuilt(newArchivePlace(place.files)))).toEqual(await listAll(store));
 });
 
 test('a rebuild takes the former version of a segment if the next one is damaged', async () => {
-  const { place, store, journal, sealAll } = await begun();
-  await sealAll();
+  const { place, store, journal, writeAllSegments } = await begun();
+  await writeAllSegments();
   await journal();
   const [path = ''] = pathsIn(place.files, 'items');
   const next = path.replace('_v0_', '_v1_');
@@ -371,12 +371,12 @@ test('a rebuild takes the former version of a segment if the next one is damaged
 });
 
 test('a restored backup does not give up its entries for a segment that is damaged', async () => {
-  const { place, store, journal, sealAll } = await begun();
+  const { place, store, journal, writeAllSegments } = await begun();
   await journal();
   const backup = await backUp(redis, place);
   await saved(store, ...webhooks(12, 12));
   await journal();
-  await sealAll();
+  await writeAllSegments();
   await journal();
   damage(pathsIn(place.files, 'items')[0]!);
   expect(await listAll(await rebuilt(backup))).toEqual(await listAll(store));
@@ -394,18 +394,18 @@ test('with a damaged block in the journal, a rebuild needs consent, and then wor
 test('a rebuild knows of contents that have expired after the last journal file', async () => {
   const place = newArchivePlace();
   await openStoreAt(place);
-  const { journal, sealAll } = await openArchiver(place);
+  const { journal, writeAllSegments } = await openArchiver(place);
   const old = await saveAged(redis, place.keyspace, 'old', 2 * DAY_MS);
   await journal();
   await expire(redis, place.keyspace, DAY_MS);
-  await sealAll();
+  await writeAllSegments();
   expect(await (await rebuilt(newArchivePlace(place.files))).items.find(old)).toMatchObject({ contentExpired: true });
 });
 
 test('a Redis that only lacks its catalog keeps its subscriptions, and its erasures of 0.3.0', async () => {
-  const { place, store, journal, sealAll, states } = await begun();
+  const { place, store, journal, writeAllSegments, states } = await begun();
   const { take, settle, state } = await subscribe(store);
-  await sealAll();
+  await writeAllSegments();
   await journal();
   await settle(await take(), DONE);
   const done = (await state())?.done;
@@ -416,8 +416,8 @@ test('a Redis that only lacks its catalog keeps its subscriptions, and its erasu
 });
 
 test('a restored backup needs no consent for a lost file whose items it has itself', async () => {
-  const { place, store, journal, sealAll, sweep } = await begun();
-  await sealAll();
+  const { place, store, journal, writeAllSegments, sweep } = await begun();
+  await writeAllSegments();
   await journal();
   await sweep();
   const backup = await backUp(redis, place);

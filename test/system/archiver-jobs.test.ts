@@ -59,7 +59,7 @@ async function opened(options: Options = {}) {
 }
 
 test('old items are journaled and sealed, and stay in Redis while it has room', async () => {
-  const { archiver, states, start } = await opened({ limits: { ...QUICK, sealAfterMs: 0 } });
+  const { archiver, states, start } = await opened({ limits: { ...QUICK, segmentAfterMs: 0 } });
   start();
   await expect.poll(async () => (await states()).every(({ sealed, tail }) => sealed === tail)).toBe(true);
   await expect.poll(() => archiver.states.length).toBe(3);
@@ -71,7 +71,7 @@ test('a burst goes straight into segments, and the journal still counts its item
   const { archiver, files, store, journal, states, start, nextJournalRun } = await opened({
     limits: { ...QUICK, segmentBytes: 1_000_000 },
   });
-  archiver.sealer.journaled((await journal()).states);
+  archiver.segmentWriter.journaled((await journal()).states);
   await saved(store, ...webhooks(100, 180));
   start();
   await expect.poll(async () => (await states()).every(({ sealed, tail }) => sealed === tail)).toBe(true);
@@ -82,8 +82,8 @@ test('a burst goes straight into segments, and the journal still counts its item
 });
 
 test('the journal leaves out the items of a partition that is being sealed, and counts those before them', async () => {
-  const { archiver, files, store, sealAll, journal } = await opened();
-  await sealAll();
+  const { archiver, files, store, writeAllSegments, journal } = await opened();
+  await writeAllSegments();
   await saved(store, ...webhooks(100, 12));
   expect(await patiently(() => archiver.journal.write(new Set([0, 1, 2])))).toMatchObject({ isComplete: true });
   const parts = await readNewestParts(files);
@@ -151,7 +151,7 @@ test('the journal is not written into the folder of another archive', async () =
 test.each([
   ['missing', (path: string) => rmSync(path)],
   ['unreadable', (path: string) => writeFileSync(path, 'torn')],
-])('a sweep seals the items of a journal file that is %s', async (_, spoil) => {
+])('a sweep writes segments for the items of a journal file that is %s', async (_, spoil) => {
   const { files, store, journal, sweep } = await opened();
   await journal();
   await saved(store, ...webhooks(100, 12));
@@ -205,8 +205,8 @@ test('the sweep for an erasure leaves none of the journal files, not even the ne
 });
 
 test('a sweep goes on until all erasures are done, also if they are more than one pass takes', async () => {
-  const { keyspace, sealAll, sweep, states } = await opened();
-  await sealAll();
+  const { keyspace, writeAllSegments, sweep, states } = await opened();
+  await writeAllSegments();
   await redis.sadd(
     archiveKeys(keyspace, 0).sweep,
     Array.from({ length: 10_001 }, (_, n) => `1-${n}`),
@@ -219,7 +219,7 @@ test('a sweep keeps the files that another archiver is about to put into the cat
   const { files, keyspace, journal, sweep } = await opened();
   await journal();
   const probe = (point: string) => (point === 'segment-written' ? sweep() : undefined);
-  await (await openArchiver({ files, keyspace }, { probe })).sealAll();
+  await (await openArchiver({ files, keyspace }, { probe })).writeAllSegments();
   expect(await verifyArchive(files, () => {})).toMatchObject({ problems: [], sealedItems: 12 });
 
   await sweep();
@@ -231,8 +231,8 @@ test('a sweep keeps the files that another archiver is about to put into the cat
 });
 
 test('a sweep removes nothing if the master has changed since it chose the files', async () => {
-  const { archiver, files, store, positions, sealAll, states } = await opened();
-  await sealAll();
+  const { archiver, files, store, positions, writeAllSegments, states } = await opened();
+  await writeAllSegments();
   const segments = pathsIn(files, 'items');
   await store.erasure.erase(positions[0]!);
   vi.spyOn(archiver.journal, 'checkpoint').mockImplementation(async () => {
@@ -300,7 +300,7 @@ test('an archiver that cannot work is not ready, and says why until it works', a
 });
 
 test('an archiver counts what each of its jobs has done', async () => {
-  const limits = { sealAfterMs: 300, sweepMs: 500, erasureDelayMs: 100, memoryShare: 0 };
+  const limits = { segmentAfterMs: 300, sweepMs: 500, erasureDelayMs: 100, memoryShare: 0 };
   const { store, sample } = await running(newArchivePlace(), 100, limits);
   const names = [
     'archive_journaled_items_total',

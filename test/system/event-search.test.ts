@@ -25,7 +25,7 @@ test.each(['in Redis', 'partly in the archive'])('lists and searches equal a pla
   const ids = await save(mixed(0, 150));
   if (where !== 'in Redis') await archiver.trimAll();
   ids.push(...(await save(mixed(150, 30))));
-  if (where !== 'in Redis') await archiver.sealAll();
+  if (where !== 'in Redis') await archiver.writeAllSegments();
   await save(mixed(180, 20));
   for (const n of [1, 50, 151]) await store.erasure.erase(positionOf(ids[n]));
   const all = { '': await listAll(store, 'desc'), acme: await listAll(store, 'desc', { space: 'acme' }) };
@@ -124,7 +124,7 @@ test('a search continues while its items move to the archive and their files are
   const ids = await save(webhooks(0, 120));
   const expected = (await listAll(store, 'desc')).map(({ id }) => id).filter((id) => id !== ids[0]);
   const changes = [
-    archiver.sealAll,
+    archiver.writeAllSegments,
     archiver.trimAll,
     () => store.erasure.erase(positionOf(ids[0])),
     archiver.journal,
@@ -143,7 +143,7 @@ test('what cannot be read is reported, and everything else is found', async () =
   await save(webhooks(0, 200));
   await archiver.trimAll();
   const recent = await save(webhooks(200, 10));
-  await archiver.sealAll();
+  await archiver.writeAllSegments();
   const all = await listAll(store, 'desc');
   const expectReported = async (detail: RegExp): Promise<void> => {
     for (const { ids, unreadable } of [await search({ text: '"id"' }), await list()]) {

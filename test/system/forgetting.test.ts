@@ -16,10 +16,10 @@ const redis = await redisAtMaster();
 async function crashedAt(at: number) {
   const one = await forgettingPartition(redis);
   const { archiver, store, files } = one;
-  await one.seal(3, 3);
+  await one.writeSegments(3, 3);
   await archiver.journal.write();
   const restore = await one.backUp();
-  await one.seal(3);
+  await one.writeSegments(3);
   await one.save(3);
   await one.erase(2);
   await archiver.journal.write();

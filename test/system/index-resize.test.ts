@@ -67,7 +67,7 @@ test.each([64, 13, 3])('keeps all ids with %i buckets, also for a running instan
   await waitFor(async () => (await store.checkDataVersion()) === null && store.seen.join().includes('index now has'), {
     what: 'the instance did not take the new number',
   });
-  await jobs.sealAll();
+  await jobs.writeAllSegments();
   await jobs.sweep();
   await expectWhole(place, positions, buckets, store);
 });

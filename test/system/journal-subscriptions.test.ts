@@ -222,7 +222,7 @@ test.each(['lost', 'unknown to an earlier release'])(
   'if its sections are %s, all comes again from the oldest unfinished item on',
   async (why) => {
     const site = await withBacklog({ subscription: ORDERED });
-    await site.archiver.sweeper.sealAll();
+    await site.archiver.sweeper.writeAllSegments();
     await site.journal();
     const [first] = await listOurs(site.files, JOURNAL);
     await site.deliveries.dropParked(site.name, [positionAt(site.parked[0])]);

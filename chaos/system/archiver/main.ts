@@ -10,7 +10,7 @@ const limits = {
   ...LIMITS,
   journalMs: 500,
   segmentBytes: 128 * 1024,
-  sealAfterMs: 2_000,
+  segmentAfterMs: 2_000,
   partitionLeaseMs: 2_000,
   sweepMs: 4_000,
   erasureDelayMs: 500,

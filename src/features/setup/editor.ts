@@ -11,7 +11,7 @@ import { type ForgetAfterDeps, formerEventsWarnings, judgeForgetAfter } from './
 import { type NewSecrets, type NextSecrets, secretsForEntry, secretsWith } from './next-secrets.ts';
 import { LOST_KEY, type OpenEntry, openEntry, readEntry } from './open-entry.ts';
 import { invalid, refusalFrom, SetupRefusal } from './refusal.ts';
-import { isSealedWith, seal } from './sealing.ts';
+import { isEncryptedWith, encryptSecrets } from './encryption.ts';
 import { effectsOn, type SourceContents } from './source-effects.ts';
 import {
   type Change,
@@ -141,7 +141,9 @@ export class SetupEditor {
       const key = this.#key;
       const { entries } = this.#deps.known;
       const records = entries.flatMap(({ record, secrets }) =>
-        secrets === null || isSealedWith(key, record.sealed) ? [] : { ...record, sealed: seal(key, record, secrets) },
+        secrets === null || isEncryptedWith(key, record.sealed)
+          ? []
+          : { ...record, sealed: encryptSecrets(key, record, secrets) },
       );
       for (const record of records) rekeyed.add(fieldOf(record));
       const stuck = entries.filter(({ problem }) => problem?.code === 'secrets-locked');
@@ -198,7 +200,7 @@ export class SetupEditor {
     { mayErase }: ChangeRequest,
   ): Promise<Plan<ChangeResult>> {
     const { known, deliveries, sources } = this.#deps;
-    const sealed = seal(this.#key, draft, secrets);
+    const sealed = encryptSecrets(this.#key, draft, secrets);
     const record = { ...draft, sealed, secrets: stateOfSecrets(secrets), isGenerated };
     const [present, last] = [known.find(draft.kind, draft.name), known.lastRecord(draft.kind, draft.name)];
     if (present && isDeepStrictEqual([definitionOf(present.record), present.secrets], [definitionOf(draft), secrets]))

@@ -4,7 +4,7 @@ import { FileError } from '../../lib/json-file/json-file.ts';
 import type { Source } from '../sources/source.ts';
 import { type SubscriptionConfig, NO_ORDER_IN_CLUSTER } from '../delivery/subscription-file.ts';
 import { addressOf, subscriptionOf, forbiddenMembers, sourceOf } from './definition.ts';
-import { unseal } from './sealing.ts';
+import { decryptSecrets } from './encryption.ts';
 import { definitionOf, NO_SECRETS, type Secrets, type StoredEntry } from './stored-entry.ts';
 
 export const ENTRY_PROBLEMS = [
@@ -46,7 +46,7 @@ const NO_CLIENT_SECRET: EntryProblem = {
 };
 
 export function openEntry(record: StoredEntry, keys: SetupKeys, supportsOrderKeys = true): OpenEntry {
-  const secrets = unseal(keys, record);
+  const secrets = decryptSecrets(keys, record);
   try {
     return { record, secrets, ...readEntry(record, secrets, supportsOrderKeys) };
   } catch (error) {

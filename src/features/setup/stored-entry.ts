@@ -54,7 +54,7 @@ export type StoredEntry = {
   readonly entry: Definition;
   /** A field of a source, which the stored format has beside the entry. */
   readonly forgetAfter?: unknown;
-  /** See `seal`. Empty for a deleted entry, which stays so that a new use of its name can be compared with it. */
+  /** The encrypted secrets, see `encryptSecrets`. Empty for a deleted entry, which stays so that a new use of its name can be compared with it. */
   readonly sealed: string;
   readonly secrets: SecretsState;
   /** Random; the ETag. */

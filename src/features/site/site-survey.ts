@@ -5,7 +5,7 @@ import { inTime } from '../../lib/object-store/in-time.ts';
 import { LABEL as HOLDING_LABEL, readLabel as readHoldingLabel } from '../holding/label.ts';
 import { PollLoop } from '../../lib/poll-loop.ts';
 import type { KnownSetup } from '../setup/known-setup.ts';
-import { idOf } from '../setup/sealing.ts';
+import { idOf } from '../setup/encryption.ts';
 import { dueRecoveries, recoveryOf } from './recovery.ts';
 import { readKeyIds, readReport, type SiteReport } from './site-files.ts';
 import type { Site, SiteWatch } from './site-watch.ts';

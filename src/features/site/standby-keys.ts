@@ -4,7 +4,7 @@ import { missing } from '../../lib/object-store/errors.ts';
 import type { FileStore } from '../../lib/object-store/file-store.ts';
 import { LABEL as HOLDING_LABEL, readLabel as readHoldingLabel } from '../holding/label.ts';
 import { listOf } from '../setup/known-setup.ts';
-import { lockedWith } from '../setup/sealing.ts';
+import { lockedWith } from '../setup/encryption.ts';
 import { fieldOf, type StoredEntry } from '../setup/stored-entry.ts';
 import { readKeyIds, writeKeyIds } from './site-files.ts';
 

@@ -12,7 +12,7 @@ const PROGRAM = `import(${JSON.stringify(PRELOAD)}).then(async () => {
   parentPort.postMessage({ kind: 'built', built: { segment: { name: 'items/000/a.zst' } } });
 });`;
 
-test('one sealing thread gets the armed fault, and the segment of the next one is recorded', async () => {
+test('one segment thread gets the armed fault, and the segment of the next one is recorded', async () => {
   const signals = new Signals(temporaryFolder('signals'));
   const options = { eval: true, name: 'seal', execArgv: [], env: { CHAOS_SIGNALS: signals.dir } };
   const run = async () => [await once(new Worker(PROGRAM, options), 'exit'), signals.workOf('segments', process.pid)];

@@ -5,7 +5,7 @@ import { type CommandDeps, runArchiveCommand } from '../../../src/archiver/archi
 import { Archiver } from '../../../src/archiver/archiver.ts';
 import { type ArchiverObserver, type Context, LIMITS, type Limits } from '../../../src/archiver/context.ts';
 import type { Damage } from '../../../src/archiver/damage.ts';
-import { SealThreads } from '../../../src/archiver/seal-threads.ts';
+import { SegmentThreads } from '../../../src/archiver/segment-threads.ts';
 import { ArchiverStore } from '../../../src/features/archive/redis/store/archiver-store.ts';
 import { archiveKeys, countsKey, indexKey, itemsKey, metaKey, StoredKeyspace } from '../../../src/redis/data/keys.ts';
 import { Actor, type Call, type Surroundings, UNOBSERVED } from '../actor.ts';
@@ -18,7 +18,7 @@ import { type Disk, filesOf, type SegmentName, segmentNamed } from './disk.ts';
 import { Instance } from './instance.ts';
 import { type Item, Ledger } from './ledger.ts';
 import { MAX_BUCKETS, type Plan } from './plan.ts';
-import { SealThread } from './seal-thread.ts';
+import { SegmentThread } from './segment-thread.ts';
 
 export const PREFIX = 'a:';
 const BUCKETS = 2;
@@ -31,7 +31,7 @@ export type Process = {
   archiver?: Archiver;
   /** Of an archiver or a visit. */
   damage?: Damage;
-  threads?: SealThreads;
+  threads?: SegmentThreads;
   onKill?: () => void;
 };
 export type CommandResult = { readonly code: number; readonly lines: readonly string[]; readonly isDisturbed: boolean };
@@ -68,7 +68,7 @@ export class Deployment implements Surroundings {
   wentBackMs = -Infinity;
   /** The number that a process finds at its start. */
   buckets = BUCKETS;
-  readonly #threads: SealThread[] = [];
+  readonly #threads: SegmentThread[] = [];
   readonly #starts = new Map<string, number>();
 
   constructor(plan: Plan, server: RedisServer, detail: Detail, arrive: (call: Call) => Promise<void>) {
@@ -253,16 +253,16 @@ export class Deployment implements Surroundings {
   }
 
   /** They start without a backlog, which would take long to build up. */
-  #threadsOf(process: Process): SealThreads | undefined {
+  #threadsOf(process: Process): SegmentThreads | undefined {
     const { threads: maxThreads = 0 } = this.plan;
     if (maxThreads === 0) return undefined;
     const start = (): Worker => {
-      const thread = new SealThread(this.newInstance(`T${this.#threads.length + 1}`).actor);
+      const thread = new SegmentThread(this.newInstance(`T${this.#threads.length + 1}`).actor);
       thread.on('message', ({ kind }: { kind: string }) => this.story.count(`a thread reports ${kind}`));
       this.#threads.push(thread);
       return thread as unknown as Worker;
     };
-    const threads = new SealThreads({ maxThreads, start, noticed: (_, text) => this.say(process, `says: ${text}`) });
+    const threads = new SegmentThreads({ maxThreads, start, noticed: (_, text) => this.say(process, `says: ${text}`) });
     for (let i = 0; i < maxThreads; i++) this.scheduler.after(600 * i, () => threads.grow());
     return (process.threads = threads);
   }

@@ -101,7 +101,7 @@ export type Plan = {
   readonly blindMs?: number;
   /** Whether it has an order key and `outdated`. */
   readonly hasVersions?: boolean;
-  /** The sealing threads of each archiver. Their role is `T`. */
+  /** The segment threads of each archiver. Their role is `T`. */
   readonly threads?: number;
   /** The usual time of a call. */
   readonly redisMs: number;

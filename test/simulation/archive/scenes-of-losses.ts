@@ -242,10 +242,10 @@ export const SCENES_OF_LOSSES: Scenes = {
   'a seal ends between the plan of a catch-up and its first step'(s) {
     const arrive = withLateChange(s);
     s.save();
-    const releaseSeal = s.hold('write:items', 'seal');
+    const releaseWrite = s.hold('write:items', 'seal');
     arrive();
     const releaseCatchUp = s.hold('step:catalog', 'journal');
-    releaseSeal();
+    releaseWrite();
     releaseCatchUp();
   },
   'a snapshot names a condemned segment, whose next version is lost'(s) {

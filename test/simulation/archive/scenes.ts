@@ -176,10 +176,10 @@ const SCENES: Scenes = {
   },
   'two resizes overtake a seal and a third one'(s) {
     s.saveAnd('journal');
-    const releaseSeal = s.hold('step:seal', 'seal');
+    const releaseWrite = s.hold('step:seal', 'seal');
     const releaseResize = s.hold('step:beginResize');
     for (const buckets of [3, 8, 1]) s.resize(buckets);
-    releaseSeal();
+    releaseWrite();
     releaseResize();
   },
   'three resizes have the same number, and the largest stops before its end'(s) {

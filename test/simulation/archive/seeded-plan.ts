@@ -52,7 +52,7 @@ const CALLS_OF_CATCH_UP = 'list:erased list:items write:items step:catalog step:
 const CALLS_OF_FORGETTING = ['step:forget', 'step:stub', 'step:unfiled'];
 const CALLS_OF_RESIZE = ['step:beginResize', 'step:moveEntries', 'step:finishResize', 'write:journal', 'redis:hget'];
 /** At once, soon, or only for a sweep. */
-const SEALING = [{ segmentBytes: 1_000 }, { segmentBytes: 1_000_000, sealAfterMs: 3_000 }, {}, {}];
+const SEGMENT_LIMITS = [{ segmentBytes: 1_000 }, { segmentBytes: 1_000_000, segmentAfterMs: 3_000 }, {}, {}];
 const COLD_LOSSES = ['rebuild', 'restore Redis', 'restore Redis', 'power cut', 'restore both'] as const;
 const LIVE_LOSSES = ['empty Redis', 'older Redis', 'power cut of Redis'] as const;
 const RECOVERIES = [
@@ -161,8 +161,8 @@ class Planner {
     }
   }
 
-  /** A seal reads from a master that is then replaced, and asks the new one to commit its file. */
-  failoverInSeal(): void {
+  /** An archiver reads a segment from a master that is then replaced, and asks the new one to commit its file. */
+  failoverInSegmentWrite(): void {
     const atMs = this.random.between(500, DURATION_MS);
     const meanwhile = [{ afterMs: 0, do: 'failover of an erasure', ms: 100 }] as const;
     this.at(atMs, { on: 'step:claim', do: 'nothing', ms: 100, meanwhile });
@@ -325,7 +325,7 @@ export function planOf(seed: number): Plan {
   }
   if (theme === 'damage') planner.damage();
   if (theme === 'damage' && random.chance(0.5)) planner.lossAfterTrim();
-  if (theme === 'faults') planner.failoverInSeal();
+  if (theme === 'faults') planner.failoverInSegmentWrite();
   const isReadOvertaken = theme === 'faults' && random.chance(0.5);
   if (isReadOvertaken) planner.overtakenRead();
   if (theme === 'live' && random.chance(0.3)) planner.unseenHistory();
@@ -357,7 +357,7 @@ export function planOf(seed: number): Plan {
       sweepMs: random.one([4_000, 7_000]) * (theme === 'quiet' ? 3 : 1),
       erasureDelayMs: random.one([500, 2_000]),
       partitionLeaseMs: 2_000,
-      ...random.one(SEALING),
+      ...random.one(SEGMENT_LIMITS),
     },
     events: [...planner.events, ...resizes, ...badFiles, ...(theme === 'quiet' ? [] : configurationOf(seed))].toSorted(
       (a, b) => a.atMs - b.atMs,

@@ -9,8 +9,8 @@ const MAX_TRIMS = 5;
 
 const WORK: Readonly<Record<Job, (archiver: Archiver) => Promise<unknown>>> = {
   journal: ({ journal }) => journal.write(),
-  async seal({ reconciler, sealer }) {
-    for (const state of await reconciler.states()) await sealer.sealAll(state);
+  async seal({ reconciler, segmentWriter }) {
+    for (const state of await reconciler.states()) await segmentWriter.writeAll(state);
   },
   async trim({ trimmer }) {
     for (let left = MAX_TRIMS; left > 0 && (await trimmer.relieve()); left--);

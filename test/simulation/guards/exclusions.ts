@@ -1,4 +1,4 @@
-// What the search finds, and what is no guard of a trim, a seal, a catch-up or a sweep.
+// What the search finds, and what is no guard of a trim, a new segment, a catch-up or a sweep.
 
 /** By the reason. Each entry is the beginning of the names of guards: a file, a function in it, or one guard. */
 export const NO_GUARDS: Readonly<Record<string, readonly string[]>> = {
@@ -15,7 +15,7 @@ export const NO_GUARDS: Readonly<Record<string, readonly string[]>> = {
     'steps.lua steps.release',
     'journal.ts #addPart',
     'trim.ts #relieveAll',
-    'trim.ts #sealEarly',
+    'trim.ts #writeSegmentEarly',
     'trim.ts #prepare: this.#isRaised',
     'damage.ts check',
     'sweep-journal.ts read',
@@ -40,7 +40,7 @@ export const NO_GUARDS: Readonly<Record<string, readonly string[]>> = {
   'It chooses what to read or to compute, whatever else happens meanwhile': [
     'partition-reader.ts #find',
     'whole-chain.ts #entriesIn',
-    'whole-chain.ts #sealRedis',
+    'whole-chain.ts #segmentsFromRedis',
     'whole-chain.ts #withLog: !overlaps',
     'whole-chain.ts #withLog: !ids',
     'whole-chain.ts #of: gaps',

@@ -15,7 +15,7 @@ export const FAULT_KINDS = FAULTS.filter((kind) => kind !== 'failover');
  * - `destroyed`: it never returns
  */
 const FATES = ['runs', 'runs', 'off', 'off', 'blind', 'blind', 'blind', 'frozen', 'destroyed'] as const;
-const SEALING = [{ segmentBytes: 500 }, { segmentBytes: 1_000_000, sealAfterMs: 5_000 }, {}];
+const SEGMENT_LIMITS = [{ segmentBytes: 500 }, { segmentBytes: 1_000_000, segmentAfterMs: 5_000 }, {}];
 
 /** The calls that faults wait for, by the role of their process. An empty one is any call. */
 const CALLS = {
@@ -222,7 +222,7 @@ export function planOf(seed: number): Plan {
       sweepMs: random.one([20_000, 60_000]),
       erasureDelayMs: random.one([2_000, 6_000]),
       partitionLeaseMs: 2_000,
-      ...random.one(SEALING),
+      ...random.one(SEGMENT_LIMITS),
     },
     rounds: planners.map(({ round }) => round),
     events: planners.flatMap(({ events }) => events.toSorted((a, b) => a.atMs - b.atMs)),

@@ -44,7 +44,7 @@ function idleArchiver(store = {}) {
     start: () => archiver.start(() => {}),
     read: vi.spyOn(archiver.reconciler, 'states').mockResolvedValue(states),
     journal: vi.spyOn(archiver.journal, 'write').mockResolvedValue({ states, isComplete: true }),
-    seal: vi.spyOn(archiver.sealer, 'seal').mockResolvedValue(null),
+    write: vi.spyOn(archiver.segmentWriter, 'write').mockResolvedValue(null),
     // Each run takes a while, so that an hour has few.
     trim: vi.spyOn(archiver.trimmer, 'relieve').mockImplementation(() => after(600, false)),
     sweep: vi.spyOn(archiver.sweeper, 'sweep').mockResolvedValue(),
@@ -85,9 +85,9 @@ test.each(['the burst ends', 'Redis has no room', '90 seconds have passed'])(
   },
 );
 
-test.each([true, false])('a journal file ends after its interval if threads can seal the rest: %s', async (can) => {
+test.each([true, false])('a journal file ends after its interval if threads can write the rest: %s', async (can) => {
   const { archiver, start, journal, states } = idleArchiver();
-  vi.spyOn(archiver.sealer, 'canUseThreads', 'get').mockReturnValue(can);
+  vi.spyOn(archiver.segmentWriter, 'canUseThreads', 'get').mockReturnValue(can);
   journal.mockImplementation(() => after(30, { states, isComplete: true }));
   start();
   await pass(9);
@@ -117,19 +117,19 @@ test('the archive is complete as of the beginning of a journal file, and not whi
 });
 
 test('only partitions that are due are sealed, each second while others have leased them, and lost files are looked for each time', async () => {
-  const { archiver, start, seal, states } = idleArchiver();
+  const { archiver, start, write, states } = idleArchiver();
   states[1] = DUE;
   const checkLost = vi.spyOn(archiver.damage, 'checkLost');
   start();
   await pass(2.5);
-  expect(seal.mock.calls.map(([state]) => state)).toEqual([DUE, DUE, DUE]);
+  expect(write.mock.calls.map(([state]) => state)).toEqual([DUE, DUE, DUE]);
   expect(checkLost).toHaveBeenCalledTimes(3);
 });
 
 test.each(['seal', 'checkLost'])('after a failure of %s, the journal takes all items', async (part) => {
-  const { archiver, start, read, seal, journal } = idleArchiver();
+  const { archiver, start, read, write, journal } = idleArchiver();
   read.mockResolvedValue([DUE]);
-  const failing = part === 'seal' ? seal : vi.spyOn(archiver.damage, 'checkLost');
+  const failing = part === 'seal' ? write : vi.spyOn(archiver.damage, 'checkLost');
   failing.mockRejectedValue(new Error('no disk'));
   start();
   await pass(2.5);
@@ -139,10 +139,10 @@ test.each(['seal', 'checkLost'])('after a failure of %s, the journal takes all i
 });
 
 test('the journal follows the segments and leaves their partitions out, and the archive is complete as of before', async () => {
-  const { archiver, start, read, seal, journal, states } = idleArchiver();
+  const { archiver, start, read, write, journal, states } = idleArchiver();
   states[1] = { ...IDLE, partition: 1, sealed: DUE.tail };
   read.mockResolvedValueOnce([IDLE, DUE]);
-  seal.mockImplementation(() => after(3, { last: DUE.tail } as Segment));
+  write.mockImplementation(() => after(3, { last: DUE.tail } as Segment));
   await pass(5);
   const startedAtMs = Date.now();
   start();
@@ -154,9 +154,9 @@ test('the journal follows the segments and leaves their partitions out, and the 
 
 test('a backlog of segments delays the journal by one interval at most, and the archive is not complete meanwhile', async () => {
   const lease = vi.fn<(state: PartitionState) => Promise<boolean>>(() => after(6, false));
-  const { archiver, start, states, seal, journal } = idleArchiver({ step: lease, keyspace: { partitions: 3 } });
+  const { archiver, start, states, write, journal } = idleArchiver({ step: lease, keyspace: { partitions: 3 } });
   states.splice(0, 2, ...[1, 3, 2].map((saved, partition) => ({ ...DUE, partition, saved, sealedItems: 0 })));
-  seal.mockRestore();
+  write.mockRestore();
   const { completeAtMs } = archiver;
   await pass(5);
   start();
@@ -168,10 +168,10 @@ test('a backlog of segments delays the journal by one interval at most, and the 
 const statesNow = () => [IDLE, { ...DUE, tail: `${Date.now()}-0`, sealed: `${Date.now() - 25_000}-0` }];
 
 test('under a lasting backlog, the lag is level, and counts from the last round whose items are all sealed', async () => {
-  const { archiver, start, read, seal, journal } = idleArchiver();
+  const { archiver, start, read, write, journal } = idleArchiver();
   read.mockImplementation(async () => statesNow());
   journal.mockImplementation(async () => ({ states: statesNow(), isComplete: true }));
-  seal.mockImplementation(() => after(10, null));
+  write.mockImplementation(() => after(10, null));
   start();
   await pass(1);
   for (const _ of [1, 2]) {

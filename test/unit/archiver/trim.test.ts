@@ -22,7 +22,7 @@ test.each([
   expect(notices.filter((text) => text.includes('only a backup'))).toHaveLength(warnings);
 });
 
-const IDLE_SEALER = {
+const IDLE_WRITER = {
   isIdle: true,
   hasWaiting: false,
   failure: null as Error | null,
@@ -55,7 +55,11 @@ function trimmerOf(states: readonly object[], isTrimAllowed = true): (usedBytes:
   };
   const deps = {
     reconciler: { states: async () => states },
-    sealer: { ...IDLE_SEALER, unsealedBytes: (state: { unsealedBytes: number }) => state.unsealedBytes, seal: note },
+    segmentWriter: {
+      ...IDLE_WRITER,
+      unsealedBytes: (state: { unsealedBytes: number }) => state.unsealedBytes,
+      write: note,
+    },
     damage: { lost: new Map(), check: async () => true },
   };
   const trimmer = new Trimmer(context as unknown as Context, deps as never);
@@ -85,7 +89,7 @@ test.each([
   'whether a master of %i MiB that uses %i has room, so that the archiver may pause: %s',
   async (limit, used, hasRoom) => {
     const memory = async () => [{ shard: 'a', usedBytes: used * 2 ** 20, limitBytes: limit * 2 ** 20 }];
-    const deps = { reconciler: { states: async () => [] }, sealer: IDLE_SEALER, damage: { lost: new Map() } };
+    const deps = { reconciler: { states: async () => [] }, segmentWriter: IDLE_WRITER, damage: { lost: new Map() } };
     const trimmer = new Trimmer({ store: { memory }, limits: LIMITS } as unknown as Context, deps as never);
     await trimmer.relieve();
     expect(trimmer.hasRoom).toBe(hasRoom);
@@ -141,11 +145,11 @@ function shortOfMemory() {
   const damage = { lost: new Map<string, object>(), check: async () => true };
   const noticed = vi.fn<() => void>();
   const context = { store: { memory: async () => memory, step }, observer: { trimmed, noticed }, limits: LIMITS };
-  const seal = vi.fn<() => Promise<null>>(async () => null);
-  const sealer = { ...IDLE_SEALER, unsealedBytes: () => 20 * MB, seal, hurry: vi.fn<() => void>() };
-  const deps = { reconciler: { states: async () => states }, sealer, damage };
+  const write = vi.fn<() => Promise<null>>(async () => null);
+  const segmentWriter = { ...IDLE_WRITER, unsealedBytes: () => 20 * MB, write, hurry: vi.fn<() => void>() };
+  const deps = { reconciler: { states: async () => states }, segmentWriter, damage };
   const trimmer = new Trimmer(context as unknown as Context, deps as never);
-  return { memory, states, step, trimmed, noticed, damage, seal, sealer, trimmer };
+  return { memory, states, step, trimmed, noticed, damage, write, segmentWriter, trimmer };
 }
 
 test('a lost file is an obstacle only while memory is short', async () => {
@@ -180,37 +184,37 @@ test('a master whose trim fails is reported, and the other one is trimmed', asyn
   expect(trimmed).toHaveBeenCalledOnce();
 });
 
-test('a partition that cannot be sealed to make room is reported once, or for as long as seals fail', async () => {
-  const { states, seal, sealer, trimmer } = shortOfMemory();
+test('a partition that cannot be sealed to make room is reported once, or for as long as writes fail', async () => {
+  const { states, write, segmentWriter, trimmer } = shortOfMemory();
   states[0] = partitionWith(0);
-  seal.mockRejectedValueOnce(new Error('no disk'));
+  write.mockRejectedValueOnce(new Error('no disk'));
   await trimmer.relieve();
   await expect(trimmer.relieve()).rejects.toThrow('no disk');
   await trimmer.relieve();
-  sealer.failure = new Error('still no disk');
+  segmentWriter.failure = new Error('still no disk');
   await expect(trimmer.relieve()).rejects.toThrow('still no disk');
-  expect(seal).toHaveBeenCalledTimes(4);
+  expect(write).toHaveBeenCalledTimes(4);
 });
 
 test('without room, free partitions are sealed until one waits for its turn, and no trim waits for them', async () => {
-  const { states, seal, sealer, trimmed, trimmer } = shortOfMemory();
+  const { states, write, segmentWriter, trimmed, trimmer } = shortOfMemory();
   states.splice(0, 1, partitionWith(0), partitionWith(2));
-  seal.mockReturnValue(new Promise(() => {}));
-  sealer.isIdle = false;
-  sealer.isTaken = (state) => state === states[0];
+  write.mockReturnValue(new Promise(() => {}));
+  segmentWriter.isIdle = false;
+  segmentWriter.isTaken = (state) => state === states[0];
   await trimmer.relieve();
-  sealer.hasWaiting = true;
+  segmentWriter.hasWaiting = true;
   await trimmer.relieve();
-  expect([seal.mock.calls, trimmed.mock.calls.length]).toEqual([[[states[1]]], 2]);
-  expect(sealer.hurry).toHaveBeenLastCalledWith('a', 5 * MB);
+  expect([write.mock.calls, trimmed.mock.calls.length]).toEqual([[[states[1]]], 2]);
+  expect(segmentWriter.hurry).toHaveBeenLastCalledWith('a', 5 * MB);
 });
 
-test('with room, one seal at a time is enough', async () => {
-  const { memory, states, seal, sealer, trimmer } = shortOfMemory();
+test('with room, one segment at a time is enough', async () => {
+  const { memory, states, write, segmentWriter, trimmer } = shortOfMemory();
   for (const master of memory) Object.assign(master, { usedBytes: 101 * MB, limitBytes: 170 * MB });
   states[0] = partitionWith(0);
-  for (sealer.isIdle of [true, false]) await trimmer.relieve();
-  expect([seal.mock.calls.length, sealer.hurry.mock.calls.length]).toEqual([1, 0]);
+  for (segmentWriter.isIdle of [true, false]) await trimmer.relieve();
+  expect([write.mock.calls.length, segmentWriter.hurry.mock.calls.length]).toEqual([1, 0]);
 });
 
 test('the memory of a master is without the buffers of its replicas, and one that is down hides no other', async () => {

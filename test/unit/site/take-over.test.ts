@@ -9,7 +9,7 @@ import type { SitePlaces } from '../../../src/archiver/site/site-places.ts';
 import { takeOver, type TakeOverDeps } from '../../../src/archiver/site/take-over.ts';
 import { FileError } from '../../../src/lib/object-store/errors.ts';
 import { SetupCopy } from '../../../src/features/holding/setup-copy.ts';
-import { idOf } from '../../../src/features/setup/sealing.ts';
+import { idOf } from '../../../src/features/setup/encryption.ts';
 import { fieldOf } from '../../../src/features/setup/stored-entry.ts';
 import { dueRecoveries, recoveryOf } from '../../../src/features/site/recovery.ts';
 import {

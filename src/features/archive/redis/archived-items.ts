@@ -19,7 +19,7 @@ export type ArchiveObserver = { archiveFailed(error: FileError): void };
 
 export type ArchiveRead = {
   readonly partition: number;
-  /** Of ids that are sealed. */
+  /** Of ids that are in segments. */
   readonly range: IdRange;
   readonly order: ListOrder;
   readonly count: number;

@@ -42,7 +42,7 @@ export class Catalog {
     }
   }
 
-  /** The segment that continues after this id, which must be before the last sealed one. A hole is an error, never "no items". */
+  /** The segment that continues after this id, which must be before the end of the last segment. A hole is an error, never "no items". */
   async continuing(id: string): Promise<Segment> {
     const [segment] = await this.after(id, 1);
     if (segment !== undefined && !isAfter(segment.after, id)) return segment;

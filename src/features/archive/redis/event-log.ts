@@ -96,7 +96,7 @@ export class RedisEventLog implements EventLog {
     let count = ENTRIES_PER_READ.first;
     for (let last = idBefore(idOf(before)); isAfter(last, idOf(after));) {
       const { expired, trimmed, sealed } = await this.#marks(partition);
-      // Filters spare Redis the reading of what is sealed, long before it is trimmed.
+      // Filters spare Redis the reading of what is in segments, long before it is trimmed.
       const usesFilters = hasTerms && this.#deps.files !== null && performance.now() >= this.#distrustedUntilMs;
       const inFiles = usesFilters ? latest(sealed, trimmed) : trimmed;
       const { archived, inRedis } = divide({ after: idOf(after), last }, { expired, trimmed: inFiles });

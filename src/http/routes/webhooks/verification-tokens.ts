@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
 import { inSpace } from '../../../model/space.ts';
 import { SetupRefusal } from '../../../features/setup/refusal.ts';
-import { decrypt, encrypt } from '../../../features/setup/sealing.ts';
+import { decrypt, encrypt } from '../../../features/setup/encryption.ts';
 import { etagOf } from '../../../features/setup/view.ts';
 import type { Source } from '../../../features/sources/source.ts';
 import { isNotion, verificationTokenIn } from '../../../features/sources/verification-token.ts';

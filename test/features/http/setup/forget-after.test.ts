@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { createKey, EMPTY_KEY_FILE } from '../../../../src/features/auth/key-file.ts';
 import { Keyring } from '../../../../src/features/auth/keyring.ts';
 import type { ForgetAfterDeps } from '../../../../src/features/setup/forget-after.ts';
-import { unseal } from '../../../../src/features/setup/sealing.ts';
+import { decryptSecrets } from '../../../../src/features/setup/encryption.ts';
 import type { StoredEntry } from '../../../../src/features/setup/stored-entry.ts';
 import { openSetupApp } from '../../../support/setup-app.ts';
 
@@ -76,7 +76,7 @@ test('it is stored beside the entry, where the previous release reads it', async
   await put('/sources/health/secrets', { secrets: ['whsec_0123456789abcdef0123'] });
   const record = JSON.parse(store.snapshot.records['sources/health'] ?? '') as StoredEntry;
   expect(record.entry).toEqual(PLAIN);
-  expect(unseal(setup.known.keys, record)?.secrets).toHaveLength(1);
+  expect(decryptSecrets(setup.known.keys, record)?.secrets).toHaveLength(1);
 
   expect((await send('GET', '/sources/health')).body['entry']).toEqual(after('7d'));
   expect((await service.get('/v1/sources')).json()).toMatchObject({

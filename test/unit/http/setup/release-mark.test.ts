@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { setupKeysIn } from '../../../../src/features/auth/setup-key.ts';
 import { readTextFile } from '../../../../src/lib/json-file/json-file.ts';
-import { seal } from '../../../../src/features/setup/sealing.ts';
+import { encryptSecrets } from '../../../../src/features/setup/encryption.ts';
 import { NO_SECRETS, type StoredEntry } from '../../../../src/features/setup/stored-entry.ts';
 import { MemorySetupStore, newKeyFile, openSetupApp } from '../../../support/setup-app.ts';
 
@@ -15,7 +15,7 @@ test('a stored subscription with the mark works, can be changed, and no response
   const stored = JSON.parse(store.snapshot.records[FIELD] ?? '') as StoredEntry;
   expect(stored.entry).toEqual({ push });
   const marked = { ...stored, entry: { push, needsReleaseAfter: '1.0.0' }, revision: 'marked' };
-  const sealed = seal(setupKeysIn(readTextFile(env.SETUP_KEY_FILE))[0]!, marked, NO_SECRETS);
+  const sealed = encryptSecrets(setupKeysIn(readTextFile(env.SETUP_KEY_FILE))[0]!, marked, NO_SECRETS);
   store.snapshot = { stamp: 'marked', records: { [FIELD]: JSON.stringify({ ...marked, sealed }) } };
 
   const { put, send } = await openSetupApp({ store, env });

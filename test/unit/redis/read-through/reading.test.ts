@@ -55,14 +55,14 @@ function isWithin(id: string, bound: string, side: number): boolean {
 async function partition(itemOf = itemNumber) {
   const files = new MemoryFiles();
   const segments: Segment[] = [];
-  const seal = async (number: number, version = 0): Promise<void> => {
+  const addSegment = async (number: number, version = 0): Promise<void> => {
     const writer = new FileWriter({ blockBytes: 1 });
     for (const n of from(4 * number + 1, 4 * number + 4)) writer.add(itemOf(n));
     const about = { partition: 0, after: `${4 * number}-0`, last: `${4 * number + 4}-0`, expired: NO_ID };
     files.bytes.delete(segments[number]?.name ?? '');
     segments[number] = await storeSegment(files, writer, about, version);
   };
-  for (const number of [0, 1, 2]) await seal(number);
+  for (const number of [0, 1, 2]) await addSegment(number);
   const marks: Record<string, string> = { sealed: '12-0', trimmed: '8-0' };
   const erased = new Set<number>();
   const beforeLogRead = vi.fn<() => void>();
@@ -109,7 +109,7 @@ async function partition(itemOf = itemNumber) {
     const read = files.read.bind(files);
     const { name: former } = segments[number]!;
     files.read = async (name, at, length) => {
-      if (name === former) await seal(number, 1);
+      if (name === former) await addSegment(number, 1);
       return read(name, at, length);
     };
   };

@@ -14,6 +14,7 @@ import { segmentOf } from '../catalog.ts';
  */
 export type Status = 'current' | 'behind' | 'unknown' | 'foreign';
 
+// An item is "sealed" once a segment has it. Redis, the journal files and the metrics use this word, see common.lua.
 const MARKS = ['journaled', 'sealed', 'trimmed', 'expired', 'cleared', 'forgettable', 'unfiled', 'unindexed'] as const;
 const NUMBERS = [
   'round',

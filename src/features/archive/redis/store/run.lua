@@ -28,7 +28,7 @@ local function run(keys, call)
     redis.call('HINCRBY', keys.counts, 'round', 1)
     return { 'done', steps[step](keys, call) }
   end
-  -- Another archiver has finished first, or has sealed items that the plan lacks. Saves may have begun.
+  -- Another archiver has finished first, or has written segments that the plan lacks. Saves may have begun.
   if round >= call.round or markOf(keys, 'sealed') ~= call.sealed then return { 'refused' } end
   redis.call('HINCRBY', keys.counts, 'catchingUp', 1)
   local reply = catchUp[step](keys, call)

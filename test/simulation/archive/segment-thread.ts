@@ -1,11 +1,11 @@
 // Takes the place of a worker thread of the archiver. It builds with the real code, on a connection of its own.
 import { EventEmitter } from 'node:events';
 import { buildElsewhere } from '../../../src/archiver/build-segment.ts';
-import type { Order, Report } from '../../../src/archiver/seal-threads.ts';
+import type { Order, Report } from '../../../src/archiver/segment-threads.ts';
 import { ArchiverStore } from '../../../src/features/archive/redis/store/archiver-store.ts';
 import { type Actor, UNOBSERVED } from '../actor.ts';
 
-export class SealThread extends EventEmitter {
+export class SegmentThread extends EventEmitter {
   readonly actor: Actor;
   readonly #store: ArchiverStore;
 

@@ -6,7 +6,7 @@ import type { PartitionState } from '../features/archive/redis/store/partition-s
 import type { ArchiverConfig } from './archiver-config.ts';
 import type { BuiltSegment, OnProgress } from './build-segment.ts';
 
-const PROGRAM = new URL(`seal-thread-main${extname(import.meta.url)}`, import.meta.url);
+const PROGRAM = new URL(`segment-thread-main${extname(import.meta.url)}`, import.meta.url);
 /** More than one Redis master can keep busy. */
 const MAX_THREADS = 8;
 /** A thread stands still while its file is written and read back, which takes long with a bucket. */
@@ -63,10 +63,10 @@ export function maxThreadsOf(
   return SEAL_THREADS ?? (fitting < 2 || cores < 2 ? 0 : fitting);
 }
 
-export const startSealThread = (config: ArchiverConfig): Worker =>
+export const startSegmentThread = (config: ArchiverConfig): Worker =>
   new Worker(PROGRAM, { name: 'seal', workerData: config });
 
-type SealThreadsDeps = {
+type SegmentThreadsDeps = {
   readonly maxThreads: number;
   /** Whether the operator has provided cores for them. A busy machine can still have some reserved for a container. */
   readonly hasOwnCores?: boolean;
@@ -74,15 +74,15 @@ type SealThreadsDeps = {
   readonly noticed: (level: 'info' | 'warn', text: string) => void;
 };
 
-export class SealThreads {
+export class SegmentThreads {
   /** Called when `count` may have changed. */
   onChange = (): void => {};
-  readonly #deps: SealThreadsDeps;
+  readonly #deps: SegmentThreadsDeps;
   readonly #threads = new Set<Thread>();
   /** Monotonic. */
   #nextStartMs = 0;
 
-  constructor(deps: SealThreadsDeps) {
+  constructor(deps: SegmentThreadsDeps) {
     this.#deps = deps;
   }
 

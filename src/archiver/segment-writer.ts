@@ -9,12 +9,12 @@ import { buildNext, type BuiltSegment, type OnProgress, Overtaken } from './buil
 import type { Context } from './context.ts';
 import type { Estimates } from './estimates.ts';
 import { PartitionLeases } from './partition-lease.ts';
-import type { SealThreads } from './seal-threads.ts';
+import type { SegmentThreads } from './segment-threads.ts';
 import { ThreadDemand } from './thread-demand.ts';
 import { upload } from './uploads.ts';
 
 /**
- * Of a full segment. A partition that gets so much between two journal files is sealed at once, and the journal leaves its
+ * Of a full segment. A partition that gets so much between two journal files gets a segment at once, and the journal leaves its
  * items out. Its growth counts and not its size, so that a quiet service keeps its large segments.
  */
 const BUSY_SHARE = 1 / 4;
@@ -22,32 +22,32 @@ const BUSY_SHARE = 1 / 4;
 const MIN_BUSY_SHARE = 1 / 32;
 /** Of its interval. The rest is for the trims, which need the same thread. */
 const JOURNAL_TIME_SHARE = 1 / 2;
-/** An urgent seal asks for another thread each time it has waited so long for its turn. */
+/** An urgent write asks for another thread each time it has waited so long for its turn. */
 const GROW_AFTER_MS = 1_000;
 
-type SealOptions = {
+type WriteOptions = {
   /** Asked when its turn has come. */
   readonly isWanted?: () => Promise<boolean> | boolean;
-  /** Whether to seal although another archiver has leased the partition. */
+  /** Whether to write although another archiver has leased the partition. */
   readonly isForced?: boolean;
 };
 
-export type SealContext = Context & {
+export type SegmentWriterContext = Context & {
   /** Resolves when a journal file describes the partition. No rebuild could use a segment before that. */
   readonly describe: (partition: number) => Promise<void>;
 };
 
-export class Sealer {
-  /** Why the last seal has failed, or null. */
+export class SegmentWriter {
+  /** Why the last write has failed, or null. */
   failure: Error | null = null;
-  readonly #context: SealContext;
+  readonly #context: SegmentWriterContext;
   readonly #estimates: Estimates;
-  readonly #threads: SealThreads | undefined;
+  readonly #threads: SegmentThreads | undefined;
   readonly #demand: ThreadDemand;
   readonly #leases: PartitionLeases;
   /** One for each thread. Beside threads, the main thread builds nothing, or it would delay their files and the trims. */
   readonly #turns = pLimit(1);
-  /** The seal of each partition that runs, or waits for its turn. None rejects. */
+  /** The write of each partition that runs, or waits for its turn. None rejects. */
   readonly #begun = new Map<number, Promise<void>>();
   /** For each master that lacks room, from which size its partitions are due, and until when. */
   readonly #early = new Map<string, { readonly minBytes: number; readonly untilMs: number }>();
@@ -55,9 +55,9 @@ export class Sealer {
   readonly #journaled = new Map<number, number>();
 
   constructor(
-    context: SealContext,
+    context: SegmentWriterContext,
     estimates: Estimates,
-    threads?: SealThreads,
+    threads?: SegmentThreads,
     demand = new ThreadDemand(context.limits.journalMs),
   ) {
     this.#context = context;
@@ -80,12 +80,12 @@ export class Sealer {
     return this.#begun.size === 0;
   }
 
-  /** Whether a seal waits for its turn. */
+  /** Whether a write waits for its turn. */
   get hasWaiting(): boolean {
     return this.#begun.size > this.#turns.concurrency;
   }
 
-  /** Whether this archiver or another one is sealing the partition. */
+  /** Whether this archiver or another one is writing a segment of the partition. */
   isTaken(state: PartitionState): boolean {
     return this.#begun.has(state.partition) || this.#leases.isLeased(state);
   }
@@ -105,18 +105,18 @@ export class Sealer {
   }
 
   isDue(state: PartitionState): boolean {
-    const { segmentBytes, sealAfterMs } = this.#context.limits;
-    // Only the index knows items that have expired before they were sealed.
+    const { segmentBytes, segmentAfterMs } = this.#context.limits;
+    // Only the index knows items that have expired before they reached a segment.
     if (isAfter(state.left, state.sealed)) return true;
     if (state.oldestUnsealed === null) return false;
     if (this.#isUrgent(state)) return true;
-    return this.unsealedBytes(state) >= segmentBytes || Date.now() - msOf(state.oldestUnsealed) >= sealAfterMs;
+    return this.unsealedBytes(state) >= segmentBytes || Date.now() - msOf(state.oldestUnsealed) >= segmentAfterMs;
   }
 
-  /** Seals the next items of a partition. Returns null if it is not wanted, or if another seal has or takes these items. */
-  async seal(
+  /** Writes the next segment of a partition. Returns null if it is not wanted, or if another segment has or takes these items. */
+  async write(
     state: PartitionState,
-    { isWanted = () => true, isForced = false }: SealOptions = {},
+    { isWanted = () => true, isForced = false }: WriteOptions = {},
   ): Promise<Segment | null> {
     const { partition } = state;
     while (this.#begun.has(partition)) await this.#begun.get(partition);
@@ -124,28 +124,28 @@ export class Sealer {
     const grow = (): unknown =>
       endDemand !== null && this.#demand.wantsThread(this.#threads?.hasOwnCores === true) && this.#threads?.grow();
     const waiting = setInterval(grow, GROW_AFTER_MS).unref();
-    const sealing = this.#turns(async () => {
+    const writing = this.#turns(async () => {
       clearInterval(waiting);
-      return (await isWanted()) ? this.#sealNow(state, isForced) : null;
+      return (await isWanted()) ? this.#writeNow(state, isForced) : null;
     });
     const end = (): void => {
       this.#begun.delete(partition);
       endDemand?.();
     };
-    this.#begun.set(partition, sealing.then(end, end));
-    return sealing;
+    this.#begun.set(partition, writing.then(end, end));
+    return writing;
   }
 
-  /** Seals all items of this state. By default it ignores leases, so that no erasure and no command waits for one. */
-  async sealAll(first: PartitionState, options: SealOptions = { isForced: true }): Promise<void> {
+  /** Writes all items of this state into segments. By default it ignores leases, so that no erasure and no command waits for one. */
+  async writeAll(first: PartitionState, options: WriteOptions = { isForced: true }): Promise<void> {
     for (let state = first; isAfter(state.tail, state.sealed);) {
-      const segment = await this.seal(state, options);
+      const segment = await this.write(state, options);
       if (segment === null) throw new Overtaken('another archiver is sealing');
       state = { ...state, sealed: segment.last, sealedItems: state.sealedItems + segment.items };
     }
   }
 
-  /** Resolves when no seal runs. */
+  /** Resolves when no write runs. */
   async settled(): Promise<void> {
     while (!this.isIdle) await Promise.all(this.#begun.values());
   }
@@ -160,7 +160,7 @@ export class Sealer {
     return newItems * this.#estimates.itemBytes >= this.#busyBytes();
   }
 
-  /** The journal has one thread. It must not take more than it writes in time, while other threads could seal it. */
+  /** The journal has one thread. It must not take more than it writes in time, while other threads could write it into a segment. */
   #busyBytes(): number {
     const { limits, store } = this.#context;
     const usualBytes = BUSY_SHARE * limits.segmentBytes;
@@ -172,7 +172,7 @@ export class Sealer {
     );
   }
 
-  async #sealNow(state: PartitionState, isForced: boolean): Promise<Segment | null> {
+  async #writeNow(state: PartitionState, isForced: boolean): Promise<Segment | null> {
     const { observer, describe } = this.#context;
     const lease = await this.#leases.take(state, { isForced, makesRoom: this.failure === null });
     if (lease === null) return null;
@@ -201,7 +201,7 @@ export class Sealer {
     return segment;
   }
 
-  /** What a thread cannot build is built here. So no fault of a thread fails a seal, and any other error keeps its class. */
+  /** What a thread cannot build is built here. So no fault of a thread fails a write, and any other error keeps its class. */
   async #build(state: PartitionState, onProgress: OnProgress): Promise<BuiltSegment> {
     const { store, limits, observer } = this.#context;
     const maxBytes = limits.segmentBytes;

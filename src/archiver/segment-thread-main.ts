@@ -1,4 +1,4 @@
-// The program of a thread in seal-threads.ts. It has its own connections to Redis, and does not open the archive.
+// The program of a thread in segment-threads.ts. It has its own connections to Redis, and does not open the archive.
 import { parentPort, workerData } from 'node:worker_threads';
 import { explain } from '../lib/object-store/errors.ts';
 import { retryUntil } from '../model/retry.ts';
@@ -6,7 +6,7 @@ import type { ArchiverStore } from '../features/archive/redis/store/archiver-sto
 import type { ArchiverConfig } from './archiver-config.ts';
 import { buildElsewhere } from './build-segment.ts';
 import { connectToRedis, UNOBSERVED } from './connect-archiver.ts';
-import type { Order, Report } from './seal-threads.ts';
+import type { Order, Report } from './segment-threads.ts';
 
 /** Less than the archiver waits for the start, so that its log has the reason. */
 const CONNECT_MS = 30_000;

@@ -2,8 +2,8 @@
 import { expect, test, vi } from 'vitest';
 import { LIMITS } from '../../../src/archiver/context.ts';
 import { Estimates } from '../../../src/archiver/estimates.ts';
-import { type SealContext, Sealer } from '../../../src/archiver/seal.ts';
-import type { SealThreads } from '../../../src/archiver/seal-threads.ts';
+import { type SegmentWriterContext, SegmentWriter } from '../../../src/archiver/segment-writer.ts';
+import type { SegmentThreads } from '../../../src/archiver/segment-threads.ts';
 import { ThreadDemand } from '../../../src/archiver/thread-demand.ts';
 import type { PartitionState } from '../../../src/features/archive/redis/store/partition-state.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
@@ -12,7 +12,10 @@ const savedAgo = (hours: number): string => `${Date.now() - hours * 3_600_000}-0
 const FEW = { saved: 5_001, sealedItems: 5_000, sealed: '5-0', left: '5-0', oldestUnsealed: savedAgo(0) };
 
 function isDue(changes: Partial<PartitionState>, estimates = new Estimates()): boolean {
-  return new Sealer({ limits: LIMITS } as SealContext, estimates).isDue({ ...FEW, ...changes } as PartitionState);
+  return new SegmentWriter({ limits: LIMITS } as SegmentWriterContext, estimates).isDue({
+    ...FEW,
+    ...changes,
+  } as PartitionState);
 }
 
 test.each([
@@ -41,14 +44,14 @@ test('the size of items follows many that were measured, but not a single one or
 const withItems = (saved: number, sealedItems = 0) => ({ ...FEW, partition: 0, saved, sealedItems }) as PartitionState;
 
 test('a partition is due when it gets 4 MB between two journal files, but not when it gets them slowly', () => {
-  const sealer = new Sealer({ limits: LIMITS } as SealContext, new Estimates());
+  const segmentWriter = new SegmentWriter({ limits: LIMITS } as SegmentWriterContext, new Estimates());
   const isDueInTurn = [500, 1_000, 1_511, 2_023].map((saved) => {
-    const result = sealer.isDue(withItems(saved));
-    if (!result) sealer.journaled([withItems(saved)]);
+    const result = segmentWriter.isDue(withItems(saved));
+    if (!result) segmentWriter.journaled([withItems(saved)]);
     return result;
   });
   expect(isDueInTurn).toEqual([false, false, false, true]);
-  expect([2_534, 2_535].map((saved) => sealer.isDue(withItems(saved, 2_023)))).toEqual([false, true]);
+  expect([2_534, 2_535].map((saved) => segmentWriter.isDue(withItems(saved, 2_023)))).toEqual([false, true]);
 });
 
 test.each([
@@ -62,27 +65,27 @@ test.each([
     const estimates = new Estimates();
     estimates.measured({ items: 100, lineBytes: 819_200, buildMs: 819_200 / bytesPerMs });
     estimates.measured({ items: 1, lineBytes: 8_192, buildMs: 1_000 });
-    const context = { limits: LIMITS, store: { keyspace: { partitions: 12 } } } as SealContext;
-    const sealer = new Sealer(context, estimates, { isEnabled } as SealThreads);
-    sealer.journaled([withItems(0)]);
-    expect([items - 1, items].map((saved) => sealer.isDue(withItems(saved)))).toEqual([false, true]);
+    const context = { limits: LIMITS, store: { keyspace: { partitions: 12 } } } as SegmentWriterContext;
+    const segmentWriter = new SegmentWriter(context, estimates, { isEnabled } as SegmentThreads);
+    segmentWriter.journaled([withItems(0)]);
+    expect([items - 1, items].map((saved) => segmentWriter.isDue(withItems(saved)))).toEqual([false, true]);
   },
 );
 
 test('while a master lacks room, its partitions are due although they no longer grow', () => {
   useFakeTime();
-  const sealer = new Sealer({ limits: LIMITS } as SealContext, new Estimates());
-  const isDueAt = (shard: string, items: number): boolean => sealer.isDue({ ...withItems(items), shard });
-  sealer.hurry('a', 10 * 8_192);
+  const segmentWriter = new SegmentWriter({ limits: LIMITS } as SegmentWriterContext, new Estimates());
+  const isDueAt = (shard: string, items: number): boolean => segmentWriter.isDue({ ...withItems(items), shard });
+  segmentWriter.hurry('a', 10 * 8_192);
   expect([isDueAt('a', 10), isDueAt('a', 9), isDueAt('b', 10)]).toEqual([true, false, false]);
   vi.advanceTimersByTime(LIMITS.journalMs);
   expect(isDueAt('a', 10)).toBe(false);
 });
 
-/** Returns the second at which a thread was first asked for. A round seals these partitions, and one begins every ten seconds. */
+/** Returns the second at which a thread was first asked for. A round writes segments of these partitions, and one begins every ten seconds. */
 async function firstThreadAt({
   items = [9_000, 9_000],
-  sealMs = 5_000,
+  writeMs = 5_000,
   idleCores = 1,
   waitsForFiles = false,
   hasOwnCores = false,
@@ -93,17 +96,17 @@ async function firstThreadAt({
   const grow = () => (second ??= Math.round((performance.now() - startMs) / 1_000));
   const demand = new ThreadDemand(LIMITS.journalMs, () => idleCores * performance.now());
   demand.waitsForFiles = waitsForFiles;
-  const threads = { grow, hasOwnCores, isEnabled: true } as unknown as SealThreads;
-  const sealer = new Sealer(
-    { limits: LIMITS, store: { keyspace: { partitions: 12 } } } as SealContext,
+  const threads = { grow, hasOwnCores, isEnabled: true } as unknown as SegmentThreads;
+  const segmentWriter = new SegmentWriter(
+    { limits: LIMITS, store: { keyspace: { partitions: 12 } } } as SegmentWriterContext,
     new Estimates(),
     threads,
     demand,
   );
-  const isWanted = () => new Promise<boolean>((resolve) => setTimeout(resolve, sealMs, false));
+  const isWanted = () => new Promise<boolean>((resolve) => setTimeout(resolve, writeMs, false));
   for (let round = 0; round < 6; round++) {
     for (const [partition, saved] of items.entries())
-      void sealer.seal({ ...withItems(saved), partition }, { isWanted });
+      void segmentWriter.write({ ...withItems(saved), partition }, { isWanted });
     await vi.advanceTimersByTimeAsync(LIMITS.journalMs);
   }
   return second;
@@ -115,8 +118,8 @@ test.each([
   ['the same without a free core', { idleCores: 0.3 }, false],
   ['the same without a free core, but with a slow disk', { idleCores: 0, waitsForFiles: true }, true],
   ['the same without a free core, but with SEAL_THREADS', { idleCores: 0, hasOwnCores: true }, true],
-  ['seals that take 60 % of the time', { sealMs: 3_000 }, false],
-  ['a backlog in one partition', { items: [9_000], sealMs: 10_000 }, false],
+  ['seals that take 60 % of the time', { writeMs: 3_000 }, false],
+  ['a backlog in one partition', { items: [9_000], writeMs: 10_000 }, false],
   ['two partitions that have just become full', { items: [2_050, 2_050] }, false],
 ])('whether a thread starts after one interval of the journal, with %s', async (_, changes, starts) => {
   const second = await firstThreadAt(changes);

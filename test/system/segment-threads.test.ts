@@ -1,10 +1,10 @@
-// An archiver with real sealing threads, which die or hang, and its stop under a backlog.
+// An archiver with real segment threads, which die or hang, and its stop under a backlog.
 import type { Worker } from 'node:worker_threads';
 import { expect, test, vi } from 'vitest';
 import { verifyArchive } from '../../src/features/archive/format/verify.ts';
 import { loadArchiverConfig } from '../../src/archiver/archiver-config.ts';
 import { buildNext } from '../../src/archiver/build-segment.ts';
-import { SealThreads, startSealThread } from '../../src/archiver/seal-threads.ts';
+import { SegmentThreads, startSegmentThread } from '../../src/archiver/segment-threads.ts';
 import { itemsKey } from '../../src/redis/data/keys.ts';
 import { waitFor } from '../../stack/wait.ts';
 import {
@@ -28,8 +28,8 @@ async function withThreads(maxThreads: number, probe?: (point: string) => Promis
   await saved(await openStoreAt(place), ...webhooks(0, ITEMS));
   const config = loadArchiverConfig(archiverSettings(place), () => '');
   const workers: Worker[] = [];
-  const start = (): Worker => workers[workers.push(startSealThread(config)) - 1]!;
-  const threads = new SealThreads({ maxThreads, start, noticed() {} });
+  const start = (): Worker => workers[workers.push(startSegmentThread(config)) - 1]!;
+  const threads = new SegmentThreads({ maxThreads, start, noticed() {} });
   atEnd(() => threads.close());
   const jobs = await openArchiver(place, { threads, probe, limits: { segmentBytes: 50_000 } });
   const hasAll = (): boolean => {
@@ -54,29 +54,29 @@ test('a thread builds the same bytes as the main thread, and reports its progres
   expect(onProgress).toHaveBeenLastCalledWith(state.saved);
 });
 
-test('two threads seal two partitions at the same time', async () => {
+test('two threads write segments of two partitions at the same time', async () => {
   const both = Promise.withResolvers<void>();
   let written = 0;
   const { archiver, states } = await withThreads(2, (point) => {
     if (point !== 'segment-written') return undefined;
     return ++written < 2 ? both.promise : both.resolve();
   });
-  await Promise.all([0, 1].map((i) => patiently(async () => archiver.sealer.sealAll((await states())[i]!))));
+  await Promise.all([0, 1].map((i) => patiently(async () => archiver.segmentWriter.writeAll((await states())[i]!))));
   expect((await states()).map(({ sealed, tail }) => sealed === tail)).toEqual([true, true, false]);
 });
 
 test('the segment of a thread that dies is built by the main thread', async () => {
-  const { worker, threads, sealAll, journal, verify } = await withThreads(1);
+  const { worker, threads, writeAllSegments, journal, verify } = await withThreads(1);
   vi.spyOn(worker, 'postMessage').mockImplementation(() => void worker.terminate());
-  await sealAll();
+  await writeAllSegments();
   await journal();
   expect([threads.count, await verify()]).toMatchObject([0, { problems: [], sealedItems: ITEMS }]);
 });
 
-test('an item that cannot be archived fails its seal as without threads, and costs no thread', async () => {
-  const { keyspace, threads, sealAll } = await withThreads(1);
+test('an item that cannot be archived fails its segment as without threads, and costs no thread', async () => {
+  const { keyspace, threads, writeAllSegments } = await withThreads(1);
   await redis.xadd(itemsKey(keyspace, 0), '*', 'c', 'not in the index', 'm', 's shop token');
-  await expect(sealAll()).rejects.toThrow('the index does not name the item');
+  await expect(writeAllSegments()).rejects.toThrow('the index does not name the item');
   expect(threads.count).toBe(1);
 });
 

@@ -15,7 +15,7 @@ const contextOf = ({ kind, name, entry }: Subject): Buffer => Buffer.from(JSON.s
 /** It is no secret: each record has it in the clear. */
 export const idOf = (key: Buffer): string => hash('sha256', `id ${key.toString('hex')}`).slice(0, 8);
 
-export const isSealedWith = (key: Buffer, sealed: string): boolean => sealed.startsWith(`${idOf(key)}.`);
+export const isEncryptedWith = (key: Buffer, sealed: string): boolean => sealed.startsWith(`${idOf(key)}.`);
 
 /** The entries that do not work with only the keys of these ids. Sources without a secret and pulls need no key. */
 export const lockedWith = (keyIds: readonly string[], records: readonly StoredEntry[]): StoredEntry[] =>
@@ -27,12 +27,12 @@ export const lockedWith = (keyIds: readonly string[], records: readonly StoredEn
   );
 
 /** The id of the key, a dot, and the encrypted secrets. */
-export const seal = (key: Buffer, subject: Subject, secrets: Secrets): string =>
+export const encryptSecrets = (key: Buffer, subject: Subject, secrets: Secrets): string =>
   `${idOf(key)}.${encrypt(key, secrets, contextOf(subject))}`;
 
 /** Null if no key fits, or if the record was changed without one. */
-export function unseal(keys: SetupKeys, record: Subject & Pick<StoredEntry, 'sealed'>): Secrets | null {
-  const key = keys.find((one) => isSealedWith(one, record.sealed));
+export function decryptSecrets(keys: SetupKeys, record: Subject & Pick<StoredEntry, 'sealed'>): Secrets | null {
+  const key = keys.find((one) => isEncryptedWith(one, record.sealed));
   if (key === undefined) return null;
   return decrypt(key, record.sealed.slice(record.sealed.indexOf('.') + 1), contextOf(record)) as Secrets | null;
 }

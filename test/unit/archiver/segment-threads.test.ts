@@ -1,8 +1,8 @@
-// When sealing threads start and end. test/system/seal-threads.test.ts has real ones.
+// When segment threads start and end. test/system/segment-threads.test.ts has real ones.
 import { EventEmitter } from 'node:events';
 import type { Worker } from 'node:worker_threads';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { maxThreadsOf, type Order, SealThreads } from '../../../src/archiver/seal-threads.ts';
+import { maxThreadsOf, type Order, SegmentThreads } from '../../../src/archiver/segment-threads.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
 const GB = 2 ** 30;
@@ -39,7 +39,7 @@ async function pool(ready: number) {
   const warnings: string[] = [];
   const start = vi.fn<() => Worker>(() => workers[workers.push(new SilentWorker()) - 1] as unknown as Worker);
   const noticed = (level: string, text: string) => level === 'warn' && warnings.push(text);
-  const threads = new SealThreads({ maxThreads: 2, start, noticed });
+  const threads = new SegmentThreads({ maxThreads: 2, start, noticed });
   onTestFinished(() => threads.close());
   for (let i = 0; i < ready; i++) {
     threads.grow();
