@@ -1,7 +1,7 @@
 // The instance of the scenarios of holding. Its folder has faults when it is told to, and a red control removes a protection.
 import { Holder } from '../../src/features/holding/holder.ts';
 import { HoldingLocation } from '../../src/features/holding/holding-location.ts';
-import { Turns } from '../../src/http/admission/overload/turns.ts';
+import { FairScheduler } from '../../src/http/admission/overload/fair-scheduler.ts';
 import { loadConfig } from '../../src/app/config.ts';
 import { runAsProcess } from '../../src/app/entry.ts';
 import { start } from '../../src/app/runtime.ts';
@@ -33,8 +33,8 @@ if (control === 'hold-delete-first') {
 
 const never = new Int32Array(new SharedArrayBuffer(4));
 // oxlint-disable-next-line typescript/unbound-method -- called with its own `this` below
-const { take } = Turns.prototype;
-Turns.prototype.take = async function (sender, cost, hasLeft) {
+const { take } = FairScheduler.prototype;
+FairScheduler.prototype.take = async function (sender, cost, hasLeft) {
   const isLoud = sender.key === 'source:loud';
   // Like a large body, whose cost the service knows. An ordinary event takes about a millisecond.
   const known = isLoud ? LOUD_COST_MS : cost;

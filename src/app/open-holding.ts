@@ -13,7 +13,7 @@ import type { MetricSet } from '../lib/observability/metric-set.ts';
 import { waitAtMost } from '../lib/timeout.ts';
 import type { Readiness } from '../lib/observability/readiness.ts';
 import type { Logger } from '../lib/observability/logger.ts';
-import type { Turns } from '../http/admission/overload/turns.ts';
+import type { FairScheduler } from '../http/admission/overload/fair-scheduler.ts';
 
 /** A place that hangs delays the start no longer. */
 const PREPARE_MS = 2_000;
@@ -23,7 +23,7 @@ const NO_THREAD = 'the thread that writes held webhooks has failed, so holding i
 type Needs = LateSaveDeps & {
   readonly readiness: Readiness;
   readonly logger: Logger;
-  readonly turns: Turns;
+  readonly scheduler: FairScheduler;
   /** The holding location. */
   readonly files: FileStore | undefined;
   readonly holdingStore: HoldingStore;
@@ -43,7 +43,7 @@ export type OpenHolding = {
 
 /** Null without HOLD_URL. */
 export function openHolding(needs: Needs): OpenHolding | null {
-  const { files, holdingStore: store, readiness, admission, metrics, logger, turns } = needs;
+  const { files, holdingStore: store, readiness, admission, metrics, logger, scheduler } = needs;
   const outcomes = metrics.set.counter(
     'webhook_holds_total',
     'Webhooks that Redis did not confirm in time: held on disk, or failed because that was impossible, too.',
@@ -61,11 +61,14 @@ export function openHolding(needs: Needs): OpenHolding | null {
     isPassive: () => readiness.passiveBecause !== null,
     async save(webhook, isWithdrawn) {
       const firstPart = webhook.items.slice(0, PART_EVENTS);
-      await turns.goOn(
+      await scheduler.goOn(
         HELD_WEBHOOKS,
         firstPart.reduce((cost, { item }) => cost + costOfBytes(item.content.text.length), 0),
       );
-      return saveLater(webhook, needs, { betweenParts: (events) => turns.goOn(HELD_WEBHOOKS, events), isWithdrawn });
+      return saveLater(webhook, needs, {
+        betweenParts: (events) => scheduler.goOn(HELD_WEBHOOKS, events),
+        isWithdrawn,
+      });
     },
     maxItems: admission.batchWindow,
     partItems: PART_EVENTS,

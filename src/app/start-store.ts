@@ -34,7 +34,7 @@ import { openRoster } from './open-roster.ts';
 import { openSetup } from './open-setup.ts';
 import { type OpenSite, openSite } from './open-site.ts';
 import { openSubscriptions } from './open-subscriptions.ts';
-import { openTurns } from './open-turns.ts';
+import { openScheduler } from './open-scheduler.ts';
 import { watchRedisDisk } from './redis-disk.ts';
 import type { Start, StartedFiles } from './start-files.ts';
 import { fileProblems, saveTotals, sourceTotals } from './status-totals.ts';
@@ -154,7 +154,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     history,
     metrics,
   } satisfies LateSaveDeps;
-  const turns = openTurns(queue, recorder);
+  const scheduler = openScheduler(queue, recorder);
   const holdingStore = site?.holdingIn(store.holding) ?? store.holding;
   const forgetAfterMs = config.FORGET_AFTER;
   const holding = openHolding({
@@ -163,7 +163,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     holdingStore,
     readiness,
     logger,
-    turns,
+    scheduler,
     forgetAfterMs,
   });
   undo.defer(() => holding?.close());
@@ -220,7 +220,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
       ...self,
       state: readiness.report().status,
       totals: await saveTotals(metrics),
-      waiting: queue.pending + turns.waiting,
+      waiting: queue.pending + scheduler.waiting,
       sources: await sourceTotals(metrics),
       findings: await findings.all(),
     }),
@@ -269,7 +269,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     retention,
     rejected,
     queue,
-    saving: { ...saving, clients, turns, floods: new Floods(saving.nowMs) },
+    saving: { ...saving, clients, scheduler, floods: new Floods(saving.nowMs) },
     holding,
     roster,
     findings,

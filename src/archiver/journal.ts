@@ -72,7 +72,7 @@ export class Journal {
   readonly #estimates: Estimates;
   readonly #versions: VersionJournal;
   readonly #subscriptions: SubscriptionJournal;
-  readonly #turns = pLimit(1);
+  readonly #queue = pLimit(1);
 
   constructor(context: Context, reconciler: ArchiveReconciler, estimates: Estimates) {
     this.setup = new SetupFiles(context);
@@ -88,7 +88,7 @@ export class Journal {
    * A large file takes no further items once `mustEnd` says so.
    */
   write(leftOut: ReadonlySet<number> = new Set(), mustEnd?: () => Promise<boolean>): Promise<Journaling> {
-    return this.#turns(async () => this.#write(await this.#reconciler.states(this.#purpose), { leftOut, mustEnd }));
+    return this.#queue(async () => this.#write(await this.#reconciler.states(this.#purpose), { leftOut, mustEnd }));
   }
 
   /**
@@ -97,7 +97,7 @@ export class Journal {
    * the segments and configurations that the caller is about to delete.
    */
   checkpoint(condemned: readonly string[] = []): Promise<Journaling> {
-    return this.#turns(async () => {
+    return this.#queue(async () => {
       this.#versions.beginAnew();
       for (let beginsCheckpoint = true; ; beginsCheckpoint = false) {
         const states = await this.#reconciler.allStates({ ...this.#purpose, beginsCheckpoint });
@@ -111,7 +111,7 @@ export class Journal {
   async describe(partition: number): Promise<void> {
     const isDescribed = (): boolean => this.#reconciler.isDescribed(partition);
     if (isDescribed()) return;
-    await this.#turns(async () => {
+    await this.#queue(async () => {
       if (isDescribed()) return;
       const states = await this.#reconciler.states(this.#purpose);
       await this.#write(states, { leftOut: new Set(states.map((state) => state.partition)), isBeforeSegment: true });

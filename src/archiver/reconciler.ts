@@ -36,7 +36,7 @@ export class ArchiveReconciler {
   /** Connections since whose start the journal was read. After a reconnect, the same address can have older data. */
   readonly #surveyed = new WeakSet<object>();
   readonly #resize: IndexResize;
-  readonly #turns = pLimit(1);
+  readonly #queue = pLimit(1);
   #archive: string | null = null;
   /** The archive with which this process has worked on this Redis. If Redis then loses its data, no person is needed. */
   #pairedWith: string | null = null;
@@ -49,7 +49,7 @@ export class ArchiveReconciler {
 
   /** The confirmed states of the partitions that can be worked on. An older Redis catches up first. */
   states(purpose: Purpose = {}): Promise<PartitionState[]> {
-    return this.#turns(async () => {
+    return this.#queue(async () => {
       let states = await this.#read(purpose);
       const archive = this.#archive as string;
       const isUnexpected = this.#pairedWith === archive;

@@ -46,7 +46,7 @@ export class SegmentWriter {
   readonly #demand: ThreadDemand;
   readonly #leases: PartitionLeases;
   /** One for each thread. Beside threads, the main thread builds nothing, or it would delay their files and the trims. */
-  readonly #turns = pLimit(1);
+  readonly #queue = pLimit(1);
   /** The write of each partition that runs, or waits for its turn. None rejects. */
   readonly #begun = new Map<number, Promise<void>>();
   /** For each master that lacks room, from which size its partitions are due, and until when. */
@@ -65,7 +65,7 @@ export class SegmentWriter {
     this.#leases = new PartitionLeases(context);
     this.#threads = threads;
     this.#demand = demand;
-    if (threads) threads.onChange = () => void (this.#turns.concurrency = Math.max(1, threads.count));
+    if (threads) threads.onChange = () => void (this.#queue.concurrency = Math.max(1, threads.count));
   }
 
   get threadCount(): number {
@@ -82,7 +82,7 @@ export class SegmentWriter {
 
   /** Whether a write waits for its turn. */
   get hasWaiting(): boolean {
-    return this.#begun.size > this.#turns.concurrency;
+    return this.#begun.size > this.#queue.concurrency;
   }
 
   /** Whether this archiver or another one is writing a segment of the partition. */
@@ -124,7 +124,7 @@ export class SegmentWriter {
     const grow = (): unknown =>
       endDemand !== null && this.#demand.wantsThread(this.#threads?.hasOwnCores === true) && this.#threads?.grow();
     const waiting = setInterval(grow, GROW_AFTER_MS).unref();
-    const writing = this.#turns(async () => {
+    const writing = this.#queue(async () => {
       clearInterval(waiting);
       return (await isWanted()) ? this.#writeNow(state, isForced) : null;
     });

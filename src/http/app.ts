@@ -24,7 +24,7 @@ import { saveRoute } from './routes/items/save-route.ts';
 import { installResponseShare, limitBodies } from './server/memory-share.ts';
 import { limitRate, type RateLimit } from './admission/limits/rate-limit.ts';
 import { type NoticeRouteDeps, noticeRoutes } from './routes/notices/notice-routes.ts';
-import { type FrontDoorDeps, installFrontDoor } from './admission/overload/front-door.ts';
+import { type LoadShedderDeps, installLoadShedder } from './admission/overload/load-shedder.ts';
 import { consoleRoutes, fontRoutes } from './routes/pages/console-routes.ts';
 import { documentRoutes } from './routes/pages/document-routes.ts';
 import { manualRoutes } from './routes/pages/manual-routes.ts';
@@ -57,7 +57,7 @@ export { urlOf } from './server/base-app.ts';
 type ClientAppDeps = ServerDeps &
   AuthenticationDeps &
   LocalOnlyDeps &
-  FrontDoorDeps & {
+  LoadShedderDeps & {
     readonly proxyWatch: ProxyWatch;
     /** Null turns rate limits off. */
     readonly rateLimit: RateLimit | null;
@@ -103,7 +103,7 @@ async function prepareForClients(app: FastifyInstance, deps: AppDeps): Promise<(
 /** Builds the application for clients. Routes with their own body parsers are plugins, which keep these to themselves. */
 export async function buildApp(deps: AppDeps): Promise<FastifyInstance> {
   const app = fastify(serverOptions(deps, routedUrl));
-  installFrontDoor(app, deps);
+  installLoadShedder(app, deps);
   lookAgainForNames(app, deps);
   const addAllowedMethods = await prepareForClients(app, deps);
   const reading = withholdingSecrets(deps);

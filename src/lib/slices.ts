@@ -21,7 +21,7 @@ function wakeNext(): void {
 }
 
 /** Await it before each piece of long work. It returns undefined while the slice lasts. Those who wait go on in their order. */
-export function giveTurn(): Promise<void> | undefined {
+export function yieldIfDue(): Promise<void> | undefined {
   if (!isSliceOver()) return undefined;
   setImmediate(wakeNext);
   return new Promise((resolve) => waiting.push(resolve));
@@ -35,8 +35,8 @@ export async function inSlices<Result>(steps: Steps<Result>): Promise<Result> {
   for (;;) {
     const step = steps.next();
     if (step.done === true) return step.value;
-    const turn = giveTurn();
-    if (turn !== undefined) await turn;
+    const pause = yieldIfDue();
+    if (pause !== undefined) await pause;
   }
 }
 
@@ -52,7 +52,7 @@ let lastAlone: Promise<unknown> = Promise.resolve();
 
 /** The same as `inSlices` for work that takes much memory until it ends. It begins when earlier work of this kind has ended. */
 export function aloneInSlices<Result>(steps: Steps<Result>): Promise<Result> {
-  const result = lastAlone.then(giveTurn).then(() => inSlices(steps));
+  const result = lastAlone.then(yieldIfDue).then(() => inSlices(steps));
   lastAlone = result.then(
     () => null,
     () => null,

@@ -11,7 +11,7 @@ import { ClientWatch } from '../../src/http/routes/clients/client-watch.ts';
 import { BatchAdmission } from '../../src/http/admission/limits/batch-admission.ts';
 import { ENDLESS_TIMES } from '../../src/http/server/limits.ts';
 import { Floods } from '../../src/http/admission/overload/floods.ts';
-import { Turns } from '../../src/http/admission/overload/turns.ts';
+import { FairScheduler } from '../../src/http/admission/overload/fair-scheduler.ts';
 import { contentDiffers } from '../../src/model/content.ts';
 import { type ExpiredItem, expiredItemAt, type Item, itemAt } from '../../src/model/item.ts';
 import { comparePositions, formatItemId, type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
@@ -242,7 +242,7 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     maxContentBytes: MAX_CONTENT_BYTES,
     maxContentLevels: 96,
     admission: new BatchAdmission(MAX_PENDING_SAVES),
-    turns: new Turns({ nowMs: () => 0, isStoreBehind: () => false }),
+    scheduler: new FairScheduler({ nowMs: () => 0, isStoreBehind: () => false }),
     floods: new Floods(() => performance.now()),
     hold: null,
     setup: NO_SETUP,

@@ -1,7 +1,7 @@
 // Finds past items that a subscription would get, to try a changed filter before `seek`, and to replay a span of time.
 import { type ItemPosition, parseItemId } from '../../model/log-id.ts';
 import type { ItemStore, ListCursor } from '../../model/ports.ts';
-import { giveTurn } from '../../lib/slices.ts';
+import { yieldIfDue } from '../../lib/slices.ts';
 import type { Replayed } from './item-delivery.ts';
 import { decideSoon } from './selection.ts';
 import type { SubscriptionConfig } from './subscription-file.ts';
@@ -56,7 +56,7 @@ export async function countMatches(
         last = { ms: position.ms, items: [] };
         if (last.ms < endMs && isLate()) return { matching, untilMs: last.ms };
       }
-      await giveTurn();
+      await yieldIfDue();
       const wanted = position.ms < endMs ? await decideSoon(subscription, item) : null;
       if (wanted !== null) last.items.push({ position, key: wanted.key });
     }

@@ -6,7 +6,7 @@ import { ServiceFailure } from '../../model/errors.ts';
 import { type RequestToken, requestToken } from '../../model/request-token.ts';
 import type { SaveOutcome, SaveRequest, StoredOutcome } from '../../model/save.ts';
 import { inSpace } from '../../model/space.ts';
-import { giveTurn } from '../../lib/slices.ts';
+import { yieldIfDue } from '../../lib/slices.ts';
 import { insteadOf } from '../sources/same-event.ts';
 import { isAlwaysNew, type Source } from '../sources/source.ts';
 import type { WebhookItem } from '../sources/webhook-items.ts';
@@ -97,7 +97,7 @@ export async function saveOrHold(
     const prepared = prepareIdentity(event.item, inSpace(source.space, source.name));
     if (prepared !== undefined) await prepared;
     // A hundred events can be megabytes, also if only their envelope is large.
-    if ((bytes += bytesOf(event.item)) > STEP_BYTES) await giveTurn();
+    if ((bytes += bytesOf(event.item)) > STEP_BYTES) await yieldIfDue();
     if (events.push(event) % PART_EVENTS === 0) await request.turnToPrepare(PART_EVENTS);
   }
   const waitedMs = deps.nowMs() - request.arrivedMs;

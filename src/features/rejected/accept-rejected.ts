@@ -5,7 +5,7 @@ import { setMark } from '../history/marks.ts';
 import { type LateWebhook, prepareLate } from '../../model/late-webhook.ts';
 import { requestToken } from '../../model/request-token.ts';
 import { inSpace } from '../../model/space.ts';
-import { giveTurn, inSlices, type Steps } from '../../lib/slices.ts';
+import { yieldIfDue, inSlices, type Steps } from '../../lib/slices.ts';
 import { answerToCheck } from '../sources/echo.ts';
 import { type RejectedWebhook, unpackWebhook } from '../sources/rejected-webhook.ts';
 import { verifySteps } from '../sources/signing/verify.ts';
@@ -105,7 +105,7 @@ async function acceptOne(
   for (const { item, earlier, whole } of items(oldFormsIn(deps.store))) {
     const { token } = requestToken({ source, attemptId: `${webhook.id} ${late.length}` });
     late.push({ item, earlier, whole, token });
-    await giveTurn();
+    await yieldIfDue();
   }
   const accepted = { source, receivedMs, request, items: late };
   await prepareLate(accepted);

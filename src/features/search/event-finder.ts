@@ -142,10 +142,10 @@ export class EventFinder {
 
   /** Throws `ServiceFailure` if too many wait, or if Redis does not respond. */
   async page(request: PageRequest): Promise<EventPage> {
-    const [turns, { waiting }]: [LimitFunction, typeof LISTS] =
+    const [limited, { waiting }]: [LimitFunction, typeof LISTS] =
       request.query === undefined ? [this.#lists, LISTS] : [this.#searches, SEARCHES];
-    if (turns.pendingCount >= waiting) throw new ServiceFailure('overloaded', 'too many lists or searches wait');
-    return turns(() => this.#read(request));
+    if (limited.pendingCount >= waiting) throw new ServiceFailure('overloaded', 'too many lists or searches wait');
+    return limited(() => this.#read(request));
   }
 
   /** About how long a search takes for so many items if no filter helps it. */

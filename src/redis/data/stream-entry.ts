@@ -4,7 +4,7 @@ import { type Content, EncodedContent, type ItemDetails, type NewItem, NO_DETAIL
 import { type Item, itemAt } from '../../model/item.ts';
 import { positionOf, type StreamPosition } from '../../model/log-id.ts';
 import { originalIn } from '../../model/original.ts';
-import { giveTurn } from '../../lib/slices.ts';
+import { yieldIfDue } from '../../lib/slices.ts';
 import { decompressed, plainBytes } from './compression.ts';
 import { countsKey, type Keyspace } from './keys.ts';
 import { allPartitions, readEach, type Shards } from './shards.ts';
@@ -50,8 +50,8 @@ export async function readEntry(redis: Redis, log: string, id: string): Promise<
   if (entry === undefined) return null;
   // Compressed, the replies to many reads arrive together.
   const [, content, , , , , , original] = entry[1];
-  const turn = plainBytes(content as Buffer) + (original?.length ?? 0) > MAX_DECODED_BYTES ? giveTurn() : undefined;
-  if (turn !== undefined) await turn;
+  const pause = plainBytes(content as Buffer) + (original?.length ?? 0) > MAX_DECODED_BYTES ? yieldIfDue() : undefined;
+  if (pause !== undefined) await pause;
   return textEntry(entry);
 }
 

@@ -18,7 +18,7 @@ import { ACK_TIMEOUT_MS, Instance } from './instance.ts';
 import { Ledger, nameIn } from './ledger.ts';
 import { Master } from './master.ts';
 import { type Fault, type PlanEvent, type Post, type SavesPlan, SENDERS, type Webhooks } from './plan.ts';
-import { type DoorSurroundings, WebhookDoor } from './webhook-door.ts';
+import { type IntakeSurroundings, WebhookIntake } from './webhook-intake.ts';
 import { WebhookLedger } from './webhook-ledger.ts';
 
 /** What a call of the save script takes besides its content. */
@@ -40,7 +40,7 @@ function textOf({ series, bytes, isRandom }: Post | Webhooks, i: number): string
   return `${name} `.padEnd(bytes, noise);
 }
 
-export class World implements DoorSurroundings {
+export class World implements IntakeSurroundings {
   readonly seed: number;
   readonly scheduler: Scheduler;
   readonly server: RedisServer;
@@ -52,7 +52,7 @@ export class World implements DoorSurroundings {
   readonly #ledger: Ledger;
   readonly #webhookLedger: WebhookLedger;
   readonly #instances: Instance[] = [];
-  readonly #doors: WebhookDoor[] = [];
+  readonly #intakes: WebhookIntake[] = [];
   /** What nginx does with each unanswered webhook if its instance is killed. */
   readonly #openWebhooks = new Map<() => void, Instance>();
   readonly #faults = new Set<Fault>();
@@ -165,8 +165,8 @@ export class World implements DoorSurroundings {
   }
 
   #actorsIn(slot: number): Actor[] {
-    const door = this.#doors[slot];
-    return [...(this.#instances[slot]?.connections ?? []), ...(door === undefined ? [] : [door.files])];
+    const intake = this.#intakes[slot];
+    return [...(this.#instances[slot]?.connections ?? []), ...(intake === undefined ? [] : [intake.files])];
   }
 
   #takeFault(call: Call, slot: number): Fault | undefined {
@@ -201,11 +201,11 @@ export class World implements DoorSurroundings {
   #start(slot: number): void {
     const { holding, deadlineMs } = this.#plan;
     for (const actor of this.#actorsIn(slot)) actor.isDead = true;
-    this.#doors[slot]?.holding.close();
+    this.#intakes[slot]?.holding.close();
     const instance = (this.#instances[slot] = new Instance(this, `i${this.#starts++}`));
     if (holding === undefined) return;
-    this.#doors[slot] = new WebhookDoor(this, instance, { ...holding, deadlineMs });
-    void this.#doors[slot].holding.prepare();
+    this.#intakes[slot] = new WebhookIntake(this, instance, { ...holding, deadlineMs });
+    void this.#intakes[slot].holding.prepare();
     for (const [passOn, { isDead }] of this.#openWebhooks)
       if (isDead && this.#openWebhooks.delete(passOn)) this.#after(1, passOn);
   }
@@ -264,9 +264,9 @@ export class World implements DoorSurroundings {
 
   #sendWebhook(event: Webhooks, i: number, attemptId = `r${this.#requests++}`): void {
     const slot = event.instance % this.#plan.instances;
-    const [instance, door, sentMs] = [
+    const [instance, intake, sentMs] = [
       this.#instances[slot] as Instance,
-      this.#doors[slot] as WebhookDoor,
+      this.#intakes[slot] as WebhookIntake,
       this.scheduler.nowMs,
     ];
     const texts = Array.from({ length: event.events }, (_, n) => textOf(event, i * event.events + n));
@@ -286,7 +286,7 @@ export class World implements DoorSurroundings {
         this.#story.violate('not held', `${nameIn(texts[0] ?? '')} was not acknowledged within ${tookMs} ms`);
       if (hasFailed && event.repeats) this.#after(200, () => this.#sendWebhook({ ...atNext, repeats: false }, i));
     };
-    door.receive(event.sender, texts, attemptId).then(end, end);
+    intake.receive(event.sender, texts, attemptId).then(end, end);
   }
 
   #hasLocationWorked(): boolean {

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { lineOf, newHeldFile } from '../../../src/features/holding/held-file.ts';
 import { writeLabel } from '../../../src/features/holding/label.ts';
-import { Turns } from '../../../src/http/admission/overload/turns.ts';
+import { FairScheduler } from '../../../src/http/admission/overload/fair-scheduler.ts';
 import type { LateWebhook } from '../../../src/model/late-webhook.ts';
 import { senderOf } from '../../../src/model/save.ts';
 import { openHolding } from '../../../src/app/open-holding.ts';
@@ -11,9 +11,9 @@ import { MemoryFiles } from '../../support/memory-files.ts';
 import { createTestApp } from '../../support/test-app.ts';
 import { type AppDeps, buildApp } from '../../../src/http/app.ts';
 
-async function saveHeld(webhooks: readonly LateWebhook[], turns: Turns) {
+async function saveHeld(webhooks: readonly LateWebhook[], scheduler: FairScheduler) {
   const build = vi.fn<typeof buildApp>(buildApp);
-  const service = await createTestApp({ turns }, build);
+  const service = await createTestApp({ scheduler }, build);
   onTestFinished(() => service[Symbol.asyncDispose]());
   const deps = build.mock.calls[0]?.[0] as AppDeps;
   const submit = vi.fn<AppDeps['submit']>(deps.submit);
@@ -41,10 +41,10 @@ async function saveHeld(webhooks: readonly LateWebhook[], turns: Turns) {
 test('held webhooks wait for their turns', async () => {
   let isBehind = true;
   const asked = new Set<string>();
-  const turns = new Turns({ nowMs: () => 0, isStoreBehind: (key) => asked.add(key).size > 0 && isBehind });
-  const { submit, isHeld } = await saveHeld([lateWebhook('one'), lateWebhook('two')], turns);
+  const scheduler = new FairScheduler({ nowMs: () => 0, isStoreBehind: (key) => asked.add(key).size > 0 && isBehind });
+  const { submit, isHeld } = await saveHeld([lateWebhook('one'), lateWebhook('two')], scheduler);
 
-  await expect.poll(() => turns.waiting + submit.mock.calls.length).toBe(2);
+  await expect.poll(() => scheduler.waiting + submit.mock.calls.length).toBe(2);
   expect(submit).not.toHaveBeenCalled();
   isBehind = false;
   await expect.poll(isHeld).toBe(false);
@@ -58,7 +58,7 @@ test('no held webhook overtakes a list, however long that is', async () => {
     ...lateWebhook('', Date.now() + at),
     items: Array.from({ length }, () => lateWebhook(String(count++)).items).flat(),
   }));
-  const { submit, isHeld } = await saveHeld(lists, new Turns({ nowMs: () => 0, isStoreBehind: () => false }));
+  const { submit, isHeld } = await saveHeld(lists, new FairScheduler({ nowMs: () => 0, isStoreBehind: () => false }));
   await expect.poll(isHeld).toBe(false);
   expect(submit.mock.calls.map(([{ item }]) => Number(item.content.text))).toEqual([...Array(count).keys()]);
 });

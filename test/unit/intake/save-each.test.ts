@@ -1,7 +1,7 @@
 // The parts of a list wait for their turns, but not for each other's replies.
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { Turns } from '../../../src/http/admission/overload/turns.ts';
+import { FairScheduler } from '../../../src/http/admission/overload/fair-scheduler.ts';
 import { saveEach } from '../../../src/features/intake/save-each.ts';
 import { sourceWith } from '../../support/sources.ts';
 import { createTestApp } from '../../support/test-app.ts';
@@ -37,9 +37,12 @@ test('no part begins after a failure that came while it waited for its turn', as
 });
 
 test('a list that cannot be held fills its window while Redis has not replied', async () => {
-  const turns: Turns = new Turns({ nowMs: () => 0, isStoreBehind: () => service.items.saves.length > 0 });
+  const scheduler: FairScheduler = new FairScheduler({
+    nowMs: () => 0,
+    isStoreBehind: () => service.items.saves.length > 0,
+  });
   const sources = new Map([['one', sourceWith({ verify: 'none', items: 'body:/*', timeout: '10m' })]]);
-  await using service = await createTestApp({ sources, turns });
+  await using service = await createTestApp({ sources, scheduler });
   const release = service.items.hold();
   const response = service.post(JSON.stringify([...Array(1_100).keys()]), {}, '/v1/sources/one');
   await expect.poll(() => service.items.saves.length).toBe(1_000);

@@ -38,8 +38,8 @@ const loadingCache = <T extends object>(maxSize: number, sizeOf: (value: T) => n
 
 export class SegmentCache {
   readonly #files: FileStore;
-  readonly #turns = pLimit(READS_AT_ONCE);
-  readonly #largeTurns = pLimit(LARGE_READS_AT_ONCE);
+  readonly #limited = pLimit(READS_AT_ONCE);
+  readonly #largeLimited = pLimit(LARGE_READS_AT_ONCE);
   readonly #hugeTurns = pLimit(1);
   readonly #readers = loadingCache<FileReader<AboutSegment>>(CACHED_TABLES, () => 0);
   readonly #blocks = loadingCache<Line[]>(CACHE_BYTES, (lines) =>
@@ -58,8 +58,8 @@ export class SegmentCache {
       ({ last }, i, all) => isAfter(last, range.after) && isAfter(range.last, all[i - 1]?.last ?? segment.after),
     );
     for (const block of order === 'asc' ? blocks : blocks.toReversed()) {
-      const turns = this.#turnsFor(block.size);
-      const all = await this.#cached(this.#blocks, `${segment.name} ${block.at}`, () => reader.lines(block), turns);
+      const limited = this.#turnsFor(block.size);
+      const all = await this.#cached(this.#blocks, `${segment.name} ${block.at}`, () => reader.lines(block), limited);
       const lines = all.filter(({ id }) => isIn(id, range));
       yield order === 'asc' ? lines : lines.toReversed();
     }
@@ -72,7 +72,7 @@ export class SegmentCache {
 
   #turnsFor(blockBytes: number): LimitFunction {
     if (blockBytes > HUGE_BLOCK_BYTES) return this.#hugeTurns;
-    return blockBytes > LARGE_BLOCK_BYTES ? this.#largeTurns : this.#turns;
+    return blockBytes > LARGE_BLOCK_BYTES ? this.#largeLimited : this.#limited;
   }
 
   #open(segment: Segment): Promise<FileReader<AboutSegment>> {
@@ -83,11 +83,11 @@ export class SegmentCache {
     cache: LRUCache<string, T, Load<T>>,
     key: string,
     load: Load<T>,
-    turns = this.#turns,
+    limited = this.#limited,
   ): Promise<T> {
     return cache.forceFetch(key, {
       context: () =>
-        inTime((isLate) => turns(() => (isLate() ? Promise.reject(new TooLate(this.#files.noun)) : load()))),
+        inTime((isLate) => limited(() => (isLate() ? Promise.reject(new TooLate(this.#files.noun)) : load()))),
     });
   }
 }

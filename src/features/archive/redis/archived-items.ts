@@ -8,7 +8,7 @@ import type { SegmentCache } from '../format/segment-cache.ts';
 import { ArchiveFailure } from '../../../model/errors.ts';
 import { parseInSteps } from '../../../model/json/parse-in-steps.ts';
 import type { ListOrder } from '../../../model/ports.ts';
-import { aloneInSlices, giveTurn } from '../../../lib/slices.ts';
+import { aloneInSlices, yieldIfDue } from '../../../lib/slices.ts';
 import type { Keyspace } from '../../../redis/data/keys.ts';
 import type { LogEntry } from '../../../redis/data/log-reader.ts';
 import { entryOf } from './archived-entry.ts';
@@ -83,8 +83,8 @@ export class ArchivedItems {
         for await (const lines of cache.lines(segment, range, order)) {
           while (lines.length > 0) {
             const next = lines.splice(0, countWithin(lines, count, maxBytes));
-            const turn = next.some(({ bytes }) => bytes.length > LARGE_LINE_BYTES) ? giveTurn() : undefined;
-            if (turn !== undefined) await turn;
+            const pause = next.some(({ bytes }) => bytes.length > LARGE_LINE_BYTES) ? yieldIfDue() : undefined;
+            if (pause !== undefined) await pause;
             const all: T[] = [];
             for (const line of next) {
               const one = parse(line);

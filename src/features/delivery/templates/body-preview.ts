@@ -1,6 +1,6 @@
 // What a push with placeholders would send for recent events. Nothing is sent.
 import type { Item } from '../../../model/item.ts';
-import { giveTurn } from '../../../lib/slices.ts';
+import { yieldIfDue } from '../../../lib/slices.ts';
 import { typeWarningsOf } from './content-type.ts';
 import { linkTo } from './placeholder-values.ts';
 import { placeholderNamesOf, type RequestTemplate } from './request-template.ts';
@@ -43,7 +43,7 @@ export async function previewOf(push: RequestTemplate, items: readonly Item[], d
   };
   const bodies = [];
   for (const item of items.slice(0, MAX_PREVIEWS)) {
-    await giveTurn();
+    await yieldIfDue();
     bodies.push(bodyOf(item));
   }
   return { bodies, warnings: [...warnings] };

@@ -73,7 +73,7 @@ export class RedisItemErasure {
   readonly #deps: ItemErasureDeps;
   readonly #script: ConfirmedScript;
   /** One at a time, because commits on the same connection wait for them. */
-  readonly #turns = pLimit(1);
+  readonly #queue = pLimit(1);
   #waiting = 0;
 
   constructor(deps: ItemErasureDeps) {
@@ -98,7 +98,7 @@ export class RedisItemErasure {
       return error instanceof ServiceFailure;
     };
     this.#waiting++;
-    return retryUntil(deadlineMs, () => this.#turns(attempt), isTemporary).finally(() => this.#waiting--);
+    return retryUntil(deadlineMs, () => this.#queue(attempt), isTemporary).finally(() => this.#waiting--);
   }
 
   /** Throws `ServiceFailure` if another attempt can succeed. */

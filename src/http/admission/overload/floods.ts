@@ -5,7 +5,7 @@ import { MAX_SOURCES } from '../../../features/sources/source-schema.ts';
 import type { Source } from '../../../features/sources/source.ts';
 import { spellingsOf } from '../../../features/sources/webhook.ts';
 import { TokenBuckets } from '../limits/token-buckets.ts';
-import type { Sender } from './turns.ts';
+import type { Sender } from './fair-scheduler.ts';
 
 /** Fewer failures take too little time to matter. */
 const USUAL_FAILURES = { perSecond: 50, burst: 100 };

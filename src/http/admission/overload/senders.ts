@@ -1,10 +1,10 @@
-// How long the requests of a source or an API client may wait for their turn, see turns.ts.
+// How long the requests of a source or an API client may wait for their turn, see fair-scheduler.ts.
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { costOfBytes } from '../../../features/items/fair-queue.ts';
 import type { Source } from '../../../features/sources/source.ts';
 import { clientOf } from '../limits/rate-limit.ts';
 import { TOO_MANY } from './refusals.ts';
-import type { Sender, Turns } from './turns.ts';
+import type { Sender, FairScheduler } from './fair-scheduler.ts';
 
 /** Leaves time to hold the webhook before nginx takes the instance for dead. */
 const MAX_WEBHOOK_WAIT_MS = 2_750;
@@ -54,6 +54,11 @@ export const HELD_WEBHOOKS: Sender = {
 };
 
 /** Resolves when a request with a body of this size may begin. Throws `overloaded`. */
-export async function awaitTurn(turns: Turns, sender: Sender, bytes: number, { raw }: FastifyReply): Promise<void> {
-  if ((await turns.take(sender, costOfBytes(bytes), () => raw.destroyed)) === 'refused') throw TOO_MANY;
+export async function awaitTurn(
+  scheduler: FairScheduler,
+  sender: Sender,
+  bytes: number,
+  { raw }: FastifyReply,
+): Promise<void> {
+  if ((await scheduler.take(sender, costOfBytes(bytes), () => raw.destroyed)) === 'refused') throw TOO_MANY;
 }

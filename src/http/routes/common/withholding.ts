@@ -3,7 +3,7 @@ import type { Note } from '../../../features/history/store.ts';
 import type { ExpiredItem, Item } from '../../../model/item.ts';
 import type { ItemPosition } from '../../../model/log-id.ts';
 import type { FeedReader, ItemFeed, ItemStore } from '../../../model/ports.ts';
-import { giveTurn } from '../../../lib/slices.ts';
+import { yieldIfDue } from '../../../lib/slices.ts';
 import { changesWithoutSecrets } from '../../../features/sources/item-secrets.ts';
 import { shownItem, sourceOfItem } from '../../../features/sources/shown-item.ts';
 import type { EventFinder } from '../../../features/search/event-finder.ts';
@@ -86,8 +86,8 @@ export function withholdingSecrets<Deps extends WithholdingDeps>(deps: Deps): De
 async function eachShown<One>(all: readonly One[], show: (one: One) => One): Promise<One[]> {
   const shownOnes: One[] = [];
   for (const one of all) {
-    const turn = shownOnes.length === 0 ? undefined : giveTurn();
-    if (turn !== undefined) await turn;
+    const pause = shownOnes.length === 0 ? undefined : yieldIfDue();
+    if (pause !== undefined) await pause;
     shownOnes.push(show(one));
   }
   return shownOnes;

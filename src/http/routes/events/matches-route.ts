@@ -6,7 +6,7 @@ import { FileError, jsonIn } from '../../../lib/json-file/json-file.ts';
 import type { Item } from '../../../model/item.ts';
 import type { ListCursor } from '../../../model/ports.ts';
 import { inSpace, spaceOf } from '../../../model/space.ts';
-import { giveTurn, type Steps } from '../../../lib/slices.ts';
+import { yieldIfDue, type Steps } from '../../../lib/slices.ts';
 import { warningsOf } from '../../../features/delivery/filter-warnings.ts';
 import { meetsAll, orderKey, where } from '../../../features/delivery/item-filter.ts';
 import { isOperator, spaceIn } from '../../admission/access/authentication.ts';
@@ -56,7 +56,7 @@ function filterIn(body: unknown): z.output<typeof filterMembers> {
 /** The result of the steps, or undefined if they are no longer wanted. */
 async function unlessLate<Result>(steps: Steps<Result>, isLate: () => boolean): Promise<Result | undefined> {
   for (;;) {
-    await giveTurn();
+    await yieldIfDue();
     const step = steps.next();
     if (step.done === true) return step.value;
     if (isLate()) return undefined;
@@ -71,7 +71,7 @@ export function matchesRoute(app: FastifyInstance, deps: EventRouteDeps): void {
   });
 
   async function respond(request: FastifyRequest, reply: FastifyReply, endMs: number): Promise<FastifyReply> {
-    await giveTurn();
+    await yieldIfDue();
     const { limit, space: asked, sources: names = asked && ['notices'] } = await readBody(matchesBody, request.body);
     if (asked !== undefined && !isOperator(request))
       throw new ProblemError('forbidden', 'only an API key that manages all subscriptions can read notices', {
@@ -111,7 +111,7 @@ export function matchesRoute(app: FastifyInstance, deps: EventRouteDeps): void {
     const visible = await subscriptionsFor(request, deps);
     const senders = deps.senders().filter((sender) => spaceOf(sender) === space);
     const preview = push && (await previewOf(push, taken, deps));
-    await giveTurn();
+    await yieldIfDue();
     const warnings = warningsOf(filter, senders, [...taken, ...leftOut]);
     return reply.headers(NO_STORE).send({
       examined,

@@ -105,11 +105,11 @@ export async function batchRoute(app: FastifyInstance, deps: ItemRouteDeps): Pro
     if (!(body instanceof Readable)) {
       const results: BatchResult[] = [];
       const sender = senderOfClient(request);
-      await awaitTurn(deps.turns, sender, body?.length ?? 0, reply);
+      await awaitTurn(deps.scheduler, sender, body?.length ?? 0, reply);
       const reads = await inSlices(readBatch(body, deps));
       while (results.length < reads.length) {
         const part = reads.slice(results.length, results.length + admission.batchWindow);
-        await deps.turns.goOn(sender, part.length, { isFirst: true });
+        await deps.scheduler.goOn(sender, part.length, { isFirst: true });
         results.push(...(await items.save(part, inSlices)));
       }
       return respond(request, reply, results, items, status.refusal());

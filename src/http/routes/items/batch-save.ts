@@ -20,7 +20,7 @@ import { itemTokens } from '../../../model/request-token.ts';
 import type { SaveOutcome, SaveRequest, Waiter } from '../../../model/save.ts';
 import { inSpace } from '../../../model/space.ts';
 import type { SaveMetricOutcome } from '../../../lib/observability/metrics.ts';
-import { giveTurn, inSlices, type Steps } from '../../../lib/slices.ts';
+import { yieldIfDue, inSlices, type Steps } from '../../../lib/slices.ts';
 import { importedItem, importedList } from '../../../features/sources/imported-item.ts';
 import { insteadOf } from '../../../features/sources/same-event.ts';
 import type { Source } from '../../../features/sources/source-file.ts';
@@ -162,8 +162,8 @@ export class BatchSave {
 
   async #beginAll(): Promise<void> {
     for (let begin; (begin = this.#unread[0]) !== undefined; this.#unread.shift()) {
-      const turn = giveTurn();
-      if (turn !== undefined) await turn;
+      const pause = yieldIfDue();
+      if (pause !== undefined) await pause;
       await begin();
     }
   }
@@ -217,7 +217,7 @@ export class BatchSave {
     for (let index = 0; event !== undefined; event = further?.next().value, index++) {
       if (this.#unsaved.length >= Math.min(PART_EVENTS, this.#deps.admission.batchWindow)) await this.#unsaved.shift();
       if (index > 0) this.#deps.rateLimit?.charge(this.#request);
-      await giveTurn();
+      await yieldIfDue();
       const { promise, resolve } = Promise.withResolvers<BatchResult>();
       await this.#submitEvent(event, number + index * NUMBERS_PER_EVENT, (outcome) => resolve(this.#resultOf(outcome)));
       results.push(promise);

@@ -13,7 +13,7 @@ import type { Metrics } from '../../../lib/observability/metrics.ts';
 import type { IsTrustedProxy } from '../../../lib/trusted-proxy.ts';
 import type { SetupAccessDeps } from '../../admission/access/setup-access.ts';
 import type { BatchAdmission } from '../../admission/limits/batch-admission.ts';
-import type { Turns } from '../../admission/overload/turns.ts';
+import type { FairScheduler } from '../../admission/overload/fair-scheduler.ts';
 import type { RateLimit } from '../../admission/limits/rate-limit.ts';
 import type { ClientRecords } from '../../admission/rejections/client-records.ts';
 import type { ENDLESS_TIMES } from '../../server/limits.ts';
@@ -40,7 +40,7 @@ export type ItemRouteDeps = SetupAccessDeps & {
   readonly maxContentLevels: number;
   /** Shared by all applications with the same save queue. */
   readonly admission: BatchAdmission;
-  readonly turns: Turns;
+  readonly scheduler: FairScheduler;
   /** Null turns rate limits off. */
   readonly rateLimit: RateLimit | null;
   readonly sources: SourceLookup;

@@ -6,7 +6,7 @@ import { ServiceFailure } from '../../../model/errors.ts';
 import { isSavedBy, type Item, onOneLine } from '../../../model/item.ts';
 import type { FeedEvent, FeedReader, FeedStart, ListCursor } from '../../../model/ports.ts';
 import { inSpace, spaceOf } from '../../../model/space.ts';
-import { giveTurn } from '../../../lib/slices.ts';
+import { yieldIfDue } from '../../../lib/slices.ts';
 import { spaceIn } from '../../admission/access/authentication.ts';
 import { onlyClientOf, READ_OWN, viewOf } from '../../admission/access/own-items.ts';
 import { clientOf } from '../../admission/limits/rate-limit.ts';
@@ -137,7 +137,7 @@ async function* eventText(
         const chunk = takeChunk(events, reply);
         if (typeof chunk === 'string') yield chunk;
         else yield* chunk;
-        await giveTurn();
+        await yieldIfDue();
       }
     }
     yield `retry: ${drainRetryMs}\n\n`;

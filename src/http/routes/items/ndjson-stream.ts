@@ -1,6 +1,6 @@
 // Saves lines while they arrive, and sends a result for each: in order, in bounded memory, at the pace of the slower end.
 import type { Readable, Writable } from 'node:stream';
-import { giveTurn, inSlices } from '../../../lib/slices.ts';
+import { yieldIfDue, inSlices } from '../../../lib/slices.ts';
 import { MAX_BODY_BYTES, STREAM_IDLE_MS, STREAM_UNREAD_MS } from '../../server/limits.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import {
@@ -177,7 +177,7 @@ export class NdjsonStream {
     await previous;
     const ofPart = await saved;
     if (part.bytes > LONG_LINE_BYTES && this.#lines.keptBytes <= LONG_LINE_BYTES) this.#freeRoom();
-    await giveTurn();
+    await yieldIfDue();
     this.#unsent += results.add(ofPart);
     if (!respondsAtEnd) await this.#send();
     this.#openBytes -= part.bytes;

@@ -35,7 +35,7 @@ export function saveRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
       const ids = readRequestIds(request, deps);
       const { source } = ids;
       const sender = senderOfClient(request);
-      await awaitTurn(deps.turns, sender, request.body?.length ?? 0, reply);
+      await awaitTurn(deps.scheduler, sender, request.body?.length ?? 0, reply);
       const item = await inSlices(readItem(request.body, deps));
       await prepareIdentity(item, source);
       // A content with too many levels still gets its 409 if it is saved already.

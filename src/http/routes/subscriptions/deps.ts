@@ -6,7 +6,7 @@ import type { AuditLog } from '../../../lib/observability/audit-log.ts';
 import type { Logger } from '../../../lib/observability/logger.ts';
 import type { SetupAccessDeps } from '../../admission/access/setup-access.ts';
 import type { ProxyDeps } from '../../admission/access/forwarded.ts';
-import type { Turns } from '../../admission/overload/turns.ts';
+import type { FairScheduler } from '../../admission/overload/fair-scheduler.ts';
 import type { CorsOrigins } from '../../admission/access/cors.ts';
 import type { WithholdingDeps } from '../common/withholding.ts';
 import type { SearchDeps } from '../events/search-route.ts';
@@ -20,7 +20,7 @@ export type SubscriptionRouteDeps = WithholdingDeps &
     readonly retention: SourceRetention;
     /** Null turns notices off. */
     readonly notices: Pick<Reporter, 'test' | 'outage' | 'reachedAt'> | null;
-    readonly turns: Turns;
+    readonly scheduler: FairScheduler;
     /** The limit of a content in UTF-8. */
     readonly maxContentBytes: number;
     readonly corsOrigins: CorsOrigins;

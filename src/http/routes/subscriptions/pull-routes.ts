@@ -103,7 +103,7 @@ export function pullRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps & S
     const take = () => dispatcher.take(subscription, options);
     const [reported, taken] = await Promise.allSettled([
       reporting,
-      giveWay(subscription, deps.turns)?.then(take) ?? take(),
+      giveWay(subscription, deps.scheduler)?.then(take) ?? take(),
     ]);
     signal.removeEventListener('abort', abort);
     let items = taken.status === 'fulfilled' ? taken.value : [];

@@ -149,7 +149,7 @@ async function receive(
   if (overLimit !== null) throw overLimit;
   watchProxy(request, reply, source, deps);
   const sender = senderOfSource(source, { canHold: canHold(source, deps) });
-  await awaitTurn(deps.turns, sender, webhook.unpacked.length, reply);
+  await awaitTurn(deps.scheduler, sender, webhook.unpacked.length, reply);
 
   const event = withEventInQuery(webhook, source);
   const elements = await inSlices(checkedElements(source, event, deps.maxContentBytes));

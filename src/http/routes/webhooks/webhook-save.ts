@@ -1,10 +1,10 @@
-// Connects the save of a webhook with its request: turns, limits and records.
+// Connects the save of a webhook with its request: the scheduler, limits and records.
 import type { FastifyRequest } from 'fastify';
 import type { Source } from '../../../features/sources/source.ts';
 import type { WebhookItem } from '../../../features/sources/webhook-items.ts';
 import { type SaveDeps, saveItem } from '../items/save-request.ts';
 import { senderOfSource } from '../../admission/overload/senders.ts';
-import type { Sender, Turns } from '../../admission/overload/turns.ts';
+import type { Sender, FairScheduler } from '../../admission/overload/fair-scheduler.ts';
 import { wasPassedOn } from './passed-on.ts';
 import { canHold, type IntakeDeps, saveOrHold, type WebhookRequest } from '../../../features/intake/save-or-hold.ts';
 import type { SourceWatch } from '../../../features/sources/source-watch.ts';
@@ -18,7 +18,7 @@ const FEW_WAITING = 4;
 
 export type WebhookSaveDeps = IntakeDeps &
   SaveDeps & {
-    readonly turns: Turns;
+    readonly scheduler: FairScheduler;
     readonly rateLimit: RateLimit | null;
     readonly sourceWatch: SourceWatch;
     readonly isTrustedProxy: IsTrustedProxy;
@@ -44,8 +44,8 @@ export function saveWebhook(
     }),
     wasPassedOn: () => wasPassedOn(request),
     // Before the sender's other lists, because only a whole list can be held.
-    turnToPrepare: (events) => deps.turns.goOn(sender, events / 2, { isFirst: true }),
-    turnToSave: (events) => deps.turns.goOn(senderOfPart(sender, deps), events / 2),
+    turnToPrepare: (events) => deps.scheduler.goOn(sender, events / 2, { isFirst: true }),
+    turnToSave: (events) => deps.scheduler.goOn(senderOfPart(sender, deps), events / 2),
     charge: () => deps.rateLimit?.charge(request),
     save: (event, saveDeadlineMs) =>
       saveItem(
@@ -65,7 +65,7 @@ export function saveWebhook(
 }
 
 /** A list that cannot be held must be saved in time. So it fills its window although Redis is behind, unless many others wait. */
-const senderOfPart = (sender: Sender, { turns }: WebhookSaveDeps): Sender =>
-  sender.burst?.maxStoreWaitMs === null && turns.waiting < FEW_WAITING
+const senderOfPart = (sender: Sender, { scheduler }: WebhookSaveDeps): Sender =>
+  sender.burst?.maxStoreWaitMs === null && scheduler.waiting < FEW_WAITING
     ? { ...sender, burst: { ...sender.burst, maxStoreWaitMs: 0 } }
     : sender;

@@ -89,7 +89,7 @@ export function isCalledUtf8(contentType: string): boolean {
   }
 }
 
-const turns = pLimit(MAX_UNPACKING);
+const limited = pLimit(MAX_UNPACKING);
 
 /** Others get their turn after each, because the frames of zstd are followed on the event loop. */
 const PIECE_BYTES = 262_144;
@@ -99,7 +99,7 @@ function* piecesOf(body: Buffer): Generator<Buffer, void> {
 }
 
 function unpackWhole(body: Buffer, coding: string, request: FastifyRequest): Promise<Buffer> {
-  return turns(async () => {
+  return limited(async () => {
     const pieces: Buffer[] = [];
     let bytes = 0;
     for await (const piece of unpack(Readable.from(piecesOf(body)), coding, { whole: body })) {

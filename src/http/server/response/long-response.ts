@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
 import { type ExpiredItem, type Item, itemPieces, joinPieces } from '../../../model/item.ts';
 import { inJsonString } from '../../../model/long-text.ts';
-import { giveTurn, type Steps } from '../../../lib/slices.ts';
+import { yieldIfDue, type Steps } from '../../../lib/slices.ts';
 import { RESPONSE_TIMEOUT_MS } from '../limits.ts';
 import type { MemoryShare } from '../memory-share.ts';
 
@@ -102,7 +102,7 @@ async function* chunksOf(pieces: readonly { readonly bytes: Buffer; readonly esc
       if (chunk.length < PART_BYTES) continue;
       yield Buffer.from(chunk);
       chunk = '';
-      await giveTurn();
+      await yieldIfDue();
     }
   }
   yield Buffer.from(chunk);

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Hold } from '../../../../src/features/holding/ports.ts';
 import { Floods } from '../../../../src/http/admission/overload/floods.ts';
 import { senderOfClient, senderOfSource } from '../../../../src/http/admission/overload/senders.ts';
-import { type Sender, Turns } from '../../../../src/http/admission/overload/turns.ts';
+import { type Sender, FairScheduler } from '../../../../src/http/admission/overload/fair-scheduler.ts';
 import { sign } from '../../../support/source-app.ts';
 import { sourcesIn } from '../../../support/sources.ts';
 import { createTestApp } from '../../../support/test-app.ts';
@@ -21,9 +21,9 @@ async function open(overrides = {}) {
   const clock = { nowMs: 0 };
   const nowMs = () => clock.nowMs;
   const stopped = new Set<string>();
-  const turns = new Turns({ nowMs, isStoreBehind: (key) => stopped.has(key) });
+  const scheduler = new FairScheduler({ nowMs, isStoreBehind: (key) => stopped.has(key) });
   const floods = new Floods(nowMs);
-  const service = await createTestApp({ sources, turns, floods, nowMs, isTrustedProxy: () => true, ...overrides });
+  const service = await createTestApp({ sources, scheduler, floods, nowMs, isTrustedProxy: () => true, ...overrides });
   const url = await service.app.listen({ host: '127.0.0.1', port: 0 });
   onTestFinished(() => {
     stopped.clear();
@@ -43,7 +43,7 @@ async function open(overrides = {}) {
   const statusOf = async (...request: Parameters<typeof post>) => (await post(...request)).status;
   const fill = (sender: Sender): void => {
     stopped.add(sender.key);
-    while (!turns.isFull(sender)) void turns.take(sender, 50, () => false);
+    while (!scheduler.isFull(sender)) void scheduler.take(sender, 50, () => false);
   };
   const refusals = async () =>
     (await service.metrics.sourceRefusals.get()).values.map(

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { RejectedQueue } from '../../../../src/features/rejected/rejected-queue.ts';
 import type { RejectedStore } from '../../../../src/features/rejected/rejected-store.ts';
 import { Floods } from '../../../../src/http/admission/overload/floods.ts';
-import { Turns } from '../../../../src/http/admission/overload/turns.ts';
+import { FairScheduler } from '../../../../src/http/admission/overload/fair-scheduler.ts';
 import { NO_REJECTED } from '../../../support/no-rejected.ts';
 import { sign } from '../../../support/source-app.ts';
 import { sourceWith } from '../../../support/sources.ts';
@@ -14,13 +14,13 @@ import { createTestApp } from '../../../support/test-app.ts';
 async function burstWith(signature: string) {
   const state = { nowMs: 0, isStopped: true };
   const nowMs = () => state.nowMs;
-  const turns = new Turns({ nowMs, isStoreBehind: () => state.isStopped });
+  const scheduler = new FairScheduler({ nowMs, isStoreBehind: () => state.isStopped });
   const add = vi.fn<RejectedStore['add']>(async () => new Map());
   const queue = new RejectedQueue({ add }, () => 1);
   const sources = new Map([['one', sourceWith({ verify: { scheme: 'github', secretFile: 'secret' } })]]);
   const service = await createTestApp({
     sources,
-    turns,
+    scheduler,
     floods: new Floods(nowMs),
     rejected: { queue, store: NO_REJECTED },
   });
@@ -38,7 +38,7 @@ async function burstWith(signature: string) {
     });
   for (let n = 0; n < 101; n++) await post();
   const responses = Array.from({ length: 150 }, post);
-  await expect.poll(() => turns.waiting).toBe(150);
+  await expect.poll(() => scheduler.waiting).toBe(150);
   Object.assign(state, { nowMs: 2_000, isStopped: false });
   await Promise.all(responses);
   await queue.close();

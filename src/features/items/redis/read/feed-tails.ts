@@ -40,7 +40,7 @@ export class FeedTails {
   readonly #shards: Shards;
   readonly #logs: Logs;
   readonly #script = new ConfirmedScript(TAIL_SCRIPT, UNOBSERVED);
-  readonly #turns = pLimit(READS_AT_ONCE);
+  readonly #limited = pLimit(READS_AT_ONCE);
   readonly #reading = new Map<string, Promise<FeedPart | null>>();
   readonly #known = new Map<number, Known>();
   /** When the last successful poll of a shard began (monotonic). */
@@ -148,7 +148,7 @@ export class FeedTails {
     const name = `${partition} ${first} ${known.saved}`;
     const shared = this.#reading.get(name);
     if (shared !== undefined) return shared;
-    const reading = this.#turns(() => this.#range(partition, first, known)).finally(() => this.#reading.delete(name));
+    const reading = this.#limited(() => this.#range(partition, first, known)).finally(() => this.#reading.delete(name));
     this.#reading.set(name, reading);
     return reading;
   }

@@ -18,7 +18,7 @@ import { countProxyFailures, FAILURE_REPORT, reportedIn } from './proxy-failures
 import { isVerified, type QuickVerifyDeps } from './quick-verify.ts';
 import { countRefusal, OVERLOADED, type RefusalDeps, sendRefusal, TOO_MANY } from './refusals.ts';
 import { senderOfClient, senderOfSource } from './senders.ts';
-import { MIN_BACKLOG, type Turn, type Turns } from './turns.ts';
+import { MIN_BACKLOG, type Turn, type FairScheduler } from './fair-scheduler.ts';
 
 const TO_SOURCE = /^\/+v1\/+sources\/+([^/?]+)\/*(?:\?|$)/;
 /** nginx reports the webhooks that it refuses, or one in sixteen, with their query. It passes no request of a client here. */
@@ -29,10 +29,10 @@ const REFUSED_BY_PROXY = new ProblemError(
 );
 const FLOODED = new ProblemError('rate-limited', 'too many requests with a wrong signature, password or token');
 
-export type FrontDoorDeps = QuickVerifyDeps &
+export type LoadShedderDeps = QuickVerifyDeps &
   RefusalDeps &
   RejectionDeps & {
-    readonly turns: Turns;
+    readonly scheduler: FairScheduler;
     readonly sources: SourceLookup;
     readonly keys: KeyCheck | null;
     readonly clients: ClientRecords;
@@ -40,8 +40,8 @@ export type FrontDoorDeps = QuickVerifyDeps &
     readonly isTrustedProxy: IsTrustedProxy;
   };
 
-export function installFrontDoor(app: FastifyInstance, deps: FrontDoorDeps): void {
-  const { turns, floods, readiness } = deps;
+export function installLoadShedder(app: FastifyInstance, deps: LoadShedderDeps): void {
+  const { scheduler, floods, readiness } = deps;
   const countFailure = countProxyFailures(app, deps.metrics);
   let unverifiedWaiting = 0;
 
@@ -55,7 +55,7 @@ export function installFrontDoor(app: FastifyInstance, deps: FrontDoorDeps): voi
       // Without a body, so that nginx keeps the connection.
       return void response.writeHead(403, { 'content-length': 0 }).end();
     }
-    const isCalm = !floods.isAny && turns.waiting === 0 && !response.destroyed;
+    const isCalm = !floods.isAny && scheduler.waiting === 0 && !response.destroyed;
     // Browsers need the headers of CORS, and a shutdown closes connections.
     const isPlain = SENDING.includes(method) && headers.origin === undefined && !readiness.isDraining;
     if (isCalm || !isPlain) return route(request, response);
@@ -63,8 +63,8 @@ export function installFrontDoor(app: FastifyInstance, deps: FrontDoorDeps): voi
     if (source !== undefined) return admitWebhook(source, request, response);
     if (url !== '/v1/items') return route(request, response);
     const post = { ...described(request, deps), caller: deps.keys?.callerOf(headers.authorization) ?? null };
-    if (!turns.isFull(senderOfClient(post))) return route(request, response);
-    turns.refuseSoon(() => {
+    if (!scheduler.isFull(senderOfClient(post))) return route(request, response);
+    scheduler.refuseSoon(() => {
       deps.clients.rejected(post, TOO_MANY);
       sendRefusal(response, OVERLOADED, { id: post.id, route: url }, deps);
     });
@@ -78,23 +78,23 @@ export function installFrontDoor(app: FastifyInstance, deps: FrontDoorDeps): voi
       record(problem, source, client, deps, { mayBeSigned: problem !== FLOODED && unverified?.mayBeSigned !== false });
       sendRefusal(response, problem, { id: client.id, route: SOURCE_ROUTE }, deps);
     };
-    if (response.destroyed || turns.isFull(sender)) return turns.refuseSoon(refuse);
+    if (response.destroyed || scheduler.isFull(sender)) return scheduler.refuseSoon(refuse);
     if (unverified === null) return route(request, response);
     const bytes = Math.min(Number(request.headers['content-length'] ?? 0), MAX_BODY_BYTES);
     const check = (turn: Turn): void => {
       // With time to spare, the route stores a webhook with a wrong signature, so that it can be recovered.
       // Its own burst is no reason to drop it.
       const isRecoverable = floods.senderOf(source, client)?.isRecoverable !== false;
-      const othersWaiting = turns.waiting - (isRecoverable ? unverifiedWaiting : 0);
+      const othersWaiting = scheduler.waiting - (isRecoverable ? unverifiedWaiting : 0);
       if (turn === 'granted' && othersWaiting <= MIN_BACKLOG / 2) return route(request, response);
       const isRight = unverified.mayBeSigned && isVerified(source, request, client, deps);
       if (isRight ?? turn === 'granted') route(request, response);
       else refuse(isRight === false && unverified.mayBeSigned ? FLOODED : OVERLOADED);
     };
     unverifiedWaiting++;
-    void Promise.resolve(turns.take(unverified, costOfBytes(bytes), () => response.destroyed)).then((turn) => {
+    void Promise.resolve(scheduler.take(unverified, costOfBytes(bytes), () => response.destroyed)).then((turn) => {
       unverifiedWaiting--;
-      return turn === 'granted' ? check(turn) : turns.refuseSoon(() => check(turn));
+      return turn === 'granted' ? check(turn) : scheduler.refuseSoon(() => check(turn));
     });
   };
 
@@ -103,20 +103,20 @@ export function installFrontDoor(app: FastifyInstance, deps: FrontDoorDeps): voi
   };
 
   app.server
-    .on('connection', () => turns.accepted())
+    .on('connection', () => scheduler.accepted())
     .removeAllListeners('request')
     .on('request', (request: IncomingMessage, response: ServerResponse) =>
-      turns.afterAccepting(() => admit(request, response)),
+      scheduler.afterAccepting(() => admit(request, response)),
     );
 }
 
-const sourceAt = (method: string, url: string, { sources }: FrontDoorDeps): Source | undefined =>
+const sourceAt = (method: string, url: string, { sources }: LoadShedderDeps): Source | undefined =>
   sources.get(unescape(TO_SOURCE.exec(routedUrl({ method, url, headers: {} }))?.[1] ?? ''));
 
 /** Our nginx leaves only the address of the client in X-Forwarded-For. */
 function described(
   { method = '', headers, socket: { remoteAddress } }: IncomingMessage,
-  { isTrustedProxy }: FrontDoorDeps,
+  { isTrustedProxy }: LoadShedderDeps,
 ) {
   const forwarded = isTrustedProxy(remoteAddress)
     ? headers['x-forwarded-for']?.toString().split(',').at(-1)
@@ -128,7 +128,7 @@ function record(
   problem: ProblemError,
   source: Source,
   client: Described,
-  deps: FrontDoorDeps,
+  deps: LoadShedderDeps,
   { mayBeSigned = true, count = 1 },
 ): void {
   recordRejection(problem, source, client, deps);
@@ -136,7 +136,7 @@ function record(
   if (mayBeSigned) countRefusal('overloaded', source, deps, count);
 }
 
-function countRefusedWebhook(report: IncomingMessage, deps: FrontDoorDeps): void {
+function countRefusedWebhook(report: IncomingMessage, deps: LoadShedderDeps): void {
   const { method, url, count } = reportedIn(report);
   const source = sourceAt(method, url, deps);
   if (source === undefined) return;

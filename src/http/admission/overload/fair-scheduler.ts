@@ -42,7 +42,7 @@ type Waiting = {
   readonly resolve: (turn: Turn) => void;
 };
 
-type TurnsDeps = {
+type SchedulerDeps = {
   /** Monotonic. */
   readonly nowMs: () => number;
   /** Whether Redis works, and has enough of this sender to do. */
@@ -76,8 +76,8 @@ const STORE_POLL_MS = 2;
 /** Bridges the gaps in a burst. */
 const BUSY_FOR_MS = 2_000;
 
-export class Turns {
-  readonly #deps: TurnsDeps;
+export class FairScheduler {
+  readonly #deps: SchedulerDeps;
   readonly #queue = new FairQueue<Waiting>();
   readonly #paces = new WeakMap<object, Pace>();
   readonly #overloads = new Overloads();
@@ -101,7 +101,7 @@ export class Turns {
   #storePoll: NodeJS.Timeout | undefined;
   #busy = { sinceMs: 0, untilMs: -Infinity };
 
-  constructor(deps: TurnsDeps) {
+  constructor(deps: SchedulerDeps) {
     this.#deps = deps;
   }
 

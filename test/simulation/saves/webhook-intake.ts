@@ -16,25 +16,25 @@ export const TIMEOUT_MS = 10_000;
 /** An instance notices an outage of Redis after so long. */
 const UNREACHABLE_AFTER_MS = 1_000;
 
-export type DoorSurroundings = InstanceSurroundings & {
+export type IntakeSurroundings = InstanceSurroundings & {
   readonly heldFiles: Disk;
   /** 0 while it answers. */
   redisSilenceMs(): number;
   savesHeld(request: SaveRequest): void;
 };
 
-type DoorOptions = { readonly isBucket: boolean; readonly deadlineMs: number };
+type IntakeOptions = { readonly isBucket: boolean; readonly deadlineMs: number };
 
 /** Metrics, logs and the history: each field is the same again, and each call does nothing. */
 const IGNORED: never = new Proxy(() => {}, { get: () => IGNORED, apply: () => IGNORED }) as never;
 
-export class WebhookDoor {
+export class WebhookIntake {
   /** Its calls to the holding location. */
   readonly files: Actor;
   readonly holding: OpenHolding;
   readonly #deps: AppDeps;
 
-  constructor(around: DoorSurroundings, instance: Instance, { isBucket, deadlineMs }: DoorOptions) {
+  constructor(around: IntakeSurroundings, instance: Instance, { isBucket, deadlineMs }: IntakeOptions) {
     this.files = new Actor(around, `${instance.name} files`, around.keyspace);
     const submit = (request: SaveRequest, waiter: Waiter): void => instance.queue.submit(request, waiter);
     const deps = {
@@ -49,7 +49,7 @@ export class WebhookDoor {
         report: () => ({ storeReachable: around.redisSilenceMs() < UNREACHABLE_AFTER_MS }),
       },
       // The real one measures the event loop.
-      turns: { goOn: async () => {}, waiting: 0 },
+      scheduler: { goOn: async () => {}, waiting: 0 },
       isTrustedProxy: () => true,
       sources: new Map(),
       auditLog: null,

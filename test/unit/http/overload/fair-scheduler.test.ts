@@ -2,7 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { senderOfClient, senderOfSource } from '../../../../src/http/admission/overload/senders.ts';
-import { type Sender, Turns } from '../../../../src/http/admission/overload/turns.ts';
+import { type Sender, FairScheduler } from '../../../../src/http/admission/overload/fair-scheduler.ts';
 import { costOfBytes } from '../../../../src/features/items/fair-queue.ts';
 import { sourceWith } from '../../../support/sources.ts';
 
@@ -13,12 +13,12 @@ const [LOUD, QUIET, ONCE] = [senderOf('loud'), senderOf('quiet'), senderOf('once
 
 function open(isStoreBehind = false) {
   const clock = { nowMs: 0 };
-  const turns = new Turns({ nowMs: () => clock.nowMs, isStoreBehind: () => isStoreBehind });
+  const scheduler = new FairScheduler({ nowMs: () => clock.nowMs, isStoreBehind: () => isStoreBehind });
   const results: { sender: Sender; turn: string; waitedMs: number }[] = [];
   const send = (sender: Sender, count: number, hasLeft = false): void => {
     const sentMs = clock.nowMs;
     for (let i = 0; i < count; i++)
-      void Promise.resolve(turns.take(sender, 1, () => hasLeft)).then((turn) =>
+      void Promise.resolve(scheduler.take(sender, 1, () => hasLeft)).then((turn) =>
         results.push({ sender, turn, waitedMs: clock.nowMs - sentMs }),
       );
   };
@@ -31,13 +31,13 @@ function open(isStoreBehind = false) {
   }
   const waitsOf = (sender: Sender, turn: string) =>
     results.filter((one) => one.sender === sender && one.turn === turn).map(({ waitedMs }) => waitedMs);
-  return { turns, clock, results, send, run, waitsOf };
+  return { scheduler, clock, results, send, run, waitsOf };
 }
 
 test.each([1_600, 3_200])(
   'at %i a second, the excess is soon refused at once, and a quiet sender does not wait',
   async (rate) => {
-    const { turns, results, run, waitsOf } = open();
+    const { scheduler, results, run, waitsOf } = open();
     await run(4, [LOUD, rate], [QUIET, 25]);
     expect(waitsOf(LOUD, 'refused')).toContain(0);
     await run(2, [LOUD, rate], [QUIET, 25]);
@@ -48,14 +48,14 @@ test.each([1_600, 3_200])(
     expect(new Set(waitsOf(LOUD, 'refused'))).toEqual(new Set([0]));
     expect(waitsOf(LOUD, 'granted').length).toBeGreaterThanOrEqual(6 * 775);
     expect(waitsOf(QUIET, 'granted')).toEqual(Array(150).fill(0));
-    expect(turns.busyMs).toBeGreaterThan(4_000);
+    expect(scheduler.busyMs).toBeGreaterThan(4_000);
     await run(4);
-    expect([turns.waiting, turns.busyMs]).toEqual([0, null]);
+    expect([scheduler.waiting, scheduler.busyMs]).toEqual([0, null]);
   },
 );
 
 test('in a lasting overload, the queue gets short, so that a sudden slowdown refuses nothing late', async () => {
-  const { turns, clock, results, run, waitsOf } = open();
+  const { scheduler, clock, results, run, waitsOf } = open();
   await run(8, [LOUD, 1_600]);
   expect(Math.max(...waitsOf(LOUD, 'granted').slice(-800))).toBeLessThan(400);
   results.length = 0;
@@ -64,7 +64,7 @@ test('in a lasting overload, the queue gets short, so that a sudden slowdown ref
     clock.nowMs += 120;
   }
   expect(new Set(waitsOf(LOUD, 'refused'))).toEqual(new Set([0]));
-  expect(turns.busyMs).toBeGreaterThan(12_000);
+  expect(scheduler.busyMs).toBeGreaterThan(12_000);
 });
 
 test('the queue also gets short on a machine so fast that only its limit of requests refuses', async () => {
@@ -106,10 +106,10 @@ test.each([
 ])(
   'with a timeout of %s, none of 1,800 is refused by a cold process whose iterations take %i ms',
   async (timeout, eachMs) => {
-    const { turns, clock, send, waitsOf } = open();
+    const { scheduler, clock, send, waitsOf } = open();
     const sender = senderOf('code', { timeout });
     // The process also reads them slowly, and most slowly at first.
-    for (let i = 0; i < 25 || turns.waiting > 0; i++) {
+    for (let i = 0; i < 25 || scheduler.waiting > 0; i++) {
       if (i < 25) send(sender, 72);
       await setImmediate();
       clock.nowMs += i < 2 ? 400 : eachMs;
@@ -154,26 +154,26 @@ test('ordinary traffic behind a burst does not make it a lasting overload', asyn
 });
 
 test('while connections come faster than they are accepted, only a source in a lasting overload is refused', async () => {
-  const { turns, clock, run } = open();
+  const { scheduler, clock, run } = open();
   await run(8, [LOUD, 1_600]);
   await run(1);
   const refused = new Set<Sender>();
   for (let i = 0; i < 20; i++, clock.nowMs += 100) {
-    turns.accepted();
-    for (const sender of [LOUD, QUIET]) turns.afterAccepting(() => turns.isFull(sender) && refused.add(sender));
+    scheduler.accepted();
+    for (const sender of [LOUD, QUIET]) scheduler.afterAccepting(() => scheduler.isFull(sender) && refused.add(sender));
     await setImmediate();
   }
   await run(0.2);
-  expect([[...refused], turns.isFull(LOUD)]).toEqual([[LOUD], false]);
+  expect([[...refused], scheduler.isFull(LOUD)]).toEqual([[LOUD], false]);
 });
 
 test('a lasting overload does not begin anew when its queue is empty for a moment', async () => {
-  const { turns, run } = open();
+  const { scheduler, run } = open();
   await run(8, [LOUD, 1_600]);
   await run(2);
-  expect(turns.waiting).toBe(0);
+  expect(scheduler.waiting).toBe(0);
   await run(2, [LOUD, 1_600]);
-  expect(turns.waiting).toBeLessThan(400);
+  expect(scheduler.waiting).toBeLessThan(400);
 });
 
 test.each([
@@ -182,9 +182,9 @@ test.each([
 ])(
   'bursts of several sources with a cost of %i share %i places, and a small burst still passes',
   async (cost, places) => {
-    const { turns, send, run, waitsOf } = open();
-    for (let i = 0; i < 2_000; i++) for (const sender of [LOUD, ONCE]) void turns.take(sender, cost, () => false);
-    expect(turns.waiting).toBe(places);
+    const { scheduler, send, run, waitsOf } = open();
+    for (let i = 0; i < 2_000; i++) for (const sender of [LOUD, ONCE]) void scheduler.take(sender, cost, () => false);
+    expect(scheduler.waiting).toBe(places);
     send(QUIET, 300);
     await run(5);
     expect(waitsOf(QUIET, 'granted').length).toBe(300);
@@ -194,10 +194,10 @@ test.each([
 test.each([GITHUB, {}, { timeout: '3s' }])(
   'however long Redis is slow, webhooks of %o go on to be held',
   async (entry) => {
-    const { turns, run, waitsOf } = open(true);
+    const { scheduler, run, waitsOf } = open(true);
     const sender = senderOf('code', entry, true);
     // It wakes the turns in each iteration, as their timer does in real time.
-    const wake = () => turns.refuseSoon(() => {});
+    const wake = () => scheduler.refuseSoon(() => {});
     await run(15, [sender, 400]);
     for (let i = 0; i < 25; i++) await run(0.04).then(wake);
     const waits = waitsOf(sender, 'granted');
@@ -206,17 +206,17 @@ test.each([GITHUB, {}, { timeout: '3s' }])(
 );
 
 test('webhooks that cannot be held wait for a slow Redis for most of their timeout', async () => {
-  const { turns, clock, send, run, waitsOf } = open(true);
+  const { scheduler, clock, send, run, waitsOf } = open(true);
   const sender = senderOf('code', GITHUB);
   let hasLeft = false;
   send(sender, 1);
-  for (let i = 0; i < 100; i++) void turns.take(sender, 1, () => hasLeft);
+  for (let i = 0; i < 100; i++) void scheduler.take(sender, 1, () => hasLeft);
   clock.nowMs = 7_400;
   await run(0.04);
   clock.nowMs = 7_500;
   await expect.poll(() => waitsOf(sender, 'refused')).toEqual([7_500]);
   hasLeft = true;
-  await expect.poll(() => turns.waiting).toBe(0);
+  await expect.poll(() => scheduler.waiting).toBe(0);
 });
 
 test('after a pause of the process, a few waiting requests are served, unless their senders have left', async () => {
@@ -232,12 +232,12 @@ test.each([
   [0.5, 200],
   [10, 1_000],
 ])('work rests while connections take %d ms each to be accepted, but only for %i ms', async (eachMs, restMs) => {
-  const { turns, clock } = open();
+  const { scheduler, clock } = open();
   const waits: number[] = [];
   for (; clock.nowMs < 500 * eachMs; clock.nowMs += eachMs) {
     const sentMs = clock.nowMs;
-    turns.accepted();
-    turns.afterAccepting(() => waits.push(clock.nowMs - sentMs));
+    scheduler.accepted();
+    scheduler.afterAccepting(() => waits.push(clock.nowMs - sentMs));
     await setImmediate();
   }
   await setImmediate();
@@ -245,22 +245,22 @@ test.each([
 });
 
 test('on a slow machine, an iteration begins less, so that a quiet sender waits no longer', async () => {
-  const { turns, clock } = open();
-  for (let i = 0; i < 1_000; i++) void turns.goOn({ ...LOUD, isUrgent: false }, 1).then(() => (clock.nowMs += 10));
-  while (turns.waiting > 50) await setImmediate();
-  const before = turns.waiting;
+  const { scheduler, clock } = open();
+  for (let i = 0; i < 1_000; i++) void scheduler.goOn({ ...LOUD, isUrgent: false }, 1).then(() => (clock.nowMs += 10));
+  while (scheduler.waiting > 50) await setImmediate();
+  const before = scheduler.waiting;
   await setImmediate();
-  expect(before - turns.waiting).toBe(8);
+  expect(before - scheduler.waiting).toBe(8);
   // Other work has taken a long time.
   clock.nowMs += 120;
   await setImmediate();
-  expect(before - turns.waiting).toBe(8 + 3 * 8);
+  expect(before - scheduler.waiting).toBe(8 + 3 * 8);
 });
 
 test('a flood of refusals leaves time for other work in each iteration', async () => {
-  const { turns } = open();
+  const { scheduler } = open();
   let refused = 0;
-  for (let i = 0; i < 1_000; i++) turns.refuseSoon(() => refused++);
+  for (let i = 0; i < 1_000; i++) scheduler.refuseSoon(() => refused++);
   expect(refused).toBe(256);
   await setImmediate();
   expect(refused).toBe(512);
@@ -268,9 +268,9 @@ test('a flood of refusals leaves time for other work in each iteration', async (
 });
 
 test('one large event is no backlog, so a pause of the process refuses nothing behind it', async () => {
-  const { turns, clock, send, run, waitsOf } = open();
+  const { scheduler, clock, send, run, waitsOf } = open();
   send(LOUD, 40);
-  const large = turns.take(ONCE, costOfBytes(2_000_000), () => false);
+  const large = scheduler.take(ONCE, costOfBytes(2_000_000), () => false);
   clock.nowMs += 600;
   send(ONCE, 3);
   await run(1);
