@@ -1,4 +1,4 @@
-// Saves real events for so long that the archiver must make room for each of them.
+// Saves real events for so long that the archiver must free memory for each of them.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type LoadResult, MOMENT_MS } from '../load-job.ts';
 import { Deployment } from './deployment.ts';
@@ -12,7 +12,7 @@ const BYTES_IN_REDIS = 2_800;
 /** Until the segment threads have started. */
 const SETTLE_MS = 30_000;
 /** Without an archiver, so much more memory has room for the whole load. */
-const ROOM_FOR_BURST = 16;
+const MEMORY_FOR_BURST = 16;
 
 const savedIn = ({ timeline }: LoadResult, fromMs: number, durationMs: number): number =>
   timeline.slice(fromMs / MOMENT_MS, (fromMs + durationMs) / MOMENT_MS).reduce((sum, { saved }) => sum + saved, 0);
@@ -22,8 +22,8 @@ export async function lastingSaves(kind: 'event' | 'webhook', comparison: Compar
   const limitBytes = Math.round(BYTES_PER_CORE * shareOfCore);
   const deployments: Deployment[] = [];
   for (const size of sizes) {
-    const room = size.archivers === 0 ? ROOM_FOR_BURST : 1;
-    deployments.push(await Deployment.start(workshop, { ...size, limitBytes: room * limitBytes }));
+    const factor = size.archivers === 0 ? MEMORY_FOR_BURST : 1;
+    deployments.push(await Deployment.start(workshop, { ...size, limitBytes: factor * limitBytes }));
   }
 
   say('filling Redis until contents leave it');

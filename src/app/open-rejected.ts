@@ -8,11 +8,11 @@ import { waitAtMost } from '../lib/timeout.ts';
 /** A shutdown does not wait longer for the last ones. */
 const GRACE_MS = 1_500;
 
-const needsRoom = ({ keepsRejected, signer }: Source): boolean =>
+const needsQuota = ({ keepsRejected, signer }: Source): boolean =>
   keepsRejected && signer?.ways.some(isSignature) === true;
 
 export function openRejected(store: RejectedStore, sources: () => ReadonlyMap<string, Source>) {
-  const queue = new RejectedQueue(store, () => [...sources().values()].filter(needsRoom).length);
+  const queue = new RejectedQueue(store, () => [...sources().values()].filter(needsQuota).length);
   const close = (): Promise<void> => waitAtMost(queue.close(), GRACE_MS);
   return { queue, store, close };
 }

@@ -5,13 +5,13 @@ import type { DataLoss } from '../redis/data/data-loss.ts';
 import { type OldDigestDeps, OldDigestSaves } from '../features/old-digests/redis/old-digest-saves.ts';
 import type { ArchivedItems } from '../features/archive/redis/archived-items.ts';
 import { ArchivedOriginals } from '../features/archive/redis/archived-originals.ts';
-import { RoomWait, type RoomWatch } from '../features/archive/redis/room-wait.ts';
+import { MemoryWait, type FreeMemoryWatch } from '../features/archive/redis/memory-wait.ts';
 import { RedisSaveStore, type SaveStoreDeps } from '../features/items/redis/save/save-store.ts';
 
 type SaveLayersDeps = SaveStoreDeps &
   Omit<OldDigestDeps, 'archive'> & {
-    /** `room` is null without an archive. */
-    readonly archive: { readonly archivedItems: ArchivedItems; readonly room: RoomWatch | null };
+    /** `memoryWatch` is null without an archive. */
+    readonly archive: { readonly archivedItems: ArchivedItems; readonly memoryWatch: FreeMemoryWatch | null };
     readonly clock: ClockAhead;
     /** Null in a Redis Cluster. */
     readonly loss: DataLoss | null;
@@ -22,7 +22,7 @@ export function openSaveLayers(deps: SaveLayersDeps): SaveStore {
   // Takes the Redlock locks, runs the save script, and waits for the replicas.
   let saves: SaveStore = new RedisSaveStore(deps);
   // While Redis is full and the archiver frees memory, a new item waits instead of being rejected.
-  if (archive.room !== null) saves = new RoomWait(saves, shards, archive.room);
+  if (archive.memoryWatch !== null) saves = new MemoryWait(saves, shards, archive.memoryWatch);
   // A duplicate gets its original from the archive, if that has left Redis.
   saves = new ArchivedOriginals(saves, shards, archive.archivedItems);
   // Notes what was acknowledged, so that a wrong clock and vanished items are noticed.

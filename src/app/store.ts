@@ -178,7 +178,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     hasWebhookSources,
   });
   const history = openHistory(shards, items.unconfirmed);
-  const keyReservations = shards.isCluster ? new KeyReservations(shards, observers, archive.isMakingRoom) : null;
+  const keyReservations = shards.isCluster ? new KeyReservations(shards, observers, archive.isFreeingMemory) : null;
   const expiry =
     contentRetentionMs === undefined
       ? null
@@ -232,7 +232,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       outageCause: openOutageCause(settings.access.target, () => topology.setReports()),
     },
     load: {
-      roomWaits: archive.roomWaits,
+      memoryWaits: archive.memoryWaits,
       async workedMs() {
         const { target } = settings.access;
         const waitsForDisk =

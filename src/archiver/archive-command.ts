@@ -266,8 +266,8 @@ async function rebuild(archiver: Archiver, { files, store }: Context, { say, buc
   if (keyspace.buckets !== buckets) throw new Error(`A later command has given the index ${keyspace.buckets} buckets.`);
   // Later rebuilds, restores and takeovers take the number from the journal.
   await journal.write();
-  const room = compactItems(keyspace.partitions * buckets).toLocaleString('en');
-  say(`The index has ${counted(buckets, 'bucket')} in each partition, and stays compact up to ${room} items.`);
+  const capacity = compactItems(keyspace.partitions * buckets).toLocaleString('en');
+  say(`The index has ${counted(buckets, 'bucket')} in each partition, and stays compact up to ${capacity} items.`);
   return 0;
 }
 

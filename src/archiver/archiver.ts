@@ -23,7 +23,7 @@ export const JOBS = ['journal', 'seal', 'trim', 'sweep'] as const;
 export type Job = (typeof JOBS)[number];
 
 /** A burst fills half of a small Redis in two seconds. */
-const MEMORY_INTERVAL_MS = { tight: 200, roomy: 1_000 };
+const MEMORY_INTERVAL_MS = { tight: 200, relaxed: 1_000 };
 const RETRY_MS = 1_000;
 /** Each attempt lists files, and a bucket charges for that. */
 const SWEEP_RETRY_MS = 30_000;
@@ -123,7 +123,7 @@ export class Archiver {
       this.#loops.push(new PollLoop(poll, RETRY_MS));
     };
     const trim = async (): Promise<number> =>
-      (await this.trimmer.relieve()) ? 0 : MEMORY_INTERVAL_MS[this.trimmer.isTight ? 'tight' : 'roomy'];
+      (await this.trimmer.relieve()) ? 0 : MEMORY_INTERVAL_MS[this.trimmer.isTight ? 'tight' : 'relaxed'];
     repeat(RETRY_MS, () => this.#round(attempt));
     repeat(RETRY_MS, () => attempt('trim', trim));
     repeat(SWEEP_RETRY_MS, () => attempt('sweep', () => this.#sweepIfDue()));
@@ -199,12 +199,12 @@ export class Archiver {
     return pauseMs !== null && inSegments === null && !hadFailed ? Math.min(pauseMs, RETRY_MS) : pauseMs;
   }
 
-  /** Webhooks come first, as long as Redis has room for them and the archive is not too far behind. */
+  /** Webhooks come first, as long as Redis has memory for them and the archive is not too far behind. */
   async #mustGiveWay(): Promise<boolean> {
     const mayWait =
       this.states.length > 0 &&
       this.#failures.size === 0 &&
-      this.trimmer.hasRoom &&
+      this.trimmer.hasHeadroom &&
       Date.now() - this.completeAtMs < MAX_GIVE_WAY_MS;
     const busyAtMs = mayWait ? await this.#context.store.busyAtMs() : null;
     return (this.#givesWay = busyAtMs !== null && Math.abs(Date.now() - busyAtMs) < BUSY_FOR_MS);

@@ -10,8 +10,8 @@ const RENEW_AFTER_SHARE = 1 / 5;
 export type LeaseOptions = {
   /** Whether to take the partition from another archiver. */
   readonly isForced: boolean;
-  /** Whether saves that find Redis full should wait for this segment, see room-wait.ts. */
-  readonly makesRoom: boolean;
+  /** Whether saves that find Redis full should wait for this segment, see memory-wait.ts. */
+  readonly freesMemory: boolean;
 };
 
 export type PartitionLease = {

@@ -49,7 +49,7 @@ export class SegmentWriter {
   readonly #queue = pLimit(1);
   /** The write of each partition that runs, or waits for its turn. None rejects. */
   readonly #begun = new Map<number, Promise<void>>();
-  /** For each master that lacks room, from which size its partitions are due, and until when. */
+  /** For each master that lacks memory, from which size its partitions are due, and until when. */
   readonly #early = new Map<string, { readonly minBytes: number; readonly untilMs: number }>();
   /** How many items each partition had saved when the journal last took all of them. */
   readonly #journaled = new Map<number, number>();
@@ -99,7 +99,7 @@ export class SegmentWriter {
     for (const { partition, saved } of states) this.#journaled.set(partition, saved);
   }
 
-  /** This master lacks room, so its partitions are due from this size on. A journal file with their items would free nothing. */
+  /** This master lacks memory, so its partitions are due from this size on. A journal file with their items would free nothing. */
   hurry(shard: string, minBytes: number): void {
     this.#early.set(shard, { minBytes, untilMs: performance.now() + this.#context.limits.journalMs });
   }
@@ -174,7 +174,7 @@ export class SegmentWriter {
 
   async #writeNow(state: PartitionState, isForced: boolean): Promise<Segment | null> {
     const { observer, describe } = this.#context;
-    const lease = await this.#leases.take(state, { isForced, makesRoom: this.failure === null });
+    const lease = await this.#leases.take(state, { isForced, freesMemory: this.failure === null });
     if (lease === null) return null;
     let readItems = 0;
     let segment: Segment | null = null;

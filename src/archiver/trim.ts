@@ -12,9 +12,9 @@ import type { SegmentWriter } from './segment-writer.ts';
 /** Under a burst, memory counts as tight this long before it is short. */
 const LOOK_AHEAD_MS = 6_000;
 /** More than a burst brings in three seconds. */
-const ROOM_BYTES = 56 * 1024 * 1024;
+const HEADROOM_BYTES = 56 * 1024 * 1024;
 /** Below the share at which the status warns. */
-const MAX_SHARE_WITH_ROOM = 0.75;
+const MAX_SHARE_WITH_HEADROOM = 0.75;
 const MIN_SEGMENT_BYTES = 32 * 1024;
 
 type TrimmerDeps = {
@@ -26,9 +26,9 @@ type TrimmerDeps = {
 export class Trimmer {
   /** Why memory is short and nothing can be trimmed; null otherwise. */
   obstacle: string | null = null;
-  /** Whether every master has room for a burst. It can be at its share, as it always is after the first trim. */
-  hasRoom = false;
-  /** Whether a master lacks that room, or is about to reach its share. */
+  /** Whether every master has memory for a burst. It can be at its share, as it always is after the first trim. */
+  hasHeadroom = false;
+  /** Whether a master lacks that headroom, or is about to reach its share. */
   isTight = true;
   readonly #context: Context;
   readonly #deps: TrimmerDeps;
@@ -57,10 +57,11 @@ export class Trimmer {
     const masters = await this.#limitedMasters();
     const short = masters.filter((memory) => this.#isShort(memory, memory.usedBytes));
     const willBeShort = masters.filter((memory) => this.#isShort(memory, this.#forecast(memory))).length > 0;
-    this.hasRoom = masters.every(
-      ({ usedBytes, limitBytes }) => usedBytes <= Math.min(limitBytes - ROOM_BYTES, limitBytes * MAX_SHARE_WITH_ROOM),
+    this.hasHeadroom = masters.every(
+      ({ usedBytes, limitBytes }) =>
+        usedBytes <= Math.min(limitBytes - HEADROOM_BYTES, limitBytes * MAX_SHARE_WITH_HEADROOM),
     );
-    this.isTight = willBeShort || !this.hasRoom;
+    this.isTight = willBeShort || !this.hasHeadroom;
     if (short.length === 0) this.obstacle = null;
     if (short.length === 0 && (this.#isRaised || !willBeShort)) return false;
 
@@ -141,12 +142,12 @@ export class Trimmer {
   #writeSegmentEarly({ shard, usedBytes, limitBytes }: Memory, states: readonly PartitionState[]): boolean {
     const { segmentWriter } = this.#deps;
     const minBytes = Math.max(MIN_SEGMENT_BYTES, (limitBytes - usedBytes) / (4 * states.length));
-    if (!this.hasRoom) segmentWriter.hurry(shard, minBytes);
+    if (!this.hasHeadroom) segmentWriter.hurry(shard, minBytes);
     const due = states.filter((state) => segmentWriter.unsealedBytes(state) >= minBytes);
     const [fullest] = due
       .filter((state) => !segmentWriter.isTaken(state))
       .toSorted((a, b) => segmentWriter.unsealedBytes(b) - segmentWriter.unsealedBytes(a));
-    const begins = fullest !== undefined && (this.hasRoom ? segmentWriter.isIdle : !segmentWriter.hasWaiting);
+    const begins = fullest !== undefined && (this.hasHeadroom ? segmentWriter.isIdle : !segmentWriter.hasWaiting);
     // Waiting for it would delay the trims of the segments that get ready meanwhile.
     if (begins) segmentWriter.write(fullest).catch((error: Error) => (this.#segmentFailure = error));
     // Otherwise the job would seem to work again with each attempt.

@@ -64,20 +64,20 @@ export type SaveResult =
   | { readonly kind: 'damaged'; readonly position: ItemPosition }
   /** A new item, and the store is full. Nothing was saved. */
   | { readonly kind: 'full' }
-  /** The same, but the store is making room. Retry it when there is some. */
-  | { readonly kind: 'making_room'; readonly nextRoom: NextRoom }
+  /** The same, but the store is freeing memory. Retry it when there is some. */
+  | { readonly kind: 'freeing_memory'; readonly nextFreeMemory: NextFreeMemory }
   /** Not confirmed: the item may or may not be saved. Retry it with the same tokens. */
   | { readonly kind: 'unknown'; readonly failure: FailureCode; readonly detail: string };
 
-/** The free memory of a shard. Null if nobody makes room there. */
-export type Room = { readonly freeBytes: number } | null;
+/** The free memory of a shard. Null if nobody frees memory there. */
+export type FreeMemory = { readonly freeBytes: number } | null;
 
 /** Resolves after a short pause. Never rejects. */
-export type NextRoom = () => Promise<Room>;
+export type NextFreeMemory = () => Promise<FreeMemory>;
 
 /**
  * Resolves when the commit before has ended, with the results of the commands that would overtake a save that it has left
- * waiting for room, by `identity.hex`. Never rejects.
+ * waiting for memory, by `identity.hex`. Never rejects.
  */
 export type Overtaking = Promise<ReadonlyMap<string, SaveResult>>;
 

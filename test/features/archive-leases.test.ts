@@ -57,12 +57,12 @@ test('a slow write of a segment renews its lease as it reads', async () => {
   expect(names.filter((name) => name !== 'beginUpload')).toEqual(['claim', 'claim', 'claim', 'seal']);
 });
 
-test('an archiver that cannot write frees the partition, and its further attempts let no save wait for room', async () => {
+test('an archiver that cannot write frees the partition, and its further attempts let no save wait for memory', async () => {
   const { segmentWriter, rival, state, files, keys } = await withItems();
   const write = vi.spyOn(files, 'write').mockRejectedValue(new Error('no disk'));
-  for (const promisesRoom of [1, 0]) {
+  for (const promisesMemory of [1, 0]) {
     await expect(segmentWriter.write(await state())).rejects.toThrow('no disk');
-    expect(await redis.hdel(keys.counts, 'relieved')).toBe(promisesRoom);
+    expect(await redis.hdel(keys.counts, 'relieved')).toBe(promisesMemory);
   }
   write.mockRestore();
   expect(await rival().segmentWriter.write(await state())).toMatchObject({ items: 3 });

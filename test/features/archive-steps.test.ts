@@ -142,7 +142,7 @@ test('a state counts only on the connection that has confirmed it', async () => 
   expect(laterReads).not.toHaveBeenCalled();
 });
 
-test('saves that wait for room learn of each step that makes some', async () => {
+test('saves that wait for memory learn of each step that makes some', async () => {
   const { archiverStore, look, state, segment, counts } = await sealed();
   expect(state.sealedItems).toBe(5);
   expect(await redis.hdel(counts, 'relieved')).toBe(1);

@@ -17,11 +17,11 @@ local plan, takes, start = cjson.decode(ARGV[1]), {}, now
 while now - start < plan.forMs do
   local step = plan.steps[#takes % #plan.steps + 1]
   local limit = rate.read({}, plan.perSecond)
-  local room = rate.room(limit)
-  local count = math.min(room, step.waiting or room)
-  if room > 0 then rate.spend(limit, count, count == room) end
+  local capacity = rate.capacity(limit)
+  local count = math.min(capacity, step.waiting or capacity)
+  if capacity > 0 then rate.spend(limit, count, count == capacity) end
   takes[#takes + 1] = { now - start, count, #(state.recent or '') }
-  now = now + math.max(1, count == room and rate.waitMs(limit) or 0) + step.lateMs
+  now = now + math.max(1, count == capacity and rate.waitMs(limit) or 0) + step.lateMs
 end
 return takes`;
 

@@ -60,8 +60,8 @@ describe('with the rights of an instance', async () => {
     const { rejected, keyspace } = await openTestStore();
     const atMs = Date.now() - MAX_REJECTED_AGE_MS;
     const notKept = [{ source: 'shop', reason: 'too-large', count: 1, firstMs: atMs, lastMs: atMs - 60_000 }] as const;
-    const room = await rejected.add({ webhooks: [webhook('shop', { atMs: atMs - 60_000 })], notKept, sources: 4 });
-    expect(await add(rejected, webhook('shop'))).toEqual(room);
+    const quota = await rejected.add({ webhooks: [webhook('shop', { atMs: atMs - 60_000 })], notKept, sources: 4 });
+    expect(await add(rejected, webhook('shop'))).toEqual(quota);
     expect(await rejected.read('shop', 0)).toMatchObject({ count: 1, notKept: [] });
     const keys = await historyKeysIn(redis, keyspace.prefix);
     expect(keys).toHaveLength(3);

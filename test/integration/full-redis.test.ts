@@ -5,7 +5,7 @@ import { compareIds, idOf, parseItemId } from '../../src/model/log-id.ts';
 import { systemClock, type SaveResult } from '../../src/model/ports.ts';
 import { saveConfirmed } from '../../src/model/save.ts';
 import { SaveQueue } from '../../src/features/items/save-queue.ts';
-import { RoomWait } from '../../src/features/archive/redis/room-wait.ts';
+import { MemoryWait } from '../../src/features/archive/redis/memory-wait.ts';
 import { readMemory } from '../../src/redis/connection/node-info.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import { loginSettings } from '../../stack/secrets.ts';
@@ -117,12 +117,12 @@ test('a full Redis still delivers its items, and erasing frees memory', async ()
   expect(await store.items.counts()).toMatchObject({ saved: 1, deleted: 1, stored: 0 });
 });
 
-test('while an archiver makes room, the small items of a sender stay behind one that is larger than the room', async () => {
+test('while an archiver frees memory, the small items of a sender stay behind one that is larger than the free memory', async () => {
   await using store = await openTestStore({ access: accessTo(own.sentinels), ...DECIDES_AT_ONCE });
   const redis = await redisAtMaster(own.sentinels);
   // An archiver that always has just worked, however slow this machine is.
   const commands = Object.assign(Object.create(redis) as typeof redis, { hget: async () => `${Date.now()}` });
-  const saves = new RoomWait(store.saves, onlyShard(commands, store.keyspace));
+  const saves = new MemoryWait(store.saves, onlyShard(commands, store.keyspace));
   const commit = vi.spyOn(saves, 'commit');
   const observer = { joined() {}, committed() {} };
   const queue = new SaveQueue(
@@ -144,16 +144,16 @@ test('while an archiver makes room, the small items of a sender stay behind one 
     const ids = (await Promise.all(outcomes)).map(({ item }) => idOf(parseItemId(item.id)!));
     const kinds = commit.mock.settledResults.flatMap(({ value }) => value as SaveResult[]).map(({ kind }) => kind);
     // On a busy machine, a lock can expire. Its retry keeps no order.
-    return kinds.includes('making_room') && !kinds.includes('unknown') && ids;
+    return kinds.includes('freeing_memory') && !kinds.includes('unknown') && ids;
   }
   const ids = await waitFor(savedIds, { what: 'no attempt met a full Redis and no other fault' });
   expect(ids).toEqual(ids.toSorted(compareIds));
 });
 
-test('a commit leaves out the items that would overtake one that waits for room', async () => {
+test('a commit leaves out the items that would overtake one that waits for memory', async () => {
   await using store = await openTestStore({ access: accessTo(own.sentinels), ...DECIDES_AT_ONCE });
   const [behind, other] = [command('behind'), command('of another sender')];
-  const waiting: SaveResult = { kind: 'making_room', nextRoom: async () => null };
+  const waiting: SaveResult = { kind: 'freeing_memory', nextFreeMemory: async () => null };
   const overtaking = Promise.resolve(new Map([[behind.identity.hex, waiting]]));
   const saves = { shardOf: () => '', commit: () => store.saves.commit([behind, other], overtaking) };
   expect(await confirmed({ saves }, [behind, other])).toMatchObject([waiting, { token: other.token }]);
@@ -170,7 +170,7 @@ test('contents still expire, and such an item can be erased', async () => {
   expect(await store.erasure.erase(position!)).toBe('erased');
 });
 
-test('notes make room, and the rejections of a source can still be read', async () => {
+test('notes free memory, and the rejections of a source can still be read', async () => {
   await using store = await openTestStore({ access: accessTo(own.sentinels) });
   const position = { ms: 1, seq: 0, partition: 0 };
   const note = { kind: 'action', subscription: 'billing', atMs: 1, action: 'resend', by: null } as const;

@@ -1,4 +1,4 @@
-// The script that keeps notes, with little room, and as items are erased, contents expire and days pass.
+// The script that keeps notes, with a small quota, and as items are erased, contents expire and days pass.
 import { randomUUID } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import type { AttemptNote, ItemNote } from '../../src/features/history/store.ts';
@@ -13,7 +13,7 @@ import { onlyShard, recordingObservers, redisAtMaster, saveAged } from '../suppo
 
 const DAY_MS = 86_400_000;
 /** Half of it is for failures, in six generations. */
-const LITTLE_ROOM = 24_000;
+const SMALL_QUOTA = 24_000;
 /** Its note fills one of these generations. */
 const LONG = 'x'.repeat(1_500);
 
@@ -26,11 +26,11 @@ function noteFor(position: ItemPosition, answer: string, result: AttemptNote['re
   return { position, note: { kind: 'attempt', ...attempt, result, error: null, answer } };
 }
 
-/** One partition with so much room. `instance` opens its notes as a further instance does. */
+/** One partition with this quota. `instance` opens its notes as a further instance does. */
 function partition(bytes = 4_000_000) {
   const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 1 };
   const shards = onlyShard(redis, keyspace);
-  const budget = { roomIn: async () => ({ bytes, mayWrite: true }) } as unknown as Budget;
+  const budget = { quotaIn: async () => ({ bytes, mayWrite: true }) } as unknown as Budget;
   const instance = (find: ItemStore['find'] = async () => null) => new RedisNotes({ shards, budget, items: { find } });
   const observer = recordingObservers([]);
   const erasure = new RedisItemErasure({ shards, observer, deadlineMs: 600_000, trimmedKeys: async () => [] });
@@ -113,25 +113,25 @@ describe('as days pass', () => {
   });
 });
 
-describe('with little room', () => {
+describe('with a small quota', () => {
   test.each([
     ['failed', true],
     ['delivered', false],
   ] as const)('the last %s attempts of a large write are left out, which leaves a gap: %s', async (result, isGap) => {
-    const { notes, answersOf, mayLackSome } = partition(LITTLE_ROOM);
+    const { notes, answersOf, mayLackSome } = partition(SMALL_QUOTA);
     await notes.add(Array.from({ length: 10 }, (_, n) => noteFor(at(n + 1), LONG, result)));
     expect([await answersOf(at(1)), await answersOf(at(10))]).toEqual([[LONG], []]);
     expect(await mayLackSome(at(10))).toEqual([isGap]);
   });
 
   test('an item with more notes than fit keeps its last ones', async () => {
-    const { notes, lastAnswerOf } = partition(LITTLE_ROOM);
+    const { notes, lastAnswerOf } = partition(SMALL_QUOTA);
     await notes.add([...Array.from({ length: 10 }, () => noteFor(at(1), LONG)), noteFor(at(1), 'the last')]);
     expect(await lastAnswerOf(at(1))).toBe('the last');
   });
 
-  test('a seventh generation replaces the first, although the room would be enough', async () => {
-    const { notes, pass, answersOf, mayLackSome } = partition(LITTLE_ROOM);
+  test('a seventh generation replaces the first, although the quota would be enough', async () => {
+    const { notes, pass, answersOf, mayLackSome } = partition(SMALL_QUOTA);
     await notes.add([noteFor(at(1), 'first')]);
     await pass(6);
     for (const ms of [2, 3, 4, 5, 6]) await notes.add([noteFor(at(ms), LONG)]);

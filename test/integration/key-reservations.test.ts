@@ -136,18 +136,18 @@ test('a full Redis knows its keys, and refuses a new one without a retry', async
   await expect(by.reserve(endless)).rejects.toMatchObject({ code: 'storage-full' });
 });
 
-test('while an archiver makes room, a new key waits for it, and times out as an overload', async () => {
+test('while an archiver frees memory, a new key waits for it, and times out as an overload', async () => {
   const { own } = await reservationsAtOwnRedis();
   const shards = onlyShard(own, SPACE);
-  const { isMakingRoom, roomWaits } = openArchive(shards, new MemoryFiles(), { archiveFailed() {} });
-  const by = new KeyReservations(shards, OBSERVER, isMakingRoom);
+  const { isFreeingMemory, memoryWaits } = openArchive(shards, new MemoryFiles(), { archiveFailed() {} });
+  const by = new KeyReservations(shards, OBSERVER, isFreeingMemory);
   // Each counts for ten seconds before and after its time, so together they outlast a slow test.
   for (let i = 0; i < SPACE.partitions; i++) await own.hset(countsKey(SPACE, i), 'relieved', Date.now() + i * 18_000);
   await own.config('SET', 'maxmemory', '1');
   const late = { token: 'late-key', identity: identityOfContent('item'), deadlineMs: 0 };
   await expect(by.reserve(late)).rejects.toMatchObject({ code: 'overloaded' });
   const waiting = reserve('new-key', 'item', by);
-  await expect.poll(roomWaits).toBeGreaterThan(1);
+  await expect.poll(memoryWaits).toBeGreaterThan(1);
   await own.config('SET', 'maxmemory', '0');
   expect(await waiting).toBe(true);
 });

@@ -99,16 +99,16 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   }),
   'new-items-overtake': inSaves({
     file: 'src/features/items/commit-queue.ts',
-    from: 'if (!this.#withoutRoom.addIfSenderWaits(save)) this.#enqueue(save);',
+    from: 'if (!this.#withoutMemory.addIfSenderWaits(save)) this.#enqueue(save);',
     to: 'this.#enqueue(save);',
   }),
   'large-items-need-all-room': inSaves({
-    file: 'src/features/items/room-queue.ts',
+    file: 'src/features/items/memory-wait-queue.ts',
     from: ' && !(isFirst && this.#tryOversize(save, freeBytes))',
     to: '',
   }),
   'a-steady-sender-is-always-first': inSaves({
-    file: 'src/features/items/room-queue.ts',
+    file: 'src/features/items/memory-wait-queue.ts',
     from: 'this.#lastTurns.set(save.sender, this.#turns);',
     to: '',
   }),

@@ -106,11 +106,11 @@ export class MemorySubscription {
     const { nowMs } = this.#store;
     if ((subscription.space ?? '') !== this.space || this.pausedUntilMs > nowMs || this.halt !== null) return [];
     if (subscription.orderKey === undefined) for (const entry of this.#in('queued')) entry.state = 'ready';
-    const room = Math.min(max, (limits?.leased ?? Infinity) - this.#leased().length);
+    const capacity = Math.min(max, (limits?.leased ?? Infinity) - this.#leased().length);
     const due = this.#in('leased', 'waiting').filter(({ dueMs }) => dueMs <= nowMs);
     due.sort((a, b) => a.dueMs - b.dueMs);
     const taken: [Entry, Omit<Delivery, 'leasedUntilMs'>][] = [];
-    while (taken.length < room) {
+    while (taken.length < capacity) {
       const mayRetry = taken.filter(([, { isRetry }]) => isRetry).length < maxRetries;
       const nextRetry = () => (mayRetry ? this.#nextRetry(due, taken.length === 0) : undefined);
       const entry = (this.#isRetryTurn ? nextRetry() : undefined) ?? this.#nextFresh(subscription) ?? nextRetry();

@@ -37,7 +37,7 @@ const isDigit = (char: number): boolean => char >= ZERO && char <= NINE;
 const MAX_GROUPS = 12;
 
 export function findGroupedTerms(text: string, sink: TermSink, most = 200 + text.length / 10): void {
-  let room = most;
+  let remaining = most;
   const firstEnd = new RegExp(END_OF_GROUP, 'g');
   while (firstEnd.test(text)) {
     let start = firstEnd.lastIndex - 1;
@@ -53,8 +53,8 @@ export function findGroupedTerms(text: string, sink: TermSink, most = 200 + text
       ends.push(firstEnd.lastIndex);
     }
     if (starts.length > MAX_GROUPS || firstEnd.lastIndex - start > MAX_RUN_LENGTH) continue;
-    if (room < 0) return sink(MANY_GROUPS, 'grouped', start, text.length);
-    room -= findInGroups(text, starts, ends, sink);
+    if (remaining < 0) return sink(MANY_GROUPS, 'grouped', start, text.length);
+    remaining -= findInGroups(text, starts, ends, sink);
   }
 }
 

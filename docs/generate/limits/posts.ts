@@ -1,5 +1,9 @@
 // The limits of posted items, batches and streams.
-import { LONG_LINE_BYTES, MAX_ROOM_WAIT_MS, MAX_STREAMS } from '../../../src/http/admission/limits/batch-admission.ts';
+import {
+  LONG_LINE_BYTES,
+  MAX_RESERVATION_WAIT_MS,
+  MAX_STREAMS,
+} from '../../../src/http/admission/limits/batch-admission.ts';
 import { MAX_BATCH_BODIES_BYTES } from '../../../src/http/routes/items/batch-route.ts';
 import {
   MAX_FIELD_BYTES,
@@ -99,7 +103,7 @@ export const posts: LimitGroup = {
     },
     {
       what: `Time that a line of over ${bytes(LONG_LINE_BYTES)} waits for such lines of other streams`,
-      value: seconds(MAX_ROOM_WAIT_MS),
+      value: seconds(MAX_RESERVATION_WAIT_MS),
       beyond: '503, or the response breaks off',
     },
     {

@@ -87,7 +87,7 @@ export class HeldSaver {
       state.items += items;
       state.bytes += bytes;
       try {
-        // Otherwise the later ones would overtake a webhook that has waited for room in vain.
+        // Otherwise the later ones would overtake a webhook that has waited for memory in vain.
         await this.#deps.save(webhook, () => number > state.endedAt);
         state.confirmed++;
         if (this.#of(file.name).saved.add(index).size === file.webhooks) track(this.#finish(file));

@@ -1,8 +1,8 @@
 // Group commit: the saves of one shard gather while it commits, and leave with its next commit. Other shards do not wait.
 import { costOfBytes, FairQueue } from './fair-queue.ts';
 import type { PendingSave } from './pending-save.ts';
-import type { Clock, NextRoom, Overtaking, SaveStore, SaveResult } from '../../model/ports.ts';
-import { RoomQueue } from './room-queue.ts';
+import type { Clock, NextFreeMemory, Overtaking, SaveStore, SaveResult } from '../../model/ports.ts';
+import { MemoryWaitQueue } from './memory-wait-queue.ts';
 
 // Limits how long a commit blocks the store: 500 items of 1 KB take about 10 ms.
 const MAX_COMMIT_ITEMS = 500;
@@ -36,7 +36,7 @@ type Queued = { readonly save: PendingSave; readonly length: number };
 
 type Commit = {
   readonly senders: ReadonlySet<string>;
-  /** When it ends: the senders whose saves must wait for room, with that result. */
+  /** When it ends: the senders whose saves must wait for memory, with that result. */
   readonly refused: PromiseWithResolvers<ReadonlyMap<string, SaveResult>>;
 };
 
@@ -56,7 +56,7 @@ export class CommitQueue {
   /** With the size of their contents when they were added. */
   readonly #saves = new FairQueue<Queued>();
   #length = 0;
-  readonly #withoutRoom: RoomQueue;
+  readonly #withoutMemory: MemoryWaitQueue;
   /** The unfinished ones. */
   readonly #commits = new Set<Commit>();
   #isCommitDue = false;
@@ -69,7 +69,7 @@ export class CommitQueue {
 
   constructor(deps: CommitQueueDeps) {
     this.#deps = deps;
-    this.#withoutRoom = new RoomQueue({
+    this.#withoutMemory = new MemoryWaitQueue({
       clock: deps.clock,
       isCommitting: (sender) => this.#commits.values().some(({ senders }) => senders.has(sender)),
       released: (save) => this.#enqueue(save),
@@ -100,23 +100,23 @@ export class CommitQueue {
 
   /** Whether it has had nothing to do since then. */
   isIdleSince(sinceMs: number): boolean {
-    const isEmpty = this.#saves.size === 0 && this.#withoutRoom.isEmpty;
+    const isEmpty = this.#saves.size === 0 && this.#withoutMemory.isEmpty;
     return this.#commits.size === 0 && isEmpty && this.#lastCommitEndedMs <= sinceMs;
   }
 
   add(save: PendingSave): void {
-    if (!this.#withoutRoom.addIfSenderWaits(save)) this.#enqueue(save);
+    if (!this.#withoutMemory.addIfSenderWaits(save)) this.#enqueue(save);
   }
 
   /** The store has refused this save. The others of its sender wait with it, or they would overtake it. */
-  waitForRoom(save: PendingSave, nextRoom: NextRoom): void {
-    this.#withoutRoom.add(save, nextRoom);
+  waitForMemory(save: PendingSave, nextFreeMemory: NextFreeMemory): void {
+    this.#withoutMemory.add(save, nextFreeMemory);
     const lane = this.#saves.laneOf(save.sender);
     if (lane === undefined) return;
     while (lane.entries.length > 0) {
       const queued = this.#saves.shift(lane);
       this.#length -= queued.length;
-      this.#withoutRoom.add(queued.save, nextRoom);
+      this.#withoutMemory.add(queued.save, nextFreeMemory);
     }
   }
 
@@ -217,7 +217,7 @@ export class CommitQueue {
 function refusalsIn(batch: readonly PendingSave[], results: readonly SaveResult[] | Error): Map<string, SaveResult> {
   const refusals = new Map<string, SaveResult>();
   if (results instanceof Error) return refusals;
-  batch.forEach(({ sender }, i) => results[i]?.kind === 'making_room' && refusals.set(sender, results[i]));
+  batch.forEach(({ sender }, i) => results[i]?.kind === 'freeing_memory' && refusals.set(sender, results[i]));
   return refusals;
 }
 

@@ -34,8 +34,8 @@ export class PendingSave {
   #busySinceMs: number | null = null;
   /** The last commit without a result. If the store has one of our tokens, such a commit saved the item. */
   #unknown: Unknown | null = null;
-  /** The store was last found full, and making room. That needs no operator, so it counts as an overload. */
-  #lacksRoom = false;
+  /** The store was last found full, and freeing memory. That needs no operator, so it counts as an overload. */
+  #lacksMemory = false;
   /** In the last command. */
   #requesters: readonly Requester[] = [];
   /** A request got `saved`. Later requests with the same token get `replayed`. */
@@ -58,13 +58,13 @@ export class PendingSave {
     return (content.bytes ?? content.text).length + (original?.body?.length ?? before.length + after.length);
   }
 
-  get isWaitingForRoom(): boolean {
-    return this.#lacksRoom && this.#step !== 'commit';
+  get isWaitingForMemory(): boolean {
+    return this.#lacksMemory && this.#step !== 'commit';
   }
 
   /** Also for a save that was not sent, because earlier ones of its sender wait. */
-  waitForRoom(): void {
-    this.#lacksRoom = true;
+  waitForMemory(): void {
+    this.#lacksMemory = true;
     if (this.#step !== 'retry') this.enter('retry');
   }
 
@@ -109,7 +109,7 @@ export class PendingSave {
    */
   settle(result: SaveResult | Error, sentMs: number, nowMs: number, maxBusyMs: number): SaveStep | null {
     if (result instanceof Error) return this.#answerAll(result);
-    this.#lacksRoom = result.kind === 'making_room';
+    this.#lacksMemory = result.kind === 'freeing_memory';
     switch (result.kind) {
       case 'saved':
       case 'duplicate':
@@ -126,10 +126,10 @@ export class PendingSave {
       case 'unknown':
         this.#unknown = result;
         return this.#pause('retry', nowMs);
-      case 'making_room':
+      case 'freeing_memory':
         return this.#pause('retry', nowMs);
       case 'full':
-        return this.#answerAll(this.#withoutRoom('storage-full'));
+        return this.#answerAll(this.#withoutMemory('storage-full'));
       case 'damaged':
         return this.#answerAll(
           new Error(`the index names item ${formatItemId(result.position)}, which the log does not have`),
@@ -146,7 +146,7 @@ export class PendingSave {
       const expired = this.#waiting.filter(isExpired);
       this.#waiting = this.#waiting.filter((one) => !isExpired(one));
       for (const one of expired) {
-        this.#respond(one, this.#lacksRoom ? this.#withoutRoom('overloaded') : new ServiceFailure(failure, detail));
+        this.#respond(one, this.#lacksMemory ? this.#withoutMemory('overloaded') : new ServiceFailure(failure, detail));
       }
     }
     return this.#waiting.length === 0;
@@ -193,7 +193,7 @@ export class PendingSave {
   }
 
   /** After an unknown result, the item may exist, so the error must not say that nothing was saved. */
-  #withoutRoom(code: 'storage-full' | 'overloaded'): ServiceFailure {
+  #withoutMemory(code: 'storage-full' | 'overloaded'): ServiceFailure {
     return new ServiceFailure(this.#unknown === null ? code : 'not-replicated', 'Redis is full');
   }
 
@@ -208,7 +208,7 @@ export class PendingSave {
     const mustBeRequester = tokenKind === 'key' || decision.kind === 'key_reused';
     if (mustBeRequester && !this.#requesters.some((requester) => requester.token === token)) return 'undecided';
     if (decision.kind === 'key_reused' || decision.reused.includes(token)) return { kind: 'key_reused' };
-    if (decision.unrecorded.includes(token)) return this.#withoutRoom('storage-full');
+    if (decision.unrecorded.includes(token)) return this.#withoutMemory('storage-full');
     if (decision.item === null) return { kind: 'duplicate', item: expiredItemAt(decision.position) };
     const item = itemAt(decision.position, decision.item, decision.source);
     if (token !== decision.token && formerToken !== decision.token) {

@@ -8,9 +8,9 @@
 //           … for longer than LOCK_WAIT_MS                             409 save in progress
 //           it is not confirmed, so it may be saved or not    retry
 //           the store is full                                          507; after a retry 503
-//           … but it is making room                           retry    503 at the deadline
+//           … but it is freeing memory                        retry    503 at the deadline
 //   busy    25 to 100 ms have passed                          queue
-//   retry   the same; or it gets room, see room-queue.ts      queue
+//   retry   the same; or it gets memory (`MemoryWaitQueue`)   queue
 //
 // Requests whose deadline passes get a 503 when their save leaves the queue, or would wait again. A full or closed queue
 // accepts none (503). `PendingSave.settle` decides what follows a commit.
@@ -55,10 +55,10 @@ const MAX_FAILING_SHARE = 0.75;
 /** In a full queue, a sender can still have this share, up to `MAX_RESERVE_SHARE` for all of them. */
 const RESERVED_SHARE = 0.01;
 const MAX_RESERVE_SHARE = 0.25;
-/** While the store makes room, more saves of one sender would only be held and saved once more, which slows the archiver down. */
-const ENOUGH_WITHOUT_ROOM = 32;
-/** If making room takes longer, it is a fault like a failover. */
-const MAX_ROOM_WAIT_MS = 3_000;
+/** While the store frees memory, more saves of one sender would only be held and saved once more, which slows the archiver down. */
+const ENOUGH_WITHOUT_MEMORY = 32;
+/** If freeing memory takes longer, it is a fault like a failover. */
+const MAX_MEMORY_WAIT_MS = 3_000;
 
 /** Whether the sender sent the item again. A webhook that is saved late can find its own first save, which is no repeat. */
 function isRepeat({ item, isWithdrawn }: SaveRequest, outcome: SaveOutcome): boolean {
@@ -77,7 +77,7 @@ export class SaveQueue {
   #pending = 0;
   #arrivals = 0;
   readonly #pendingOf = new Map<string, number>();
-  #lacksRoom = false;
+  #lacksMemory = false;
   #savedMs = Number.NEGATIVE_INFINITY;
   #closed = false;
   readonly #idle = new Set<() => void>();
@@ -96,8 +96,8 @@ export class SaveQueue {
    * which webhooks must go on to be held.
    */
   isBehind(sender: string): boolean {
-    const isMakingRoom = this.#lacksRoom && this.#deps.clock.nowMs() - this.#savedMs < MAX_ROOM_WAIT_MS;
-    if (isMakingRoom && (this.#pendingOf.get(sender) ?? 0) >= ENOUGH_WITHOUT_ROOM) return true;
+    const isFreeingMemory = this.#lacksMemory && this.#deps.clock.nowMs() - this.#savedMs < MAX_MEMORY_WAIT_MS;
+    if (isFreeingMemory && (this.#pendingOf.get(sender) ?? 0) >= ENOUGH_WITHOUT_MEMORY) return true;
     return this.#queues.values().some((queue) => queue.isBehind(sender));
   }
 
@@ -122,7 +122,7 @@ export class SaveQueue {
     if (this.#isFullFor(request)) return waiter(new ServiceFailure('overloaded', 'too many saves are waiting'));
     const inFlight = this.#byIdentity.get(request.identity.hex);
     // A held webhook must not inherit the place of its withdrawn save, because it would overtake older held ones from there.
-    const isAbandoned = inFlight?.isWaitingForRoom === true && inFlight.expire(this.#deps.clock.nowMs());
+    const isAbandoned = inFlight?.isWaitingForMemory === true && inFlight.expire(this.#deps.clock.nowMs());
     if (inFlight !== undefined && !isAbandoned) {
       this.#count(request, 1);
       this.#deps.observer.joined();
@@ -207,22 +207,22 @@ export class SaveQueue {
   }
 
   readonly #settled = (save: PendingSave, result: SaveResult | Error, sentMs: number): void => {
-    if (!(result instanceof Error)) this.#noteRoom(result);
+    if (!(result instanceof Error)) this.#noteMemory(result);
     if ('later' in result) return void result.later.then((final) => this.#settled(save, final, sentMs));
     const { clock, random } = this.#deps;
     const next = save.settle(result, sentMs, clock.nowMs(), this.#options.maxBusyMs);
     if (next === null) return this.#end(save);
     if (next === 'queue') return this.#queueOf(save.identity).add(save);
-    if ('nextRoom' in result) return this.#queueOf(save.identity).waitForRoom(save, result.nextRoom);
+    if ('nextFreeMemory' in result) return this.#queueOf(save.identity).waitForMemory(save, result.nextFreeMemory);
     // One retry for all. Thousands of single ones would keep the process too busy to reconnect.
     if (this.#retries.push(save) > 1) return;
     void clock.delay(retryDelayMs(random())).then(() => this.#retryAll());
   };
 
-  #noteRoom(result: SaveResult): void {
+  #noteMemory(result: SaveResult): void {
     if (result.kind === 'saved') this.#savedMs = this.#deps.clock.nowMs();
-    if (result.kind === 'saved' || result.kind === 'unknown' || result.kind === 'full') this.#lacksRoom = false;
-    if (result.kind === 'making_room') this.#lacksRoom = true;
+    if (result.kind === 'saved' || result.kind === 'unknown' || result.kind === 'full') this.#lacksMemory = false;
+    if (result.kind === 'freeing_memory') this.#lacksMemory = true;
   }
 
   #retryAll(): void {

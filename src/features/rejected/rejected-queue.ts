@@ -13,7 +13,7 @@ const WRITTEN_BYTES_AT_ONCE = MIB;
 const PAUSE_MS = 50;
 const PAUSE_AFTER_FAILURE_MS = 1_000;
 /** For so long, webhooks that do not fit are counted without asking the store. */
-const ROOM_KNOWN_MS = 1_000;
+const QUOTA_KNOWN_MS = 1_000;
 
 /** The two least costs limit the work of verifying all: that for tiny requests, and for those that compress very well. */
 const MIN_COST_BYTES = 2_048;
@@ -24,7 +24,7 @@ const ROUNDING = 1.25;
 
 type Rejected = Pick<ToKeep, 'source' | 'id' | 'atMs'> & {
   readonly bodyBytes: number;
-  /** Not called if there is no room anyway. */
+  /** Not called if there is no quota left anyway. */
   readonly pack: () => Buffer;
 };
 
@@ -35,7 +35,7 @@ export class RejectedQueue {
   readonly #waitingBytes = new Map<string, number>();
   /** By source and reason. */
   readonly #notKept = new Map<string, RejectedWrite['notKept'][number]>();
-  #room: { readonly bytes: ReadonlyMap<string, number>; readonly untilMs: number } = { bytes: new Map(), untilMs: 0 };
+  #quota: { readonly bytes: ReadonlyMap<string, number>; readonly untilMs: number } = { bytes: new Map(), untilMs: 0 };
   #writing: Promise<void> | null = null;
   #isClosed = false;
 
@@ -55,14 +55,14 @@ export class RejectedQueue {
   #add({ bodyBytes, pack, ...webhook }: Rejected): NotKeptReason | null {
     const { source } = webhook;
     const leastBytes = Math.max(MIN_COST_BYTES, bodyBytes * MIN_COST_OF_SIZE);
-    const roomBytes = performance.now() < this.#room.untilMs ? this.#room.bytes.get(source) : undefined;
-    if (leastBytes > (roomBytes ?? Infinity)) return 'no-room';
+    const quotaBytes = performance.now() < this.#quota.untilMs ? this.#quota.bytes.get(source) : undefined;
+    if (leastBytes > (quotaBytes ?? Infinity)) return 'no-room';
     if (this.#isFullFor(source)) return 'overloaded';
 
     const record = pack();
     const costBytes = Math.ceil(Math.max(leastBytes, record.length * ROUNDING + ENTRY_BYTES));
     if (record.length > MAX_RECORD_BYTES) return 'too-large';
-    if (costBytes > (roomBytes ?? Infinity)) return 'no-room';
+    if (costBytes > (quotaBytes ?? Infinity)) return 'no-room';
     this.#waiting.push({ ...webhook, costBytes, record });
     this.#waitingBytes.set(source, (this.#waitingBytes.get(source) ?? 0) + costBytes);
     this.#writing ??= this.#writeAll();
@@ -102,8 +102,8 @@ export class RejectedQueue {
     const webhooks = this.#waiting.slice(0, end === -1 ? undefined : end + 1);
     const notKept = new Map(this.#notKept);
     try {
-      const room = await this.#store.add({ webhooks, notKept: [...notKept.values()], sources: this.#sources() });
-      if (webhooks.length > 0) this.#room = { bytes: room, untilMs: performance.now() + ROOM_KNOWN_MS };
+      const quota = await this.#store.add({ webhooks, notKept: [...notKept.values()], sources: this.#sources() });
+      if (webhooks.length > 0) this.#quota = { bytes: quota, untilMs: performance.now() + QUOTA_KNOWN_MS };
     } catch {
       return false;
     }

@@ -86,7 +86,7 @@ export function findTerms(text: string | Buffer, sink: TermSink, mostGrouped = 2
   const chars = charsOf(text);
   const { length } = chars;
   const view = new DataView(chars.buffer, chars.byteOffset, length);
-  let room = mostGrouped;
+  let remaining = mostGrouped;
   let endOfGroups = 0;
   for (let end = placeInNextWord(view, length, 0); end < length; end = placeInNextWord(view, length, end)) {
     let start = end;
@@ -97,7 +97,7 @@ export function findTerms(text: string | Buffer, sink: TermSink, mostGrouped = 2
     if (end <= endOfGroups) continue;
     endOfGroups = groups.read(chars, end);
     if (groups.count === 0) continue;
-    if (room >= 0) room -= findInGroups(chars, sink);
+    if (remaining >= 0) remaining -= findInGroups(chars, sink);
     else {
       sink(MANY_GROUPS, 'grouped', groups.starts[0] as number, length);
       endOfGroups = length;

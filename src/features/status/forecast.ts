@@ -34,10 +34,10 @@ export function secondsUntilFull(storage: StorageReport, savedPerSecond: number)
   if (limitBytes === null || savedPerSecond === 0 || items < MIN_ITEMS) return null;
   const usedAfter = memoryCourse(storage, savedPerSecond);
   if (usedAfter(NEVER_SECONDS) < limitBytes) return Infinity;
-  let [room, full] = [-1, NEVER_SECONDS];
-  while (full - room > 1) {
-    const middle = Math.floor((room + full) / 2);
-    if (usedAfter(middle) < limitBytes) room = middle;
+  let [notFull, full] = [-1, NEVER_SECONDS];
+  while (full - notFull > 1) {
+    const middle = Math.floor((notFull + full) / 2);
+    if (usedAfter(middle) < limitBytes) notFull = middle;
     else full = middle;
   }
   return full;

@@ -28,8 +28,8 @@ export type Load = { readonly busy: readonly BusyPart[]; readonly backlogs: read
 
 /** Both only grow. */
 export type StoreLoad = {
-  /** How often a save has waited for the archiver to make room. */
-  readonly roomWaits: () => number;
+  /** How often a save has waited for the archiver to free memory. */
+  readonly memoryWaits: () => number;
   /** For how long each master has worked, by an id of its process. Throws without Redis. */
   readonly workedMs: () => Promise<ReadonlyMap<string, number>>;
 };
@@ -41,7 +41,7 @@ export type LoadDeps = StoreLoad & {
   readonly pushes: () => readonly PushProgress[];
 };
 
-type Counters = Readonly<Record<'atMs' | 'items' | 'activeMs' | 'roomWaits', number>>;
+type Counters = Readonly<Record<'atMs' | 'items' | 'activeMs' | 'memoryWaits', number>>;
 type Step = { readonly atMs: number; readonly busy: Set<BusyPart>; readonly behind: ReadonlyMap<string, PushProgress> };
 
 const average = (numbers: readonly number[]): number => numbers.reduce((sum, one) => sum + one, 0) / numbers.length;
@@ -68,12 +68,12 @@ export class LoadWatch {
 
   /** Call it every second, with the items since the start. */
   measure({ saved, duplicate, replayed }: PerOutcome): Load {
-    const { activeMs, roomWaits, pendingSaves } = this.#deps;
+    const { activeMs, memoryWaits, pendingSaves } = this.#deps;
     const [before, atMs] = [this.#before, performance.now()];
     this.#pending.push(pendingSaves());
     // The calls are not exactly a second apart.
     if (before !== null && atMs - before.atMs < 0.9 * STEP_MS) return this.#load;
-    this.#before = { atMs, items: saved + duplicate + replayed, activeMs: activeMs(), roomWaits: roomWaits() };
+    this.#before = { atMs, items: saved + duplicate + replayed, activeMs: activeMs(), memoryWaits: memoryWaits() };
     if (before !== null) this.#steps = [...this.#steps, this.#stepBetween(before, this.#before)].slice(-STEPS.kept);
     this.#pending = [];
     const seen = this.#steps.flatMap(({ busy }) => [...busy]);
@@ -90,7 +90,7 @@ export class LoadWatch {
     const step: Step = { atMs: now.atMs, busy: new Set(), behind: new Map(behind.map((one) => [one.name, one])) };
     const isSaving = perSecond >= MIN_ITEMS_PER_SECOND;
     const isSlow = average(this.#pending) >= Math.max(SLOW_REDIS.pending, SLOW_REDIS.seconds * perSecond);
-    if (now.roomWaits > before.roomWaits) step.busy.add('archiver');
+    if (now.memoryWaits > before.memoryWaits) step.busy.add('archiver');
     else if (isSaving && isSlow && share < SLOW_REDIS.instanceShare) step.busy.add('redis');
     if (!isSaving && behind.length === 0) return step;
     if (share >= BUSY_SHARE) step.busy.add('instances');

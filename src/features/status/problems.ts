@@ -123,10 +123,10 @@ function problemsOfService({ ofRedis = [], holding, storage }: Figures): Problem
 function problemsOfIndex(storage: StorageReport): Problem[] {
   const [needed, { layout, hasArchive }] = [bucketsNeeded(storage), storage];
   if (needed === null || layout === undefined) return [];
-  const [items, room] = [indexedItemsIn(storage), compactItems(layout.partitions * layout.buckets)].map((count) =>
+  const [items, capacity] = [indexedItemsIn(storage), compactItems(layout.partitions * layout.buckets)].map((count) =>
     count.toLocaleString('en'),
   );
-  const summary = `The index has ${items} items, and needs more than twice the memory for each soon after ${room}.`;
+  const summary = `The index has ${items} items, and needs more than twice the memory for each soon after ${capacity}.`;
   const cure = `${hasArchive === true ? 'Run' : 'Set ARCHIVE_URL, and run'} "./items archive rebuild --buckets ${needed}", during which saves wait: see docs/scaling.md#resize-the-index.`;
   return [problem('memory', 'index', REDIS, summary, cure)];
 }

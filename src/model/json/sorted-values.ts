@@ -108,7 +108,7 @@ class RowReader {
       if (free === stepEnd) {
         this.#stopAt(at, free, parent, previous);
         this.#stepEnd += STEP_COLUMNS;
-        if (rows === sharedRows) this.rows = withRoomFor(rows, length - at);
+        if (rows === sharedRows) this.rows = withCapacityFor(rows, length - at);
         return 'step';
       }
 
@@ -148,7 +148,7 @@ const isObject = (json: Buffer, rows: Int32Array, row: number): boolean =>
   row !== 0 && json[rows[row + START] as number] === OPEN_OBJECT;
 
 /** A value takes at least two bytes, with its comma or closing bracket. Rows that stay unused take no memory. */
-function withRoomFor(rows: Int32Array, bytes: number): Int32Array<ArrayBuffer> {
+function withCapacityFor(rows: Int32Array, bytes: number): Int32Array<ArrayBuffer> {
   const more = new Int32Array(rows.length + Math.ceil(bytes / 2) * COLUMNS);
   more.set(rows);
   return more;

@@ -350,7 +350,7 @@ describe('saving the held webhooks', () => {
     expect(redis.saved).toEqual(Array.from({ length: 100 }, (_, n) => `${n}`));
   });
 
-  test('withdraws the later webhooks when one has waited for room in vain', async () => {
+  test('withdraws the later webhooks when one has waited for memory in vain', async () => {
     const { put, start, redis, hooks } = world();
     put([lateWebhook('first', 1), lateWebhook('second', 2)]);
     const [deadline, room] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];

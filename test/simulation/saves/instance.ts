@@ -5,7 +5,7 @@ import { SaveQueue } from '../../../src/features/items/save-queue.ts';
 import { countRule } from '../../../src/redis/confirm/acknowledgement.ts';
 import type { Keyspace } from '../../../src/redis/data/keys.ts';
 import { allPartitions, type Shard, type Shards } from '../../../src/redis/data/shards.ts';
-import { RoomWait } from '../../../src/features/archive/redis/room-wait.ts';
+import { MemoryWait } from '../../../src/features/archive/redis/memory-wait.ts';
 import { RedisSaveStore } from '../../../src/features/items/redis/save/save-store.ts';
 import { Actor, type Surroundings, UNOBSERVED } from '../actor.ts';
 import { Random } from '../random.ts';
@@ -82,7 +82,7 @@ export class Instance {
     const [around, shards] = [this.#around, this.shards];
     const data = { isCheckedAt: () => true, problemAt: async () => null };
     const observer = { acknowledged() {}, unconfirmed() {}, lockAttempted() {}, lockLost: () => around.lockLost() };
-    const store = new RoomWait(new RedisSaveStore({ shards, data, observer }), shards);
+    const store = new MemoryWait(new RedisSaveStore({ shards, data, observer }), shards);
     return {
       shardOf: (identity) => store.shardOf(identity),
       commit: async (batch, overtaking) => {

@@ -30,7 +30,7 @@ type Entry = Request & {
   readonly hasJoined: boolean;
   /** After an unknown result or a busy lock, no order is promised. */
   wasRetried: boolean;
-  /** How often there was room for it since its last attempt, while it was the next of its sender. */
+  /** How often there was memory for it since its last attempt, while it was the next of its sender. */
   offers: number;
   answer?: { readonly kind: string; readonly id?: string };
 };

@@ -202,7 +202,7 @@ function mixedPlan(seed: number, random: Random): SavesPlan {
   };
 }
 
-/** Redis stays at its limit for seconds: a backlog takes all room that a steady sender leaves, and large items want a turn. */
+/** Redis stays at its limit for seconds: a backlog takes all memory that a steady sender leaves, and large items want a turn. */
 function crowdedPlan(seed: number, random: Random): SavesPlan {
   const archiver = { bytes: random.between(6_000, 10_000), everyMs: 100 };
   const post = (sender: string, series: number, shape: Pick<Post, 'count' | 'bytes'> & Partial<Post>): PlanEvent => {

@@ -13,7 +13,7 @@ export const SAVES: Simulation<SavesPlan> = {
   },
   rarePaths: [
     ...OUTAGES,
-    ...['busy', 'full', 'making_room', 'unknown'].map((kind) => `result ${kind}`),
+    ...['busy', 'full', 'freeing_memory', 'unknown'].map((kind) => `result ${kind}`),
     ...['duplicate', 'replayed', 'overloaded', 'storage-full', 'not-replicated'].map((kind) => `answer ${kind}`),
     ...['lost', 'unanswered', 'late', 'slow', 'killed'].map((kind) => `fault ${kind}`),
     'call lock OOM',

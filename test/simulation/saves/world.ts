@@ -23,7 +23,7 @@ import { WebhookLedger } from './webhook-ledger.ts';
 
 /** What a call of the save script takes besides its content. */
 const CALL_BYTES = 1_000;
-/** While the archiver pauses for less than this, items must wait for room. Ten seconds, less what a slow look takes. */
+/** While the archiver pauses for less than this, items must wait for memory. Ten seconds, less what a slow look takes. */
 const MUST_WAIT_MS = 5_000;
 /** Longer than any outage, and than two deadlines with their last commits. */
 const MAX_RUN_MS = 90_000;

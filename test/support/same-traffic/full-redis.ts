@@ -4,7 +4,7 @@ import { waitFor } from '../../../stack/wait.ts';
 import type { Deployment } from './deployment.ts';
 
 /** Enough for the small items, but not for the large ones before them. */
-const LITTLE_ROOM_BYTES = 400_000;
+const LITTLE_MEMORY_BYTES = 400_000;
 const PHASE_MS = 600;
 
 function memoryOf({ askRedis }: Deployment) {
@@ -32,7 +32,7 @@ export async function moveOutOfRedis(deployment: Deployment, ids: readonly strin
   await setLimit(usualBytes);
 }
 
-/** Redis refuses the saves of `work`, then has little room, and then its usual limit. */
+/** Redis refuses the saves of `work`, then has little memory, and then its usual limit. */
 export async function whileFull<T>(deployment: Deployment, work: () => Promise<T>): Promise<T> {
   const { askRedis } = deployment;
   const { numberOf, usedBytes, setLimit } = memoryOf(deployment);
@@ -50,7 +50,7 @@ export async function whileFull<T>(deployment: Deployment, work: () => Promise<T
   const working = work();
   await waitFor(async () => (await numberOf('errorstat_OOM:')) > refusals, { what: 'Redis refused nothing' });
   await sleep(PHASE_MS);
-  await setLimit((await usedBytes()) + LITTLE_ROOM_BYTES);
+  await setLimit((await usedBytes()) + LITTLE_MEMORY_BYTES);
   await sleep(PHASE_MS);
   await setLimit(usualBytes);
   return await working;

@@ -63,7 +63,7 @@ function memoryStore() {
     history: { ...NO_HISTORY, addCounters: vi.fn<() => Promise<void>>(async () => {}) },
     rejected: NO_REJECTED,
     reports: aggregatorDeps('unused'),
-    load: { roomWaits: () => 0, workedMs: async () => new Map() },
+    load: { memoryWaits: () => 0, workedMs: async () => new Map() },
     usedFiles: { wasUsed: async (name: string) => used.has(name), remember: async (name: string) => used.add(name) },
     lastBackup: () => 1_234,
     archiveProblems: () => ['No archiver is working.'],

@@ -70,7 +70,7 @@ test.each(['the burst ends', 'Redis has no room', '90 seconds have passed'])(
       report: vi.fn<() => Promise<void>>(async () => {}),
     };
     const { archiver, start, journal } = idleArchiver(store);
-    archiver.trimmer.hasRoom = true;
+    archiver.trimmer.hasHeadroom = true;
     start();
     await pass(30);
     expect(journal).toHaveBeenCalledTimes(1);
@@ -79,7 +79,7 @@ test.each(['the burst ends', 'Redis has no room', '90 seconds have passed'])(
     ]);
     expect(await journal.mock.calls[0]?.[1]?.()).toBe(true);
     if (end === 'the burst ends') store.busyAtMs.mockResolvedValue(Date.now());
-    archiver.trimmer.hasRoom = end !== 'Redis has no room';
+    archiver.trimmer.hasHeadroom = end !== 'Redis has no room';
     await pass(end === '90 seconds have passed' ? 65 : 5);
     expect(journal).toHaveBeenCalledTimes(2);
   },

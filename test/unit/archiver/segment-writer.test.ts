@@ -72,7 +72,7 @@ test.each([
   },
 );
 
-test('while a master lacks room, its partitions are due although they no longer grow', () => {
+test('while a master lacks memory, its partitions are due although they no longer grow', () => {
   useFakeTime();
   const segmentWriter = new SegmentWriter({ limits: LIMITS } as SegmentWriterContext, new Estimates());
   const isDueAt = (shard: string, items: number): boolean => segmentWriter.isDue({ ...withItems(items), shard });

@@ -86,17 +86,17 @@ test.each([
   [1_024, 760, true],
   [1_024, 780, false],
 ])(
-  'whether a master of %i MiB that uses %i has room, so that the archiver may pause: %s',
-  async (limit, used, hasRoom) => {
+  'whether a master of %i MiB that uses %i has memory, so that the archiver may pause: %s',
+  async (limit, used, hasHeadroom) => {
     const memory = async () => [{ shard: 'a', usedBytes: used * 2 ** 20, limitBytes: limit * 2 ** 20 }];
     const deps = { reconciler: { states: async () => [] }, segmentWriter: IDLE_WRITER, damage: { lost: new Map() } };
     const trimmer = new Trimmer({ store: { memory }, limits: LIMITS } as unknown as Context, deps as never);
     await trimmer.relieve();
-    expect(trimmer.hasRoom).toBe(hasRoom);
+    expect(trimmer.hasHeadroom).toBe(hasHeadroom);
   },
 );
 
-test('without a segment, the fullest partition is sealed: the sooner, the less room is left, but never tiny', async () => {
+test('without a segment, the fullest partition gets one: the sooner, the less memory is left, but never tiny', async () => {
   const runAt = trimmerOf([partitionWith(0, { unsealedBytes: MB }), partitionWith(1, { unsealedBytes: 2 * MB })]);
   expect(await runAt(83 * MB)).toEqual([]);
   expect(await runAt(84 * MB)).toEqual(['seal 1']);
@@ -184,7 +184,7 @@ test('a master whose trim fails is reported, and the other one is trimmed', asyn
   expect(trimmed).toHaveBeenCalledOnce();
 });
 
-test('a partition that cannot be sealed to make room is reported once, or for as long as writes fail', async () => {
+test('a partition that cannot get a segment to free memory is reported once, or for as long as writes fail', async () => {
   const { states, write, segmentWriter, trimmer } = shortOfMemory();
   states[0] = partitionWith(0);
   write.mockRejectedValueOnce(new Error('no disk'));
@@ -196,7 +196,7 @@ test('a partition that cannot be sealed to make room is reported once, or for as
   expect(write).toHaveBeenCalledTimes(4);
 });
 
-test('without room, free partitions are sealed until one waits for its turn, and no trim waits for them', async () => {
+test('without headroom, free partitions get segments until one waits for its turn, and no trim waits for them', async () => {
   const { states, write, segmentWriter, trimmed, trimmer } = shortOfMemory();
   states.splice(0, 1, partitionWith(0), partitionWith(2));
   write.mockReturnValue(new Promise(() => {}));
@@ -209,7 +209,7 @@ test('without room, free partitions are sealed until one waits for its turn, and
   expect(segmentWriter.hurry).toHaveBeenLastCalledWith('a', 5 * MB);
 });
 
-test('with room, one segment at a time is enough', async () => {
+test('with headroom, one segment at a time is enough', async () => {
   const { memory, states, write, segmentWriter, trimmer } = shortOfMemory();
   for (const master of memory) Object.assign(master, { usedBytes: 101 * MB, limitBytes: 170 * MB });
   states[0] = partitionWith(0);

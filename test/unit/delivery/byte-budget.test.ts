@@ -6,12 +6,14 @@ import { ByteBudget } from '../../../src/features/delivery/byte-budget.ts';
 
 function budgetOf(maxBytes: number) {
   const budget = new ByteBudget(maxBytes);
-  const held: { owner: string; bytes: number; room: Disposable }[] = [];
+  const held: { owner: string; bytes: number; reservation: Disposable }[] = [];
   const ask = (owner: string, bytes: number, signal = new AbortController().signal) => {
-    void budget.reserve(owner, bytes, signal).then((room) => room && held.push({ owner, bytes, room }));
+    void budget
+      .reserve(owner, bytes, signal)
+      .then((reservation) => reservation && held.push({ owner, bytes, reservation }));
     return nextTurn();
   };
-  const releaseOldest = () => nextTurn(held.shift()?.room[Symbol.dispose]());
+  const releaseOldest = () => nextTurn(held.shift()?.reservation[Symbol.dispose]());
   return { held, ask, releaseOldest, owners: () => held.map(({ owner }) => owner).join('') };
 }
 

@@ -1,7 +1,7 @@
 // How much memory the notes of a partition get, and when nothing is written.
 import { expect, test, vi } from 'vitest';
 import type { Shards } from '../../../src/redis/data/shards.ts';
-import { Budget, roomFor } from '../../../src/features/history/redis/budget.ts';
+import { Budget, quotaFor } from '../../../src/features/history/redis/budget.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
 const MIB = 1_048_576;
@@ -15,9 +15,9 @@ test.each([
   ['no new notes above that', 321, 400, 4, 2, false],
   ['its notes at 90 %', 360, 400, 4, 2, false],
   ['nothing above that', 361, 400, 4, 0, false],
-])('a partition has %s', (_, used, limit, partitions, room, mayWrite) => {
+])('a partition has %s', (_, used, limit, partitions, quota, mayWrite) => {
   const memory = { usedBytes: used * MIB, limitBytes: limit * MIB };
-  expect(roomFor(memory, partitions)).toEqual({ bytes: room * MIB, mayWrite });
+  expect(quotaFor(memory, partitions)).toEqual({ bytes: quota * MIB, mayWrite });
 });
 
 /** Of a master with two partitions. */
@@ -30,20 +30,20 @@ function budgetOf(text: string) {
 
 test('the buffers of replicas do not count as used', async () => {
   const { budget } = budgetOf('used_memory:9500\r\nmem_not_counted_for_evict:2000\r\nmaxmemory:10000\r\n');
-  expect(await budget.roomIn(0)).toEqual({ bytes: 100, mayWrite: true });
+  expect(await budget.quotaIn(0)).toEqual({ bytes: 100, mayWrite: true });
 });
 
 test('a master is asked once for all partitions, but at once again after a failure', async () => {
   const { info, budget } = budgetOf('used_memory:1\r\nmaxmemory:0\r\n');
   info.mockRejectedValueOnce(new Error('Connection is closed.'));
-  await expect(budget.roomIn(0)).rejects.toThrow('Connection is closed.');
-  for (const partition of [0, 1]) expect(await budget.roomIn(partition)).toMatchObject({ mayWrite: true });
+  await expect(budget.quotaIn(0)).rejects.toThrow('Connection is closed.');
+  for (const partition of [0, 1]) expect(await budget.quotaIn(partition)).toMatchObject({ mayWrite: true });
   expect(info).toHaveBeenCalledTimes(2);
 });
 
 test('a master is asked again after two seconds, so that notes stop when it fills up', async () => {
   const { info, budget } = budgetOf('used_memory:1\r\nmaxmemory:100\r\n');
-  const mayWriteAfter = async (ms: number) => (vi.advanceTimersByTime(ms), (await budget.roomIn(0)).mayWrite);
+  const mayWriteAfter = async (ms: number) => (vi.advanceTimersByTime(ms), (await budget.quotaIn(0)).mayWrite);
   await mayWriteAfter(60_000);
   info.mockResolvedValue('used_memory:85\r\nmaxmemory:100\r\n');
   expect([await mayWriteAfter(2_000), await mayWriteAfter(1)]).toEqual([true, false]);

@@ -124,14 +124,14 @@ test('saves without a sender, such as held webhooks, keep their order across sou
   expect(order).toEqual([0, 1, 2]);
 });
 
-test('a sender must wait while the store makes room, but not if that does not end', async () => {
+test('a sender must wait while the store frees memory, but not if that does not end', async () => {
   const world = setUp();
   await commitIn(world, 5);
   const commit = world.store.commit.bind(world.store);
   world.store.commit = async (commands) =>
     commands.map(() => ({
-      kind: 'making_room',
-      nextRoom: () => world.clock.delay(100).then(() => ({ freeBytes: Infinity })),
+      kind: 'freeing_memory',
+      nextFreeMemory: () => world.clock.delay(100).then(() => ({ freeBytes: Infinity })),
     }));
   const outcomes = Promise.all(Array.from({ length: 40 }, (_, i) => world.save(`${i}`)));
   await world.clock.advance(1_000);

@@ -87,7 +87,7 @@ test('a locked item is in progress after the longest wait, counted from the firs
 
 test('at the deadline, a request gets the reason of the last commit, although the store was full before', () => {
   const { commit, answers } = saveOf({});
-  commit({ kind: 'making_room', nextRoom: async () => null });
+  commit({ kind: 'freeing_memory', nextFreeMemory: async () => null });
   commit({ kind: 'unknown', failure: 'store-unavailable', detail: '' }, 12_000);
   expect(answers).toEqual(['store-unavailable']);
 });
@@ -114,10 +114,10 @@ test('an item that the index names and the log lacks is an error for all its req
   expect(answers).toEqual([undefined, undefined]);
 });
 
-test('after an unknown result, a store that makes room until the deadline does not say that nothing was saved', () => {
+test('after an unknown result, a store that frees memory until the deadline does not say that nothing was saved', () => {
   const { commit, answers } = saveOf({});
   commit({ kind: 'unknown', failure: 'store-unavailable', detail: '' });
-  commit({ kind: 'making_room', nextRoom: async () => null }, 12_000);
+  commit({ kind: 'freeing_memory', nextFreeMemory: async () => null }, 12_000);
   expect(answers).toEqual(['not-replicated']);
 });
 

@@ -6,14 +6,14 @@ import { ServiceFailure } from '../../../src/model/errors.ts';
 
 const LARGE = Buffer.alloc(1_750_000);
 
-function opened(roomBytes = Infinity) {
+function opened(quotaBytes = Infinity) {
   const store = {
     isAway: false,
     writes: [] as RejectedWrite[],
     async add(write: RejectedWrite) {
       if (store.isAway) throw new ServiceFailure('store-unavailable', 'away');
       store.writes.push(write);
-      return new Map(write.webhooks.map(({ source }) => [source, roomBytes]));
+      return new Map(write.webhooks.map(({ source }) => [source, quotaBytes]));
     },
   };
   const queue = new RejectedQueue(store, () => 2);

@@ -9,7 +9,7 @@ import { aggregatorDeps } from '../../support/aggregator-deps.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
 /** What happens at an instance in each second. */
-const QUIET = { saved: 2, activeMs: 20, redisMs: 10, roomWaits: 0, pending: 0, pushed: 50, drained: 0 };
+const QUIET = { saved: 2, activeMs: 20, redisMs: 10, memoryWaits: 0, pending: 0, pushed: 50, drained: 0 };
 type Second = Partial<typeof QUIET> & { readonly push?: Partial<PushProgress>; readonly isWorkerBusy?: true };
 
 const BUSY = { saved: 200, activeMs: 950, pending: 60 };
@@ -27,7 +27,7 @@ function start(isSmall = false) {
     const sum = { ...QUIET };
     const loadWatch = new LoadWatch({
       activeMs: () => sum.activeMs,
-      roomWaits: () => sum.roomWaits,
+      memoryWaits: () => sum.memoryWaits,
       pendingSaves: () => now[i]?.pending ?? 0,
       workedMs: async () => (askedRedis(), new Map([['master', sum.redisMs]])),
       pushes: () =>
@@ -58,7 +58,7 @@ test.each<[string, [Second, Second?], RegExp[]]>([
   ['one busy instance of two', [BUSY, {}], []],
   ['instances that a busy machine starves', [{ activeMs: 1_000, redisMs: 1_000, pending: 30 }], []],
   ['a high load with time to spare', [{ saved: 900, activeMs: 450, redisMs: 600, pending: 40 }], []],
-  ['saves that wait for room at another instance', [BUSY, { ...BUSY, roomWaits: 5 }], [/^archiver: .*SEAL_THREADS/]],
+  ['saves that wait for room at another instance', [BUSY, { ...BUSY, memoryWaits: 5 }], [/^archiver: .*SEAL_THREADS/]],
   ['a busy master behind busy instances', [{ ...BUSY, redisMs: 900 }], [/^redis: .*several masters/]],
   ['saves that wait for a Redis that seems idle', [{ ...BUSY, activeMs: 200 }], [/^redis: /]],
   ['a push that uses its concurrency', [{ push: {} }], [/^crm\/concurrency: .*10 requests.*raise "concurrency"/]],
@@ -75,7 +75,7 @@ test.each<[string, [Second, Second?], RegExp[]]>([
 
 test('a burst is no limit, a short pause ends none, and the end of the load does', async () => {
   const { after } = start();
-  expect(await after(20, { ...BUSY, roomWaits: 1, push: {} })).toEqual([]);
+  expect(await after(20, { ...BUSY, memoryWaits: 1, push: {} })).toEqual([]);
   for (let i = 0; i < 8; i++) expect(await after(5, {})).toEqual([]);
   expect(await after(45, BUSY)).toHaveLength(1);
   expect(await after(6, {})).toHaveLength(1);

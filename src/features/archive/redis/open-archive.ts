@@ -8,7 +8,7 @@ import { ArchiveHealth } from './archive-health.ts';
 import { ArchiveWatch } from './archive-watch.ts';
 import { ArchivedItems, type ArchiveObserver } from './archived-items.ts';
 import { ReadThrough } from './read-through.ts';
-import { RoomWatch } from './room-wait.ts';
+import { FreeMemoryWatch } from './memory-wait.ts';
 
 export function openArchive(shards: Shards, files: FileStore | null, given: ArchiveObserver) {
   const { keyspace } = shards;
@@ -21,11 +21,11 @@ export function openArchive(shards: Shards, files: FileStore | null, given: Arch
   };
   const items = new ArchivedItems(keyspace, files && new SegmentCache(files), observer);
   const through = new ReadThrough(shards, items);
-  const room = files && new RoomWatch(shards);
+  const memoryWatch = files && new FreeMemoryWatch(shards);
   return {
-    roomWaits: () => room?.waits ?? 0,
-    isMakingRoom: async (partition: number) =>
-      room !== null && (await room.mayWait(partition)) && (await room.next(partition)) !== null,
+    memoryWaits: () => memoryWatch?.waits ?? 0,
+    isFreeingMemory: async (partition: number) =>
+      memoryWatch !== null && (await memoryWatch.mayWait(partition)) && (await memoryWatch.next(partition)) !== null,
     observer,
     health,
     watch: new ArchiveWatch(shards, files, health),
@@ -33,6 +33,6 @@ export function openArchive(shards: Shards, files: FileStore | null, given: Arch
     logReader: through.reader(redisLogReader(shards)),
     trimmedKeys: through.keys.bind(through),
     archivedItems: items,
-    room,
+    memoryWatch,
   };
 }

@@ -51,7 +51,7 @@ do
 
   -- Admits the due items of the offer without a lease. Returns a function like `readyIn`, for the items that may leave.
   function delay.gather(take, offer)
-    if take.room == 0 or isFull(take) then return readyIn end
+    if take.capacity == 0 or isFull(take) then return readyIn end
     for item in take.nextOffered do dequeue(item) end
     local readMs = not isFull(take) and readUntilMs(take, offer)
     if not readMs then return readyIn end

@@ -138,7 +138,7 @@ export class Leaser {
     const wait = hasLeftOut ? null : waitAfter(definition, pulls, watching, { before, offer, reply, hasEntry, only });
     const isFutile = wait === null && !this.#wasShareEmpty && deliveries.every((some) => some.length === 0);
     this.#reach = isFutile ? Math.min(MAX_REACH, this.#reach * 4) : 1;
-    const isCaughtUp = wait?.forMs === Infinity && reply.limit === '' && hadRoomLeft(pulls, deliveries);
+    const isCaughtUp = wait?.forMs === Infinity && reply.limit === '' && hadCapacityLeft(pulls, deliveries);
     return { deliveries, wait, isCaughtUp, failure: failure ?? this.#failureAfter(offered) };
   }
 
@@ -267,7 +267,7 @@ export class Leaser {
 }
 
 /** Whether a pull could have got one more item, be it fresh or a retry. A retry can end a pull early, see take.lua. */
-const hadRoomLeft = (pulls: readonly TakeOptions[], deliveries: Round['deliveries']): boolean =>
+const hadCapacityLeft = (pulls: readonly TakeOptions[], deliveries: Round['deliveries']): boolean =>
   pulls.some(({ max, maxRetries }, i) => {
     const got = deliveries[i] ?? [];
     return got.length < max && maxRetries !== 0 && !got.some(({ isRetry }) => isRetry);

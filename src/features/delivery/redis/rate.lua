@@ -37,7 +37,7 @@ do
   end
 
   -- How many items may leave now.
-  function rate.room(limit)
+  function rate.capacity(limit)
     return math.max(0, math.min(limit.free, math.floor((now - limit.nextMs) / limit.eachMs) + 1))
   end
 

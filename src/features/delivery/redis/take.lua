@@ -20,16 +20,16 @@ do
   local TRIAL_MS = { max = 30000, retry = 1000 }
 
   -- How many items the limits allow, the limit that allows no more, and the rest of a pause in ms.
-  local function roomFor(call, parts, byRate, pausedMs)
+  local function capacityFor(call, parts, byRate, pausedMs)
     if pausedMs > now then return 0, 'pause', pausedMs - now end
-    local room, limit = math.huge, ''
+    local capacity, limit = math.huge, ''
     if call.leased then
-      room, limit = call.leased, 'concurrency'
-      for _, part in ipairs(parts) do room = room - countLeased(part) end
+      capacity, limit = call.leased, 'concurrency'
+      for _, part in ipairs(parts) do capacity = capacity - countLeased(part) end
     end
-    if call.hasTurn and room > 1 then room, limit = 1, '' end
-    if byRate and rate.room(byRate) < room then room, limit = rate.room(byRate), 'rate' end
-    return math.max(0, room), limit, 0
+    if call.hasTurn and capacity > 1 then capacity, limit = 1, '' end
+    if byRate and rate.capacity(byRate) < capacity then capacity, limit = rate.capacity(byRate), 'rate' end
+    return math.max(0, capacity), limit, 0
   end
 
   -- Returns a function that returns the next item of the parts, or nil. Each part gets its turn to be the first.
@@ -40,7 +40,7 @@ do
         visited = visited + 1
         local part = take.parts[(visited + now) % #take.parts + 1]
         take.due[part] = take.due[part] or countDue(part)
-        items, at = take.due[part] > 0 and itemsOf(part, take.room) or {}, 0
+        items, at = take.due[part] > 0 and itemsOf(part, take.capacity) or {}, 0
       end
       if at == #items then return nil end
       at = at + 1
@@ -131,20 +131,20 @@ do
   end
 
   -- Called only when a retry is due, so that other takes pay nothing for the count.
-  local function hasRoomForRetry(take)
-    if not take.retryRoom then
-      take.retryRoom = take.call.leasedRetries or math.huge
+  local function hasCapacityForRetry(take)
+    if not take.retryCapacity then
+      take.retryCapacity = take.call.leasedRetries or math.huge
       for _, part in ipairs(take.call.leasedRetries and take.parts or {}) do
-        take.retryRoom = take.retryRoom - countLeasedRetries(part)
+        take.retryCapacity = take.retryCapacity - countLeasedRetries(part)
       end
     end
-    return take.retryRoom > 0
+    return take.retryCapacity > 0
   end
 
   local function nextRetry(take, isPullEmpty)
     if take.holdsRetries then return nil end
     for item in take.nextDueAgain do
-      take.holdsRetries = not hasRoomForRetry(take)
+      take.holdsRetries = not hasCapacityForRetry(take)
       if take.holdsRetries then return nil end
       local tries = triesOf(item.part, item.id)
       item.tries, item.isRetry = tries, true
@@ -175,13 +175,13 @@ do
   -- Retries and fresh items take turns, so that neither kind delays the other.
   local function choose(take, pull)
     local items, retries = {}, 0
-    while #items < pull.max and take.room > 0 do
+    while #items < pull.max and take.capacity > 0 do
       local mayRetry = retries < pull.maxRetries
       local item = mayRetry and take.isRetryTurn and nextRetry(take, #items == 0)
       item = item or nextFresh(take) or mayRetry and nextRetry(take, #items == 0)
       if not item then break end
-      items[#items + 1], take.room, take.isRetryTurn = item, take.room - 1, not item.isRetry
-      if item.isRetry then retries, take.retryRoom = retries + 1, take.retryRoom - 1 end
+      items[#items + 1], take.capacity, take.isRetryTurn = item, take.capacity - 1, not item.isRetry
+      if item.isRetry then retries, take.retryCapacity = retries + 1, take.retryCapacity - 1 end
       if item.isOnTrial then break end
     end
     return items
@@ -225,11 +225,11 @@ do
     local call, parts = take.call, take.parts
     local pausedMs, halted = unpack(command('HMGET', parts[1].state, 'paused', 'halted'))
     local byRate = call.perSecond and rate.read(parts[1], call.perSecond)
-    local allowed, limit, waitMs = roomFor(call, parts, byRate, halted and NEVER_MS or tonumber(pausedMs or 0))
+    local allowed, limit, waitMs = capacityFor(call, parts, byRate, halted and NEVER_MS or tonumber(pausedMs or 0))
     local asked = 0
     for _, pull in ipairs(call.pulls) do asked = asked + pull.max end
-    local room = math.min(asked, allowed)
-    take.room = room
+    local capacity = math.min(asked, allowed)
+    take.capacity = capacity
 
     take.needsFilter = not hasFilter(call, parts)
     local offer = not take.needsFilter and call.offer and isValid(call.offer, call.name) and call.offer
@@ -242,8 +242,8 @@ do
     for i, pull in ipairs(call.pulls) do take.pulls[i] = handOut(chosen[i], pull) end
     if offer then correctPassed(offer, call.name) end
 
-    local handed = room - take.room
-    if byRate and room > 0 then rate.spend(byRate, handed, handed == room) end
+    local handed = capacity - take.capacity
+    if byRate and capacity > 0 then rate.spend(byRate, handed, handed == capacity) end
     if handed == allowed then
       take.limit, take.waitMs = limit, limit == 'rate' and rate.waitMs(byRate) or waitMs
     end
@@ -255,7 +255,7 @@ do
     local home = partOf(logAt(0), call.name)
     if not home.pos then return 0 end
     local byRate = rate.read(home, call.perSecond)
-    if rate.room(byRate) == 0 and not call.isUnused then return rate.waitMs(byRate) end
+    if rate.capacity(byRate) == 0 and not call.isUnused then return rate.waitMs(byRate) end
     rate.spend(byRate, call.isUnused and -1 or 1, not call.isUnused)
     return 0
   end

@@ -88,7 +88,7 @@ do
     command('ZREM', home.confirmed, unpack(objects))
   end
 
-  local function makeRoom(home)
+  local function evict(home)
     remove(home, list('ZRANGEBYSCORE', home.confirmed, '-inf', now - KEPT_MS, 'LIMIT', 0, EXPIRED_AT_ONCE))
     if command('ZCARD', home.confirmed) < MAX_OBJECTS then return end
     remove(home, list('ZRANGE', home.confirmed, 0, 0))
@@ -101,7 +101,7 @@ do
     local home = partOf(logOf[0], name)
     local freshness, stored = versions.freshnessOf(home, one)
     if freshness == 'unknown' or not home.pos then return end
-    if not stored then makeRoom(home) end
+    if not stored then evict(home) end
     if freshness == 'newest' then
       command('HSET', home.versions, one.object, one.version .. ' ' .. itemIdOf(one))
     elseif freshness == 'tied' then

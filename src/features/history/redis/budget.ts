@@ -20,11 +20,11 @@ const MAX_REJECTED_BYTES = 64 * MIB;
 const MIN_RESERVES = 4;
 
 /** `bytes` is for the notes of one partition. */
-export type Room = { readonly bytes: number; readonly mayWrite: boolean };
+export type Quota = { readonly bytes: number; readonly mayWrite: boolean };
 type Memory = { readonly usedBytes: number; readonly limitBytes: number };
 
 /** `limitBytes` is 0 without a limit. */
-export function roomFor({ usedBytes, limitBytes }: Memory, partitions: number): Room {
+export function quotaFor({ usedBytes, limitBytes }: Memory, partitions: number): Quota {
   const usedShare = limitBytes === 0 ? 0 : usedBytes / limitBytes;
   const ofMaster = limitBytes === 0 ? WITHOUT_LIMIT_BYTES : Math.min(MAX_MASTER_BYTES, SHARE * limitBytes);
   const bytes = usedShare > DELETE_ABOVE ? 0 : Math.min(MAX_PARTITION_BYTES, ofMaster / partitions);
@@ -36,7 +36,7 @@ export type RejectedQuota = { readonly allBytes: number; readonly reserveBytes: 
 
 export function rejectedQuotaFor(memory: Memory, sources: number): RejectedQuota {
   const wanted = Math.min(MAX_REJECTED_BYTES, REJECTED_SHARE * memory.limitBytes || Infinity);
-  const allBytes = roomFor(memory, 1).mayWrite ? Math.floor(wanted) : 0;
+  const allBytes = quotaFor(memory, 1).mayWrite ? Math.floor(wanted) : 0;
   const sharedBytes = Math.floor(allBytes / 2);
   return { allBytes, reserveBytes: Math.floor(sharedBytes / Math.max(MIN_RESERVES, sources)), sharedBytes };
 }
@@ -50,9 +50,9 @@ export class Budget {
   }
 
   /** Throws the errors of ioredis. */
-  async roomIn(partition: number): Promise<Room> {
+  async quotaIn(partition: number): Promise<Quota> {
     const { memory, partitions } = await this.masterOf(partition);
-    return roomFor(memory, partitions);
+    return quotaFor(memory, partitions);
   }
 
   /** Throws the errors of ioredis. It also throws until the layout of the data is known, so nothing is written before. */

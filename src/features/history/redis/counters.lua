@@ -58,17 +58,17 @@ local function sumOfErrors(errors, added)
 end
 
 local function addCauses(causes, added)
-  local room = MAX_CAUSES
-  for _ in pairs(causes) do room = room - 1 end
+  local remaining = MAX_CAUSES
+  for _ in pairs(causes) do remaining = remaining - 1 end
   for cause, one in pairs(added) do
-    local name = (causes[cause] or room > 0) and cause or 'other'
+    local name = (causes[cause] or remaining > 0) and cause or 'other'
     local known = causes[name]
     if known then
       known.count, known.firstMs = known.count + one.count, math.min(known.firstMs, one.firstMs)
       known.postponed = (known.postponed or 0) + (one.postponed or 0)
       if one.lastMs >= known.lastMs then known.lastMs, known.itemId = one.lastMs, one.itemId end
     else
-      causes[name], room = one, room - 1
+      causes[name], remaining = one, remaining - 1
     end
     causes[name].errors = sumOfErrors(known and known.errors or {}, one.errors)
   end

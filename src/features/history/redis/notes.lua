@@ -1,7 +1,7 @@
 #!lua flags=allow-oom
 -- Keeps the notes about the items of one partition. It also runs when Redis is full, because it then only frees memory.
 --
--- Each pool has its own room, so that a flood of successes removes no failure. A pool is a few generations, and each is a
+-- Each pool has its own quota, so that a flood of successes removes no failure. A pool is a few generations, and each is a
 -- hash: id of an item -> its notes, one on each line. Only the newest generation grows, and the oldest is deleted whole. So
 -- a note needs no index and no timer. The hash `state` has:
 --   pools     JSON: for each pool its generations, oldest first, each with slot, startMs, bytes, and the times of its
@@ -140,7 +140,7 @@ end
 
 local function tidy()
   for pool, generations in pairs(pools) do
-    while generations[1] and (not isShown(generations[1]) or bytesIn(generations) > call.rooms[pool]) do dropOldest(pool) end
+    while generations[1] and (not isShown(generations[1]) or bytesIn(generations) > call.quotas[pool]) do dropOldest(pool) end
     for _, generation in ipairs(generations) do
       if generation.oldestMs <= msOf(expired) then removeExpired(pool, generation) end
     end
@@ -161,11 +161,11 @@ local function exists(id)
   return false
 end
 
-local function growing(pool, room)
+local function growing(pool, quota)
   pools[pool] = pools[pool] or {}
   local generations = pools[pool]
   local newest = generations[#generations]
-  if newest and newest.bytes < room / SLOTS and now - newest.startMs < call.maxAgeMs / SLOTS then return newest end
+  if newest and newest.bytes < quota / SLOTS and now - newest.startMs < call.maxAgeMs / SLOTS then return newest end
   if #generations == SLOTS then dropOldest(pool) end
   local slot = newest and (newest.slot + 1) % SLOTS or 0
   generations[#generations + 1] = { slot = slot, startMs = now, bytes = 0, oldestMs = now, newestMs = 0 }
@@ -183,17 +183,17 @@ end
 local function expireAt(key, ms) redis.call('PEXPIREAT', key, digits(ms)) end
 
 local function add(pool, first, last)
-  local room, ids, texts = call.rooms[pool], {}, {}
+  local quota, ids, texts = call.quotas[pool], {}, {}
   for i = first, last, 2 do
     if exists(ARGV[i]) then ids[#ids + 1], texts[#ids + 1] = ARGV[i], ARGV[i + 1] end
   end
   if #ids == 0 then return end
-  local generation = growing(pool, room)
+  local generation = growing(pool, quota)
   local key, fields = keyOf(pool, generation), {}
   for i, before in ipairs(redis.call('HMGET', key, unpack(ids))) do
-    local text, ms = shortened((before or '') .. texts[i], math.floor(math.min(MAX_ITEM_BYTES, room / 2))), msOf(ids[i])
+    local text, ms = shortened((before or '') .. texts[i], math.floor(math.min(MAX_ITEM_BYTES, quota / 2))), msOf(ids[i])
     local bytes = generation.bytes + math.ceil((#text - #(before or '')) * ROUNDING) + (before and 0 or FIELD_BYTES)
-    if bytes <= room then
+    if bytes <= quota then
       fields[#fields + 1], fields[#fields + 2] = ids[i], text
       generation.bytes = bytes
       generation.oldestMs, generation.newestMs = math.min(generation.oldestMs, ms), math.max(generation.newestMs, ms)

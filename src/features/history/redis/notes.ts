@@ -12,7 +12,7 @@ import { PartitionScript } from '../../../redis/data/script.ts';
 
 const SOURCE = withIds(readFileSync(new URL('notes.lua', import.meta.url), 'utf8'));
 
-/** The share of the room that each pool has. Actions are with the failures. */
+/** The share of the quota that each pool has. Actions are with the failures. */
 const POOLS = { failures: 0.5, successes: 0.3, repeats: 0.2 } as const;
 type Pool = keyof typeof POOLS;
 
@@ -25,7 +25,7 @@ type Calls = {
   /** Also removes what is too old or too much. `foundAt`: these items existed when this was the count of erased ones. */
   write: {
     args: {
-      rooms: object;
+      quotas: object;
       parts: { pool: Pool; count: number }[];
       lostMs?: number | undefined;
       foundAt?: string | undefined;
@@ -136,15 +136,15 @@ export class RedisNotes {
   }
 
   async #write(partition: number, notes: readonly ItemNote[], foundAt?: string): Promise<Calls['write']['reply']> {
-    const { bytes, mayWrite } = await this.#deps.budget.roomIn(partition);
+    const { bytes, mayWrite } = await this.#deps.budget.quotaIn(partition);
     if (!mayWrite) this.#lose(notes);
-    const rooms = Object.fromEntries(Object.entries(POOLS).map(([pool, share]) => [pool, Math.floor(share * bytes)]));
+    const quotas = Object.fromEntries(Object.entries(POOLS).map(([pool, share]) => [pool, Math.floor(share * bytes)]));
     const byPool = [...Map.groupBy(mayWrite ? notes : [], ({ note }) => poolOf(note))];
     const texts = byPool.map(([pool, some]) => ({ pool, byId: textsById(some) }));
     const parts = texts.map(({ pool, byId }) => ({ pool, count: byId.size }));
     const lostMs = this.#lostMs.get(partition);
     const rest = texts.flatMap(({ byId }) => [...byId].flat());
-    const reply = await this.#run(partition, 'write', { rooms, parts, lostMs, foundAt }, rest);
+    const reply = await this.#run(partition, 'write', { quotas, parts, lostMs, foundAt }, rest);
     if (this.#lostMs.get(partition) === lostMs) this.#lostMs.delete(partition);
     return reply;
   }

@@ -84,20 +84,20 @@ local function countNotKept(source, reason, count, firstMs, lastMs)
   notKept[reason], changed[source] = counted, true
 end
 
-local function roomOf(source)
+local function quotaOf(source)
   local own, all, shared = stateOf(source).bytes, 0, 0
   for _, state in pairs(states) do
-    all, shared = all + state.bytes, shared + math.max(0, state.bytes - call.room.reserveBytes)
+    all, shared = all + state.bytes, shared + math.max(0, state.bytes - call.quota.reserveBytes)
   end
-  local left = math.max(0, call.room.reserveBytes - own) + math.max(0, call.room.sharedBytes - shared)
-  return math.max(0, math.min(left, call.room.allBytes - all))
+  local left = math.max(0, call.quota.reserveBytes - own) + math.max(0, call.quota.sharedBytes - shared)
+  return math.max(0, math.min(left, call.quota.allBytes - all))
 end
 
 local function keep(webhook, record)
   local source, member = webhook.source, webhook.id .. ' ' .. digits(webhook.costBytes)
   -- A write whose reply was lost comes again. So does a request that nginx repeats, whose cost can differ.
   if redis.call('GET', recordOf(member)) or redis.call('ZSCORE', indexOf(source), member) then return end
-  if webhook.costBytes > roomOf(source) then return countNotKept(source, 'no-room', 1, webhook.atMs, webhook.atMs) end
+  if webhook.costBytes > quotaOf(source) then return countNotKept(source, 'no-room', 1, webhook.atMs, webhook.atMs) end
   local state = stateOf(source)
   local position = math.max(tonumber(state.last) + 1, math.min(now, webhook.atMs) * 1000)
   redis.call('SET', recordOf(member), record, 'PXAT', digits(math.floor(position / 1000) + call.maxAgeMs))
@@ -112,12 +112,12 @@ function calls.add()
   if #call.webhooks == 0 then return {} end
   for _, source in ipairs(redis.call('HKEYS', keys.sources)) do stateOf(source) end
   for i, webhook in ipairs(call.webhooks) do keep(webhook, ARGV[i + 1]) end
-  local rooms = {}
+  local quotas = {}
   for i, source in ipairs(call.sources) do
-    rooms[i] = roomOf(source)
+    quotas[i] = quotaOf(source)
     expireAfter(indexOf(source), call.maxAgeMs)
   end
-  return rooms
+  return quotas
 end
 
 function calls.read()

@@ -26,9 +26,9 @@ type Calls = {
       webhooks: Omit<ToKeep, 'record'>[];
       notKept: RejectedWrite['notKept'];
       sources: string[];
-      room: RejectedQuota;
+      quota: RejectedQuota;
     };
-    /** The room of each of the sources. */
+    /** The quota of each of the sources. */
     reply: number[];
   };
   read: {
@@ -59,13 +59,13 @@ export class RedisRejectedStore implements RejectedStore {
   async add({ webhooks, notKept, sources: sharing }: RejectedWrite): Promise<ReadonlyMap<string, number>> {
     const sources = [...new Set(webhooks.map(({ source }) => source))];
     const heads = webhooks.map(({ record: _record, ...head }) => head);
-    const args = { webhooks: heads, notKept, sources, room: await this.#room(sharing) };
-    const rooms = await this.#run(
+    const args = { webhooks: heads, notKept, sources, quota: await this.#quota(sharing) };
+    const quotas = await this.#run(
       'add',
       args,
       webhooks.map(({ record }) => record),
     );
-    return new Map(sources.map((source, i) => [source, rooms[i] ?? 0]));
+    return new Map(sources.map((source, i) => [source, quotas[i] ?? 0]));
   }
 
   async read(source: string, after: number): ReturnType<RejectedStore['read']> {
@@ -100,7 +100,7 @@ export class RedisRejectedStore implements RejectedStore {
     };
   }
 
-  async #room(sources: number): Promise<RejectedQuota> {
+  async #quota(sources: number): Promise<RejectedQuota> {
     try {
       return rejectedQuotaFor((await this.#budget.masterOf(0)).memory, sources);
     } catch (error) {

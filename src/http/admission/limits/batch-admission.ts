@@ -11,15 +11,15 @@ const MAX_WINDOW_BYTES = 4_000_000;
 /** A shorter line counts as this much, because its save takes memory, too. */
 export const MIN_LINE_BYTES = 4_000;
 
-/** Each stream can read a line of this size at any time. A longer one waits for room. */
+/** Each stream can read a line of this size at any time. A longer one waits for a reservation. */
 export const LONG_LINE_BYTES = 2_097_152;
 /** For the long lines of all streams: one of an export, or four others. Reading a line takes several times its size. */
 const MAX_LONG_LINES_BYTES = MAX_EXPORTED_LINE_BYTES;
-/** Longer than a stream can stand still while it has the room, and shorter than the minute after which many clients give up. */
-export const MAX_ROOM_WAIT_MS = 45_000;
+/** Longer than a stream can stand still while it has a reservation, and shorter than the minute after which many clients give up. */
+export const MAX_RESERVATION_WAIT_MS = 45_000;
 
-/** Room for a long line. `free` must be called, also if it was never granted. */
-export type LineRoom = { isGranted: boolean; readonly free: () => void };
+/** Memory for a long line. `free` must be called, also if it was never granted. */
+export type LineReservation = { isGranted: boolean; readonly free: () => void };
 
 export class BatchAdmission {
   /** Items of one JSON batch that are saved at once. */
@@ -27,7 +27,7 @@ export class BatchAdmission {
   readonly #streamShare: number;
   readonly #slots = new ClientSlots(MAX_STREAMS);
   /** In the order of their requests. */
-  readonly #rooms = new Map<LineRoom, { readonly bytes: number; readonly granted: () => void }>();
+  readonly #reservations = new Map<LineReservation, { readonly bytes: number; readonly granted: () => void }>();
 
   /** Streams use at most half of the save queue and one batch an eighth, so that other requests are not rejected. */
   constructor(maxPendingSaves: number) {
@@ -42,26 +42,26 @@ export class BatchAdmission {
     return leave;
   }
 
-  /** Reserves the room for a line of up to this size. Calls `granted` as soon as the line may be read. */
-  roomForLine(bytes: number, granted: () => void): LineRoom {
-    const room: LineRoom = {
+  /** Reserves the memory for a line of up to this size. Calls `granted` as soon as the line may be read. */
+  reserveLine(bytes: number, granted: () => void): LineReservation {
+    const reservation: LineReservation = {
       isGranted: false,
       free: () => {
-        this.#rooms.delete(room);
-        this.#grantRooms();
+        this.#reservations.delete(reservation);
+        this.#grantReservations();
       },
     };
-    this.#rooms.set(room, { bytes, granted });
-    this.#grantRooms();
-    return room;
+    this.#reservations.set(reservation, { bytes, granted });
+    this.#grantReservations();
+    return reservation;
   }
 
-  #grantRooms(): void {
+  #grantReservations(): void {
     let total = 0;
-    for (const [room, { bytes, granted }] of this.#rooms) {
+    for (const [reservation, { bytes, granted }] of this.#reservations) {
       if ((total += bytes) > MAX_LONG_LINES_BYTES) return;
-      if (room.isGranted) continue;
-      room.isGranted = true;
+      if (reservation.isGranted) continue;
+      reservation.isGranted = true;
       granted();
     }
   }

@@ -22,14 +22,14 @@ export class FeedSlots {
   /** Takes a slot, or returns null if there is none for this client. Call the returned function to free it. */
   take(client: string, disconnect: Disconnect): (() => void) | null {
     const own = this.#feeds.get(client) ?? new Set();
-    if (this.#taken >= this.#max && !this.#makeRoom(MOST_PER_OTHER * (own.size + 1))) return null;
+    if (this.#taken >= this.#max && !this.#evict(MOST_PER_OTHER * (own.size + 1))) return null;
     this.#feeds.set(client, own.add(disconnect));
     this.#taken++;
     return () => this.#free(client, disconnect);
   }
 
   /** Ends the newest feed of a client that has more than `share`. Returns whether there was one. */
-  #makeRoom(share: number): boolean {
+  #evict(share: number): boolean {
     for (const [client, feeds] of this.#feeds) {
       const newest = feeds.size > share ? [...feeds].at(-1) : undefined;
       if (newest === undefined) continue;

@@ -41,12 +41,12 @@ export class TokenBuckets {
   }
 
   #keep(key: string, fullAtMs: number, nowMs: number): void {
-    if (this.#fullAtMs.size >= this.#maxKeys && !this.#fullAtMs.has(key)) this.#makeRoom(nowMs);
+    if (this.#fullAtMs.size >= this.#maxKeys && !this.#fullAtMs.has(key)) this.#evict(nowMs);
     this.#fullAtMs.set(key, fullAtMs);
   }
 
   /** Removes full buckets. If that frees too little, removes all, and their keys start again with a full bucket. */
-  #makeRoom(nowMs: number): void {
+  #evict(nowMs: number): void {
     for (const [key, fullAtMs] of this.#fullAtMs) if (fullAtMs <= nowMs) this.#fullAtMs.delete(key);
     if (this.#fullAtMs.size > this.#maxKeys / 2) this.#fullAtMs.clear();
   }

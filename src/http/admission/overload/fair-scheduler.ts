@@ -149,7 +149,7 @@ export class FairScheduler {
     const nowMs = this.#deps.nowMs();
     if (burst === undefined) return this.#takesTooLong(lane, sender, nowMs);
     const isLasting = this.#overloads.isLasting(key, nowMs);
-    const isFull = isLasting ? this.#takesTooLong(lane, sender, nowMs) : this.#lacksRoom(lane);
+    const isFull = isLasting ? this.#takesTooLong(lane, sender, nowMs) : this.#isBacklogFull(lane);
     const oldestMs = lane.entries.find(({ value }) => !value.isFirst)?.value.sinceMs ?? nowMs;
     const behindMs = Math.max(0, nowMs - oldestMs - burst.behindAfterMs);
     if (isFull || behindMs > 0)
@@ -165,7 +165,7 @@ export class FairScheduler {
   }
 
   /** If several bursts together are too large, only those with at least an equal share are refused. */
-  #lacksRoom(lane: Readonly<Lane<Waiting>>): boolean {
+  #isBacklogFull(lane: Readonly<Lane<Waiting>>): boolean {
     if (lane.cost >= MAX_BACKLOG) return true;
     const bursts = this.#queue.lanes.filter(
       ({ cost, entries }) => cost > MIN_BACKLOG && entries[0]?.value.sender.burst,

@@ -5,9 +5,9 @@ import { MAX_BODY_BYTES, STREAM_IDLE_MS, STREAM_UNREAD_MS } from '../../server/l
 import { ProblemError } from '../../server/response/problems.ts';
 import {
   type BatchAdmission,
-  type LineRoom,
+  type LineReservation,
   LONG_LINE_BYTES,
-  MAX_ROOM_WAIT_MS,
+  MAX_RESERVATION_WAIT_MS,
   MIN_LINE_BYTES,
 } from '../../admission/limits/batch-admission.ts';
 import type { BatchSave } from './batch-save.ts';
@@ -25,7 +25,7 @@ type NdjsonStreamOptions = {
   readonly hasHeartbeat?: boolean;
   /** Whether a proxy would stop forwarding the input at the first byte of the output. */
   readonly isHalfDuplex?: boolean;
-  readonly admission: Pick<BatchAdmission, 'windowBytes' | 'roomForLine'>;
+  readonly admission: Pick<BatchAdmission, 'windowBytes' | 'reserveLine'>;
   readonly limits: ContentLimits;
   /** By default, each line is a posted item. */
   readonly format?: LineFormat | undefined;
@@ -48,7 +48,7 @@ export type Ending = {
 /**
  * `complete`: every line has a result. `rejected`: the rest of the input was rejected. `failed`: see `hasFailed`.
  * `stopped`: the instance shuts down. `idle`: the client sent nothing more. `gone`: it disconnected, or read nothing more.
- * `crowded`: a long line got no room in time. In all cases, started lines are finished.
+ * `crowded`: a long line got no reservation in time. In all cases, started lines are finished.
  */
 export type StreamEnd = 'complete' | 'rejected' | 'failed' | 'stopped' | 'idle' | 'gone' | 'crowded';
 
@@ -58,7 +58,7 @@ export const isWhole = (end: StreamEnd): boolean => end === 'complete' || end ==
 const HEARTBEAT_MS = 15_000;
 /** The size of a write. With larger ones, a slow reader would look idle. */
 const WRITE_BYTES = 65_536;
-/** A stream that sends no whole line and less than this is idle. While others can wait for its room, it must send `LONG_LINE_BYTES`. */
+/** A stream that sends no whole line and less than this is idle. While others can wait for its reservation, it must send `LONG_LINE_BYTES`. */
 export const MIN_PROGRESS_BYTES = 1_024;
 
 const UNREAD =
@@ -74,8 +74,8 @@ export class NdjsonStream {
   readonly #lines: NdjsonLines;
   #arrived: Iterator<Line, void> = [].values();
   /** Only while a long line is read or saved. */
-  #room: LineRoom | null = null;
-  #roomWait: NodeJS.Timeout | undefined;
+  #reservation: LineReservation | null = null;
+  #reservationWait: NodeJS.Timeout | undefined;
   /** What was read since the stream last made progress. */
   #newBytes = 0;
   /** Results that are not sent yet. */
@@ -136,18 +136,18 @@ export class NdjsonStream {
     let answered = Promise.resolve();
     while (this.#end === null) {
       const mayGoOn = hasFailed?.() !== true;
-      const hasRoom = this.#openBytes <= admission.windowBytes / 2;
-      const line = mayGoOn && hasRoom ? this.#next() : undefined;
+      const isWindowOpen = this.#openBytes <= admission.windowBytes / 2;
+      const line = mayGoOn && isWindowOpen ? this.#next() : undefined;
       if (line !== undefined) {
         lacksLine = false;
         answered = this.#savePart(line, answered);
       } else if (!mayGoOn) this.#finish('failed');
-      else if (hasRoom && this.#input.readableEnded) this.#finish('complete');
+      else if (isWindowOpen && this.#input.readableEnded) this.#finish('complete');
       else await this.#event.promise;
     }
     clearInterval(heartbeat);
     await answered;
-    this.#freeRoom();
+    this.#freeReservation();
     if (this.#end === 'complete' && lacksLine)
       this.#fault = new ProblemError('validation-failed', NO_LINES, {
         errors: [{ pointer: '', detail: 'has no lines' }],
@@ -176,7 +176,7 @@ export class NdjsonStream {
     this.#openBytes += part.bytes;
     await previous;
     const ofPart = await saved;
-    if (part.bytes > LONG_LINE_BYTES && this.#lines.keptBytes <= LONG_LINE_BYTES) this.#freeRoom();
+    if (part.bytes > LONG_LINE_BYTES && this.#lines.keptBytes <= LONG_LINE_BYTES) this.#freeReservation();
     await yieldIfDue();
     this.#unsent += results.add(ofPart);
     if (!respondsAtEnd) await this.#send();
@@ -205,31 +205,31 @@ export class NdjsonStream {
       if (chunk === null) return undefined;
       this.#hasRead = true;
       this.#newBytes += chunk.length;
-      const isProgress = this.#newBytes >= (this.#room === null ? MIN_PROGRESS_BYTES : LONG_LINE_BYTES);
+      const isProgress = this.#newBytes >= (this.#reservation === null ? MIN_PROGRESS_BYTES : LONG_LINE_BYTES);
       if (isProgress || chunk.includes('\n')) this.#madeProgress();
       this.#arrived = this.#lines.push(chunk);
     }
   }
 
-  /** A long line goes on when it has room. Its client is slowed down meanwhile. */
+  /** A long line goes on when it has a reservation. Its client is slowed down meanwhile. */
   #mayRead(): boolean {
-    if (this.#lines.keptBytes > LONG_LINE_BYTES) return (this.#room ??= this.#askForRoom()).isGranted;
-    this.#freeRoom();
+    if (this.#lines.keptBytes > LONG_LINE_BYTES) return (this.#reservation ??= this.#reserve()).isGranted;
+    this.#freeReservation();
     return true;
   }
 
-  #askForRoom(): LineRoom {
-    this.#roomWait = setTimeout(() => this.#finish('crowded'), MAX_ROOM_WAIT_MS).unref();
-    return this.#options.admission.roomForLine(this.#format.maxBytes, () => {
-      clearTimeout(this.#roomWait);
+  #reserve(): LineReservation {
+    this.#reservationWait = setTimeout(() => this.#finish('crowded'), MAX_RESERVATION_WAIT_MS).unref();
+    return this.#options.admission.reserveLine(this.#format.maxBytes, () => {
+      clearTimeout(this.#reservationWait);
       this.#happened();
     });
   }
 
-  #freeRoom(): void {
-    clearTimeout(this.#roomWait);
-    this.#room?.free();
-    this.#room = null;
+  #freeReservation(): void {
+    clearTimeout(this.#reservationWait);
+    this.#reservation?.free();
+    this.#reservation = null;
   }
 
   async #send(): Promise<void> {
@@ -279,7 +279,7 @@ export class NdjsonStream {
   #idled(): void {
     if (this.#isFull) this.#finish('gone');
     // With unanswered lines, we wait for the store, which has its own deadline.
-    else if (this.#openBytes === 0 && this.#room?.isGranted !== false) this.#finish('idle');
+    else if (this.#openBytes === 0 && this.#reservation?.isGranted !== false) this.#finish('idle');
     else this.#idle.refresh();
   }
 }

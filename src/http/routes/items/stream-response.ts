@@ -7,7 +7,7 @@ import { LINGER_MS, MAX_HELD_RESULTS_BYTES, STREAM_IDLE_MS } from '../../server/
 import { ProblemError, PROBLEMS } from '../../server/response/problems.ts';
 import { UNBUFFERED } from '../../server/response/responses.ts';
 import { recordRequest } from '../../server/request-log.ts';
-import { MAX_ROOM_WAIT_MS } from '../../admission/limits/batch-admission.ts';
+import { MAX_RESERVATION_WAIT_MS } from '../../admission/limits/batch-admission.ts';
 import type { BatchSave, BatchSaveOptions } from './batch-save.ts';
 import { refusalHeaders, refusalJson } from './batch-status.ts';
 import { NdjsonResults } from './ndjson-results.ts';
@@ -21,7 +21,7 @@ const UNREAD: Partial<Record<StreamEnd, ProblemError>> = {
   stopped: new ProblemError('draining', 'this instance is shutting down; retry the request'),
   crowded: new ProblemError(
     'overloaded',
-    `a long line has waited ${MAX_ROOM_WAIT_MS / 1_000} s for those of other streams; retry the request`,
+    `a long line has waited ${MAX_RESERVATION_WAIT_MS / 1_000} s for those of other streams; retry the request`,
   ),
   idle: new ProblemError(
     'request-timeout',

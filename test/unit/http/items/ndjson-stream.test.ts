@@ -5,7 +5,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest';
 import {
   BatchAdmission,
   LONG_LINE_BYTES,
-  MAX_ROOM_WAIT_MS,
+  MAX_RESERVATION_WAIT_MS,
   MIN_LINE_BYTES,
 } from '../../../../src/http/admission/limits/batch-admission.ts';
 import type { BatchResult } from '../../../../src/http/routes/items/batch-result.ts';
@@ -181,7 +181,7 @@ describe('a long line', () => {
     expect([await waiting.stream.over, waiting.counts.saved]).toEqual(['complete', 1]);
   });
 
-  test('is not idle while it waits, and gets the room of a line that arrives too slowly', async () => {
+  test('is not idle while it waits, and gets the reservation of a line that arrives too slowly', async () => {
     const { holder, waiting } = await crowd();
     await pass(STREAM_IDLE_MS / 2);
     holder.input.write(' '.repeat(10 * MIN_PROGRESS_BYTES));
@@ -193,12 +193,12 @@ describe('a long line', () => {
     ]);
   });
 
-  test('ends its stream if the others keep their room for too long', async () => {
+  test('ends its stream if the others keep their reservations for too long', async () => {
     const { holders, holder, waiting } = await crowd();
     for (let third = 0; third < 3; third++) {
       if (third > 0) for (const { input } of holders) input.write(' '.repeat(LONG_LINE_BYTES));
       await pass(0);
-      await pass(MAX_ROOM_WAIT_MS / 3);
+      await pass(MAX_RESERVATION_WAIT_MS / 3);
     }
     expect([await waiting.stream.over, waiting.counts.saved]).toEqual(['crowded', 0]);
     holder.input.end('{"content":1}');

@@ -57,7 +57,7 @@ type Upload = { readonly ticket: string; readonly readMs: number };
 type Steps = {
   journaled: { last: string };
   /** Takes or renews the lease on a partition. Log lines have the name of the step. */
-  claim: { owner: string; after: string; forMs: number; isForced: boolean; makesRoom: boolean };
+  claim: { owner: string; after: string; forMs: number; isForced: boolean; freesMemory: boolean };
   release: { owner: string };
   seal: { after: string; last: string; member: string; sealedItems: number };
   replace: { old: string; member: string };

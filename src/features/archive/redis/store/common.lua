@@ -36,7 +36,7 @@
 --   unparked     equal to `redacted` if all texts that wait for a sweep were removed without an erasure
 --   raised       since when contents may leave Redis, in milliseconds
 --   problems     only in partition 0: JSON with what an archiver has last reported, and when; see archive-health.ts
---   relieved     when an archiver last did a step to free memory, in milliseconds; see room-wait.ts
+--   relieved     when an archiver last did a step to free memory, in milliseconds; see memory-wait.ts
 
 local step, calls = ARGV[1], ARGV[2]
 local NO_ID = '0-0'

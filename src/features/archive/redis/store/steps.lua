@@ -111,7 +111,7 @@ function steps.claim(keys, call)
   if isLeased and not call.isForced and redis.call('HGET', keys.counts, 'claimedBy') ~= call.owner then return 0 end
   redis.call('HSET', keys.counts, 'claimedBy', call.owner)
   setCount(keys, 'claimedMs', serverMs())
-  if call.makesRoom then noteRelief(keys) end
+  if call.freesMemory then noteRelief(keys) end
   return 1
 end
 

@@ -19,14 +19,14 @@ export class ByteWriter {
 
   /** `B` in the format of struct. */
   byte(value: number): void {
-    this.#makeRoomFor(1);
+    this.#ensureCapacity(1);
     this.#length = this.#buffer.writeUInt8(value, this.#length);
   }
 
   /** `c` and the number of bytes that the hexadecimal text spells. */
   hex(value: string): void {
     if (value === '') return;
-    this.#makeRoomFor(value.length / 2);
+    this.#ensureCapacity(value.length / 2);
     this.#length += this.#buffer.write(value, this.#length, 'hex');
   }
 
@@ -41,13 +41,13 @@ export class ByteWriter {
   }
 
   #textAfter(lengthBytes: number, value: string): void {
-    this.#makeRoomFor(lengthBytes + value.length * BYTES_PER_UNIT);
+    this.#ensureCapacity(lengthBytes + value.length * BYTES_PER_UNIT);
     // Most optional texts are empty, and each write is a call into C++.
     const bytes = value === '' ? 0 : this.#buffer.write(value, this.#length + lengthBytes);
     this.#length = this.#buffer.writeUIntBE(bytes, this.#length, lengthBytes) + bytes;
   }
 
-  #makeRoomFor(bytes: number): void {
+  #ensureCapacity(bytes: number): void {
     const needed = this.#length + bytes;
     if (needed <= this.#buffer.length) return;
     const bigger = Buffer.allocUnsafe(Math.max(needed, this.#buffer.length * 2));

@@ -22,19 +22,19 @@ type Waiting = KeyReservation & {
 };
 
 /** Whether an archiver is freeing memory at the master of this partition. */
-type IsMakingRoom = (partition: number) => Promise<boolean>;
+type IsFreeingMemory = (partition: number) => Promise<boolean>;
 
 export class KeyReservations {
   readonly #shards: Shards;
   readonly #script: ScriptWhenFull;
-  readonly #isMakingRoom: IsMakingRoom;
+  readonly #isFreeingMemory: IsFreeingMemory;
   /** The reservations that wait for the next batch. A shard has an entry only while `#sendAll` is due or running. */
   readonly #gathering = new Map<Shard, Waiting[]>();
   #waiting = 0;
 
-  constructor(shards: Shards, observer: AckObserver, isMakingRoom: IsMakingRoom = async () => false) {
+  constructor(shards: Shards, observer: AckObserver, isFreeingMemory: IsFreeingMemory = async () => false) {
     this.#shards = shards;
-    this.#isMakingRoom = isMakingRoom;
+    this.#isFreeingMemory = isFreeingMemory;
     this.#script = new ScriptWhenFull(SOURCE, observer);
   }
 
@@ -49,10 +49,10 @@ export class KeyReservations {
     }
   }
 
-  /** While room is being made, a key waits for it as its item would. */
+  /** While memory is being freed, a key waits for it as its item would. */
   #attempt(reservation: KeyReservation): Promise<boolean> {
     return this.#reserveOnce(reservation).catch(async (error: Error) => {
-      const mayWait = isFull(error) && (await this.#isMakingRoom(this.#partitionOf(reservation)));
+      const mayWait = isFull(error) && (await this.#isFreeingMemory(this.#partitionOf(reservation)));
       throw mayWait ? new ServiceFailure('overloaded', 'Redis is full') : error;
     });
   }

@@ -162,11 +162,11 @@ export class RedisSaveStore implements SaveStore {
   ): Promise<SaveResult[]> {
     const { shards, observer, probe } = this.#deps;
     // Redis can refuse one lock for lack of memory and have room for the next, whose item must not overtake.
-    let noRoom: LockResult | undefined;
+    let noMemory: LockResult | undefined;
     const locked = commands.map(({ command, packed }): LockedCommand & { lock: LockResult | undefined } => {
       const lockKey = contentLockKey(shards.keyspace, command.identity);
-      const lock = noRoom ?? locks.get(lockKey);
-      if (lock?.outcome === 'unavailable' && reasonOf(lock.error) === 'oom') noRoom = lock;
+      const lock = noMemory ?? locks.get(lockKey);
+      if (lock?.outcome === 'unavailable' && reasonOf(lock.error) === 'oom') noMemory = lock;
       return { command, packed, lockKey, lock, lockValue: lock?.outcome === 'acquired' ? lock.lock.value : '' };
     });
     const result = await this.#script.run(at, saveCall(locked, shards));

@@ -1,19 +1,19 @@
-// Saves that wait while a full store makes room: their order, and how often they are sent.
+// Saves that wait while a full store frees memory: their order, and how often they are sent.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Room, SaveCommand, SaveResult } from '../../../src/model/ports.ts';
+import type { FreeMemory, SaveCommand, SaveResult } from '../../../src/model/ports.ts';
 import { DEADLINE_MS, outcomeOf, saveIn, setUp } from '../../support/save-queue.ts';
 
 const nameOf = ({ item }: Pick<SaveCommand, 'item'>): string => item.content.text.trimEnd();
 const bySender = (names: string[]) => Object.groupBy(names, (name) => name[0]!);
 
-/** Like Redis, the store refuses a commit that is larger than its room after compression. */
+/** Like Redis, the store refuses a commit that is larger than its free memory after compression. */
 function fullStore({ commitMs = 10, compression = 1 } = {}) {
   const world = setUp({ maxPendingSaves: 10_000 });
   const { store, clock, redis } = world;
-  const state = { freeBytes: 0, isMakingRoom: true, saved: [] as string[], sent: [] as string[] };
-  const room = (): Room => (state.isMakingRoom ? { freeBytes: state.freeBytes } : null);
-  const nextRoom = () => clock.delay(100).then(room);
+  const state = { freeBytes: 0, isFreeingMemory: true, saved: [] as string[], sent: [] as string[] };
+  const memory = (): FreeMemory => (state.isFreeingMemory ? { freeBytes: state.freeBytes } : null);
+  const nextFreeMemory = () => clock.delay(100).then(memory);
   store.commit = async (commands, overtaking) => {
     const withheld = await overtaking;
     await clock.delay(commitMs);
@@ -23,7 +23,7 @@ function fullStore({ commitMs = 10, compression = 1 } = {}) {
     const fits = bytes <= state.freeBytes;
     if (fits) state.saved.push(...sent.map(nameOf));
     if (fits) state.freeBytes -= bytes;
-    const refusal: SaveResult = state.isMakingRoom ? { kind: 'making_room', nextRoom } : { kind: 'full' };
+    const refusal: SaveResult = state.isFreeingMemory ? { kind: 'freeing_memory', nextFreeMemory } : { kind: 'full' };
     return commands.map((one) => withheld?.get(one.identity.hex) ?? (fits ? redis.decide(one, 'me') : refusal));
   };
   const save = (name: string, bytes = 10, sender = 'shop') => world.save(name.padEnd(bytes), { sender });
@@ -33,7 +33,7 @@ function fullStore({ commitMs = 10, compression = 1 } = {}) {
 test.each([
   [5_000, 'saved', 2],
   [DEADLINE_MS + 500, 'overloaded', 1],
-])('with room after %d ms, a save is not sent meanwhile, and ends as %s', async (afterMs, outcome, attempts) => {
+])('with memory after %d ms, a save is not sent meanwhile, and ends as %s', async (afterMs, outcome, attempts) => {
   const { queue, save, state, clock } = fullStore();
   const saving = save('a');
   await clock.advance(afterMs);
@@ -81,7 +81,7 @@ test('a large save gets its turn beside the older backlog of another sender', as
   expect(state.saved.length).toBeLessThan(100);
 });
 
-test('the oldest save goes as soon as there is some room, although smaller ones wait for it, too', async () => {
+test('the oldest save goes as soon as there is some free memory, although smaller ones wait for it, too', async () => {
   const { save, state, clock } = fullStore({ compression: 10 });
   void save('large', 60_000, 'code');
   for (let n = 0; n < 100; n++) void save(`${n}`, 1_000);
@@ -103,7 +103,7 @@ test('an item that never fits is sent once a second, and holds up no other sende
   expect(state.sent.filter((name) => name === 'large')).toHaveLength(13);
 });
 
-test('senders share the room, and only what fits is sent', async () => {
+test('senders share the memory, and only what fits is sent', async () => {
   const { save, state, clock } = fullStore();
   for (let n = 0; n < 10; n++) void save(`loud ${n}`, 10_000);
   void save('quiet', 10_000, 'bank');
@@ -113,11 +113,11 @@ test('senders share the room, and only what fits is sent', async () => {
   expect(state.sent).toEqual(['loud 0', 'quiet']);
 });
 
-test('if nobody makes room any more, the store decides again', async () => {
+test('if nobody frees memory any more, the store decides again', async () => {
   const { save, state, clock } = fullStore();
   const saves = [save('a'), save('b')];
   await clock.advance(500);
-  state.isMakingRoom = false;
+  state.isFreeingMemory = false;
   await clock.advance(200);
   expect(await Promise.all(saves)).toEqual(['storage-full', 'storage-full']);
 });
@@ -136,7 +136,7 @@ test('a webhook that was held meanwhile does not overtake an older held one from
   expect(await Promise.all([withdrawn, ...late])).toEqual(['overloaded', 'saved', 'saved']);
 });
 
-test('however room comes and goes, all items are saved, and those of each sender in their order', async () => {
+test('however memory comes and goes, all items are saved, and those of each sender in their order', async () => {
   const step = fc.record({
     sender: fc.constantFrom('a', 'b', 'c'),
     sizes: fc.array(fc.constantFrom(10, 10, 10, 10, 5_000, 70_000), { maxLength: 15, size: 'max' }),

@@ -1,14 +1,14 @@
-// The saves of one shard that wait while a full store makes room. Those of one sender keep the order of their arrival.
-// They are sent again only when there is room, because each attempt takes CPU time that the archiver and Redis need.
+// The saves of one shard that wait while a full store frees memory. Those of one sender keep the order of their arrival.
+// They are sent again only when there is free memory, because each attempt takes CPU time that the archiver and Redis need.
 import type { PendingSave } from './pending-save.ts';
-import type { Clock, NextRoom, Room } from '../../model/ports.ts';
+import type { Clock, NextFreeMemory, FreeMemory } from '../../model/ports.ts';
 
 /** About what an item takes besides its content. */
 const ENTRY_BYTES = 512;
-/** A save that was too large for the room is sent again after this time, or when the room has doubled. */
+/** A save that was too large for the free memory is sent again after this time, or when the free memory has doubled. */
 const OVERSIZE_PAUSE_MS = 1_000;
 
-type RoomQueueDeps = {
+type MemoryWaitQueueDeps = {
   readonly clock: Clock;
   /** Whether a commit has saves of this sender. They may come back, so the later ones stay. */
   readonly isCommitting: (sender: string) => boolean;
@@ -19,20 +19,20 @@ type RoomQueueDeps = {
 };
 
 const byArrival = (a: PendingSave, b: PendingSave): number => a.arrival - b.arrival;
-/** Before compression, which leaves a share of the room to the other instances. */
+/** Before compression, which leaves a share of the free memory to the other instances. */
 const bytesOf = (save: PendingSave): number => ENTRY_BYTES + save.contentLength;
 
-export class RoomQueue {
-  readonly #deps: RoomQueueDeps;
+export class MemoryWaitQueue {
+  readonly #deps: MemoryWaitQueueDeps;
   readonly #bySender = new Map<string, PendingSave[]>();
-  /** The last attempt of each save that was larger than the room. */
+  /** The last attempt of each save that was larger than the free memory. */
   readonly #oversize = new WeakMap<PendingSave, { readonly atMs: number; readonly freeBytes: number }>();
-  /** When each waiting sender last got room or began to wait, as a number that grows. */
+  /** When each waiting sender last got memory or began to wait, as a number that grows. */
   readonly #lastTurns = new Map<string, number>();
   #turns = 0;
   #isWatching = false;
 
-  constructor(deps: RoomQueueDeps) {
+  constructor(deps: MemoryWaitQueueDeps) {
     this.#deps = deps;
   }
 
@@ -41,31 +41,31 @@ export class RoomQueue {
   }
 
   /** Adds a save that the store has refused. */
-  add(save: PendingSave, nextRoom: NextRoom): void {
+  add(save: PendingSave, nextFreeMemory: NextFreeMemory): void {
     if (!this.#bySender.has(save.sender)) {
       this.#bySender.set(save.sender, []);
       // Behind those who wait. Otherwise a sender that is refused anew before each look would always be the first.
       this.#lastTurns.set(save.sender, this.#turns);
     }
     this.addIfSenderWaits(save);
-    if (!this.#isWatching) void this.#watch(nextRoom);
+    if (!this.#isWatching) void this.#watch(nextFreeMemory);
   }
 
   /** Returns whether it was added. */
   addIfSenderWaits(save: PendingSave): boolean {
     const saves = this.#bySender.get(save.sender);
     if (saves === undefined) return false;
-    save.waitForRoom();
+    save.waitForMemory();
     saves.push(save);
     return true;
   }
 
-  async #watch(nextRoom: NextRoom): Promise<void> {
+  async #watch(nextFreeMemory: NextFreeMemory): Promise<void> {
     this.#isWatching = true;
     while (!this.isEmpty) {
-      const room = await nextRoom();
+      const memory = await nextFreeMemory();
       this.#removeExpired();
-      this.#release(room);
+      this.#release(memory);
     }
     this.#isWatching = false;
   }
@@ -83,9 +83,9 @@ export class RoomQueue {
     }
   }
 
-  /** Senders take turns, and the one that has gone without for longest begins. If nobody makes room any more, the store decides about all. */
-  #release(room: Room): void {
-    let freeBytes = room?.freeBytes ?? Infinity;
+  /** Senders take turns, and the one that has gone without for longest begins. If nobody frees memory any more, the store decides about all. */
+  #release(memory: FreeMemory): void {
+    let freeBytes = memory?.freeBytes ?? Infinity;
     const lanes = [...this.#bySender]
       .filter(([sender]) => !this.#deps.isCommitting(sender))
       .map(([sender, saves]) => ({ sender, saves, taken: 0, lastTurn: this.#lastTurns.get(sender) ?? 0 }))
@@ -107,7 +107,7 @@ export class RoomQueue {
     for (const { sender, saves, taken } of lanes) this.#keep(sender, saves.slice(taken));
   }
 
-  /** The first save needs only some room: it may be much smaller when compressed, and smaller ones would always take the room first. */
+  /** The first save needs only some free memory: it may be much smaller when compressed, and smaller ones would always take the memory first. */
   #tryOversize(save: PendingSave, freeBytes: number): boolean {
     const [last, atMs] = [this.#oversize.get(save), this.#deps.clock.nowMs()];
     const isDue = last === undefined || atMs - last.atMs >= OVERSIZE_PAUSE_MS || freeBytes >= 2 * last.freeBytes;

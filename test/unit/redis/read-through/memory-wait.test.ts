@@ -1,8 +1,8 @@
-// When a new item waits for the archiver to make room in a full Redis.
+// When a new item waits for the archiver to free memory in a full Redis.
 import { expect, test, vi } from 'vitest';
 import type { SaveStore, SaveResult } from '../../../../src/model/ports.ts';
 import { openArchive } from '../../../../src/features/archive/redis/open-archive.ts';
-import { RoomWait } from '../../../../src/features/archive/redis/room-wait.ts';
+import { MemoryWait } from '../../../../src/features/archive/redis/memory-wait.ts';
 import { ClockAhead } from '../../../../src/redis/data/clock-ahead.ts';
 import { countsKey } from '../../../../src/redis/data/keys.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
@@ -16,7 +16,7 @@ const KEYSPACE = { prefix: '', partitions: 3, buckets: 8 };
 const NOW_MS = 1_000_000;
 
 const FULL = { kind: 'full' };
-const RETRY = { kind: 'making_room', nextRoom: expect.any(Function) };
+const RETRY = { kind: 'freeing_memory', nextFreeMemory: expect.any(Function) };
 
 /** A master without a limit, and a store that gives these results. */
 function answering(results: readonly object[], relievedAt = async (): Promise<number | null> => NOW_MS) {
@@ -28,13 +28,13 @@ function answering(results: readonly object[], relievedAt = async (): Promise<nu
   };
   const saves = { shardOf: () => 'only', commit: async () => results } as unknown as SaveStore;
   const shards = singleShard({ commands } as unknown as Shard, KEYSPACE);
-  return { info, saves, shards, store: new RoomWait(saves, shards) };
+  return { info, saves, shards, store: new MemoryWait(saves, shards) };
 }
 
 const finalOf = (store: SaveStore, ...contents: string[]) => store.commit(contents.map((content) => command(content)));
 
-const roomAfter = async (result: SaveResult | undefined) =>
-  result?.kind === 'making_room' ? result.nextRoom() : 'no wait';
+const memoryAfter = async (result: SaveResult | undefined) =>
+  result?.kind === 'freeing_memory' ? result.nextFreeMemory() : 'no wait';
 
 test.each([
   ['has just freed some, in any partition', async () => NOW_MS - 9_000, RETRY],
@@ -60,15 +60,15 @@ test.each([
     'new',
   );
   expect(results).toEqual([result]);
-  await roomAfter(results[0]);
-  expect(archive.roomWaits()).toBe(files === null ? 0 : 1);
+  await memoryAfter(results[0]);
+  expect(archive.memoryWaits()).toBe(files === null ? 0 : 1);
 });
 
 test('all who wait share one look at the memory', async () => {
   const { store, info } = answering([FULL, FULL]);
   info.mockResolvedValue('used_memory:85000\r\nmaxmemory:100000\r\n');
-  const rooms = await Promise.all((await finalOf(store, 'a', 'b')).map(roomAfter));
-  expect([rooms, info.mock.calls.length]).toEqual([[{ freeBytes: 15_000 }, { freeBytes: 15_000 }], 1]);
+  const memories = await Promise.all((await finalOf(store, 'a', 'b')).map(memoryAfter));
+  expect([memories, info.mock.calls.length]).toEqual([[{ freeBytes: 15_000 }, { freeBytes: 15_000 }], 1]);
 });
 
 test('a duplicate with a new idempotency key waits too, but only for an archiver that works', async () => {
@@ -83,13 +83,13 @@ test('if the archiver stops during the wait, the wait ends', async () => {
   info.mockResolvedValue('used_memory:100000\r\nmaxmemory:100000\r\n');
   const [waiting] = await finalOf(store, 'known');
   relievedAt = 0;
-  expect(await roomAfter(waiting)).toBeNull();
+  expect(await memoryAfter(waiting)).toBeNull();
 });
 
 test('Redis is asked for its memory after a pause of 100 ms', async () => {
   useFakeTime();
   const { store, info } = answering([FULL]);
-  void roomAfter((await finalOf(store, 'new'))[0]);
+  void memoryAfter((await finalOf(store, 'new'))[0]);
   await vi.advanceTimersByTimeAsync(99);
   expect(info).not.toHaveBeenCalled();
   await vi.advanceTimersByTimeAsync(1);
