@@ -62,7 +62,7 @@ const WITHOUT_REDIS = new Set(['lib', 'model', 'features', 'http', 'push']);
 const FASTIFY = { regex: '^(fastify$|@fastify/)', message: 'Only src/http uses Fastify.' };
 const REDIS = {
   // The exception has only the types of what the status page shows of a shard.
-  group: ['ioredis', 'redlock', '**/redis/**', '!**/redis/masters/set-report.ts'],
+  group: ['ioredis', 'redlock', '**/redis/**', '!**/redis/masters/shard-report.ts'],
   message: 'Rules and routes know a store only by its interface.',
 };
 

@@ -8,7 +8,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 mapfile -t files < <(grep -rlE --include='*.test.ts' 'support/(compose|container-launcher|three-machines)\.ts' test)
-# All integration tests share a Redis set, which runs in containers if it can. One of them stands for the others.
+# All integration tests share a Redis deployment, which runs in containers if it can. One of them stands for the others.
 files+=(test/integration/spaces-in-store.test.ts)
 
 # check NAME PATH

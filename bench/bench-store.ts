@@ -18,12 +18,12 @@ export const DEFAULT_KEYSPACE: Keyspace = {
 
 const nothing = (): void => {};
 
-/** `sentinels` as in REDIS_SENTINELS; `secrets` is the directory of the set's passwords. */
-export type BenchSet = { readonly sentinels: string; readonly secrets: string };
+/** `sentinels` as in REDIS_SENTINELS; `secrets` is the directory of the deployment's passwords. */
+export type BenchDeployment = { readonly sentinels: string; readonly secrets: string };
 
 /** Waits until it confirms. */
 export async function openBenchStore(
-  set: BenchSet,
+  set: BenchDeployment,
   settings: Partial<StoreSettings> = {},
 ): Promise<ReturnType<typeof openStore>> {
   const addresses = set.sentinels.split(',').map((text) => {

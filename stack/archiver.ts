@@ -9,7 +9,7 @@ export type ArchiverOptions = {
   readonly name: string;
   readonly port: number;
   readonly host?: string | undefined;
-  /** Of the set. */
+  /** Of the deployment. */
   readonly secrets: string;
   /** The settings of the instances, with the addresses of the Redis servers and ARCHIVE_URL. */
   readonly env: Readonly<Record<string, string>>;

@@ -36,7 +36,7 @@ function kindIn(dir: string): 'small' | 'several' | null {
 const mastersIn = (dir: string): number =>
   Math.max(1, readdirSync(join(dir, 'redis')).filter((name) => /^redis-\d+-1$/.test(name)).length);
 
-/** Returns whether this start turns the small deployment into a Sentinel set. Throws if the flags do not fit the data. */
+/** Returns whether this start turns the small deployment into a Sentinel deployment. Throws if the flags do not fit the data. */
 export function checkDataKind(
   dir: string,
   { isSmall, grows, shards }: Pick<UpFlags, 'isSmall' | 'grows' | 'shards'>,

@@ -15,7 +15,7 @@ export type InstanceOptions = {
   readonly metricsPort?: number | undefined;
   /** Where it listens. */
   readonly host?: string | undefined;
-  /** Of the set. */
+  /** Of the deployment. */
   readonly secrets: string;
   /** Its settings, with the addresses of the Redis servers. They override those here. */
   readonly env: Readonly<Record<string, string>>;

@@ -9,7 +9,7 @@ export type KeeperOptions = {
   readonly name: string;
   readonly port: number;
   readonly host: string;
-  /** Of the set. */
+  /** Of the deployment. */
   readonly secrets: string;
   /** Its settings, with the addresses of the servers. */
   readonly env: Readonly<Record<string, string>>;

@@ -8,7 +8,7 @@ export type PushOptions = {
   readonly launcher: Launcher;
   readonly name: string;
   readonly port: number;
-  /** Of the set. */
+  /** Of the deployment. */
   readonly secrets: string;
   /** The service. */
   readonly url: string;

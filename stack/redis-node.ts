@@ -21,7 +21,7 @@ type NodeOptions = {
   /** Its address, also for outgoing connections. */
   readonly host?: string | undefined;
   readonly dir: string;
-  /** Of the set. */
+  /** Of the deployment. */
   readonly secrets: string;
   /** The directory of the certificates. Turns TLS on and plain connections off. */
   readonly tls?: string | undefined;

@@ -1,4 +1,4 @@
-// What Sentinel sets and Redis Clusters have in common.
+// What Sentinel deployments and Redis Clusters have in common.
 import { join } from 'node:path';
 import { refusals } from './acl-log.ts';
 import { caFileOf } from './certificates.ts';

@@ -1,4 +1,4 @@
-// The passwords of a set, created by the script of production.
+// The passwords of a deployment, created by the script of production.
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

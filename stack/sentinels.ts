@@ -1,4 +1,4 @@
-// Queries all Sentinels of a set.
+// Queries all Sentinels of a deployment.
 import { askRedis, fields, type RedisAddress } from './ask-redis.ts';
 import { MASTER_NAME, type RedisNode } from './redis-node.ts';
 import { waitFor } from './wait.ts';
@@ -94,7 +94,7 @@ async function healthyMaster(sentinel: RedisAddress, replicas: number, otherSent
 }
 
 /**
- * Makes the Sentinels query nodes and each other more often, so that a set starts faster. They forget this when they
+ * Makes the Sentinels query nodes and each other more often, so that a deployment starts faster. They forget this when they
  * restart.
  */
 async function setSentinelPace(sentinels: readonly RedisAddress[], pace: 'default' | 'fast'): Promise<void> {

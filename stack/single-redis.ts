@@ -1,4 +1,4 @@
-// The one Redis node of the small deployment. It has the name and directory of the first node of a set, into which it can grow.
+// The one Redis node of the small deployment. It has the name and directory of the first node of a Sentinel deployment, into which it can grow.
 import { join } from 'node:path';
 import type { Part } from './part.ts';
 import type { Ports } from './ports.ts';

@@ -1,7 +1,7 @@
 // Waits for conditions.
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** For what hangs, and not for what is slow: on a machine with 40 processes for each core, a Redis set took over a minute to start. */
+/** For what hangs, and not for what is slow: on a machine with 40 processes for each core, a Redis deployment took over a minute to start. */
 export const LONGEST_MS = 180_000;
 
 export type WaitOptions = {

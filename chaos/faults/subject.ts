@@ -5,7 +5,7 @@ import type { Instance } from '../../stack/instance.ts';
 import type { Keeper } from '../../stack/keeper.ts';
 import { ManagedRedis } from '../../stack/managed-redis.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
-import { RedisSet } from '../../stack/redis-set.ts';
+import { SentinelDeployment } from '../../stack/sentinel-deployment.ts';
 import { waitFor } from '../../stack/wait.ts';
 import type { Dice } from '../load/dice.ts';
 import type { Host } from '../system/network.ts';
@@ -33,10 +33,10 @@ export class Subject {
     return [...shardsOf(this.stack.redis).keys()];
   }
 
-  /** The Sentinel set. Throws without one. Scenarios declare that they need it. */
-  get set(): RedisSet {
+  /** The Sentinel deployment. Throws without one. Scenarios declare that they need it. */
+  get set(): SentinelDeployment {
     const { redis } = this.stack;
-    if (!(redis instanceof RedisSet)) throw new Error('There are no Sentinels.');
+    if (!(redis instanceof SentinelDeployment)) throw new Error('There are no Sentinels.');
     return redis;
   }
 
@@ -63,7 +63,7 @@ export class Subject {
   /** All Redis nodes and Sentinels. */
   get servers(): readonly RedisNode[] {
     const { redis } = this.stack;
-    return redis instanceof RedisSet ? [...redis.nodes, ...redis.sentinelNodes] : redis.nodes;
+    return redis instanceof SentinelDeployment ? [...redis.nodes, ...redis.sentinelNodes] : redis.nodes;
   }
 
   get keepers(): readonly Keeper[] {

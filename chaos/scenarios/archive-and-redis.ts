@@ -1,6 +1,6 @@
 // Faults of Redis and of whole machines, while contents leave Redis and items are erased.
 import type { RedisNode } from '../../stack/redis-node.ts';
-import { RedisSet } from '../../stack/redis-set.ts';
+import { SentinelDeployment } from '../../stack/sentinel-deployment.ts';
 import { savedAt } from '../faults/counts.ts';
 import { freezeAt, hasDiverged, metricOf, trimmedMore } from '../faults/archive.ts';
 import { type Chaos, PACKETS_LOST } from '../faults/chaos.ts';
@@ -156,7 +156,7 @@ export async function loseRedis(chaos: Chaos): Promise<void> {
   await stopService(chaos);
   await chaos.kill(...chaos.servers, ...chaos.keepers);
   for (const node of chaos.servers) chaos.loseDisk(node);
-  const sentinelsFirst = chaos.stack.redis instanceof RedisSet ? chaos.servers.toReversed() : chaos.servers;
+  const sentinelsFirst = chaos.stack.redis instanceof SentinelDeployment ? chaos.servers.toReversed() : chaos.servers;
   await chaos.start(...sentinelsFirst, ...chaos.keepers);
   await Promise.all(chaos.nodes.map((node) => node.ready()));
   if ((await Promise.all(chaos.nodes.map(savedAt))).every((saved) => saved === 0)) chaos.fact(EMPTY);

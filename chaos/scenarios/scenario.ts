@@ -4,7 +4,7 @@ import type { Chaos } from '../faults/chaos.ts';
 import type { Evidence } from '../faults/evidence.ts';
 import type { LocationKind } from '../system/holding-location.ts';
 
-/** A requirement: network cuts, a Sentinel set, or a cluster of three masters with data. */
+/** A requirement: network cuts, a Sentinel deployment, or a cluster of three masters with data. */
 export type Need = 'namespace' | 'sentinels' | 'shards';
 
 /** Required evidence. Without it, the fault had no effect and the run is void. */

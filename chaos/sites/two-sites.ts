@@ -1,4 +1,4 @@
-// Two sites on one machine: `a` is a Sentinel set, `b` the small deployment. Each reaches the holding bucket through a relay.
+// Two sites on one machine: `a` is a Sentinel deployment, `b` the small deployment. Each reaches the holding bucket through a relay.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';

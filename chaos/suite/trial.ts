@@ -29,7 +29,7 @@ import { BeyondRepair, burst, held, missingSigns, outdated, type Scenario, timed
 import { epochsOf, shardsOf } from '../system/servers.ts';
 import type { System } from '../system/system.ts';
 
-/** For each step of the recovery: every instance and shard saves again, consumers get a further item, the set has settled. */
+/** For each step of the recovery: every instance and shard saves again, consumers get a further item, the deployment has settled. */
 const RECOVERY_MS = 60_000;
 /** In a long scenario, frequent lines would hide the faults, and frequent scrapes, reads and pulls would be much of the load. */
 const LONG = { sayEveryMs: 60_000, witnessEveryMs: 2_000, readEveryMs: 500, pullEveryMs: 1_000 };

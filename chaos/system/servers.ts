@@ -1,13 +1,13 @@
-// What Sentinel sets, Redis Clusters, providers and the small deployment do differently. Only a cluster has several shards.
+// What Sentinel deployments, Redis Clusters, providers and the small deployment do differently. Only a cluster has several shards.
 import { askRedis, fields } from '../../stack/ask-redis.ts';
 import { ManagedRedis } from '../../stack/managed-redis.ts';
 import { RedisCluster } from '../../stack/redis-cluster.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
-import type { RedisSet } from '../../stack/redis-set.ts';
+import type { SentinelDeployment } from '../../stack/sentinel-deployment.ts';
 import { SingleRedis } from '../../stack/single-redis.ts';
 import type { Stack } from '../../stack/stack.ts';
 
-export type Servers = RedisSet | RedisCluster | ManagedRedis | SingleRedis;
+export type Servers = SentinelDeployment | RedisCluster | ManagedRedis | SingleRedis;
 export type ChaosStack = Stack | Stack<RedisCluster> | Stack<ManagedRedis> | Stack<SingleRedis>;
 
 const QUERY_TIMEOUT_MS = 1_000;
@@ -32,7 +32,7 @@ export async function electorsOf(redis: Servers, shard: number): Promise<readonl
   return [...redis.voters, ...(await Promise.all(others.map((other) => redis.masterNode(other))))];
 }
 
-/** Starts a planned failover. In a Sentinel set, a Sentinel chooses the replica. */
+/** Starts a planned failover. In a Sentinel deployment, a Sentinel chooses the replica. */
 export async function promote(redis: Servers, replica: RedisNode): Promise<void> {
   if (redis instanceof SingleRedis) throw new Error('There is no replica.');
   if (redis instanceof ManagedRedis) return redis.promote(replica);

@@ -10,7 +10,7 @@
 # In a Redis Cluster, the replicas of all shards come first, then each former master. In the small deployment, webhooks are held
 # while its only node restarts, and other requests wait or get 503.
 #
-# Continues only when the set is healthy (ops/redis/settled.sh), and stops otherwise. Run it again to continue.
+# Continues only when the deployment is healthy (ops/redis/settled.sh), and stops otherwise. Run it again to continue.
 set -eu
 case ${1:-} in --help | -h) sed -n '2,/^set /s/^# \{0,1\}//p' "$0" && exit ;; esac
 
@@ -44,7 +44,7 @@ renew() {
   }
   settle
 }
-# master SERVICE: the compose service that is master; in a Redis Cluster, "another" if this one is not. Call it when the set
+# master SERVICE: the compose service that is master; in a Redis Cluster, "another" if this one is not. Call it when the deployment
 # is healthy, so that all agree.
 master() {
   if [ -z "$sentinels" ]; then

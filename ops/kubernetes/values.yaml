@@ -43,7 +43,7 @@ serviceAccounts:
   archiver: ''
 
 redis:
-  # false: use your own set. Name it in "settings" (REDIS_SENTINELS or REDIS_CLUSTER), and put its passwords into the
+  # false: use your own deployment. Name it in "settings" (REDIS_SENTINELS or REDIS_CLUSTER), and put its passwords into the
   # Secrets items-redis-service and items-redis-keeper, key "password".
   enabled: true
   # Memory for items in each node. Its container may use twice as much.

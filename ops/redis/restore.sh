@@ -1,6 +1,6 @@
 #!/bin/sh
 # Restores a backup of backup.sh from standard input into the empty directory of a Redis node. Run it before the first start
-# of a new set. This node must be INITIAL_MASTER, and the other nodes and the Sentinels must be empty, too.
+# of a new deployment. This node must be INITIAL_MASTER, and the other nodes and the Sentinels must be empty, too.
 #
 #   docker compose run --rm -T --no-deps redis-1 sh /ops/redis/restore.sh <items.tar
 #

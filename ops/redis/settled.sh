@@ -1,5 +1,5 @@
 #!/bin/sh
-# Waits until the Redis set is healthy, so that the next node can be stopped. All Sentinels must respond and name the same
+# Waits until the Redis deployment is healthy, so that the next node can be stopped. All Sentinels must respond and name the same
 # master. Every replica must be in sync with it, be ready for a promotion, and have its data on disk.
 #
 #   sh settled.sh [REPLICAS]     also waits until there are at least so many replicas

@@ -3,7 +3,7 @@
 # without them it could vote twice. This script creates the file once, and then updates only port, users and passwords.
 #
 #   ANNOUNCE             address under which the others reach it: a name or an IP        (required)
-#   INITIAL_MASTER       host[:port] of the master at the first start of the set         (required)
+#   INITIAL_MASTER       host[:port] of the master at the first start of the deployment         (required)
 #   SENTINEL_PORT        26379
 #   SENTINEL_BIND        addresses to listen on, as for "bind"                            ("* -::*")
 #   SENTINEL_DIR         directory of the file                                            (/data)

@@ -21,13 +21,13 @@ memory=${REDIS_MAXMEMORY:-128mb}
 printf '%s\n' "$memory" | grep -qiE '^[1-9][0-9]{0,5}[mg]b$' ||
   refuse "REDIS_MAXMEMORY must be a size such as 256mb or 1gb, not \"$memory\""
 
-# Another node of a set can have newer items, and its Sentinels would later delete what is saved here.
+# Another node of a Sentinel deployment can have newer items, and its Sentinels would later delete what is saved here.
 # shellcheck disable=SC2154 # set by run-node.sh
 if [ -e "$dir/sentinels" ] || { has_data && [ ! -e "$dir/start-as-master" ]; }; then
   refuse "$dir belongs to a deployment with several nodes. Start that deployment, or restore a backup of it into an empty directory (docs/install.md)"
 fi
 
-# With this file, start-redis.sh makes the node the master of a new set, and then removes it. Its text marks the small deployment.
+# With this file, start-redis.sh makes the node the master of a new deployment, and then removes it. Its text marks the small deployment.
 mkdir -p "$dir"
 if ! grep -qsx small "$dir/start-as-master"; then
   echo small >"$dir/start-as-master"

@@ -8,7 +8,7 @@
 #
 # SENTINELS, REDIS_MASTER_NAME: as for start-redis.sh. SECRETS: directory of the role "operator".
 #
-# After SENTINEL FAILOVER alone, the set needs 11 s: the former master keeps accepting writes until the Sentinels demote
+# After SENTINEL FAILOVER alone, the deployment needs 11 s: the former master keeps accepting writes until the Sentinels demote
 # it, and then needs a full copy. So this script pauses its writes first, and demotes it as soon as a majority names the
 # new master.
 set -eu

@@ -19,7 +19,7 @@ export class ConfigError extends Error {
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Each setting names a store. If the last two are both set, the items move from the Sentinel set to the cluster. */
+/** Each setting names a store. If the last two are both set, the items move from the Sentinel deployment to the cluster. */
 const STORES = ['REDIS_URL', 'REDIS_SENTINELS', 'REDIS_CLUSTER'] as const;
 
 /**
@@ -198,8 +198,12 @@ function targetOf({
   ...others
 }: Partial<Config>): StoreTarget {
   if (url !== undefined) return { kind: 'standalone', url, ...(others.isSmall && { isSmall: true }) };
-  const set = { kind: 'sentinel', sentinels: sentinels ?? [], masterName: others.REDIS_MASTER_NAME ?? '' } as const;
-  if (nodes === undefined) return set;
+  const sentinel = {
+    kind: 'sentinel',
+    sentinels: sentinels ?? [],
+    masterName: others.REDIS_MASTER_NAME ?? '',
+  } as const;
+  if (nodes === undefined) return sentinel;
   const cluster = { kind: 'cluster', nodes } as const;
-  return sentinels === undefined ? cluster : { kind: 'migrating', from: set, to: cluster };
+  return sentinels === undefined ? cluster : { kind: 'migrating', from: sentinel, to: cluster };
 }

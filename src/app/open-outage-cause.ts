@@ -2,21 +2,21 @@
 import { connect } from 'node:net';
 import { cpus, loadavg } from 'node:os';
 import { type OutageCause, watchOutageCause } from '../features/status/outage-cause.ts';
-import type { SetReport } from '../redis/masters/set-report.ts';
+import type { ShardReport } from '../redis/masters/shard-report.ts';
 import { addressOf, type StoreTarget } from '../redis/connection/connection-options.ts';
 
 /** Linux needs several seconds to find that nobody has an IP address, such as that of a stopped container. */
 const CONNECT_MS = 10_000;
 
-export function openOutageCause(target: StoreTarget, sets: () => readonly SetReport[]): OutageCause {
-  const set = target.kind === 'migrating' ? target.from : target;
+export function openOutageCause(target: StoreTarget, shards: () => readonly ShardReport[]): OutageCause {
+  const sentinel = target.kind === 'migrating' ? target.from : target;
   const configured = addressesIn(target);
-  const nodes = (): string[] => sets().flatMap((one) => one.nodes.map(({ address }) => address));
+  const nodes = (): string[] => shards().flatMap((one) => one.nodes.map(({ address }) => address));
   // Counting them reads several files.
   let cpuCount: number | undefined;
   return watchOutageCause({
     addresses: () => [...new Set([...configured, ...nodes()])],
-    sentinels: set.kind === 'sentinel' ? addressesIn(set) : [],
+    sentinels: sentinel.kind === 'sentinel' ? addressesIn(sentinel) : [],
     accepts: (address) => accepts(address).catch(() => null),
     // The load is that of the whole machine, also in a container.
     machine: () => ({ load: loadavg()[0] ?? 0, cpus: (cpuCount ??= cpus().length) }),

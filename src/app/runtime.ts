@@ -66,7 +66,7 @@ export async function start(
       kinds: SETUP_PROBLEMS,
       problems: () => measured?.store.checks.problems ?? [],
     },
-    shards: () => (config.REDIS_CLUSTER === undefined ? [] : (measured?.store.reports.sets() ?? [])),
+    shards: () => (config.REDIS_CLUSTER === undefined ? [] : (measured?.store.reports.shards() ?? [])),
   });
   const tracing = await openTracing(config, version, metrics, logger);
   undo.defer(() => tracing?.close(TRACING_GRACE_MS));
@@ -117,7 +117,7 @@ function appDepsOf(
     queue,
     saving,
     holding,
-    roster,
+    processRegistry,
     status,
     notices,
     proxyWatch,
@@ -131,7 +131,7 @@ function appDepsOf(
     erasure: store.erasure,
     erasureStatus: (query) =>
       readErasureStatus(
-        { store, holdingLocation, site: config.SITE, heldElsewhereSinceMs: roster.heldElsewhereSinceMs() },
+        { store, holdingLocation, site: config.SITE, heldElsewhereSinceMs: processRegistry.heldElsewhereSinceMs() },
         query,
       ),
     feed: store.feed,

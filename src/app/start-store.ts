@@ -30,7 +30,7 @@ import { openMigrations } from './open-migrations.ts';
 import { openNotices } from './open-notices.ts';
 import { openRecorder } from './open-recorder.ts';
 import { openRetention } from './open-retention.ts';
-import { openRoster } from './open-roster.ts';
+import { openProcessRegistry } from './open-process-registry.ts';
 import { openSetup } from './open-setup.ts';
 import { type OpenSite, openSite } from './open-site.ts';
 import { openSubscriptions } from './open-subscriptions.ts';
@@ -192,11 +192,11 @@ export async function startStore(start: Start, files: StartedFiles, version: str
 
   const id = randomUUID();
   const channel = sharedChannel(store.reports.channel);
-  const roster = await openRoster(config, id, channel, () => holding?.state().sinceMs ?? undefined);
-  undo.defer(roster.stop);
-  findings.add(() => findingsOf('setup', roster.fileProblems()));
-  metrics.instanceInfo.set({ name: roster.name }, 1);
-  const self = { id, name: roster.name, version: withCommit(version), startedAt: Date.now() };
+  const processRegistry = await openProcessRegistry(config, id, channel, () => holding?.state().sinceMs ?? undefined);
+  undo.defer(processRegistry.stop);
+  findings.add(() => findingsOf('setup', processRegistry.fileProblems()));
+  metrics.instanceInfo.set({ name: processRegistry.name }, 1);
+  const self = { id, name: processRegistry.name, version: withCommit(version), startedAt: Date.now() };
   const { PUBLIC_URL: publicUrl = null, MAX_CONTENT_BYTES: maxContentBytes } = config;
   const sourceHealth = new SourceHealth({ history, rejected, metrics, publicUrl, maxContentBytes, retention });
   const lastWebhooks = watchLastWebhooks({
@@ -215,7 +215,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
   const status = new StatusAggregator({
     ...store.reports,
     channel,
-    roster,
+    processRegistry,
     measure: async () => ({
       ...self,
       state: readiness.report().status,
@@ -271,7 +271,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
     queue,
     saving: { ...saving, clients, scheduler, floods: new Floods(saving.nowMs) },
     holding,
-    roster,
+    processRegistry,
     findings,
     status,
     notices,

@@ -220,7 +220,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     feed,
     answerCounter,
     reports: {
-      sets: () => topology.setReports(),
+      shards: () => topology.shardReports(),
       storage: () => readStorage(shards, contentRetentionMs ?? null, forgetAfterMs),
       backup() {
         const { target } = settings.access;
@@ -229,7 +229,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
         return { at: timeOfSeconds(data.noted.backup), drillAt: timeOfSeconds(data.noted.drill) };
       },
       channel: topology.statusChannel,
-      outageCause: openOutageCause(settings.access.target, () => topology.setReports()),
+      outageCause: openOutageCause(settings.access.target, () => topology.shardReports()),
     },
     load: {
       memoryWaits: archive.memoryWaits,
@@ -244,7 +244,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       readErasureFacts({
         shards,
         target: settings.access.target,
-        allSets: () => topology.allSets(),
+        allShardReports: () => topology.allShardReports(),
         hasArchive: settings.archive !== undefined,
       }),
     archiveProblems: () => archive.health?.problems ?? [],

@@ -8,7 +8,7 @@ import { MAX_BEHIND_MS, POLL_INTERVAL_MS, SETTLED_AFTER_MS } from '../redis/mast
 import type { Poll } from '../redis/masters/watched-shard.ts';
 import { type FencedNode, isMajority, type Pace, planOf, type Standing } from './fence-rules.ts';
 import { changeLevel } from './level-change.ts';
-import type { SetNodes } from './set-nodes.ts';
+import type { ShardNodes } from './shard-nodes.ts';
 
 /** How long a new level waits for the replicas. The first one of a master waits less for those that it does not need. */
 const CATCH_UP_MS = 2_500;
@@ -23,7 +23,7 @@ const REPLACE_EVERY_MS = 2_000;
 /** Sentinel promotes no replica that has lost its master ten times `down-after-milliseconds` ago, whatever data it has. */
 const MAX_UNLINKED_SECONDS = 15;
 
-export type FenceNodes = Pick<SetNodes, 'openSession' | 'replaceMaster' | 'forgetLoss'>;
+export type FenceNodes = Pick<ShardNodes, 'openSession' | 'replaceMaster' | 'forgetLoss'>;
 
 export type FenceEvent =
   | { readonly kind: 'open'; readonly level: OpenLevel }

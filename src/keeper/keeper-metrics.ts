@@ -4,7 +4,7 @@ import { type Keeper, NODE_STATES } from './keeper.ts';
 
 export type KeeperMetrics = ReturnType<typeof createKeeperMetrics>;
 
-/** `keepers` has one for each shard; undefined is a Sentinel set, which gets no label `shard`. */
+/** `keepers` has one for each shard; undefined is a Sentinel deployment, which gets no label `shard`. */
 export function createKeeperMetrics(
   labels: CommonLabels,
   keepers: ReadonlyMap<string | undefined, Pick<Keeper, 'states'>>,

@@ -12,7 +12,7 @@ import { VIEW_OF_KEEPERS } from '../redis/masters/times.ts';
 import type { Poll } from '../redis/masters/watched-shard.ts';
 import { createKeeperMetrics, type KeeperMetrics } from './keeper-metrics.ts';
 import { Keeper, type KeeperObserver } from './keeper.ts';
-import { SetNodes } from './set-nodes.ts';
+import { ShardNodes } from './shard-nodes.ts';
 import { Spread } from './spread.ts';
 
 /** Some of the service's settings. */
@@ -47,12 +47,12 @@ export function loadKeeperConfig(env: Environment, readFile: (path: string) => s
 const IDLE_TOLERANCE_MS = 15_000;
 
 /**
- * Starts the keeper and resolves when its port listens. /readyz is ready once the keeper sees the set, or all shards of a
+ * Starts the keeper and resolves when its port listens. /readyz is ready once the keeper sees the deployment, or all shards of a
  * cluster, and each master with replicas has a promotable one.
  */
 export async function startKeeper(config: KeeperConfig, version: string, logger: Logger): Promise<Running> {
   await using undo = new AsyncDisposableStack();
-  /** By the name of their shard; undefined for a Sentinel set. */
+  /** By the name of their shard; undefined for a Sentinel deployment. */
   const keepers = new Map<string | undefined, Keeper>();
   const spread = new Spread();
   const buildInfo = { version, node: process.version };
@@ -64,7 +64,7 @@ export async function startKeeper(config: KeeperConfig, version: string, logger:
   undo.defer(async () => void (await Promise.all([...keepers.values()].map((keeper) => keeper.close()))));
 
   async function handle(poll: Poll, shard?: string): Promise<void> {
-    const keeper = keepers.get(shard) ?? new Keeper(new SetNodes(access, config.DURABILITY !== 'memory'), observer);
+    const keeper = keepers.get(shard) ?? new Keeper(new ShardNodes(access, config.DURABILITY !== 'memory'), observer);
     keepers.set(shard, keeper);
     if (poll.confirmed !== null) metrics.polls.inc();
     readiness.storeResponded(poll.confirmed !== null);
@@ -72,7 +72,7 @@ export async function startKeeper(config: KeeperConfig, version: string, logger:
     const all = [...keepers.values()];
     const next = spread.update(keepers, performance.now());
     if (next !== null) await all.find(({ states }) => states.has(next))?.promote(next);
-    // The start of the set waits for this: until now, a failed master could not be replaced.
+    // The start of the deployment waits for this: until now, a failed master could not be replaced.
     if (all.some(({ canFailOver }) => canFailOver) && all.every(({ canFailOver, isAlone }) => canFailOver || isAlone)) {
       readiness.started();
     }

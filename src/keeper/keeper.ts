@@ -4,11 +4,11 @@ import type { Poll } from '../redis/masters/watched-shard.ts';
 import { type Standing, standingOf } from './fence-rules.ts';
 import { Fence, type FenceEvent, type FenceNodes, isPromotable } from './fence.ts';
 import { type Action, PROMOTABLE, PromotionPolicy } from './promotion-policy.ts';
-import type { NodeReading, SetNodes } from './set-nodes.ts';
+import type { NodeReading, ShardNodes } from './shard-nodes.ts';
 
 export const NODE_STATES = ['master', 'promotable', 'not_promotable', 'unreachable'] as const;
 
-export type Nodes = FenceNodes & Pick<SetNodes, 'keepOnly' | 'read' | 'setPriority' | 'follow' | 'promote' | 'close'>;
+export type Nodes = FenceNodes & Pick<ShardNodes, 'keepOnly' | 'read' | 'setPriority' | 'follow' | 'promote' | 'close'>;
 
 export type KeeperObserver = {
   done(node: string, event: Action | FenceEvent | { readonly kind: 'promote' }): void;

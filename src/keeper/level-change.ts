@@ -20,7 +20,7 @@ export type Change = {
   readonly pace: Pace;
   /** Whether the silent voters have had their time, see `Standing.mayMissBetter`. */
   readonly acceptsRestarted: boolean;
-  /** For a set without levels. */
+  /** For a deployment without levels. */
   readonly newSequence: string;
   /** Gets the level before any node does. */
   readonly onBegin: (level: Level) => void;

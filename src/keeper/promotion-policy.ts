@@ -1,7 +1,7 @@
-// Decides which nodes must follow the new master, and in a set without the fence, which replicas Sentinel may promote. No I/O.
+// Decides which nodes must follow the new master, and in a deployment without the fence, which replicas Sentinel may promote. No I/O.
 import type { Poll } from '../redis/masters/watched-shard.ts';
 import { MAX_BEHIND_MS, SETTLED_AFTER_MS } from '../redis/masters/times.ts';
-import type { NodeReading } from './set-nodes.ts';
+import type { NodeReading } from './shard-nodes.ts';
 
 export type Action =
   /** 0 keeps Sentinel from promoting the node. */

@@ -53,7 +53,7 @@ export class PollLoop {
     this.#isPolling = false;
     const again = this.#pollAgain;
     this.#pollAgain = false;
-    // From start to start: a silent server delays a poll by 400 ms, and the view of the Redis set expires after a second.
+    // From start to start: a silent server delays a poll by 400 ms, and the view of the Redis deployment expires after a second.
     const waitMs = again ? 0 : msUntilDue(intervalMs, startedAtMs);
     if (!this.#closed) this.#timer = setTimeout(() => void this.now(), waitMs).unref();
   }

@@ -2,7 +2,7 @@
 import { EventSourceParserStream } from 'eventsource-parser/stream';
 import { counted, durationText, SILENT_AFTER_MS } from '../features/status/problems.ts';
 import { missingText, roleTitle } from '../features/status/processes.ts';
-import type { SetReport } from '../redis/masters/set-report.ts';
+import type { ShardReport } from '../redis/masters/shard-report.ts';
 import type { BackupReport, Snapshot } from '../features/status/report.ts';
 import { sizeText, type Step } from './step.ts';
 
@@ -97,7 +97,7 @@ export function statusLines(snapshot: Snapshot): string[] {
     ...processes
       .filter((one) => one !== ofInstances)
       .map((one) => [roleTitle(one.role), `${one.running} of ${one.wanted} running${missingText(one)}`] as const),
-    ...sets.map((set) => ['Redis', nodesOf(set)] as const),
+    ...sets.map((shard) => ['Redis', nodesOf(shard)] as const),
     [
       'Items',
       storage ? `${storage.items.toLocaleString('en')}; Redis uses ${sizeText(storage.usedBytes)}${limit}` : 'unknown',
@@ -127,4 +127,4 @@ function backupText({ at, drillAt }: BackupReport, nowMs: number): string {
   return `${ago(at)}; ${drillAt === null ? 'no drill yet: run "./items restore DIR --drill"' : `last drill ${ago(drillAt)}`}`;
 }
 
-const nodesOf = ({ nodes }: SetReport): string => nodes.map(({ address, state }) => `${address} ${state}`).join(', ');
+const nodesOf = ({ nodes }: ShardReport): string => nodes.map(({ address, state }) => `${address} ${state}`).join(', ');

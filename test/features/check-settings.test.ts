@@ -95,7 +95,7 @@ test('another number of shards than at the first start is rejected', () => {
   expect(check('', { SHARDS: '1', SHARDS_FILE })).toBe('');
 });
 
-test('the small deployment grows only on request, and only into a Sentinel set, and no set starts as the small one', () => {
+test('the small deployment grows only on request, and only into a Sentinel deployment, and no Sentinel deployment starts as the small one', () => {
   const files = { SHARDS_FILE: join(dir, 'shards-of-small'), SMALL_MARK: join(dir, 'mark') };
   const small = { ...files, SHARDS: 'small', SMALL: '1' };
   const grown = { ...files, SHARDS: '1', GROW: '1' };
@@ -107,7 +107,7 @@ test('the small deployment grows only on request, and only into a Sentinel set, 
   expect(check('', { ...grown, GROW: '', PROFILES: 'push' })).toContain('SMALL=1 is missing');
   expect(check('', grown)).toBe('');
   expect(check('', small)).toContain('are not in the small deployment');
-  // Its Redis has not started as a node of the set yet.
+  // Its Redis has not started as a node of the Sentinel deployment yet.
   writeFileSync(files.SMALL_MARK, 'small\n');
   expect(check('', small)).toBe('');
 });

@@ -23,7 +23,7 @@ import {
   saved,
   singleShard,
 } from '../support/open-store.ts';
-import { ownSetWithoutKeeper, pauseAll, resumeAll } from '../support/own-redis-set.ts';
+import { ownDeploymentWithoutKeeper, pauseAll, resumeAll } from '../support/own-redis.ts';
 
 const store = await openTestStore();
 const redis = await redisAtMaster();
@@ -247,7 +247,7 @@ test('concurrent saves and erasures of one content leave an item with its index 
 
 describe('counts only when every promotable replica has it', () => {
   test('with a silent replica, it fails after the deadline, and a retry in time reports the erasure', async () => {
-    await using own = await ownSetWithoutKeeper();
+    await using own = await ownDeploymentWithoutKeeper();
     const access = accessTo(own.sentinels);
     await using hasty = await openTestStore({ access, ackTimeoutMs: 200, deadlineMs: 1_000 });
     await using patient = await openTestStore({

@@ -108,7 +108,7 @@ function restart(set: Set = {}) {
 const SENTINELS = ['sentinel-1', 'sentinel-2', 'sentinel-3'];
 const of = (master: string, ...services: string[]) => services.map((one) => `${one} while ${master} is master`);
 
-test('restarts Sentinels, replicas, then the former master, each only if the set is healthy', () => {
+test('restarts Sentinels, replicas, then the former master, each only if the deployment is healthy', () => {
   const { status, calls } = restart();
   const before = of('redis-1', ...SENTINELS, 'redis-2', 'redis-3').flatMap((call) => ['settled', call]);
   expect(calls).toEqual([...before, 'settled', 'move to redis-2', 'settled', ...of('redis-2', 'redis-1'), 'settled']);
@@ -126,7 +126,7 @@ test('--changed restarts only what runs with other settings or files', () => {
   expect(restart({ args: ['--changed'] }).calls).toEqual(['settled']);
 });
 
-test('of the small deployment, restarts the one node, and waits for no set', () => {
+test('of the small deployment, restarts the one node, and waits for no Sentinel', () => {
   const { status, calls } = restart({ environment: 'SMALL=1', numbers: [1], sentinels: false });
   expect(calls).toEqual(of('redis-1', 'redis-1'));
   expect(status).toBe(0);
@@ -186,7 +186,7 @@ test.each([
   [1, 0],
   [3, 2],
   [6, 5],
-])('when the set is unhealthy for the %ith time, it stops after %i parts', (notWholeAt, parts) => {
+])('when the deployment is unhealthy for the %ith time, it stops after %i parts', (notWholeAt, parts) => {
   const { status, output, renewed } = restart({ notWholeAt });
   expect(renewed).toHaveLength(parts);
   expect(output).toMatch(/not yet: something[^]*nothing else is restarted/);

@@ -3,9 +3,9 @@ import { expect, test, vi } from 'vitest';
 import type { ItemPosition } from '../../src/model/log-id.ts';
 import { BEGINNING, justAfter } from '../../src/features/search/event-log.ts';
 import { accessTo, command, confirmed, openTestStore, saved, unconfirmed } from '../support/open-store.ts';
-import { ownSetWithoutKeeper, pauseAll, resumeAll } from '../support/own-redis-set.ts';
+import { ownDeploymentWithoutKeeper, pauseAll, resumeAll } from '../support/own-redis.ts';
 
-const redis = await ownSetWithoutKeeper();
+const redis = await ownDeploymentWithoutKeeper();
 const store = await openTestStore({ access: accessTo(redis.sentinels), ackTimeoutMs: 300 });
 
 test('one silent replica of two makes the result unknown, for new contents and for duplicates', async () => {
@@ -58,7 +58,7 @@ test('reads that find nothing share their writes', async () => {
 test('while a majority of the Sentinels is silent, a save counts when every node has it, and not before', async () => {
   const [, ...others] = redis.sentinelNodes;
   await pauseAll(...others);
-  await expect.poll(() => store.reports.sets()[0]?.master).toBeNull();
+  await expect.poll(() => store.reports.shards()[0]?.master).toBeNull();
   expect(await confirmed(store, [command('on every node')])).toHaveLength(1);
   const replica = redis.nodes[1]!;
   await pauseAll(replica);
@@ -67,7 +67,7 @@ test('while a majority of the Sentinels is silent, a save counts when every node
   expect(await confirmed(store, [command('not on every node')])).toHaveLength(1);
 });
 
-test('a set that loses a replica for good confirms again without it, once a keeper has seen that', async () => {
+test('a deployment that loses a replica for good confirms again without it, once a keeper has seen that', async () => {
   await redis.nodes[1]!.kill();
   await unconfirmed(store, [command('too early')], 'not-replicated');
   await redis.keepers[0]!.start();

@@ -22,11 +22,11 @@ import {
   redisAtMaster,
   saved,
 } from '../support/open-store.ts';
-import { ownRedisSet } from '../support/own-redis-set.ts';
+import { ownSentinelDeployment } from '../support/own-redis.ts';
 import { post as postTo } from '../support/http-load.ts';
 import { ServiceProcess } from '../support/service-process.ts';
 
-const own = await ownRedisSet({ downAfterMs: 20_000 });
+const own = await ownSentinelDeployment({ downAfterMs: 20_000 });
 const settings = {
   REDIS_SENTINELS: own.sentinels,
   ...loginSettings(inject('secrets'), 'service'),

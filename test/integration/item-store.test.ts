@@ -1,4 +1,4 @@
-// The save script and its acknowledgement with a real Redis set.
+// The save script and its acknowledgement with a real Redis deployment.
 import { describe, expect, test } from 'vitest';
 import { formatItemId, type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
 import type { SaveCommand, SaveResult } from '../../src/model/ports.ts';

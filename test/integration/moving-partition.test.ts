@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
 import { parseItemId } from '../../src/model/log-id.ts';
-import { countsKey, itemsKey, partitionLockKey, recordKey, setLockKey } from '../../src/redis/data/keys.ts';
+import { countsKey, itemsKey, partitionLockKey, recordKey, sentinelLockKey } from '../../src/redis/data/keys.ts';
 import { allPartitions } from '../../src/redis/data/shards.ts';
 import { ContentExpiry } from '../../src/features/erasure/redis/content-expiry.ts';
 import { RedisItemErasure } from '../../src/features/erasure/redis/item-erasure.ts';
@@ -75,21 +75,21 @@ test('duplicates are counted afterwards', async () => {
   answerCounter.close();
 });
 
-test('a Sentinel set that is being imported into a cluster saves nothing for an instance that knows no cluster', async () => {
+test('a Sentinel deployment that is being imported into a cluster saves nothing for an instance that knows no cluster', async () => {
   const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 1 };
-  await redis.set(setLockKey(keyspace), '1');
+  await redis.set(sentinelLockKey(keyspace), '1');
   const saves = new RedisSaveStore({ shards: onlyShard(redis, keyspace), data: sameData, observer });
   expect(await saves.commit([command('new')])).toMatchObject([{ kind: 'unknown', detail: 'not confirmed: moved' }]);
   expect(await redis.xlen(itemsKey(keyspace, 0))).toBe(0);
 });
 
-test('such a set hands out nothing for that instance, because the cluster would hand it out again', async () => {
+test('such a deployment hands out nothing for that instance, because the cluster would hand it out again', async () => {
   const store = await openRedisStore();
   const { take } = await subscribe(store);
   const ids = await store.save(numbered(1));
-  await redis.set(setLockKey(store.keyspace), '1');
+  await redis.set(sentinelLockKey(store.keyspace), '1');
   expect(await take()).toEqual([]);
-  await redis.del(setLockKey(store.keyspace));
+  await redis.del(sentinelLockKey(store.keyspace));
   expect(idsOf(await take())).toEqual(ids);
 });
 

@@ -4,7 +4,7 @@ import { expect, inject, test } from 'vitest';
 import { askRedis, clientOptions, type RedisAddress } from '../../stack/ask-redis.ts';
 import { loginAs, type Role } from '../../stack/secrets.ts';
 import { LONGEST_MS } from '../../stack/wait.ts';
-import { ownRedisSet } from '../support/own-redis-set.ts';
+import { ownSentinelDeployment } from '../support/own-redis.ts';
 
 /** One name for each kind of permission, and unknown names. */
 const KINDS = {
@@ -70,7 +70,7 @@ const AT_SENTINELS: Partial<Record<Role, string>> = {
 /** Without a login, only login and quit are allowed. */
 const FOR_EVERYBODY = ['auth', 'hello', 'quit', 'reset'];
 
-const own = await ownRedisSet({ replicas: 0, sentinels: 1, refuses: true });
+const own = await ownSentinelDeployment({ replicas: 0, sentinels: 1, refuses: true });
 
 type Entry = readonly [name: string, arity: number, ...rest: unknown[], subcommands: readonly Entry[]];
 type Known = { readonly words: readonly string[]; readonly arity: number };

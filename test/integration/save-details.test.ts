@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { identityOfEvent, type NewItem, NO_DETAILS, type Original } from '../../src/model/content.ts';
 import type { ItemPosition } from '../../src/model/log-id.ts';
 import type { SaveCommand } from '../../src/model/ports.ts';
-import { countsKey, itemsKey, partitionOf, recordKey, recordKeyInSet } from '../../src/redis/data/keys.ts';
+import { countsKey, itemsKey, partitionOf, recordKey, sentinelRecordKey } from '../../src/redis/data/keys.ts';
 import { RedisSaveStore } from '../../src/features/items/redis/save/save-store.ts';
 import { newItem } from '../support/new-item.ts';
 import {
@@ -170,7 +170,7 @@ test('in a cluster, a commit uses neither the record of its key nor a common clo
 test('in data of the first release, an idempotency key is looked up where that release has recorded it', async () => {
   const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 4, buckets: 1, records: 'k' } as const;
   const keyed = command('keyed', { isIdempotencyKey: true });
-  await redis.set(recordKeyInSet(keyspace, keyed.token), command('another').identity.digest);
+  await redis.set(sentinelRecordKey(keyspace, keyed.token), command('another').identity.digest);
   const saves = new RedisSaveStore({ shards: onlyShard(redis, keyspace), data: sameData, observer });
   expect(await confirmed({ saves }, [keyed])).toEqual([{ kind: 'key_reused' }]);
 });

@@ -20,10 +20,10 @@ import {
   redisAtMaster,
   useOldDigests,
 } from '../support/open-store.ts';
-import { ownRedisSet } from '../support/own-redis-set.ts';
+import { ownSentinelDeployment } from '../support/own-redis.ts';
 import type { SaveResult } from '../../src/model/ports.ts';
 
-const own = await ownRedisSet({ downAfterMs: 20_000 });
+const own = await ownSentinelDeployment({ downAfterMs: 20_000 });
 const isWebhookSource = (source: string): boolean => source === 'shop' || source === 'bank';
 const store = await openTestStore({ ...DECIDES_AT_ONCE, isWebhookSource, access: accessTo(own.sentinels) });
 const redis = await redisAtMaster(own.sentinels);
@@ -188,7 +188,7 @@ test('counts every saved item once', async () => {
   expect(sum('deleted')).toBeGreaterThan(0);
 });
 
-/** Nothing else writes to this set. */
+/** Nothing else writes to this deployment. */
 async function replicationOffset(): Promise<number> {
   return Number(/^master_repl_offset:(\d+)/m.exec(await redis.info('replication'))?.[1]);
 }

@@ -7,13 +7,13 @@ import {
   IMPORTING,
   partitionLockKey,
   recordKey,
-  recordKeyInSet,
-  setLockKey,
+  sentinelRecordKey,
+  sentinelLockKey,
   StoredKeyspace,
 } from '../../src/redis/data/keys.ts';
 import type { Shards } from '../../src/redis/data/shards.ts';
 import { StoredData } from '../../src/redis/data/stored-data.ts';
-import { spreadRecords } from '../../src/operator/reshard/import-set.ts';
+import { spreadRecords } from '../../src/operator/reshard/import-sentinel.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { command, confirmed, onlyShard, openUncheckedStore, type TestStore } from '../support/open-store.ts';
@@ -104,7 +104,7 @@ test('before data of the first release moves to a Redis Cluster, its idempotency
   const tokens = Array.from({ length: 2_500 }, (_, n) => requestToken({ source: 'a', idempotencyKey: `${n}` }).token);
   const client = new Redis(redis.url, { protocol: 2 });
   try {
-    await client.mset(tokens.flatMap((token) => [recordKeyInSet(keyspace, token), token]));
+    await client.mset(tokens.flatMap((token) => [sentinelRecordKey(keyspace, token), token]));
     await spreadRecords(client, keyspace);
     expect(await client.mget(tokens.map((token) => recordKey(keyspace, token)))).toEqual(tokens);
     expect(await client.dbsize()).toBe(tokens.length);
@@ -170,7 +170,7 @@ test('after a restore of data with another layout, an instance saves nothing, an
 });
 
 test.each([
-  ['whose items have moved to a cluster', setLockKey({ prefix: '' }), 'set REDIS_CLUSTER'],
+  ['whose items have moved to a cluster', sentinelLockKey({ prefix: '' }), 'set REDIS_CLUSTER'],
   ['whose items are still being imported', partitionLockKey({ prefix: '' }, 1), 'set REDIS_SENTINELS'],
 ])('an instance does not start with a Redis %s', async (_, key, advice) => {
   await ask('SET', key, IMPORTING);
@@ -237,8 +237,8 @@ test('an instance starts with existing data although a partition does not respon
   expect([await data.check(), keyspace.layout]).toEqual([null, OTHER]);
 });
 
-test('an instance that knows the set and the cluster starts during an import', async () => {
-  await ask('MSET', setLockKey({ prefix: '' }), '1', partitionLockKey({ prefix: '' }, 1), IMPORTING);
+test('an instance that knows the Sentinel deployment and the cluster starts during an import', async () => {
+  await ask('MSET', sentinelLockKey({ prefix: '' }), '1', partitionLockKey({ prefix: '' }, 1), IMPORTING);
   expect(await storedData('migrating').data.check()).toBeNull();
 });
 

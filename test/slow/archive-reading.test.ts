@@ -177,7 +177,7 @@ async function expectDeliveries(main: User, ids: readonly string[], parked: read
 
 const customerOf = (n: number): unknown => (contentOf(n) as { customer: { id: unknown } }).customer.id;
 
-test('on a Sentinel set, also with order keys', async () => {
+test('on a Sentinel deployment, also with order keys', async () => {
   const ordered = { ...FROM_START, sources: ['shop'], orderKey: '/customer/id' };
   const { options, keys } = stackWithKeys({ ...SUBSCRIPTIONS, ordered });
   const stack = await openStack(options);

@@ -56,7 +56,7 @@ test('a burst flows through a Redis of 64 MB without a 507, and is rejected at o
   expect(Object.keys(rest.statuses)).toEqual(['201', '507']);
 });
 
-test('a Sentinel set keeps all events although archiver and master are killed, and is rebuilt from the files', async () => {
+test('a Sentinel deployment keeps all events although archiver and master are killed, and is rebuilt from the files', async () => {
   const subscriptions = {
     all: { from: 'beginning' },
     shop: { from: 'beginning', sources: ['shop'], orderKey: '/customer/id' },

@@ -12,7 +12,7 @@ import type { RedisNode } from '../../stack/redis-node.ts';
 import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
 import { sampleOf } from '../support/metrics-text.ts';
 import { accessTo, recordingObservers } from '../support/open-store.ts';
-import { ownRedisCluster, pauseAll, resumeAll } from '../support/own-redis-set.ts';
+import { ownRedisCluster, pauseAll, resumeAll } from '../support/own-redis.ts';
 
 const PARTITIONS = 12;
 

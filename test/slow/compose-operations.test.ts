@@ -153,7 +153,7 @@ test('a replica that lost its volume copies everything again; another one can be
   expect(await stack.shell(`${OPERATOR}/settled.sh 2`)).not.toContain('redis-4');
 });
 
-test('a new set from a backup under load has everything that was acknowledged before', { timeout }, async () => {
+test('a new deployment from a backup under load has everything that was acknowledged before', { timeout }, async () => {
   const before = await contentsAt(stack.url);
   const [tar, file, replica] = [join(dir, 'items.tar'), join(dir, 'restored.txt'), await replicaName()];
   await load(() => stack.shell(`docker compose exec -T ${replica} sh /ops/redis/backup.sh >${tar}`));

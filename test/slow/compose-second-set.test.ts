@@ -1,4 +1,4 @@
-// The sections of the manual that need a second set, word for word with real compose and real events.
+// The sections of the manual that need a second deployment, word for word with real compose and real events.
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -39,7 +39,7 @@ const itemsAt = async (baseUrl: string) =>
   (await Array.fromAsync(new ItemsClient({ baseUrl }).list())).flatMap(({ items }) => items);
 const contentsAt = async (url: string) => (await itemsAt(url)).map(({ content }) => JSON.stringify(content)).toSorted();
 
-test('a second set gets the backup and a copy of the archive, and then has all items', SLOW, async () => {
+test('a second deployment gets the backup and a copy of the archive, and then has all items', SLOW, async () => {
   first.write('keys/sources.json', { sources: SOURCES });
   await follow('docker compose up --wait');
   await pour(first.url, { first: 0, count: EVENTS });
@@ -67,7 +67,7 @@ test('a second set gets the backup and a copy of the archive, and then has all i
   await expect(follow(`${digest}\n${inSecond(compare)}`)).rejects.toThrow(/^[<>] /m);
 });
 
-test('everything can be copied to a new set with another layout', SLOW, async () => {
+test('everything can be copied to a new deployment with another layout', SLOW, async () => {
   await follow(inSecond('docker compose down --volumes'));
   await follow(`echo INDEX_BUCKETS=65536 >>second.env\n${restoring.at(-1)}`);
   await follow(commandsOf('operations.md', 'Copy everything to a new deployment'));

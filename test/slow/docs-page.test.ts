@@ -45,7 +45,7 @@ test('through nginx, each section of the console gets its data', async () => {
   expect(seen.errors).toEqual([]);
 });
 
-test('the figures of the Redis set are links too, and the overview has no flaws with them', async () => {
+test('the figures of the Redis deployment are links too, and the overview has no flaws with them', async () => {
   const { page } = await openPage(`${stack.url}/console/overview`);
   const voters = page.getByRole('link', { name: '3 of 3 answer' });
   await voters.waitFor();

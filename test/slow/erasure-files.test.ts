@@ -7,13 +7,13 @@ import { expect, test } from 'vitest';
 import { placeOf } from '../../src/redis/data/keys.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
-import type { RedisSet } from '../../stack/redis-set.ts';
+import type { SentinelDeployment } from '../../stack/sentinel-deployment.ts';
 import { ROOT } from '../../stack/root.ts';
 import { loginAs } from '../../stack/secrets.ts';
 import { LONGEST_MS } from '../../stack/wait.ts';
 import { accessTo, command, openTestStore, saved } from '../support/open-store.ts';
 import { atNode, runScript } from '../support/ops-script.ts';
-import { ownRedisCluster, ownRedisSet } from '../support/own-redis-set.ts';
+import { ownRedisCluster, ownSentinelDeployment } from '../support/own-redis.ts';
 import {
   eagerNodes,
   erase,
@@ -34,13 +34,13 @@ const MARKER = 'erika.beispiel@example.com';
 const ask = (node: RedisNode, ...words: [string, ...string[]]) => askRedis(node, words, LONGEST_MS);
 
 /** By default, a failover would take longer than the test. */
-async function startSet(options: Parameters<typeof ownRedisSet>[0] = {}) {
-  const set = await ownRedisSet({ ...eagerNodes(), downAfterMs: 600_000, ...options });
-  const store = await openTestStore({ access: accessTo(set.sentinels), keyspace: KEYSPACE });
+async function startDeployment(options: Parameters<typeof ownSentinelDeployment>[0] = {}) {
+  const deployment = await ownSentinelDeployment({ ...eagerNodes(), downAfterMs: 600_000, ...options });
+  const store = await openTestStore({ access: accessTo(deployment.sentinels), keyspace: KEYSPACE });
   const position = await saveBetween(store, MARKER);
-  for (const node of set.nodes) expect(filesWith(node.dir, MARKER), node.name).not.toEqual([]);
-  const [master, second, third] = set.nodes as [RedisNode, RedisNode, RedisNode];
-  return { set, master, second, third, eraseMarker: () => erase(store, position) };
+  for (const node of deployment.nodes) expect(filesWith(node.dir, MARKER), node.name).not.toEqual([]);
+  const [master, second, third] = deployment.nodes as [RedisNode, RedisNode, RedisNode];
+  return { set: deployment, master, second, third, eraseMarker: () => erase(store, position) };
 }
 
 /** Looks at the files of each node as soon as it has reported. */
@@ -53,13 +53,13 @@ async function expectCleaned(master: RedisNode, nodes: readonly RedisNode[], atM
   );
 }
 
-async function expectOthersKept({ nodes }: RedisSet): Promise<void> {
+async function expectOthersKept({ nodes }: SentinelDeployment): Promise<void> {
   for (const node of nodes)
     await expect.poll(() => ask(node, 'XLEN', 'test-items:{0}'), { message: node.name }).toBe(2);
 }
 
 test('a node that is killed during its rewrite, and then down, reports only when it has finished one', async () => {
-  const { set, master, second, third, eraseMarker } = await startSet();
+  const { set: deployment, master, second, third, eraseMarker } = await startDeployment();
   await eraseMarker();
   await ask(third, 'CONFIG', 'SET', 'rdb-key-save-delay', '60000000');
   const atMs = await requestRewrites(second);
@@ -73,11 +73,11 @@ test('a node that is killed during its rewrite, and then down, reports only when
 
   await third.start();
   await expectCleaned(master, [third], atMs);
-  await expectOthersKept(set);
+  await expectOthersKept(deployment);
 });
 
 test('a replica that has not got the erasure does not report', async () => {
-  const { master, third, eraseMarker } = await startSet({ refuses: true });
+  const { master, third, eraseMarker } = await startDeployment({ refuses: true });
   // It runs and answers, and cannot log in at its master.
   await ask(third, 'CONFIG', 'SET', 'masterauth', 'wrong');
   await ask(third, 'CLIENT', 'KILL', 'TYPE', 'master');
@@ -90,15 +90,15 @@ test('a replica that has not got the erasure does not report', async () => {
 });
 
 test('after a failover, a full copy brings the erased bytes from the memory of the master, and they leave again', async () => {
-  const { set, master, second, eraseMarker } = await startSet({ downAfterMs: 2_000 });
+  const { set: deployment, master, second, eraseMarker } = await startDeployment({ downAfterMs: 2_000 });
   await eraseMarker();
   const atMs = await requestRewrites(master);
-  await expectCleaned(master, set.nodes, atMs);
-  await set.settled();
+  await expectCleaned(master, deployment.nodes, atMs);
+  await deployment.settled();
 
   await master.kill();
-  await expect.poll(() => set.master()).not.toBe(master.address);
-  const successor = await set.masterNode();
+  await expect.poll(() => deployment.master()).not.toBe(master.address);
+  const successor = await deployment.masterNode();
   expect(
     (await ask(successor, 'EVAL', "return redis.call('DUMP', KEYS[1])", '1', 'test-items:{0}')) as string,
   ).toContain(MARKER);
@@ -106,9 +106,9 @@ test('after a failover, a full copy brings the erased bytes from the memory of t
   const before = await copies();
   await master.start();
   await expect.poll(copies).toBeGreaterThan(before);
-  await set.settled();
+  await deployment.settled();
   await expect.poll(() => existsSync(join(master.dir, 'dump.rdb'))).toBe(false);
-  await expectCleaned(successor, set.nodes, atMs);
+  await expectCleaned(successor, deployment.nodes, atMs);
 
   // A new disk has no report, whatever Redis remembers of the old one.
   const replica = successor === second ? master : second;
@@ -117,29 +117,29 @@ test('after a failover, a full copy brings the erased bytes from the memory of t
   const replacedMs = Date.now();
   await replica.start();
   await expectCleaned(successor, [replica], replacedMs);
-  await expectOthersKept(set);
+  await expectOthersKept(deployment);
 });
 
 test('a backup during a rewrite is whole', async () => {
-  const { set, master, second, eraseMarker } = await startSet();
+  const { set: deployment, master, second, eraseMarker } = await startDeployment();
   await eraseMarker();
   await ask(second, 'CONFIG', 'SET', 'rdb-key-save-delay', '1000000');
   const atMs = await requestRewrites(master);
   await expect.poll(() => readdirSync(second.dir).join()).toContain('temp-rewriteaof');
   const dir = temporaryFolder('restored');
   const tar = join(dir, 'backup.tar');
-  expect(await runScript('backup.sh', [tar], { env: { ...atNode(set, second), NOTE: 'no' } })).toMatchObject({
+  expect(await runScript('backup.sh', [tar], { env: { ...atNode(deployment, second), NOTE: 'no' } })).toMatchObject({
     code: 0,
   });
-  await expectCleaned(master, set.nodes, atMs);
+  await expectCleaned(master, deployment.nodes, atMs);
 
   const env = { REDIS_DIR: join(dir, 'redis-1') };
   expect(await runScript('restore.sh', [], { env, from: tar })).toMatchObject({ code: 0 });
-  await expectOthersKept(await ownRedisSet({ ...eagerNodes(dir), replicas: 0, sentinels: 1, keepers: 0 }));
+  await expectOthersKept(await ownSentinelDeployment({ ...eagerNodes(dir), replicas: 0, sentinels: 1, keepers: 0 }));
 });
 
 test('a node cleans its files while the master refuses its report, and reports afterwards', async () => {
-  const { master, second, eraseMarker } = await startSet({ refuses: true });
+  const { master, second, eraseMarker } = await startDeployment({ refuses: true });
   await eraseMarker();
   const setRights = (...rules: string[]) => ask(master, 'ACL', 'SETUSER', 'replication', ...rules);
   await setRights('clearselectors', '(~test-meta:{0} +hset)');

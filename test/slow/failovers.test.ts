@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import type { ItemPosition } from '../../src/model/log-id.ts';
 import { read, saveAll, textsOf, withReader } from '../support/feed-reading.ts';
 import { accessTo, command, openTestStore, saved, unconfirmed } from '../support/open-store.ts';
-import { ownRedisSet, pauseAll, resumeAll } from '../support/own-redis-set.ts';
+import { ownSentinelDeployment, pauseAll, resumeAll } from '../support/own-redis.ts';
 
 test('the feed delivers the items of the new master, and none that only the former master has', async () => {
   // Without a keeper, because it would unmark the replicas that miss writes, and none would be promoted.
-  await using own = await ownRedisSet({ downAfterMs: 1_000, keepers: 0 });
+  await using own = await ownSentinelDeployment({ downAfterMs: 1_000, keepers: 0 });
   await using target = await openTestStore({ access: accessTo(own.sentinels), ackTimeoutMs: 300 });
   await saveAll(target, 'before');
   await withReader(target, 'beginning', async (reader) => {
@@ -30,7 +30,7 @@ test('the feed delivers the items of the new master, and none that only the form
 });
 
 test('when the master is killed, an erasure takes longer', async () => {
-  await using own = await ownRedisSet({ downAfterMs: 1_000 });
+  await using own = await ownSentinelDeployment({ downAfterMs: 1_000 });
   const access = accessTo(own.sentinels);
   await using target = await openTestStore({ access, ackTimeoutMs: 300, deadlineMs: 60_000 });
   const [erased, kept] = (await saved(target, command('erased'), command('kept'))) as [ItemPosition, ItemPosition];

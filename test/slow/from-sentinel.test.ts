@@ -1,4 +1,4 @@
-// The items of a Sentinel set move to a Redis Cluster under load: none is lost or saved twice, whichever process dies
+// The items of a Sentinel deployment move to a Redis Cluster under load: none is lost or saved twice, whichever process dies
 // meanwhile.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -63,6 +63,6 @@ test('instances that know only the cluster go on with the same items', async () 
   expect(await listAll(instance.url)).toEqual(before);
   expect(await statusOfPost(instance.url, before[0]!.content)).toBe(409);
   expect(await statusOfPost(instance.url, 'new')).toBe(201);
-  // The others need the set no longer.
+  // The others need the Sentinel deployment no longer.
   expect(await statusOfPost(stack.url, 'new')).toBe(409);
 });

@@ -1,12 +1,12 @@
-// What a script can do with the Redis password of the service, and how the set recovers from one that never ends.
+// What a script can do with the Redis password of the service, and how the deployment recovers from one that never ends.
 import { Redis } from 'ioredis';
 import { expect, inject, test } from 'vitest';
 import { askRedis, clientOptions } from '../../stack/ask-redis.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
 import { loginAs } from '../../stack/secrets.ts';
-import { ownRedisSet } from '../support/own-redis-set.ts';
+import { ownSentinelDeployment } from '../support/own-redis.ts';
 
-const own = await ownRedisSet({ downAfterMs: 1_000, refuses: true });
+const own = await ownSentinelDeployment({ downAfterMs: 1_000, refuses: true });
 
 /** Runs a script as the user of the service. Returns the reply or the error. */
 async function run({ host, port }: RedisNode, script: string): Promise<unknown> {

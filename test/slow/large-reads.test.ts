@@ -4,10 +4,10 @@ import { expect, test } from 'vitest';
 import type { FeedEvent } from '../../src/model/ports.ts';
 import { numbered, read, saveAll, withReader } from '../support/feed-reading.ts';
 import { accessTo, command, confirmed, openTestStore, redisAtMaster } from '../support/open-store.ts';
-import { ownRedisSet } from '../support/own-redis-set.ts';
+import { ownSentinelDeployment } from '../support/own-redis.ts';
 
 const COUNT = 160;
-const redis = await ownRedisSet({ downAfterMs: 60_000 });
+const redis = await ownSentinelDeployment({ downAfterMs: 60_000 });
 const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 16, buckets: 8 };
 const store = await openTestStore({ access: accessTo(redis.sentinels), keyspace });
 // Random, so that they stay large in Redis.

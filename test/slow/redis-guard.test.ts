@@ -10,7 +10,7 @@ import { askRedis, clientOptions } from '../../stack/ask-redis.ts';
 import { LocalLauncher } from '../../stack/local-launcher.ts';
 import { type RedisCluster, startRedisCluster } from '../../stack/redis-cluster.ts';
 import { OPS, type RedisNode } from '../../stack/redis-node.ts';
-import { type RedisSet, startRedisSet } from '../../stack/redis-set.ts';
+import { type SentinelDeployment, startSentinelDeployment } from '../../stack/sentinel-deployment.ts';
 import { loginAs, secretsOf } from '../../stack/secrets.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { opened } from '../support/ending.ts';
@@ -48,22 +48,22 @@ function options() {
   return { launcher: new LocalLauncher(join(dir, 'logs')), dir };
 }
 
-describe('of a Sentinel set, when', () => {
-  let set: RedisSet;
+describe('of a Sentinel deployment, when', () => {
+  let deployment: SentinelDeployment;
   let master: RedisNode;
   beforeEach(async () => {
-    set = await opened(startRedisSet({ ...options(), downAfterMs: 1_000 }));
-    master = await set.masterNode();
+    deployment = await opened(startSentinelDeployment({ ...options(), downAfterMs: 1_000 }));
+    master = await deployment.masterNode();
     // More than 200 bytes, because smaller files count as empty.
     await write(master, 'x'.repeat(1_000), 'filling');
     await write(master, 'yes');
-    await expectAt(set.nodes, 'yes');
+    await expectAt(deployment.nodes, 'yes');
   });
 
   async function failover(): Promise<RedisNode> {
     await master.kill();
-    await waitFor(async () => (await set.masterNode()) !== master, { what: 'no failover' });
-    const promoted = await set.masterNode();
+    await waitFor(async () => (await deployment.masterNode()) !== master, { what: 'no failover' });
+    const promoted = await deployment.masterNode();
     await waitFor(async () => /^connected_slaves:1/m.test(String(await askRedis(promoted, ['INFO']))), {
       what: 'no replica',
     });
@@ -72,114 +72,122 @@ describe('of a Sentinel set, when', () => {
   }
 
   test('all are killed before any Sentinel knows a replica', async () => {
-    await killAll([...set.nodes, ...set.sentinelNodes]);
+    await killAll([...deployment.nodes, ...deployment.sentinelNodes]);
     // The file of a Sentinel in its first seconds, with its id but without replicas.
-    for (const file of set.sentinelNodes.map(memoryOf)) {
+    for (const file of deployment.sentinelNodes.map(memoryOf)) {
       const lines = readFileSync(file, 'utf8').split('\n');
       writeFileSync(file, lines.filter((line) => !/known-replica|known-sentinel/.test(line)).join('\n'));
     }
-    await startAll([...set.nodes, ...set.sentinelNodes]);
-    await set.settled();
-    await expectAt(set.nodes, 'yes');
+    await startAll([...deployment.nodes, ...deployment.sentinelNodes]);
+    await deployment.settled();
+    await expectAt(deployment.nodes, 'yes');
   });
 
   test('all nodes are killed, and the master’s disk is lost', async () => {
-    await killAll(set.nodes);
+    await killAll(deployment.nodes);
     rmSync(master.dir, { recursive: true });
-    await startAll(set.nodes);
-    await set.settled();
-    expect(await set.masterNode()).not.toBe(master);
-    await expectAt(set.nodes, 'yes');
+    await startAll(deployment.nodes);
+    await deployment.settled();
+    expect(await deployment.masterNode()).not.toBe(master);
+    await expectAt(deployment.nodes, 'yes');
   });
 
   test('the master and a replica lose their disks', async () => {
-    const lost = [master, set.nodes.find((node) => node !== master)!];
+    const lost = [master, deployment.nodes.find((node) => node !== master)!];
     await killAll(lost);
     for (const { dir } of lost) rmSync(dir, { recursive: true });
     await startAll(lost);
-    await set.settled();
-    await expectAt(set.nodes, 'yes');
+    await deployment.settled();
+    await expectAt(deployment.nodes, 'yes');
   });
 
   test('a replica loses its disk while the other one is down', async () => {
-    const [lost, down] = set.nodes.filter((node) => node !== master) as [RedisNode, RedisNode];
+    const [lost, down] = deployment.nodes.filter((node) => node !== master) as [RedisNode, RedisNode];
     await killAll([lost, down]);
     rmSync(lost.dir, { recursive: true });
     await lost.start();
     // These two may have gone on without the master, so it must not confirm saves again.
     await says(lost, 'Unable to AUTH to');
     await down.start();
-    await set.settled();
-    await expectAt(set.nodes, 'yes');
+    await deployment.settled();
+    await expectAt(deployment.nodes, 'yes');
   });
 
   test('the master returns at once with an older copy of its directory', async () => {
     const copy = temporaryFolder('older');
     cpSync(master.dir, copy, { recursive: true });
     await write(master, 'newer');
-    await expectAt(set.nodes, 'newer');
+    await expectAt(deployment.nodes, 'newer');
     await master.kill();
     rmSync(master.dir, { recursive: true });
     cpSync(copy, master.dir, { recursive: true });
     await master.start();
-    await waitFor(async () => (await set.masterNode()) !== master, { what: 'no failover' });
-    await set.settled();
-    await expectAt(set.nodes, 'newer');
+    await waitFor(async () => (await deployment.masterNode()) !== master, { what: 'no failover' });
+    await deployment.settled();
+    await expectAt(deployment.nodes, 'newer');
   });
 
   test('a replica drops out while Redis is full', async () => {
-    const [gone, left] = set.nodes.filter((node) => node !== master) as [RedisNode, RedisNode];
+    const [gone, left] = deployment.nodes.filter((node) => node !== master) as [RedisNode, RedisNode];
     await askRedis(master, ['CONFIG', 'SET', 'maxmemory', '1']);
     await gone.kill();
     await expect.poll(() => membersAt(master)).toEqual([master.address, left.address].toSorted());
   });
 
   test('the fence is lifted, and the nodes restart one after the other', async () => {
-    const env = { ...process.env, SENTINELS: set.sentinels, SECRETS: secretsOf(set.secrets, 'operator') };
+    const env = { ...process.env, SENTINELS: deployment.sentinels, SECRETS: secretsOf(deployment.secrets, 'operator') };
     await promisify(execFile)('sh', [join(OPS, 'lift-fence.sh')], { env });
     await failover();
     await master.start();
-    await set.settled();
-    expect(await membersAt(await set.masterNode())).toBeUndefined();
-    for (const node of set.nodes.filter((one) => one !== master)) {
+    await deployment.settled();
+    expect(await membersAt(await deployment.masterNode())).toBeUndefined();
+    for (const node of deployment.nodes.filter((one) => one !== master)) {
       await node.stop();
       await node.start();
-      await set.settled();
+      await deployment.settled();
     }
-    await expect.poll(async () => membersAt(await set.masterNode())).toHaveLength(3);
-    await expectAt(set.nodes, 'newer');
+    await expect.poll(async () => membersAt(await deployment.masterNode())).toHaveLength(3);
+    await expectAt(deployment.nodes, 'newer');
   });
 
   test('all are killed during a promotion that only one Sentinel knows', async () => {
-    const files = set.sentinelNodes.slice(1).map(memoryOf);
+    const files = deployment.sentinelNodes.slice(1).map(memoryOf);
     const memories = files.map((file) => readFileSync(file));
     await failover();
-    await killAll([...set.nodes, ...set.sentinelNodes]);
+    await killAll([...deployment.nodes, ...deployment.sentinelNodes]);
     files.forEach((file, i) => writeFileSync(file, memories[i]!));
-    await startAll([...set.nodes, ...set.sentinelNodes]);
-    await set.settled();
-    await expectAt(set.nodes, 'newer');
+    await startAll([...deployment.nodes, ...deployment.sentinelNodes]);
+    await deployment.settled();
+    await expectAt(deployment.nodes, 'newer');
   });
 
   test('all Sentinels lost their state, and a node with old data starts first', async () => {
     const newest = await failover();
-    await killAll([...set.nodes, ...set.sentinelNodes]);
-    for (const { dir } of set.sentinelNodes) rmSync(dir, { recursive: true });
-    await startAll([...set.sentinelNodes, master]);
-    await startAll(set.nodes.filter((node) => node !== master));
+    await killAll([...deployment.nodes, ...deployment.sentinelNodes]);
+    for (const { dir } of deployment.sentinelNodes) rmSync(dir, { recursive: true });
+    await startAll([...deployment.sentinelNodes, master]);
+    await startAll(deployment.nodes.filter((node) => node !== master));
     await says(newest, 'Unable to AUTH to');
     await expectAt([newest], 'newer');
     // The operator decides.
-    const { username, password } = loginAs(set.secrets, 'sentinel');
-    for (const sentinel of set.sentinelNodes) {
-      await askRedis(sentinel, ['SENTINEL', 'REMOVE', set.masterName]);
-      await askRedis(sentinel, ['SENTINEL', 'MONITOR', set.masterName, '127.0.0.1', `${newest.port}`, '2']);
+    const { username, password } = loginAs(deployment.secrets, 'sentinel');
+    for (const sentinel of deployment.sentinelNodes) {
+      await askRedis(sentinel, ['SENTINEL', 'REMOVE', deployment.masterName]);
+      await askRedis(sentinel, ['SENTINEL', 'MONITOR', deployment.masterName, '127.0.0.1', `${newest.port}`, '2']);
       // Sentinel forgets its user and password together with the master.
-      await askRedis(sentinel, ['SENTINEL', 'SET', set.masterName, 'auth-user', username, 'auth-pass', password]);
+      await askRedis(sentinel, [
+        'SENTINEL',
+        'SET',
+        deployment.masterName,
+        'auth-user',
+        username,
+        'auth-pass',
+        password,
+      ]);
     }
     await askRedis(newest, ['REPLICAOF', 'NO', 'ONE']);
-    await set.settled();
-    await expectAt(set.nodes, 'newer');
+    await deployment.settled();
+    await expectAt(deployment.nodes, 'newer');
   });
 });
 

@@ -14,7 +14,7 @@ const keeper = redis.keepers[0]!;
 
 type Nodes = { readonly master: RedisNode; readonly replica: RedisNode };
 
-/** The nodes of the healthy set. */
+/** The nodes of the healthy deployment. */
 async function healthy(): Promise<Nodes> {
   await redis.settled();
   const master = await redis.masterNode();

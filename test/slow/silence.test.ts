@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { connectToListen, leave } from '../../src/redis/connection/connect.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { accessTo, command, confirmed, openTestStore } from '../support/open-store.ts';
-import { ownRedisSet, pauseAll, resumeAll } from '../support/own-redis-set.ts';
+import { ownSentinelDeployment, pauseAll, resumeAll } from '../support/own-redis.ts';
 import { RedisServer } from '../support/redis-server.ts';
 
 /** A failover takes 2 to 5 s. A later detection would prolong it. */
@@ -25,7 +25,7 @@ async function expectNoticed(isNoticed: () => boolean | Promise<boolean>, what: 
 const eventually = { timeout: 20_000, interval: NAP_MS };
 
 test('a Sentinel that is paused, the first in the list', async () => {
-  await using own = await ownRedisSet({ downAfterMs: 60_000 });
+  await using own = await ownSentinelDeployment({ downAfterMs: 60_000 });
   await using store = await openTestStore({ access: accessTo(own.sentinels) });
   const [first] = own.sentinelNodes;
   await pauseAll(first!);
@@ -59,7 +59,7 @@ test('a subscriber of a paused Redis resubscribes without an unhandled rejection
 
 test('a master that is paused', async () => {
   // Long enough to prevent a failover, which would close the connections.
-  await using own = await ownRedisSet({ downAfterMs: 60_000 });
+  await using own = await ownSentinelDeployment({ downAfterMs: 60_000 });
   await using store = await openTestStore({
     access: accessTo(own.sentinels),
     ackTimeoutMs: 1_000,

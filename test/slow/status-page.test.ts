@@ -30,7 +30,7 @@ async function recordRedis(page: Page): Promise<() => Promise<string>> {
   return () => page.evaluate<string>('window.shown.join("\\n")');
 }
 
-test('shows the saved and rejected items of all instances, and the Redis set', async () => {
+test('shows the saved and rejected items of all instances, and the Redis deployment', async () => {
   const { page, seen } = await openPage(PAGE);
   await expectText(cardOf(page, 'Instances'), '2 of 2 take traffic');
   await expectText(factOf(page, 'Master'), await stack.redis.master());

@@ -17,7 +17,7 @@ const master = async (): Promise<Machine> =>
   Number(/redis-(\d):6379 is master/.exec(await set.settled(1))?.[1]) as Machine;
 const other = (n: Machine): Machine => (n === 1 ? 2 : 1);
 
-describe.skipIf(!canMakeMachines())('one set on three machines (needs root and a Docker engine)', () => {
+describe.skipIf(!canMakeMachines())('one deployment on three machines (needs root and a Docker engine)', () => {
   beforeAll(async () => {
     set = await makeMachines(1);
   });
@@ -63,7 +63,7 @@ describe.skipIf(!canMakeMachines())('one set on three machines (needs root and a
   });
 });
 
-/** The script rejects a set in which a node looks unhealthy, as on a busy machine. */
+/** The script rejects a deployment in which a node looks unhealthy, as on a busy machine. */
 async function moveMaster(to: Machine): Promise<void> {
   await waitFor(
     async () => (await master()) === to || set.operator(to, 'sh', '/ops/redis/switchover.sh', `redis-${to}:6379`),

@@ -1,4 +1,4 @@
-// The real store with the shared Redis set and a new key prefix, and its data. It closes with the test or the file.
+// The real store with the shared Redis deployment and a new key prefix, and its data. It closes with the test or the file.
 import { randomUUID } from 'node:crypto';
 import { inject } from 'vitest';
 import { Redis } from 'ioredis';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { MASTER_NAME, type RedisNode } from '../../stack/redis-node.ts';
 import type { RedisServers } from '../../stack/redis-servers.ts';
-import { RedisSet } from '../../stack/redis-set.ts';
+import { SentinelDeployment } from '../../stack/sentinel-deployment.ts';
 import { type Role, secretsOf } from '../../stack/secrets.ts';
 import { spawnForTest } from './ending.ts';
 
@@ -28,7 +28,7 @@ const TIMEOUT_MS = 120_000;
 /** The environment of an operator. */
 export const asOperator = (servers: RedisServers, role: Role = 'operator'): Record<string, string> => ({
   REDIS_MASTER_NAME: MASTER_NAME,
-  SENTINELS: servers instanceof RedisSet ? servers.sentinels : '',
+  SENTINELS: servers instanceof SentinelDeployment ? servers.sentinels : '',
   SECRETS: secretsOf(servers.secrets, role),
 });
 

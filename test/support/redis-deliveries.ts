@@ -1,4 +1,4 @@
-// Subscriptions in the shared Redis set, with a key prefix of their own.
+// Subscriptions in the shared Redis deployment, with a key prefix of their own.
 import { randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
 import { formatItemId } from '../../src/model/log-id.ts';

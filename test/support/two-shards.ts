@@ -15,7 +15,7 @@ import type { RedisNode } from '../../stack/redis-node.ts';
 import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
 import { atEnd } from './ending.ts';
 import { accessTo } from './open-store.ts';
-import { ownRedisCluster } from './own-redis-set.ts';
+import { ownRedisCluster } from './own-redis.ts';
 
 /** The first shard has the partitions with even numbers, and the second one the others. */
 const PARTITIONS = 4;

@@ -12,7 +12,7 @@ import {
   recordingObservers,
   redisAtMaster,
 } from '../support/open-store.ts';
-import { ownRedisSet } from '../support/own-redis-set.ts';
+import { ownSentinelDeployment } from '../support/own-redis.ts';
 
 /** A client of the master at this address. */
 const clientOf = (address: () => string | null) =>
@@ -47,7 +47,7 @@ test('a closed client does not reconnect', async () => {
 });
 
 test('a planned failover leaves no connection at the former master', async () => {
-  await using own = await ownRedisSet({ downAfterMs: 60_000 });
+  await using own = await ownSentinelDeployment({ downAfterMs: 60_000 });
   await using store = await openTestStore({ access: accessTo(own.sentinels), ackTimeoutMs: 300 });
   const before = await own.masterNode();
   await askRedis(own.sentinelNodes[0]!, ['SENTINEL', 'FAILOVER', own.masterName], LONGEST_MS);

@@ -10,7 +10,7 @@ import { loginSettings } from '../../stack/secrets.ts';
 import { LONGEST_MS } from '../../stack/wait.ts';
 import { ContainerLauncher, whyNoContainers } from '../support/container-launcher.ts';
 import { statusOfPost } from '../support/http-load.ts';
-import { ownRedisSet } from '../support/own-redis-set.ts';
+import { ownSentinelDeployment } from '../support/own-redis.ts';
 import { RedisServer } from '../support/redis-server.ts';
 import { ServiceProcess } from '../support/service-process.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -35,9 +35,16 @@ const logged = (service: ServiceProcess, text: RegExp) =>
   service.until(() => service.lines.find(({ msg }) => text.test(msg)), `the log did not say ${text}`);
 
 test('our nodes sync each write from their start, and every version of Redis keeps DURABILITY=disk', async () => {
-  const set = await ownRedisSet({ keeperEnv: { DURABILITY: 'memory' }, keyPrefix: '', downAfterMs: 60_000 });
-  expect(await Promise.all(set.nodes.map(policyOf))).toEqual(['always', 'always', 'always']);
-  await save(new ServiceProcess({ ...set.settings, ...loginSettings(set.secrets, 'service'), ...DISK }), 'a');
+  const deployment = await ownSentinelDeployment({
+    keeperEnv: { DURABILITY: 'memory' },
+    keyPrefix: '',
+    downAfterMs: 60_000,
+  });
+  expect(await Promise.all(deployment.nodes.map(policyOf))).toEqual(['always', 'always', 'always']);
+  await save(
+    new ServiceProcess({ ...deployment.settings, ...loginSettings(deployment.secrets, 'service'), ...DISK }),
+    'a',
+  );
 });
 
 test('saves ask for the disks wherever that cannot stop an update', async ({ skip }) => {
@@ -45,19 +52,19 @@ test('saves ask for the disks wherever that cannot stop an update', async ({ ski
   const launcher = new (isLocalTooOld ? ContainerLauncher : LocalLauncher)(join(temporaryFolder('durability'), 'log'));
   // Nodes and keepers as the previous release runs them.
   const earlier = { redisArgs: ['--appendfsync', 'no'], keeperEnv: { DURABILITY: 'memory' } };
-  const set = await ownRedisSet({ ...earlier, launcher, keyPrefix: '', downAfterMs: 60_000 });
-  const master = await set.masterNode();
-  const login = loginSettings(set.secrets, 'service');
+  const deployment = await ownSentinelDeployment({ ...earlier, launcher, keyPrefix: '', downAfterMs: 60_000 });
+  const master = await deployment.masterNode();
+  const login = loginSettings(deployment.secrets, 'service');
   const byUrl = { ...login, REDIS_URL: `redis://${master.address}` };
   const sync = (policy: string) =>
-    Promise.all(set.nodes.map((node) => askRedis(node, ['CONFIG', 'SET', 'appendfsync', policy], LONGEST_MS)));
+    Promise.all(deployment.nodes.map((node) => askRedis(node, ['CONFIG', 'SET', 'appendfsync', policy], LONGEST_MS)));
   const asksDisks = async (service: ServiceProcess, content: string): Promise<boolean> => {
     const before = await callsOfWaitAof(master);
     for (let n = 0; n < 3; n++) await save(service, `${content} ${n}`);
     return (await callsOfWaitAof(master)) >= before + 3;
   };
   {
-    await using service = new ServiceProcess({ ...set.settings, ...login });
+    await using service = new ServiceProcess({ ...deployment.settings, ...login });
     expect(await asksDisks(service, 'beside old nodes')).toBe(false);
   }
   {
@@ -72,13 +79,13 @@ test('saves ask for the disks wherever that cannot stop an update', async ({ ski
     expect(await asksDisks(service, 'once a second')).toBe(true);
   }
   await sync('always');
-  await using named = new ServiceProcess({ ...set.settings, ...login, ...DISK });
+  await using named = new ServiceProcess({ ...deployment.settings, ...login, ...DISK });
   expect(await asksDisks(named, 'by name')).toBe(true);
 });
 
 test('the keeper makes the nodes of an earlier release sync each write', async () => {
-  const set = await ownRedisSet({ redisArgs: ['--appendfsync', 'no'], downAfterMs: 60_000 });
-  for (const node of set.nodes) await expect.poll(() => policyOf(node)).toBe('always');
+  const deployment = await ownSentinelDeployment({ redisArgs: ['--appendfsync', 'no'], downAfterMs: 60_000 });
+  for (const node of deployment.nodes) await expect.poll(() => policyOf(node)).toBe('always');
 });
 
 test('at REDIS_URL, DURABILITY=disk needs a Redis that can confirm its disk, and the default does not', async () => {

@@ -14,7 +14,7 @@ function noteFor(position: ItemPosition, answer: string, result: AttemptNote['re
   return { position, note: { kind: 'attempt', ...attempt, result, error: null, answer } };
 }
 
-describe('in a Sentinel set', async () => {
+describe('in a Sentinel deployment', async () => {
   const redis = await redisAtMaster();
   const textOf = ({ keyspace }: TestStore): Promise<string> => historyTextIn(redis, keyspace.prefix);
 

@@ -12,7 +12,7 @@ import { loginSettings } from '../../stack/secrets.ts';
 import { LONGEST_MS } from '../../stack/wait.ts';
 import { atEnd } from '../support/ending.ts';
 import { HAS_GARAGE, openGarage } from '../support/garage.ts';
-import { ownRedisSet, pauseAll, resumeAll } from '../support/own-redis-set.ts';
+import { ownSentinelDeployment, pauseAll, resumeAll } from '../support/own-redis.ts';
 import { ServiceProcess } from '../support/service-process.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
@@ -22,7 +22,7 @@ const sources = Object.entries({ ...SOURCES, doors: { verify: 'none', dedupKey: 
 // A busy machine must not turn a slow write into a 503.
 const held = sources.map(([name, entry]) => [name, { ...entry, hold: true, timeout: '100s' }]);
 writeFileSync(join(dir, 'sources.json'), JSON.stringify({ sources: Object.fromEntries(held) }));
-const redis = await ownRedisSet({ downAfterMs: 600_000 });
+const redis = await ownSentinelDeployment({ downAfterMs: 600_000 });
 const setMaxMemory = async (limit: string) =>
   askRedis(await redis.masterNode(), ['CONFIG', 'SET', 'maxmemory', limit], LONGEST_MS);
 

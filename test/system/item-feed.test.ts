@@ -1,4 +1,4 @@
-// The feed with a real Redis set: every acknowledged item once and in order.
+// The feed with a real Redis deployment: every acknowledged item once and in order.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
 import type { FeedEvent, ListCursor } from '../../src/model/ports.ts';
@@ -6,7 +6,7 @@ import { decodeCursor, encodeCursor } from '../../src/model/list-cursor.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { expectOrder, numbered, read, saveAll, textsOf, withReader } from '../support/feed-reading.ts';
 import { accessTo, command, openTestStore, redisAtMaster, unconfirmed } from '../support/open-store.ts';
-import { ownSetWithoutKeeper, pauseAll, resumeAll } from '../support/own-redis-set.ts';
+import { ownDeploymentWithoutKeeper, pauseAll, resumeAll } from '../support/own-redis.ts';
 
 const PARTITIONS = 4;
 
@@ -107,9 +107,9 @@ test('erased items are left out, in the middle and at the end', async () => {
 });
 
 describe('unacknowledged items are not delivered', () => {
-  let own: Awaited<ReturnType<typeof ownSetWithoutKeeper>>;
+  let own: Awaited<ReturnType<typeof ownDeploymentWithoutKeeper>>;
   beforeAll(async () => {
-    own = await ownSetWithoutKeeper();
+    own = await ownDeploymentWithoutKeeper();
   });
   afterAll(() => own[Symbol.asyncDispose]());
 

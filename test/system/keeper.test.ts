@@ -1,16 +1,16 @@
-// The keeper with a real set: marks, demotions, health and metrics.
+// The keeper with a real deployment: marks, demotions, health and metrics.
 import { describe, expect, test } from 'vitest';
 import { askRedis, fields } from '../../stack/ask-redis.ts';
 import type { Keeper } from '../../stack/keeper.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
 import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
 import { sampleOf } from '../support/metrics-text.ts';
-import { ownRedisSet, pauseAll, resumeAll } from '../support/own-redis-set.ts';
+import { ownSentinelDeployment, pauseAll, resumeAll } from '../support/own-redis.ts';
 
 let keeper: Keeper;
 
 // Longer than a busy machine delays a node, because an unplanned failover changes every count.
-const own = await ownRedisSet({ downAfterMs: 5_000 });
+const own = await ownSentinelDeployment({ downAfterMs: 5_000 });
 [keeper] = own.keepers as [Keeper];
 
 const priorityOf = async (node: RedisNode) =>

@@ -9,7 +9,7 @@ import { RedisSaveStore } from '../../src/features/items/redis/save/save-store.t
 import { clientOptions } from '../../stack/ask-redis.ts';
 import { atEnd } from '../support/ending.ts';
 import { command, onlyShard, recordingObservers, sameData } from '../support/open-store.ts';
-import { ownRedisCluster } from '../support/own-redis-set.ts';
+import { ownRedisCluster } from '../support/own-redis.ts';
 
 test('it holds up no other partition', async () => {
   const cluster = await ownRedisCluster({ downAfterMs: 60_000 });

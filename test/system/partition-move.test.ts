@@ -15,7 +15,7 @@ import { begin, copyAndHandOver, MAX_LOCKED_MS, openMove, unlock } from '../../s
 import { askRedis, clientOptions } from '../../stack/ask-redis.ts';
 import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
 import { identityOfContent, newItem } from '../support/new-item.ts';
-import { ownRedisSet } from '../support/own-redis-set.ts';
+import { ownSentinelDeployment } from '../support/own-redis.ts';
 import { twoShards } from '../support/two-shards.ts';
 import { accessTo, command, onlyShard, openTestStore, redisAtMaster, saveAged, saved } from '../support/open-store.ts';
 
@@ -94,15 +94,15 @@ test.each([
   ['stays', false],
   ['is erased', true],
 ])('an event that arrives during the copy keeps its digest, if an equal item of a client %s', async (_, isErased) => {
-  // The shared set can have another version of Redis, whose dumps the cluster rejects.
-  await using set = await ownRedisSet({ downAfterMs: 60_000 });
-  await using store = await openTestStore({ access: accessTo(set.sentinels) });
+  // The shared deployment can have another version of Redis, whose dumps the cluster rejects.
+  await using deployment = await ownSentinelDeployment({ downAfterMs: 60_000 });
+  await using store = await openTestStore({ access: accessTo(deployment.sentinels) });
   const { keyspace } = store;
   // No other test moves this partition.
   const partition = 2;
   const texts = Array.from({ length: 100 }, (_text, i) => `${i}`);
   const text = texts.find((one) => placeOf(keyspace, identityOfContent(one)).partition === partition)!;
-  const source = await redisAtMaster(set.sentinels);
+  const source = await redisAtMaster(deployment.sentinels);
   const target = new Redis(clientOptions(await moves.cluster.masterNode(0)));
   const copy = new PartitionCopy(keyspace, partition, source, target);
   await source.hset(countsKey(keyspace, partition), MOVING, 'test');

@@ -66,7 +66,7 @@ describe('an instance with a wrong connection setting names the fix', () => {
     expect(await readiness(instance, text)).toMatch(/"state":"(starting|misconfigured)"/);
   });
 
-  // Not one of the shared set, which would report the commands that it has to reject.
+  // Not one of the shared deployment, which would report the commands that it has to reject.
   test('REDIS_URL: a Sentinel', async () => {
     await using sentinel = await RedisServer.reserve();
     await sentinel.startSentinel();

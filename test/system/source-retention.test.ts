@@ -35,7 +35,7 @@ import {
   saved,
   type TestStore,
 } from '../support/open-store.ts';
-import { ownRedisSet } from '../support/own-redis-set.ts';
+import { ownSentinelDeployment } from '../support/own-redis.ts';
 import { RedisServer } from '../support/redis-server.ts';
 import { retentionOn, WEEK_MS } from '../support/retention.ts';
 import { ServiceProcess } from '../support/service-process.ts';
@@ -260,7 +260,7 @@ test.each([
 });
 
 test('a failover within a batch leaves no old event, and counts each once', async () => {
-  const own = await ownRedisSet();
+  const own = await ownSentinelDeployment();
   const store = await openTestStore({ access: accessTo(own.sentinels), acks: 1, deadlineMs: 60_000 });
   await saved(store, ...events('health', 0, 12));
   const others = sorted(await saved(store, ...events('payments', 20, 4)));

@@ -1,7 +1,7 @@
 // The parts of the overview that are about the whole service: rates, storage, Redis and instances.
 import type { ComponentChildren } from 'preact';
 import { missingText, roleTitle } from '../../../src/features/status/processes.ts';
-import type { DataNode, SetReport } from '../../../src/redis/masters/set-report.ts';
+import type { DataNode, ShardReport } from '../../../src/redis/masters/shard-report.ts';
 import type { Snapshot } from '../../../src/features/status/report.ts';
 import { minuteAgo } from '../events/filters.tsx';
 import { bytes, duration, number } from '../format.ts';
@@ -126,7 +126,7 @@ const NODE_STATES: Readonly<Record<DataNode['state'], readonly [string, Tone]>> 
   unknown: ['no master', 'bad'],
 };
 
-function masterOf(sets: readonly SetReport[]) {
+function masterOf(sets: readonly ShardReport[]) {
   const without = sets.filter(({ master }) => master === null);
   if (without.length === 0) return sets.length === 1 ? sets[0]?.master : `one in each of ${sets.length} shards`;
   const alone = without[0]?.isFailingOver === true ? 'no master, failing over' : 'no master';

@@ -58,7 +58,7 @@ groups:
           summary: A Redis node does not follow the master.
           description: Its log says whether it copies everything or cannot reach the master. If the copy starts again and again, raise `client-output-buffer-limit` in `ops/redis/redis.conf`.
           runbook_url: docs/runbook.md#replicamissing
-      # More often than restarts and upgrades of the set cause.
+      # More often than restarts and upgrades of the deployment cause.
       - alert: RedisMasterChangesOften
         expr: max(increase(redis_master_changes_total{job=~"items|keeper"}[1h])) > 4.5
         labels: { severity: ticket }

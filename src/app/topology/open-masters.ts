@@ -1,5 +1,5 @@
-// Opens the Redis behind a URL, a Sentinel set or a Redis Cluster: connections to its masters, and all that watches them.
-import type { SetReport } from '../../redis/masters/set-report.ts';
+// Opens the Redis behind a URL, a Sentinel deployment or a Redis Cluster: connections to its masters, and all that watches them.
+import type { ShardReport } from '../../redis/masters/shard-report.ts';
 import type { StatusChannel } from '../../features/status/report.ts';
 import type { Redis } from 'ioredis';
 import type { GuardShard, ShardGuard } from '../../features/archive/redis/archive-guard.ts';
@@ -56,9 +56,9 @@ export type Topology = {
   readonly checks: Pick<SetupCheck, 'obstacles' | 'problems' | 'savesForbiddenBy' | 'hasLayout' | 'noteDataLoss'>;
   readonly statusChannel: StatusChannel;
   /** The current state of each shard; none without Sentinels or a Redis Cluster. */
-  setReports(): readonly SetReport[];
+  shardReports(): readonly ShardReport[];
   /** Also the shards without a partition. */
-  allSets(): readonly SetReport[];
+  allShardReports(): readonly ShardReport[];
   /** Closes all connections after their replies, but after `graceMs` at the latest. */
   close(graceMs: number): Promise<void>;
 };
@@ -129,11 +129,11 @@ export function openMasters(settings: TopologySettings, observer: TopologyObserv
     shards,
     checks,
     statusChannel: openChannel(statusChannel(keyspace), openListener, shards),
-    setReports: () =>
+    shardReports: () =>
       owners()
         .toSorted((a, b) => (a.name < b.name ? -1 : 1))
         .flatMap((shard) => watch.reportOf(shard) ?? []),
-    allSets: () => watch.shards.flatMap((shard) => watch.reportOf(shard) ?? []),
+    allShardReports: () => watch.shards.flatMap((shard) => watch.reportOf(shard) ?? []),
     async close(graceMs) {
       watch.close();
       url?.close();

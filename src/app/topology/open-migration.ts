@@ -1,4 +1,4 @@
-// Opens a Sentinel set and the Redis Cluster to which its partitions move, see docs/redis.md#several-redis-masters.
+// Opens a Sentinel deployment and the Redis Cluster to which its partitions move, see docs/redis.md#several-redis-masters.
 import { PollLoop } from '../../lib/poll-loop.ts';
 import type { StoreTarget } from '../../redis/connection/connection-options.ts';
 import { IN_CLUSTER, partitionLockKey } from '../../redis/data/keys.ts';
@@ -14,7 +14,7 @@ export function openMigration(settings: TopologySettings, observer: TopologyObse
   const { access, keyspace, guardShard } = settings;
   const { target } = access;
   if (target.kind !== 'migrating') throw new TypeError('The target is not a set that moves to a cluster.');
-  /** The lock of each partition in the set: null, IN_CLUSTER, or the process that moves it now. */
+  /** The lock of each partition in the Sentinel deployment: null, IN_CLUSTER, or the process that moves it now. */
   let locks: readonly (string | null)[] = [];
   const hasMoved = (partition: number): boolean => locks[partition] === IN_CLUSTER;
   const open = (one: StoreTarget, has: (partition: number) => boolean): Topology =>
@@ -26,9 +26,9 @@ export function openMigration(settings: TopologySettings, observer: TopologyObse
       },
       observer,
     );
-  const set = open(target.from, (partition) => !hasMoved(partition));
+  const sentinel = open(target.from, (partition) => !hasMoved(partition));
   const cluster = open(target.to, hasMoved);
-  const [former] = set.shards.all as readonly [Shard];
+  const [former] = sentinel.shards.all as readonly [Shard];
 
   let polledAtMs = Number.NEGATIVE_INFINITY;
   const polls = new PollLoop(async (startedAtMs) => {
@@ -58,9 +58,9 @@ export function openMigration(settings: TopologySettings, observer: TopologyObse
         ? allPartitions(keyspace).filter((partition) => !hasMoved(partition))
         : cluster.shards.partitionsOf(shard).filter(hasMoved),
   };
-  const both = [set, cluster];
+  const both = [sentinel, cluster];
   /** Those with partitions. */
-  const used = (): readonly Topology[] => (!hasBegun() ? [set] : isComplete() ? [cluster] : both);
+  const used = (): readonly Topology[] => (!hasBegun() ? [sentinel] : isComplete() ? [cluster] : both);
   return {
     shards,
     checks: {
@@ -74,7 +74,7 @@ export function openMigration(settings: TopologySettings, observer: TopologyObse
       get savesForbiddenBy() {
         return used().find(({ checks }) => checks.savesForbiddenBy !== null)?.checks.savesForbiddenBy ?? null;
       },
-      noteDataLoss: (report) => set.checks.noteDataLoss(report),
+      noteDataLoss: (report) => sentinel.checks.noteDataLoss(report),
       hasLayout(error) {
         for (const { checks } of both) checks.hasLayout(error);
       },
@@ -89,8 +89,8 @@ export function openMigration(settings: TopologySettings, observer: TopologyObse
         return () => stops.forEach((stop) => stop());
       },
     },
-    setReports: () => both.flatMap((topology) => topology.setReports()),
-    allSets: () => both.flatMap((topology) => topology.allSets()),
+    shardReports: () => both.flatMap((topology) => topology.shardReports()),
+    allShardReports: () => both.flatMap((topology) => topology.allShardReports()),
     async close(graceMs) {
       polls.close();
       await Promise.all(both.map((topology) => topology.close(graceMs)));

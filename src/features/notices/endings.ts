@@ -284,7 +284,7 @@ function endingOfProcess({ kind, name, sinceMs }: Gone, { processes, instances }
 
 function endingOfNode(name: string, { sets }: Seen): Ending {
   if (sets.some(({ master }) => master === null)) return null;
-  const voters = sets.find((set) => set.voters.kind === 'Sentinels')?.voters;
+  const voters = sets.find((shard) => shard.voters.kind === 'Sentinels')?.voters;
   if (name === 'sentinels')
     return voters === undefined
       ? closed('The service no longer uses Sentinels.')

@@ -8,7 +8,7 @@ import type { OutageCause } from './outage-cause.ts';
 import { problemsIn, SILENT_AFTER_MS } from './problems.ts';
 import type { RoleReport } from './processes.ts';
 import { problemsOfRedis } from './redis-problems.ts';
-import type { SetReport } from '../../redis/masters/set-report.ts';
+import type { ShardReport } from '../../redis/masters/shard-report.ts';
 import {
   type BackupReport,
   type BusyPart,
@@ -34,7 +34,7 @@ import {
 /** What a store contributes. */
 export type StoreReports = {
   /** One for each shard; none without Sentinels. */
-  readonly sets: () => readonly SetReport[];
+  readonly shards: () => readonly ShardReport[];
   readonly storage: () => Promise<StorageReport>;
   readonly backup: () => BackupReport | null;
   readonly channel: StatusChannel;
@@ -51,7 +51,10 @@ export type AggregatorDeps = StoreReports & {
   >;
   readonly load: (totals: PerOutcome) => Load;
   readonly isSmall: boolean;
-  readonly roster: { readonly roles: () => readonly RoleReport[]; readonly problems: () => readonly Problem[] };
+  readonly processRegistry: {
+    readonly roles: () => readonly RoleReport[];
+    readonly problems: () => readonly Problem[];
+  };
   /** Throws without Redis. */
   readonly problemsOfSources: () => Promise<readonly Problem[]>;
   readonly subscriptions: () => readonly SubscriptionCounts[];
@@ -181,7 +184,7 @@ export class StatusAggregator {
   }
 
   async #tick(atMs: number): Promise<void> {
-    const { measure, sets, channel } = this.#deps;
+    const { measure, shards, channel } = this.#deps;
     const { totals, findings: all, ...figures } = await measure();
     if (this.#ticks.isClosed) return;
     const before = this.#before ?? { totals, atMs: atMs - 1 };
@@ -195,7 +198,7 @@ export class StatusAggregator {
       state: this.#isDraining ? 'draining' : figures.state,
       problems: findings.slice(0, MAX_PROBLEMS).map(({ text }) => text),
       rates,
-      failover: latest(sets().map(({ failover }) => failover)),
+      failover: latest(shards().map(({ failover }) => failover)),
       past: this.#past,
     };
     this.#own = own;
@@ -204,7 +207,7 @@ export class StatusAggregator {
     const { busy, backlogs } = this.#deps.load(totals);
     if (busy.length > 0) channel.publish(JSON.stringify({ of: own.id, busy }));
     // Finding the cause of an outage takes seconds, and `./items status` does not stay that long.
-    if (this.#viewers === 0) return void problemsOfRedis([own.state], sets(), this.#deps.outageCause);
+    if (this.#viewers === 0) return void problemsOfRedis([own.state], shards(), this.#deps.outageCause);
     // Directly, so that this instance is also shown while Redis is down.
     this.#findings.set(own.id, findings);
     this.#receive(own);
@@ -280,12 +283,12 @@ export class StatusAggregator {
     const figures = {
       at: Date.now(),
       instances,
-      processes: this.#deps.roster.roles(),
+      processes: this.#deps.processRegistry.roles(),
       sources: sumBySource(responding.flatMap(({ sources }) => sources)),
       subscriptions: this.#deps.subscriptions(),
       holding: this.#holding(),
       backup: this.#deps.backup(),
-      sets: this.#deps.sets(),
+      sets: this.#deps.shards(),
       storage: this.#storage,
     };
     const findings = instances.flatMap((instance) => this.#findingsOf(instance));
@@ -310,7 +313,7 @@ export class StatusAggregator {
         limits,
         ofSources,
         ofRedis,
-        ofProcesses: this.#deps.roster.problems(),
+        ofProcesses: this.#deps.processRegistry.problems(),
       }),
       failover: latest(instances.map(({ failover }) => failover)),
       past,

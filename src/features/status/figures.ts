@@ -1,5 +1,5 @@
 // Calculates the figures of the status page. No I/O.
-import type { Failover } from '../../redis/masters/set-report.ts';
+import type { Failover } from '../../redis/masters/shard-report.ts';
 import { OUTCOMES, type PerOutcome, type SourceCounts } from './report.ts';
 
 const rounded = (value: number): number => Math.round(value * 100) / 100;

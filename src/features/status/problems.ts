@@ -36,7 +36,7 @@ type Figures = Pick<Snapshot, 'at' | 'backup' | 'instances' | 'subscriptions' | 
   readonly ofSources: readonly Problem[] | null;
   /** See redis-problems.ts. */
   readonly ofRedis?: readonly Problem[];
-  /** See roster.ts. */
+  /** See process-registry.ts. */
   readonly ofProcesses?: readonly Problem[];
   /** See limits.ts. */
   readonly limits?: readonly Problem[];

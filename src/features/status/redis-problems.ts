@@ -1,7 +1,7 @@
 // What the status says while Redis or a part of it does not respond. It says "down" only if a connection has failed.
 import type { OutageCause } from './outage-cause.ts';
 import { problem, REDIS, redisAway } from './problems.ts';
-import type { DataNode, SetReport } from '../../redis/masters/set-report.ts';
+import type { DataNode, ShardReport } from '../../redis/masters/shard-report.ts';
 import type { InstanceReport, Problem } from './report.ts';
 
 const ADD_CPU = 'Stop other work, or add CPUs. If that does not help, read the log of Redis.';
@@ -9,15 +9,15 @@ const ADD_CPU = 'Stop other work, or add CPUs. If that does not help, read the l
 /** `states`: of the instances that report. */
 export function problemsOfRedis(
   states: readonly InstanceReport['state'][],
-  sets: readonly SetReport[],
+  shards: readonly ShardReport[],
   cause: OutageCause,
 ): Problem[] {
   const isCutOff = states.length > 0 && states.every((state) => state === 'store-unreachable');
-  const failing = sets.flatMap(({ nodes }) => nodes).filter(({ state }) => state === 'down' || state === 'absent');
+  const failing = shards.flatMap(({ nodes }) => nodes).filter(({ state }) => state === 'down' || state === 'absent');
   return [
-    ...(isCutOff || sets.some(({ master }) => master === null) ? [redisUnavailable(cause)] : []),
+    ...(isCutOff || shards.some(({ master }) => master === null) ? [redisUnavailable(cause)] : []),
     ...failing.map((node) => problemOfNode(node, cause)),
-    ...problemsOfSentinels(sets, cause),
+    ...problemsOfSentinels(shards, cause),
   ];
 }
 
@@ -44,8 +44,8 @@ function problemOfNode({ address, state }: DataNode, cause: OutageCause): Proble
   return problem('redis-node', address, `${REDIS}?figure=node`, `The Redis node ${address} ${what}.`, cure);
 }
 
-function problemsOfSentinels(sets: readonly SetReport[], cause: OutageCause): Problem[] {
-  const { answering = 0, all = 0 } = sets.find(({ voters }) => voters.kind === 'Sentinels')?.voters ?? {};
+function problemsOfSentinels(shards: readonly ShardReport[], cause: OutageCause): Problem[] {
+  const { answering = 0, all = 0 } = shards.find(({ voters }) => voters.kind === 'Sentinels')?.voters ?? {};
   if (answering >= all) return [];
   const cure = cureOfLoad(cause.isDown(cause.sentinels), cause) ?? 'Start the others: a failover needs a majority.';
   return [problem('redis-node', 'sentinels', REDIS, `Only ${answering} of ${all} Sentinels answer.`, cure)];

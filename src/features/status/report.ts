@@ -1,6 +1,6 @@
 // The data of the status page. It contains no items and no names of clients.
 import { z } from 'zod';
-import type { Failover, SetReport } from '../../redis/masters/set-report.ts';
+import type { Failover, ShardReport } from '../../redis/masters/shard-report.ts';
 import type { FailureCause } from './attempt-texts.ts';
 import { type RoleReport, ROLES } from './processes.ts';
 
@@ -132,7 +132,7 @@ export type BusyPart = z.infer<typeof busyReport>['busy'][number];
 export const MAX_CALLED = 200;
 export const wantedCount = z.int().min(0).max(10_000);
 
-/** See roster.ts. One instance of each machine sends it. */
+/** See process-registry.ts. One instance of each machine sends it. */
 const rollCall = z.object({
   of: name,
   /** Empty unless the deployment has several machines. */
@@ -263,8 +263,8 @@ export type Snapshot = {
   readonly holding: HoldingReport | null;
   /** Null with a managed Redis, and until Redis has answered. */
   readonly backup: BackupReport | null;
-  /** One for each shard; none without Sentinels. */
-  readonly sets: readonly SetReport[];
+  /** One for each shard; none without Sentinels. The JSON of the status has this name. */
+  readonly sets: readonly ShardReport[];
   /** The last failover that any instance observed. */
   readonly failover: Failover | null;
   /** The sum of `past` over all instances. */

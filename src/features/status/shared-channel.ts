@@ -1,4 +1,4 @@
-// Lets the roster and the viewers of the status listen on one connection.
+// Lets the process registry and the viewers of the status listen on one connection.
 import type { StatusChannel } from './report.ts';
 
 export function sharedChannel(channel: StatusChannel): StatusChannel {

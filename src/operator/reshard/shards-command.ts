@@ -14,7 +14,7 @@ import { VIEW_OF_INSTANCES } from '../../redis/masters/times.ts';
 import { joinShard, removeShard, takeEmptySlots, until } from './cluster-members.ts';
 import { ensureLatestEpoch } from './epochs.ts';
 import { AGREEMENT_MS } from './hand-over.ts';
-import { importSet } from './import-set.ts';
+import { importFromSentinel } from './import-sentinel.ts';
 import { movePartition, removeCopies } from './move-partition.ts';
 import { ask, connectToOne, keysLike, nodesSeenBy } from './node-connection.ts';
 import { stopOrphanedImports } from './orphaned-imports.ts';
@@ -76,15 +76,15 @@ export async function runShardsCommand(
     await until(problem, () => allPartitions({ partitions }).every((one) => watch.shardOf(one)?.fresh()));
     return watch;
   };
-  let set: WatchedShard | null = null;
+  let origin: WatchedShard | null = null;
   if (command === 'import') {
     if (config.REDIS_SENTINELS === undefined)
       throw new Error('REDIS_SENTINELS is unset: set it to the Sentinels of the deployment to import');
-    const ofSet = accessOf({ ...config, REDIS_CLUSTER: undefined });
-    set = (await watchAll(ofSet, 1, 'the Sentinels in REDIS_SENTINELS report no master')).shardOf(0);
+    const ofSentinel = accessOf({ ...config, REDIS_CLUSTER: undefined });
+    origin = (await watchAll(ofSentinel, 1, 'the Sentinels in REDIS_SENTINELS report no master')).shardOf(0);
   }
   const owner = (await nodesSeenBy(member, access)).find((node) => hasSlot(node, slotOf(0)));
-  const first = set?.master ?? owner?.address ?? member;
+  const first = origin?.master ?? owner?.address ?? member;
   const keyspace = await keyspaceOf(config.REDIS_KEY_PREFIX, first, access);
   const watch = await watchAll(access, keyspace.partitions, 'not every partition has a master');
   const resharding = { watch, access, keyspace, say };
@@ -92,7 +92,7 @@ export async function runShardsCommand(
   if (needsNodes) await reopenPartitions(resharding);
   if (command === 'add') await add(nodes.split(','), member, resharding);
   if (command === 'remove') await remove(nodes, resharding);
-  if (set !== null) await importSet(set, resharding);
+  if (origin !== null) await importFromSentinel(origin, resharding);
   for (const shard of watch.shards) say(describe(shard, resharding));
 }
 

@@ -1,4 +1,4 @@
-// Finds setup problems of a Sentinel set or a Redis Cluster in the reports of its voters: Sentinels or masters. No I/O.
+// Finds setup problems of a Sentinel deployment or a Redis Cluster in the reports of its electors: Sentinels or masters. No I/O.
 import { isIP } from 'node:net';
 import { addressOf } from '../connection/connection-options.ts';
 import type { NodeInfo } from '../connection/node-info.ts';
@@ -16,21 +16,21 @@ import {
 /** With a keeper, Sentinels query nodes every second, otherwise every 10 s. An even older reply means that somebody stood still. */
 const isAgeWithoutKeeper = (ageMs: number): boolean => ageMs > 5_000 && ageMs < 12_000;
 /** With fewer masters, no majority is left when one fails. */
-const MIN_VOTERS = 3;
+const MIN_ELECTORS = 3;
 /** Keeps the text short. */
 const MAX_LISTED = 10;
 
-/** The same problems have other cures in a set than in a cluster. */
+/** The same problems have other cures in a Sentinel deployment than in a cluster. */
 type Cures = {
-  readonly voters: string;
+  readonly electors: string;
   readonly name: string;
   readonly noReplica: string;
   readonly unreachable: string;
   readonly unheard: string;
   readonly barred: string;
 };
-const IN_SET: Cures = {
-  voters: 'the Sentinels',
+const WITH_SENTINEL: Cures = {
+  electors: 'the Sentinels',
   name: 'set "sentinel announce-hostnames yes" if replica-announce-ip is a name, else announce addresses everywhere',
   noReplica: 'start a replica, or use REDIS_URL for a single node',
   unreachable: 'The Sentinels know the node by this address: correct its replica-announce-ip',
@@ -38,7 +38,7 @@ const IN_SET: Cures = {
   barred: 'replica-priority 0: start a keeper',
 };
 const IN_CLUSTER: Cures = {
-  voters: 'the other masters',
+  electors: 'the other masters',
   name: 'set replica-announce-ip and cluster-announce-ip of the replica to the same address',
   noReplica: 'add one with CLUSTER REPLICATE',
   unreachable: 'CLUSTER NODES lists the node with this address: correct its cluster-announce-ip',
@@ -49,17 +49,17 @@ const IN_CLUSTER: Cures = {
 const NO_KEEPER =
   'no keeper is running, or the keepers are too slow or cut off from Redis, so saves can stop at the next fault: start one (src/keeper/main.ts). If one runs, check its log and the CPU load of its machine';
 
-/** The reply of each node by the address that the voters use, or the reason for no reply. */
+/** The reply of each node by the address that the electors use, or the reason for no reply. */
 type Infos = ReadonlyMap<string, NodeInfo | Error>;
 
-type SetOptions = { readonly masterName: string; readonly acks: 'all' | number; readonly hasTls: TlsSetting };
+type SentinelOptions = { readonly masterName: string; readonly acks: 'all' | number; readonly hasTls: TlsSetting };
 
-export function setProblems(poll: Poll, infos: Infos, options: SetOptions): SetupProblem[] {
+export function masterProblems(poll: Poll, infos: Infos, options: SentinelOptions): SetupProblem[] {
   const { known, answers, confirmed, inSync } = poll;
   const problems = [
     ...sentinelProblems(poll, options),
     ...(options.acks === 'all' || known.size < 2 ? [] : tooFewReplicas(known.size - 1, options.acks)),
-    ...shardProblems(poll, infos, options.hasTls, IN_SET),
+    ...shardProblems(poll, infos, options.hasTls, WITH_SENTINEL),
   ];
   const isOld = answers
     .flatMap(({ nodes }) => [...nodes])
@@ -76,14 +76,14 @@ export function setProblems(poll: Poll, infos: Infos, options: SetOptions): Setu
   return problems;
 }
 
-function sentinelProblems({ asked, answers, voters }: Poll, { masterName, hasTls }: SetOptions): SetupProblem[] {
+function sentinelProblems({ asked, answers, electors }: Poll, { masterName, hasTls }: SentinelOptions): SetupProblem[] {
   const problems = asked.flatMap(({ address, isListed, reply, storeError }) => {
     if (reply instanceof Error) return [sentinelProblem(address, isListed, reply, masterName, hasTls)];
     return storeError ? [storeProblem(address, storeError)] : [];
   });
   const found = asked.filter(({ isListed }) => !isListed).map(({ address }) => address);
   if (found.length > 0 && new Set(answers.map(({ master }) => master)).size === 1) {
-    const text = `REDIS_SENTINELS lists ${voters - found.length} of ${voters} Sentinels: add ${found.join(' and ')}, or no instance starts while the listed ones are down`;
+    const text = `REDIS_SENTINELS lists ${electors - found.length} of ${electors} Sentinels: add ${found.join(' and ')}, or no instance starts while the listed ones are down`;
     problems.push(certain('sentinels', 'warns', text));
   }
   if (answers.length > 0 && answers.every(({ isInTilt }) => isInTilt)) {
@@ -92,7 +92,7 @@ function sentinelProblems({ asked, answers, voters }: Poll, { masterName, hasTls
     problems.push(uncertain('sentinels', 'warns', text));
   }
   // A single silent Sentinel is a temporary fault, not a setup problem.
-  return answers.length * 2 > voters ? asWarnings(problems) : problems;
+  return answers.length * 2 > electors ? asWarnings(problems) : problems;
 }
 
 const asWarnings = (problems: readonly SetupProblem[]): SetupProblem[] =>
@@ -138,9 +138,9 @@ export type ClusterFacts = {
 export function clusterProblems({ polls, unowned, infos, hasTls }: ClusterFacts): SetupProblem[] {
   const [first] = polls;
   if (first === undefined) return withoutMasters(infos, hasTls);
-  const { answers, voters } = first;
-  if (answers.length * 2 <= voters) {
-    const text = `only ${answers.length} of ${voters} masters answer, and nothing is saved without a majority: start the others, or correct cluster-announce-ip if CLUSTER NODES shows addresses that cannot be reached from here`;
+  const { answers, electors } = first;
+  if (answers.length * 2 <= electors) {
+    const text = `only ${answers.length} of ${electors} masters answer, and nothing is saved without a majority: start the others, or correct cluster-announce-ip if CLUSTER NODES shows addresses that cannot be reached from here`;
     return [
       uncertain('cluster', 'prevents', text),
       ...polls.flatMap((poll) => unreachable(poll, infos, hasTls, IN_CLUSTER)),
@@ -165,8 +165,8 @@ export function clusterProblems({ polls, unowned, infos, hasTls }: ClusterFacts)
     const text = `the masters do not agree on an owner for ${unowned.length} partitions (${some}), whose items can get 503: check that all masters respond. Only if CLUSTER NODES lists their slots on no node, assign them with CLUSTER ADDSLOTS`;
     problems.push(uncertain('cluster', 'warns', text));
   }
-  if (voters < MIN_VOTERS) {
-    const text = `only ${voters} masters have slots, so a failed one cannot be replaced: add masters until there are ${MIN_VOTERS}`;
+  if (electors < MIN_ELECTORS) {
+    const text = `only ${electors} masters have slots, so a failed one cannot be replaced: add masters until there are ${MIN_ELECTORS}`;
     problems.push(uncertain('cluster', 'warns', text));
   }
   const canSave = byShard.some((found) => found.every(({ effect }) => effect === 'warns'));
@@ -219,7 +219,7 @@ function fenceProblems({ confirmed, known }: Poll): SetupProblem[] {
   return [uncertain('fence', 'warns', text)];
 }
 
-/** The master and the voters must know a replica, and by the same address. */
+/** The master and the electors must know a replica, and by the same address. */
 function replicaProblems({ confirmed, known, required }: Poll, cures: Cures): SetupProblem[] {
   if (confirmed === null) return [];
   const { master, role } = confirmed;
@@ -228,7 +228,7 @@ function replicaProblems({ confirmed, known, required }: Poll, cures: Cures): Se
     const missing = [...required].filter((node) => !role.replicas.has(node));
     const listedAs = missing.find((node) => addressOf(node).port === addressOf(unlisted).port) ?? missing[0];
     if (listedAs !== undefined) {
-      const text = `the master ${master} knows a replica as ${unlisted}, and ${cures.voters} know it as ${listedAs}, so no save can be confirmed: ${cures.name}`;
+      const text = `the master ${master} knows a replica as ${unlisted}, and ${cures.electors} know it as ${listedAs}, so no save can be confirmed: ${cures.name}`;
       return [uncertain('names', 'prevents', text)];
     }
   }
@@ -236,19 +236,19 @@ function replicaProblems({ confirmed, known, required }: Poll, cures: Cures): Se
   if (known.size > 1 || (unlisted !== undefined && isIP(addressOf(unlisted).host) !== 0)) return [];
   const text =
     unlisted === undefined
-      ? `${cures.voters} know no replica of ${master}, and a save counts only when one has it: ${cures.noReplica}`
-      : `${cures.voters} do not know the replica ${unlisted}: set "sentinel resolve-hostnames yes", or announce addresses`;
+      ? `${cures.electors} know no replica of ${master}, and a save counts only when one has it: ${cures.noReplica}`
+      : `${cures.electors} do not know the replica ${unlisted}: set "sentinel resolve-hostnames yes", or announce addresses`;
   return [uncertain('replicas', 'prevents', text)];
 }
 
-/** Each node must be reachable at the address that the voters use, because it could become master. */
+/** Each node must be reachable at the address that the electors use, because it could become master. */
 function unreachable(poll: Poll, infos: Infos, hasTls: TlsSetting, cures: Cures): SetupProblem[] {
   const { confirmed, known, inSync } = poll;
   return [...known].flatMap((node) => {
     const info = infos.get(node);
     const isDown = isDownForMost(poll, node);
     if (isDown && confirmed !== null && inSync.sinceMs(node) !== null) {
-      const text = `${cures.voters} cannot reach ${node}, which is in sync with its master: ${cures.unheard}`;
+      const text = `${cures.electors} cannot reach ${node}, which is in sync with its master: ${cures.unheard}`;
       return [uncertain('replicas', 'warns', text)];
     }
     const isConnected = confirmed === null || confirmed.master === node || confirmed.role.replicas.has(node);

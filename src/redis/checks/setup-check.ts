@@ -1,4 +1,4 @@
-// Checks whether Redis is set up safely: at the start, after changes of the set, and regularly.
+// Checks whether Redis is set up safely: at the start, after changes of the deployment, and regularly.
 import { PollLoop } from '../../lib/poll-loop.ts';
 import { nodeIn, type StoreAccess } from '../connection/connection-options.ts';
 import type { Poll } from '../masters/watched-shard.ts';
@@ -7,7 +7,7 @@ import { isRefusal, quoteOf } from '../connection/faults.ts';
 import type { Keyspace } from '../data/keys.ts';
 import type { UrlView } from '../masters/url-watch.ts';
 import { nodeProblems } from './node-problems.ts';
-import { clusterProblems, setProblems } from './master-problems.ts';
+import { clusterProblems, masterProblems } from './master-problems.ts';
 import { askMissingPermissions, type Permission, permissionProblem, type RedisRole } from './permissions.ts';
 import { certain, refusal, rejectedWrite, type SetupProblem, uncertain } from './setup-problem.ts';
 import { trySave } from './try-save.ts';
@@ -19,7 +19,7 @@ const INTERVAL_MS = 1_000;
 /** How often the nodes are queried without problems. Their settings can change at any time. */
 const INFO_INTERVAL_MS = 30_000;
 const INFO_INTERVAL_WITH_PROBLEMS_MS = 1_000;
-/** Report uncertain problems after this time. It is longer than a failover or the start of a set. */
+/** Report uncertain problems after this time. It is longer than a failover or the start of a deployment. */
 const REPORT_AFTER_MS = 10_000;
 /** Forget uncertain problems after this time, because the sign of a missing keeper can disappear for 10 s. */
 const FORGET_AFTER_MS = 11_000;
@@ -139,7 +139,7 @@ export class SetupCheck {
   async #check(): Promise<number> {
     const polls = this.#watched.polls();
     const nodes = this.#nodesIn(polls);
-    // A poll without nodes is checked, too: it has the errors of Sentinels that do not know the set.
+    // A poll without nodes is checked, too: it has the errors of Sentinels that do not know the deployment.
     if (nodes.length > 0 || polls.length > 0) {
       await this.#queryIfDue(nodes, polls);
       const problems = this.#problemsIn(polls);
@@ -245,7 +245,7 @@ export class SetupCheck {
     );
     const ofMasters =
       target.kind === 'sentinel'
-        ? polls.flatMap((poll) => setProblems(poll, infos, { masterName: target.masterName, acks, hasTls }))
+        ? polls.flatMap((poll) => masterProblems(poll, infos, { masterName: target.masterName, acks, hasTls }))
         : clusterProblems({ polls, unowned: this.#watched.unowned(), infos, hasTls });
     return [...ofNodes, ...ofMasters];
   }

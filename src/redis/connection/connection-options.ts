@@ -27,7 +27,7 @@ export type StoreTarget =
   | { readonly kind: 'node'; readonly address: string | (() => string | null) }
   | SentinelTarget
   | ClusterTarget
-  /** A set whose partitions move to a cluster. */
+  /** A Sentinel deployment whose partitions move to a cluster. */
   | { readonly kind: 'migrating'; readonly from: SentinelTarget; readonly to: ClusterTarget };
 
 export type StoreAccess = {
@@ -39,7 +39,7 @@ export type StoreAccess = {
   /** The CA of the certificates of Redis and Sentinel, as PEM. Turns TLS on. */
   readonly tlsCa?: string | undefined;
   /**
-   * True while this process uses a Sentinel set and the cluster to which its items move. `shards import` finds such instances
+   * True while this process uses a Sentinel deployment and the cluster to which its items move. `shards import` finds such instances
    * by the names of their connections.
    */
   readonly isMigrating?: boolean;

@@ -100,7 +100,7 @@ export const contentLockKey = (keyspace: Keyspace, identity: Identity): string =
  */
 export const partitionLockKey = ({ prefix }: Pick<Keyspace, 'prefix'>, partition: number): string =>
   `${prefix}lock:{${partition}}:partition`;
-/** Value of this lock in a Sentinel set after the partition has moved to a Redis Cluster. */
+/** Value of this lock in a Sentinel deployment after the partition has moved to a Redis Cluster. */
 export const IN_CLUSTER = 'in-cluster';
 /** Value of this lock in the cluster until the partition has been imported. */
 export const IMPORTING = 'importing';
@@ -109,7 +109,7 @@ export const IMPORTING = 'importing';
  * String. Exists from the start of an import into a Redis Cluster. Blocks saves by instances without REDIS_CLUSTER, which check
  * no partition locks.
  */
-export const setLockKey = ({ prefix }: Pick<Keyspace, 'prefix'>): string => `${prefix}lock:{set}`;
+export const sentinelLockKey = ({ prefix }: Pick<Keyspace, 'prefix'>): string => `${prefix}lock:{set}`;
 
 /**
  * List: records of idempotency keys that are created while the partition is copied to another master. Scripts append only if
@@ -127,7 +127,7 @@ export const recordKey = (keyspace: Keyspace, token: string): string =>
 export const recordKeyPrefix = (keyspace: Keyspace, partition: number | 'k'): string =>
   `${keyspace.prefix}key:{${partition}}:`;
 /** The same record where all keys are on one master. */
-export const recordKeyInSet = (keyspace: Keyspace, token: string): string =>
+export const sentinelRecordKey = (keyspace: Keyspace, token: string): string =>
   recordKeyPrefix(keyspace, keyspace.records ?? partitionOfToken(keyspace, token)) + token;
 
 /** Tokens of idempotency keys are the beginning of a SHA-256 in base64url. */
@@ -200,7 +200,7 @@ export const rejectedKeys = (keyspace: Keyspace) => {
 
 /**
  * The keys of a subscription in a partition that the archive keeps, and that move with it. `orderQueues` exists only in partition
- * 0 of a Sentinel set. Those of `deliver/versions.lua` are left out, because each journal file would have all of them.
+ * 0 of a Sentinel deployment. Those of `deliver/versions.lua` are left out, because each journal file would have all of them.
  */
 export const keysOfSubscription = (keyspace: Keyspace, partition: number, name: string) => {
   const keyOf = (kind: string): string => `${subscriptionsKey(keyspace, partition)}${name}:${kind}`;

@@ -20,7 +20,7 @@ import {
   versionIn,
   wasResized,
 } from './data-version.ts';
-import { IMPORTING, type Layout, metaKey, partitionLockKey, setLockKey, type StoredKeyspace } from './keys.ts';
+import { IMPORTING, type Layout, metaKey, partitionLockKey, sentinelLockKey, type StoredKeyspace } from './keys.ts';
 import { addToMeta } from './meta-hash.ts';
 
 /** `layout` is that in `metas`, the hashes of the partitions. Returns the layout that counts, or why the data cannot be used. */
@@ -155,7 +155,7 @@ export class StoredData {
 
   async #importProblem(found: readonly Found[]): Promise<string | null> {
     const { shards, keyspace, kind } = this.#options;
-    if (!shards.isCluster && (await shards.all[0]?.commands.exists(setLockKey(keyspace))) === 1) {
+    if (!shards.isCluster && (await shards.all[0]?.commands.exists(sentinelLockKey(keyspace))) === 1) {
       return 'the items are being moved to a Redis Cluster, or have been: set REDIS_CLUSTER';
     }
     if (kind !== 'migrating' && found.some(({ lock }) => lock === IMPORTING)) {
@@ -188,9 +188,9 @@ export class StoredData {
   async #layoutOf(metas: readonly Meta[]): Promise<Layout | string | null> {
     const { shards, keyspace, kind, findOldLayout } = this.#options;
     const layout = decideLayout(metas);
-    const [set] = shards.all;
-    if (typeof layout === 'string' || kind === 'cluster' || set === undefined || !findOldLayout) return layout;
-    return findOldLayout(set.commands, keyspace.prefix, metas, layout);
+    const [shard] = shards.all;
+    if (typeof layout === 'string' || kind === 'cluster' || shard === undefined || !findOldLayout) return layout;
+    return findOldLayout(shard.commands, keyspace.prefix, metas, layout);
   }
 
   /** Every partition must respond first, because a silent one could have data with another layout. */

@@ -3,7 +3,7 @@
 import type { Redis } from 'ioredis';
 import { isRefusal } from '../connection/faults.ts';
 
-/** Numbers are comparable only within one sequence, which begins with a new set, a restore or a rebuild. */
+/** Numbers are comparable only within one sequence, which begins with a new deployment, a restore or a rebuild. */
 export type Level = { readonly sequence: string; readonly number: number };
 /** Nodes are `host:port`. */
 export type HeldLevel = Level & { readonly voters: readonly string[] };

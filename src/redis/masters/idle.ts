@@ -1,5 +1,5 @@
-// Decides whether a Sentinel set is idle, and so whether the next poll must ask all Sentinels or only the master. No I/O.
-import { MAX_GAP_MS, POLL_INTERVAL_MS, VOTER_TURN_MS } from './times.ts';
+// Decides whether a Sentinel deployment is idle, and so whether the next poll must ask all Sentinels or only the master. No I/O.
+import { MAX_GAP_MS, POLL_INTERVAL_MS, ELECTOR_TURN_MS } from './times.ts';
 import type { Poll, ViewOptions } from './watched-shard.ts';
 
 /** Longer than the pauses between the steps of a failover or a restart. */
@@ -10,7 +10,7 @@ const MAX_BYTES = 12_000;
 const FULL_POLL_EVERY_MS = 10_000;
 
 /**
- * A set is idle while it is whole and replicates almost nothing. Then every replica is required and promotable, so a later
+ * A deployment is idle while it is whole and replicates almost nothing. Then every replica is required and promotable, so a later
  * view of the Sentinels can only require fewer. A short poll asks only the master, whose reply shows a failover and most
  * faults. Some also ask one Sentinel, whose unanswered ping shows a replica that hangs, before anybody calls it down.
  */
@@ -40,7 +40,7 @@ export class IdleTracker {
     const isDue = (everyMs: number): boolean =>
       this.#idlePolls % Math.max(1, Math.floor(everyMs / this.#shortIntervalMs)) === 0;
     if (isDue(FULL_POLL_EVERY_MS)) return 'all';
-    return isDue(VOTER_TURN_MS) ? 'master and a Sentinel' : 'master';
+    return isDue(ELECTOR_TURN_MS) ? 'master and a Sentinel' : 'master';
   }
 
   /** For a reason that no poll has shown yet. */
@@ -63,8 +63,8 @@ export class IdleTracker {
 }
 
 /** False for a Redis Cluster, which has no Sentinels to ask. */
-function isWhole({ confirmed, asked, answers, voters, known, required, inSync }: Poll): boolean {
-  if (confirmed === null || asked.length === 0 || answers.length < voters) return false;
+function isWhole({ confirmed, asked, answers, electors, known, required, inSync }: Poll): boolean {
+  if (confirmed === null || asked.length === 0 || answers.length < electors) return false;
   const { master, role } = confirmed;
   const replicas = [...known].filter((node) => node !== master);
   if (role.replicas.size !== replicas.length) return false;

@@ -1,12 +1,12 @@
 // Finds the masters and their replicas. Regularly polls those who elect a new master: Sentinels, or the masters of a cluster.
-import type { SetReport } from './set-report.ts';
+import type { ShardReport } from './shard-report.ts';
 import { PollLoop } from '../../lib/poll-loop.ts';
 import type { ConnectionObserver } from '../connection/connect.ts';
 import { nodeIn, type StoreAccess } from '../connection/connection-options.ts';
 import { slotOf } from './cluster-nodes.ts';
-import { ClusterVoters } from './cluster-voters.ts';
+import { ClusterElectors } from './cluster-electors.ts';
 import { IdleTracker } from './idle.ts';
-import { connectionsOf, SentinelVoters } from './sentinel-voters.ts';
+import { connectionsOf, SentinelElectors } from './sentinel-electors.ts';
 import { POLL_INTERVAL_MS } from './times.ts';
 import {
   type Election,
@@ -14,7 +14,7 @@ import {
   type Poll,
   type ShortReplies,
   type ViewOptions,
-  type Voters,
+  type Electors,
   WatchedShard,
 } from './watched-shard.ts';
 
@@ -24,7 +24,7 @@ type WatchOptions = ViewOptions & {
   readonly onPoll?: (shard: WatchedShard, poll: Poll) => void;
   readonly onMasterChange?: (shard: WatchedShard, master: string) => void;
   readonly onShardRemoved?: (shard: WatchedShard) => void;
-  /** See `SentinelVoters`. */
+  /** See `SentinelElectors`. */
   readonly setsPace?: boolean;
 };
 
@@ -39,20 +39,20 @@ export class MasterWatch {
   readonly #idle: IdleTracker;
   #unowned: readonly number[] = [];
   /** Null with a URL, see `UrlWatch`. */
-  readonly #voters: Voters | null;
+  readonly #electors: Electors | null;
   readonly #polls: PollLoop | null;
 
-  constructor(access: StoreAccess, options: WatchOptions, votersWith: (pollNow: () => void) => Voters | null) {
+  constructor(access: StoreAccess, options: WatchOptions, electorsWith: (pollNow: () => void) => Electors | null) {
     this.#access = access;
     this.#options = options;
     this.#idle = new IdleTracker(options);
     if (access.target.kind !== 'cluster') this.#updateShards(new Set([ONLY_SHARD]));
-    const voters = votersWith(() => {
+    const electors = electorsWith(() => {
       this.#idle.end();
       void this.#polls?.now();
     });
-    this.#voters = voters;
-    this.#polls = voters && new PollLoop((askedAtMs) => this.#poll(voters, askedAtMs), POLL_INTERVAL_MS);
+    this.#electors = electors;
+    this.#polls = electors && new PollLoop((askedAtMs) => this.#poll(electors, askedAtMs), POLL_INTERVAL_MS);
   }
 
   /** All shards, including those without a master at the moment. */
@@ -71,21 +71,22 @@ export class MasterWatch {
   }
 
   /** For the status page. Null for a single node. */
-  reportOf(shard: WatchedShard): SetReport | null {
-    return this.#voters && shard.report(this.#voters.kind);
+  reportOf(shard: WatchedShard): ShardReport | null {
+    return this.#electors && shard.report(this.#electors.kind);
   }
 
   close(): void {
     this.#polls?.close();
-    this.#voters?.close();
+    this.#electors?.close();
   }
 
-  async #poll(voters: Voters, askedAtMs: number): Promise<number | void> {
+  async #poll(electors: Electors, askedAtMs: number): Promise<number | void> {
     const { next } = this.#idle;
-    if (next !== 'all' && voters.askShortly) return this.#renew(await voters.askShortly(next !== 'master'), askedAtMs);
-    const { shards, ownerOf, ...replies } = await voters.ask(askedAtMs, this.#idle.isIdle);
+    if (next !== 'all' && electors.askShortly)
+      return this.#renew(await electors.askShortly(next !== 'master'), askedAtMs);
+    const { shards, ownerOf, ...replies } = await electors.ask(askedAtMs, this.#idle.isIdle);
     // It may have opened connections meanwhile.
-    if (this.#polls?.isClosed) return voters.close();
+    if (this.#polls?.isClosed) return electors.close();
     this.#updateShards(new Set(shards.keys()));
     this.#placePartitions(ownerOf);
     const updates = [...shards].map(async ([name, answers]) => {
@@ -107,7 +108,7 @@ export class MasterWatch {
     this.#lastMasters.set(shard, master);
   }
 
-  /** Returns the time until the next poll. Unless the set is still idle, a full one follows at once. */
+  /** Returns the time until the next poll. Unless the deployment is still idle, a full one follows at once. */
   #renew(replies: ShortReplies, askedAtMs: number): number {
     const shard = this.#shards.get(ONLY_SHARD) as WatchedShard;
     const poll = shard.renew(replies, askedAtMs, (renewed) => {
@@ -146,8 +147,8 @@ export class MasterWatch {
 export function watchMasters(access: StoreAccess, observer: ConnectionObserver, options: WatchOptions): MasterWatch {
   return new MasterWatch(access, options, (pollNow) => {
     const { target } = access;
-    if (target.kind === 'cluster') return new ClusterVoters(target, access, observer, pollNow);
+    if (target.kind === 'cluster') return new ClusterElectors(target, access, observer, pollNow);
     if (target.kind !== 'sentinel') return null;
-    return new SentinelVoters(target, connectionsOf(access, observer), pollNow, options.setsPace);
+    return new SentinelElectors(target, connectionsOf(access, observer), pollNow, options.setsPace);
   });
 }

@@ -5,12 +5,12 @@ import { QUERY_OPTIONS } from '../connection/query-options.ts';
 /** How often instances and keepers query the Sentinels or the cluster, and the Sentinels the nodes. */
 export const POLL_INTERVAL_MS = 300;
 /**
- * How often an instance polls an idle Sentinel set, see `IdleTracker`. It divides `REQUIRED_LAG_MS`, so a lagging replica is
+ * How often an instance polls an idle Sentinel deployment, see `IdleTracker`. It divides `REQUIRED_LAG_MS`, so a lagging replica is
  * found no later than otherwise. The keeper stays at `POLL_INTERVAL_MS`, because it must bar such a replica.
  */
 const SHORT_POLL_INTERVAL_MS = 500;
 /** How often a short poll also asks one Sentinel. Sentinels ping once a second, and call a node down two seconds later. */
-export const VOTER_TURN_MS = 1_000;
+export const ELECTOR_TURN_MS = 1_000;
 /** On a busy machine, polls are further apart. After a longer gap, a replica may have lagged unnoticed. */
 export const MAX_GAP_MS = 1_000;
 /** After this time, the promotable replicas may have changed. */
@@ -58,7 +58,7 @@ export const SILENT_FOR_MS = EXCLUDED_AFTER_MS + 4 * POLL_INTERVAL_MS;
  */
 export const TILT_PERIOD_MS = 5_000;
 
-/** See `InSyncTracker`, `SetViewTracker` and `IdleTracker`. */
+/** See `InSyncTracker`, `ShardViewTracker` and `IdleTracker`. */
 export const VIEW_OF_INSTANCES = {
   inSyncLagMs: REQUIRED_LAG_MS,
   silentForMs: SILENT_FOR_MS,

@@ -1,20 +1,20 @@
 // A master with its replicas, as those who elect the next master report it. Decides which replicas must confirm a save, and
 // for how long that is known.
 import { isDeepStrictEqual } from 'node:util';
-import type { DataNode, Failover, SetReport } from './set-report.ts';
+import type { DataNode, Failover, ShardReport } from './shard-report.ts';
 import { peersOf } from '../connection/peers.ts';
 import type { StoreAccess } from '../connection/connection-options.ts';
 import type { Marks } from './fence-marks.ts';
 import { InSyncTracker, type MasterRole } from './in-sync.ts';
 import { fenceStateOf, MasterLevel } from './master-level.ts';
-import type { Asked } from './sentinel-roster.ts';
-import { namedByMajority, SetViewTracker, type VoterAnswer, type VoterAnswers } from './set-view.ts';
-import { MAX_REPORT_AGE_MS, MAX_ROLE_AGE_MS, MAX_VIEW_AGE_MS, VOTER_TURN_MS } from './times.ts';
+import type { Asked } from './sentinel-discovery.ts';
+import { namedByMajority, ShardViewTracker, type ElectorAnswer, type ElectorAnswers } from './shard-view.ts';
+import { MAX_REPORT_AGE_MS, MAX_ROLE_AGE_MS, MAX_VIEW_AGE_MS, ELECTOR_TURN_MS } from './times.ts';
 
 /** After this time without a master, the setup may be wrong. */
 const MAX_TIME_WITHOUT_MASTER_MS = 5_000;
 
-/** The name of the only shard of a Sentinel set. */
+/** The name of the only shard of a Sentinel deployment. */
 export const ONLY_SHARD = 'all';
 
 /** A view that is recent enough to confirm saves. */
@@ -35,13 +35,13 @@ export type RoleReply = {
   readonly marks?: Marks | null | 'hidden';
 } | null;
 
-/** `hasDoubt`: the voter is silent, or sees a replica that is not well. */
+/** `hasDoubt`: the elector is silent, or sees a replica that is not well. */
 export type ShortReplies = { readonly ofMaster: RoleReply; readonly hasDoubt: boolean };
 
 export type PollReplies = {
   /** The time of the queries, monotonic. */
   readonly askedAtMs: number;
-  readonly answers: VoterAnswers;
+  readonly answers: ElectorAnswers;
   /** The report from each connection to a Sentinel. */
   readonly asked?: readonly Asked[];
   /** `peers` are the resolved addresses of this master. */
@@ -49,18 +49,18 @@ export type PollReplies = {
 };
 
 /** Those who elect a new master: Sentinels, or the masters of a Redis Cluster. */
-export type Voters = {
-  readonly kind: SetReport['voters']['kind'];
+export type Electors = {
+  readonly kind: ShardReport['voters']['kind'];
   /** Queries all of them once. `isIdle`: see `IdleTracker`. */
   ask(askedAtMs: number, isIdle?: boolean): Promise<Election>;
-  /** Queries the master, and with `withVoter` the next voter in turn about the replicas. Missing where a set is never idle. */
-  askShortly?(withVoter: boolean): Promise<ShortReplies>;
+  /** Queries the master, and with `withElector` the next elector in turn about the replicas. Missing where a deployment is never idle. */
+  askShortly?(withElector: boolean): Promise<ShortReplies>;
   close(): void;
 };
 
 export type Election = Pick<PollReplies, 'asked' | 'roleOf'> & {
-  /** For each shard by name: the report of each voter about it. */
-  readonly shards: ReadonlyMap<string, VoterAnswers>;
+  /** For each shard by name: the report of each elector about it. */
+  readonly shards: ReadonlyMap<string, ElectorAnswers>;
   /** The name of the shard with this slot; null if no majority names one, or its own master disagrees. */
   readonly ownerOf: (slot: number) => string | null;
 };
@@ -79,12 +79,12 @@ export type Poll = {
   /** Every data node that any Sentinel lists. */
   readonly known: ReadonlySet<string>;
   /** The last report of each Sentinel that responded in the last 10 s. */
-  readonly answers: readonly VoterAnswer[];
-  /** How many Sentinels the set has, or how many shards the cluster has. */
-  readonly voters: number;
+  readonly answers: readonly ElectorAnswer[];
+  /** How many Sentinels the deployment has, or how many shards the cluster has. */
+  readonly electors: number;
   readonly asked: readonly Asked[];
   readonly inSync: Pick<InSyncTracker, 'sinceMs'>;
-  /** Whether it only found an idle set as it was, see `IdleTracker`. */
+  /** Whether it only found an idle deployment as it was, see `IdleTracker`. */
   readonly isShort?: boolean;
 };
 
@@ -98,7 +98,7 @@ export function isDownForMost({ answers }: Poll, node: string): boolean {
 export type ViewOptions = {
   /** See `InSyncTracker`. */
   readonly inSyncLagMs: number;
-  /** See `SetViewTracker`. */
+  /** See `ShardViewTracker`. */
   readonly silentForMs?: number;
   /** See `IdleTracker`. */
   readonly shortPollIntervalMs?: number;
@@ -117,7 +117,7 @@ export class WatchedShard {
   readonly access: StoreAccess;
   readonly #nowMs: () => number;
   readonly #inSync: InSyncTracker;
-  readonly #tracker: SetViewTracker;
+  readonly #tracker: ShardViewTracker;
   readonly #level = new MasterLevel();
   #elected: string | null = null;
   #master: string | null = null;
@@ -145,7 +145,7 @@ export class WatchedShard {
     this.access = access(() => this.#master);
     this.#nowMs = nowMs;
     this.#inSync = new InSyncTracker(inSyncLagMs, nowMs(), maxGapMs);
-    this.#tracker = new SetViewTracker((node) => this.#inSync.lastMs(node), silentForMs);
+    this.#tracker = new ShardViewTracker((node) => this.#inSync.lastMs(node), silentForMs);
   }
 
   /** The metrics label `shard`; undefined without a Redis Cluster. */
@@ -189,7 +189,7 @@ export class WatchedShard {
       required,
       known: this.#tracker.known,
       answers: this.#tracker.answersSince(askedAtMs - MAX_REPORT_AGE_MS),
-      voters: answers.size,
+      electors: answers.size,
       asked,
       inSync: this.#inSync,
     };
@@ -202,7 +202,7 @@ export class WatchedShard {
 
   /**
    * Adds a short poll: the last one with this reply of the master. Returns null after any doubt, or unless `isUnchanged`
-   * accepts the result, because only all voters together can change the view.
+   * accepts the result, because only all electors together can change the view.
    */
   renew({ ofMaster, hasDoubt }: ShortReplies, askedAtMs: number, isUnchanged: (poll: Poll) => boolean): Poll | null {
     const last = this.#lastPoll;
@@ -214,14 +214,14 @@ export class WatchedShard {
     if (hasDoubt || !isUnchanged(poll)) return null;
     this.#lastPoll = this.#lastConfirmed = poll;
     this.#roleAtMs = askedAtMs;
-    this.#tracker.heardSince(askedAtMs - poll.voters * VOTER_TURN_MS);
+    this.#tracker.heardSince(askedAtMs - poll.electors * ELECTOR_TURN_MS);
     return poll;
   }
 
   /** The majority decides who is master. Another one than before ends the last view, until it confirms its role. */
-  async #withMajority(master: string, answers: VoterAnswers, roleOf: PollReplies['roleOf']): Promise<FoundMaster> {
+  async #withMajority(master: string, answers: ElectorAnswers, roleOf: PollReplies['roleOf']): Promise<FoundMaster> {
     this.#elected = master;
-    // Only a reply shows that the set has no fence.
+    // Only a reply shows that the deployment has no fence.
     if (this.#lastConfirmed !== null && !this.#level.isFenced) this.#master = master;
     const masterPeers = await peersOf(master);
     this.#isDisputed ||= master !== this.#lastConfirmed?.confirmed.master;
@@ -240,8 +240,8 @@ export class WatchedShard {
     return typeof state === 'object' ? new Set(state.members.filter((node) => node !== master)) : withoutFence;
   }
 
-  /** The last confirmed master remains, unless any voter names another one. */
-  #withoutMajority(answers: VoterAnswers, roleOf: PollReplies['roleOf']): FoundMaster {
+  /** The last confirmed master remains, unless any elector names another one. */
+  #withoutMajority(answers: ElectorAnswers, roleOf: PollReplies['roleOf']): FoundMaster {
     const last = this.#lastConfirmed;
     const named = [...answers.values()].flatMap((answer) => answer?.master ?? []);
     this.#isDisputed ||= named.some((master) => master !== last?.confirmed.master);
@@ -284,7 +284,7 @@ export class WatchedShard {
   }
 
   /** For the status page. As for saves, a master must have been confirmed within the last second. */
-  report(kind: SetReport['voters']['kind']): SetReport {
+  report(kind: ShardReport['voters']['kind']): ShardReport {
     const poll = this.#lastPoll;
     const last = this.#lastConfirmed;
     const isSeen = last?.confirmed.master === this.#master && this.#nowMs() - this.#masterSeenAtMs <= MAX_VIEW_AGE_MS;
@@ -293,7 +293,7 @@ export class WatchedShard {
       name: this.name,
       master,
       isFailingOver: poll?.answers.some(({ isFailingOver }) => isFailingOver) ?? false,
-      voters: { kind, answering: poll?.answers.length ?? 0, all: poll?.voters ?? 0 },
+      voters: { kind, answering: poll?.answers.length ?? 0, all: poll?.electors ?? 0 },
       nodes: poll === null ? [] : [...poll.known].toSorted().map((address) => nodeIn(poll, address, master)),
       failover: this.#failover,
     };

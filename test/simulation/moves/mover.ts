@@ -6,7 +6,7 @@ import type { Keyspace } from '../../../src/redis/data/keys.ts';
 import { parseClusterNodes } from '../../../src/redis/masters/cluster-nodes.ts';
 import { parseRole } from '../../../src/redis/masters/in-sync.ts';
 import { MasterWatch } from '../../../src/redis/masters/master-watch.ts';
-import { ShardRoster } from '../../../src/redis/masters/shard-roster.ts';
+import { ShardDiscovery } from '../../../src/redis/masters/shard-discovery.ts';
 import { VIEW_OF_INSTANCES } from '../../../src/redis/masters/times.ts';
 import type { Election, WatchedShard } from '../../../src/redis/masters/watched-shard.ts';
 import { removeCopies } from '../../../src/operator/reshard/move-partition.ts';
@@ -26,7 +26,7 @@ export class Mover {
   readonly #cluster: Cluster;
   readonly #access: NodeAccess;
   readonly #watch: MasterWatch;
-  readonly #roster = new ShardRoster();
+  readonly #discovery = new ShardDiscovery();
   readonly #disconnects: (() => void)[] = [];
 
   constructor(actor: Actor, cluster: Cluster, to: Shard) {
@@ -64,12 +64,12 @@ export class Mover {
     for (const disconnect of this.#disconnects) disconnect();
   }
 
-  /** Like cluster-voters.ts. */
+  /** Like cluster-electors.ts. */
   #election(): Election {
     const running = this.#cluster.nodes.filter(({ state }) => state === 'up');
     const reports = running.map((node) => parseClusterNodes(nodesSeenBy(node, this.#cluster)));
     const roles = new Map(running.map((node) => [node.address, { peer: node.address, role: parseRole(roleOf(node)) }]));
-    return { ...this.#roster.update(reports), roleOf: (master) => roles.get(master ?? '') ?? null };
+    return { ...this.#discovery.update(reports), roleOf: (master) => roles.get(master ?? '') ?? null };
   }
 
   async #connect(address: string): Promise<Redis & Disposable> {

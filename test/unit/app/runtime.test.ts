@@ -16,7 +16,7 @@ import * as tracing from '../../../src/lib/observability/tracing-export.ts';
 import { start } from '../../../src/app/runtime.ts';
 import * as stores from '../../../src/app/store.ts';
 import { BUSY_HEADER, LoadWatch } from '../../../src/features/status/load-watch.ts';
-import type { SetReport } from '../../../src/redis/masters/set-report.ts';
+import type { ShardReport } from '../../../src/redis/masters/shard-report.ts';
 import type { Snapshot } from '../../../src/features/status/report.ts';
 import type { AppDeps } from '../../../src/http/app.ts';
 import { aggregatorDeps } from '../../support/aggregator-deps.ts';
@@ -346,8 +346,8 @@ test('the store reads from the archive of the settings', async () => {
 test('the metrics have the last backup and the shards of a cluster', async () => {
   const store = memoryStore();
   const voters = { kind: 'Masters', answering: 0, all: 1 } as const;
-  const shard: SetReport = { name: 'a', master: null, isFailingOver: false, voters, nodes: [], failover: null };
-  store.reports = { ...store.reports, sets: () => [shard] };
+  const shard: ShardReport = { name: 'a', master: null, isFailingOver: false, voters, nodes: [], failover: null };
+  store.reports = { ...store.reports, shards: () => [shard] };
   const { series } = await ready({ REDIS_SENTINELS: '', REDIS_CLUSTER: 'node.test:1' }, store);
   expect(await series()).toMatchObject({
     backup_timestamp_seconds: 1_234,

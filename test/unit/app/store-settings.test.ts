@@ -60,7 +60,7 @@ test.each(['8d', '719h'])('FORGET_AFTER=%s needs a confirmation that names the c
   expect(storeSettings(config).forgetAfterMs).toBeLessThan(2_592_000_000);
 });
 
-test('with Sentinels and a cluster, the items move from the set to the cluster', () => {
+test('with Sentinels and a cluster, the items move from the Sentinel deployment to the cluster', () => {
   expect(storeSettings(load({ ...SENTINELS, REDIS_CLUSTER: 'node:2' })).access.target).toMatchObject({
     kind: 'migrating',
     from: { kind: 'sentinel' },

@@ -101,7 +101,7 @@ test('its steps do not wait for the disk unless the saves do', async () => {
   expect(openMasters.mock.calls[0]?.[0]).toMatchObject({ durability: 'memory' });
 });
 
-test('it follows the items from a Sentinel set to a cluster', async () => {
+test('it follows the items from a Sentinel deployment to a cluster', async () => {
   const { openMasters, openMigration } = await start({ REDIS_CLUSTER: 'node.test:1' });
   expect([openMasters, openMigration].map(({ mock }) => mock.calls.length)).toEqual([0, 1]);
 });

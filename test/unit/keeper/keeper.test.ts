@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { Keeper, type KeeperObserver, type Nodes } from '../../../src/keeper/keeper.ts';
 import type { Poll } from '../../../src/redis/masters/watched-shard.ts';
-import type { NodeReading } from '../../../src/keeper/set-nodes.ts';
+import type { NodeReading } from '../../../src/keeper/shard-nodes.ts';
 import type { Marks } from '../../../src/redis/masters/fence-marks.ts';
 
 const IN_SYNC: NodeReading = {
@@ -58,7 +58,7 @@ function poll(askedAtMs: number, look: Look = {}): Poll {
     required: new Set(required),
     known: new Set(known),
     answers: [],
-    voters: 3,
+    electors: 3,
     asked: look.isFailingOver ? [{ address: 's', isListed: true, reply: new Error('not read'), storeError: null }] : [],
     inSync: { sinceMs: (node) => (inSync.includes(node) ? 0 : null) },
   };

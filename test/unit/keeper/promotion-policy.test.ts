@@ -1,7 +1,7 @@
 // The decisions of the keeper: priorities and demotions.
 import { describe, expect, test } from 'vitest';
 import { type Action, PromotionPolicy } from '../../../src/keeper/promotion-policy.ts';
-import type { VoterAnswer } from '../../../src/redis/masters/set-view.ts';
+import type { ElectorAnswer } from '../../../src/redis/masters/shard-view.ts';
 
 type NodeState = ReturnType<typeof replica> | ReturnType<typeof master>;
 type PollReplies = {
@@ -17,7 +17,7 @@ type PollReplies = {
 
 const NODES = ['a', 'b', 'c'];
 const NOW_MS = 10_000;
-const says = (master: string, isFailingOver: boolean): VoterAnswer => ({
+const says = (master: string, isFailingOver: boolean): ElectorAnswer => ({
   master,
   nodes: new Map(),
   isFailingOver,

@@ -2,10 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { slotOf } from '../../../src/redis/masters/cluster-nodes.ts';
-import { SentinelVoters } from '../../../src/redis/masters/sentinel-voters.ts';
+import { SentinelElectors } from '../../../src/redis/masters/sentinel-electors.ts';
 import { ONLY_SHARD } from '../../../src/redis/masters/watched-shard.ts';
 import { removeShard, until } from '../../../src/operator/reshard/cluster-members.ts';
-import * as imports from '../../../src/operator/reshard/import-set.ts';
+import * as imports from '../../../src/operator/reshard/import-sentinel.ts';
 import * as moves from '../../../src/operator/reshard/move-partition.ts';
 import * as locks from '../../../src/operator/reshard/pinned-lock.ts';
 import { loadShardsConfig, runShardsCommand, SHARDS_HELP } from '../../../src/operator/reshard/shards-command.ts';
@@ -40,7 +40,7 @@ function clusterOf(shards: Record<string, number[]>) {
     /** Commands of the cluster that fail, such as `FORGET`. */
     refused: new Set<string>(),
     metas: new Map([['own:meta:{0}', [`${PARTITIONS.length}`, '8']]]),
-    /** The master of a Sentinel set, which then has the hashes instead of the master of partition 0. */
+    /** The master of a Sentinel deployment, which then has the hashes instead of the master of partition 0. */
     set: null as string | null,
     /** All commands but questions. */
     changes: [] as string[],
@@ -348,27 +348,27 @@ describe('the import', () => {
     expect(await run(['import'])).toContain('REDIS_SENTINELS is unset');
   });
 
-  test('takes the layout from the master of the set, because the cluster is empty', async () => {
+  test('takes the layout from the master of the deployment, because the cluster is empty', async () => {
     const { cluster } = clusterOf(TWO);
     cluster.set = D;
     const answer = { master: D, nodes: new Map(), isFailingOver: false, isInTilt: false };
-    vi.spyOn(SentinelVoters.prototype, 'ask').mockResolvedValue({
+    vi.spyOn(SentinelElectors.prototype, 'ask').mockResolvedValue({
       shards: new Map([[ONLY_SHARD, new Map([['one', answer]])]]),
       ownerOf: () => ONLY_SHARD,
       roleOf: () => ({ peer: D, role: { offset: 1, replicas: new Map() } }),
     });
-    const importSet = vi.spyOn(imports, 'importSet').mockResolvedValue();
+    const importFromSentinel = vi.spyOn(imports, 'importFromSentinel').mockResolvedValue();
     const env = { REDIS_SENTINELS: '192.0.2.4:3' };
     expect(await run(['import'], env)).toHaveLength(3);
-    expect(importSet.mock.calls.map(([set, { keyspace }]) => [set.master, keyspace])).toEqual([
+    expect(importFromSentinel.mock.calls.map(([set, { keyspace }]) => [set.master, keyspace])).toEqual([
       [D, { prefix: 'own:', partitions: 6, buckets: 8 }],
     ]);
     cluster.set = null;
     // The setting can stay for other commands.
     expect(await run([], env)).toHaveLength(3);
-    expect(importSet).toHaveBeenCalledOnce();
+    expect(importFromSentinel).toHaveBeenCalledOnce();
     cluster.set = D;
-    importSet.mockRejectedValue(new Error('partition 0 was not moved'));
+    importFromSentinel.mockRejectedValue(new Error('partition 0 was not moved'));
     expect(await run(['import'], env)).toBe('Error: partition 0 was not moved');
   });
 });

@@ -1,9 +1,9 @@
 // The data of the status page: rates, instances, and no work without viewers.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { type AggregatorDeps, StatusAggregator } from '../../../src/features/status/aggregator.ts';
-import type { SetReport } from '../../../src/redis/masters/set-report.ts';
+import type { ShardReport } from '../../../src/redis/masters/shard-report.ts';
 import { PAST_SECONDS, readReport, type Snapshot } from '../../../src/features/status/report.ts';
-import { Roster } from '../../../src/features/status/roster.ts';
+import { ProcessRegistry } from '../../../src/features/status/process-registry.ts';
 import { latestSnapshots } from '../../../src/features/status/snapshots.ts';
 import { sourceRejected } from '../../../src/features/status/source-problems.ts';
 import { aggregatorDeps } from '../../support/aggregator-deps.ts';
@@ -14,7 +14,7 @@ type Figures = Partial<Awaited<ReturnType<AggregatorDeps['measure']>>>;
 const NO_SAVES = { saved: 0, duplicate: 0, replayed: 0, invalid: 0, failed: 0 };
 const findingsOf = (texts: readonly string[]) => texts.map((text) => ({ kind: 'setup' as const, name: null, text }));
 const SHOP = { name: 'shop', saved: 2, duplicate: 0, invalid: 1, failed: 0 };
-const SET: SetReport = {
+const SET: ShardReport = {
   name: 'all',
   master: 'a:1',
   isFailingOver: false,
@@ -83,7 +83,7 @@ const namesIn = ({ instances }: Snapshot): string[] => instances.map(({ name }) 
 test('shows every instance by name, with its rates, and their sums', async () => {
   let saved = 500;
   open('b', () => ({ waiting: 2, totals: { ...NO_SAVES, saved: (saved += 5) }, sources: [SHOP] }));
-  const after = view(open('a', () => ({ waiting: 3, sources: [SHOP] }), { sets: () => [SET] }));
+  const after = view(open('a', () => ({ waiting: 3, sources: [SHOP] }), { shards: () => [SET] }));
   const snapshot = await after(3);
   expect(snapshot.instances.map(({ name, rates }) => [name, rates.saved])).toEqual([
     ['a', 0],
@@ -167,13 +167,13 @@ test('a new viewer does not see an instance that has stopped while nobody watche
 });
 
 test('the last failover is the latest that any instance saw', async () => {
-  open('a', undefined, { sets: () => [{ ...SET, failover: failoverAt(200) }] });
-  const after = view(open('b', undefined, { sets: () => [{ ...SET, failover: failoverAt(100) }] }));
+  open('a', undefined, { shards: () => [{ ...SET, failover: failoverAt(200) }] });
+  const after = view(open('b', undefined, { shards: () => [{ ...SET, failover: failoverAt(100) }] }));
   expect((await after(2)).failover).toEqual(failoverAt(200));
 });
 
 test('an instance reports the latest failover of any shard', async () => {
-  open('a', undefined, { sets: () => [100, 300, 200].map((at) => ({ ...SET, failover: failoverAt(at) })) });
+  open('a', undefined, { shards: () => [100, 300, 200].map((at) => ({ ...SET, failover: failoverAt(at) })) });
   await vi.advanceTimersByTimeAsync(0);
   expect(readReport(published[0] ?? '')?.failover).toEqual(failoverAt(300));
 });
@@ -333,8 +333,8 @@ test('while draining it accepts no viewers, but still reports to the others', as
 });
 
 test('an instance that stops between two reports is not taken for a killed one', async () => {
-  const roster = new Roster('a');
-  const stopListening = channel.listen((text) => roster.hear(text));
+  const registry = new ProcessRegistry('a');
+  const stopListening = channel.listen((text) => registry.hear(text));
   onTestFinished(stopListening);
   open('a');
   const leaving = open('b');
@@ -343,8 +343,8 @@ test('an instance that stops between two reports is not taken for a killed one',
   await vi.advanceTimersByTimeAsync(200);
   leaving.stop();
   await vi.advanceTimersByTimeAsync(120_000);
-  expect(roster.problems()).toEqual([]);
-  expect(roster.roles()).toEqual([{ role: 'instance', running: 1, wanted: 1, missing: [] }]);
+  expect(registry.problems()).toEqual([]);
+  expect(registry.roles()).toEqual([{ role: 'instance', running: 1, wanted: 1, missing: [] }]);
 });
 
 test.each([

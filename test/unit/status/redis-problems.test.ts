@@ -5,11 +5,11 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { openOutageCause } from '../../../src/app/open-outage-cause.ts';
 import { watchOutageCause } from '../../../src/features/status/outage-cause.ts';
 import { problemsOfRedis } from '../../../src/features/status/redis-problems.ts';
-import type { DataNode, SetReport } from '../../../src/redis/masters/set-report.ts';
+import type { DataNode, ShardReport } from '../../../src/redis/masters/shard-report.ts';
 import type { InstanceReport } from '../../../src/features/status/report.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 
-const WHOLE: SetReport = {
+const WHOLE: ShardReport = {
   name: 'items',
   master: 'a:1',
   isFailingOver: false,
@@ -17,18 +17,18 @@ const WHOLE: SetReport = {
   nodes: [],
   failover: null,
 };
-const withNode = (state: DataNode['state']): SetReport => ({
+const withNode = (state: DataNode['state']): ShardReport => ({
   ...WHOLE,
   nodes: [{ address: 'b:1', state, lagBytes: null, isRequired: false }],
 });
-const SILENT: SetReport = { ...withNode('down'), master: null, voters: { ...WHOLE.voters, answering: 0 } };
+const SILENT: ShardReport = { ...withNode('down'), master: null, voters: { ...WHOLE.voters, answering: 0 } };
 
 function world(load: number, answer: boolean | null) {
   useFakeTime();
   const accepts = vi.fn<(address: string) => Promise<boolean | null>>(async () => answer);
   const machine = () => ({ load, cpus: 2 });
   const cause = watchOutageCause({ addresses: () => ['b:1', 's:1'], sentinels: ['s:1'], accepts, machine });
-  async function textsFor(sets: SetReport[], states: InstanceReport['state'][] = ['ready']): Promise<string[]> {
+  async function textsFor(sets: ShardReport[], states: InstanceReport['state'][] = ['ready']): Promise<string[]> {
     problemsOfRedis(states, sets, cause);
     await vi.advanceTimersByTimeAsync(1_000);
     return problemsOfRedis(states, sets, cause).map(({ kind, name, text }) => `${kind} ${name}: ${text}`);

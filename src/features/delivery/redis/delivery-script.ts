@@ -10,7 +10,7 @@ import {
   itemsKey,
   keyLine,
   partitionLockKey,
-  setLockKey,
+  sentinelLockKey,
   subscriptionsKey,
 } from '../../../redis/data/keys.ts';
 import type { Shard, Shards } from '../../../redis/data/shards.ts';
@@ -107,7 +107,7 @@ export class DeliveryScript {
     const logs = partitions.map((partition) =>
       keyLine([
         String(partition),
-        isCluster ? partitionLockKey(keyspace, partition) : setLockKey(keyspace),
+        isCluster ? partitionLockKey(keyspace, partition) : sentinelLockKey(keyspace),
         itemsKey(keyspace, partition),
         countsKey(keyspace, partition),
         subscriptionsKey(keyspace, partition),

@@ -1,7 +1,7 @@
 // Reads up to when the archive and each node have cleaned their files.
 import { CLOCK_MARGIN_MS, type Reported, type StoreFacts } from '../status.ts';
 import { ServiceFailure } from '../../../model/errors.ts';
-import type { SetReport } from '../../../redis/masters/set-report.ts';
+import type { ShardReport } from '../../../redis/masters/shard-report.ts';
 import type { StoreTarget } from '../../../redis/connection/connection-options.ts';
 import { reasonOf } from '../../../redis/connection/faults.ts';
 import { readKeptCounts } from '../../../redis/data/kept-counts.ts';
@@ -13,7 +13,7 @@ type Deps = {
   readonly shards: Shards;
   readonly target: StoreTarget;
   /** Also shards without a partition, whose files can have the items of one that has moved. */
-  readonly allSets: () => readonly SetReport[];
+  readonly allShardReports: () => readonly ShardReport[];
   readonly hasArchive: boolean;
 };
 
@@ -55,11 +55,11 @@ export async function readErasureFacts(deps: Deps): Promise<StoreFacts> {
 }
 
 /** Those that the Sentinels or the cluster know, also if they are down. Reports of removed nodes stay, and mean nothing. */
-function nodesIn({ target, allSets }: Deps, rewrittenMs: (node: string) => number): Reported[] | null {
+function nodesIn({ target, allShardReports }: Deps, rewrittenMs: (node: string) => number): Reported[] | null {
   if (target.kind === 'standalone') return target.isSmall ? [{ name: null, cleanMs: rewrittenMs('small') }] : null;
-  const sets = allSets();
-  const names = new Set(sets.flatMap(({ nodes }) => nodes.map(({ address }) => address)));
-  const isKnown = sets.length > 0 && sets.every(({ master }) => master !== null);
+  const shards = allShardReports();
+  const names = new Set(shards.flatMap(({ nodes }) => nodes.map(({ address }) => address)));
+  const isKnown = shards.length > 0 && shards.every(({ master }) => master !== null);
   const known = [...names].toSorted().map((name) => ({ name, cleanMs: rewrittenMs(name) }));
   return isKnown ? known : [...known, UNKNOWN];
 }

@@ -4,7 +4,7 @@ import { ServiceFailure } from '../../../model/errors.ts';
 import type { Change, Commit, SetupSnapshot, SetupStore } from '../stored-entry.ts';
 import { type AckObserver, ConfirmedScript } from '../../../redis/confirm/confirmed-script.ts';
 import { reasonOf } from '../../../redis/connection/faults.ts';
-import { partitionLockKey, setLockKey, setupKeys } from '../../../redis/data/keys.ts';
+import { partitionLockKey, sentinelLockKey, setupKeys } from '../../../redis/data/keys.ts';
 import type { Shard, Shards } from '../../../redis/data/shards.ts';
 import { PartitionScript } from '../../../redis/data/script.ts';
 
@@ -39,7 +39,7 @@ export class RedisSetupStore implements SetupStore {
   async commit(commit: Commit): Promise<boolean> {
     const { keyspace, isCluster } = this.#shards;
     const { stamp, entries, history } = setupKeys(keyspace);
-    const keys = [isCluster ? partitionLockKey(keyspace, 0) : setLockKey(keyspace)];
+    const keys = [isCluster ? partitionLockKey(keyspace, 0) : sentinelLockKey(keyspace)];
     const json = JSON.stringify({ ...commit, changes: commit.changes.map((change) => JSON.stringify(change)) });
     const args = [stamp, entries, history, json, `${MAX_CHANGES}`];
     const result = await this.#at(({ commits }) => this.#change.run(commits, { keys, args }));

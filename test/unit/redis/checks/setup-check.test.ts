@@ -228,12 +228,12 @@ const pollOf = (master: string, ...replicas: string[]): Poll => ({
   required: new Set(replicas),
   known: new Set([master, ...replicas]),
   answers: [],
-  voters: 3,
+  electors: 3,
   asked: [],
   inSync: { sinceMs: () => 0 },
 });
 
-describe('a Sentinel set', () => {
+describe('a Sentinel deployment', () => {
   const target = { kind: 'sentinel', sentinels: [], masterName: 'items' } as const;
   const [A, B, C] = ['192.0.2.1:1', '192.0.2.2:1', '192.0.2.3:1'];
 

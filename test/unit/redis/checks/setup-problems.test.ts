@@ -1,8 +1,8 @@
-// Problems of a Sentinel set or Redis Cluster. Each message names the setting and the fix.
+// Problems of a Sentinel deployment or Redis Cluster. Each message names the setting and the fix.
 import { describe, expect, test } from 'vitest';
 import type { Poll } from '../../../../src/redis/masters/watched-shard.ts';
-import type { SentinelReply } from '../../../../src/redis/masters/sentinel-roster.ts';
-import { type ClusterFacts, clusterProblems, setProblems } from '../../../../src/redis/checks/master-problems.ts';
+import type { SentinelReply } from '../../../../src/redis/masters/sentinel-discovery.ts';
+import { type ClusterFacts, clusterProblems, masterProblems } from '../../../../src/redis/checks/master-problems.ts';
 import type { NodeInfo } from '../../../../src/redis/connection/node-info.ts';
 import { brief, info } from '../../../support/setup-info.ts';
 const [A, B, C] = ['10.0.0.1:6379', '10.0.0.2:6379', '10.0.0.3:6379'] as const;
@@ -45,7 +45,7 @@ function pollOf({
     required: new Set(known.filter((node) => node !== A)),
     known: new Set(known),
     answers: all.filter(([, how]) => !(how instanceof Error)).map(() => reply),
-    voters: sentinels,
+    electors: sentinels,
     asked: all.map(([address, how]) => ({
       address,
       isListed: how !== 'found',
@@ -56,10 +56,10 @@ function pollOf({
   };
 }
 
-describe('a set', () => {
+describe('a deployment', () => {
   const options = { masterName: 'items', acks: 'all', hasTls: false } as const;
   const find = (given: Given, infos: Record<string, NodeInfo | Error> = {}) =>
-    setProblems(pollOf(given), new Map(Object.entries(infos)), options);
+    masterProblems(pollOf(given), new Map(Object.entries(infos)), options);
 
   test('that is complete has no problem', () => {
     expect(find({}, { [A]: info(), [B]: info(), [C]: info() })).toEqual([]);
@@ -140,11 +140,11 @@ describe('a set', () => {
     [2, []],
     [3, ['acks prevents']],
   ])('with two replicas and ACKS=%i has the problems %j', (acks, expected) => {
-    expect(brief(setProblems(pollOf(), new Map(), { ...options, acks }))).toEqual(expected);
+    expect(brief(masterProblems(pollOf(), new Map(), { ...options, acks }))).toEqual(expected);
   });
 
   test('whose first replica is not discovered yet is not asked to lower ACKS', () => {
-    expect(setProblems(pollOf({ known: [A], replicas: [B] }), new Map(), { ...options, acks: 1 })).toEqual([]);
+    expect(masterProblems(pollOf({ known: [A], replicas: [B] }), new Map(), { ...options, acks: 1 })).toEqual([]);
   });
 
   test('whose Sentinels are all gone is not said to be paused', () => {
@@ -170,18 +170,18 @@ describe('a set', () => {
       ...one,
       nodes: new Map(one.nodes).set(C, { ...REPLICA, priority: 0 }),
     }));
-    expect(setProblems({ ...poll, answers }, new Map(), options)).toEqual([]);
+    expect(masterProblems({ ...poll, answers }, new Map(), options)).toEqual([]);
   });
 
   test('with one Sentinel that is paused has no problem', () => {
     const poll = pollOf();
     const answers = poll.answers.with(0, { ...poll.answers[0]!, isInTilt: true });
-    expect(setProblems({ ...poll, answers }, new Map(), options)).toEqual([]);
+    expect(masterProblems({ ...poll, answers }, new Map(), options)).toEqual([]);
   });
 
   test.each([A, B])('without a confirmed master names the node %s that cannot be reached', (node) => {
     const poll = { ...pollOf(), confirmed: null };
-    expect(brief(setProblems(poll, new Map([[node, gone]]), options))).toEqual(['unreachable prevents']);
+    expect(brief(masterProblems(poll, new Map([[node, gone]]), options))).toEqual(['unreachable prevents']);
   });
 
   test('whose master cannot be reached on a new connection prevents the start', () => {
@@ -190,18 +190,18 @@ describe('a set', () => {
 
   test('without a replica in sync', () => {
     const poll = pollOf({ seen: { isDown: true } });
-    expect(brief(setProblems(poll, new Map([[B, gone]]), options))).toEqual(Array(2).fill('replicas warns'));
+    expect(brief(masterProblems(poll, new Map([[B, gone]]), options))).toEqual(Array(2).fill('replicas warns'));
   });
 
   test('that consists of two sets with one name', () => {
     const [first, ...others] = pollOf().answers;
     const poll = { ...pollOf(), confirmed: null, answers: [{ ...first!, master: B }, ...others] };
-    expect(setProblems(poll, new Map(), options)[0]!.text).toMatch(/different masters.*those of one deployment/);
+    expect(masterProblems(poll, new Map(), options)[0]!.text).toMatch(/different masters.*those of one deployment/);
   });
 
   test('without a confirmed master prevents the start', () => {
     const poll = { ...pollOf(), confirmed: null };
-    const problems = setProblems(poll, new Map(), options);
+    const problems = masterProblems(poll, new Map(), options);
     expect(brief(problems)).toEqual(['sentinels prevents']);
     expect(problems[0]!.text).toMatch(/^no majority of the Sentinels names a master/);
   });

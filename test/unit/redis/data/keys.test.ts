@@ -12,7 +12,7 @@ import {
   newRecordsKey,
   placeOf,
   recordKey,
-  recordKeyInSet,
+  sentinelRecordKey,
   repeatsKey,
 } from '../../../../src/redis/data/keys.ts';
 
@@ -41,7 +41,7 @@ test('every kind of key belongs to its partition', () => {
 test('the first two bytes of a token choose the partition of its record, except in data of the first release', () => {
   const token = Buffer.from([1, 2, 3, 4, 5, 6]).toString('base64url');
   const former = { ...SPACE, records: 'k' } as const;
-  expect([recordKeyInSet(SPACE, token), recordKey(former, token), recordKeyInSet(former, token)]).toEqual([
+  expect([sentinelRecordKey(SPACE, token), recordKey(former, token), sentinelRecordKey(former, token)]).toEqual([
     `own:key:{${0x102 % 12}}:${token}`,
     `own:key:{${0x102 % 12}}:${token}`,
     `own:key:{k}:${token}`,

@@ -3,14 +3,14 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { slotOf } from '../../../../src/redis/masters/cluster-nodes.ts';
 import { MasterWatch } from '../../../../src/redis/masters/master-watch.ts';
 import { POLL_INTERVAL_MS } from '../../../../src/redis/masters/times.ts';
-import type { Poll, Voters } from '../../../../src/redis/masters/watched-shard.ts';
+import type { Poll, Electors } from '../../../../src/redis/masters/watched-shard.ts';
 
 let names: string[];
 let owners: (string | null)[];
 let seen: string[];
 let watch: MasterWatch;
 
-const voters: Voters = {
+const electors: Electors = {
   kind: 'Sentinels',
   async ask() {
     seen.push('asked');
@@ -28,7 +28,7 @@ beforeEach(async () => {
   [names, owners, seen] = [['a', 'b'], ['a', 'b'], []];
   const onShardRemoved = ({ name }: { name: string }) => seen.push(`removed ${name}`);
   const options = { inSyncLagMs: 1_000, partitions: 2, onShardRemoved };
-  watch = new MasterWatch({ target: { kind: 'cluster', nodes: [] } }, options, () => voters);
+  watch = new MasterWatch({ target: { kind: 'cluster', nodes: [] } }, options, () => electors);
   await vi.advanceTimersByTimeAsync(1);
 });
 afterEach(() => {
@@ -67,9 +67,9 @@ test('a closed watch asks nobody', async () => {
 });
 
 test('connections that a poll opens while the watch is closed do not stay', async () => {
-  const reply = await voters.ask(0);
+  const reply = await electors.ask(0);
   const late = Promise.withResolvers<typeof reply>();
-  using _ = vi.spyOn(voters, 'ask').mockReturnValueOnce(late.promise);
+  using _ = vi.spyOn(electors, 'ask').mockReturnValueOnce(late.promise);
   await nextPoll();
   watch.close();
   seen = [];

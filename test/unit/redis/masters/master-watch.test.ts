@@ -1,11 +1,11 @@
-// The view of the set from the replies of Sentinels and master, and how long it is valid.
+// The view of the deployment from the replies of Sentinels and master, and how long it is valid.
 import { EventEmitter } from 'node:events';
 import type { Redis } from 'ioredis';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { addressOf } from '../../../../src/redis/connection/connection-options.ts';
 import type { Poll } from '../../../../src/redis/masters/watched-shard.ts';
 import { MasterWatch } from '../../../../src/redis/masters/master-watch.ts';
-import { SentinelVoters } from '../../../../src/redis/masters/sentinel-voters.ts';
+import { SentinelElectors } from '../../../../src/redis/masters/sentinel-electors.ts';
 import { POLL_INTERVAL_MS, VIEW_OF_ARCHIVERS, VIEW_OF_INSTANCES } from '../../../../src/redis/masters/times.ts';
 
 const A = '10.0.0.1:6379';
@@ -111,7 +111,7 @@ function watchOver(listed: readonly string[], view = {}): MasterWatch {
     onMasterChange: (_shard: unknown, current: string) => changes.push(current),
     onPoll: (_shard: unknown, poll: Poll) => polls.push(poll),
   };
-  return new MasterWatch({ target }, options, (pollNow) => new SentinelVoters(target, connections, pollNow, true));
+  return new MasterWatch({ target }, options, (pollNow) => new SentinelElectors(target, connections, pollNow, true));
 }
 
 const fresh = () => watch.shardOf(0)!.fresh();
@@ -214,7 +214,7 @@ test('one listed Sentinel leads to the others, and without them it is no majorit
   silence(1, 2);
   watch = watchOver([ADDRESSES.s1]);
   await pass(2_000);
-  expect([fresh(), polls.at(-1)!.voters]).toEqual([null, 3]);
+  expect([fresh(), polls.at(-1)!.electors]).toEqual([null, 3]);
   sentinels[2]!.isSilent = false;
   await pass(1_000);
   expect(fresh()).toMatchObject({ master: A, required: new Set([B]) });
@@ -265,7 +265,7 @@ async function msUntilFullPace(withinMs = 1_000): Promise<number> {
 
 const stateNow = () => watch.reportOf(watch.shardOf(0)!);
 
-describe('a whole set without saves', () => {
+describe('a whole deployment without saves', () => {
   beforeEach(() => pass(10_000));
 
   test('has short polls, and its view never gets old', async () => {

@@ -1,7 +1,7 @@
 // One shard, poll by poll: when its view ends, and what the status page is told.
 import { beforeEach, expect, test } from 'vitest';
 import type { StoreAccess } from '../../../../src/redis/connection/connection-options.ts';
-import type { VoterAnswer } from '../../../../src/redis/masters/set-view.ts';
+import type { ElectorAnswer } from '../../../../src/redis/masters/shard-view.ts';
 import { VIEW_OF_INSTANCES } from '../../../../src/redis/masters/times.ts';
 import { isDownForMost, WatchedShard } from '../../../../src/redis/masters/watched-shard.ts';
 
@@ -19,16 +19,16 @@ beforeEach(() => {
   );
 });
 
-const naming = (master: string, ...down: string[]): VoterAnswer => ({
+const naming = (master: string, ...down: string[]): ElectorAnswer => ({
   master,
   nodes: new Map([A, B, C].map((node) => [node, { isDown: down.includes(node), priority: 100, infoAgeMs: 1 }])),
   isFailingOver: false,
   isInTilt: false,
 });
-const thrice = (answer: VoterAnswer): VoterAnswer[] => [answer, answer, answer];
+const thrice = (answer: ElectorAnswer): ElectorAnswer[] => [answer, answer, answer];
 
 /** The next poll. `peer` answers that it is master, with these offsets of its replicas; null if no node answers. */
-function poll(answers: readonly (VoterAnswer | null)[], peer: string | null, offsets: Record<string, number> = {}) {
+function poll(answers: readonly (ElectorAnswer | null)[], peer: string | null, offsets: Record<string, number> = {}) {
   nowMs += 300;
   const role = { offset: 100, replicas: new Map(Object.entries(offsets)) };
   return shard.update({
@@ -82,7 +82,7 @@ test('a master is used between two levels, but not after a restart', async () =>
   expect(shard.master).toBeNull();
 });
 
-test('after one voter has named another master, only a majority brings the view back', async () => {
+test('after one elector has named another master, only a majority brings the view back', async () => {
   await poll(thrice(naming(A)), A);
   await poll([naming(B), null, null], A);
   expect((await poll([naming(A), null, null], A)).confirmed).toBeNull();
@@ -98,7 +98,7 @@ test('a replica that is down is required again from the first poll without a maj
   expect(shard.fresh()?.required).toEqual(new Set([B, C]));
 });
 
-test('a node is down if more than half of the voters say so', async () => {
+test('a node is down if more than half of the electors say so', async () => {
   const [up, down] = [naming(A), naming(A, C)];
   expect(isDownForMost(await poll([down, down, up, up], A), C)).toBe(false);
   expect(isDownForMost(await poll([down, down, down, up], A), C)).toBe(true);
@@ -130,7 +130,7 @@ test('the report names the last failover, and how long there was no master', asy
   expect(shard.report('Sentinels').failover).toMatchObject({ from: A, to: B, withoutMasterMs: 600 });
 });
 
-test('the report names the voters that answer, a running failover, and the required nodes', async () => {
+test('the report names the electors that answer, a running failover, and the required nodes', async () => {
   const answers = [{ ...naming(A, C), isFailingOver: true }, naming(A, C), null];
   for (let n = 0; n < 2; n++) await poll(answers, A, { [B]: 120 });
   expect(shard.report('Sentinels')).toMatchObject({
@@ -140,7 +140,7 @@ test('the report names the voters that answer, a running failover, and the requi
   });
 });
 
-test('the last report of a silent voter counts for ten seconds', async () => {
+test('the last report of a silent elector counts for ten seconds', async () => {
   await poll(thrice(naming(A)), A);
   nowMs += 9_500;
   const counted = async () => (await poll([naming(A), naming(A), null], A)).answers.length;
@@ -182,7 +182,7 @@ test('before the first poll, there is no view, and the report is empty', () => {
   expect(shard.report('Sentinels')).toMatchObject({ master: null, voters: { answering: 0, all: 0 }, nodes: [] });
 });
 
-test('a node that all voters name is no master while it says that it is a replica', async () => {
+test('a node that all electors name is no master while it says that it is a replica', async () => {
   const answers = new Map([['s0', naming(A)]]);
   const { confirmed } = await shard.update({ askedAtMs: 0, answers, roleOf: () => ({ peer: A, role: null }) });
   expect([confirmed, shard.fresh()]).toEqual([null, null]);
@@ -206,6 +206,6 @@ test('without polls, every node is required after a second, and the view ends af
   expect(required).toEqual([1, 2, 2, undefined]);
 });
 
-test('the only shard of a Sentinel set has no label in the metrics', () => {
+test('the only shard of a Sentinel deployment has no label in the metrics', () => {
   expect(shard.label).toBeUndefined();
 });

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { UNOBSERVED } from '../../../../src/redis/connection/connect.ts';
 import { StoredKeyspace } from '../../../../src/redis/data/keys.ts';
 import { slotOf } from '../../../../src/redis/masters/cluster-nodes.ts';
-import { ClusterVoters } from '../../../../src/redis/masters/cluster-voters.ts';
+import { ClusterElectors } from '../../../../src/redis/masters/cluster-electors.ts';
 import { openMasters } from '../../../../src/app/topology/open-masters.ts';
 import { answerForRedis, infoText } from '../../../support/answering-redis.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
@@ -25,7 +25,7 @@ async function open(owners: (string | null)[] = ['b', 'a', 'b']) {
     const nodes = new Map(replicasOf(master).map((node) => [node, { isDown: false, priority: 100, infoAgeMs: 0 }]));
     return new Map(['a', 'b', 'voter'].map((name) => [name, { master, nodes, isFailingOver: false, isInTilt: false }]));
   }
-  const ask = vi.spyOn(ClusterVoters.prototype, 'ask').mockImplementation(async () => ({
+  const ask = vi.spyOn(ClusterElectors.prototype, 'ask').mockImplementation(async () => ({
     shards: new Map([...cluster.masters].map(([name, master]) => [name, answersAbout(master)])),
     ownerOf: (slot) => cluster.owners.find((_, partition) => slotOf(partition) === slot) ?? null,
     roleOf: (master) => ({
@@ -57,7 +57,7 @@ test('only masters with partitions are used, shown, and need replicas', async ()
     ['b', 'b', [0, 2]],
     ['a', 'a', [1]],
   ]);
-  expect([shards.isCluster, topology.setReports().map(({ master }) => master)]).toEqual([true, [A, B]]);
+  expect([shards.isCluster, topology.shardReports().map(({ master }) => master)]).toEqual([true, [A, B]]);
   await pass(30_000);
   expect(topology.checks.problems).toEqual([]);
 });

@@ -111,7 +111,7 @@ test('closing waits for the replies of a silent master until the grace time ends
   expect(closed).toHaveBeenCalled();
 });
 
-test('neither a URL nor a Sentinel set counts as a cluster', () => {
+test('neither a URL nor a Sentinel deployment counts as a cluster', () => {
   expect([BY_URL, BY_SENTINELS].map((target) => open(target).topology.shards.isCluster)).toEqual([false, false]);
 });
 

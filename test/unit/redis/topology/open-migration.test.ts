@@ -1,4 +1,4 @@
-// While partitions move from a Sentinel set to a Redis Cluster, each is used in one place, or in none.
+// While partitions move from a Sentinel deployment to a Redis Cluster, each is used in one place, or in none.
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { UNOBSERVED } from '../../../../src/redis/connection/connect.ts';
 import { IN_CLUSTER, StoredKeyspace } from '../../../../src/redis/data/keys.ts';
@@ -32,12 +32,12 @@ function sideOf(name: string, mget?: () => Promise<Locks>) {
       publish: vi.fn<() => void>(),
       listen: (onText: (text: string) => void) => (onText(`from the ${name}`), () => onText(`left the ${name}`)),
     },
-    setReports: () => [{ name }],
+    shardReports: () => [{ name }],
     close: vi.fn<() => Promise<void>>(),
   };
 }
 
-/** `readLocks` answers for the locks of the partitions in the set. */
+/** `readLocks` answers for the locks of the partitions in the Sentinel deployment. */
 async function migrating(readLocks: () => Promise<Locks>) {
   const [set, cluster] = [sideOf('set', readLocks), sideOf('cluster')];
   using _ = vi
@@ -77,7 +77,7 @@ test.each<[Locks, string[], Record<string, number[]>]>([
   expect(checks.savesForbiddenBy?.kind).toBe(Object.keys(partitions)[0]);
 });
 
-test('a set that stops responding is used only while its locks can be trusted, and the cluster all the time', async () => {
+test('a Sentinel deployment that stops responding is used only while its locks can be trusted, and the cluster all the time', async () => {
   const replies = [[IN_CLUSTER, null]];
   const { places } = await migrating(async () => replies.pop() ?? Promise.reject(new Error('Command timed out')));
   await vi.advanceTimersByTimeAsync(LOCKS_MAX_AGE_MS);
@@ -124,7 +124,7 @@ test('the status page shows the masters and the instances of both sides', async 
   const texts: string[] = [];
   topology.statusChannel.listen((text) => texts.push(text))();
   expect(texts).toEqual(['from the set', 'from the cluster', 'left the set', 'left the cluster']);
-  expect(topology.setReports()).toEqual([{ name: 'set' }, { name: 'cluster' }]);
+  expect(topology.shardReports()).toEqual([{ name: 'set' }, { name: 'cluster' }]);
 });
 
 test('closing ends only when both sides are closed', async () => {

@@ -13,8 +13,8 @@ import {
   partitionKeys,
   partitionLockKey,
   placeOf,
-  recordKeyInSet,
-  setLockKey,
+  sentinelRecordKey,
+  sentinelLockKey,
 } from '../../../../redis/data/keys.ts';
 import type { Shards } from '../../../../redis/data/shards.ts';
 import {
@@ -76,14 +76,14 @@ export function saveCall(
       batch.shortText(token);
       batch.shortText(source);
       // In a cluster, another script has checked the idempotency keys.
-      batch.shortText(isIdempotencyKey && !isCluster ? recordKeyInSet(keyspace, token) : '');
+      batch.shortText(isIdempotencyKey && !isCluster ? sentinelRecordKey(keyspace, token) : '');
     }
     texts.push(packed, storedOriginal(item.original));
   }
   const keysOf = (partition: number): string =>
     keyLine([
       ...partitionKeys(keyspace, partition),
-      isCluster ? partitionLockKey(keyspace, partition) : setLockKey(keyspace),
+      isCluster ? partitionLockKey(keyspace, partition) : sentinelLockKey(keyspace),
       expiredSourcesKey(keyspace, partition),
       keyspace.archived?.has(partition) === true ? '1' : '0',
       String(keyspace.buckets),

@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { openRoster } from '../../../src/app/open-roster.ts';
+import { openProcessRegistry } from '../../../src/app/open-process-registry.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { type Env, load, SENTINELS } from '../../support/load-config.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
@@ -21,16 +21,16 @@ const DOCKER = {
 };
 
 async function open(env: Env, network?: typeof DOCKER, more = {}) {
-  const roster = await openRoster(
+  const registry = await openProcessRegistry(
     { ...load({ ...SENTINELS, ...env }), ...more },
     'a',
     NO_REDIS,
     () => undefined,
     network,
   );
-  onTestFinished(roster.stop);
-  const wanted = () => Object.fromEntries(roster.roles().map((one) => [one.role, one.wanted]));
-  return { ...roster, wanted };
+  onTestFinished(registry.stop);
+  const wanted = () => Object.fromEntries(registry.roles().map((one) => [one.role, one.wanted]));
+  return { ...registry, wanted };
 }
 
 function wantedFile() {
@@ -55,16 +55,19 @@ test('a changed file applies without a restart, and an unusable one is a problem
   useFakeTime();
   const { path, write } = wantedFile();
   write({ HOST_ADDRESS: '10.1.1.1' });
-  const roster = await open({ METRICS_TARGETS: COMPOSE, WANTED_PROCESSES_FILE: path }, DOCKER);
-  expect(roster.name).toMatch(/@10\.1\.1\.1$/);
+  const registry = await open({ METRICS_TARGETS: COMPOSE, WANTED_PROCESSES_FILE: path }, DOCKER);
+  expect(registry.name).toMatch(/@10\.1\.1\.1$/);
   write({ HOST_ADDRESS: '10.1.1.1', INSTANCES: '3' });
   await vi.advanceTimersByTimeAsync(10_000);
-  expect([roster.wanted(), roster.fileProblems()]).toMatchObject([{ instance: 3 }, []]);
-  expect(roster.roles()[1]).toEqual({ role: 'keeper', running: 1, wanted: 2, missing: ['items-keeper-2@10.1.1.1'] });
+  expect([registry.wanted(), registry.fileProblems()]).toMatchObject([{ instance: 3 }, []]);
+  expect(registry.roles()[1]).toEqual({ role: 'keeper', running: 1, wanted: 2, missing: ['items-keeper-2@10.1.1.1'] });
   rmSync(path);
   writeFileSync(path, '{ "instance": -1 }');
   await vi.advanceTimersByTimeAsync(10_000);
-  expect([roster.wanted(), roster.fileProblems()]).toMatchObject([{ instance: 3 }, [expect.stringContaining(path)]]);
+  expect([registry.wanted(), registry.fileProblems()]).toMatchObject([
+    { instance: 3 },
+    [expect.stringContaining(path)],
+  ]);
 });
 
 test('each machine learns since when the others hold webhooks', async () => {
@@ -75,17 +78,17 @@ test('each machine learns since when the others hold webhooks', async () => {
     listen: (hear: (text: string) => void) => (listeners.push(hear), () => {}),
   };
   const held: (number | undefined)[] = [1_000, 2_000, undefined];
-  const rosters = await Promise.all(
+  const registries = await Promise.all(
     held.map(async (_, n) => {
       const { path, write } = wantedFile();
       write({ HOST_ADDRESS: `10.1.1.${n}` });
       const config = load({ ...SENTINELS, WANTED_PROCESSES_FILE: path });
-      const roster = await openRoster(config, `instance-${n}`, channel, () => held[n], DOCKER);
-      onTestFinished(roster.stop);
-      return roster;
+      const registry = await openProcessRegistry(config, `instance-${n}`, channel, () => held[n], DOCKER);
+      onTestFinished(registry.stop);
+      return registry;
     }),
   );
-  const known = () => rosters.map((roster) => roster.heldElsewhereSinceMs());
+  const known = () => registries.map((registry) => registry.heldElsewhereSinceMs());
   await vi.advanceTimersByTimeAsync(10_000);
   expect(known()).toEqual([2_000, 1_000, 1_000]);
   held.fill(undefined);

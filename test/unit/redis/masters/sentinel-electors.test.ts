@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import { connectToSentinel, connectToWatch, UNOBSERVED } from '../../../../src/redis/connection/connect.ts';
 import { addressOf } from '../../../../src/redis/connection/connection-options.ts';
-import { SentinelVoters } from '../../../../src/redis/masters/sentinel-voters.ts';
+import { SentinelElectors } from '../../../../src/redis/masters/sentinel-electors.ts';
 import { answerForRedis, replyError } from '../../../support/answering-redis.ts';
 import { atEnd } from '../../../support/ending.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
@@ -11,7 +11,7 @@ import { useFakeTime } from '../../../support/fake-time.ts';
 const [SENTINEL, A, B] = ['192.0.2.9:1', '192.0.2.1:1', '192.0.2.2:1'];
 const TARGET = { kind: 'sentinel', sentinels: [addressOf(SENTINEL)], masterName: 'items' } as const;
 
-/** A set with one Sentinel. The test can change its `replies`, which are by command. */
+/** A deployment with one Sentinel. The test can change its `replies`, which are by command. */
 function start() {
   const replies: Record<string, unknown> = {
     'SENTINEL MYID': 'one',
@@ -22,7 +22,7 @@ function start() {
   const { open, openNodes } = answerForRedis((command) => (sent.push(command), replies[command] ?? []));
   const master = { address: (): string | null => null };
   const pollNow = vi.fn<() => void>();
-  const voters = new SentinelVoters(
+  const electors = new SentinelElectors(
     TARGET,
     {
       sentinel: (address) => connectToSentinel(address, { target: TARGET }, UNOBSERVED),
@@ -30,17 +30,17 @@ function start() {
     },
     pollNow,
   );
-  atEnd(() => voters.close());
+  atEnd(() => electors.close());
   for (const { stream } of open) Object.assign(stream, { cork() {} });
-  return { voters, replies, sent, open, openNodes, master, pollNow };
+  return { electors, replies, sent, open, openNodes, master, pollNow };
 }
 
 test('the connection to the master leads to the one that a majority has named last', async () => {
-  const { voters, replies, master } = start();
+  const { electors, replies, master } = start();
   const addresses = [master.address()];
   for (const reply of [A.split(':'), B.split(':'), new Error('Command timed out')]) {
     replies['SENTINEL GET-MASTER-ADDR-BY-NAME items'] = reply;
-    await voters.ask(0);
+    await electors.ask(0);
     addresses.push(master.address());
   }
   expect(addresses).toEqual([null, A, B, B]);
@@ -54,25 +54,25 @@ test('a poll begins as soon as a Sentinel or the master is connected', () => {
 
 test('closing ends the connections to the Sentinels and to the master', async () => {
   useFakeTime();
-  const { voters, openNodes } = start();
+  const { electors, openNodes } = start();
   expect(openNodes()).toEqual([A, SENTINEL]);
-  voters.close();
+  electors.close();
   await vi.advanceTimersByTimeAsync(1);
   expect(openNodes()).toEqual([]);
 });
 
 test('the times of a Sentinel are left alone by default', async () => {
-  const { voters, sent } = start();
-  await voters.ask(0);
+  const { electors, sent } = start();
+  await electors.ask(0);
   expect(sent.filter((command) => command.startsWith('SENTINEL DEBUG'))).toEqual([]);
 });
 
 test('a Sentinel with a full disk is asked again after five seconds, and is reported meanwhile', async () => {
-  const { voters, replies, sent } = start();
+  const { electors, replies, sent } = start();
   const full = replyError('ERR Failed to save config file');
   replies['SENTINEL FLUSHCONFIG'] = full;
   const pollAt = async (atMs: number) => {
-    const { asked } = await voters.ask(atMs);
+    const { asked } = await electors.ask(atMs);
     await setImmediate();
     return [asked?.[0]?.storeError, sent.filter((command) => command === 'SENTINEL FLUSHCONFIG').length];
   };
@@ -83,22 +83,22 @@ test('a Sentinel with a full disk is asked again after five seconds, and is repo
 
 const WELL = ['quorum', '1', 'info-refresh', '100'];
 
-/** The set has been well for a while, and was just polled. */
+/** The deployment has been well for a while, and was just polled. */
 async function calm() {
   useFakeTime();
   const started = start();
   started.replies['SENTINEL MASTER items'] = WELL;
   await vi.advanceTimersByTimeAsync(6_000);
-  await started.voters.ask(0);
+  await started.electors.ask(0);
   return started;
 }
 
 test('while all is well, a poll asks half as much, except every three seconds and after a reconnect', async () => {
-  const { voters, sent, open } = await calm();
+  const { electors, sent, open } = await calm();
   const questionsAfter = async (ms: number): Promise<number> => {
     await vi.advanceTimersByTimeAsync(ms);
     sent.length = 0;
-    await voters.ask(0);
+    await electors.ask(0);
     return sent.filter((command) => !/^(ROLE|ACL USERS)$/.test(command)).length;
   };
   expect([await questionsAfter(2_000), await questionsAfter(1_000), await questionsAfter(300)]).toEqual([3, 6, 3]);
@@ -112,7 +112,7 @@ test.each([
   ['a replica that never responded', 'REPLICAS', [['info-refresh', '0']]],
   ['a further Sentinel', 'MASTER', [...WELL, 'num-other-sentinels', '1']],
 ])('the poll that finds %s uses no earlier answer', async (_, question, reply) => {
-  const { voters, replies } = await calm();
+  const { electors, replies } = await calm();
   Object.assign(replies, { [`SENTINEL ${question} items`]: reply, 'INFO sentinel': 'sentinel_tilt:1' });
-  expect((await voters.ask(0)).asked).toMatchObject([{ reply: { isInTilt: true } }]);
+  expect((await electors.ask(0)).asked).toMatchObject([{ reply: { isInTilt: true } }]);
 });

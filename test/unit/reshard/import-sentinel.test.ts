@@ -1,23 +1,23 @@
-// When the import of a Sentinel set opens a partition in the cluster, and how it continues after an interruption.
+// When the import of a Sentinel deployment opens a partition in the cluster, and how it continues after an interruption.
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { IMPORTING, IN_CLUSTER, partitionLockKey, setLockKey } from '../../../src/redis/data/keys.ts';
+import { IMPORTING, IN_CLUSTER, partitionLockKey, sentinelLockKey } from '../../../src/redis/data/keys.ts';
 import { slotOf } from '../../../src/redis/masters/cluster-nodes.ts';
 import { LOCKS_MAX_AGE_MS } from '../../../src/app/topology/open-migration.ts';
-import { importSet, spreadRecords } from '../../../src/operator/reshard/import-set.ts';
+import { importFromSentinel, spreadRecords } from '../../../src/operator/reshard/import-sentinel.ts';
 import { connectToOne } from '../../../src/operator/reshard/node-connection.ts';
 import { PartitionCopy } from '../../../src/operator/reshard/partition-copy.ts';
 import { replyError } from '../../support/answering-redis.ts';
 import { KEYSPACE, outcomeOf, scriptedMasters, SOURCE, TARGET, THIRD } from '../../support/scripted-masters.ts';
 
 const LOCK = partitionLockKey(KEYSPACE, 0);
-const [IN_SET, AT_TARGET] = [`${SOURCE} ${LOCK}`, `${TARGET} ${LOCK}`];
+const [IN_ORIGIN, AT_TARGET] = [`${SOURCE} ${LOCK}`, `${TARGET} ${LOCK}`];
 const DONE = 'The cluster has all items';
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 /** A reply that takes long, so that few attempts are made until the command gives up. */
 const slowly = (reply: unknown): unknown => (vi.advanceTimersByTime(20_000), reply);
 
 /**
- * The source is the master of the set. The target gets partition 0, and the third master the others. `steps` has what was
+ * The source is the master of the Sentinel deployment. The target gets partition 0, and the third master the others. `steps` has what was
  * cleared and copied, and the time after which the cluster opens a partition.
  */
 function importing(answer: (command: string, node: string) => unknown = () => undefined) {
@@ -39,7 +39,7 @@ function importing(answer: (command: string, node: string) => unknown = () => un
     .spyOn(PartitionCopy.prototype, 'copyMost')
     .mockImplementation(async () => void steps.push('copy'));
   const copyRest = vi.spyOn(PartitionCopy.prototype, 'copyRest').mockResolvedValue();
-  const start = (partitions = 1) => importSet(from, { ...resharding, keyspace: { ...KEYSPACE, partitions } });
+  const start = (partitions = 1) => importFromSentinel(from, { ...resharding, keyspace: { ...KEYSPACE, partitions } });
   return { ...masters, steps, copyMost, copyRest, start };
 }
 
@@ -50,19 +50,19 @@ test.each([
   [100, LOCKS_MAX_AGE_MS - 100],
   [1_000, 1],
 ])(
-  'after %i ms under the lock, the cluster saves in %i ms, when no instance uses the set',
+  'after %i ms under the lock, the cluster saves in %i ms, when no instance uses the Sentinel deployment',
   async (lockedMs, restMs) => {
     const { steps, stored, said, copyRest, start } = importing();
     copyRest.mockImplementation(async () => void vi.advanceTimersByTime(lockedMs));
     const startedAtMs = performance.now();
     await outcomeOf(start());
     expect(steps).toEqual(['clear', 'copy', `open in ${restMs} ms`]);
-    expect([stored.get(IN_SET), stored.get(AT_TARGET)]).toEqual([IN_CLUSTER, IMPORTING]);
+    expect([stored.get(IN_ORIGIN), stored.get(AT_TARGET)]).toEqual([IN_CLUSTER, IMPORTING]);
     expect([performance.now() - startedAtMs, said.at(-1)]).toEqual([lockedMs + restMs, expect.stringContaining(DONE)]);
   },
 );
 
-test('the cluster does not save before the replicas of the set know that the partition has moved', async () => {
+test('the cluster does not save before the replicas of the Sentinel deployment know that the partition has moved', async () => {
   const { steps, lagging, copyRest, start } = importing();
   copyRest.mockImplementation(async () => void lagging.add(SOURCE));
   const running = start();
@@ -85,8 +85,8 @@ test.each([
 describe('a repeated import', () => {
   test.each([
     ['copies a partition again that was only reserved', { [AT_TARGET]: IMPORTING }, ['clear', 'copy', OPEN]],
-    ['opens a partition that the set has given up', { [AT_TARGET]: IMPORTING, [IN_SET]: IN_CLUSTER }, [OPEN]],
-    ['leaves a partition alone that the cluster uses', { [`${TARGET} items`]: 'some', [IN_SET]: IN_CLUSTER }, []],
+    ['opens a partition that the set has given up', { [AT_TARGET]: IMPORTING, [IN_ORIGIN]: IN_CLUSTER }, [OPEN]],
+    ['leaves a partition alone that the cluster uses', { [`${TARGET} items`]: 'some', [IN_ORIGIN]: IN_CLUSTER }, []],
   ])('%s', async (_name, left, expected) => {
     const { steps, stored, start } = importing();
     for (const [key, value] of Object.entries(left)) stored.set(key, value);
@@ -94,7 +94,7 @@ describe('a repeated import', () => {
     expect([await outcomeOf(start()), steps, stored.get(AT_TARGET)]).toEqual([undefined, expected, before]);
   });
 
-  test('removes nothing if another one has finished, and the set does not say so', async () => {
+  test('removes nothing if another one has finished, and the Sentinel deployment does not say so', async () => {
     const { steps, start } = importing((command, node) =>
       `${node} ${command}` === `${TARGET} GET ${LOCK}` ? slowly(null) : undefined,
     );
@@ -102,12 +102,12 @@ describe('a repeated import', () => {
   });
 });
 
-test('after a failed copy, the set saves again, and the next attempt begins with an empty partition', async () => {
+test('after a failed copy, the Sentinel deployment saves again, and the next attempt begins with an empty partition', async () => {
   const { steps, stored, copyRest, start } = importing();
   copyRest.mockRejectedValueOnce(new Error('the copy differs'));
   const running = start();
   await pass(0);
-  expect(stored.has(IN_SET)).toBe(false);
+  expect(stored.has(IN_ORIGIN)).toBe(false);
   await outcomeOf(running);
   expect(steps).toEqual(['clear', 'copy', 'clear', 'copy', OPEN]);
 });
@@ -124,11 +124,11 @@ test('after a failed copy, the next attempt waits until a slow set has undone th
   expect(steps).toEqual(['clear', 'copy', 'clear', 'copy', OPEN]);
 });
 
-test('a partition that the set has given up does not count as imported until the cluster has opened it', async () => {
+test('a partition that the Sentinel deployment has given up does not count as imported until the cluster has opened it', async () => {
   const { stored, said, start } = importing((command, node) =>
     node === TARGET && command.startsWith('EVAL') ? slowly(replyError('OOM')) : undefined,
   );
-  stored.set(AT_TARGET, IMPORTING).set(IN_SET, IN_CLUSTER);
+  stored.set(AT_TARGET, IMPORTING).set(IN_ORIGIN, IN_CLUSTER);
   expect(await outcomeOf(start())).toContain('partition 0 was not moved: OOM');
   expect(said.join()).not.toContain(DONE);
 });
@@ -159,9 +159,9 @@ describe('nothing is moved', () => {
     expect([await outcomeOf(start(2)), steps]).toEqual([expect.stringContaining('not all instances'), []]);
   });
 
-  test('while an instance runs that has started with the set only just before it was closed', async () => {
+  test('while an instance runs that has started with the Sentinel deployment only just before it was closed', async () => {
     const { steps, stored, start } = importing((command): unknown =>
-      command === 'CLIENT LIST' && stored.has(`${SOURCE} ${setLockKey(KEYSPACE)}`)
+      command === 'CLIENT LIST' && stored.has(`${SOURCE} ${sentinelLockKey(KEYSPACE)}`)
         ? slowly(clientsNamed('items-commit'))
         : undefined,
     );

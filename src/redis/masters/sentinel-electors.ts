@@ -15,17 +15,17 @@ import { peerOf } from '../connection/peers.ts';
 import type { SentinelTarget, StoreAccess } from '../connection/connection-options.ts';
 import { askMarks } from './fence-marks.ts';
 import { parseRole } from './in-sync.ts';
-import { SentinelRoster, type SentinelReply } from './sentinel-roster.ts';
-import { namedByMajority, type SeenNode } from './set-view.ts';
+import { SentinelDiscovery, type SentinelReply } from './sentinel-discovery.ts';
+import { namedByMajority, type SeenNode } from './shard-view.ts';
 import { POLL_INTERVAL_MS, TILT_PERIOD_MS } from './times.ts';
-import { type Election, ONLY_SHARD, type RoleReply, type ShortReplies, type Voters } from './watched-shard.ts';
+import { type Election, ONLY_SHARD, type RoleReply, type ShortReplies, type Electors } from './watched-shard.ts';
 
 /**
  * How often Sentinels query the nodes, by default every 10 s. Saves would wait that long for a returning replica that lags.
  * Shorter than a failover takes to begin, so that no Sentinel promotes a replica by its priority from before it lagged.
  */
 const paceOf = (intervalMs: number) => ['INFO-PERIOD', String(intervalMs), 'TILT-PERIOD', String(TILT_PERIOD_MS)];
-/** While the set is idle, the keeper changes no priority. Still shorter than the 2 s after which a node is down. */
+/** While the deployment is idle, the keeper changes no priority. Still shorter than the 2 s after which a node is down. */
 const IDLE_INFO_PERIOD_MS = 1_800;
 /** A healthy node answers a ping much sooner. */
 const LATE_PING_MS = 100;
@@ -51,10 +51,10 @@ export const connectionsOf = (access: StoreAccess, observer: ConnectionObserver)
 type StoreAttempt = { readonly state: string; readonly atMs: number; error: Error | null };
 
 type About = Pick<SentinelReply, 'id' | 'others' | 'isInTilt'>;
-/** `calm` is what the Sentinel said about the set at that time, see `calmOf`. */
+/** `calm` is what the Sentinel said about the deployment at that time, see `calmOf`. */
 type KnownAbout = { readonly about: About; readonly calm: string; readonly untilMs: number };
 
-export class SentinelVoters implements Voters {
+export class SentinelElectors implements Electors {
   readonly kind = 'Sentinels';
   readonly #masterName: string;
   /** Those in the settings, as `host:port`. They know the others. */
@@ -62,7 +62,7 @@ export class SentinelVoters implements Voters {
   readonly #connections: Connections;
   readonly #pollNow: () => void;
   readonly #setsPace: boolean;
-  readonly #roster = new SentinelRoster(performance.now());
+  readonly #discovery = new SentinelDiscovery(performance.now());
   readonly #sentinels = new Map<string, Redis>();
   readonly #stored = new WeakMap<Redis, StoreAttempt>();
   readonly #about = new WeakMap<Redis, KnownAbout>();
@@ -100,7 +100,7 @@ export class SentinelVoters implements Voters {
         return { address, isListed: this.#listed.includes(address), reply, storeError };
       }),
     ]);
-    const { answers, unlisted } = this.#roster.update(asked, askedAtMs);
+    const { answers, unlisted } = this.#discovery.update(asked, askedAtMs);
     this.#connectTo([...this.#listed, ...unlisted]);
     this.#masterAddress = namedByMajority(answers) ?? this.#masterAddress;
     return {
@@ -114,9 +114,9 @@ export class SentinelVoters implements Voters {
     };
   }
 
-  async askShortly(withVoter: boolean): Promise<ShortReplies> {
+  async askShortly(withElector: boolean): Promise<ShortReplies> {
     this.#isIdle = true;
-    const [ofMaster, hasDoubt] = await Promise.all([this.#askMaster(), withVoter && this.#doubtsReplicas()]);
+    const [ofMaster, hasDoubt] = await Promise.all([this.#askMaster(), withElector && this.#doubtsReplicas()]);
     return { ofMaster, hasDoubt };
   }
 
@@ -178,7 +178,7 @@ export class SentinelVoters implements Voters {
     }
   }
 
-  /** How a Sentinel sees the set, or why that failed. */
+  /** How a Sentinel sees the deployment, or why that failed. */
   async #askSentinel(sentinel: Redis): Promise<SentinelReply | Error> {
     holdWrites(sentinel);
     const pace = paceOf(this.#isIdle ? IDLE_INFO_PERIOD_MS : POLL_INTERVAL_MS);
@@ -233,7 +233,7 @@ async function askAbout(sentinel: Redis, name: string): Promise<About> {
 
 /**
  * Changes with a failover and with the number of Sentinels. Null if the report could help to exclude a node from the
- * confirmations: that must never rest on an earlier answer about TILT mode, see set-view.ts.
+ * confirmations: that must never rest on an earlier answer about TILT mode, see shard-view.ts.
  */
 function calmOf(master: readonly string[], replicas: readonly (readonly string[])[]): string | null {
   const nodes = [master, ...replicas].map(seenIn);

@@ -1,4 +1,4 @@
-// The import of a Sentinel set into a Redis Cluster stops or waits wherever it could lose an item or save one twice.
+// The import of a Sentinel deployment into a Redis Cluster stops or waits wherever it could lose an item or save one twice.
 import { Redis } from 'ioredis';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { requestToken } from '../../src/model/request-token.ts';
@@ -12,8 +12,8 @@ import {
   partitionLockKey,
   placeOf,
   recordKey,
-  recordKeyInSet,
-  setLockKey,
+  sentinelRecordKey,
+  sentinelLockKey,
   setupKeys,
   StoredKeyspace,
   subscriptionsKey,
@@ -21,18 +21,21 @@ import {
 import { watchMasters } from '../../src/redis/masters/master-watch.ts';
 import { VIEW_OF_INSTANCES } from '../../src/redis/masters/times.ts';
 import { openMigration } from '../../src/app/topology/open-migration.ts';
-import { importSet } from '../../src/operator/reshard/import-set.ts';
+import { importFromSentinel } from '../../src/operator/reshard/import-sentinel.ts';
 import { keysLike } from '../../src/operator/reshard/node-connection.ts';
 import { clientOptions } from '../../stack/ask-redis.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { atEnd } from '../support/ending.ts';
 import { identityOfContent } from '../support/new-item.ts';
 import { accessTo, saveAged } from '../support/open-store.ts';
-import { ownRedisSet } from '../support/own-redis-set.ts';
+import { ownSentinelDeployment } from '../support/own-redis.ts';
 import { recordOf } from '../support/stored-records.ts';
 import { twoShards } from '../support/two-shards.ts';
 
-const [moves, servers] = await Promise.all([twoShards({ downAfterMs: 60_000 }), ownRedisSet({ downAfterMs: 60_000 })]);
+const [moves, servers] = await Promise.all([
+  twoShards({ downAfterMs: 60_000 }),
+  ownSentinelDeployment({ downAfterMs: 60_000 }),
+]);
 /** As data of the first release, whose records of idempotency keys are all in one slot. */
 const keyspace = { ...moves.keyspace, records: 'k' } as const;
 const watch = watchMasters(accessTo(servers.sentinels, 'operator'), UNOBSERVED, {
@@ -41,13 +44,13 @@ const watch = watchMasters(accessTo(servers.sentinels, 'operator'), UNOBSERVED, 
 });
 atEnd(() => watch.close());
 const set = await waitFor(() => watch.shards.find((shard) => shard.fresh() !== null), { what: 'no master was found' });
-const masterOfSet = await servers.masterNode();
+const masterOfOrigin = await servers.masterNode();
 const mastersOfCluster = await moves.cluster.masters();
 for (const master of mastersOfCluster) await moves.shardOf(master);
 
-const clients = [masterOfSet, ...mastersOfCluster].map((node) => new Redis({ ...clientOptions(node), protocol: 2 }));
+const clients = [masterOfOrigin, ...mastersOfCluster].map((node) => new Redis({ ...clientOptions(node), protocol: 2 }));
 atEnd(() => clients.forEach((client) => client.disconnect()));
-const [inSet, inCluster, inOtherShard] = clients as [Redis, Redis, Redis];
+const [inOrigin, inCluster, inOtherShard] = clients as [Redis, Redis, Redis];
 const keysAt = async (redis: Redis): Promise<string[]> =>
   (await Array.fromAsync(keysLike(redis, `${keyspace.prefix}*`))).flat();
 beforeEach(async () => {
@@ -63,7 +66,7 @@ const idsAt = async (redis: Redis): Promise<string[]> => (await redis.xrange(LOG
 
 /** Gives up at a reason with this text, where the command would try again for two minutes. */
 const importUntil = (reason: string): Promise<void> =>
-  importSet(set, {
+  importFromSentinel(set, {
     ...moves,
     keyspace,
     say(line) {
@@ -71,73 +74,73 @@ const importUntil = (reason: string): Promise<void> =>
     },
   });
 
-test('an item that is saved after the lock has expired arrives too, as do idempotency keys and the configuration, and the set is closed', async () => {
-  await saveAged(inSet, keyspace, FIRST, 1_000);
+test('an item that is saved after the lock has expired arrives too, as do idempotency keys and the configuration, and the Sentinel deployment is closed', async () => {
+  await saveAged(inOrigin, keyspace, FIRST, 1_000);
   const { token } = requestToken({ source: 'shop', idempotencyKey: 'order 4711' });
-  await inSet.set(recordKeyInSet(keyspace, token), 'used', 'EX', 3_600);
-  await inSet.hset(setupKeys(keyspace).entries, recordOf('stripe', 1));
+  await inOrigin.set(sentinelRecordKey(keyspace, token), 'used', 'EX', 3_600);
+  await inOrigin.hset(setupKeys(keyspace).entries, recordOf('stripe', 1));
   let hasExpired = false;
-  const through = await moves.throughProxy(set, masterOfSet, async (sent) => {
+  const through = await moves.throughProxy(set, masterOfOrigin, async (sent) => {
     if (!hasExpired && sent.includes(LOCK) && sent.includes(IN_CLUSTER)) {
       hasExpired = true;
-      await inSet.del(LOCK);
-      await saveAged(inSet, keyspace, SECOND, 0);
+      await inOrigin.del(LOCK);
+      await saveAged(inOrigin, keyspace, SECOND, 0);
     }
     return sent;
   });
-  await importSet(through, { ...moves, keyspace });
+  await importFromSentinel(through, { ...moves, keyspace });
   expect(await inCluster.hgetall(setupKeys(keyspace).entries)).toEqual(recordOf('stripe', 1));
-  expect(await idsAt(inSet)).toHaveLength(2);
-  expect(await idsAt(inCluster)).toEqual(await idsAt(inSet));
+  expect(await idsAt(inOrigin)).toHaveLength(2);
+  expect(await idsAt(inCluster)).toEqual(await idsAt(inOrigin));
   expect.soft([...(await keysAt(inCluster)), ...(await keysAt(inOtherShard))]).toContain(recordKey(keyspace, token));
-  expect([await inSet.get(LOCK), await inSet.exists(setLockKey(keyspace))]).toEqual([IN_CLUSTER, 1]);
+  expect([await inOrigin.get(LOCK), await inOrigin.exists(sentinelLockKey(keyspace))]).toEqual([IN_CLUSTER, 1]);
 });
 
-test('items that the cluster has from elsewhere are not overwritten, and the set stays open', async () => {
+test('items that the cluster has from elsewhere are not overwritten, and the Sentinel deployment stays open', async () => {
   await saveAged(inCluster, keyspace, FIRST, 1_000);
   await expect(importUntil('not moved')).rejects.toThrow('the cluster already has data in partition 0');
-  expect([await inCluster.xlen(LOG), await keysAt(inSet)]).toEqual([1, []]);
+  expect([await inCluster.xlen(LOG), await keysAt(inOrigin)]).toEqual([1, []]);
 });
 
 test('nothing moves if an idempotency key would be left behind', async () => {
-  await saveAged(inSet, keyspace, FIRST, 1_000);
+  await saveAged(inOrigin, keyspace, FIRST, 1_000);
   const { token } = requestToken({ source: 'shop', idempotencyKey: 'order 4711' });
-  await inSet.set(recordKeyInSet(keyspace, token), 'used', 'EX', 3_600);
-  const through = await moves.throughProxy(set, masterOfSet, (sent) =>
+  await inOrigin.set(sentinelRecordKey(keyspace, token), 'used', 'EX', 3_600);
+  const through = await moves.throughProxy(set, masterOfOrigin, (sent) =>
     Buffer.from(sent.toString('latin1').replace('RENAMENX', 'REJECTED'), 'latin1'),
   );
-  await expect(importSet(through, { ...moves, keyspace })).rejects.toThrow('unknown command');
-  expect([await idsAt(inCluster), await inSet.get(LOCK)]).toEqual([[], null]);
+  await expect(importFromSentinel(through, { ...moves, keyspace })).rejects.toThrow('unknown command');
+  expect([await idsAt(inCluster), await inOrigin.get(LOCK)]).toEqual([[], null]);
 });
 
 test('nothing moves while items wait in order queues', async () => {
-  await inSet.sadd(subscriptionsKey(keyspace, 0), 'billing');
-  await inSet.hset(keysOfSubscription(keyspace, 0, 'billing').orderQueues, 'customer 7', '1');
+  await inOrigin.sadd(subscriptionsKey(keyspace, 0), 'billing');
+  await inOrigin.hset(keysOfSubscription(keyspace, 0, 'billing').orderQueues, 'customer 7', '1');
   await expect(importUntil('cannot keep the order')).rejects.toThrow('remove orderKey from the subscription "billing"');
-  expect(await inSet.get(LOCK)).toBeNull();
+  expect(await inOrigin.get(LOCK)).toBeNull();
 });
 
 test('a partition that has moved to another cluster does not count as imported', async () => {
-  await inSet.set(LOCK, IN_CLUSTER);
-  await inSet.hset(countsKey(keyspace, 0), 'saved', 5);
+  await inOrigin.set(LOCK, IN_CLUSTER);
+  await inOrigin.hset(countsKey(keyspace, 0), 'saved', 5);
   await expect(importUntil('another cluster')).rejects.toThrow('partition 0 was not moved');
 });
 
 const clientListings = async (): Promise<number> =>
-  Number(/cmdstat_client\|list:calls=(\d+)/.exec(await inSet.info('commandstats'))?.[1] ?? 0);
+  Number(/cmdstat_client\|list:calls=(\d+)/.exec(await inOrigin.info('commandstats'))?.[1] ?? 0);
 
 test.each([
   ['knows only the set', 'items-commit'],
   ['knows another cluster', 'items-migrating-commit'],
 ])('the import waits for an instance that %s', async (_, connectionName) => {
-  const instance = new Redis({ ...clientOptions(masterOfSet), connectionName });
+  const instance = new Redis({ ...clientOptions(masterOfOrigin), connectionName });
   onTestFinished(() => instance.disconnect());
   await instance.ping();
   const before = await clientListings();
-  const importing = importSet(set, { ...moves, keyspace });
+  const importing = importFromSentinel(set, { ...moves, keyspace });
   // Each check lists the clients twice.
   await expect.poll(clientListings).toBeGreaterThan(before + 6);
-  const isClosed = (await inSet.exists(setLockKey(keyspace))) === 1;
+  const isClosed = (await inOrigin.exists(sentinelLockKey(keyspace))) === 1;
   instance.disconnect();
   await importing;
   expect(isClosed).toBe(false);

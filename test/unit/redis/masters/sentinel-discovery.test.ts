@@ -1,6 +1,6 @@
 // The known Sentinels, from the replies of reachable ones.
 import { describe, expect, test } from 'vitest';
-import { SentinelRoster, type SentinelReply } from '../../../../src/redis/masters/sentinel-roster.ts';
+import { SentinelDiscovery, type SentinelReply } from '../../../../src/redis/masters/sentinel-discovery.ts';
 
 /** x is c after it has lost its data. */
 const AT: Record<string, string> = { a: '10.0.0.1:1', b: '10.0.0.2:1', c: '10.0.0.3:1', x: '10.0.0.3:1' };
@@ -23,8 +23,8 @@ const poll = (replies: Record<string, SentinelReply | Error>) =>
 
 /** The state after the last of these polls: `responding of all`, and the connections to open and close. */
 function after(polls: Record<string, SentinelReply | Error>[], everyMs = 300): string {
-  const roster = new SentinelRoster(START_MS);
-  const last = polls.map((replies, i) => roster.update(poll(replies), START_MS + i * everyMs)).at(-1)!;
+  const discovery = new SentinelDiscovery(START_MS);
+  const last = polls.map((replies, i) => discovery.update(poll(replies), START_MS + i * everyMs)).at(-1)!;
   const answering = [...last.answers.values()].filter((answer) => answer !== null).length;
   const connected = poll(polls.at(-1)!);
   const changes = [

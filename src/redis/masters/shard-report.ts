@@ -12,7 +12,7 @@ export type Failover = {
 /** A Redis node, as `host:port`. */
 export type DataNode = {
   readonly address: string;
-  /** `absent`: known to the voters, but not connected to the master. `unknown`: there is no master to query. */
+  /** `absent`: known to the electors, but not connected to the master. `unknown`: there is no master to query. */
   readonly state: 'master' | 'in-sync' | 'behind' | 'absent' | 'down' | 'unknown';
   /** Bytes that the replica has not acknowledged; null if unknown. */
   readonly lagBytes: number | null;
@@ -21,13 +21,13 @@ export type DataNode = {
 };
 
 /** A master and its replicas as one instance sees them. */
-export type SetReport = {
+export type ShardReport = {
   /** The value of the metrics label `shard`. */
   readonly name: string;
-  /** Null unless a majority of the voters and the node itself agree on the master. */
+  /** Null unless a majority of the electors and the node itself agree on the master. */
   readonly master: string | null;
   readonly isFailingOver: boolean;
-  /** The nodes that elect the next master: how many respond, and how many exist. */
+  /** The electors, which choose the next master: how many respond, and how many exist. The status has this name. */
   readonly voters: { readonly kind: 'Sentinels' | 'Masters'; readonly answering: number; readonly all: number };
   readonly nodes: readonly DataNode[];
   readonly failover: Failover | null;

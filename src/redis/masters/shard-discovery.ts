@@ -1,6 +1,6 @@
 // Finds the shards of a Redis Cluster, and what their masters report about each. No I/O.
 import { type ClusterNode, hasSlot } from './cluster-nodes.ts';
-import { namedByMajority, type VoterAnswer } from './set-view.ts';
+import { namedByMajority, type ElectorAnswer } from './shard-view.ts';
 import type { Election } from './watched-shard.ts';
 
 /** CLUSTER NODES of one node. */
@@ -11,7 +11,7 @@ export type NodeReport = readonly ClusterNode[];
  * and keeps its name through failovers. Masters with slots elect the next master of a shard, so their reports take the
  * place of those of Sentinels.
  */
-export class ShardRoster {
+export class ShardDiscovery {
   /** The shard of each node by id. A former master stays in its shard, even while it has neither slots nor a master. */
   readonly #shardOf = new Map<string, string>();
   #names: ReadonlySet<string> = new Set();
@@ -32,7 +32,7 @@ export class ShardRoster {
     this.#names = hasMajority ? listed : this.#names.union(listed);
     const barred = new Set(reports.map(selfIn).flatMap(({ id, isBarred }) => (isBarred ? [id] : [])));
     const askAll = <T>(read: (report: NodeReport) => T | null): Map<string, T | null> =>
-      new Map([...this.#names].map((voter) => [voter, read(byName.get(voter) ?? [])]));
+      new Map([...this.#names].map((elector) => [elector, read(byName.get(elector) ?? [])]));
     return {
       shards: new Map(
         [...this.#names].map((name) => [name, askAll((report) => this.#answerAbout(name, report, barred))]),
@@ -81,7 +81,7 @@ export class ShardRoster {
     return addresses.find((address) => !used.has(address)) ?? (nodes[0]?.id as string);
   }
 
-  #answerAbout(shard: string, report: NodeReport, barred: ReadonlySet<string>): VoterAnswer | null {
+  #answerAbout(shard: string, report: NodeReport, barred: ReadonlySet<string>): ElectorAnswer | null {
     const owner = report.find((node) => ownsSlots(node) && this.#shardOf.get(node.id) === shard);
     // The address of a master is unknown after it restarted without its data, until it is replaced.
     if (owner === undefined || owner.address === null) return null;

@@ -14,10 +14,10 @@ export type SeenNode = {
 };
 
 /**
- * The set as one Sentinel reports it; in a Redis Cluster, a shard as the master of a shard reports it. Both vote for the
+ * The deployment as one Sentinel reports it; in a Redis Cluster, a shard as the master of a shard reports it. Both vote for the
  * next master. Nodes are `host:port`, exactly as Sentinel, CLUSTER NODES and ROLE write them.
  */
-export type VoterAnswer = {
+export type ElectorAnswer = {
   readonly master: string;
   /** All Redis nodes that it knows, including the master. */
   readonly nodes: ReadonlyMap<string, SeenNode>;
@@ -29,10 +29,10 @@ export type VoterAnswer = {
 };
 
 /** One poll: the report of each Sentinel by id, or null if it did not respond. */
-export type VoterAnswers = ReadonlyMap<string, VoterAnswer | null>;
+export type ElectorAnswers = ReadonlyMap<string, ElectorAnswer | null>;
 
 /** The master that a majority of all Sentinels names, or null. */
-export function namedByMajority(answers: ReadonlyMap<string, Pick<VoterAnswer, 'master'> | null>): string | null {
+export function namedByMajority(answers: ReadonlyMap<string, Pick<ElectorAnswer, 'master'> | null>): string | null {
   const votes = new Map<string, number>();
   for (const answer of answers.values()) {
     if (answer !== null) votes.set(answer.master, (votes.get(answer.master) ?? 0) + 1);
@@ -46,10 +46,10 @@ export function namedByMajority(answers: ReadonlyMap<string, Pick<VoterAnswer, '
  * responding one that lists it (except in TILT mode) report it as down, with priority 0 or never reached. Sentinel
  * promotes no such node (Redis 7.0 to 8.x, sentinelSelectSlave).
  */
-export class SetViewTracker {
+export class ShardViewTracker {
   readonly #lastInSyncMs: (node: string) => number;
   readonly #silentForMs: number;
-  readonly #last = new Map<string, { readonly answer: VoterAnswer; readonly atMs: number }>();
+  readonly #last = new Map<string, { readonly answer: ElectorAnswer; readonly atMs: number }>();
   /** Since when a node cannot be promoted. */
   readonly #unpromotable = new Map<string, number>();
   #required: ReadonlySet<string> = new Set();
@@ -64,7 +64,7 @@ export class SetViewTracker {
   }
 
   /** The last report of each Sentinel that responded since then. */
-  answersSince(sinceMs: number): readonly VoterAnswer[] {
+  answersSince(sinceMs: number): readonly ElectorAnswer[] {
     return [...this.#last.values()].filter(({ atMs }) => atMs >= sinceMs).map(({ answer }) => answer);
   }
 
@@ -84,7 +84,7 @@ export class SetViewTracker {
    * Adds a poll and returns the required nodes: all except the master that could be promoted. `atMs` is when the
    * Sentinels were queried.
    */
-  update(answers: VoterAnswers, atMs: number): ReadonlySet<string> {
+  update(answers: ElectorAnswers, atMs: number): ReadonlySet<string> {
     for (const [id, answer] of answers) if (answer !== null) this.#last.set(id, { answer, atMs });
     for (const id of this.#last.keys()) if (!answers.has(id)) this.#last.delete(id);
     const current = [...answers.values()].filter((answer) => answer !== null);
@@ -102,7 +102,7 @@ export class SetViewTracker {
     return this.#required;
   }
 
-  #isExcluded(node: string, current: readonly VoterAnswer[], majority: number, atMs: number): boolean {
+  #isExcluded(node: string, current: readonly ElectorAnswer[], majority: number, atMs: number): boolean {
     const excludedAfterMs = this.#excludedAfterMs(node, current, majority, atMs);
     const sinceMs = this.#unpromotable.get(node) ?? atMs;
     if (excludedAfterMs === null) this.#unpromotable.delete(node);
@@ -111,7 +111,7 @@ export class SetViewTracker {
   }
 
   /** How long this node must be reported like this, so in at least two polls; null if it could be promoted. */
-  #excludedAfterMs(node: string, current: readonly VoterAnswer[], majority: number, atMs: number): number | null {
+  #excludedAfterMs(node: string, current: readonly ElectorAnswer[], majority: number, atMs: number): number | null {
     // The keeper can change the priority of a replica in sync at any time, and Sentinel notices up to 10 s later.
     const settledAtMs = this.#lastInSyncMs(node) + BARRED_AFTER_SYNC_MS;
     const listing = current

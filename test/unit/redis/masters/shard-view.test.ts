@@ -3,15 +3,15 @@ import { describe, expect, test } from 'vitest';
 import {
   namedByMajority,
   type SeenNode,
-  type VoterAnswer,
-  SetViewTracker,
-} from '../../../../src/redis/masters/set-view.ts';
+  type ElectorAnswer,
+  ShardViewTracker,
+} from '../../../../src/redis/masters/shard-view.ts';
 import { BARRED_AFTER_SYNC_MS } from '../../../../src/redis/masters/times.ts';
 
 const POLL_MS = 300;
 
 /** One Sentinel's reply: the master, then all listed nodes. A ! means down, `b=0` is a priority. */
-function says(master: string, ...nodes: string[]): VoterAnswer {
+function says(master: string, ...nodes: string[]): ElectorAnswer {
   const seen = [master, ...nodes].map((text): [string, SeenNode] => {
     const [name = '', priority] = text.replace('!', '').split('=');
     return [name, { isDown: text.endsWith('!'), priority: Number(priority ?? 100), infoAgeMs: 0 }];
@@ -20,23 +20,23 @@ function says(master: string, ...nodes: string[]): VoterAnswer {
 }
 
 /** Feeds polls to a tracker of three Sentinels and shows the view after each: `master: required…`. */
-function follow(...polls: (VoterAnswer | null)[][]): string[] {
+function follow(...polls: (ElectorAnswer | null)[][]): string[] {
   return followFrom(0, polls, inSyncAt(Number.NEGATIVE_INFINITY));
 }
 
 function followFrom(
   startMs: number,
-  polls: (VoterAnswer | null)[][],
+  polls: (ElectorAnswer | null)[][],
   lastInSyncMs: (node: string) => number,
 ): string[] {
-  const tracker = new SetViewTracker(lastInSyncMs);
+  const tracker = new ShardViewTracker(lastInSyncMs);
   return polls.map((answers, i) => {
     const required = tracker.update(byId(answers), startMs + i * POLL_MS);
     return `${namedByMajority(byId(answers)) ?? 'nobody'}: ${[...required].toSorted().join(' ')}`;
   });
 }
 
-const byId = (answers: readonly (VoterAnswer | null)[]) => new Map(answers.map((answer, i) => [`s${i}`, answer]));
+const byId = (answers: readonly (ElectorAnswer | null)[]) => new Map(answers.map((answer, i) => [`s${i}`, answer]));
 const inSyncAt = (ms: number) => (): number => ms;
 const all = <T>(one: T): T[] => [one, one, one];
 const WHOLE = says('a', 'b', 'c');
@@ -64,7 +64,7 @@ const [SPLIT, FEW, ONE] = [
 const AFTER = all(says('b', 'a!', 'c'));
 
 describe('required', () => {
-  test.each<[string, (VoterAnswer | null)[][], string[]]>([
+  test.each<[string, (ElectorAnswer | null)[][], string[]]>([
     ['is every other node that any Sentinel lists', [[says('a', 'b'), says('a', 'c'), says('a')]], ['a: b c']],
     ['is a node that is down, until two polls in a row say so', [all(WHOLE), DOWN, DOWN], ['a: b c', 'a: b c', 'a: b']],
     ['is a node that came back between two polls that say down', [DOWN, all(WHOLE), DOWN], ['a: b c']],
@@ -175,14 +175,14 @@ test('the master is never required, and a dead former master stays excluded', ()
 });
 
 test('the known nodes include masters, former masters and those of silent Sentinels', () => {
-  const tracker = new SetViewTracker(() => 0);
+  const tracker = new ShardViewTracker(() => 0);
   tracker.update(byId([WHOLE, says('d'), null]), 0);
   tracker.update(byId([null, null, null]), 300);
   expect([...tracker.known].toSorted()).toEqual(['a', 'b', 'c', 'd']);
 });
 
 test('replies are used while they are recent enough', () => {
-  const tracker = new SetViewTracker(() => 0);
+  const tracker = new ShardViewTracker(() => 0);
   tracker.update(byId([WHOLE, null, null]), 0);
   tracker.update(byId([null, says('b'), null]), 500);
   expect(tracker.answersSince(500).map(({ master }) => master)).toEqual(['b']);
@@ -190,8 +190,8 @@ test('replies are used while they are recent enough', () => {
 });
 
 test('a silent node is required for as long as a keeper needs to bar it, and a barred one no longer', () => {
-  const tracker = new SetViewTracker(inSyncAt(Number.NEGATIVE_INFINITY), 1_000);
-  const requiredAt = (ms: number, answer: VoterAnswer) => [...tracker.update(byId(all(answer)), ms)].toSorted();
+  const tracker = new ShardViewTracker(inSyncAt(Number.NEGATIVE_INFINITY), 1_000);
+  const requiredAt = (ms: number, answer: ElectorAnswer) => [...tracker.update(byId(all(answer)), ms)].toSorted();
   const silent = says('a', 'b', 'c!');
   expect([0, 600, 900].map((ms) => requiredAt(ms, silent))).toEqual([
     ['b', 'c'],

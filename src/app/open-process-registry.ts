@@ -1,4 +1,4 @@
-// Fills the roster: listens to the other instances, and asks the keepers, push workers and archivers whether they respond.
+// Fills the process registry: listens to the other instances, and asks the keepers, push workers and archivers whether they respond.
 import { readFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { isIP } from 'node:net';
@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { PollLoop } from '../lib/poll-loop.ts';
 import { nameOnMachine, type Role, type RoleReport, ROLES } from '../features/status/processes.ts';
 import { MAX_CALLED, type Problem, type RollCall, type StatusChannel, wantedCount } from '../features/status/report.ts';
-import { Roster } from '../features/status/roster.ts';
+import { ProcessRegistry } from '../features/status/process-registry.ts';
 import type { Config } from './config.ts';
 import { addressesOf, containerAt, ownName } from './process-names.ts';
 
@@ -33,27 +33,27 @@ type Wanted = z.infer<typeof wantedFile>;
 type Settings = Pick<Config, 'PORT' | 'METRICS_TARGETS' | 'WANTED_PROCESSES_FILE' | 'ARCHIVE_URL' | 'isSmall'>;
 type Target = NonNullable<Config['METRICS_TARGETS']>[number];
 
-export type OpenRoster = {
+export type OpenProcessRegistry = {
   /** Of this instance. */
   readonly name: string;
   readonly roles: () => readonly RoleReport[];
   readonly problems: () => readonly Problem[];
   /** A sentence while the file cannot be used. */
   readonly fileProblems: () => readonly string[];
-  /** See `Roster.heldSinceMsBeside`. */
+  /** See `ProcessRegistry.heldSinceMsBeside`. */
   readonly heldElsewhereSinceMs: () => number;
   readonly stop: () => void;
 };
 
 const NETWORK = { addressesOf, containerAt, responds };
 
-export async function openRoster(
+export async function openProcessRegistry(
   config: Settings,
   selfId: string,
   channel: StatusChannel,
   heldSinceMs: () => number | undefined,
   network = NETWORK,
-): Promise<OpenRoster> {
+): Promise<OpenProcessRegistry> {
   const { WANTED_PROCESSES_FILE: path } = config;
   const plainName = await ownName(config.PORT);
   if (config.isSmall === true) return oneProcess(plainName, config.ARCHIVE_URL !== undefined);
@@ -72,7 +72,7 @@ export async function openRoster(
   };
   readWanted();
   const machine = fromFile.machine ?? '';
-  const roster = new Roster(selfId);
+  const registry = new ProcessRegistry(selfId);
 
   async function call(role: Role, { host, port }: Target): Promise<RollCall['found']> {
     const addresses = await network.addressesOf(host);
@@ -87,7 +87,7 @@ export async function openRoster(
   const calls: PollLoop = new PollLoop(async () => {
     readWanted();
     const targets = fromFile.targets ?? config.METRICS_TARGETS ?? [];
-    if (!roster.isCallerOn(machine) || (targets.length === 0 && path === undefined)) return;
+    if (!registry.isCallerOn(machine) || (targets.length === 0 && path === undefined)) return;
     const wanted: RollCall['wanted'] = {};
     const called = ROLES.flatMap((role) => {
       const ofRole = targets.filter(({ job }) => job === (role === 'instance' ? 'items' : role));
@@ -101,17 +101,17 @@ export async function openRoster(
     if (calls.isClosed) return;
     const rollCall = { of: selfId, machine, wanted, found, heldSinceMs: heldSinceMs() };
     // Directly, because the channel needs Redis.
-    roster.note(rollCall);
+    registry.note(rollCall);
     channel.publish(JSON.stringify(rollCall));
   }, ROLL_CALL_MS);
-  const stopListening = channel.listen((text) => roster.hear(text));
+  const stopListening = channel.listen((text) => registry.hear(text));
 
   return {
     name: nameOnMachine(plainName, machine),
-    roles: () => roster.roles(),
-    problems: () => roster.problems(),
+    roles: () => registry.roles(),
+    problems: () => registry.problems(),
     fileProblems: () => fileProblems,
-    heldElsewhereSinceMs: () => roster.heldSinceMsBeside(machine),
+    heldElsewhereSinceMs: () => registry.heldSinceMsBeside(machine),
     stop() {
       calls.close();
       stopListening();
@@ -120,7 +120,7 @@ export async function openRoster(
 }
 
 /** The small deployment: whoever gets its status has reached all its roles. */
-function oneProcess(name: string, hasArchive: boolean): OpenRoster {
+function oneProcess(name: string, hasArchive: boolean): OpenProcessRegistry {
   const own: Role[] = hasArchive ? ['instance', 'push', 'archiver'] : ['instance', 'push'];
   const roles = own.map((role) => ({ role, running: 1, wanted: 1, missing: [] }));
   return {

@@ -1,6 +1,6 @@
 // What the keeper reads from a node, and the commands that it sends.
 import { expect, test } from 'vitest';
-import { SetNodes } from '../../../src/keeper/set-nodes.ts';
+import { ShardNodes } from '../../../src/keeper/shard-nodes.ts';
 import { answerForRedis, infoText, replyError } from '../../support/answering-redis.ts';
 import { atEnd } from '../../support/ending.ts';
 
@@ -35,7 +35,7 @@ function nodesOf(kind: keyof typeof TARGETS, replies: Record<string, unknown> = 
     if (!(command in REPLIES)) changes.push(command);
     return replies[command] ?? REPLIES[command] ?? (command === 'EXEC' ? ['OK', 'OK'] : 'OK');
   });
-  const nodes = new SetNodes({ target: TARGETS[kind] }, isOnDisk);
+  const nodes = new ShardNodes({ target: TARGETS[kind] }, isOnDisk);
   atEnd(() => nodes.close());
   return { nodes, changes, openNodes };
 }
@@ -98,13 +98,13 @@ test.each<['follow' | 'promote' | 'forgetLoss', keyof typeof TARGETS, string[]]>
   expect(changes).toEqual(commands);
 });
 
-test('in a set, a replica gets the priority itself', async () => {
+test('in a Sentinel deployment, a replica gets the priority itself', async () => {
   const { nodes, changes } = nodesOf('set');
   for (const priority of [0, 100]) await nodes.setPriority(REPLICA, priority);
   expect(changes).toEqual(['CONFIG SET replica-priority 0', 'CONFIG SET replica-priority 100']);
 });
 
-test.each<[string, keyof typeof TARGETS, (nodes: SetNodes) => Promise<unknown>]>([
+test.each<[string, keyof typeof TARGETS, (nodes: ShardNodes) => Promise<unknown>]>([
   ['CONFIG SET replica-priority 100', 'set', (nodes) => nodes.setPriority(REPLICA, 100)],
   ['REPLICAOF 192.0.2.1 7001', 'set', (nodes) => nodes.follow(REPLICA, MASTER)],
   ['EXEC', 'set', (nodes) => nodes.forgetLoss(REPLICA, MASTER)],
@@ -132,7 +132,7 @@ test('the connection to a node that has left is closed', async () => {
 
 test('the keeper uses TLS if it has a CA', () => {
   const { open } = answerForRedis(() => 'OK');
-  const nodes = new SetNodes({ target: TARGETS.set, tlsCa: 'ours' });
+  const nodes = new ShardNodes({ target: TARGETS.set, tlsCa: 'ours' });
   atEnd(() => nodes.close());
   nodes.keepOnly(new Set([MASTER]));
   expect([...open].map(({ options }) => options.tls)).toEqual([{ ca: 'ours' }]);

@@ -1,8 +1,8 @@
-// Finds all Sentinels of the set, starting with those in the settings. No I/O.
-import type { VoterAnswer, VoterAnswers } from './set-view.ts';
+// Finds all Sentinels of the deployment, starting with those in the settings. No I/O.
+import type { ElectorAnswer, ElectorAnswers } from './shard-view.ts';
 
-/** The report of a Sentinel about the set and the other Sentinels. */
-export type SentinelReply = VoterAnswer & {
+/** The report of a Sentinel about the deployment and the other Sentinels. */
+export type SentinelReply = ElectorAnswer & {
   readonly id: string;
   /** The other Sentinels by id, `host:port` as each announces itself. */
   readonly others: ReadonlyMap<string, string>;
@@ -23,8 +23,8 @@ export type Asked = {
   readonly storeError?: Error | null;
 };
 
-type Roster = {
-  readonly answers: VoterAnswers;
+type Discovered = {
+  readonly answers: ElectorAnswers;
   /** The addresses of the others, to which no address in the settings leads. */
   readonly unlisted: readonly string[];
 };
@@ -36,7 +36,7 @@ const LISTED_TIMEOUT_MS = 3_000;
  * Finds all Sentinels from any of them, and counts each once, even with several addresses. The number of Sentinels is
  * that of the longest list. Otherwise, a Sentinel that is cut off with the master could count as a majority.
  */
-export class SentinelRoster {
+export class SentinelDiscovery {
   readonly #startedAtMs: number;
   /** The last known id at each address. */
   readonly #idAt = new Map<string, string>();
@@ -46,10 +46,10 @@ export class SentinelRoster {
     this.#startedAtMs = startedAtMs;
   }
 
-  update(asked: readonly Asked[], atMs: number): Roster {
+  update(asked: readonly Asked[], atMs: number): Discovered {
     const replies = asked.flatMap(({ address, reply }) => (reply instanceof Error ? [] : [{ address, reply }]));
     const current = new Map(replies.flatMap(({ reply }) => [...reply.others]));
-    const answers = new Map<string, VoterAnswer | null>();
+    const answers = new Map<string, ElectorAnswer | null>();
     const replaced = new Set<string | undefined>();
     for (const { address, reply } of replies) {
       if (this.#idAt.get(address) !== reply.id) replaced.add(this.#idAt.get(address));

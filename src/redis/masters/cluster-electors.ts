@@ -6,15 +6,15 @@ import type { ClusterTarget, StoreAccess } from '../connection/connection-option
 import { type ClusterNode, parseClusterNodes } from './cluster-nodes.ts';
 import { askMarks } from './fence-marks.ts';
 import { parseRole } from './in-sync.ts';
-import { ShardRoster } from './shard-roster.ts';
-import type { Election, RoleReply, Voters } from './watched-shard.ts';
+import { ShardDiscovery } from './shard-discovery.ts';
+import type { Election, RoleReply, Electors } from './watched-shard.ts';
 
-export class ClusterVoters implements Voters {
+export class ClusterElectors implements Electors {
   readonly kind = 'Masters';
   readonly #connect: (address: string) => Redis;
   /** The nodes in the settings, as `host:port`. They know the others. */
   readonly #listed: readonly string[];
-  readonly #roster = new ShardRoster();
+  readonly #discovery = new ShardDiscovery();
   readonly #clients = new Map<string, Redis>();
 
   constructor({ nodes }: ClusterTarget, access: StoreAccess, observer: ConnectionObserver, pollNow: () => void) {
@@ -25,7 +25,7 @@ export class ClusterVoters implements Voters {
 
   async ask(): Promise<Election> {
     const replies = (await Promise.all([...this.#clients.values()].map(askNode))).filter((reply) => reply !== null);
-    const { hasMajority, ...election } = this.#roster.update(replies.map(({ nodes }) => nodes));
+    const { hasMajority, ...election } = this.#discovery.update(replies.map(({ nodes }) => nodes));
     const known = new Set(replies.flatMap(({ nodes }) => nodes.flatMap(({ address }) => address ?? [])));
     // One node is not enough to forget others: after a restart without its data, it knows none.
     const isWhole = hasMajority && known.size > 0;

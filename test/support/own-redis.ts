@@ -1,4 +1,4 @@
-// A Redis set or cluster for the tests that cause faults. It ends with them.
+// A Redis deployment or cluster for the tests that cause faults. It ends with them.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inject } from 'vitest';
@@ -8,30 +8,34 @@ import { LocalLauncher } from '../../stack/local-launcher.ts';
 import { type RedisCluster, type RedisClusterOptions, startRedisCluster } from '../../stack/redis-cluster.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
 import { type RedisServers, stopAll } from '../../stack/redis-servers.ts';
-import { type RedisSet, type RedisSetOptions, startRedisSet } from '../../stack/redis-set.ts';
+import {
+  type SentinelDeployment,
+  type SentinelDeploymentOptions,
+  startSentinelDeployment,
+} from '../../stack/sentinel-deployment.ts';
 import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
 import { atEnd } from './ending.ts';
 import { TEST_PREFIXES } from './open-store.ts';
 import { temporaryFolder } from './temporary-folder.ts';
 
 /** `refuses` says whether the test expects rejected commands. Otherwise they are failures. */
-export const ownRedisSet = ({
+export const ownSentinelDeployment = ({
   refuses = false,
   ...options
-}: Partial<RedisSetOptions> & { readonly refuses?: boolean } = {}): Promise<RedisSet> =>
-  owned(startRedisSet({ ...common(), ...options }), refuses);
+}: Partial<SentinelDeploymentOptions> & { readonly refuses?: boolean } = {}): Promise<SentinelDeployment> =>
+  owned(startSentinelDeployment({ ...common(), ...options }), refuses);
 
 /** A set whose saves wait for both replicas, however long one is silent: no node counts as down, and its keeper has stopped. */
-export async function ownSetWithoutKeeper(): Promise<RedisSet> {
-  const set = await ownRedisSet({ downAfterMs: 60_000 });
-  const master = await set.masterNode();
+export async function ownDeploymentWithoutKeeper(): Promise<SentinelDeployment> {
+  const deployment = await ownSentinelDeployment({ downAfterMs: 60_000 });
+  const master = await deployment.masterNode();
   for (;;) {
-    await stopAll(set.keepers);
+    await stopAll(deployment.keepers);
     const marks = parseMarks((await askRedis(master, ['ACL', 'USERS'], LONGEST_MS)) as string[]);
-    if (marks?.open?.members.length === set.nodes.length) return set;
+    if (marks?.open?.members.length === deployment.nodes.length) return deployment;
     // On a busy machine, a replica can drop out just then.
-    for (const keeper of set.keepers) await keeper.start();
-    await set.settled();
+    for (const keeper of deployment.keepers) await keeper.start();
+    await deployment.settled();
   }
 }
 

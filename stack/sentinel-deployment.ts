@@ -17,10 +17,10 @@ import { makeSecrets } from './secrets.ts';
 import { masterAddress, waitUntilSettled } from './sentinels.ts';
 import { LONGEST_MS, waitFor } from './wait.ts';
 
-export type RedisSetOptions = RedisOptions & { readonly sentinels?: number };
+export type SentinelDeploymentOptions = RedisOptions & { readonly sentinels?: number };
 
-/** Starts the set and waits until it has settled, see `RedisSet.settled`. Stops it if that fails. */
-export async function startRedisSet(options: RedisSetOptions): Promise<RedisSet> {
+/** Starts the deployment and waits until it has settled, see `SentinelDeployment.settled`. Stops it if that fails. */
+export async function startSentinelDeployment(options: SentinelDeploymentOptions): Promise<SentinelDeployment> {
   const { launcher, dir, replicas = 2, sentinels = 3, keepers = 1, downAfterMs, redisArgs = [] } = options;
   const { signal, secrets = join(dir, 'secrets'), tls, hostOf = onLoopback } = options;
   makeSecrets(secrets);
@@ -53,12 +53,12 @@ export async function startRedisSet(options: RedisSetOptions): Promise<RedisSet>
   await startAll([...sentinelNodes, ...nodes, ...keeperParts], options);
   await Promise.all([...sentinelNodes, ...nodes].map((part) => part.ready(LONGEST_MS, signal)));
   if (options.settle !== false) await waitUntilSettled(nodes, sentinelNodes, LONGEST_MS, signal);
-  return new RedisSet({ nodes, sentinelNodes, keepers: keeperParts, secrets }, cleanup.move());
+  return new SentinelDeployment({ nodes, sentinelNodes, keepers: keeperParts, secrets }, cleanup.move());
 }
 
 const settingsFor = (sentinels: string) => ({ REDIS_SENTINELS: sentinels, REDIS_MASTER_NAME: MASTER_NAME });
 
-export class RedisSet extends RedisServers {
+export class SentinelDeployment extends RedisServers {
   readonly masterName = MASTER_NAME;
   readonly sentinelNodes: readonly RedisNode[];
 

@@ -1,4 +1,4 @@
-// Reads and changes the nodes of a Sentinel set, or of a shard.
+// Reads and changes the nodes of a Sentinel deployment, or of a shard.
 import type { Redis } from 'ioredis';
 import { connectOnly, leave, repliesOf } from '../redis/connection/connect.ts';
 import { addressOf, newClient, nodeIn, type StoreAccess } from '../redis/connection/connection-options.ts';
@@ -23,7 +23,7 @@ const BACKLOG_SHARE = 1 / 16;
 const MIN_BACKLOG_BYTES = 1024 * 1024;
 
 /** Connections to all nodes, opened on first use. Nodes are `host:port`, as Sentinel and Redis Cluster write them. */
-export class SetNodes {
+export class ShardNodes {
   readonly #access: StoreAccess;
   readonly #isCluster: boolean;
   readonly #isOnDisk: boolean;

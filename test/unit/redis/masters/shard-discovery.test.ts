@@ -1,8 +1,8 @@
 // The shards of a cluster, and the rule who is master and who is required, from what its nodes report over time.
 import { describe, expect, test } from 'vitest';
 import type { ClusterNode } from '../../../../src/redis/masters/cluster-nodes.ts';
-import { type NodeReport, ShardRoster } from '../../../../src/redis/masters/shard-roster.ts';
-import { namedByMajority, SetViewTracker } from '../../../../src/redis/masters/set-view.ts';
+import { type NodeReport, ShardDiscovery } from '../../../../src/redis/masters/shard-discovery.ts';
+import { namedByMajority, ShardViewTracker } from '../../../../src/redis/masters/shard-view.ts';
 import { BARRED_AFTER_SYNC_MS } from '../../../../src/redis/masters/times.ts';
 
 const POLL_MS = 300;
@@ -39,12 +39,12 @@ const all = (text: string, selves = 'abcdegh'): NodeReport[] => selves.split('')
 
 /** Shows the view of each shard after these polls: `name: master < required…`. */
 function follow(polls: readonly (readonly NodeReport[])[], lastInSyncMs = Number.NEGATIVE_INFINITY): string[] {
-  const roster = new ShardRoster();
-  const trackers = new Map<string, SetViewTracker>();
+  const discovery = new ShardDiscovery();
+  const trackers = new Map<string, ShardViewTracker>();
   let views: string[] = [];
   for (const [i, reports] of polls.entries()) {
-    views = [...roster.update(reports).shards].map(([name, answers]) => {
-      const tracker = trackers.get(name) ?? new SetViewTracker(() => lastInSyncMs);
+    views = [...discovery.update(reports).shards].map(([name, answers]) => {
+      const tracker = trackers.get(name) ?? new ShardViewTracker(() => lastInSyncMs);
       trackers.set(name, tracker);
       const required = [...tracker.update(answers, i * POLL_MS)].toSorted().join('');
       return `${name}: ${namedByMajority(answers) ?? 'nobody'} < ${required}`;
@@ -182,28 +182,28 @@ describe('the shards', () => {
 
 describe('a slot belongs to the shard', () => {
   test('that most masters name, whichever node is its master', () => {
-    const roster = new ShardRoster();
-    expect([LOW, MIDDLE, HIGH, 15].map(roster.update(all(WHOLE)).ownerOf)).toEqual(['a', 'd', 'g', null]);
-    expect([LOW, MIDDLE, HIGH].map(roster.update(all(AFTER)).ownerOf)).toEqual(['a', 'd', 'g']);
+    const discovery = new ShardDiscovery();
+    expect([LOW, MIDDLE, HIGH, 15].map(discovery.update(all(WHOLE)).ownerOf)).toEqual(['a', 'd', 'g', null]);
+    expect([LOW, MIDDLE, HIGH].map(discovery.update(all(AFTER)).ownerOf)).toEqual(['a', 'd', 'g']);
     const moved = 'a! b=0-3@4 c<b d=4-9@5 e<d g=10-14@3 h<g';
-    expect(roster.update([report('b', AFTER), ...all(moved, 'dg')]).ownerOf(4)).toBe('d');
-    expect(roster.update([report('b', AFTER), report('d', moved)]).ownerOf(4)).toBeNull();
+    expect(discovery.update([report('b', AFTER), ...all(moved, 'dg')]).ownerOf(4)).toBe('d');
+    expect(discovery.update([report('b', AFTER), report('d', moved)]).ownerOf(4)).toBeNull();
   });
 });
 
 test('a slot that its owner has given up belongs to no shard, although the others do not notice', () => {
   const without = 'a=1-4@1 b<a c<a d=5-9@2 e<d g=10-14@3 h<g';
-  const { ownerOf } = new ShardRoster().update([report('a', without), ...all(WHOLE, 'dg')]);
+  const { ownerOf } = new ShardDiscovery().update([report('a', without), ...all(WHOLE, 'dg')]);
   expect([0, 1, 5].map(ownerOf)).toEqual([null, 'a', 'd']);
 });
 
 test('a shard is in a failover while its master is down', () => {
-  const { shards } = new ShardRoster().update(all(WHOLE.replace('a=', 'a!='), 'dg'));
+  const { shards } = new ShardDiscovery().update(all(WHOLE.replace('a=', 'a!='), 'dg'));
   expect(['a', 'd'].map((name) => shards.get(name)?.get('g')?.isFailingOver)).toEqual([true, false]);
 });
 
 test('a shard lists its nodes that have an address, and only replicas have a priority', () => {
-  const { shards } = new ShardRoster().update(all(WHOLE.replace('c<a', 'c?<a'), 'adg'));
+  const { shards } = new ShardDiscovery().update(all(WHOLE.replace('c<a', 'c?<a'), 'adg'));
   const nodes = [...shards.get('a')!.get('d')!.nodes];
   expect(Object.fromEntries(nodes.map(([node, { priority }]) => [node, priority]))).toEqual({ a: null, b: 100 });
 });

@@ -1,5 +1,5 @@
-// `npm run shards -- import`: moves all partitions of a Sentinel set to a Redis Cluster, while the service runs on both.
-// Instances read the locks in the set to find out where a partition is.
+// `npm run shards -- import`: moves all partitions of a Sentinel deployment to a Redis Cluster, while the service runs on both.
+// Instances read the locks in the Sentinel deployment to find out where a partition is.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 import { LOCKS_MAX_AGE_MS } from '../../app/topology/open-migration.ts';
@@ -11,7 +11,7 @@ import {
   partitionLockKey,
   recordKey,
   recordKeyPrefix,
-  setLockKey,
+  sentinelLockKey,
   subscriptionsKey,
 } from '../../redis/data/keys.ts';
 import { allPartitions } from '../../redis/data/shards.ts';
@@ -39,20 +39,20 @@ const MARK_IF_LOCKED = `
 const EXPIRE_IF_IMPORTING = `
   if redis.call('GET', KEYS[1]) == '${IMPORTING}' then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end`;
 
-/** Throws if instances would still save in the set only, or if the cluster has other items. */
-export async function importSet(set: WatchedShard, resharding: Resharding): Promise<void> {
+/** Throws if instances would still save in the Sentinel deployment only, or if the cluster has other items. */
+export async function importFromSentinel(origin: WatchedShard, resharding: Resharding): Promise<void> {
   const { watch, access, keyspace, say } = resharding;
   const shardOf = (partition: number): WatchedShard => watch.shardOf(partition) as WatchedShard;
   const locks = allPartitions(keyspace).map((partition) => partitionLockKey(keyspace, partition));
-  const [holders] = await ask(set.master as string, access, [['MGET', ...locks]]);
-  await checkInstances(set, resharding);
+  const [holders] = await ask(origin.master as string, access, [['MGET', ...locks]]);
+  await checkInstances(origin, resharding);
   const left = allPartitions(keyspace).filter((partition) => (holders as unknown[])[partition] !== IN_CLUSTER);
   for (const partition of left) await reserve(partition, shardOf(partition), resharding);
-  await prepareSet(set, resharding);
+  await prepareOrigin(origin, resharding);
   // One at a time for each master of the cluster.
   const moveAll = async (partitions: readonly number[]): Promise<void> => {
     for (const partition of partitions) {
-      await moveWithRetries(resharding, partition, () => importPartition(resharding, partition, set));
+      await moveWithRetries(resharding, partition, () => importPartition(resharding, partition, origin));
     }
   };
   const results = await Promise.allSettled([...Map.groupBy(allPartitions(keyspace), shardOf).values()].map(moveAll));
@@ -62,22 +62,22 @@ export async function importSet(set: WatchedShard, resharding: Resharding): Prom
 }
 
 /** Blocks saves by instances without REDIS_CLUSTER, and arranges the data as a cluster needs it. */
-async function prepareSet(set: WatchedShard, resharding: Resharding): Promise<void> {
+async function prepareOrigin(origin: WatchedShard, resharding: Resharding): Promise<void> {
   const { access, keyspace } = resharding;
-  using locking = await connectToOne(set.master as string, access);
-  await confirm(locking, set, [['SET', setLockKey(keyspace), '1']]);
+  using locking = await connectToOne(origin.master as string, access);
+  await confirm(locking, origin, [['SET', sentinelLockKey(keyspace), '1']]);
   // Such an instance could have started meanwhile.
-  await checkInstances(set, resharding);
+  await checkInstances(origin, resharding);
   // The check can take longer than a failover.
-  using master = await connectToOne(set.master as string, access);
+  using master = await connectToOne(origin.master as string, access);
   await spreadRecords(master, keyspace);
 }
 
 /**
- * Waits until all instances are connected to both the set and the cluster. Their connections then have a different name. Other
- * instances would save in the set only, or in another cluster.
+ * Waits until all instances are connected to both the Sentinel deployment and the cluster. Their connections then have a different name. Other
+ * instances would save in the Sentinel deployment only, or in another cluster.
  */
-async function checkInstances(set: WatchedShard, { watch, access, keyspace }: Resharding): Promise<void> {
+async function checkInstances(origin: WatchedShard, { watch, access, keyspace }: Resharding): Promise<void> {
   const countAt = async (master: string, name: string): Promise<number> => {
     const [clients] = await ask(master, access, [['CLIENT', 'LIST']]);
     return String(clients).split(` name=${name} `).length - 1;
@@ -85,15 +85,15 @@ async function checkInstances(set: WatchedShard, { watch, access, keyspace }: Re
   const what =
     'not all instances are connected to the Sentinel deployment and the cluster: set REDIS_CLUSTER and REDIS_SENTINELS for each';
   await until(what, async () => {
-    const master = set.master as string;
-    const inSet = await countAt(master, 'items-migrating-commit');
+    const master = origin.master as string;
+    const inOrigin = await countAt(master, 'items-migrating-commit');
     const masters = new Set(allPartitions(keyspace).map((partition) => watch.shardOf(partition)?.master as string));
     const inCluster = await Promise.all([...masters].map((each) => countAt(each, 'items-migrating-commit')));
-    return (await countAt(master, 'items-commit')) === 0 && inCluster.every((count) => count === inSet);
+    return (await countAt(master, 'items-commit')) === 0 && inCluster.every((count) => count === inOrigin);
   });
 }
 
-/** Locks a partition of the cluster until it has been imported. Throws if it has items that do not come from the set. */
+/** Locks a partition of the cluster until it has been imported. Throws if it has items that do not come from the Sentinel deployment. */
 async function reserve(partition: number, to: WatchedShard, { keyspace, access }: Resharding): Promise<void> {
   const lock = partitionLockKey(keyspace, partition);
   using target = await connectToOne(to.master as string, access);
@@ -125,12 +125,12 @@ export async function spreadRecords(master: Redis, keyspace: Keyspace): Promise<
 }
 
 /**
- * Imports the partition, or throws. The set has the valid data until it marks the partition as moved. Can be repeated after
+ * Imports the partition, or throws. The Sentinel deployment has the valid data until it marks the partition as moved. Can be repeated after
  * any interruption. Returns the line to print.
  */
-async function importPartition(resharding: Resharding, partition: number, set: WatchedShard): Promise<string> {
+async function importPartition(resharding: Resharding, partition: number, origin: WatchedShard): Promise<string> {
   const to = resharding.watch.shardOf(partition) as WatchedShard;
-  using move = await openMove(resharding, partition, set, to);
+  using move = await openMove(resharding, partition, origin, to);
   const { keyspace, source, target, mover, lock } = move;
   const isReserved = (await target.get(lock)) === IMPORTING;
   if ((await source.get(lock)) === IN_CLUSTER) {
@@ -138,7 +138,7 @@ async function importPartition(resharding: Resharding, partition: number, set: W
     if (isReserved) await openInCluster(move, performance.now());
     return `is at ${to.master}`;
   }
-  // Another importer has finished, and this one sees a former master of the set.
+  // Another importer has finished, and this one sees a former master of the Sentinel deployment.
   if (!isReserved) throw new Error('the cluster has the partition already');
   await checkOrder(move);
   try {
@@ -174,11 +174,11 @@ async function checkCopy({ source, target, counts }: Move): Promise<void> {
   if (Number(now) < Number(before)) throw new Error('its items are in another cluster: set REDIS_CLUSTER to that one');
 }
 
-/** Lets the cluster accept saves, once the set has marked the partition as moved. */
+/** Lets the cluster accept saves, once the Sentinel deployment has marked the partition as moved. */
 async function openInCluster({ from, to, source, target, lock }: Move, lockedAtMs: number): Promise<void> {
-  // On all replicas, or a failover could give the partition back to the set.
+  // On all replicas, or a failover could give the partition back to the Sentinel deployment.
   await confirm(source, from, [['SET', lock, IN_CLUSTER]]);
-  // Instances may use the set for LOCKS_MAX_AGE_MS after it was locked. So the lock in the cluster expires after that
+  // Instances may use the Sentinel deployment for LOCKS_MAX_AGE_MS after it was locked. So the lock in the cluster expires after that
   // time, which also works if this process dies.
   const restMs = Math.max(1, Math.ceil(lockedAtMs + LOCKS_MAX_AGE_MS - performance.now()));
   await confirm(target, to, [['EVAL', EXPIRE_IF_IMPORTING, 1, lock, restMs]]);

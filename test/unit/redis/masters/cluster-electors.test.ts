@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { UNOBSERVED } from '../../../../src/redis/connection/connect.ts';
 import { addressOf } from '../../../../src/redis/connection/connection-options.ts';
-import { ClusterVoters } from '../../../../src/redis/masters/cluster-voters.ts';
+import { ClusterElectors } from '../../../../src/redis/masters/cluster-electors.ts';
 import { answerForRedis } from '../../../support/answering-redis.ts';
 import { atEnd } from '../../../support/ending.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
@@ -21,18 +21,18 @@ test('one node leads to all, and only a majority can drop one', async () => {
     return members.map((node, slot) => `${node} ${node}@1 ${flagsOf(node)} - 0 0 1 connected ${slot}`).join('\n');
   });
   const target = { kind: 'cluster', nodes: [addressOf(A)] } as const;
-  const voters = new ClusterVoters(target, { target }, UNOBSERVED, () => {});
-  atEnd(() => voters.close());
-  await voters.ask();
+  const electors = new ClusterElectors(target, { target }, UNOBSERVED, () => {});
+  atEnd(() => electors.close());
+  await electors.ask();
   expect(openNodes()).toEqual([A, B, C]);
 
   [members, answering] = [[A], [A]];
-  await voters.ask();
+  await electors.ask();
   [members, answering] = [
     [B, C],
     [B, C],
   ];
-  const { roleOf } = await voters.ask();
+  const { roleOf } = await electors.ask();
   expect([A, B, C].map((node) => roleOf(node, new Set())?.peer)).toEqual([undefined, B, C]);
   await expect.poll(openNodes).toEqual([B, C]);
 });
@@ -42,9 +42,9 @@ test('a node is asked as soon as it is connected, and closing leaves no connecti
   const { open, openNodes } = answerForRedis(() => 'OK');
   const target = { kind: 'cluster', nodes: [A, B].map(addressOf) } as const;
   const pollNow = vi.fn<() => void>();
-  const voters = new ClusterVoters(target, { target }, UNOBSERVED, pollNow);
+  const electors = new ClusterElectors(target, { target }, UNOBSERVED, pollNow);
   for (const client of open) client.emit('ready');
-  voters.close();
+  electors.close();
   expect(pollNow).toHaveBeenCalledTimes(2);
   await vi.advanceTimersByTimeAsync(1);
   expect(openNodes()).toEqual([]);
