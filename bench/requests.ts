@@ -22,7 +22,7 @@ const AROUND_TEXT = '{"order":"","paid":true,"total":49.9}'.length;
 let events: Buffer[] | undefined;
 const EVENTS = 500;
 
-/** New events: each has a member of its own before those of a prepared one. */
+/** New events: each has a field of its own before those of a prepared one. */
 function eventsOf(seed: string): () => readonly [start: string, rest: Buffer] {
   events ??= Array.from({ length: EVENTS }, (_, n) =>
     Buffer.from(event(n, n % 2 === 0 ? 'shop' : 'code').body.slice(1)),

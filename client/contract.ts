@@ -31,10 +31,10 @@ export type Item = {
 };
 
 /**
- * The members of an item that clients send. The service adds the others.
+ * The fields of an item that clients send. The service adds the others.
  * @internal
  */
-export const POSTED_MEMBERS = ['content', 'dedupKey'] as const satisfies readonly (keyof Item)[];
+export const POSTED_FIELDS = ['content', 'dedupKey'] as const satisfies readonly (keyof Item)[];
 
 /** The request that an item came with. */
 export type Original = {

@@ -1,7 +1,7 @@
 // Items as CSV, for the command and the console: a row for each item, and a column for each field. The header comes first and
 // needs all items, so each item is given twice, to `addColumnsOf` and then to `rowsOf`. Only the columns stay in memory.
 import { stringify } from 'csv-stringify/browser/esm/sync';
-import { membersOf } from './json-parts.ts';
+import { fieldsOf } from './json-parts.ts';
 
 /** The service writes the first two, and no spreadsheet changes them. */
 const FIRST_COLUMNS = ['id', 'createdAt', 'source', 'dedupKey'];
@@ -46,7 +46,7 @@ function asText(given: string): string {
 type Field = readonly [name: string, json: string];
 
 function addFields(fields: Field[], json: string, prefix: string, level: number): Field[] {
-  for (const [key, value] of membersOf(json)) {
+  for (const [key, value] of fieldsOf(json)) {
     const name = prefix + key;
     if (level < MAX_LEVELS && name.length < MAX_NAME_LENGTH && /^\{\s*"/.test(value))
       addFields(fields, value, `${name}.`, level + 1);

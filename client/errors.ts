@@ -13,7 +13,7 @@ export class ProblemError extends Error {
   readonly errors: readonly ProblemDetail[];
   /** The `Retry-After` header, or null. */
   readonly retryAfterMs: number | null;
-  /** All members of the problem. */
+  /** All fields of the problem. */
   readonly body: Readonly<Record<string, unknown>>;
 
   constructor(status: number, headers: Headers, body: Readonly<Record<string, unknown>>) {

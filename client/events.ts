@@ -166,7 +166,7 @@ export type SearchPage = Page & {
   readonly expiredUntil: string | null;
 };
 
-/** These members are as in a subscription. */
+/** These fields are as in a subscription. */
 export type FilterCall = {
   /** Tries it on notices. */
   readonly space?: '_service' | undefined;

@@ -27,7 +27,7 @@ export type Access = {
 /** The id of its item, and the subscriptions that get it. */
 export type TestNotice = { readonly id: string; readonly subscriptions: readonly string[] };
 
-/** The state of the whole service. Its other members are for the console, and may change. */
+/** The state of the whole service. Its other fields are for the console, and may change. */
 export type ServiceStatus = {
   /** Of the instance that answered. */
   readonly version: string;
@@ -38,7 +38,7 @@ export type ServiceStatus = {
   readonly holding: { readonly webhooks: number; readonly since: string | null } | null;
   /** When the last backup began, and when a drill last proved one. Null with a managed Redis. */
   readonly backup: { readonly at: string | null; readonly drillAt: string | null } | null;
-  readonly [member: string]: unknown;
+  readonly [field: string]: unknown;
 };
 
 export type ItemAction = 'resend' | 'park' | 'drop';
@@ -279,7 +279,7 @@ export type Rejection = {
   readonly detail: string;
   /** Of our response. From 500, the webhook may have been saved all the same. */
   readonly status: number;
-  /** Requests with this reason within about a second, or a minute while Redis is away. The other members are those of the first one. */
+  /** Requests with this reason within about a second, or a minute while Redis is away. The other fields are those of the first one. */
   readonly count: number;
   readonly requestId: string;
   readonly method: string;

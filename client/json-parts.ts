@@ -1,4 +1,4 @@
-// Splits a JSON object into its members as text, because parsing would change long numbers.
+// Splits a JSON object into its fields as text, because parsing would change long numbers.
 import { endOfString } from './whole-numbers.ts';
 
 export type JsonParts = ReadonlyMap<string, string>;
@@ -61,22 +61,22 @@ export function hasMoreLevelsThan(text: string, levels: number): boolean {
 const NAME = /["}]/g;
 const VALUE = /[^\s:]/g;
 
-/** The members by name. The text must be a valid JSON object. */
-export const partsOf = (text: string): JsonParts => new Map(membersOf(text));
+/** The fields by name. The text must be a valid JSON object. */
+export const partsOf = (text: string): JsonParts => new Map(fieldsOf(text));
 
 /** Also those whose name is repeated. The text must be a valid JSON object. */
-export function membersOf(text: string): [name: string, value: string][] {
-  const members: [string, string][] = [];
+export function fieldsOf(text: string): [name: string, value: string][] {
+  const fields: [string, string][] = [];
   NAME.lastIndex = 0;
   for (let match = NAME.exec(text); match !== null && match[0] === '"'; match = NAME.exec(text)) {
     const afterName = endOfString(text, match.index);
     VALUE.lastIndex = afterName;
     const start = VALUE.exec(text)?.index ?? 0;
     const end = endOfValue(text, start);
-    members.push([JSON.parse(text.slice(match.index, afterName)) as string, text.slice(start, end)]);
+    fields.push([JSON.parse(text.slice(match.index, afterName)) as string, text.slice(start, end)]);
     NAME.lastIndex = end;
   }
-  return members;
+  return fields;
 }
 
 const ELEMENT = /[^\s,]/g;

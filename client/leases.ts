@@ -32,7 +32,7 @@ export type LeaseOptions = {
   readonly onInterruption?: ((error: Error, pauseMs: number) => void) | undefined;
 };
 
-/** Members of a pull request. */
+/** Fields of a pull request. */
 export type Wanted = { readonly max: number; readonly maxRetries?: number; readonly waitSeconds?: number };
 
 type Pulled<I> = { readonly deliveries: readonly Given<I>[]; readonly leaseSeconds: number };

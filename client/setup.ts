@@ -4,7 +4,7 @@ import { randomKey } from './send.ts';
 
 export type SetupKind = 'sources' | 'subscriptions';
 
-/** An entry as sources.json or subscriptions.json has it. A stored one has no `push.allow`, and no member that names a file. */
+/** An entry as sources.json or subscriptions.json has it. A stored one has no `push.allow`, and no field that names a file. */
 export type EntryDefinition = Readonly<Record<string, unknown>>;
 
 /** Which secrets an entry has. Their values are never returned. */

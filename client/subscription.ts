@@ -325,10 +325,10 @@ export class Subscription implements AsyncIterable<Delivery> {
   }
 
   /**
-   * `parse` replaces that of the client for pulls, and `members` are added to them.
+   * `parse` replaces that of the client for pulls, and `fields` are added to them.
    * @internal
    */
-  channel(parse = this.#connection.parse, members: object = {}): Channel {
+  channel(parse = this.#connection.parse, fields: object = {}): Channel {
     return {
       name: this.name,
       retry: this.#connection.retry ?? DEFAULT_RETRY,
@@ -336,7 +336,7 @@ export class Subscription implements AsyncIterable<Delivery> {
         const isPull = action === 'pull';
         const retry = timeoutMs === undefined ? null : { ...DEFAULT_RETRY, deadlineMs: timeoutMs };
         const connection = { ...this.#connection, retry, ...(isPull && { parse }) };
-        const asked = postOf(this.#path(`/${action}`), isPull ? { ...request, ...members } : request);
+        const asked = postOf(this.#path(`/${action}`), isPull ? { ...request, ...fields } : request);
         return (
           await exchange(
             connection,

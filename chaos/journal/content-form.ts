@@ -5,17 +5,17 @@ const KEY_MARK = 'key\n';
 
 /**
  * A text is unchanged. A JSON value has the word "json", a line feed and its canonical form, from which the service
- * also computes the digest. Member names must not be numbers, because JavaScript would reorder them.
+ * also computes the digest. Field names must not be numbers, because JavaScript would reorder them.
  */
 export const writtenDown = (content: unknown): string =>
   typeof content === 'string' ? content : asJson(JSON.stringify(sorted(content)));
 
-/** The same value with the members of its objects in the order of their names. */
+/** The same value with the fields of its objects in the order of their names. */
 function sorted(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(sorted);
   if (typeof value !== 'object' || value === null) return value;
-  const members = Object.entries(value).map(([name, member]) => [name, sorted(member)] as const);
-  return Object.fromEntries(members.toSorted(([a], [b]) => (a < b ? -1 : 1)));
+  const fields = Object.entries(value).map(([name, field]) => [name, sorted(field)] as const);
+  return Object.fromEntries(fields.toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 /** The same for a canonical JSON text. */
@@ -40,8 +40,8 @@ export function bodyOf(content: string, otherwise: boolean): string {
   if (!isJson(content)) return JSON.stringify({ content });
   const canonical = content.slice(JSON_MARK.length);
   if (!otherwise) return `{"content":${canonical}}`;
-  const members = Object.entries(JSON.parse(canonical) as object).toReversed();
-  return JSON.stringify({ content: Object.fromEntries(members) }, null, 1);
+  const fields = Object.entries(JSON.parse(canonical) as object).toReversed();
+  return JSON.stringify({ content: Object.fromEntries(fields) }, null, 1);
 }
 
 /** An item as it is stored or shown. With a deduplication key, that key identifies it. */

@@ -41,7 +41,7 @@ export const asWebhook = (seed: number, n: number, source?: SenderSource): strin
 
 export const sourceOf = (content: string): string => dedupKeyIn(content)?.split(' ')[3] ?? WEBHOOK_SOURCE;
 
-/** The members of an item that say which event it is. */
+/** The fields of an item that say which event it is. */
 export type Keyed = { readonly dedupKey?: string; readonly headers?: Readonly<Record<string, string>> };
 
 /** The key under which the journal has an item. For the source `deliveries`, the service makes up another one. */

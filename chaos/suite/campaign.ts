@@ -70,7 +70,7 @@ export class Campaign implements AsyncDisposable {
   ): Promise<TrialResult> {
     const { say, signal, rate } = this.#options;
     const first = this.#current?.first;
-    if (SET_UP.some((member) => first?.[member] !== scenario[member])) await this.stop();
+    if (SET_UP.some((field) => first?.[field] !== scenario[field])) await this.stop();
     const patience = this.#options.control === undefined ? {} : { recoveryMs: CONTROL_RECOVERY_MS };
     for (let tries = 0; ; tries++) {
       signal.throwIfAborted();

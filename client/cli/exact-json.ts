@@ -1,4 +1,4 @@
-// Reads and writes responses with each content as the service sent it. Parsing would lose digits and repeated members, and
+// Reads and writes responses with each content as the service sent it. Parsing would lose digits and repeated fields, and
 // `JSON.stringify` fails for thousands of levels.
 import { endOfValue } from '../json-parts.ts';
 
@@ -43,6 +43,6 @@ export function stringifyExactly(value: unknown): string {
   if (value instanceof JsonText) return value.text.replaceAll(/[\r\n]\s*/g, '');
   if (Array.isArray(value)) return `[${value.map(stringifyExactly).join()}]`;
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
-  const members = Object.entries(value).filter(([, member]) => member !== undefined);
-  return `{${members.map(([name, member]) => `${JSON.stringify(name)}:${stringifyExactly(member)}`).join()}}`;
+  const fields = Object.entries(value).filter(([, field]) => field !== undefined);
+  return `{${fields.map(([name, field]) => `${JSON.stringify(name)}:${stringifyExactly(field)}`).join()}}`;
 }

@@ -1,6 +1,6 @@
 // items export: stored items, and what the export lacks of them.
 import { type FileHandle, open } from 'node:fs/promises';
-import { type Item, POSTED_MEMBERS } from '../contract.ts';
+import { type Item, POSTED_FIELDS } from '../contract.ts';
 import { CsvTable, cutCellsText } from '../csv-table.ts';
 import { MAX_EXPORTED_LINE_BYTES } from '../limits.ts';
 import type { ExportCall, ExportPage, Undelivered } from '../moving.ts';
@@ -182,7 +182,7 @@ function undeliveredText({ subscription, parked, waiting, unread }: Undelivered)
   return `Undelivered events of ${subscription}: ${counts.join(', ')}. An import with --no-delivery will not deliver them.${how}`;
 }
 
-const asPosted = (item: Item): object => Object.fromEntries(POSTED_MEMBERS.map((name) => [name, item[name]]));
+const asPosted = (item: Item): object => Object.fromEntries(POSTED_FIELDS.map((name) => [name, item[name]]));
 
 async function write({ output }: Context, file: FileHandle | null, text: string): Promise<void> {
   if (file === null) return await output.write(text);

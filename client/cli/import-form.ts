@@ -1,5 +1,5 @@
 // Detects the format of an import from its first lines.
-import { POSTED_MEMBERS } from '../contract.ts';
+import { POSTED_FIELDS } from '../contract.ts';
 import { UsageError } from './command.ts';
 import { csvForm, type CsvForm, type CsvOptions, SEPARATORS } from './csv-form.ts';
 import type { TextSource } from './import-source.ts';
@@ -178,13 +178,13 @@ const ITEM_START = /^\[?\s*\{\s*("id"\s*:\s*"\d+-\d+-\d+"\s*,\s*)?"(content|dedu
 const formatOf = (values: readonly unknown[]): 'items' | 'json' =>
   values.filter(isItem).length * 2 > values.length ? 'items' : 'json';
 
-/** What `items export` writes, with or without `--content-only`. Other objects may have a member "content", too. */
+/** What `items export` writes, with or without `--content-only`. Other objects may have a field "content", too. */
 function isItem(value: unknown): boolean {
   if (!isObject(value) || !('content' in value)) return false;
-  return isExported(value) || Object.keys(value).every((name) => POSTED_MEMBERS.some((posted) => posted === name));
+  return isExported(value) || Object.keys(value).every((name) => POSTED_FIELDS.some((posted) => posted === name));
 }
 
-/** Whether these are the members of an item that was read from a service. */
+/** Whether these are the fields of an item that was read from a service. */
 export const isExported = (item: object): boolean =>
   'id' in item &&
   typeof item.id === 'string' &&

@@ -1,5 +1,5 @@
 // Reads the records of an import, and creates the request line of each.
-import { POSTED_MEMBERS } from '../contract.ts';
+import { POSTED_FIELDS } from '../contract.ts';
 import type { OutLine } from '../read-ahead.ts';
 import { MAX_EXPORTED_LINE_BYTES, MAX_JSON_LEVELS, MAX_MESSAGE_BYTES } from '../limits.ts';
 import { UsageError } from './command.ts';
@@ -25,7 +25,7 @@ export type LineTag = {
 
 export type LineOptions = {
   readonly skippedLines?: number;
-  /** JSON pointers into the content. Each `../` before one leads a level up, into the envelope. Or `MEMBER_NAME`. */
+  /** JSON pointers into the content. Each `../` before one leads a level up, into the envelope. Or `FIELD_NAME`. */
   readonly dedupKey?: readonly string[];
   /** For a table. */
   readonly keyAs?: KeyAs | undefined;
@@ -58,10 +58,10 @@ export async function* importLines(
   }
 }
 
-/** The name of a member is not in its content, so two members with equal values would become one item. */
+/** The name of a field is not in its content, so two fields with equal values would become one item. */
 function requestAmong(equalRows: EqualRows, body: string, line: number, { name }: Read): string | LocalFailure {
   if (name === undefined || !equalRows.wouldMerge(body)) return equalRows.requestFor(body, line);
-  const detail = `the member ${JSON.stringify(name.slice(0, 100))} equals an earlier one. To tell them apart, use --dedup-key ${MEMBER_NAME} or --keep-equal-rows`;
+  const detail = `the member ${JSON.stringify(name.slice(0, 100))} equals an earlier one. To tell them apart, use --dedup-key ${FIELD_NAME} or --keep-equal-rows`;
   return { code: 'equal-member', detail };
 }
 
@@ -129,7 +129,7 @@ function itemBody(text: string, dedupKey: readonly string[]): string | LocalFail
     };
   if (dedupKey.length > 0) return keyedBody(content, dedupKey);
   if (!isExported(JSON.parse(text) as object)) return onOneLine(text);
-  const posted = POSTED_MEMBERS.filter((name) => parts.has(name)).map((name) => `"${name}":${parts.get(name)}`);
+  const posted = POSTED_FIELDS.filter((name) => parts.has(name)).map((name) => `"${name}":${parts.get(name)}`);
   return onOneLine(`{${posted.join()}}`);
 }
 
@@ -142,7 +142,7 @@ function keyedBody(
 ): string | LocalFailure {
   const keys: string[] = [];
   for (const pointer of pointers) {
-    const found = pointer === MEMBER_NAME ? JSON.stringify(name) : valueAt(pointer, content, envelopes);
+    const found = pointer === FIELD_NAME ? JSON.stringify(name) : valueAt(pointer, content, envelopes);
     const key = found.startsWith('"')
       ? keyOf(JSON.parse(found) as string)
       : /^-?\d/.test(found)
@@ -156,8 +156,8 @@ function keyedBody(
   return onOneLine(`{"content":${content}${key === undefined ? '' : `,"dedupKey":${JSON.stringify(key)}`}}`);
 }
 
-/** In `--dedup-key`, the name of the member that an item is. */
-export const MEMBER_NAME = '@name';
+/** In `--dedup-key`, the name of the field that an item is. */
+export const FIELD_NAME = '@name';
 
 /** Whether an option has a pointer, such as `/id` or `../id`. */
 export const isPointer = (text: string): boolean => /^(?:\.\.)?\//.test(text);

@@ -5,7 +5,7 @@ import { type Context, listOf, textOf, UsageError, type Values } from './command
 import type { CsvForm } from './csv-form.ts';
 import { EqualRows } from './equal-rows.ts';
 import { describeForm, findForm, type Form, type Format, FORMATS, hasTableOptions, type Hints } from './import-form.ts';
-import { isPointer, MEMBER_NAME } from './import-lines.ts';
+import { isPointer, FIELD_NAME } from './import-lines.ts';
 import { type Bytes, openText, type SourceOptions, type TextSource } from './import-source.ts';
 import { checkTable, type KeyAs } from './table/contents.ts';
 import { tableOptionsIn } from './table/options.ts';
@@ -38,8 +38,7 @@ export async function openImport(context: Context, read: () => Bytes, path: stri
   const format = formatOf(values);
   const dedupKey = listOf(values, 'dedup-key');
   const items = textOf(values, 'items');
-  for (const pointer of dedupKey)
-    if (pointer !== MEMBER_NAME || items === undefined) checkPointer('dedup-key', pointer);
+  for (const pointer of dedupKey) if (pointer !== FIELD_NAME || items === undefined) checkPointer('dedup-key', pointer);
   const [events, type, headers] = ['source', 'type', 'headers'].map((name) => textOf(values, name));
   if (headers !== undefined) checkPointer('headers', headers);
   if (events === undefined && (type ?? headers) !== undefined)

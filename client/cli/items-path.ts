@@ -2,7 +2,7 @@
 import { UsageError } from './command.ts';
 import { ListInDocument } from './json-list.ts';
 import { type Outline, outlinesOf } from './json-outline.ts';
-import { elementsOf, membersOf, partsOf, stepsOf } from '../json-parts.ts';
+import { elementsOf, fieldsOf, partsOf, stepsOf } from '../json-parts.ts';
 import { COLUMNS, hasColumns, hasNumberedRecords, isOneRecord, optionFor } from './json-readings.ts';
 import { JsonSplitter } from './json-splitter.ts';
 import { isObject, parse } from './not-items.ts';
@@ -22,9 +22,9 @@ export type Found = {
   readonly text: string | null;
   /** The values around it, the innermost first. */
   readonly envelopes: readonly string[];
-  /** That of the innermost member for which a star stands. */
+  /** That of the innermost field for which a star stands. */
   readonly name?: string | undefined;
-  /** It is that member itself. */
+  /** It is that field itself. */
   readonly isOwnName?: boolean;
 };
 
@@ -54,7 +54,7 @@ export function itemsPathOf(given: string, { sample }: Pick<TextSample, 'sample'
   return isSeveral || found.envelopes.length > steps.length || steps.includes('*') ? inDocument : inList;
 }
 
-/** Throws a `UsageError` if a star stands for the members of an object, and these are no records. */
+/** Throws a `UsageError` if a star stands for the fields of an object, and these are no records. */
 function refuseOtherObject(sample: string, pointer: string, isLikeSource: boolean): void {
   const object = stepsOf(pointer).reduce<Outline | undefined>(
     (outer, step) => outer?.parts.find(({ name }) => name === step),
@@ -96,8 +96,8 @@ function walk(json: string, [step, ...rest]: readonly string[], envelopes: reado
   const outer = opened(json);
   const around = [outer, ...envelopes];
   if (step === '*' && outer.startsWith('{')) {
-    return membersOf(outer).flatMap(([member, value]) =>
-      walk(value, rest, around, member).map((found) => ({ isOwnName: rest.length === 0, ...found })),
+    return fieldsOf(outer).flatMap(([field, value]) =>
+      walk(value, rest, around, field).map((found) => ({ isOwnName: rest.length === 0, ...found })),
     );
   }
   const inner = step === '*' && outer.startsWith('[') ? elementsOf(outer) : [partIn(outer, step) ?? 'null'];

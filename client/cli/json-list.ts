@@ -7,7 +7,7 @@ import { optionFor } from './json-readings.ts';
 import type { JsonPart } from './json-splitter.ts';
 
 /**
- * `name`: it is the value of this member of an object. `lackedBy`: it is no element, but stands for the document with this
+ * `name`: it is the value of this field of an object. `lackedBy`: it is no element, but stands for the document with this
  * number, which does not have the list.
  */
 export type Listed = Line & { readonly name?: string; readonly lackedBy?: number };
@@ -23,7 +23,7 @@ export class ListInDocument {
   /** The number of the last document that has the list, from 1. */
   #foundIn = 0;
 
-  /** `pointer`: a JSON pointer (RFC 6901). With `mayBeObject`, the members of an object count as the elements of a list. */
+  /** `pointer`: a JSON pointer (RFC 6901). With `mayBeObject`, the fields of an object count as the elements of a list. */
   constructor(pointer: string, mayBeObject: boolean) {
     this.#pointer = pointer;
     this.#steps = stepsOf(pointer);
@@ -46,7 +46,7 @@ export class ListInDocument {
   elementsIn(part: JsonPart): Iterable<Listed> {
     const { depth, opens } = part;
     if (opens === undefined)
-      return depth === this.depth && this.#isOnPath() ? [this.#isInObject ? memberIn(part) : part] : [];
+      return depth === this.depth && this.#isOnPath() ? [this.#isInObject ? fieldIn(part) : part] : [];
     if (depth < 0)
       throw new UsageError('The JSON document has a closing bracket too many, so the rest cannot be read.');
     // Text before a document stands for another one, such as "Too many requests".
@@ -100,7 +100,7 @@ function lastNameIn(text: string): string | null {
 }
 
 /** The value of `"name": value`. Throws a `UsageError` for another text, unless it is blank. */
-function memberIn(part: Line): Listed {
+function fieldIn(part: Line): Listed {
   const text = textOf(part);
   const end = endOfString(text, text.indexOf('"'));
   const [colon] = /^\s*:(?=\s*\S)/.exec(text.slice(end)) ?? [];

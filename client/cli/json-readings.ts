@@ -33,7 +33,7 @@ function areAlike([first, ...others]: readonly Outline[]): boolean {
 export const hasNumberedRecords = (object: Outline): boolean =>
   object.kind === 'object' && isMost(object.parts, (part) => isPosition(part.name) && isNested(part));
 
-/** Whether its members can be records. Without other documents to compare it with, less is needed for that. */
+/** Whether the values of its fields can be records. Without other documents to compare it with, less is needed for that. */
 function hasRecords(object: Outline, isAlone: boolean): boolean {
   if (hasNumberedRecords(object)) return true;
   if (object.kind !== 'object' || !isAlone) return false;
@@ -70,7 +70,7 @@ function hasBareLists({ kind, parts }: Outline): boolean {
 export const COLUMNS =
   'The file has a table by columns instead of an object for each row. In pandas, write it with orient="records".';
 
-/** A list, or an object whose members are records. */
+/** A list, or an object whose values are records. */
 type Collection = { readonly pointer: string; readonly outline: Outline };
 
 const stepFor = (name: string): string => `/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`;
@@ -109,10 +109,10 @@ function likelyInAll(documents: readonly Outline[]): Collection[] {
   const numbered = documents.find(hasNumberedRecords) ?? documents.find(isListOfRecords);
   if (numbered !== undefined) return [{ pointer: '', outline: numbered }];
   const [first] = documents;
-  const members = documents.flatMap(({ parts }) => parts);
+  const fields = documents.flatMap(({ parts }) => parts);
   // The names of fields come again in each document, and those of records do not.
-  const areAllNew = new Set(members.map(({ name }) => name)).size === members.length;
-  if (first !== undefined && areAllNew && members.every(({ kind }) => kind === 'object') && areAlike(members))
+  const areAllNew = new Set(fields.map(({ name }) => name)).size === fields.length;
+  if (first !== undefined && areAllNew && fields.every(({ kind }) => kind === 'object') && areAlike(fields))
     return [{ pointer: '', outline: first }];
   const pages = documents
     .filter(({ kind }) => kind === 'object')
@@ -179,7 +179,7 @@ export function refuseTwoReadings(sample: string, layout: 'lines' | 'array' | 'v
   );
 }
 
-/** Whether it is one record, so that a star for its members must be a mistake. */
+/** Whether it is one record, so that a star for its fields must be a mistake. */
 export const isOneRecord = (object: Outline): boolean =>
   ownFieldsOf(object).filter(({ name }) => !isPosition(name)).length >=
   Math.max(1, object.parts.filter(isNested).length);

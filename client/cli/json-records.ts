@@ -16,7 +16,7 @@ export type JsonRecord = Line & {
   readonly content?: { readonly code: string; readonly detail: string };
   /** The JSON values around it, the innermost first. */
   readonly envelopes?: readonly string[];
-  /** That of the member of an object that it is, or is in. */
+  /** That of the field of an object that it is, or is in. */
   readonly name?: string | undefined;
 };
 
@@ -79,18 +79,18 @@ function itemsIn(part: Listed, path: ItemsPath): JsonRecord[] {
   // Such as an error that an API has returned in place of a page.
   if (part.lackedBy !== undefined)
     return [noItem(part, `document ${part.lackedBy} of the file has no list for ${path.pointer}`)];
-  if (path.steps.length === 0 || part.isTooLong) return [checkedMember(part)];
+  if (path.steps.length === 0 || part.isTooLong) return [checkedField(part)];
   const json = Buffer.from(part.bytes).toString();
   if (parse(json) === undefined) return [part];
   return foundIn(json, path).map(({ text, envelopes, name, isOwnName }) => {
     if (text === null) return noItem(part, `there is no value at ${path.pointer}`);
     const record = { bytes: Buffer.from(text), isTooLong: false, envelopes, name: name ?? part.name };
-    return isOwnName === true ? checkedMember(record) : record;
+    return isOwnName === true ? checkedField(record) : record;
   });
 }
 
 /** Beside its records, an object can have their count, or an error. A text or number would also lose its meaning with its name. */
-function checkedMember(record: JsonRecord): JsonRecord {
+function checkedField(record: JsonRecord): JsonRecord {
   const { name, bytes } = record;
   if (name === undefined) return record;
   const first = String.fromCharCode(bytes.find((byte) => byte > 32) ?? 0);

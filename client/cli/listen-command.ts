@@ -37,7 +37,7 @@ export const listen: Command = {
     const { client, output, values } = context;
     const subscription = client.subscription(onlyArgument(context, 'NAME'));
     const destination = destinationOf(values);
-    const channel = subscription.channel((text) => readPulled(Buffer.from(text)), pullMembersOf(values));
+    const channel = subscription.channel((text) => readPulled(Buffer.from(text)), pullFieldsOf(values));
     const Agent = destination.url.protocol === 'https:' ? HttpsAgent : HttpAgent;
     const connection = new Connection(new Agent(AGENT_OPTIONS), timeoutOf(values));
     // An unknown name or a wrong key ends the command before it says that it listens.
@@ -96,7 +96,7 @@ function readSecretFile(path: string): string {
   }
 }
 
-function pullMembersOf(values: Values): object {
+function pullFieldsOf(values: Values): object {
   const form = textOf(values, 'as');
   if (form !== 'original' && form !== 'item') throw new UsageError(`--as must be original or item, not "${form}".`);
   return form === 'original' ? { original: true } : {};

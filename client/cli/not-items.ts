@@ -29,10 +29,10 @@ const ABOUT_ERROR =
 function isError(value: unknown, depth = 0): boolean {
   if (!isObject(value) || depth > 2) return false;
   if (Array.isArray(value)) return value.length === 1 && isError(value[0], depth + 1);
-  const members = Object.entries(value).filter(([, member]) => member !== null);
+  const fields = Object.entries(value).filter(([, field]) => field !== null);
   return (
-    members.every(([name, member]) => ABOUT_ERROR.test(name) && (name !== 'data' || isError(member, depth + 1))) &&
-    members.some(([name, member]) => /^error|^data$/i.test(name) || (/^status/i.test(name) && Number(member) >= 400))
+    fields.every(([name, field]) => ABOUT_ERROR.test(name) && (name !== 'data' || isError(field, depth + 1))) &&
+    fields.some(([name, field]) => /^error|^data$/i.test(name) || (/^status/i.test(name) && Number(field) >= 400))
   );
 }
 

@@ -93,7 +93,7 @@ async function sendTest({ client, output, signal }: Context, argument: string): 
   return EXIT.ok;
 }
 
-/** The client keeps a member "content" as text. */
+/** The client keeps a field "content" as text. */
 const plain = (entry: unknown): unknown => JSON.parse(stringifyExactly(entry)) ?? undefined;
 
 async function history({ client, output, signal }: Context, argument: string): Promise<number> {

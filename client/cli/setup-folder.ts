@@ -18,7 +18,7 @@ const OF_FILES: readonly string[] = ['secretFile', 'urlFile', 'authorizationFile
 const objectIn = (given: unknown): EntryDefinition | null =>
   typeof given === 'object' && given !== null && !Array.isArray(given) ? (given as EntryDefinition) : null;
 const partName = (kind: SetupKind): string => (kind === 'sources' ? 'verify' : 'push');
-/** The member of an entry that names its secret files. */
+/** The field of an entry that names its secret files. */
 export const partOf = (kind: SetupKind, entry: EntryDefinition | undefined): EntryDefinition =>
   objectIn(entry?.[partName(kind)]) ?? {};
 

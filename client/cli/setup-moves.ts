@@ -47,7 +47,7 @@ const isInFile = (list: SetupList, kind: SetupKind, name: string): boolean =>
   list[kind].some((one) => one.origin === 'file' && one.name === name);
 
 async function readList({ client, signal }: Context): Promise<SetupList> {
-  // The client keeps a member "content" as text.
+  // The client keeps a field "content" as text.
   return JSON.parse(stringifyExactly(await client.setup.list({ signal }))) as SetupList;
 }
 

@@ -11,11 +11,11 @@ const results = z.array(z.union([batchResult, importResult])).meta({
   id: 'ResultsSoFar',
   description: 'The results as in a 2xx response. Lines of a stream that were not started have none.',
 });
-const members = batchTotals.extend({ results }).partial().shape;
+const fields = batchTotals.extend({ results }).partial().shape;
 
 export const BATCH_PROBLEMS = responsesOf([...BODY_CODES, ...REFUSAL_CODES], {
   name: 'Batch',
   schemas: Object.fromEntries(
-    REFUSAL_CODES.map((code) => [code, problemWith(code, `Batch${pascalCase(code)}Problem`, members)]),
+    REFUSAL_CODES.map((code) => [code, problemWith(code, `Batch${pascalCase(code)}Problem`, fields)]),
   ),
 });

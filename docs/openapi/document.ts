@@ -103,7 +103,7 @@ export function openApiDocument(version: string): OpenApiDocument {
       responses: { NotFound: responseOf(['not-found']), MethodNotAllowed: responseOf(['method-not-allowed']) },
     },
   };
-  // Responses may get more members later. Generated clients must accept them.
+  // Responses may get more fields later. Generated clients must accept them.
   return createDocument(document, {
     override({ jsonSchema, io }) {
       if (io === 'output' && jsonSchema.additionalProperties === false) delete jsonSchema.additionalProperties;

@@ -14,7 +14,7 @@ export const OTHER_ITEM = {
   createdAt: '2025-11-21T08:00:00.125Z',
 };
 export const CURSOR = 'YW1pYThraDI4MH5-fn5-fn5-MC4wfn5-fn4yMy4zfn5-';
-/** The `compared` member of a lookup for `ITEM`. */
+/** The `compared` field of a lookup for `ITEM`. */
 export const IDENTITY = {
   kind: 'string',
   canonical: 'hello',

@@ -32,7 +32,7 @@ export class EncodedContent implements Content {
 /** Levels of objects and arrays. Responses add up to four, and many parsers read 100 by default. */
 export const MAX_CONTENT_LEVELS = 96;
 
-/** The optional members of an item. They are stored and returned as sent. */
+/** The optional fields of an item. They are stored and returned as sent. */
 export type ItemDetails = {
   /** The deduplication key. It replaces the content in comparisons. */
   readonly dedupKey?: string | undefined;

@@ -11,7 +11,7 @@ export type FieldSelector =
 export const SUB_PATH = { place: 'path' } as const;
 export type ItemSelector = FieldSelector | typeof SUB_PATH;
 
-/** How the members of the files differ. None may become stricter, because existing files must stay valid. */
+/** How the fields of the files differ. None may become stricter, because existing files must stay valid. */
 export type SelectorOptions = {
   /** `/id` stands for `body:/id`. */
   readonly allowsBarePointer?: boolean;

@@ -42,7 +42,7 @@ export const expiredItemAt = (position: ItemPosition): ExpiredItem => ({
   contentExpired: true,
 });
 
-/** The item as JSON. Its content is as it was sent: members keep their order, and numbers their digits. */
+/** The item as JSON. Its content is as it was sent: fields keep their order, and numbers their digits. */
 export function itemJson(item: Item | ExpiredItem): string {
   if ('contentExpired' in item) return JSON.stringify(item);
   return beforeContent(item) + contentJson(item.content) + afterContent(item);
@@ -78,8 +78,8 @@ function detailsJson(details: ItemDetails): string {
   return json === '{}' ? '' : `,${json.slice(1, -1)}`;
 }
 
-/** Adds a member to the JSON of an object. `value` must be JSON. */
-export const withMember = (json: string, name: string, value: string): string =>
+/** Adds a field to the JSON of an object. `value` must be JSON. */
+export const withField = (json: string, name: string, value: string): string =>
   `${json.slice(0, -1)},"${name}":${value}}`;
 
 const LINE_SEPARATORS = { '\u0085': '\\u0085', '\u2028': '\\u2028', '\u2029': '\\u2029' };

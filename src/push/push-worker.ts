@@ -158,8 +158,8 @@ export class PushWorker {
     const { channels, logger } = this.#deps;
     const { concurrency, timeoutSeconds } = this.#endpoint;
     const { signal } = this.#stop;
-    const members = this.#writer.needsOriginal ? { original: true } : {};
-    const channel = channels.of(this.#name, members, requestDigestOf(this.#endpoint), new Spread(this.#endpoint));
+    const fields = this.#writer.needsOriginal ? { original: true } : {};
+    const channel = channels.of(this.#name, fields, requestDigestOf(this.#endpoint), new Spread(this.#endpoint));
     const pace = (load: Load) => this.#health.pace(load);
     // After a 401, it fetches a token and sends the request for the second time.
     const longestSeconds = this.#tokens ? 2 * (timeoutSeconds + TOKEN_TIMEOUT_SECONDS) : timeoutSeconds;

@@ -67,8 +67,8 @@ export class ServiceChannels {
     this.#localPull = localPull;
   }
 
-  /** `members` are added to each pull. Its items are `PulledItem`s. `requestDigest` is kept with each reported attempt. */
-  of(name: string, members: object, requestDigest?: string, spread?: Spread): Channel {
+  /** `fields` are added to each pull. Its items are `PulledItem`s. `requestDigest` is kept with each reported attempt. */
+  of(name: string, fields: object, requestDigest?: string, spread?: Spread): Channel {
     const headers = {
       ...this.#headers,
       [DEFERS_HEADER]: '1',
@@ -82,7 +82,7 @@ export class ServiceChannels {
     const send: Channel['send'] = async (action, request, call) => {
       const { signal } = call;
       signal?.throwIfAborted();
-      const body = action === 'pull' ? { ...request, ...members } : request;
+      const body = action === 'pull' ? { ...request, ...fields } : request;
       const local =
         action === 'pull' && signal !== undefined ? this.#localPull?.(name, body, signal, requestDigest) : null;
       if (local) return local.then(readPulled, (error: unknown) => Promise.reject(unreachable(error)));

@@ -65,8 +65,8 @@ function newSecret(file: string, name: string): string {
   return secret;
 }
 
-function addTo(path: string, member: string, entries: object): void {
+function addTo(path: string, field: string, entries: object): void {
   const file = JSON.parse(readFileSync(path, 'utf8')) as Record<string, object>;
-  writeFileSync(`${path}.new`, `${JSON.stringify({ [member]: { ...file[member], ...entries } }, null, 2)}\n`);
+  writeFileSync(`${path}.new`, `${JSON.stringify({ [field]: { ...file[field], ...entries } }, null, 2)}\n`);
   renameSync(`${path}.new`, path);
 }

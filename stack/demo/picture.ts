@@ -11,7 +11,7 @@ const PICTURE = join(ROOT, 'docs/console.png');
 
 using dir = mkdtempDisposableSync(join(tmpdir(), 'items-picture-'));
 const files = { sources: join(dir.path, 'sources.json'), subscriptions: join(dir.path, 'subscriptions.json') };
-for (const [member, path] of Object.entries(files)) writeFileSync(path, JSON.stringify({ [member]: {} }));
+for (const [field, path] of Object.entries(files)) writeFileSync(path, JSON.stringify({ [field]: {} }));
 await using browser = await startChromium();
 const env = { SOURCES_FILE: files.sources, SUBSCRIPTIONS_FILE: files.subscriptions };
 await using stack = await startStack({ dir: dir.path, instances: 1, push: true, env });

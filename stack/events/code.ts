@@ -80,7 +80,7 @@ export function code(seed: number, _n: number, r: Random, ms: number): Made {
     ...nulls('closed_at milestone assignee'),
   });
   const branch = () => ({ ref: r.words(3).replaceAll(' ', '-'), sha: r.hex(40), user: owner, repo: repository });
-  const members = {
+  const fields = {
     push: () => ({
       ref: 'refs/heads/main',
       before: r.hex(40),
@@ -109,6 +109,6 @@ export function code(seed: number, _n: number, r: Random, ms: number): Made {
   return {
     key,
     headers: { 'x-event-id': key, 'x-topic': type },
-    body: JSON.stringify({ ...members, repository, sender }),
+    body: JSON.stringify({ ...fields, repository, sender }),
   };
 }

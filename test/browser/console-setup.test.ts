@@ -245,7 +245,7 @@ test('a source shows how long its events are kept, and its form asks before it e
   await client.setup.delete('sources', 'health');
 });
 
-test('a change keeps the members that the form lacks, and does not overwrite that of another', async () => {
+test('a change keeps the fields that the form lacks, and does not overwrite that of another', async () => {
   const entry = { sources: ['demo'], leaseSeconds: 77, where: { '/a': [1, { prefix: 'x' }] } };
   await client.setup.put('subscriptions', 'crm', entry);
   const { page } = await openPage(`${url}/console/subscriptions/crm`, PHONE);

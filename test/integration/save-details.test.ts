@@ -28,9 +28,9 @@ const redis = await redisAtMaster();
 const observer = recordingObservers([]);
 
 const requestWith = (topic: string): Original => ({ method: 'POST', query: '', headers: { 'x-topic': topic } });
-const having = (one: SaveCommand, members: Partial<NewItem>): SaveCommand => ({
+const having = (one: SaveCommand, fields: Partial<NewItem>): SaveCommand => ({
   ...one,
-  item: { ...one.item, ...members },
+  item: { ...one.item, ...fields },
 });
 const eventOf = (text: string, source: string): SaveCommand => ({
   ...command(text, { source }),
@@ -47,13 +47,13 @@ test.each<[string, Partial<NewItem>]>([
   ['kind of content', { content: { kind: 'json', text: '17' } }],
   ['details', { details: { dedupKey: 'key', headers: { 'x-topic': 'other' } } }],
   ['request', { original: requestWith('other') }],
-])('a duplicate that differs only in its %s gets the item as it was saved', async (_, members) => {
+])('a duplicate that differs only in its %s gets the item as it was saved', async (_, fields) => {
   const first = having(command('17', { dedupKey: randomUUID() }), {
     details: { dedupKey: 'key' },
     original: requestWith('first'),
   });
   await decided(store, [first]);
-  const [result] = await decided(store, [having(first, members)]);
+  const [result] = await decided(store, [having(first, fields)]);
   expect(result).toEqual(expect.objectContaining({ kind: 'duplicate', item: first.item }));
 });
 

@@ -36,7 +36,7 @@ type Document = {
 };
 
 const DOCUMENT = JSON.parse(readFileSync(new URL('../../docs/openapi.json', import.meta.url), 'utf8')) as Document;
-// Clients must accept new members, but the service must document all of them.
+// Clients must accept new fields, but the service must document all of them.
 const withoutOthers = (_name: string, value: unknown): unknown =>
   isObject(value) && isObject(value['properties']) ? { additionalProperties: false, ...value } : value;
 const isObject = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null;

@@ -47,14 +47,14 @@ export function spell(value: JsonValue, choose: Choose): string {
     const parts = (value as JsonValue[]).map((each) => spell(each, choose));
     return list(parts, '[', ']');
   }
-  const members = Object.entries(value).map(
+  const fields = Object.entries(value).map(
     ([name, each]) => `${space()}${spellString(name, choose)}${space()}:${spell(each, choose)}`,
   );
-  for (let i = members.length - 1; i > 0; i--) {
+  for (let i = fields.length - 1; i > 0; i--) {
     const j = choose(i + 1);
-    [members[i], members[j]] = [members[j]!, members[i]!];
+    [fields[i], fields[j]] = [fields[j]!, fields[i]!];
   }
-  return list(members, '{', '}');
+  return list(fields, '{', '}');
 }
 
 function spellString(text: string, choose: Choose): string {

@@ -97,8 +97,8 @@ const PARSERS: readonly [string, readonly [string, Shape][], (text: string) => u
     (text) =>
       atOnce(readBatch(Buffer.from(`{"items":[{"content":${text}},{"content":${text}}]}`), NO_LIMITS)).map(atOnce),
   ],
-  ['ignored members', JSON_SHAPES, (text) => keyOfRest(text, paths)],
-  ['nested ignored members', JSON_SHAPES, (text) => keyOfRest(text, [deepPath])],
+  ['ignored fields', JSON_SHAPES, (text) => keyOfRest(text, paths)],
+  ['nested ignored fields', JSON_SHAPES, (text) => keyOfRest(text, [deepPath])],
   ['a key in a body', JSON_SHAPES, itemsIn({ dedupKey: `body:/${deepPath.join('/')}` }, '')],
   ['a JSON webhook', JSON_SHAPES, itemsIn({}, '')],
   ['a broken JSON webhook', mixed(['[', '{', '"', '\\', '\\u', '1', ',']), itemsIn(BY_ID, '')],
@@ -169,7 +169,7 @@ const PARSERS: readonly [string, readonly [string, Shape][], (text: string) => u
     JSON_SHAPES,
     (text) => stringifyExactly(parseExactly(`{"items":[{"content":${text}},{"content":${text}}]}`)),
   ],
-  ['a member in the client', JSON_SHAPES, (text) => partAt(text, `/${deepPath.join('/')}`)],
+  ['a field in the client', JSON_SHAPES, (text) => partAt(text, `/${deepPath.join('/')}`)],
   ['an imported JSON file', JSON_SHAPES, (text) => readAll(`[${text}]`, { format: 'json', layout: 'array' })],
   ['an imported CSV file', mixed(['a', ',', '"', '\n', '""']), (text) => readAll(`a,b\n${text}`, csv).catch(() => {})],
   [
@@ -203,7 +203,7 @@ for (const [name, shapes, parse] of PARSERS) {
   await stepsOf(() => parse(shapes[0]?.[1](1) ?? ''));
   for (const [label, shape] of shapes) {
     // Quadratic work shows each time, at both sizes. What the runtime allocates for itself does not come again, and a parser
-    // that works in another way above a limit, such as 1,000 members, makes one step.
+    // that works in another way above a limit, such as 1,000 fields, makes one step.
     let found = await findGrowth(parse, shape, 250);
     for (const times of [1_000, 250, 1_000, 250]) found &&= await findGrowth(parse, shape, times);
     if (found !== null) faults[name].push(`${label}: ${found}`);

@@ -1,4 +1,4 @@
-// Reads the problem in a response, and checks the members that all problems have.
+// Reads the problem in a response, and checks the fields that all problems have.
 import type { LightMyRequestResponse } from 'fastify';
 import { expect } from 'vitest';
 
@@ -31,7 +31,7 @@ export function problemOf(response: LightMyRequestResponse, status = response.st
   return problemInBody(response, response.raw.req.url?.split('?', 1)[0] ?? '', status, code);
 }
 
-/** The same for any response; `instance` is the requested path. The other members are compared with the OpenAPI document. */
+/** The same for any response; `instance` is the requested path. The other fields are compared with the OpenAPI document. */
 export function problemInBody(answer: Answer, instance: string, status = answer.statusCode, code?: string): Problem {
   const problem = JSON.parse(answer.body) as Problem;
   expect(answer.statusCode).toBe(status);

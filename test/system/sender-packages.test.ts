@@ -187,8 +187,8 @@ describe('Adyen', () => {
     merchantReference: 'TestPayment-1407325143704',
     success: 'true',
   };
-  function signed(members: object = {}): Payment {
-    const payment = { ...PAYMENT, ...members } as unknown as Payment;
+  function signed(fields: object = {}): Payment {
+    const payment = { ...PAYMENT, ...fields } as unknown as Payment;
     return { ...payment, additionalData: { hmacSignature: adyen.calculateHmac(payment, ADYEN_KEY) } };
   }
   const webhookOf = (...payments: Payment[]): Sent => ({
@@ -204,8 +204,8 @@ describe('Adyen', () => {
     ['references that are null or empty', { originalReference: null, merchantReference: '' }],
     ['an amount of zero', { amount: { value: 0, currency: 'JPY' } }],
     ['digits as a reference', { merchantReference: '007' }],
-  ])('signs each payment in the body: %s', async (_name, members) => {
-    const sent = webhookOf(signed(members));
+  ])('signs each payment in the body: %s', async (_name, fields) => {
+    const sent = webhookOf(signed(fields));
     const { body, headers, unsigned } = await forwarded('adyen', sent);
     expect([String(body), headers['authorization'], unsigned]).toEqual([sent.body, undefined, null]);
   });

@@ -63,7 +63,7 @@ const publicKey = (): object => ({
 const part = (name: string, value: string, head = ''): string =>
   `--b0\r\nContent-Disposition: form-data; name="${name}"\r\n${head}\r\n${value}\r\n`;
 const fields = (count: number, value = '1'): string => times(count, (n) => `${n.toString(36)}=${value}`).join('&');
-const members = (count: number): string => times(count, (n) => `"${n.toString(36)}":0`).join();
+const jsonFields = (count: number): string => times(count, (n) => `"${n.toString(36)}":0`).join();
 const events = (n: number, count: number, note = ''): string => JSON.stringify(times(count, (i) => ({ n, i, note })));
 
 const strangers = [
@@ -148,7 +148,7 @@ const strangers = [
   ),
   ...[MAX_UNVERIFIED_VALUES - 9, MAX_UNVERIFIED_VALUES].map((count, above) =>
     stranger('microsoft-graph', `${above ? 'above' : 'below'} the values of JSON`, () => ({
-      body: `{"value":[{${members(count)}}]}`,
+      body: `{"value":[{${jsonFields(count)}}]}`,
     })),
   ),
 ].map((one) => (one.name.endsWith('above 8 MiB') ? { ...one, status: 413 } : one));
@@ -166,7 +166,7 @@ const senders = [
     body: filled(LARGEST, '{}\n', '[', ''),
   })),
   sender('a list without events', 413, { items: 'body:/*/a' }, () => ({ body: filled(LARGEST, '[', '{},', '{}]') })),
-  sender('an object without its list', 413, LIST, () => ({ body: `{${members(900_000)}}` })),
+  sender('an object without its list', 413, LIST, () => ({ body: `{${jsonFields(900_000)}}` })),
   sender('eight events of 1 MiB', 201, LIST, (n) => ({
     body: `{"events":[${times(8, (i) => filled(CONTENT - 100, `[${n},${i},`, '0,', '0]')).join()}]}`,
   })),

@@ -1,10 +1,10 @@
-// Reads valid JSON without parsing it, one level at a time. Parsing would round long numbers, reorder members and hide
+// Reads valid JSON without parsing it, one level at a time. Parsing would round long numbers, reorder fields and hide
 // repeated ones; and of a large content, only what is unfolded needs to be read.
 
 /** A value, as a range of the text. */
 export type Span = { readonly start: number; readonly end: number };
 /** `name` is null in an array. */
-export type Member = Span & { readonly name: string | null };
+export type Child = Span & { readonly name: string | null };
 
 const SEPARATORS = ' \t\r\n,:';
 
@@ -14,8 +14,8 @@ export function wholeOf(text: string): Span {
   return { start: skipSeparators(text, 0), end: text.trimEnd().length };
 }
 
-export function membersOf(text: string, { start, end }: Span): Member[] {
-  const members: Member[] = [];
+export function childrenOf(text: string, { start, end }: Span): Child[] {
+  const children: Child[] = [];
   for (let at = skipSeparators(text, start + 1); at < end - 1;) {
     let name: string | null = null;
     if (text[start] === '{') {
@@ -24,10 +24,10 @@ export function membersOf(text: string, { start, end }: Span): Member[] {
       at = skipSeparators(text, nameEnd);
     }
     const valueEnd = endOfValue(text, at);
-    members.push({ name, start: at, end: valueEnd });
+    children.push({ name, start: at, end: valueEnd });
     at = skipSeparators(text, valueEnd);
   }
-  return members;
+  return children;
 }
 
 function skipSeparators(text: string, from: number): number {

@@ -2,10 +2,10 @@
 import { useMemo, useState } from 'preact/hooks';
 import { counted, number } from '../format.ts';
 import { Icon } from '../ui/icon.tsx';
-import { isContainer, type Member, membersOf, type Span, wholeOf } from './json-text.ts';
+import { isContainer, type Child, childrenOf, type Span, wholeOf } from './json-text.ts';
 import { LongText, Marked } from './marked-text.tsx';
 
-const MEMBERS_AT_ONCE = 100;
+const CHILDREN_AT_ONCE = 100;
 const MAX_OPEN_DEPTH = 12;
 const STRING_LENGTH = 400;
 const NAME_LENGTH = 200;
@@ -21,10 +21,10 @@ function openAtFirst(text: string, pattern: RegExp | null, maxLines: number): Se
     for (let depth = 0; depth < MAX_OPEN_DEPTH; depth++) {
       level = level.flatMap((span) => {
         if (!isContainer(text, span) || (depth > 0 && (lines >= maxLines || !isWanted(span)))) return [];
-        const members = membersOf(text, span).slice(0, MEMBERS_AT_ONCE);
-        if (!open.has(span.start)) lines += members.length;
+        const children = childrenOf(text, span).slice(0, CHILDREN_AT_ONCE);
+        if (!open.has(span.start)) lines += children.length;
         open.add(span.start);
-        return members;
+        return children;
       });
     }
   }
@@ -42,24 +42,24 @@ export function JsonTree({ text, pattern, maxLines }: Props) {
   );
   return (
     <div class="json">
-      <Value key={maxLines} tree={tree} member={{ ...wholeOf(text), name: null }} />
+      <Value key={maxLines} tree={tree} child={{ ...wholeOf(text), name: null }} />
     </div>
   );
 }
 
-type ValueProps = { readonly tree: Tree; readonly member: Member };
+type ValueProps = { readonly tree: Tree; readonly child: Child };
 
-function Value({ tree, member }: ValueProps) {
+function Value({ tree, child }: ValueProps) {
   const { text, pattern } = tree;
-  if (isContainer(text, member)) return <Container tree={tree} member={member} />;
-  const source = text.slice(member.start, member.end);
+  if (isContainer(text, child)) return <Container tree={tree} child={child} />;
+  const source = text.slice(child.start, child.end);
   const isString = source.startsWith('"');
   const kind = isString ? 'string' : source === 'null' ? 'null' : 'literal';
   // Senders escape letters such as ü, which people could not read.
   const shown = isString ? JSON.stringify(JSON.parse(source)) : source;
   return (
     <div>
-      <Name tree={tree} member={member} />
+      <Name tree={tree} child={child} />
       <span class={kind}>
         <LongText text={shown} pattern={pattern} firstLength={STRING_LENGTH} />
       </span>
@@ -67,7 +67,7 @@ function Value({ tree, member }: ValueProps) {
   );
 }
 
-function Name({ tree, member: { name } }: ValueProps) {
+function Name({ tree, child: { name } }: ValueProps) {
   if (name === null) return null;
   const shown = name.length > NAME_LENGTH ? `${name.slice(0, NAME_LENGTH)}…` : name;
   return (
@@ -77,20 +77,20 @@ function Name({ tree, member: { name } }: ValueProps) {
   );
 }
 
-function Container({ tree, member }: ValueProps) {
+function Container({ tree, child }: ValueProps) {
   const { text } = tree;
-  const [isOpen, setOpen] = useState(tree.open.has(member.start));
-  const [limit, setLimit] = useState(MEMBERS_AT_ONCE);
-  const members = useMemo(() => membersOf(text, member), [text, member.start]);
-  const [opening, closing, noun] = text[member.start] === '{' ? ['{', '}', 'field'] : ['[', ']', 'item'];
-  const name = <Name tree={tree} member={member} />;
-  if (members.length === 0) return <div>{[name, opening, closing]}</div>;
+  const [isOpen, setOpen] = useState(tree.open.has(child.start));
+  const [limit, setLimit] = useState(CHILDREN_AT_ONCE);
+  const children = useMemo(() => childrenOf(text, child), [text, child.start]);
+  const [opening, closing, noun] = text[child.start] === '{' ? ['{', '}', 'field'] : ['[', ']', 'item'];
+  const name = <Name tree={tree} child={child} />;
+  if (children.length === 0) return <div>{[name, opening, closing]}</div>;
   return (
     <div>
       <button
         class="fold"
         aria-expanded={isOpen}
-        aria-label={member.name === null ? counted(members.length, noun) : undefined}
+        aria-label={child.name === null ? counted(children.length, noun) : undefined}
         onClick={() => setOpen(!isOpen)}
       >
         <Icon name="next" />
@@ -99,7 +99,7 @@ function Container({ tree, member }: ValueProps) {
         {!isOpen && [
           <span key="count" class="muted">
             {' '}
-            {counted(members.length, noun)}{' '}
+            {counted(children.length, noun)}{' '}
           </span>,
           closing,
         ]}
@@ -107,12 +107,12 @@ function Container({ tree, member }: ValueProps) {
       {isOpen && (
         <>
           <div class="members">
-            {members.slice(0, limit).map((one) => (
-              <Value key={one.start} tree={tree} member={one} />
+            {children.slice(0, limit).map((one) => (
+              <Value key={one.start} tree={tree} child={one} />
             ))}
-            {members.length > limit && (
-              <button class="more" onClick={() => setLimit(limit + 5 * MEMBERS_AT_ONCE)}>
-                Show more ({number(members.length - limit)} left)
+            {children.length > limit && (
+              <button class="more" onClick={() => setLimit(limit + 5 * CHILDREN_AT_ONCE)}>
+                Show more ({number(children.length - limit)} left)
               </button>
             )}
           </div>

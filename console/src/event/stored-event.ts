@@ -3,7 +3,7 @@ import type { EventSummary, Original, SourceState } from '../../../client/index.
 import { SERVICE_URL } from '../root.ts';
 import type { Session } from '../session.ts';
 import type { CurlRequest } from './curl.ts';
-import { membersOf, wholeOf } from './json-text.ts';
+import { childrenOf, wholeOf } from './json-text.ts';
 
 export type StoredEvent = {
   readonly summary: EventSummary;
@@ -29,9 +29,9 @@ export async function loadEvent(
     client.sources({ signal }),
   ]);
   if (summary === null || typeof item !== 'string' || original === null) return null;
-  const members = membersOf(item, wholeOf(item));
-  const content = members.find(({ name }) => name === 'content');
-  const noDelivery = members.some(({ name }) => name === 'noDelivery');
+  const children = childrenOf(item, wholeOf(item));
+  const content = children.find(({ name }) => name === 'content');
+  const noDelivery = children.some(({ name }) => name === 'noDelivery');
   const webhookSource = sources.find(({ name }) => name === summary.source) ?? null;
   return { summary, json: item.slice(content?.start, content?.end), original, noDelivery, webhookSource };
 }

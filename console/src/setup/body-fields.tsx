@@ -4,7 +4,7 @@ import { Field, type Options, SelectField, VERBATIM } from '../ui/fields.tsx';
 import { Help } from '../ui/help.tsx';
 import { bodyIn, bodyText, starterFor } from './body-draft.ts';
 import { CHAT_FORMATS } from './chat-address.ts';
-import { type DraftProps, Member } from './draft-fields.tsx';
+import { type DraftProps, EntryField } from './draft-fields.tsx';
 import { valueAt, withValue } from './draft.ts';
 import { LABELS } from './labels.ts';
 import { formatOf, withReader } from './modes.ts';
@@ -81,7 +81,7 @@ export function BodyFields({ places, ...draft }: DraftProps & { readonly places:
           ))}
         </div>
       </details>
-      {as === 'item' && <Member {...draft} path="push.type" placeholder="As the body suggests" />}
+      {as === 'item' && <EntryField {...draft} path="push.type" placeholder="As the body suggests" />}
     </div>
   );
 }

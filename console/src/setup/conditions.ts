@@ -1,4 +1,4 @@
-// The member `where` as the rows of a form, and back.
+// The field `where` as the rows of a form, and back.
 import type { EntryDefinition } from '../../../client/index.ts';
 import { isObject, listIn, mayBeThousands, oneOrListIn, parsed, textOf } from './draft.ts';
 

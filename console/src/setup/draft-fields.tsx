@@ -1,4 +1,4 @@
-// Fields that change one member of an entry.
+// Inputs that change one field of an entry.
 import { useState } from 'preact/hooks';
 import type { EntryDefinition } from '../../../client/index.ts';
 import { TextField } from '../ui/fields.tsx';
@@ -10,12 +10,12 @@ export type DraftProps = { readonly entry: EntryDefinition; readonly onChange: (
 type Props = DraftProps &
   Omit<Parameters<typeof TextField>[0], 'label' | 'value' | 'onChange'> & {
     readonly path: Path;
-    /** By default, the member is the text. */
+    /** By default, the field is the text. */
     readonly read?: (text: string) => unknown;
   };
 
-/** It keeps what was typed, because the member lacks a comma at the end. */
-export function Member({ entry, onChange, path, read = (text) => text.trim(), ...rest }: Props) {
+/** It keeps what was typed, because the field lacks a comma at the end. */
+export function EntryField({ entry, onChange, path, read = (text) => text.trim(), ...rest }: Props) {
   const [text, setText] = useState(() => textOf(valueAt(entry, path)));
   function type(typed: string): void {
     setText(typed);

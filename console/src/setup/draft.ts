@@ -1,4 +1,4 @@
-// Reads and changes single members of an entry. A form leaves all others as they are.
+// Reads and changes single fields of an entry. A form leaves all others as they are.
 import type { EntryDefinition } from '../../../client/index.ts';
 
 export const isObject = (value: unknown): value is EntryDefinition =>
@@ -8,7 +8,7 @@ export const isObject = (value: unknown): value is EntryDefinition =>
 export const valueAt = (entry: EntryDefinition, path: string): unknown =>
   path.split('.').reduce<unknown>((value, name) => (isObject(value) ? value[name] : undefined), entry);
 
-/** Undefined and an empty text remove the member, so that its default applies. */
+/** Undefined and an empty text remove the field, so that its default applies. */
 export function withValue(entry: EntryDefinition, path: string, value: unknown): EntryDefinition {
   const [name = '', ...rest] = path.split('.');
   const present = entry[name];
@@ -67,7 +67,7 @@ export function freeName(wanted: string, taken: readonly { readonly name: string
 
 export type Difference = { readonly path: string; readonly before: string | null; readonly after: string | null };
 
-/** Member by member. A list counts as one value. */
+/** Field by field. A list counts as one value. */
 export function differences(before: unknown, after: unknown, path = ''): Difference[] {
   if ([before, after].every((one) => isObject(one) || one === undefined)) {
     const [old = {}, next = {}] = [before, after] as (EntryDefinition | undefined)[];

@@ -1,4 +1,4 @@
-// Creates or changes an entry: a form for its common members, and its JSON for all.
+// Creates or changes an entry: a form for its common fields, and its JSON for all.
 import { useEffect, useState } from 'preact/hooks';
 import type { EntryDefinition, SetupEntry, SetupKind, SetupList } from '../../../client/index.ts';
 import { go, pathTo } from '../router.ts';

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { Checkbox, Field, type Options, SelectField, TextField, VERBATIM } from '../ui/fields.tsx';
 import { Help } from '../ui/help.tsx';
 import { defaultsOf, fieldsOfPush, pairsIn, pairsText, withDefaults, withUsedDefaults } from './body-draft.ts';
-import { type DraftProps, Member } from './draft-fields.tsx';
+import { type DraftProps, EntryField } from './draft-fields.tsx';
 import { textOf, valueAt, withValue } from './draft.ts';
 import { LABELS, type Path } from './labels.ts';
 import { withPart } from './modes.ts';
@@ -50,9 +50,9 @@ export function RequestFields(draft: DraftProps) {
 const OAuthFields = ({ entry, onChange }: DraftProps) => (
   <>
     <div class="halves">
-      <Member {...{ entry, onChange }} path="push.oauth2.url" read={withProtocol} inputMode="url" required />
-      <Member {...{ entry, onChange }} path="push.oauth2.clientId" required />
-      <Member {...{ entry, onChange }} path="push.oauth2.scope" placeholder="none" />
+      <EntryField {...{ entry, onChange }} path="push.oauth2.url" read={withProtocol} inputMode="url" required />
+      <EntryField {...{ entry, onChange }} path="push.oauth2.clientId" required />
+      <EntryField {...{ entry, onChange }} path="push.oauth2.scope" placeholder="none" />
       <SelectField
         label={LABELS['push.oauth2.credentialsIn']}
         options={CREDENTIALS_IN}

@@ -107,7 +107,7 @@ const SECRETS: Readonly<Record<string, Partial<Guide>>> = {
   zoom: the('secret token of the app'),
 };
 
-/** `tokenPlace` is the member `verify.in`. */
+/** `tokenPlace` is the field `verify.in`. */
 export function guideOf(scheme: string, tokenPlace = ''): Guide {
   const [, query] = /^query:(.+)/.exec(tokenPlace) ?? [];
   return GUIDES[scheme] ?? { ...USUAL, ...(scheme === 'token' && query ? inAddress(query) : SECRETS[scheme]) };

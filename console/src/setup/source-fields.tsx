@@ -1,4 +1,4 @@
-// The common members of a source.
+// The common fields of a source.
 import { useState } from 'preact/hooks';
 import type { EntryDefinition } from '../../../client/index.ts';
 import { duplicatesText } from '../sources/source-rows.ts';
@@ -6,7 +6,7 @@ import { senderName } from '../sources/source-texts.ts';
 import { type Options, SelectField } from '../ui/fields.tsx';
 import { Notice } from '../ui/parts.tsx';
 import { keyPlaceOf } from './conditions.ts';
-import { type DraftProps, Member } from './draft-fields.tsx';
+import { type DraftProps, EntryField } from './draft-fields.tsx';
 import { listIn, numberIn, oneOrListIn, textOf, timeIn, valueAt, withValue } from './draft.ts';
 import { LABELS, type Path } from './labels.ts';
 import { API_KEY, schemeOf, withScheme } from './modes.ts';
@@ -48,20 +48,20 @@ export function SenderFields({ senders, ...draft }: Props) {
       />
       {scheme === 'hmac' && (
         <div class="halves">
-          <Member
+          <EntryField
             {...draft}
             path="verify.header"
             placeholder="x-signature"
             required={valueAt(entry, 'verify.in') === undefined}
           />
-          <Member {...draft} path="verify.prefix" hint="If any, such as sha256=" />
+          <EntryField {...draft} path="verify.prefix" hint="If any, such as sha256=" />
           {choice('verify.algorithm', plain('sha256', 'sha1', 'sha512'))}
           {choice('verify.encoding', plain('hex', 'base64'))}
         </div>
       )}
-      {scheme === 'token' && <Member {...draft} path="verify.in" hint="Such as query:token or header:x-token" />}
+      {scheme === 'token' && <EntryField {...draft} path="verify.in" hint="Such as query:token or header:x-token" />}
       {scheme === API_KEY && (
-        <Member
+        <EntryField
           {...draft}
           path="clients"
           read={listIn}
@@ -81,7 +81,7 @@ export const DedupKeyField = ({
   onChange,
   isRequired = false,
 }: DraftProps & { readonly isRequired?: boolean }) => (
-  <Member
+  <EntryField
     {...{ entry, onChange }}
     path="dedupKey"
     read={(text) => oneOrListIn(listIn(text).map(keyPlaceOf).join())}
@@ -101,12 +101,12 @@ function RateLimitFields({ entry, onChange }: DraftProps) {
   const draft = { entry, onChange: change, read: numberIn };
   return (
     <div class="halves">
-      <Member
+      <EntryField
         {...draft}
         path="rateLimit.perSecond"
         hint="At each instance. Further ones get 429 or 503, and are not saved. If empty, there is no limit."
       />
-      <Member {...draft} path="rateLimit.burst" hint="If empty, ten times as many." />
+      <EntryField {...draft} path="rateLimit.burst" hint="If empty, ten times as many." />
     </div>
   );
 }
@@ -114,20 +114,20 @@ function RateLimitFields({ entry, onChange }: DraftProps) {
 export const SourceFields = ({ senders, ...draft }: Props) => (
   <>
     <SenderFields {...draft} senders={senders} />
-    <Member
+    <EntryField
       {...draft}
       path="allow"
       read={(text) => listIn(text.replaceAll(/[\s"[\]]+/g, ','))}
       hint="Those that the sender publishes, such as 192.0.2.0/24, 2001:db8::/32. If empty, every address is accepted."
     />
     <DedupKeyField {...draft} />
-    <Member
+    <EntryField
       {...draft}
       path="expectEvery"
       read={timeIn}
       hint="Such as 1 hour or 2 days. If no webhook arrives for this long, you get a notice."
     />
-    <Member
+    <EntryField
       {...draft}
       path="forgetAfter"
       read={daysIn}

@@ -1,4 +1,4 @@
-// The common members of a subscription.
+// The common fields of a subscription.
 import { useId, useState } from 'preact/hooks';
 import type { SetupEntry } from '../../../client/index.ts';
 import { namesOf, useClients } from '../sources/use-clients.ts';
@@ -7,7 +7,7 @@ import { Checkbox, type Options, SelectField, Tiles } from '../ui/fields.tsx';
 import { Notice } from '../ui/parts.tsx';
 import { BodyFields } from './body-fields.tsx';
 import { placeOf } from './conditions.ts';
-import { type DraftProps, Member } from './draft-fields.tsx';
+import { type DraftProps, EntryField } from './draft-fields.tsx';
 import { listIn, numberIn, oneOrListIn, textOf, timeIn, valueAt, withValue } from './draft.ts';
 import { Conditions, type Trial, usePlaces } from './filter-builder.tsx';
 import { LABELS } from './labels.ts';
@@ -83,7 +83,7 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
       />
       {way !== PULL && (
         <div class="stack tight">
-          <Member
+          <EntryField
             {...draft}
             path="push.url"
             read={withProtocol}
@@ -104,7 +104,7 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
       {way !== PULL && <DefaultFields {...draft} />}
       {stored === null && <Start {...draft} />}
       <Order key={isByArrival(entry)} {...draft} places={places} />
-      <Member
+      <EntryField
         {...draft}
         path="delay"
         read={timeIn}
@@ -126,14 +126,14 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
       <details>
         <summary>Retries and limits</summary>
         <div class="halves">
-          <Member
+          <EntryField
             {...draft}
             path="retryAfter"
             read={(text) => listIn(text).map(timeIn)}
             placeholder="5s, 5m, 30m, 2h, 5h, 10h"
             hint="The last one repeats."
           />
-          <Member
+          <EntryField
             {...draft}
             path="parkAfter"
             read={(text) => numberIn(timeIn(text))}
@@ -142,10 +142,10 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
           />
           {way !== PULL && (
             <>
-              <Member {...draft} path="push.concurrency" read={numberIn} placeholder="10" />
-              <Member {...draft} path="push.timeoutSeconds" read={secondsIn} placeholder="15" />
-              <Member {...draft} path="push.perSecond" read={numberIn} placeholder="no limit" />
-              <Member {...draft} path="push.perMinute" read={numberIn} placeholder="no limit" />
+              <EntryField {...draft} path="push.concurrency" read={numberIn} placeholder="10" />
+              <EntryField {...draft} path="push.timeoutSeconds" read={secondsIn} placeholder="15" />
+              <EntryField {...draft} path="push.perSecond" read={numberIn} placeholder="no limit" />
+              <EntryField {...draft} path="push.perMinute" read={numberIn} placeholder="no limit" />
             </>
           )}
         </div>
@@ -208,7 +208,7 @@ function Order({ places, ...draft }: DraftProps & { readonly places: string }) {
   const then = outdatedOf(entry);
   return (
     <>
-      <Member
+      <EntryField
         {...draft}
         path="orderKey"
         read={(text) => (text.trim() === 'source' ? 'source' : placeOf(text))}
@@ -224,7 +224,7 @@ function Order({ places, ...draft }: DraftProps & { readonly places: string }) {
             onChange={(to) => onChange(withOutdated(entry, to))}
           />
           {then !== '' && !isByArrival(entry) && (
-            <Member
+            <EntryField
               {...draft}
               path="outdated.version"
               read={(text) => oneOrListIn(listIn(text).map(placeOf).join())}

@@ -151,7 +151,7 @@ export function Facts({ facts }: { readonly facts: readonly (readonly [string, C
 type TableProps = {
   /** `#` begins the title of a column with numbers. */
   readonly titles: readonly string[];
-  /** The first member of a row identifies it. The others are its cells. */
+  /** The first element of a row identifies it. The others are its cells. */
   readonly rows: readonly (readonly [key: string, ...cells: ComponentChildren[]])[];
   /** For long titles or badges: a phone shows fewer cells side by side. */
   readonly isRoomy?: boolean;

@@ -130,7 +130,7 @@ export function createKey(
   // Rotating a key must not end the monitoring of its client.
   const { expectEvery = keys.findLast((one) => fullNameOf(one) === fullNameOf(wanted))?.expectEvery } = wanted;
   const created = { id, ...wanted, expectEvery, sha256: hashOfKey(key).toString('hex'), createdAt: now };
-  // JSON omits undefined members.
+  // JSON omits undefined fields.
   const file = parseKeyFile(JSON.stringify({ version: 1, keys: [...keys, created] }), now.getTime());
   return { file, key, record: file.keys.at(-1) as KeyRecord };
 }

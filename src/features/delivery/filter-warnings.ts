@@ -82,11 +82,11 @@ const NO_VERSION = `recent items have no version there: one whole number of up t
 function ofOutdated(rule: OutdatedRule, items: readonly Item[]): string[] {
   const { version, steps = {}, per = [] } = rule;
   /** One of the places is enough. `unread` is the warning if values are there, but `isRead` holds for no item. */
-  const check = (member: string, places: readonly string[], isRead: (item: Item) => boolean, unread: string) => {
+  const check = (field: string, places: readonly string[], isRead: (item: Item) => boolean, unread: string) => {
     const missing = places.flatMap((place) => placeIn(place) ?? []).map((place) => whyMissing(place, items));
     const isUnread = items.length > 0 && !items.some(isRead);
     const text = missing.includes(null) ? (isUnread ? unread : null) : missing[0];
-    return text ? [`outdated.${member} ${places.map((place) => `"${place}"`).join(', ')}: ${text}`] : [];
+    return text ? [`outdated.${field} ${places.map((place) => `"${place}"`).join(', ')}: ${text}`] : [];
   };
   return [
     ...(version === undefined

@@ -73,7 +73,7 @@ export const placeOr = (word: string) =>
 /** As an order key: all items of a source have the same one. */
 export const BY_SOURCE = 'source';
 
-/** The member `where` of the subscriptions file. */
+/** The field `where` of the subscriptions file. */
 export const where = z.record(placeText, oneOrMore(choice)).transform((entries) =>
   Object.entries(entries).flatMap(([text, choices]): Condition[] => {
     const place = placeIn(text);
@@ -81,7 +81,7 @@ export const where = z.record(placeText, oneOrMore(choice)).transform((entries) 
   }),
 );
 
-/** The member `orderKey` of the subscriptions file. */
+/** The field `orderKey` of the subscriptions file. */
 export const orderKey = placeOr(BY_SOURCE);
 
 /** Whether an item meets all conditions. */

@@ -79,8 +79,8 @@ export const jsonAt = (path: readonly string[], item: NewItem): JsonValue[] => f
 export function* eachJsonAt(path: readonly string[], item: NewItem): Walk<JsonValue> {
   const body = bodyOf(item);
   if (body.utf8.length > SMALL_JSON_BYTES || body.kind === 'form') yield* body.readFields();
-  const members = body.membersFor(path);
-  if (members !== null) yield* walk(members, path, 0);
+  const tree = body.treeFor(path);
+  if (tree !== null) yield* walk(tree, path, 0);
 }
 
 function* walk(from: JsonValue, path: readonly string[], start: number): Walk<JsonValue> {

@@ -1,4 +1,4 @@
-// The member `outdated` of a subscription: where items have their version, and what happens to an older one.
+// The field `outdated` of a subscription: where items have their version, and what happens to an older one.
 import { z } from 'zod';
 import { writtenAs } from '../../lib/json-file/json-file.ts';
 import { placeOr, placeText, value } from './item-filter.ts';

@@ -58,9 +58,9 @@ function* inBodies(saved: Body, repeated: Body): Found {
   yield* repeated.readFields();
   if (hasManyValues(saved) || hasManyValues(repeated)) return yield* inText(saved.text, repeated.text);
   if (saved.json !== null && repeated.json !== null) return yield* inJson(saved.json, repeated.json, []);
-  if (saved.kind !== repeated.kind || saved.json !== repeated.json || !saved.members || !repeated.members)
+  if (saved.kind !== repeated.kind || saved.json !== repeated.json || !saved.tree || !repeated.tree)
     return yield* inText(saved.text, repeated.text);
-  yield* orAsText(inFields(saved.members, repeated.members), saved.text, repeated.text);
+  yield* orAsText(inFields(saved.tree, repeated.tree), saved.text, repeated.text);
 }
 
 const hasManyValues = ({ json, fields }: Body): boolean =>
@@ -79,7 +79,7 @@ function* orAsText(changes: Found, saved: string, repeated: string): Found {
 const textOf = (value?: JsonValue): string | null => value?.scalar ?? value?.text ?? null;
 
 function* inFields(saved: JsonValue, repeated: JsonValue): Found {
-  for (const [name, before, after] of yield* memberPairs(saved, repeated)) {
+  for (const [name, before, after] of yield* fieldPairs(saved, repeated)) {
     yield before?.text === after?.text ? undefined : changeOf(name, textOf(before), textOf(after));
   }
 }
@@ -88,7 +88,7 @@ function* inJson(saved: JsonValue | undefined, repeated: JsonValue | undefined, 
   if (saved !== undefined && repeated !== undefined) {
     if (isEqual(saved, repeated)) return yield;
     if (saved.isContainer && repeated.isContainer && saved.isList === repeated.isList && path.length < MAX_LEVELS) {
-      const pairs = yield* (saved.isList ? elementPairs : memberPairs)(saved, repeated);
+      const pairs = yield* (saved.isList ? elementPairs : fieldPairs)(saved, repeated);
       for (const [step, before, after] of pairs) yield* inJson(before, after, [...path, step]);
       return;
     }
@@ -103,10 +103,10 @@ const isEqual = (a: JsonValue, b: JsonValue): boolean =>
 
 type Pair = readonly [step: string, saved: JsonValue | undefined, repeated: JsonValue | undefined];
 
-function* memberPairs(saved: JsonValue, repeated: JsonValue): Steps<Iterable<Pair>> {
-  const before = new Map(saved.members);
+function* fieldPairs(saved: JsonValue, repeated: JsonValue): Steps<Iterable<Pair>> {
+  const before = new Map(saved.fields);
   yield;
-  const after = new Map(repeated.members);
+  const after = new Map(repeated.fields);
   yield;
   return new Set([...before.keys(), ...after.keys()]).values().map((name) => [name, before.get(name), after.get(name)]);
 }

@@ -5,7 +5,7 @@ import { aloneInSlices, type Steps } from '../../lib/slices.ts';
 import { pathsOfWholeKey, prepareKey } from '../sources/dedup-key.ts';
 import { readsFieldsEarly } from '../sources/echo.ts';
 import type { Element } from '../sources/elements.ts';
-import { readMembers, readsMembers } from '../sources/signing/signed-text.ts';
+import { readTree, readsTree } from '../sources/signing/signed-text.ts';
 import type { Source } from '../sources/source.ts';
 
 export const isLarge = (unpacked: Buffer): boolean => unpacked.length > STEP_BYTES;
@@ -18,11 +18,11 @@ export function* readLarge(unpacked: Buffer, type: string, source: Source): Step
   return body;
 }
 
-export const readsMembersEarly = (source: Source): boolean =>
-  readsFieldsEarly(source) || source.signer?.ways.some(readsMembers) === true;
+export const readsTreeEarly = (source: Source): boolean =>
+  readsFieldsEarly(source) || source.signer?.ways.some(readsTree) === true;
 
 export function* readEarly(body: Body, source: Source): Steps<void> {
-  if (readsMembersEarly(source)) yield* readMembers(body, readsFieldsEarly(source));
+  if (readsTreeEarly(source)) yield* readTree(body, readsFieldsEarly(source));
 }
 
 /** Makes the deduplication keys that need the canonical form of a large event. That takes many times its memory. */

@@ -2,7 +2,7 @@
 import { Body } from '../../model/body/body.ts';
 import { EncodedContent, type ItemDetails, type NewItem } from '../../model/content.ts';
 import type { ItemStore } from '../../model/ports.ts';
-import { comparedMembers, type Head, keyOfRest, withoutPaths } from '../sources/dedup-key.ts';
+import { comparedTree, type Head, keyOfRest, withoutPaths } from '../sources/dedup-key.ts';
 import type { Comparison, Source } from '../sources/source.ts';
 import {
   contentOf,
@@ -119,7 +119,7 @@ function asSavedBySecondRelease(event: WebhookEvent, rules: Comparison, head: He
   const hasStar = rules.key?.some((at) => at.place === 'body' && at.path.includes('*')) === true;
   if (rules.key !== null && !event.lacksKey && !hasStar) return null;
   const presentKey = event.details.dedupKey ?? null;
-  const rest = rules.ignored.length < 2 ? null : comparedMembers(body);
+  const rest = rules.ignored.length < 2 ? null : comparedTree(body);
   const dedupKey =
     (rest && legacyKeyOfRest(rest.text, rules.ignored)) ??
     (hasStar ? keyOf({ ...rules, key: null }, head, body).dedupKey : presentKey);

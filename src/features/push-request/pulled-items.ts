@@ -39,7 +39,7 @@ const CLOSE_OBJECT = codeOf('}');
 const OPEN_ARRAY = codeOf('[');
 const CLOSE_ARRAY = codeOf(']');
 
-type Members = Record<string, unknown>;
+type Fields = Record<string, unknown>;
 /** Reads the value that begins at `start`. */
 type Reader = (bytes: Buffer, start: number) => { readonly value: unknown; readonly end: number };
 
@@ -56,18 +56,18 @@ const unparsed: Reader = (bytes, start) => {
   return { value: bytes.subarray(start, end), end };
 };
 
-/** Members without a reader of their own are parsed. */
+/** Fields without a reader of their own are parsed. */
 const objectOf =
   (readers: ReadonlyMap<string, Reader>): Reader =>
   (bytes, start) => {
-    const value: Members = {};
+    const value: Fields = {};
     let at = nextToken(bytes, start + 1);
     while (bytes[at] !== CLOSE_OBJECT) {
       const afterName = endOfString(bytes, at);
       const name = bytes.toString('latin1', at + 1, afterName - 1);
-      const member = (readers.get(name) ?? parsed)(bytes, nextToken(bytes, afterName));
-      value[name] = member.value;
-      at = nextToken(bytes, member.end);
+      const field = (readers.get(name) ?? parsed)(bytes, nextToken(bytes, afterName));
+      value[name] = field.value;
+      at = nextToken(bytes, field.end);
     }
     return { value, end: at + 1 };
   };
@@ -85,15 +85,15 @@ const listOf =
     return { value, end: at + 1 };
   };
 
-const itemMembers = objectOf(new Map([['content', unparsed]]));
+const itemFields = objectOf(new Map([['content', unparsed]]));
 const item: Reader = (bytes, start) => {
-  const { value, end } = itemMembers(bytes, start);
-  return { value: { ...(value as Members), json: bytes.subarray(start, end) }, end };
+  const { value, end } = itemFields(bytes, start);
+  return { value: { ...(value as Fields), json: bytes.subarray(start, end) }, end };
 };
-const deliveryMembers = objectOf(new Map([['item', item]]));
+const deliveryFields = objectOf(new Map([['item', item]]));
 const delivery: Reader = (bytes, start) => {
-  const read = deliveryMembers(bytes, start);
-  const { item: pulled, original } = read.value as { readonly item: Members; readonly original?: unknown };
+  const read = deliveryFields(bytes, start);
+  const { item: pulled, original } = read.value as { readonly item: Fields; readonly original?: unknown };
   if (original !== undefined) pulled['original'] = original;
   return read;
 };

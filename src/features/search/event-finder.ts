@@ -24,7 +24,7 @@ import { type Failed, failuresOf } from './last-attempts.ts';
 import { createPace, type YieldToEventLoop } from './pace.ts';
 import { binaryPreviewOf, previewOf } from './preview.ts';
 import type { Query, Snippet } from './query.ts';
-import { membersOf } from './row-members.ts';
+import { treeOf } from './row-tree.ts';
 import { termOfOrigin } from './terms.ts';
 import { bytesIn, paced, type Work } from './work.ts';
 
@@ -168,11 +168,11 @@ export class EventFinder {
     const failures = visible && (await failuresOf(visible, items, states));
     const summaries: EventSummary[] = [];
     for (const [i, item] of items.entries()) {
-      const members = await this.run(membersOf(item));
+      const tree = await this.run(treeOf(item));
       await this.#pace();
-      const type = eventTypeOf(item, members);
+      const type = eventTypeOf(item, tree);
       await this.#pace();
-      const isData = members === null && item.content.kind === 'string' && isBinary(item.content.text);
+      const isData = tree === null && item.content.kind === 'string' && isBinary(item.content.text);
       summaries.push({
         id: item.id,
         createdAt: item.createdAt,
@@ -182,7 +182,7 @@ export class EventFinder {
         type,
         dedupKey: item.details.dedupKey ?? null,
         sizeBytes: item.content.bytes?.length ?? (await this.run(bytesIn(item.content.text))),
-        preview: isData ? binaryPreviewOf(item) : previewOf(item.content.text, members, type),
+        preview: isData ? binaryPreviewOf(item) : previewOf(item.content.text, tree, type),
         isBinary: isData,
         hasDifferingRepeat: marks[i] === true && showsRepeats(item, client),
         deliveries: (states[i] ?? []).map((one) => {
@@ -228,7 +228,7 @@ export class EventFinder {
       if (client !== undefined && !isSavedBy(item, client)) return false;
       if (repeat !== undefined && !showsRepeats(item, client)) return false;
       if (ids?.has(item.id) === false) return false;
-      if (type !== undefined && !isOfType(eventTypeOf(item, await this.run(membersOf(item))), type)) return false;
+      if (type !== undefined && !isOfType(eventTypeOf(item, await this.run(treeOf(item))), type)) return false;
       return query === undefined || history !== undefined || finds(item.id, query.findIn(item));
     };
     const origin = originTermsOf(filter);

@@ -33,12 +33,12 @@ const TYPE_PATHS = [
 const isName = (text: string | undefined): text is string =>
   text !== undefined && text.length <= 100 && /^[\p{L}/][\p{L}\d_./:# -]*$/u.test(text);
 
-/** `members` are those of its content. Null if it seems to have no type. */
-export function eventTypeOf({ details, original }: NewItem, members: JsonValue | null): string | null {
+/** `tree` is that of its content. Null if it seems to have no type. */
+export function eventTypeOf({ details, original }: NewItem, tree: JsonValue | null): string | null {
   const headers = Object.entries({ ...details.headers, ...original?.headers });
   const [, inHeader] = headers.find(([name, value]) => TYPE_HEADER.test(name) && isName(value)) ?? [];
   const nameAt = (path: readonly string[]): string | undefined => {
-    const [value] = members?.at(path) ?? [];
+    const [value] = tree?.at(path) ?? [];
     return value?.isString === true && isName(value.scalar) ? value.scalar : undefined;
   };
   if (inHeader === undefined)

@@ -83,18 +83,18 @@ function* afterWord(text: string, start: number): Work<number> {
   return -1;
 }
 
-/** Like `JSON.parse` for an object whose members are strings or null. */
+/** Like `JSON.parse` for an object whose fields are strings or null. */
 export function* stringsIn(text: string): Work<Record<string, string | null>> {
   const starts: number[] = [];
   const isJson = yield* readJson(text, (token, start) => {
     if (token === 'name' || token === 'scalar') starts.push(start);
   });
   if (!isJson) throw new SyntaxError('the text is not JSON');
-  const members = new Map<string, string | null>();
+  const fields = new Map<string, string | null>();
   for (const [name = 0, value = 0] of starts.flatMap((_, i) => (i % 2 === 0 ? [starts.slice(i, i + 2)] : []))) {
-    members.set(yield* stringAt(text, name), text[value] === '"' ? yield* stringAt(text, value) : null);
+    fields.set(yield* stringAt(text, name), text[value] === '"' ? yield* stringAt(text, value) : null);
   }
-  return Object.fromEntries(members);
+  return Object.fromEntries(fields);
 }
 
 function* stringAt(text: string, start: number): Work<string> {

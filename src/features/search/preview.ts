@@ -1,8 +1,8 @@
-// One line that tells an event from the others: the members that people look for, or else the first ones.
+// One line that tells an event from the others: the fields that people look for, or else the first ones.
 import type { JsonValue } from '../../model/body/json-value.ts';
 import type { NewItem } from '../../model/content.ts';
 
-/** The preview has the first member of each kind. */
+/** The preview has the first field of each kind. */
 const TELLING = [
   /^(?:order|invoice|ticket|booking)[_-]?(?:number|no|id|ref)?$|^(?:number|reference|merchantReference)$/i,
   /e[_-]?mail(?:[_-]?address)?$|^recipient$/i,
@@ -10,25 +10,25 @@ const TELLING = [
   /^(?:amount|amount_total|total|total_price|totalAmount)$/i,
   /^(?:financial_|payment_)?(?:status|state)$/i,
 ];
-const MIN_MEMBERS = 3;
+const MIN_FIELDS = 3;
 const MAX_LEVELS = 4;
 const MAX_LOOKED_AT = 400;
-/** Listing the members of a larger part would keep saves waiting. */
+/** Listing the fields of a larger part would keep saves waiting. */
 const MAX_PART_BYTES = 131_072;
 const MAX_VALUE_LENGTH = 60;
 const MAX_LENGTH = 160;
 
-type Member = { readonly name: string; readonly value: JsonValue; readonly isInList: boolean };
+type Field = { readonly name: string; readonly value: JsonValue; readonly isInList: boolean };
 
-/** `members` are those of the content, if it has any. `type` is shown elsewhere. */
-export function previewOf(text: string, members: JsonValue | null, type: string | null): string {
-  const scalars = members === null ? [] : scalarsIn(members);
-  const isShown = ({ value }: Member): boolean => value.scalar !== '' && value.scalar !== type;
+/** `tree` is that of the content, if it has one. `type` is shown elsewhere. */
+export function previewOf(text: string, tree: JsonValue | null, type: string | null): string {
+  const scalars = tree === null ? [] : scalarsIn(tree);
+  const isShown = ({ value }: Field): boolean => value.scalar !== '' && value.scalar !== type;
   // The title or amount in a list is that of one line, not of the event.
-  const own = members?.isList === true ? scalars : scalars.filter(({ isInList }) => !isInList);
-  const telling = TELLING.flatMap((kind) => own.find((member) => kind.test(member.name) && isShown(member)) ?? []);
+  const own = tree?.isList === true ? scalars : scalars.filter(({ isInList }) => !isInList);
+  const telling = TELLING.flatMap((kind) => own.find((field) => kind.test(field.name) && isShown(field)) ?? []);
   const shown = new Set(telling);
-  for (const member of scalars) if (shown.size < MIN_MEMBERS && isShown(member)) shown.add(member);
+  for (const field of scalars) if (shown.size < MIN_FIELDS && isShown(field)) shown.add(field);
   const parts = [...shown].map(({ name, value }) => `${name}: ${shortened(textOf(value), MAX_VALUE_LENGTH)}`);
   return shortened(parts.length === 0 ? text : parts.join(' · '), MAX_LENGTH);
 }
@@ -47,21 +47,21 @@ export function binaryPreviewOf({ content, original }: NewItem): string {
 const textOf = (value: JsonValue): string => (value.isString ? (value.scalar ?? '') : value.text.trim());
 
 /** The outer ones first. Of a list, only the first element counts. */
-function scalarsIn(outermost: JsonValue): Member[] {
-  const scalars: Member[] = [];
-  let containers: Member[] = [{ name: '', value: outermost, isInList: false }];
+function scalarsIn(outermost: JsonValue): Field[] {
+  const scalars: Field[] = [];
+  let containers: Field[] = [{ name: '', value: outermost, isInList: false }];
   for (let level = 0; level < MAX_LEVELS && scalars.length < MAX_LOOKED_AT; level++) {
-    const members = containers.flatMap(membersOf).slice(0, MAX_LOOKED_AT);
-    scalars.push(...members.filter(({ value }) => !value.isContainer && !value.isNull));
-    containers = members.filter(({ value }) => value.isContainer && value.bytes.length <= MAX_PART_BYTES);
+    const fields = containers.flatMap(fieldsOf).slice(0, MAX_LOOKED_AT);
+    scalars.push(...fields.filter(({ value }) => !value.isContainer && !value.isNull));
+    containers = fields.filter(({ value }) => value.isContainer && value.bytes.length <= MAX_PART_BYTES);
   }
   return scalars;
 }
 
-function membersOf({ value: container, isInList }: Member): Member[] {
+function fieldsOf({ value: container, isInList }: Field): Field[] {
   const [object] = container.isList ? container.firstElements(1) : [container];
-  const members = object?.firstMembers(MAX_LOOKED_AT) ?? [];
-  return members.map(([name, value]) => ({ name, value, isInList: isInList || container.isList }));
+  const fields = object?.firstFields(MAX_LOOKED_AT) ?? [];
+  return fields.map(([name, value]) => ({ name, value, isInList: isInList || container.isList }));
 }
 
 function shortened(text: string, length: number): string {

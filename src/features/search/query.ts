@@ -67,16 +67,16 @@ export class Query {
   static *of(typed: string, match: Match): Work<Query> {
     const text = yield* trimmed(typed);
     const clean = yield* trimmed(yield* inPieces(text, cleaned));
-    const members = yield* membersIn(text);
+    const fields = yield* fieldsIn(text);
     const asOne = (one: string): Part[] => [{ text: one.slice(0, MAX_LENGTH), ...endsOf(one, match) }];
-    const asTyped = yield* spellingsOf([members ?? asOne(text)]);
-    const cleanMembers = clean === text ? members : yield* membersIn(clean);
+    const asTyped = yield* spellingsOf([fields ?? asOne(text)]);
+    const cleanFields = clean === text ? fields : yield* fieldsIn(clean);
     const readings =
-      cleanMembers === null && members === null && text.length <= MAX_WORDS_LENGTH
+      cleanFields === null && fields === null && text.length <= MAX_WORDS_LENGTH
         ? [...new Set([text, clean])].flatMap((one) => wordsOf(one, match))
         : clean === text
           ? []
-          : [cleanMembers ?? asOne(clean)];
+          : [cleanFields ?? asOne(clean)];
     const spellings: Spelling[] = [];
     for (const parts of [...asTyped, ...(yield* spellingsOf(readings))]) {
       const needles: Wanted[] = [];
@@ -88,7 +88,7 @@ export class Query {
       const isNew = needles.some((one) => one instanceof GroupedNumber) || !asTyped.some((one) => isSame(one, parts));
       if (isAsTyped || isNew) spellings.push({ needles, terms: yield* rarestTerms(needles), isAsTyped });
     }
-    return new Query(spellings, match === 'whole' && members !== null ? 'anywhere' : match);
+    return new Query(spellings, match === 'whole' && fields !== null ? 'anywhere' : match);
   }
 
   /** Finds the items that any of the texts finds. */
@@ -158,16 +158,16 @@ const endsOf = (text: string, match: Match): Ends => ({
   isEndWhole: match !== 'anywhere' && text.length <= MAX_LENGTH,
 });
 
-/** The members of pasted JSON, so that neither their order nor the others matter. Null for other texts. */
-function* membersIn(text: string): Work<Part[] | null> {
+/** The fields of pasted JSON, so that neither their order nor the others matter. Null for other texts. */
+function* fieldsIn(text: string): Work<Part[] | null> {
   if (!text.startsWith('{') && !text.startsWith('[')) return null;
-  const members = new Set<string>();
+  const fields = new Set<string>();
   let length = 0;
   let hasString = false;
   let name: readonly [start: number, end: number] | null = null;
   const add = (start: number, end: number): void => {
-    if (members.size >= MAX_NEEDLES || length >= MAX_LENGTH) return;
-    members.add(text.slice(start, Math.min(end, start + MAX_LENGTH)));
+    if (fields.size >= MAX_NEEDLES || length >= MAX_LENGTH) return;
+    fields.add(text.slice(start, Math.min(end, start + MAX_LENGTH)));
     length += end - start;
   };
   const isJson = yield* readJson(text, (token, start, end) => {
@@ -176,14 +176,14 @@ function* membersIn(text: string): Work<Part[] | null> {
     else if (name !== null) add(...name);
     name = token === 'name' ? [start, end] : null;
   });
-  return isJson && hasString ? [...members].map(partOfMember) : null;
+  return isJson && hasString ? [...fields].map(partOfField) : null;
 }
 
-function partOfMember(member: string): Part {
+function partOfField(field: string): Part {
   // Formatters write 10.50 as 10.5, and 10.0 as 10.
-  const [fraction] = /\.\d+$/.exec(member.slice(-40)) ?? [];
-  if (fraction === undefined) return { text: member, isStartWhole: true, isEndWhole: member.length < MAX_LENGTH };
-  const text = member.slice(0, -fraction.length) + fraction.replace(/\.?0+$/, '');
+  const [fraction] = /\.\d+$/.exec(field.slice(-40)) ?? [];
+  if (fraction === undefined) return { text: field, isStartWhole: true, isEndWhole: field.length < MAX_LENGTH };
+  const text = field.slice(0, -fraction.length) + fraction.replace(/\.?0+$/, '');
   return { text, isStartWhole: true, isEndWhole: false };
 }
 

@@ -25,8 +25,8 @@ export function schemeOf(entry: Definition): unknown {
 
 export const oauth2Of = (entry: Definition): Definition | null => objectIn(objectIn(entry['push'])?.['oauth2']);
 
-/** A line like those of `FileError` for each member that only a file can have. */
-export function forbiddenMembers(kind: Kind, name: string, entry: Definition): string[] {
+/** A line like those of `FileError` for each field that only a file can have. */
+export function forbiddenFields(kind: Kind, name: string, entry: Definition): string[] {
   const checks: unknown[] = Array.isArray(entry['checks']) ? entry['checks'] : [];
   const parts = [
     ...Object.entries(entry),
@@ -34,11 +34,11 @@ export function forbiddenMembers(kind: Kind, name: string, entry: Definition): s
     ...checks.map((check, i) => [`checks.${i}`, check] as const),
   ];
   return parts.flatMap(([place, part]) =>
-    Object.keys((place === 'where' ? null : objectIn(part)) ?? {}).flatMap((member) => {
-      const at = `${kind}.${name}.${place}.${member}`;
-      if (place === 'push' && member === 'allow')
+    Object.keys((place === 'where' ? null : objectIn(part)) ?? {}).flatMap((field) => {
+      const at = `${kind}.${name}.${place}.${field}`;
+      if (place === 'push' && field === 'allow')
         return `${at}: is only for files; the operator lists private networks in PUSH_TARGETS`;
-      if (!/^[a-zA-Z]+Files?$/.test(member)) return [];
+      if (!/^[a-zA-Z]+Files?$/.test(field)) return [];
       return `${at}: a configuration from the console or API can name no file; leave it out, and set secrets with PUT /v1/setup/${kind}/${name}/secrets`;
     }),
   );

@@ -116,7 +116,7 @@ function checkSource(source: Source, { clients, sources }: Surroundings): void {
   const all = [source, ...[...sources().values()].filter(({ name }) => name !== source.name)];
   const exposed = exposedSecretsOf(all);
   for (const one of all) {
-    withForgeryGuard(one, exposed, (_member, mistake) => {
+    withForgeryGuard(one, exposed, (_field, mistake) => {
       throw invalid('', `the source ${one.name}: ${mistake}`);
     });
   }

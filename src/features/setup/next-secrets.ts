@@ -98,8 +98,8 @@ export function secretsWith(given: NewSecrets, subject: Subject, present: Secret
   const doubts = doubtsAbout(given, schemeOf(subject.entry));
   if (subject.kind === 'sources') {
     if (schemeOf(subject.entry) === undefined) throw invalid('', 'this source has no verify that needs a secret');
-    for (const member of ['generate', 'url', 'authorization', 'headers', 'clientSecret'] as const)
-      if (given[member] !== undefined) throw invalid(`/${member}`, 'is only for a push');
+    for (const field of ['generate', 'url', 'authorization', 'headers', 'clientSecret'] as const)
+      if (given[field] !== undefined) throw invalid(`/${field}`, 'is only for a push');
     const apiKeyAt = given.secrets?.findIndex((secret) => STRIPE_API_KEY.test(secret)) ?? -1;
     if (apiKeyAt >= 0 && schemeOf(subject.entry) === 'stripe')
       throw invalid(`/secrets/${apiKeyAt}`, 'is an API key of Stripe; its signing secret begins with whsec_');

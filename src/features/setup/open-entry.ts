@@ -3,7 +3,7 @@ import type { SetupKeys } from '../auth/setup-key.ts';
 import { FileError } from '../../lib/json-file/json-file.ts';
 import type { Source } from '../sources/source.ts';
 import { type SubscriptionConfig, NO_ORDER_IN_CLUSTER } from '../delivery/subscription-file.ts';
-import { addressOf, subscriptionOf, forbiddenMembers, sourceOf } from './definition.ts';
+import { addressOf, subscriptionOf, forbiddenFields, sourceOf } from './definition.ts';
 import { decryptSecrets } from './encryption.ts';
 import { definitionOf, NO_SECRETS, type Secrets, type StoredEntry } from './stored-entry.ts';
 
@@ -64,7 +64,7 @@ export function readEntry(
 ): Pick<OpenEntry, 'source' | 'subscription' | 'problem'> {
   const { kind, name, secrets: state } = record;
   const entry = definitionOf(record);
-  const forbidden = forbiddenMembers(kind, name, entry);
+  const forbidden = forbiddenFields(kind, name, entry);
   if (forbidden.length > 0) throw new FileError(forbidden.join('\n'));
   if (kind === 'sources') {
     const source = sourceOf(name, entry, secrets?.secrets ?? []);

@@ -30,8 +30,8 @@ export const invalid = (pointer: string, detail: string): SetupRefusal =>
 
 const MAX_MISTAKES = 20;
 const MAX_LINE_LENGTH = 1_000;
-/** The members of a file, and what the route of secrets calls them. */
-const SECRET_MEMBERS = /^\/(?:verify|push)\/(?:(secret)File|(url)File|(authorization)File|(header)Files)/;
+/** The fields of a file, and what the route of secrets calls them. */
+const SECRET_FIELDS = /^\/(?:verify|push)\/(?:(secret)File|(url)File|(authorization)File|(header)Files)/;
 const IN_URL_FILE = /put such a URL into a file, and name it in urlFile/;
 const MEANT_FILE = /did you mean "(?:secretFile|authorizationFile|headerFiles)"\?/;
 
@@ -49,7 +49,7 @@ export function refusalFrom(lines: string, start: string, isAboutSecrets: boolea
       : [];
     const pointer = place.replaceAll('~', '~0').replaceAll('/', '~1').replaceAll('.', '/');
     if (!isAboutSecrets) return { pointer, detail };
-    const renamed = pointer.replace(SECRET_MEMBERS, '/$1$2$3$4').replace(/^\/(secret|header)\b/, '/$1s');
+    const renamed = pointer.replace(SECRET_FIELDS, '/$1$2$3$4').replace(/^\/(secret|header)\b/, '/$1s');
     return { pointer: renamed === pointer ? '' : renamed, detail: detail.replace(/^it (.*?)(, one per line)?$/, '$1') };
   });
   const texts = isAboutSecrets

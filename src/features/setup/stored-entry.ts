@@ -3,7 +3,7 @@
 export const KINDS = ['sources', 'subscriptions'] as const;
 export type Kind = (typeof KINDS)[number];
 
-/** An entry as a file has it, without the members that name files. */
+/** An entry as a file has it, without the fields that name files. */
 export type Definition = Readonly<Record<string, unknown>>;
 
 /** All but the first are those of a push. */

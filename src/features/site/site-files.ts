@@ -136,10 +136,10 @@ export async function* readRecovered(place: FileStore, archive: string): AsyncGe
     if (name.endsWith('.json')) yield await readJson<Recovered>(place, name, size + 1);
 }
 
-const jsonOf = (members: object): Buffer => Buffer.from(`${JSON.stringify({ format: FORMAT, ...members })}\n`);
+const jsonOf = (fields: object): Buffer => Buffer.from(`${JSON.stringify({ format: FORMAT, ...fields })}\n`);
 
-const writeJson = (place: FileStore, name: string, members: object): Promise<void> =>
-  writeVerified(place, name, jsonOf(members));
+const writeJson = (place: FileStore, name: string, fields: object): Promise<void> =>
+  writeVerified(place, name, jsonOf(fields));
 
 async function readJson<T>(place: FileStore, name: string, maxBytes = MAX_SMALL_FILE_BYTES): Promise<T> {
   const text = (await place.read(name, 0, maxBytes)).toString();

@@ -4,7 +4,7 @@ import type { JsonValue } from '../../model/body/json-value.ts';
 import { isCredentialName } from '../../model/credentials.ts';
 import type { FieldSelector } from '../../model/field-selector.ts';
 import type { ResponseTemplate } from './response-template.ts';
-import { membersOf, textAt } from './signing/signed-text.ts';
+import { treeOf, textAt } from './signing/signed-text.ts';
 import { filteredQuery, headerOf, type Webhook } from './webhook.ts';
 
 export type AddressCheck = {
@@ -26,14 +26,13 @@ export type EventPlaces = {
   readonly eventHeaders: readonly string[];
 };
 
-/** No sender's check has more members. */
-export const MAX_MEMBERS = 16;
+/** No sender's check has more fields. */
+export const MAX_FIELDS = 16;
 /** A larger body is an event, unless the check allows any body. */
 export const MAX_CHECK_BYTES = 65_536;
 
-/** The members of a body that is small enough for a check. */
-export const membersOfCheck = (body: Body): JsonValue | null =>
-  body.utf8.length > MAX_CHECK_BYTES ? null : membersOf(body);
+/** The tree of a body that is small enough for a check. */
+export const treeOfCheck = (body: Body): JsonValue | null => (body.utf8.length > MAX_CHECK_BYTES ? null : treeOf(body));
 
 export const meetsConditions = ({ when }: AddressCheck, webhook: Webhook): boolean =>
   when.every(({ at, text }) => {
@@ -57,8 +56,8 @@ export function hasMoreInBody({ body }: Webhook, { fields, allow }: Named): bool
   if (body.utf8.length < MAX_BLANK_BYTES && body.text.trim() === '') return false;
   const allowed = pathsOf(allow);
   if (allowed.some(({ length }) => length === 0)) return false;
-  const members = membersOfCheck(body);
-  return members === null || hasOtherParts(members, pathsOf(fields), allowed);
+  const tree = treeOfCheck(body);
+  return tree === null || hasOtherParts(tree, pathsOf(fields), allowed);
 }
 
 const MAX_BLANK_BYTES = 100;
@@ -67,9 +66,9 @@ const isEmptyList = (value: JsonValue): boolean => value.isList && value.firstEl
 /** Whether there is anything but a single value at each of `paths`, what is at `allowed`, and empty lists. */
 function hasOtherParts(value: JsonValue, paths: Paths, allowed: Paths): boolean {
   const parts = value.isList
-    ? value.firstElements(MAX_MEMBERS).map((part, i) => [String(i), part] as const)
-    : value.firstMembers(MAX_MEMBERS);
-  if (parts.length === MAX_MEMBERS) return true;
+    ? value.firstElements(MAX_FIELDS).map((part, i) => [String(i), part] as const)
+    : value.firstFields(MAX_FIELDS);
+  if (parts.length === MAX_FIELDS) return true;
   return parts.some(([key, part]) => {
     const below = (all: Paths): Paths =>
       all.filter(([step]) => step === key || (step === '*' && value.isList)).map((path) => path.slice(1));

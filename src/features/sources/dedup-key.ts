@@ -8,7 +8,7 @@ import { partsOf } from '../../model/json/json-scan.ts';
 import { atOnce, type Steps } from '../../lib/slices.ts';
 import { headerOf, parameterOf, type Webhook } from './webhook.ts';
 
-/** A part of the key: a member of the body, a header, a query parameter, the sub-path, the whole body, or the id of the webhook. */
+/** A part of the key: a field of the body, a header, a query parameter, the sub-path, the whole body, or the id of the webhook. */
 export type KeyPlace = ItemSelector | { readonly place: 'whole' } | { readonly place: 'delivery' };
 
 /** What a key can take from a webhook besides its body. */
@@ -29,14 +29,14 @@ export function keyPlace(text: string): KeyPlace | null {
 }
 
 /** Not those of a multipart form with U+FFFD, which stands for invalid bytes and would make different values equal. */
-export function hasComparedMembers(body: Body): boolean {
+export function hasComparedTree(body: Body): boolean {
   if (body.json?.isContainer === true) return true;
   if (body.fields === null || body.kind !== 'multipart') return body.fields !== null;
   const texts = [...body.fields].flat(2).flatMap((one) => (typeof one === 'string' ? one : Object.values(one)));
   return !texts.some((text) => text.includes('\ufffd'));
 }
 
-export const comparedMembers = (body: Body): JsonValue | null => (hasComparedMembers(body) ? body.members : null);
+export const comparedTree = (body: Body): JsonValue | null => (hasComparedTree(body) ? body.tree : null);
 
 /**
  * The key from these parts. Null if one is missing, empty, null, an object or an array. `index` is the place of an element
@@ -58,7 +58,7 @@ export function keyAt(places: readonly KeyPlace[], head: Head, body: Body, index
 }
 
 function partAt(at: KeyPlace, head: Head, body: Body): string | undefined {
-  if (at.place === 'body') return hasComparedMembers(body) ? body.membersFor(at.path)?.scalarAt(at.path) : undefined;
+  if (at.place === 'body') return hasComparedTree(body) ? body.treeFor(at.path)?.scalarAt(at.path) : undefined;
   if (at.place === 'header') return headerOf(head, at.name);
   if (at.place === 'query') return parameterOf(head, at.name);
   if (at.place === 'path') return head.path ?? '/';
@@ -113,7 +113,7 @@ const preparedKeys = new WeakMap<
   { readonly type: string; readonly ignored: Paths; readonly key: string | null }
 >();
 
-/** `keyOfRest` of the members of a body, or without ignored paths of its JSON. Null if it has none. */
+/** `keyOfRest` of the fields of a body, or without ignored paths of its JSON. Null if it has none. */
 export function keyOfBody(body: Body, ignored: Paths): string | null {
   const prepared = preparedKeys.get(body.utf8);
   return prepared?.type === body.type && prepared.ignored === ignored ? prepared.key : atOnce(findKey(body, ignored));
@@ -127,7 +127,7 @@ export function* prepareKey(body: Body, ignored: Paths): Steps<void> {
 }
 
 function* findKey(body: Body, ignored: Paths): Steps<string | null> {
-  const json = ignored.length === 0 ? body.json : comparedMembers(body);
+  const json = ignored.length === 0 ? body.json : comparedTree(body);
   yield;
   return json && (yield* findKeyOfRest(json.text, ignored));
 }
@@ -137,7 +137,7 @@ export const withoutPaths = (json: string, paths: Paths): string =>
 
 const digestOf = (kind: string, text: string): string => DIGEST + hash('sha256', `${kind}\n${text}`);
 
-/** What to remove from a value: whole members or elements (null), or parts of them. */
+/** What to remove from a value: whole fields or elements (null), or parts of them. */
 type Removals = Map<string, Removals | null>;
 
 function removalsOf(paths: readonly (readonly string[])[]): Removals {

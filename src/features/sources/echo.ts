@@ -5,9 +5,9 @@ import {
   hasMore,
   hasMoreInBody,
   hasMoreInHead,
-  MAX_MEMBERS,
+  MAX_FIELDS,
   meetsConditions,
-  membersOfCheck,
+  treeOfCheck,
 } from './address-check.ts';
 import { addressCheck, textResponse } from './response-schema.ts';
 import { type Answer, type Filling, fillResponse } from './response-template.ts';
@@ -28,7 +28,7 @@ const FIREHOSE = addressCheck.parse({
   body: { requestId: '{header:x-amz-firehose-request-id}', timestamp: '{nowMs}' },
 });
 
-/** Whether single members of a body are read before it is known who has sent it. */
+/** Whether single fields of a body are read before it is known who has sent it. */
 export const readsFieldsEarly = ({ signer, checks, echo }: Source): boolean =>
   signer?.ways.some(readsFields) === true ||
   echo?.from.place === 'body' ||
@@ -73,7 +73,7 @@ function answerOf(check: AddressCheck, filling: Filling): Answer | undefined {
   return isComplete ? answer : undefined;
 }
 
-/** What the member `echo` describes. */
+/** What the field `echo` describes. */
 function echoOf(source: Source, webhook: Webhook): Answer | undefined {
   if (source.echo === null) return undefined;
   const { from, to = from.place === 'header' ? from : null } = source.echo;
@@ -91,7 +91,7 @@ function isEchoCheck(source: Source, webhook: Webhook, isProven: boolean): boole
   const ways = source.signer?.ways ?? [];
   const signs = ways.some(({ kind }) => kind !== 'basic' && kind !== 'token');
   if (!isProven && webhook.method !== 'GET' && !(signs && from.place === 'header')) return false;
-  const allow = (source.sender.checkMembers ?? []).map((name) => ({ place: 'body', path: [name] }) as const);
+  const allow = (source.sender.checkFields ?? []).map((name) => ({ place: 'body', path: [name] }) as const);
   const hasBody = hasMoreInBody(webhook, { fields: [from], allow });
   // A sender that signs its events and not this request sends no event, whatever it says about the check.
   if (ways.length > 0 && !ways.some((way) => isPresent(way, webhook))) return !hasBody || repeats(webhook, from);
@@ -99,11 +99,11 @@ function isEchoCheck(source: Source, webhook: Webhook, isProven: boolean): boole
   return from.place === 'body' || repeats(webhook, from) || !hasMoreInHead(webhook, source, [from]);
 }
 
-/** Whether a member of the body has the challenge, too. */
+/** Whether a field of the body has the challenge, too. */
 function repeats(webhook: Webhook, from: FieldSelector): boolean {
   const text = textAt(webhook, from);
-  const members = from.place === 'body' ? [] : (membersOfCheck(webhook.body)?.firstMembers(MAX_MEMBERS) ?? []);
-  return members.some(([, value]) => value.scalar === text);
+  const fields = from.place === 'body' ? [] : (treeOfCheck(webhook.body)?.firstFields(MAX_FIELDS) ?? []);
+  return fields.some(([, value]) => value.scalar === text);
 }
 
 /** What Dropbox and others expect back. */

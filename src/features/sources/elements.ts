@@ -5,7 +5,7 @@ import { endOfParts } from '../../model/body/json-parts.ts';
 import { JsonValue } from '../../model/body/json-value.ts';
 import { isJsonLinesType } from '../../model/body/media-type.ts';
 import type { Steps } from '../../lib/slices.ts';
-import { hasComparedMembers } from './dedup-key.ts';
+import { hasComparedTree } from './dedup-key.ts';
 
 /** A short list needs no pause. */
 const VALUES_PER_STEP = 256;
@@ -25,14 +25,14 @@ export type Element = {
  */
 export function* elementsOf(body: Body, path: readonly string[]): Steps<Element[]> {
   const fields = yield* body.readFields();
-  if (!hasComparedMembers(body)) return [];
-  if (fields === null) return yield* elementsIn(body.members as JsonValue, path);
+  if (!hasComparedTree(body)) return [];
+  if (fields === null) return yield* elementsIn(body.tree as JsonValue, path);
   // A form can have JSON in a field.
   const [name = '', ...rest] = path;
   const [field, ...others] = fields.get(name) ?? [];
   if (field === undefined && path.length > 0) return [];
   const inner = typeof field === 'string' && others.length === 0 ? yield* JsonValue.read(Buffer.from(field)) : null;
-  if (inner === null) return yield* elementsIn(body.members as JsonValue, path);
+  if (inner === null) return yield* elementsIn(body.tree as JsonValue, path);
   return within(yield* elementsIn(inner, rest), (text) => body.withField(name, text));
 }
 

@@ -100,7 +100,7 @@ function ownRules(item: NewItem, source: Source | undefined): Rule[] {
   const form = signatures.length === 0 || json !== null ? null : Body.ofItem(item);
   // The signature does not cover its own field, so that can have anything around it.
   const signaturesAt = (path: readonly string[]): string[] => {
-    const text = (json ?? form?.membersFor(path))?.scalarAt(path) ?? '';
+    const text = (json ?? form?.treeFor(path))?.scalarAt(path) ?? '';
     if (text.length <= MAX_VALUE_LENGTH) return [text];
     const parts = text.slice(0, MAX_SIGNATURE_FIELD_LENGTH).split(/[,;\s]+/, MAX_SPANS);
     return parts.map((part) => part.slice(0, MAX_VALUE_LENGTH));

@@ -44,7 +44,7 @@ const digestOf = (of: ReturnType<typeof textWith>) =>
     })
     .optional();
 
-const members = {
+const shape = {
   status: z
     .literal([200, 201, 202, 204], 'must be 200, 201, 202 or 204')
     .default(200)
@@ -73,7 +73,7 @@ const members = {
     .optional()
     .describe('The file with the secret for `hmac`, and for `{secret}` in `hash`. Unset: the secret of the source.'),
 };
-const written = z.strictObject(members);
+const written = z.strictObject(shape);
 
 function responseFrom(given: z.output<typeof written>, context: z.RefinementCtx): ResponseTemplate {
   const fail = (message: string, ...path: string[]): void =>
@@ -114,7 +114,7 @@ export const textResponse = (text: string): ResponseTemplate => ({
 
 const plainText = z.string('must be a text or an object').max(1_000);
 
-/** The member `response` of a source. Not a union, whose message would not say what is wrong in the object. */
+/** The field `response` of a source. Not a union, whose message would not say what is wrong in the object. */
 export const response = writtenAs(
   z.union([plainText, written]),
   z.unknown().transform((given, context): string | ResponseTemplate => {
@@ -128,7 +128,7 @@ export const response = writtenAs(
 
 const A_SELECTOR = 'like body:/type, header:x-event or query:mode';
 
-/** An element of the member `checks` of a source. */
+/** An element of the field `checks` of a source. */
 export const addressCheck = z
   .strictObject({
     when: z
@@ -156,7 +156,7 @@ export const addressCheck = z
       .describe(
         'Whether the handshake comes without the signature, password or token of the source. A GET never needs one.',
       ),
-    ...members,
+    ...shape,
   })
   .transform(({ when, allow, unsigned, ...rest }, context): AddressCheck => {
     const fail = (message: string, ...path: string[]): [] => {

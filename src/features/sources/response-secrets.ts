@@ -5,25 +5,25 @@ import { isSignature } from './signing/auth-scheme.ts';
 import { hasSlot } from './signing/template.ts';
 import type { Source } from './source.ts';
 
-/** `member` is its path in the source, such as `checks.0.secretFile`. */
-export type Report = (member: string, mistake: string) => void;
+/** `field` is its path in the source, such as `checks.0.secretFile`. */
+export type Report = (field: string, mistake: string) => void;
 
 const hashesSecret = (template: ResponseTemplate): boolean =>
   placeholdersOf(template).some(({ place }) => place === 'secret');
 
 export function withResponseSecrets(source: Source, readFile: ReadFile, report: Report): Source {
-  const withSecret = (template: ResponseTemplate, member: string): ResponseTemplate => {
+  const withSecret = (template: ResponseTemplate, field: string): ResponseTemplate => {
     if (template.secretFile === undefined) {
       const needsOne = template.hmac !== undefined || hashesSecret(template);
       if (needsOne && (source.signer?.secrets.length ?? 0) === 0)
-        report(member, 'needs secretFile, because verify has no secret');
+        report(field, 'needs secretFile, because verify has no secret');
       return template;
     }
     try {
       return { ...template, secret: secretsIn(readFile(template.secretFile)).at(-1) ?? '' };
     } catch (error) {
       if (!(error instanceof FileError)) throw error;
-      report(`${member}.secretFile`, error.message);
+      report(`${field}.secretFile`, error.message);
       return template;
     }
   };

@@ -16,7 +16,7 @@ export type Sender = {
   /** The list of its events. Unlike with `items`, the content of each is the whole body without the other events. */
   readonly events?: readonly string[];
   /** Whether a webhook only reports that something changed. Such webhooks can be equal, so each counts as new. */
-  readonly isNotice?: (members: JsonValue, webhook: Pick<Webhook, 'headers'>) => boolean;
+  readonly isNotice?: (tree: JsonValue, webhook: Pick<Webhook, 'headers'>) => boolean;
   /** For webhooks that lack the usual key. */
   readonly spareKey?: readonly KeyPlace[];
   /** The key of releases up to 0.3.0, if it was another one. Null if they compared the content. */
@@ -31,8 +31,8 @@ export type Sender = {
   readonly wantsEmpty401?: true;
   /** It regularly sends a check with a wrong signature, to see that it gets 401. */
   readonly testsSignatures?: true;
-  /** The members that the body of its check has besides the challenge of `echo`. */
-  readonly checkMembers?: readonly string[];
+  /** The fields that the body of its check has besides the challenge of `echo`. */
+  readonly checkFields?: readonly string[];
 };
 
 const inHeader = (name: string): FieldSelector => ({ place: 'header', name });
@@ -121,7 +121,7 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
   // https://learn.microsoft.com/graph/change-notifications-delivery-webhooks. Lists of SharePoint check an address with
   // `validationtoken` in lower case.
   'microsoft-graph': {
-    isNotice: (members) => noticesIn(members).some((notice) => !hasVersion(notice)),
+    isNotice: (tree) => noticesIn(tree).some((notice) => !hasVersion(notice)),
     maxSecrets: 1_000,
   },
   monday: { wants200: true },
@@ -133,7 +133,7 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
   shopify: { wants200: true },
   // https://docs.slack.dev/reference/events/url_verification. Slash commands and buttons are forms.
   slack: { answersFormsEmpty: true },
-  smartsheet: { wants200: true, checkMembers: ['challenge', 'webhookId'] },
+  smartsheet: { wants200: true, checkFields: ['challenge', 'webhookId'] },
   square: {
     otherWays: (first) => [{ ...first, in: inHeader('x-square-signature'), algorithm: 'sha1', isOutdated: true }],
   },
@@ -145,12 +145,12 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
     signature: { bodyHashIn: 'bodySHA256', sortsValues: true },
     otherWays: (first) => [{ ...first, algorithm: 'sha256' }],
   },
-  twitch: { signature: { timeFormat: 'iso' }, checkMembers: ['subscription'] },
+  twitch: { signature: { timeFormat: 'iso' }, checkFields: ['subscription'] },
   // Of something deleted it sends only the id, and of an action only its argument. It can fire twice for one change, but
   // never repeats a failed webhook. Before the first one, it posts `webhook_id=…` without a signature (deliver_ping in
   // https://github.com/woocommerce/woocommerce).
   woocommerce: {
-    isNotice: (_members, webhook) => /^action\.|\.deleted$|^$/.test(headerOf(webhook, 'x-wc-webhook-topic') ?? ''),
+    isNotice: (_tree, webhook) => /^action\.|\.deleted$|^$/.test(headerOf(webhook, 'x-wc-webhook-topic') ?? ''),
     wants200: true,
   },
   xero: { wantsEmpty401: true },
@@ -160,9 +160,9 @@ export const SENDERS: Readonly<Record<string, Sender>> = {
 };
 
 /** The notifications in a webhook of Microsoft Graph, or a single one. */
-function noticesIn(members: JsonValue): JsonValue[] {
-  const [list] = members.at(['value']);
-  return list === undefined ? [members] : list.elements.filter(({ isContainer }) => isContainer);
+function noticesIn(tree: JsonValue): JsonValue[] {
+  const [list] = tree.at(['value']);
+  return list === undefined ? [tree] : list.elements.filter(({ isContainer }) => isContainer);
 }
 
 /** Whether another notification about the same resource would differ. Those of OneDrive and SharePoint do not. */

@@ -16,8 +16,8 @@ export function readSources(path: string, needsVerify: boolean, readFile: ReadFi
   const mistakes: string[] = [];
   const reportFor =
     (name: string): Report =>
-    (member, mistake) =>
-      void mistakes.push(`sources.${name}.${member}: ${mistake}`);
+    (field, mistake) =>
+      void mistakes.push(`sources.${name}.${field}: ${mistake}`);
   const readSecret: ReadFile = (file) => readFile(resolve(dirname(path), file));
   const sources: Source[] = [];
   for (const [name, entry] of Object.entries(given.sources)) {

@@ -96,7 +96,7 @@ const verify = z.discriminatedUnion(
 );
 export type Verify = z.output<typeof verify>;
 
-/** A well-known sender needs only its secret, and can have any member of its scheme. */
+/** A well-known sender needs only its secret, and can have any field of its scheme. */
 const writtenVerify = z.union([
   z.literal('none'),
   verify,

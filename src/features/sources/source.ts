@@ -35,7 +35,7 @@ export type Comparison = {
   readonly key: readonly KeyPlace[] | null;
   /** Only with the rule of a preset: the parts for one event, where `key` is not enough. */
   readonly keyFor?: KeyFor | undefined;
-  /** Members of the body that are not compared. */
+  /** Fields of the body that are not compared. */
   readonly ignored: readonly (readonly string[])[];
 } & Pick<Sender, 'isNotice' | 'spareKey'>;
 
@@ -91,10 +91,7 @@ export type Source = Comparison & {
   /** For requests that verify the address: copies the text at `from` to the place `to` of the response. */
   readonly echo: { readonly from: FieldSelector; readonly to?: FieldSelector | undefined } | null;
   /** Empty unless it is a well-known one. */
-  readonly sender: Pick<
-    Sender,
-    'checkMembers' | 'wants200' | 'answersFormsEmpty' | 'wantsEmpty401' | 'testsSignatures'
-  >;
+  readonly sender: Pick<Sender, 'checkFields' | 'wants200' | 'answersFormsEmpty' | 'wantsEmpty401' | 'testsSignatures'>;
   /** The scheme of a well-known sender, such as `stripe`. */
   readonly senderName: string | null;
   /** For the log. */

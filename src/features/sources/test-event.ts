@@ -104,7 +104,7 @@ function signed(source: Source, way: AuthScheme | null, asked: Asked): Webhook {
   };
 }
 
-/** It has the members that a handler of Stripe reads of every event. */
+/** It has the fields that a handler of Stripe reads of every event. */
 function sampleOf(id: string, nowMs: number, fields = {}): Buffer {
   const object = { id, object: 'test', description: 'A test event of Item integration', metadata: {} };
   const created = Math.floor(nowMs / 1_000);
@@ -114,7 +114,7 @@ function sampleOf(id: string, nowMs: number, fields = {}): Buffer {
 }
 
 function formOf(json: string): string {
-  const members = Object.entries(JSON.parse(json) as object);
-  const fields = members.map(([name, value]) => [name, typeof value === 'string' ? value : JSON.stringify(value)]);
+  const entries = Object.entries(JSON.parse(json) as object);
+  const fields = entries.map(([name, value]) => [name, typeof value === 'string' ? value : JSON.stringify(value)]);
   return new URLSearchParams(fields as [string, string][]).toString();
 }

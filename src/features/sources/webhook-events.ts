@@ -3,7 +3,7 @@ import { isAscii } from 'node:buffer';
 import { Body } from '../../model/body/body.ts';
 import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type NewItem } from '../../model/content.ts';
 import { atOnce, type Steps } from '../../lib/slices.ts';
-import { comparedMembers, hasAddress, type Head, keyAt, keyOfParts, keyOfBody, keyWithAddress } from './dedup-key.ts';
+import { comparedTree, hasAddress, type Head, keyAt, keyOfParts, keyOfBody, keyWithAddress } from './dedup-key.ts';
 import { type Element, elementsOf, elementsOfLines } from './elements.ts';
 import type { Comparison } from './source.ts';
 import { webhookPrefix } from './webhook.ts';
@@ -77,8 +77,8 @@ export function* eachEventOf(
 export function keyOf(rules: Comparison, head: Head, body: Body, index?: number) {
   const { ignored, isNotice, spareKey, keyFor } = rules;
   const key = keyFor === undefined ? rules.key : keyFor(rules.key, (at) => keyAt([at], head, body));
-  const members = isNotice === undefined ? null : comparedMembers(body);
-  const places = members !== null && isNotice?.(members, head) === true ? EACH : key;
+  const tree = isNotice === undefined ? null : comparedTree(body);
+  const places = tree !== null && isNotice?.(tree, head) === true ? EACH : key;
   const ownKey = places && keyAt(places, head, body, index);
   const dedupKey =
     ownKey ??

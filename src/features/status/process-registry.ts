@@ -1,4 +1,4 @@
-// Remembers which processes should run, and finds those that are missing. Each instance has a process registry in its memory, which it
+// Remembers which processes should run, and finds those that are missing. Each instance has a registry in its memory, which it
 // fills from the status channel: the reports of the instances, and a roll call of the other roles. Nothing is stored in Redis.
 import { counted, INSTANCES, problem } from './problems.ts';
 import { machineOf, nameOnMachine, type Role, ROLE_NOUNS, type RoleReport, ROLES } from './processes.ts';

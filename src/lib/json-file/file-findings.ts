@@ -22,31 +22,31 @@ export function locate(message: string, { path, texts }: ReadFiles): Finding[] {
   return message.split('\n').map((one) => {
     const [, line, rest = ''] = /^line (\d+): (.*)$/.exec(one) ?? [];
     if (line !== undefined) return { path, line: Number(line), message: rest };
-    const node = root === undefined ? undefined : memberOf(root, one);
+    const node = root === undefined ? undefined : fieldOf(root, one);
     return { path, ...(node !== undefined && { line: lineAt(text, node.offset) }), message: one };
   });
 }
 
-/** The member that a message like `sources.shop.verify: …` is about, or the nearest one that the file has. */
-function memberOf(node: Node, message: string): Node | undefined {
+/** The field that a message like `sources.shop.verify: …` is about, or the nearest one that the file has. */
+function fieldOf(node: Node, message: string): Node | undefined {
   const children = childrenOf(node);
   // Names can contain dots, so the longest one fits best. Of equal ones, the last is in use.
   const [child] = children
     .filter(({ name }) => message.startsWith(`${name}.`) || message.startsWith(`${name}: `))
     .toReversed()
     .toSorted((a, b) => b.name.length - a.name.length);
-  if (child !== undefined) return memberOf(child.value, message.slice(child.name.length + 1)) ?? child.place;
+  if (child !== undefined) return fieldOf(child.value, message.slice(child.name.length + 1)) ?? child.place;
   return children.find(({ name }) => message.includes(`unknown field ${JSON.stringify(name)}`))?.place;
 }
 
-export type Member = { readonly at: readonly string[]; readonly place: Node; readonly value: Node };
+export type Field = { readonly at: readonly string[]; readonly place: Node; readonly value: Node };
 
-/** All members and elements, at any depth. */
-export function* membersIn(node: Node, above: readonly string[] = []): Generator<Member> {
+/** All fields and elements, at any depth. */
+export function* fieldsIn(node: Node, above: readonly string[] = []): Generator<Field> {
   for (const { name, place, value } of childrenOf(node)) {
     const at = [...above, name];
     yield { at, place, value };
-    yield* membersIn(value, at);
+    yield* fieldsIn(value, at);
   }
 }
 
@@ -59,13 +59,13 @@ export function doubtsAbout({ path, texts }: ReadFiles): Finding[] {
   const { root } = syntaxOf(text);
   if (root === undefined) return [];
   const doubts: Finding[] = [];
-  /** The members that name each file of secrets. */
+  /** The fields that name each file of secrets. */
   const secretFiles = new Map<string, string[]>();
   const earlier = new Map<string, Node>();
-  for (const member of membersIn(root)) {
-    const { at, place, value } = member;
+  for (const field of fieldsIn(root)) {
+    const { at, place, value } = field;
     const key = `${value.parent?.parent?.offset} ${at.join('.')}`;
-    const doubt = doubtAbout(member, earlier.get(key), text);
+    const doubt = doubtAbout(field, earlier.get(key), text);
     earlier.set(key, place);
     if (doubt !== null) doubts.push({ path, line: lineAt(text, place.offset), message: `${at.join('.')}: ${doubt}` });
     if (['secretFile', 'authorizationFile'].includes(at.at(-1) ?? '') || at.at(-2) === 'headerFiles') {
@@ -79,10 +79,10 @@ export function doubtsAbout({ path, texts }: ReadFiles): Finding[] {
     }
     if (doubts.length >= MAX_WARNINGS) break;
   }
-  for (const [secretPath, members] of secretFiles) {
-    const doubtsIn = members.some((member) => member.endsWith('.secretFile')) ? secretDoubts : headerDoubtsIn;
+  for (const [secretPath, fields] of secretFiles) {
+    const doubtsIn = fields.some((field) => field.endsWith('.secretFile')) ? secretDoubts : headerDoubtsIn;
     for (const { line, message } of doubtsIn(texts.get(secretPath) ?? ''))
-      doubts.push({ path: secretPath, line, message: `${message} (${[...new Set(members)].join(', ')})` });
+      doubts.push({ path: secretPath, line, message: `${message} (${[...new Set(fields)].join(', ')})` });
   }
   return doubts;
 }
@@ -98,7 +98,7 @@ const BLANK = /[\p{Cc}\u00a0]/u;
 const INVISIBLE = /[\u00ad\u200b\u200e\u200f\u202a-\u202e\u2060\u2066-\u2069\ufeff]/;
 const QUOTED = /^["'`“„‘].*["'`”“’],?$/;
 
-function doubtAbout({ at, value }: Member, twin: Node | undefined, text: string): string | null {
+function doubtAbout({ at, value }: Field, twin: Node | undefined, text: string): string | null {
   if (twin !== undefined) {
     return `is also in line ${lineAt(text, twin.offset)}, and only this later one counts; rename or remove one of them`;
   }

@@ -86,7 +86,7 @@ export function parseFile<T extends z.ZodType>(schema: T, text: string): z.outpu
   throw new FileError([...mistakes, ...(parsed.error?.issues ?? []).flatMap(linesOf)].join('\n'));
 }
 
-/** The member `$schema` is for editors. */
+/** The field `$schema` is for editors. */
 function withoutSchemaLink(given: unknown): unknown {
   if (typeof given !== 'object' || given === null || !('$schema' in given)) return given;
   const { $schema: _, ...rest } = given;

@@ -107,7 +107,7 @@ function mistakeOf(code: string, text: string, offset: number): Remark {
   return { line: rest === '' ? lineAt(text, before.length) : line, message: `it is not valid JSON: ${cure}` };
 }
 
-/** The members of an object, or the elements of a list by their numbers. `place` is the name of a member. */
+/** The fields of an object, or the elements of a list by their numbers. `place` is the name of a field. */
 export function childrenOf(node: Node): { readonly name: string; readonly place: Node; readonly value: Node }[] {
   return (node.children ?? []).flatMap((child, index) => {
     if (child.type !== 'property') return [{ name: String(index), place: child, value: child }];
@@ -117,7 +117,7 @@ export function childrenOf(node: Node): { readonly name: string; readonly place:
 }
 
 /**
- * The same as `JSON.parse` gives: of two members with one name, the last one counts. But a number that would lose digits, such
+ * The same as `JSON.parse` gives: of two fields with one name, the last one counts. But a number that would lose digits, such
  * as a 64-bit id, is a text.
  */
 export function valueOf(node: Node): unknown {

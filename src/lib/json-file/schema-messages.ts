@@ -1,4 +1,4 @@
-// Says what is wrong with a member of a file, and how to correct it.
+// Says what is wrong with a field of a file, and how to correct it.
 import { z } from 'zod';
 import { isLongNumber } from './json-syntax.ts';
 
@@ -13,15 +13,15 @@ const KINDS: Readonly<Record<string, string>> = {
 };
 
 /** Of one object. Each is compared with all known names. */
-const MAX_UNKNOWN_MEMBERS = 20;
+const MAX_UNKNOWN_FIELDS = 20;
 
-/** For zod's option `error`. A schema's own message comes first. There is a line for each unknown member. */
+/** For zod's option `error`. A schema's own message comes first. There is a line for each unknown field. */
 export function messageOf(issue: z.core.$ZodRawIssue): string | undefined {
   switch (issue.code) {
     case 'unrecognized_keys':
       return issue.keys
-        .slice(0, MAX_UNKNOWN_MEMBERS)
-        .map((name) => unknownMember(name, membersOf(issue.inst)))
+        .slice(0, MAX_UNKNOWN_FIELDS)
+        .map((name) => unknownField(name, fieldsOf(issue.inst)))
         .join('\n');
     case 'invalid_type':
       if (issue.expected === 'number' && typeof issue.input === 'string' && isLongNumber(issue.input))
@@ -42,15 +42,15 @@ export function messageOf(issue: z.core.$ZodRawIssue): string | undefined {
   }
 }
 
-/** The members of an object, without those that only our own code can add. */
-export function membersOf(schema: unknown): string[] {
+/** The fields of an object, without those that only our own code can add. */
+export function fieldsOf(schema: unknown): string[] {
   if (!(schema instanceof z.ZodObject)) return [];
-  return Object.entries(schema.shape as Record<string, z.ZodType>).flatMap(([name, member]) =>
-    member instanceof z.ZodOptional && member.unwrap() instanceof z.ZodCustom ? [] : [name],
+  return Object.entries(schema.shape as Record<string, z.ZodType>).flatMap(([name, field]) =>
+    field instanceof z.ZodOptional && field.unwrap() instanceof z.ZodCustom ? [] : [name],
   );
 }
 
-function unknownMember(name: string, known: readonly string[]): string {
+function unknownField(name: string, known: readonly string[]): string {
   const meant = nearest(name, known);
   const cure = meant === undefined ? `remove it, or use one of ${known.join(', ')}` : `did you mean "${meant}"?`;
   return `has the unknown field ${JSON.stringify(name.slice(0, 64))}; ${cure}`;

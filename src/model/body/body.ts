@@ -1,4 +1,4 @@
-// The body of a webhook, or the content of an item, with its members. Each step runs once, and only if somebody needs it.
+// The body of a webhook, or the content of an item, with its JSON or form fields. Each step runs once, and only if somebody needs it.
 import { isUtf8 } from 'node:buffer';
 import { atOnce, type Steps } from '../../lib/slices.ts';
 import type { NewItem } from '../content.ts';
@@ -34,8 +34,8 @@ export class Body {
   #fields: Fields | null | undefined;
   #parts: readonly Part[] | string | null = null;
   /** The fields as JSON: all together, and each by itself. */
-  #members: JsonValue | null | undefined;
-  #singleMembers: Map<string, JsonValue> | undefined;
+  #tree: JsonValue | null | undefined;
+  #singleTrees: Map<string, JsonValue> | undefined;
   #around: { readonly name: string; readonly texts: readonly string[] } | undefined;
   #lines: readonly JsonLine[] | undefined;
 
@@ -140,19 +140,19 @@ export class Body {
   }
 
   /** What paths are applied to: a JSON object or list, or the fields of a form. Null for other bodies. */
-  get members(): JsonValue | null {
+  get tree(): JsonValue | null {
     if (this.json?.isContainer === true) return this.json;
-    if (this.#members === undefined) this.#members = this.fields && JsonValue.of(asObject(this.fields));
-    return this.#members;
+    if (this.#tree === undefined) this.#tree = this.fields && JsonValue.of(asObject(this.fields));
+    return this.#tree;
   }
 
   /** The same for one path. The other fields of a form are left out, because they can be many or large. */
-  membersFor([name]: readonly string[]): JsonValue | null {
-    if (name === undefined || this.json?.isContainer === true || this.fields === null) return this.members;
+  treeFor([name]: readonly string[]): JsonValue | null {
+    if (name === undefined || this.json?.isContainer === true || this.fields === null) return this.tree;
     const values = this.fields.get(name);
-    const members = this.#singleMembers?.get(name) ?? JsonValue.of(asObject(values ? [[name, values]] : []));
-    (this.#singleMembers ??= new Map()).set(name, members);
-    return members;
+    const tree = this.#singleTrees?.get(name) ?? JsonValue.of(asObject(values ? [[name, values]] : []));
+    (this.#singleTrees ??= new Map()).set(name, tree);
+    return tree;
   }
 
   /**

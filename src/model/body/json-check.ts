@@ -1,7 +1,7 @@
 // Checks JSON in UTF-8 and finds its parts, in one pass over the bytes and without building its values.
 import { atOnce, type Steps } from '../../lib/slices.ts';
 
-/** A member or element. `nameStart` and `nameEnd` include the quotes; both are -1 for an element. */
+/** A field or element. `nameStart` and `nameEnd` include the quotes; both are -1 for an element. */
 export type Span = { readonly nameStart: number; readonly nameEnd: number; readonly start: number; end: number };
 
 export type Outline = {
@@ -150,7 +150,7 @@ class Scan {
   #values = 1;
   #depth = 0;
   #at = 0;
-  /** Whether it has paused within a value that is a string. Otherwise it pauses before a member or element. */
+  /** Whether it has paused within a value that is a string. Otherwise it pauses before a field or element. */
   #isInString = false;
 
   constructor(bytes: Buffer, maxParts: number) {

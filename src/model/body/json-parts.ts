@@ -1,4 +1,4 @@
-// Walks through the members or elements of JSON that is known to be valid. It keeps none of them, so a list can have millions.
+// Walks through the fields or elements of JSON that is known to be valid. It keeps none of them, so a list can have millions.
 import { skipSpace, type Span } from './json-check.ts';
 
 const codeOf = (char: string): number => char.charCodeAt(0);

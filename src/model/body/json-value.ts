@@ -122,23 +122,23 @@ export class JsonValue {
     return this.isList ? this.#firstSpans(count).map((span) => this.#partAt(span)) : [];
   }
 
-  /** The members of an object in their order, also those whose name is repeated; none for other values. */
-  get members(): (readonly [name: string, value: JsonValue])[] {
-    return this.firstMembers(Infinity);
+  /** The fields of an object in their order, also those whose name is repeated; none for other values. */
+  get fields(): (readonly [name: string, value: JsonValue])[] {
+    return this.firstFields(Infinity);
   }
 
-  firstMembers(count: number): (readonly [name: string, value: JsonValue])[] {
+  firstFields(count: number): (readonly [name: string, value: JsonValue])[] {
     return this.#first === '{' ? this.#firstSpans(count).map((span) => [this.#nameOf(span), this.#partAt(span)]) : [];
   }
 
-  /** What one step of a path finds: a member, the element with this number, or for `*` every element. */
+  /** What one step of a path finds: a field, the element with this number, or for `*` every element. */
   step(name: string): JsonValue[] {
     if (this.isList && name === '*') return this.elements;
     const part = this.#isSearched(name) ? atOnce(this.#search(name)) : this.#amongFew(name);
     return part === null ? [] : [part];
   }
 
-  /** A member, or the element with this number. */
+  /** A field, or the element with this number. */
   *part(name: string): Steps<JsonValue | null> {
     if (this.end - this.offset > SMALL_JSON_BYTES) yield;
     return this.#isSearched(name) ? yield* this.#search(name) : this.#amongFew(name);
@@ -172,7 +172,7 @@ export class JsonValue {
     return this.#canHave(name) && this.#fewSpans() === null;
   }
 
-  /** The last of two members with the same name counts, as in JSON.parse. */
+  /** The last of two fields with the same name counts, as in JSON.parse. */
   #amongFew(name: string): JsonValue | null {
     const spans = this.#canHave(name) ? this.#fewSpans() : null;
     if (spans === null) return null;

@@ -2,7 +2,7 @@
 
 const POINTER = /^(\/([^~/]|~[01])*)+$/;
 
-/** The steps of a pointer to a member. Returns null if it is invalid. */
+/** The steps of a pointer to a field. Returns null if it is invalid. */
 export function pathOf(pointer: string): string[] | null {
   if (!POINTER.test(pointer)) return null;
   const steps = pointer.slice(1).split('/');

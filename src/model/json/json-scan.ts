@@ -71,11 +71,11 @@ export function stringAt(text: string, start: number, end: number): string {
   return written.includes('\\') ? (JSON.parse(text.slice(start, end)) as string) : written;
 }
 
-/** A member or element, from `start` to `end`. */
+/** A field or element, from `start` to `end`. */
 export type Part = { readonly name: string | null; readonly start: number; readonly end: number };
 
 /**
- * Finds the members or elements of the object or array that begins at `from`, after optional white space. The JSON
+ * Finds the fields or elements of the object or array that begins at `from`, after optional white space. The JSON
  * must be valid.
  */
 export function partsOf(text: string, from = 0): Part[] {
@@ -97,7 +97,7 @@ export function partsOf(text: string, from = 0): Part[] {
   return parts;
 }
 
-/** Whether a valid JSON text has more members, elements, objects and arrays than this. */
+/** Whether a valid JSON text has more fields, elements, objects and arrays than this. */
 export function hasMoreValues(text: string, maxValues: number): boolean {
   let values = 1;
   VALUE_START.lastIndex = 0;

@@ -1,9 +1,9 @@
-// Finds all values of valid JSON in one pass over its UTF-8, and links the members of each object in the order of their names.
+// Finds all values of valid JSON in one pass over its UTF-8, and links the fields of each object in the order of their names.
 // The values are rows of numbers in one array, because an object for each took most of the time.
 import type { Steps } from '../../lib/slices.ts';
 
 // The columns of a row. A row is named by its offset, and 0 stands for none.
-/** The name of a member with its quotes. Both are 0 for other values. */
+/** The name of a field with its quotes. Both are 0 for other values. */
 export const NAME = 0;
 export const NAME_END = 1;
 export const START = 2;
@@ -55,7 +55,7 @@ export function* sortedValues(json: Buffer, view: DataView): Steps<Int32Array | 
   const reader = new RowReader(json, view);
   for (let stop = reader.goOn(); stop !== 'end'; stop = reader.goOn()) {
     if (stop === 'repeated') return null;
-    if (stop === 'unsorted' && !(yield* sortAnyMembers(json, reader.rows, reader.closed))) return null;
+    if (stop === 'unsorted' && !(yield* sortAnyFields(json, reader.rows, reader.closed))) return null;
     if (reader.rows !== sharedRows) yield;
   }
   return reader.rows;
@@ -78,7 +78,7 @@ class RowReader {
     this.#view = view;
   }
 
-  /** `unsorted`: the caller must sort the members of `closed`. */
+  /** `unsorted`: the caller must sort the fields of `closed`. */
   goOn(): 'end' | 'step' | 'unsorted' | 'repeated' {
     const json = this.#json;
     const view = this.#view;
@@ -96,7 +96,7 @@ class RowReader {
         continue;
       }
       if (byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) {
-        const order = isInObject ? sortFewMembers(json, rows, parent) : 'sorted';
+        const order = isInObject ? sortFewFields(json, rows, parent) : 'sorted';
         previous = parent;
         parent = rows[parent + PARENT] as number;
         isInObject = isObject(json, rows, parent);
@@ -206,16 +206,16 @@ function afterWord(json: Buffer, rows: Int32Array, row: number, start: number): 
   return at;
 }
 
-/** Up to here, inserting each member is faster than `sort`, which calls a function for each comparison. */
-const FEW_MEMBERS = 128;
-const few = new Int32Array(FEW_MEMBERS);
+/** Up to here, inserting each field is faster than `sort`, which calls a function for each comparison. */
+const FEW_FIELDS = 128;
+const few = new Int32Array(FEW_FIELDS);
 
 /** Sorts by the UTF-16 code units of the names (RFC 8785, section 3.2.3). It leaves many names, and those with escapes. */
-function sortFewMembers(json: Buffer, rows: Int32Array, object: number): 'sorted' | 'unsorted' | 'repeated' {
+function sortFewFields(json: Buffer, rows: Int32Array, object: number): 'sorted' | 'unsorted' | 'repeated' {
   let count = 0;
   for (let row = rows[object + END] as number; row !== 0; row = rows[row + NEXT] as number) {
     const prefix = rows[row + PREFIX] as number;
-    if (count === FEW_MEMBERS || ((rows[row + FLAGS] as number) & NAME_HAS_ESCAPE) !== 0) return 'unsorted';
+    if (count === FEW_FIELDS || ((rows[row + FLAGS] as number) & NAME_HAS_ESCAPE) !== 0) return 'unsorted';
     // By halving, because names with a long common beginning make each comparison slow.
     let low = 0;
     for (let high = count; low < high;) {
@@ -235,17 +235,17 @@ function sortFewMembers(json: Buffer, rows: Int32Array, object: number): 'sorted
   return 'sorted';
 }
 
-type Member = { readonly row: number; readonly name: string };
+type Field = { readonly row: number; readonly name: string };
 
 /** Returns false if a name is repeated. */
-function* sortAnyMembers(json: Buffer, rows: Int32Array, object: number): Steps<boolean> {
-  const members: Member[] = [];
+function* sortAnyFields(json: Buffer, rows: Int32Array, object: number): Steps<boolean> {
+  const fields: Field[] = [];
   for (let row = rows[object + END] as number; row !== 0; row = rows[row + NEXT] as number)
-    if (members.push({ row, name: nameOf(json, rows, row) }) % STEP_VALUES === 0) yield;
-  const sorted = yield* byName(members);
+    if (fields.push({ row, name: nameOf(json, rows, row) }) % STEP_VALUES === 0) yield;
+  const sorted = yield* byName(fields);
   const order = new Int32Array(sorted.length);
   for (let i = 0; i < sorted.length; i++) {
-    const { row, name } = sorted[i] as Member;
+    const { row, name } = sorted[i] as Field;
     if (name === sorted[i + 1]?.name) return false;
     order[i] = row;
     if ((i + 1) % STEP_VALUES === 0) yield;
@@ -255,25 +255,24 @@ function* sortAnyMembers(json: Buffer, rows: Int32Array, object: number): Steps<
 }
 
 /** A merge sort, because `sort` cannot pause. */
-function* byName(members: Member[]): Steps<Member[]> {
-  if (members.length <= STEP_VALUES)
-    return members.toSorted((a, b) => (a.name < b.name ? -1 : Number(a.name > b.name)));
-  const half = members.length >> 1;
-  const left = yield* byName(members.slice(0, half));
+function* byName(fields: Field[]): Steps<Field[]> {
+  if (fields.length <= STEP_VALUES) return fields.toSorted((a, b) => (a.name < b.name ? -1 : Number(a.name > b.name)));
+  const half = fields.length >> 1;
+  const left = yield* byName(fields.slice(0, half));
   yield;
-  const right = yield* byName(members.slice(half));
-  for (let i = 0, j = 0; i + j < members.length;) {
-    const isLeft = j === right.length || (i < left.length && (left[i] as Member).name <= (right[j] as Member).name);
-    members[i + j] = (isLeft ? left[i++] : right[j++]) as Member;
+  const right = yield* byName(fields.slice(half));
+  for (let i = 0, j = 0; i + j < fields.length;) {
+    const isLeft = j === right.length || (i < left.length && (left[i] as Field).name <= (right[j] as Field).name);
+    fields[i + j] = (isLeft ? left[i++] : right[j++]) as Field;
     if ((i + j) % STEP_VALUES === 0) yield;
   }
-  return members;
+  return fields;
 }
 
-function link(rows: Int32Array, object: number, members: Int32Array, count: number): void {
+function link(rows: Int32Array, object: number, fields: Int32Array, count: number): void {
   let next = 0;
   for (let i = count - 1; i >= 0; i--) {
-    const row = members[i] as number;
+    const row = fields[i] as number;
     rows[row + NEXT] = next;
     next = row;
   }

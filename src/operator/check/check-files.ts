@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { ANONYMOUS, isLiveAt, type KeyFile, readKeyFile } from '../../features/auth/key-file.ts';
 import { SETUP_KEY_NAME } from '../../features/auth/setup-key.ts';
-import { doubtsAbout, type Finding, locate, membersIn, placeOf } from '../../lib/json-file/file-findings.ts';
+import { doubtsAbout, type Finding, locate, fieldsIn, placeOf } from '../../lib/json-file/file-findings.ts';
 import { FileError, type ReadFile, readTextFile } from '../../lib/json-file/json-file.ts';
 import { childrenOf, lineAt, syntaxOf, valueOf } from '../../lib/json-file/json-syntax.ts';
 import { nearest } from '../../lib/json-file/schema-messages.ts';
@@ -69,8 +69,8 @@ export function checkFiles(
   };
 }
 
-/** `member`: the one that has the named entries of this file. */
-function checkFile(path: string, member: string | null, read: Read, knownWarnings: readonly string[] = []): Findings {
+/** `field`: the one that has the named entries of this file. */
+function checkFile(path: string, field: string | null, read: Read, knownWarnings: readonly string[] = []): Findings {
   if (!existsSync(path)) return { mistakes: [], warnings: [] };
   const texts = new Map<string, string>();
   const readFile: ReadFile = (file) => {
@@ -90,9 +90,9 @@ function checkFile(path: string, member: string | null, read: Read, knownWarning
   };
   attempt(readFile);
   // A mistake in one entry would hide those in the secrets of the others.
-  const entries = mistakes.size > 0 && member !== null ? entriesIn(path, member) : null;
+  const entries = mistakes.size > 0 && field !== null ? entriesIn(path, field) : null;
   for (const [name, entry] of Object.entries(entries ?? {})) {
-    const alone = JSON.stringify({ [member ?? '']: { [name]: entry } });
+    const alone = JSON.stringify({ [field ?? '']: { [name]: entry } });
     attempt((file) => (file === path ? alone : readFile(file)));
   }
   const located = (lines: Set<string>): Finding[] =>
@@ -111,12 +111,12 @@ const inOrder = (findings: readonly Finding[]): Finding[] =>
   findings.toSorted((a, b) => placeOf(a).localeCompare(placeOf(b), 'en', { numeric: true }));
 
 /** Empty without the file; null if its mistakes hide the entries. */
-function entriesIn(path: string, member: string): Entries | null {
+function entriesIn(path: string, field: string): Entries | null {
   if (!existsSync(path)) return {};
   try {
     const { root } = syntaxOf(readTextFile(path));
-    const list = root === undefined ? undefined : childrenOf(root).findLast(({ name }) => name === member)?.value;
-    if (list?.type !== (member === 'keys' ? 'array' : 'object')) return null;
+    const list = root === undefined ? undefined : childrenOf(root).findLast(({ name }) => name === field)?.value;
+    if (list?.type !== (field === 'keys' ? 'array' : 'object')) return null;
     return Object.fromEntries(childrenOf(list).map(({ name, value }) => [name, valueOf(value)]));
   } catch (error) {
     if (error instanceof FileError) return null;
@@ -124,15 +124,15 @@ function entriesIn(path: string, member: string): Entries | null {
   }
 }
 
-/** The texts in a member of an entry that may be invalid. */
-const textsAt = (entry: unknown, member: string): string[] =>
-  [(entry as Entries | null)?.[member]].flat().filter((text) => typeof text === 'string');
+/** The texts in a field of an entry that may be invalid. */
+const textsAt = (entry: unknown, field: string): string[] =>
+  [(entry as Entries | null)?.[field]].flat().filter((text) => typeof text === 'string');
 
-/** Of the files that members like `secretFile` name, also in entries with other mistakes. */
+/** Of the files that fields like `secretFile` name, also in entries with other mistakes. */
 function unreadableFiles(path: string, text: string, readFile: ReadFile): { reason: string; finding: Finding }[] {
   const { root } = syntaxOf(text);
   if (root === undefined) return [];
-  return [...membersIn(root)].flatMap(({ at, place, value }) => {
+  return [...fieldsIn(root)].flatMap(({ at, place, value }) => {
     const namesFile = /^\w+File$/.test(at.at(-1) ?? '') || at.at(-2) === 'headerFiles';
     if (!namesFile || value.type !== 'string' || value.value === '') return [];
     try {

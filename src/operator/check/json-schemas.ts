@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { keyFile } from '../../features/auth/key-file.ts';
 import { WRITTEN_FORMS } from '../../lib/json-file/json-file.ts';
-import { membersOf } from '../../lib/json-file/schema-messages.ts';
+import { fieldsOf } from '../../lib/json-file/schema-messages.ts';
 import { sourceFile } from '../../features/sources/source-schema.ts';
 import { subscriptionFile } from '../../features/delivery/subscription-file.ts';
 
@@ -39,7 +39,7 @@ function convert(definition: z.ZodType): JsonSchema {
         Object.assign(jsonSchema, convert(form));
       }
       if (zodSchema instanceof z.ZodObject && jsonSchema.properties !== undefined) {
-        const written = membersOf(zodSchema);
+        const written = fieldsOf(zodSchema);
         jsonSchema.properties = Object.fromEntries(
           Object.entries(jsonSchema.properties).filter(([name]) => written.includes(name)),
         );

@@ -219,7 +219,7 @@ function lineOf(key: KeyRecord, now: Date): string {
   return `${key.id}  ${fullNameOf(key)}  ${key.scopes.join(' ')}${only}${expected}  created ${key.createdAt}  ${key.expiresAt === null ? 'never expires' : expiry}`;
 }
 
-/** Keeps what somebody has added by hand: comments, and the member `$schema`. */
+/** Keeps what somebody has added by hand: comments, and the field `$schema`. */
 function textFor(path: string, file: KeyFile): string {
   const before = existsSync(path) ? readTextFile(path) : '';
   if (!/\/[/*]|"\$schema"/.test(before)) return `${JSON.stringify(file, null, 2)}\n`;

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { openText } from '../../../client/cli/import-source.ts';
 import { partAt } from '../../../client/json-parts.ts';
-import { POSTED_MEMBERS } from '../../../client/contract.ts';
+import { POSTED_FIELDS } from '../../../client/contract.ts';
 import { newItem } from '../../../src/http/routes/items/item-body.ts';
 import { contents, expectRead, type Options, read, utf16 } from '../../support/import-reading.ts';
 
@@ -268,8 +268,8 @@ describe('--dedup-key', () => {
   test('finds what JSON.parse finds', () => {
     const json = fc.json({ maxDepth: 4 });
     fc.assert(
-      fc.property(fc.array(fc.tuple(fc.string(), json), { minLength: 1 }), json, (members, other) => {
-        const text = `{ ${members.map(([name, value]) => `${JSON.stringify(name)} :${value}`).join(' , ')},"x":${other}}`;
+      fc.property(fc.array(fc.tuple(fc.string(), json), { minLength: 1 }), json, (fields, other) => {
+        const text = `{ ${fields.map(([name, value]) => `${JSON.stringify(name)} :${value}`).join(' , ')},"x":${other}}`;
         const value = JSON.parse(text) as Record<string, unknown>;
         for (const name of Object.keys(value)) {
           const pointer = `/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`;
@@ -280,8 +280,8 @@ describe('--dedup-key', () => {
   });
 });
 
-test('a copy keeps every member that an item can be posted with', () => {
-  expect(POSTED_MEMBERS).toEqual(Object.keys(newItem.shape));
+test('a copy keeps every field that an item can be posted with', () => {
+  expect(POSTED_FIELDS).toEqual(Object.keys(newItem.shape));
 });
 
 test.each([

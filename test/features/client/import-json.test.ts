@@ -1,4 +1,4 @@
-// JSON files in `items import` whose records are not at the top: the members of an object, and lists within values.
+// JSON files in `items import` whose records are not at the top: the fields of an object, and lists within values.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { UsageError } from '../../../client/cli/command.ts';
@@ -104,19 +104,19 @@ test.each<[string, string, RegExp, Options?]>([
   await expect(read(text, options)).rejects.toThrow(message);
 });
 
-test('each member is read with its name, wherever the object is and however it is written', async () => {
+test('each field is read with its name, wherever the object is and however it is written', async () => {
   const record = fc.dictionary(fc.stringMatching(/^[a-z]{1,3}$/), fc.jsonValue({ maxDepth: 2 }), { maxKeys: 3 });
-  const members = fc.array(fc.tuple(fc.string({ minLength: 1, unit: 'binary' }), record), { maxLength: 5 });
+  const fields = fc.array(fc.tuple(fc.string({ minLength: 1, unit: 'binary' }), record), { maxLength: 5 });
   const places = fc.constantFrom(['/*', '#'], ['/a/*', '{"x":{"a":{}},"a":#}'], ['/*/a/*', '[{"a":#}]']);
   await fc.assert(
     fc.asyncProperty(
-      members,
+      fields,
       places,
       fc.constantFrom('', '\n '),
       fc.integer({ min: 1, max: 50 }),
       async (all, [items, frame], space, chunkBytes) => {
         const texts = all.map(([name, value]) => [name, value].map((one) => `${space}${JSON.stringify(one)}${space}`));
-        const text = frame.replace('#', () => `{${texts.map((member) => member.join(':')).join()}${space}}`);
+        const text = frame.replace('#', () => `{${texts.map((field) => field.join(':')).join()}${space}}`);
         const { sent } = await read(text, { items, chunkBytes, dedupKey: ['@name'] });
         expect(sent).toEqual(all.map(([dedupKey, content]) => JSON.stringify({ content, dedupKey })));
       },
@@ -124,7 +124,7 @@ test('each member is read with its name, wherever the object is and however it i
   );
 });
 
-test('members that are no records fail', async () => {
+test('fields that are no records fail', async () => {
   const text = lines({ count: 2, 1: A, 2: null, 3: 'text', error: { code: 500 } });
   const { sent } = await read(text, { items: '/*' });
   expect(sent).toEqual([A_B[0], 'line 2: no-item', '{"content":"text"}', 'line 4: no-item', 'line 5: no-item']);
@@ -133,7 +133,7 @@ test('members that are no records fail', async () => {
 const sentWith = async (areKept: boolean) =>
   (await read(lines({ 17: A, 18: A }), { items: '/*', equalRows: new EqualRows(areKept, 9) })).sent;
 
-test('members with equal values do not become one item', async () => {
+test('fields with equal values do not become one item', async () => {
   expect(await sentWith(false)).toEqual([A_B[0], 'line 2: equal-member']);
   expect(await sentWith(true)).toEqual([A_B[0], expect.stringContaining('"dedupKey":"equal-row-2-')]);
 });

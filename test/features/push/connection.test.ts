@@ -353,7 +353,7 @@ test('a pull at the service is not sent after its signal has ended', async () =>
   expect(to.received).toEqual([]);
 });
 
-test('only pulls at the service get the added members, and no call leaves a timer or a listener behind', async () => {
+test('only pulls at the service get the added fields, and no call leaves a timer or a listener behind', async () => {
   using to = await startEndpoint((response) => response.end('{"results":[]}'));
   const channels = new ServiceChannels(`http://127.0.0.1:${to.port}`, undefined);
   onTestFinished(() => channels.close());
@@ -373,13 +373,13 @@ test.each([
   ['a refusal has its status and pause', 503, '{}', ProblemError, { status: 503, retryAfterMs: 7_000 }],
   ['half a response is none', 200, '{"deliveries":[', UnreachableError, {}],
   ['silence ends after the time limit', null, '', UnreachableError, { message: expect.stringContaining('time limit') }],
-])('for a pull at the service, %s', async (_name, status, text, kind, members) => {
+])('for a pull at the service, %s', async (_name, status, text, kind, fields) => {
   using to = await startEndpoint((response) => status && response.writeHead(status, { 'retry-after': '7' }).end(text));
   const channels = new ServiceChannels(`http://127.0.0.1:${to.port}`, undefined);
   onTestFinished(() => channels.close());
   const pull = channels.of('shop', {}).send('pull', {}, { timeoutMs: status === null ? 1 : 300_000 });
   await expect(pull).rejects.toBeInstanceOf(kind);
-  await expect(pull).rejects.toMatchObject(members);
+  await expect(pull).rejects.toMatchObject(fields);
 });
 
 test('a pull at the service fails if its connection breaks in the middle of the response', async () => {
@@ -464,9 +464,9 @@ describe('certificates', () => {
     expect(() => endpointOf(push, files)).toThrow(/^weak.crt: it cannot be used \(\w*KEY_TOO_SMALL\)/);
   });
 
-  test.each(['caFile', 'certFile'])('in %s are a mistake if one of them is damaged', (member) => {
+  test.each(['caFile', 'certFile'])('in %s are a mistake if one of them is damaged', (field) => {
     const torn = `${files['client.crt']}-----BEGIN CERTIFICATE-----\ndG9ybg==\n-----END CERTIFICATE-----\n`;
-    const push = { url: 'https://receiver.test', ...own, [member]: 'torn' };
+    const push = { url: 'https://receiver.test', ...own, [field]: 'torn' };
     expect(() => endpointOf(push, { ...files, torn })).toThrow(/^torn: it must contain certificates/);
   });
 });

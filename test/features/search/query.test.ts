@@ -199,7 +199,7 @@ describe('what a support desk types', () => {
     expect(places.map((snippet) => snippet?.place)).toEqual(['key', 'request', 'request', 'request']);
   });
 
-  test('a snippet has 60 characters on each side of the first member, and no half of one', async () => {
+  test('a snippet has 60 characters on each side of the first field, and no half of one', async () => {
     const side = '😀'.repeat(100);
     expect(await find('{"n":1,"m":2}', `{"m":2,"a":"${side}x","n":1,"bc":"${side}"}`)).toEqual({
       place: 'content',
@@ -209,7 +209,7 @@ describe('what a support desk types', () => {
     });
   });
 
-  test('pasted JSON is not searched again anywhere, because its members are always whole', () => {
+  test('pasted JSON is not searched again anywhere, because its fields are always whole', () => {
     expect(queryOf('{"order":4711}', 'whole').match).toBe('anywhere');
   });
 

@@ -2,7 +2,7 @@
 
 type Schema = { readonly $ref?: string } & Readonly<Record<string, unknown>>;
 
-/** Operations, parameters, members and fixed values of an OpenAPI document. */
+/** Operations, parameters, fields and fixed values of an OpenAPI document. */
 export function contractIn(document: Readonly<Record<string, unknown>>): string[] {
   const found = new Set<string>();
   const resolve = (value: unknown): Schema => {
@@ -23,9 +23,9 @@ export function contractIn(document: Readonly<Record<string, unknown>>): string[
     for (const name of [schema['const'], ...((schema['enum'] as unknown[] | undefined) ?? [])]) {
       if (name !== undefined) found.add(`${at}=${JSON.stringify(name)}`);
     }
-    for (const [name, member] of Object.entries((schema['properties'] as object | undefined) ?? {})) {
+    for (const [name, field] of Object.entries((schema['properties'] as object | undefined) ?? {})) {
       found.add(`${at}.${name}`);
-      walk(member, `${at}.${name}`, inside);
+      walk(field, `${at}.${name}`, inside);
     }
     if (typeof schema['items'] === 'object') walk(schema['items'], `${at}[]`, inside);
     for (const kind of ['anyOf', 'oneOf', 'allOf']) {

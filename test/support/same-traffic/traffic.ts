@@ -66,7 +66,7 @@ async function statusOf(url: string, type: string, body: string, headers = {}): 
   }
 }
 
-/** Each seed gives other spaces, escapes, notations of numbers and orders of members. A duplicate is acknowledged, too. */
+/** Each seed gives other spaces, escapes, notations of numbers and orders of fields. A duplicate is acknowledged, too. */
 function postSpelled({ url }: Deployment, contents: readonly Content[], seed: number): Promise<Content[]> {
   const random = seededRandom(seed);
   return inTurn(contents, async (content) => {

@@ -1,4 +1,4 @@
-// The JSON Schemas for editors accept what the service accepts, and know its members.
+// The JSON Schemas for editors accept what the service accepts, and know its fields.
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Ajv } from 'ajv';

@@ -46,7 +46,7 @@ test('anything but a result is an error', () => {
   for (const wire of [null, {}, { status: 201 }, 'x']) expect(() => readResult(wire)).toThrow('invalid response');
 });
 
-test('a failed result with only a status has all members of a failure', () => {
+test('a failed result with only a status has all fields of a failure', () => {
   expect(readResult({ status: 502 })).toEqual({
     kind: 'failed',
     status: 502,

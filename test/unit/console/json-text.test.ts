@@ -1,12 +1,12 @@
 // The console reads JSON without parsing it.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isContainer, membersOf, type Span, wholeOf } from '../../../console/src/event/json-text.ts';
+import { isContainer, childrenOf, type Span, wholeOf } from '../../../console/src/event/json-text.ts';
 
 function valueAt(text: string, span: Span): unknown {
   if (!isContainer(text, span)) return JSON.parse(text.slice(span.start, span.end));
-  const members = membersOf(text, span).map((member) => [member.name, valueAt(text, member)] as const);
-  return text[span.start] === '[' ? members.map(([, value]) => value) : Object.fromEntries(members);
+  const children = childrenOf(text, span).map((child) => [child.name, valueAt(text, child)] as const);
+  return text[span.start] === '[' ? children.map(([, value]) => value) : Object.fromEntries(children);
 }
 
 test('finds every value of any JSON, with or without white space', () => {
@@ -19,8 +19,8 @@ test('finds every value of any JSON, with or without white space', () => {
   fc.assert(property, { seed: 1, numRuns: 500 });
 });
 
-test('keeps long numbers, the order of members, and repeated members', () => {
+test('keeps long numbers, the order of fields, and repeated fields', () => {
   const text = '{"b":820982911946154508,"2":1.50,"b":1e400}';
-  const members = membersOf(text, wholeOf(text)).map(({ name, start, end }) => `${name}=${text.slice(start, end)}`);
-  expect(members).toEqual(['b=820982911946154508', '2=1.50', 'b=1e400']);
+  const children = childrenOf(text, wholeOf(text)).map(({ name, start, end }) => `${name}=${text.slice(start, end)}`);
+  expect(children).toEqual(['b=820982911946154508', '2=1.50', 'b=1e400']);
 });

@@ -12,7 +12,7 @@ import { SENDER_NAMES } from '../../../src/features/sources/known-entries.ts';
 import { bodyOf } from '../../support/own-body.ts';
 import { senderSources } from '../../support/senders.ts';
 
-test('a field changes only its member, and an empty one removes it', () => {
+test('an input changes only its field, and an empty one removes it', () => {
   const entry = { leaseSeconds: 5, push: { url: 'https://a.example', accept: [404] } };
   expect(withValue(entry, 'push.as', 'item')).toEqual({ ...entry, push: { ...entry.push, as: 'item' } });
   expect(withValue(entry, 'push.url', '')).toEqual({ leaseSeconds: 5, push: { accept: [404] } });
@@ -82,7 +82,7 @@ test.each(['item', ...CHAT_FORMATS.map(([as]) => as)])('the first body for %s wo
   expect(bodyOf({ as, body: starterFor(as, false) }, {})).toContain('5-0-0');
 });
 
-test('the history shows each member that differs', () => {
+test('the history shows each field that differs', () => {
   expect(differences({ from: 'now', push: { as: 'item' } }, { sources: ['a'], push: { as: 'original' } })).toEqual([
     { path: 'from', before: '"now"', after: null },
     { path: 'push.as', before: '"item"', after: '"original"' },

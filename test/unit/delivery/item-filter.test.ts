@@ -57,7 +57,7 @@ describe.each([
   ['a multipart form', text(MULTIPART, 'multipart/form-data; boundary=b0')],
   ['a multipart form without a type', text(MULTIPART)],
 ])('in %s', (_name, item) => {
-  test('a filter finds a member', () => {
+  test('a filter finds a field', () => {
     expect([wants({ '/order': 'März 1' }, item), wants({ '/order': 'März 2' }, item)]).toEqual([true, false]);
   });
 

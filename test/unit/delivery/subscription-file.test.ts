@@ -8,7 +8,7 @@ import { readSubscriptions } from '../../../src/features/delivery/subscription-f
 const subscriptionsIn = (subscriptions: object) => readSubscriptions(JSON.stringify({ subscriptions }));
 const subscriptionWith = (entry: object) => subscriptionsIn({ one: entry }).get('one') ?? expect.fail('missing');
 
-test('a subscription without members gets every new item', () => {
+test('a subscription without fields gets every new item', () => {
   expect(subscriptionWith({})).toEqual({
     name: 'one',
     where: [],
@@ -81,7 +81,7 @@ test('every mistake has a line with its place', () => {
 const wants = (where: object, text: string, headers = {}, kind: 'json' | 'string' = 'json') =>
   meets(subscriptionWith({ where }).where, { content: { kind, text }, details: { headers } });
 
-test('a filter compares members, form fields and headers as text', () => {
+test('a filter compares JSON fields, form fields and headers as text', () => {
   const paid = { '/type': ['invoice.paid', 'invoice.failed'] };
   expect(wants(paid, '{"type":"invoice.paid"}')).toBe(true);
   expect(wants(paid, '{"type":"invoice.draft"}')).toBe(false);
@@ -139,18 +139,18 @@ test.each<[string, number, number, (n: number) => unknown]>([
   ['concurrency', 1, 1_000, (n) => pushWith({ concurrency: n })],
   ['perSecond', 1, 10_000, (n) => pushWith({ perSecond: n })],
   ['perMinute', 1, 600_000, (n) => pushWith({ perMinute: n })],
-])('the size of %s is from %i to %i', (member, least, most, read) => {
+])('the size of %s is from %i to %i', (field, least, most, read) => {
   for (const size of [least, most]) expect(() => read(size)).not.toThrow();
-  for (const size of [least - 1, most + 1]) expect(() => read(size)).toThrow(member);
+  for (const size of [least - 1, most + 1]) expect(() => read(size)).toThrow(field);
 });
 
 test.each<[string, number, (n: number) => unknown]>([
   ['headerFiles', 16, headerFilesOf],
   ['allow', 16, (n) => Array(n).fill('10.2.0.0/16')],
   ['accept', 32, (n) => Array(n).fill(409)],
-])('%s has at most %i entries', (member, most, entriesOf) => {
-  expect(() => pushWith({ [member]: entriesOf(most) })).not.toThrow();
-  expect(() => pushWith({ [member]: entriesOf(most + 1) })).toThrow(member);
+])('%s has at most %i entries', (field, most, entriesOf) => {
+  expect(() => pushWith({ [field]: entriesOf(most) })).not.toThrow();
+  expect(() => pushWith({ [field]: entriesOf(most + 1) })).toThrow(field);
 });
 
 test('a single address allows an endpoint no other one', () => {

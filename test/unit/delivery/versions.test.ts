@@ -1,4 +1,4 @@
-// Which object and version an item has, the member `outdated` that says where, and warnings about it.
+// Which object and version an item has, the field `outdated` that says where, and warnings about it.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Item, itemAt } from '../../../src/model/item.ts';

@@ -20,7 +20,7 @@ const between = (a: string, b: string, kind?: 'string') =>
 test.each([
   ['a value', '{"a":{"b":2},"c":1}', '{"c":1, "a":{"b":1}}', [['/a/b', '2', '1']]],
   [
-    'members that come and go',
+    'fields that come and go',
     '{"a/b":1}',
     '{"c":null}',
     [
@@ -123,11 +123,11 @@ test.each([
 
 const pathsFor = (bytes: number) => between('[1]', '[2]'.padEnd(bytes)).map(([path]) => path);
 
-test('bodies are compared by member up to 256 KiB, whichever is the larger one', () => {
+test('bodies are compared by field up to 256 KiB, whichever is the larger one', () => {
   expect([pathsFor(262_144), pathsFor(262_145)]).toEqual([['/0'], ['']]);
 });
 
-test('bodies are compared by member up to 20,000 values', () => {
+test('bodies are compared by field up to 20,000 values', () => {
   const paths = [19_998, 19_999].map((zeros) => between('[1]', `[2${',0'.repeat(zeros)}]`)[0]?.[0]);
   expect(paths).toEqual(['/0', '']);
 });

@@ -114,7 +114,7 @@ test('an archived item that has got its notes lacks none', async () => {
   expect(await mayLackSome(2)).toEqual([false]);
 });
 
-test('kinds and members that a later version adds are left out', async () => {
+test('kinds and fields that a later version adds are left out', async () => {
   const { history, script } = historyAt();
   script.mockReturnValueOnce([[`["comment","billing"]\n${lineOf(ACTION).replace(']', ',"more"]')}`], 0]);
   expect(await history.notesOf(at(1))).toEqual({ notes: [ACTION], mayLackSome: false });

@@ -8,7 +8,7 @@ const END = '--b0--\r\n';
 const part = (name: string, value: string, head = '') =>
   `--b0\r\nContent-Disposition: form-data; name="${name}"\r\n${head}\r\n${value}\r\n`;
 const bodyOf = (latin1: string, type: string) => Body.ofRequest(Buffer.from(latin1, 'latin1'), type);
-const fieldsOf = ({ members }: Body): unknown => members && JSON.parse(members.text);
+const fieldsOf = ({ tree }: Body): unknown => tree && JSON.parse(tree.text);
 
 test.each(['text/plain', 'text/plain; charset=shift_jis'])('bodies that are invalid as %s stay different', (type) => {
   const bodies = ['a\xff', 'a\xfe'].map((bytes) => bodyOf(bytes, type));

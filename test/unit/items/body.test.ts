@@ -6,7 +6,7 @@ import { JsonValue } from '../../../src/model/body/json-value.ts';
 import { pathOf } from '../../../src/model/json/json-pointer.ts';
 import { anyBodies, damaged, jsonTexts } from '../../support/bodies.ts';
 
-/** Counts the brackets outside of strings, because parsing would drop the first of two members with one name. */
+/** Counts the brackets outside of strings, because parsing would drop the first of two fields with one name. */
 function levelsOf(text: string): number {
   let depth = 0;
   const brackets = text.replaceAll(/"(?:[^"\\]|\\.)*"/g, '').match(/[[\]{}]/g) ?? [];
@@ -23,11 +23,11 @@ function parsed(text: string): unknown {
   }
 }
 
-/** Every member and element is where JSON.parse has it. */
+/** Every field and element is where JSON.parse has it. */
 function expectSame(value: JsonValue, expected: unknown): void {
   expect(JSON.parse(value.text)).toEqual(expected);
   if (typeof expected !== 'object' || expected === null) return;
-  for (const [name, member] of Object.entries(expected)) expectSame(value.step(name)[0] as JsonValue, member);
+  for (const [name, field] of Object.entries(expected)) expectSame(value.step(name)[0] as JsonValue, field);
 }
 
 describe('JSON', () => {
@@ -73,7 +73,7 @@ describe('JSON', () => {
     '[]]',
   ])('%j is invalid', (text) => expect(JsonValue.in(Buffer.from(text))).toBeNull());
 
-  test('has the members and the depth that others find', () => {
+  test('has the fields and the depth that others find', () => {
     fc.assert(
       fc.property(jsonTexts, (text) => {
         const value = JsonValue.in(Buffer.from(text)) as JsonValue;
@@ -85,10 +85,10 @@ describe('JSON', () => {
   });
 
   test.each([
-    ['the last of two members with one name', '{"a":1,"a":2}', '/a', '2'],
-    ['a member whose name has escapes', '{"\\u0061":1}', '/a', '1'],
-    ['a member whose name looks like an escape of the path', '{"/":1,"~1":2}', '/~01', '2'],
-    ['a member whose name is an asterisk', '{"*":1,"a":2}', '/*', '1'],
+    ['the last of two fields with one name', '{"a":1,"a":2}', '/a', '2'],
+    ['a field whose name has escapes', '{"\\u0061":1}', '/a', '1'],
+    ['a field whose name looks like an escape of the path', '{"/":1,"~1":2}', '/~01', '2'],
+    ['a field whose name is an asterisk', '{"*":1,"a":2}', '/*', '1'],
     ['the only element', '[{"a":true}]', '/*/a', 'true'],
     ['nothing among several elements', '[{"a":1},{"a":2}]', '/*/a', undefined],
     ['nothing in null', '{"a":null}', '/a', undefined],
@@ -118,14 +118,14 @@ describe('JSON', () => {
     expect(names.flatMap((name) => list.step(name).map(({ scalar }) => scalar))).toEqual(['a', 'b']);
   });
 
-  test('does not go through a list to look for a member', () => {
+  test('does not go through a list to look for a field', () => {
     const list = JsonValue.of([1, 2, 3]);
     const outline = vi.spyOn(list, 'outline', 'get');
     expect(list.step('type')).toEqual([]);
     expect(outline).not.toHaveBeenCalled();
   });
 
-  test('decodes the names of an object once, however many members are looked for', () => {
+  test('decodes the names of an object once, however many fields are looked for', () => {
     const object = JsonValue.of({ a: 1, b: 2, c: 3 });
     const decode = vi.spyOn(object.bytes, 'toString');
     expect(['type', 'topic', 'a'].map((name) => object.step(name).length)).toEqual([0, 0, 1]);
@@ -147,7 +147,7 @@ test('no body and no type makes the reader throw, and its text is always valid',
       ({ bytes, type }, path) => {
         const body = Body.ofRequest(bytes, type);
         expect(Buffer.from(body.text).equals(body.utf8)).toBe(true);
-        for (const one of [body, body.asReadEarlier]) one?.members?.scalarAt(path);
+        for (const one of [body, body.asReadEarlier]) one?.tree?.scalarAt(path);
       },
     ),
     { ...RUNS, numRuns: 5_000 },
@@ -223,9 +223,9 @@ test('an attachment does not spoil the text beside it', () => {
     latin1(part('subject', UTF8_UMLAUT) + part('scan', '\xff\xd8', 'image/jpeg') + END),
     MULTIPART,
   );
-  expect([body.members?.scalarAt(['subject']), body.members?.scalarAt(['scan'])]).toEqual(['ä', '\xff\xd8']);
+  expect([body.tree?.scalarAt(['subject']), body.tree?.scalarAt(['scan'])]).toEqual(['ä', '\xff\xd8']);
   expect(body.hasRawBytes).toBe(true);
-  expect(body.asReadEarlier?.members?.scalarAt(['subject'])).toBe(UTF8_UMLAUT);
+  expect(body.asReadEarlier?.tree?.scalarAt(['subject'])).toBe(UTF8_UMLAUT);
 });
 
 test.each([
@@ -238,10 +238,8 @@ test.each([
 ])('the type %j means %s', (type, kind) => expect(Body.ofRequest(Buffer.from('1'), type).kind).toBe(kind));
 
 test('a multipart form with too many parts has no fields', () => {
-  const fields = [998, 999].map(
-    (parts) => Body.ofRequest(latin1(part('a', '1').repeat(parts) + END), MULTIPART).members,
-  );
-  expect(fields.map((members) => members !== null)).toEqual([true, false]);
+  const fields = [998, 999].map((parts) => Body.ofRequest(latin1(part('a', '1').repeat(parts) + END), MULTIPART).tree);
+  expect(fields.map((tree) => tree !== null)).toEqual([true, false]);
 });
 
 test('UTF-8 is not copied', () => {

@@ -59,7 +59,7 @@ const number = fc.oneof(
 
 const space = fc.constantFrom('', '', '', '', ' ', '\r\n\t');
 const spaced = (token: fc.Arbitrary<string>) => fc.tuple(space, token, space).map((parts) => parts.join(''));
-const objectOf = (members: readonly (readonly string[])[]): string => `{${members.map((m) => m.join(':')).join()}}`;
+const objectOf = (fields: readonly (readonly string[])[]): string => `{${fields.map((m) => m.join(':')).join()}}`;
 const { text: jsonText } = fc.letrec<{ text: string }>((tie) => ({
   text: spaced(
     fc.oneof(
@@ -91,7 +91,7 @@ test('so has any spelling of any value', () => {
   );
 });
 
-// Objects with over 128 members are sorted in another way.
+// Objects with over 128 fields are sorted in another way.
 test.each([2, 30, 127, 128, 129, 300])('so has an object with %i names, also if one comes twice', (count) => {
   const names = fc.uniqueArray(plainName, { minLength: count, maxLength: count });
   fc.assert(
@@ -138,9 +138,9 @@ test('any value has the form that another implementation of RFC 8785 gives it', 
 test('texts whose steps take turns have the forms of the reference', () => {
   const count = fc.constantFrom(1, 600, STEP_VALUES - 2, STEP_VALUES - 1, STEP_VALUES, 2 * STEP_VALUES + 1);
   const large = fc.tuple(count, fc.boolean(), fc.boolean(), jsonText).map(([length, isList, repeats, text]) => {
-    const members = Array.from({ length }, (_, i) => [`"${(i * 7_919) % (repeats ? STEP_VALUES : 1e5)}"`, `${i}.50`]);
+    const fields = Array.from({ length }, (_, i) => [`"${(i * 7_919) % (repeats ? STEP_VALUES : 1e5)}"`, `${i}.50`]);
     return Buffer.from(
-      isList ? `[${members.map(([, value]) => value).join()},${text}]` : objectOf([...members, ['"z"', text]]),
+      isList ? `[${fields.map(([, value]) => value).join()},${text}]` : objectOf([...fields, ['"z"', text]]),
     );
   });
   fc.assert(
@@ -194,7 +194,7 @@ test('the time of the canonical form grows like the text', async () => {
   await expectLinearTime(values, (text) => canonicalBytes(Buffer.from(`[${text}0]`)));
   await expectLinearTime(['0', '1', '9'], (text) => canonicalBytes(Buffer.from(`[1${text},0.${text}0,1e${text}0]`)));
   await expectLinearTime(['a', 'é', '\\n', '|', '😀'], (text) => {
-    const members = text.split('|').map((start, i) => [`"${start}${i}"`, '0']);
-    canonicalBytes(Buffer.from(objectOf(members)));
+    const fields = text.split('|').map((start, i) => [`"${start}${i}"`, '0']);
+    canonicalBytes(Buffer.from(objectOf(fields)));
   });
 });

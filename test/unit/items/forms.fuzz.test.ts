@@ -43,7 +43,7 @@ const byNode = (text: string, charset: string | null = null) =>
 test('a form has the fields that querystring finds, in the same order', () => {
   fc.assert(
     fc.property(forms, charsets, (text, charset) => {
-      expect(formOf(text, charset).members?.text).toBe(JSON.stringify(byNode(text, charset)));
+      expect(formOf(text, charset).tree?.text).toBe(JSON.stringify(byNode(text, charset)));
     }),
     fuzzRuns(1_500),
   );
@@ -53,7 +53,7 @@ test('a long value is decoded like a short one, wherever a step ends', () => {
   fc.assert(
     fc.property(forms, charsets, fc.nat(20), (end, charset, before) => {
       const text = `a=${'x'.repeat(STEP_BYTES - before)}${end}`;
-      expect(formOf(text, charset).members?.text === JSON.stringify(byNode(text, charset))).toBe(true);
+      expect(formOf(text, charset).tree?.text === JSON.stringify(byNode(text, charset))).toBe(true);
     }),
     fuzzRuns(15),
   );
@@ -120,10 +120,10 @@ async function partsByNode(text: string, type: string): Promise<unknown> {
 test('a multipart form has the fields that Node finds', async () => {
   await fc.assert(
     fc.asyncProperty(multipartBodies, async ({ bytes, type }) => {
-      const { text, members } = Body.ofRequest(bytes, type);
+      const { text, tree } = Body.ofRequest(bytes, type);
       // Node overlooks half a line break in the headers of a part, in some places.
       fc.pre(!/\r(?!\n)|(?<!\r)\n/.test(text));
-      expect(members === null ? undefined : JSON.parse(members.text)).toEqual(await partsByNode(text, type));
+      expect(tree === null ? undefined : JSON.parse(tree.text)).toEqual(await partsByNode(text, type));
     }),
     fuzzRuns(1_500),
   );

@@ -124,8 +124,8 @@ test('after an unknown result, a store that frees memory until the deadline does
 test.each([
   ['its body', { body: Buffer.alloc(700) }, 701],
   ['its envelope', { around: ['x'.repeat(300), 'x'.repeat(20)] }, 321],
-] as const)('the size of a webhook includes %s', (_name, members, length) => {
-  const original = { method: 'POST', query: '', headers: {}, ...members };
+] as const)('the size of a webhook includes %s', (_name, fields, length) => {
+  const original = { method: 'POST', query: '', headers: {}, ...fields };
   expect(saveOf({ item: { ...ITEM, original } }).pending.contentLength).toBe(length);
 });
 

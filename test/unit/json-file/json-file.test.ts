@@ -81,7 +81,7 @@ test.each([
   expect(() => parseFile(z.object({}), text)).toThrow(message);
 });
 
-test('members are not checked while the structure is unclear', () => {
+test('fields are not checked while the structure is unclear', () => {
   expect(() => parseFile(z.object({ a: z.number() }), '{ "a" 1 }')).toThrow(
     new FileError('line 1: it is not valid JSON: a colon is missing after the name'),
   );
@@ -176,7 +176,7 @@ test.each([
     'has the unknown field "secret"; did you mean "secretFile"?',
   ],
   [z.strictObject({ in: z.string().optional() }), { id: 1 }, 'has the unknown field "id"; remove it, or use one of in'],
-])('a wrong member is told what it can be (%#)', (schema, a, message) => {
+])('a wrong field is told what it can be (%#)', (schema, a, message) => {
   expect(() => parseFile(z.object({ a: schema }), JSON.stringify({ a }))).toThrow(new FileError(`a: ${message}`));
 });
 
@@ -208,7 +208,7 @@ test.each([
   ['a control character', String.raw`{"path":"keys\new"}`, 1],
   ['a long negative number', '{"id":-12345678901234567891}', 0],
   ['a fraction, or the longest exact number', '{"a":1.5,"b":9007199254740991}', 0],
-  ['an entry that comes twice, but not each of its members', '{"a":{"b":1},"a":{"b":1}}', 1],
+  ['an entry that comes twice, but not each of its fields', '{"a":{"b":1},"a":{"b":1}}', 1],
   ['hundreds of doubts', JSON.stringify(Array(300).fill(' ')), 100],
 ])('the warnings about %s', (_name, text, count) => {
   expect(doubtsIn(text)).toHaveLength(count);

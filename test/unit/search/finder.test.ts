@@ -89,7 +89,7 @@ test.each([
 test.each([
   [1_000, 'paid'],
   [1_001, null],
-])('an event with %i members has the type %s, because looking through more would delay saves', async (count, type) => {
+])('an event with %i fields has the type %s, because looking through more would delay saves', async (count, type) => {
   const others = Array.from({ length: count - 1 }, (_, n) => [`n${n}`, n]);
   const text = JSON.stringify({ type: 'paid', ...Object.fromEntries(others) });
   expect((await pageOf([itemOf(1, text)], {})).events).toMatchObject([{ type }]);

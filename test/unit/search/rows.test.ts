@@ -4,7 +4,7 @@ import { JsonValue } from '../../../src/model/body/json-value.ts';
 import type { NewItem } from '../../../src/model/content.ts';
 import { eventTypeOf } from '../../../src/features/search/event-type.ts';
 import { previewOf } from '../../../src/features/search/preview.ts';
-import { membersOf } from '../../../src/features/search/row-members.ts';
+import { treeOf } from '../../../src/features/search/row-tree.ts';
 import { atOnce } from '../../../src/features/search/work.ts';
 import { event } from '../../../stack/events.ts';
 import { newItem } from '../../support/new-item.ts';
@@ -12,9 +12,9 @@ import { newItem } from '../../support/new-item.ts';
 function rowOf(text: string, headers: Record<string, string> = {}) {
   const content = { kind: /^[[{]/.test(text) ? 'json' : 'string', text } as const;
   const item: NewItem = { content, details: {}, original: { method: 'POST', query: '', headers } };
-  const members = atOnce(membersOf(item));
-  const type = eventTypeOf(item, members);
-  return { type, preview: previewOf(text, members, type) };
+  const tree = atOnce(treeOf(item));
+  const type = eventTypeOf(item, tree);
+  return { type, preview: previewOf(text, tree, type) };
 }
 
 test.each([
@@ -47,7 +47,7 @@ test.each([
   expect(rowOf(text, headers).type).toBe(type);
 });
 
-test('of the members that name a type, the more specific one counts', () => {
+test('of the fields that name a type, the more specific one counts', () => {
   const names = [
     'event_type eventType event_name eventName detail-type webhookEvent subscriptionType topic event type Type',
     'changeType MessageStatus SmsStatus CallStatus command action kind',
@@ -115,7 +115,7 @@ test.each([
   ],
   ['a form', `text=${encodeURIComponent(LARGE)}&type=paid&total=5`],
   ['a multipart form', `${partWith('text', LARGE)}${partWith('type', 'paid')}${partWith('total', '5')}--b--\r\n`],
-])('the row of %s has the members that follow a large one', (_name, text) => {
+])('the row of %s has the fields that follow a large one', (_name, text) => {
   const { type, preview } = rowOf(text);
   expect([type, ...preview.split(' · ').slice(0, 2)]).toEqual(['paid', `text: ${'ж'.repeat(59)}…`, 'total: 5']);
 });
@@ -127,9 +127,9 @@ test('an event has the same row if it is too large to be read at once', () => {
   }
 });
 
-test('the preview of a huge object opens only its first members', () => {
+test('the preview of a huge object opens only its first fields', () => {
   const object = JsonValue.of(Object.fromEntries(Array.from({ length: 5_000 }, (_, i) => [`m${i}`, i])));
-  const open = vi.spyOn(object, 'firstMembers');
+  const open = vi.spyOn(object, 'firstFields');
   expect(previewOf(object.text, object, null)).toBe('m0: 0 · m1: 1 · m2: 2');
   expect(open.mock.results).toMatchObject([{ value: { length: 400 } }]);
 });

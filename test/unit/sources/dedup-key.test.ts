@@ -1,4 +1,4 @@
-// Deduplication keys of sources: from a rule, or from the body without its ignored members.
+// Deduplication keys of sources: from a rule, or from the body without its ignored fields.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Body } from '../../../src/model/body/body.ts';
@@ -22,14 +22,14 @@ test.each([
   ['a 64-bit id that ends with zeros', '{"id":-9007199254740993000}', '-9007199254740993000'],
   ['a truth value', '{"id":false}', 'false'],
   ['the last one of two', '{"id":"a", "id":"b"}', 'b'],
-])('the key of a member that is %s', (_name, json, expected) => expect(idOf(json)).toBe(expected));
+])('the key of a field that is %s', (_name, json, expected) => expect(idOf(json)).toBe(expected));
 
 test.each(['{"ID":"a"}', '{"id":null}', '{"id":""}', '{"id":{"a":1}}', '{"id": [1]}', '["id","a"]', '"id"', null])(
   'there is no key in %s',
   (json) => expect(key(['body:/id'], json)).toBe(null),
 );
 
-test('a rule can select members of objects and arrays, and needs all of them', () => {
+test('a rule can select fields of objects and arrays, and needs all of them', () => {
   const json = ' {"order": {"id": 7, "lines": [{"sku":"a"}, {"sku":"b"}]}, "a/b": {"~": "c"}}';
   expect(key(['body:/order/lines/1/sku'], json)).toBe('b');
   expect(key(['body:/a~1b/~0'], json)).toBe('c');
@@ -80,7 +80,7 @@ const rest = (json: string, ...pointers: string[]) =>
 
 const others = (body: object) => sorted(JSON.parse(JSON.stringify({ ...body, sentAt: 0 })));
 
-describe('a body without some of its members', () => {
+describe('a body without some of its fields', () => {
   test('is the same whatever their values, and without them', () => {
     const first = rest('{"a":1,"sentAt":"12:00","meta":{"attempt":1,"b":2}}', '/sentAt', '/meta/attempt');
     expect(first).toMatch(/^sha256:[0-9a-f]{64}$/);
@@ -92,7 +92,7 @@ describe('a body without some of its members', () => {
     expect(rest('"text"', '/sentAt')).not.toBeNull();
   });
 
-  test('lacks each of several members of one object', () => {
+  test('lacks each of several fields of one object', () => {
     const ignored = ['/meta/attempt', '/meta/sentAt'];
     expect(rest('{"meta":{"attempt":1,"sentAt":2,"id":3}}', ...ignored)).toBe(rest('{"meta":{"id":3}}'));
   });
@@ -116,10 +116,10 @@ describe('a body without some of its members', () => {
   });
 });
 
-/** The same value with the members of all objects in order. */
+/** The same value with the fields of all objects in order. */
 function sorted(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(sorted);
   if (typeof value !== 'object' || value === null) return value;
-  const members = Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1));
-  return members.map(([name, member]) => [name, sorted(member)]);
+  const fields = Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1));
+  return fields.map(([name, field]) => [name, sorted(field)]);
 }

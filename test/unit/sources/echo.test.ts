@@ -40,7 +40,7 @@ test.each([
     'SubscriptionValidation',
     (type: string) => ({ headers: { 'aeg-event-type': type }, body: '[{"data":{"validationCode":"abc"}}]' }),
   ],
-])('for %s, only %s is a check, although other events can have the same members', (scheme, type, sentAs) => {
+])('for %s, only %s is a check, although other events can have the same fields', (scheme, type, sentAs) => {
   const source = sourceWith({ verify: { scheme, secretFile: 'secret' } });
   const answers = [type, 'paid'].map((one) => answerToCheck(source, webhook(sentAs(one)), 'a-secret'));
   expect(answers.map((answer) => answer !== undefined)).toEqual([true, false]);

@@ -159,9 +159,9 @@ test.each([
   ['response', 1_000, (text: string) => ({ response: text })],
   ['verify.prefix', 100, (text: string) => ({ verify: { ...HMAC, prefix: text } })],
   ['verify.signs', 1_000, (text: string) => ({ verify: { ...HMAC, signs: text } })],
-])('%s can have %i characters, and no more', (member, length, entryWith) => {
+])('%s can have %i characters, and no more', (field, length, entryWith) => {
   expect(() => sourceWith(entryWith('{body}'.padEnd(length)))).not.toThrow();
-  expect(() => sourceWith(entryWith('{body}'.padEnd(length + 1)))).toThrow(`sources.one.${member}: `);
+  expect(() => sourceWith(entryWith('{body}'.padEnd(length + 1)))).toThrow(`sources.one.${field}: `);
 });
 
 test('each secret of Standard Webhooks must be in base64, and Adyen can have four', () => {
@@ -218,9 +218,9 @@ test.each([
   ['dedupKey', 8, 'header:'],
   ['ignore', 32, '/'],
   ['headers', 16, ''],
-])('%s can have %i entries, and no more', (member, count, start) => {
+])('%s can have %i entries, and no more', (field, count, start) => {
   const [most, more] = [count, count + 1].map((one) =>
-    mistakes({ a: { [member]: names(one).map((name) => start + name) } }),
+    mistakes({ a: { [field]: names(one).map((name) => start + name) } }),
   );
-  expect([most, more]).toEqual([[], [`sources.a.${member}: can have at most ${count} entries`]]);
+  expect([most, more]).toEqual([[], [`sources.a.${field}: can have at most ${count} entries`]]);
 });

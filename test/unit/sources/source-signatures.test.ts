@@ -304,7 +304,7 @@ test.each([
 
 const OWN = { scheme: 'hmac', header: 'x-signature', encoding: 'hex' };
 const hmacOf = (text: string, key = 'secret') => createHmac('sha256', key).update(text).digest('hex');
-/** Whether a source with these members accepts the signature of this text. */
+/** Whether a source with these fields accepts the signature of this text. */
 const accepts = (more: object, text: string, sent: Sent, atSeconds = 0) =>
   isGenuine(
     { ...OWN, ...more },

@@ -1,4 +1,4 @@
-// Which processes the process registry misses, and which changes raise no alarm.
+// Which processes the registry misses, and which changes raise no alarm.
 import { beforeEach, expect, test, vi } from 'vitest';
 import type { RollCall } from '../../../src/features/status/report.ts';
 import { ProcessRegistry } from '../../../src/features/status/process-registry.ts';

@@ -1,4 +1,4 @@
-// An item as a line of JSON. All lines have the same members, and none is an object, so that DuckDB finds one schema.
+// An item as a line of JSON. All lines have the same fields, and none is an object, so that DuckDB finds one schema.
 import { isUtf8 } from 'node:buffer';
 import { free } from './free.ts';
 import { escapeInto, maxEscapedBytes } from './json-escapes.ts';
@@ -113,8 +113,8 @@ export function digestIn({ bytes }: Line): string {
 }
 
 /** For a line that is parsed already. */
-export function itemWith({ partition, id }: Line, members: object): ArchivedItem {
-  const { source, kind, digest, token, details, original, content } = members as ArchivedItem;
+export function itemWith({ partition, id }: Line, fields: object): ArchivedItem {
+  const { source, kind, digest, token, details, original, content } = fields as ArchivedItem;
   return { partition, id, source, kind, digest, token, details, original, content };
 }
 

@@ -41,7 +41,7 @@ function parsed(line: Line): ArchivedItem | Promise<ArchivedItem> {
   const item =
     parsing.get(line) ??
     aloneInSlices(parseInSteps(line.bytes))
-      .then((members) => itemWith(line, members as object))
+      .then((fields) => itemWith(line, fields as object))
       .finally(() => parsing.delete(line));
   parsing.set(line, item);
   return item;

@@ -51,8 +51,8 @@ local function idAfter(id)
 end
 
 local function hasKey(details)
-  local isJson, members = pcall(cjson.decode, details)
-  return isJson and members.dedupKey ~= nil
+  local isJson, fields = pcall(cjson.decode, details)
+  return isJson and fields.dedupKey ~= nil
 end
 
 -- The id of each of the oldest entries up to lastDue, and its source unless it has a key.

@@ -59,7 +59,7 @@ type ItemErasureDeps = {
 
 /** `foreign`: the item is in another space. */
 type Outcome = EraseOutcome | 'foreign';
-/** `webhook` is null for an item that is certainly none. Its members are empty where they are not known. */
+/** `webhook` is null for an item that is certainly none. Its fields are empty where they are not known. */
 type Erasable = {
   readonly identity: Identity;
   readonly webhook: { readonly token: string; readonly source: string } | null;

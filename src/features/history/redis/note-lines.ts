@@ -4,7 +4,7 @@ import type { ActionNote, AttemptNote, Note, RepeatNote } from '../store.ts';
 /** The first word of the line that says that earlier ones of this item were removed, see notes.lua. */
 const CUT = 'cut';
 
-const MEMBERS = {
+const FIELDS = {
   attempt: [
     'kind',
     'subscription',
@@ -24,7 +24,7 @@ const MEMBERS = {
 
 /** Only fields at the end can be undefined. They are left out. */
 export function lineOf(note: Note): string {
-  const values: unknown[] = MEMBERS[note.kind].map((name) => note[name as keyof Note]);
+  const values: unknown[] = FIELDS[note.kind].map((name) => note[name as keyof Note]);
   return `${JSON.stringify(values.slice(0, values.findLastIndex((value) => value !== undefined) + 1))}\n`;
 }
 
@@ -39,9 +39,7 @@ export function notesIn(text: string): { notes: Note[]; isCut: boolean } {
     .filter((line) => line !== '')
     .map((line) => JSON.parse(line) as [string, ...unknown[]]);
   const notes = lists
-    .filter(([kind]) => Object.hasOwn(MEMBERS, kind))
-    .map(
-      (values) => Object.fromEntries(MEMBERS[values[0] as Note['kind']].map((name, i) => [name, values[i]])) as Note,
-    );
+    .filter(([kind]) => Object.hasOwn(FIELDS, kind))
+    .map((values) => Object.fromEntries(FIELDS[values[0] as Note['kind']].map((name, i) => [name, values[i]])) as Note);
   return { notes, isCut: lists.some(([kind]) => kind === CUT) };
 }

@@ -36,10 +36,10 @@ function readable(body: Body): Body | null {
   return body.kind === 'multipart' ? body : asSmallForm(body);
 }
 
-export const membersOf = (body: Body): JsonValue | null => readable(body)?.members ?? null;
+export const treeOf = (body: Body): JsonValue | null => readable(body)?.tree ?? null;
 
-/** Afterwards, the functions here find the members of a large body without a long stretch of work. */
-export function* readMembers(body: Body, needsFields: boolean): Steps<void> {
+/** Afterwards, the functions here find the fields of a large body without a long stretch of work. */
+export function* readTree(body: Body, needsFields: boolean): Steps<void> {
   yield* body.readJson();
   yield;
   const read = readable(body);
@@ -47,19 +47,19 @@ export function* readMembers(body: Body, needsFields: boolean): Steps<void> {
   if (read !== null && needsFields) yield* read.readFields();
 }
 
-/** Whether single members of the body are needed to check this way. */
+/** Whether single fields of the body are needed to check this way. */
 export const readsFields = (way: AuthScheme): boolean =>
   isSignature(way)
     ? way.in.place === 'body' || way.timeAt?.place === 'body' || hasSlot(way.signs, 'body')
     : way.kind === 'client-state';
 
 /** The same, or all fields of a form together. */
-export const readsMembers = (way: AuthScheme): boolean =>
+export const readsTree = (way: AuthScheme): boolean =>
   readsFields(way) || (isSignature(way) && hasSlot(way.signs, 'form'));
 
 /** The limit because of which the signature of this body cannot be checked; otherwise null. */
 export function exceededLimit(ways: readonly AuthScheme[], body: Body): string | null {
-  if (!ways.some(readsMembers)) return null;
+  if (!ways.some(readsTree)) return null;
   if (readable(body) === null) {
     if (body.json?.isContainer === true) return `the body must have at most ${MAX_UNVERIFIED_VALUES} JSON values`;
     return body.growthBytes > MAX_UNVERIFIED_GROWTH_BYTES
@@ -96,7 +96,7 @@ export function signatureField(way: Signature, webhook: Webhook): string {
 
 /** The list at this path of a JSON body that is not too large. */
 export const listAt = (body: Body, path: readonly string[]): JsonValue | undefined =>
-  body.json?.isContainer === true ? membersOf(body)?.at(path)[0] : undefined;
+  body.json?.isContainer === true ? treeOf(body)?.at(path)[0] : undefined;
 
 const signedElements = ({ each }: Signature, body: Body): number =>
   (each && listAt(body, each)?.firstElements(MAX_SIGNED_ELEMENTS + 1).length) ?? 0;
@@ -171,7 +171,7 @@ function pieceAt(slot: Slot, way: Signature, webhook: Webhook, bytes: Buffer): s
     case 'part':
       return slotText(slot, way, webhook);
     case 'body':
-      // Senders leave out the members that an event does not have.
+      // Senders leave out the fields that an event does not have.
       return textAt(webhook, slot) ?? '';
     case 'method':
       return webhook.method;

@@ -35,7 +35,7 @@ const delivery = z.strictObject({
   failure: described(failure.optional(), 'Only while the event is failing or parked.'),
 });
 
-const eventMembers = {
+const eventFields = {
   id: itemId,
   createdAt: time,
   savedAt: described(time.optional(), 'As in the item.'),
@@ -52,7 +52,7 @@ const eventMembers = {
   ),
   deliveries: described(z.array(delivery), 'For each subscription that the API key can use.'),
 };
-export const event = z.strictObject(eventMembers).meta({ id: 'Event', description: 'An item as one row of a list.' });
+export const event = z.strictObject(eventFields).meta({ id: 'Event', description: 'An item as one row of a list.' });
 
 const snippet = z.strictObject({
   place: described(z.string(), '`content`, `key`, `request`, `history` or `id`.'),
@@ -61,10 +61,10 @@ const snippet = z.strictObject({
   after: z.string(),
 });
 export const foundEvent = z
-  .strictObject({ ...eventMembers, snippet: described(snippet, 'The text as the event has it, and its surroundings.') })
+  .strictObject({ ...eventFields, snippet: described(snippet, 'The text as the event has it, and its surroundings.') })
   .meta({ id: 'FoundEvent', description: 'An event that a search has found.' });
 
-const pageMembers = {
+const pageFields = {
   nextCursor: described(z.string().nullable(), 'Continues with older events. Null on the last page.'),
   reachedAt: described(time.nullable(), 'All events after this time have been looked at. Null at the end.'),
   unreadable: described(
@@ -77,7 +77,7 @@ export const eventPage = z.strictObject({
   events: z.array(event),
   newerCursor: described(z.string().nullable(), 'For `after`. Null if the request had a `cursor`.'),
   filteredBy: described(z.array(z.string()), 'The names of the filters that were applied.'),
-  ...pageMembers,
+  ...pageFields,
 });
 
 export const searchPage = z.strictObject({
@@ -101,7 +101,7 @@ export const searchPage = z.strictObject({
     time.nullable(),
     'On the last page, if contents have expired and could not be searched: when the newest of them was saved.',
   ),
-  ...pageMembers,
+  ...pageFields,
 });
 
 export const matches = z.strictObject({

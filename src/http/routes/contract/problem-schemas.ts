@@ -13,7 +13,7 @@ export const problemDetail = z
   })
   .meta({ id: 'ProblemDetail', description: 'One error in a request.' });
 
-const MEMBERS: Partial<Record<ProblemCode, z.core.$ZodShape>> = {
+const FIELDS: Partial<Record<ProblemCode, z.core.$ZodShape>> = {
   'duplicate-item': { contentDiffers, item: original },
   'content-expired': { item: expiredItem },
   'cursor-expired': { cursor },
@@ -24,7 +24,7 @@ const MEMBERS: Partial<Record<ProblemCode, z.core.$ZodShape>> = {
   },
 };
 
-function problemSchema(code: ProblemCode, id: string, members: z.core.$ZodShape = {}) {
+function problemSchema(code: ProblemCode, id: string, fields: z.core.$ZodShape = {}) {
   const { status, title, advice } = PROBLEMS[code];
   return z
     .strictObject({
@@ -35,7 +35,7 @@ function problemSchema(code: ProblemCode, id: string, members: z.core.$ZodShape 
       instance: z.string().meta({ description: 'The requested path.' }),
       code: z.literal(code),
       requestId: z.string().regex(/^[A-Za-z0-9._:+/=@-]{1,128}$/),
-      ...members,
+      ...fields,
     })
     .meta({ id, description: advice });
 }
@@ -47,12 +47,12 @@ export const pascalCase = (slug: string): string =>
 export type ProblemSchema = ReturnType<typeof problemSchema>;
 
 export const problemSchemas = Object.fromEntries(
-  problemCodes.map((code) => [code, problemSchema(code, `${pascalCase(code)}Problem`, MEMBERS[code])]),
+  problemCodes.map((code) => [code, problemSchema(code, `${pascalCase(code)}Problem`, FIELDS[code])]),
 ) as Record<ProblemCode, ProblemSchema>;
 
 /** A problem with further fields. */
-export const problemWith = (code: ProblemCode, id: string, members: z.core.$ZodShape): ProblemSchema =>
-  problemSchema(code, id, { ...MEMBERS[code], ...members });
+export const problemWith = (code: ProblemCode, id: string, fields: z.core.$ZodShape): ProblemSchema =>
+  problemSchema(code, id, { ...FIELDS[code], ...fields });
 
 /** Missing if the lookup had only a deduplication key. */
 const compared = z.object(comparedContent).partial().shape;

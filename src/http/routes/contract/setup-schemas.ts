@@ -9,7 +9,7 @@ export const definition = z.record(z.string(), z.unknown()).meta({
     'The entry as sources.json or subscriptions.json has it, without `push.allow` and the fields that name files. At most 64 KiB.',
 });
 
-const members = {
+const fields = {
   kind: z.enum(KINDS),
   name: z.string(),
   origin: z.enum(['stored', 'file']).meta({ description: 'Entries of files are read-only.' }),
@@ -37,10 +37,10 @@ const verificationTokens = z
     description:
       'Only for a source that has got a handshake of Notion within a day: their tokens, newest first. Anybody can post one.',
   });
-export const entry = z.strictObject({ ...members, verificationTokens }).meta({ id: 'SetupEntry' });
+export const entry = z.strictObject({ ...fields, verificationTokens }).meta({ id: 'SetupEntry' });
 export const result = z
   .strictObject({
-    ...members,
+    ...fields,
     outcome: z.enum(['created', 'changed', 'unchanged', 'deleted']),
     dryRun: z.boolean(),
     warnings: z.array(z.string()).meta({ description: 'How the change could lose or double events.' }),

@@ -38,16 +38,16 @@ const conditions = where
     (all) => all.every(({ text }) => text.length <= MAX_PATH_LENGTH),
     `a field path must have at most ${MAX_PATH_LENGTH} characters`,
   );
-const filterMembers = z.object({
+const filterFields = z.object({
   where: conditions.default([]),
   orderKey: orderKey.max(MAX_PATH_LENGTH).optional(),
   push: triedPush.optional(),
 });
 
 /** Read like the subscriptions file, in which a long number keeps its digits. */
-function filterIn(body: unknown): z.output<typeof filterMembers> {
+function filterIn(body: unknown): z.output<typeof filterFields> {
   try {
-    return parseBody(filterMembers, jsonIn(String(body)));
+    return parseBody(filterFields, jsonIn(String(body)));
   } catch (error) {
     throw error instanceof FileError ? new ProblemError('malformed-json', error.message) : error;
   }

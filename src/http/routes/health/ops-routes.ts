@@ -40,7 +40,7 @@ export function healthRoutes(
     if (status === 'ready') return reply.headers(UNCACHED).send({ status, storeReachable, site });
     throw new ProblemError('not-ready', [WHY_NOT[status], ...(showsReasons() ? reasons : [])].join('; '), {
       headers: UNCACHED,
-      members: { state: status, storeReachable },
+      fields: { state: status, storeReachable },
     });
   });
 }

@@ -1,5 +1,5 @@
 // Results and counts of batches and streams.
-import { type ExpiredItem, type Item, itemJson, itemPieces, joinPieces, withMember } from '../../../model/item.ts';
+import { type ExpiredItem, type Item, itemJson, itemPieces, joinPieces, withField } from '../../../model/item.ts';
 import type { SaveOutcome } from '../../../model/save.ts';
 import type { Steps } from '../../../lib/slices.ts';
 import type { Preferences } from '../../server/request/prefer.ts';
@@ -79,7 +79,7 @@ const shown = (item: Item | ExpiredItem, minimal: boolean) => (minimal ? { id: i
 
 export function resultJson({ item, ...rest }: BatchResult): string {
   const json = JSON.stringify(rest);
-  return item === undefined ? json : withMember(json, 'item', itemJson(item));
+  return item === undefined ? json : withField(json, 'item', itemJson(item));
 }
 
 /** The results as JSON, with commas between them. */

@@ -1,6 +1,6 @@
 // The status of a batch or stream as a whole. Many programs read nothing else, and forget their items after a 2xx.
 import type { FastifyRequest } from 'fastify';
-import { withMember } from '../../../model/item.ts';
+import { withField } from '../../../model/item.ts';
 import type { Preferences } from '../../server/request/prefer.ts';
 import {
   hasRetryAfter,
@@ -93,5 +93,5 @@ export function refusalJson(
   totals: BatchCounts,
 ): string {
   const problem = problemBody(code, message, request.routeOptions.url ?? '/', request.id);
-  return withMember(JSON.stringify({ ...problem, errors, ...totals }), 'results', `[${results.join()}]`);
+  return withField(JSON.stringify({ ...problem, errors, ...totals }), 'results', `[${results.join()}]`);
 }

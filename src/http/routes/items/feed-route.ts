@@ -47,7 +47,7 @@ export function feedRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
     const skipping = typeof from === 'string' ? null : await feed.skipExpired(from);
     if (skipping !== null) {
       throw new ProblemError('cursor-expired', 'items after this cursor have expired', {
-        members: { cursor: cursors.encode(skipping) },
+        fields: { cursor: cursors.encode(skipping) },
       });
     }
     const leave = consumers.take(clientOf(request), () => reply.raw.destroy());

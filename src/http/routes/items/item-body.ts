@@ -12,8 +12,8 @@ import {
   isNull,
   isObject,
   isString,
-  type Member,
-  membersOf,
+  type Field,
+  fieldsOf,
   partsOf,
   type SentJson,
 } from '../../server/request/sent-json.ts';
@@ -89,10 +89,10 @@ export const RECORDS_HINT =
 /** Reads the item in a body of valid UTF-8. Throws a `malformed-json` or `validation-failed` problem. */
 export function* readItem(body: Buffer | undefined, limits: ContentLimits, at = ''): Steps<SentItem> {
   const json = yield* checkedJson(body, MAX_FIELDS);
-  const members = membersOf(json);
-  const sent = shallow(members, (name, value) => (name === 'dedupKey' ? keyIn(value) : value));
+  const sentFields = fieldsOf(json);
+  const sent = shallow(sentFields, (name, value) => (name === 'dedupKey' ? keyIn(value) : value));
   const { content: value, dedupKey: key } = parseItem(newItem, sent, at);
-  rejectRepeated(json, members, at);
+  rejectRepeated(json, sentFields, at);
   const details = key == null ? NO_DETAILS : { dedupKey: key };
   const content = yield* contentOf(value as Buffer, limits.maxContentBytes);
   // The item itself is the first level.
@@ -109,13 +109,13 @@ export function* readLookupSteps(
   } catch (error) {
     if (!(error instanceof NoContent)) throw error;
     const json = yield* checkedJson(body, MAX_FIELDS);
-    const members = membersOf(json);
-    if (members?.some(([name]) => name === 'dedupKey') !== true) throw error;
+    const sentFields = fieldsOf(json);
+    if (sentFields?.some(([name]) => name === 'dedupKey') !== true) throw error;
     const details = parseBody(
       keyOnly,
-      shallow(members, (_name, value) => keyIn(value)),
+      shallow(sentFields, (_name, value) => keyIn(value)),
     );
-    rejectRepeated(json, members);
+    rejectRepeated(json, sentFields);
     return { wanted: { content: { kind: 'string', text: '' }, details }, hasContent: false };
   }
 }
@@ -143,20 +143,22 @@ export function* readBatch(body: Buffer | undefined, limits: ContentLimits): Ste
     throw new ProblemError('validation-failed', `a batch is {"items": […]}; ${RECORDS_HINT}`, {
       errors: [{ pointer: '', detail: NO_BATCH }],
     });
-  const members = membersOf(json);
-  const list = members?.findLast(([name]) => name === 'items')?.[1];
+  const sentFields = fieldsOf(json);
+  const list = sentFields?.findLast(([name]) => name === 'items')?.[1];
   const elements = list !== undefined && isList(list) ? partsOf(yield* checkedJson(list, MAX_BATCH_ITEMS + 1)) : null;
   const { items } = parseBody(
     batchBody,
-    shallow(members, (name, value) => (name === 'items' ? elements : value)),
+    shallow(sentFields, (name, value) => (name === 'items' ? elements : value)),
   );
-  rejectRepeated(json, members);
+  rejectRepeated(json, sentFields);
   return items.map((item, index) => readItem(item as Buffer, limits, `/items/${index}`));
 }
 
-/** What a schema gets to validate: the object with a value of our choice for each member, so that no content is parsed. */
-const shallow = (members: readonly Member[] | null, valueOf: (name: string, value: Buffer) => unknown): object | null =>
-  members && Object.fromEntries(members.map(([name, value]) => [name, valueOf(name, value)]));
+/** What a schema gets to validate: the object with a value of our choice for each field, so that no content is parsed. */
+const shallow = (
+  sentFields: readonly Field[] | null,
+  valueOf: (name: string, value: Buffer) => unknown,
+): object | null => sentFields && Object.fromEntries(sentFields.map(([name, value]) => [name, valueOf(name, value)]));
 
 function parseItem<T extends z.ZodType>(schema: T, sent: object | null, at = ''): z.output<T> {
   try {
@@ -183,15 +185,15 @@ export function* readFields<T extends z.ZodType<{ content: unknown }>>(
   longTexts: readonly string[] = [],
 ): Steps<{ readonly fields: z.output<T>; readonly content: SentJson }> {
   const json = yield* checkedJson(line, MAX_FIELDS);
-  const members = membersOf(json);
-  const fields = parseItem(schema, members && (yield* valuesOf(members, '', longTexts)));
-  rejectRepeated(json, members);
+  const sentFields = fieldsOf(json);
+  const fields = parseItem(schema, sentFields && (yield* valuesOf(sentFields, '', longTexts)));
+  rejectRepeated(json, sentFields);
   return { fields, content: yield* checkedJson(fields.content as Buffer, 0) };
 }
 
-function* valuesOf(members: readonly Member[], at: string, longTexts: readonly string[]): Steps<object> {
+function* valuesOf(sentFields: readonly Field[], at: string, longTexts: readonly string[]): Steps<object> {
   const entries: [string, unknown][] = [];
-  for (const [name, value] of members)
+  for (const [name, value] of sentFields)
     entries.push([
       name,
       at === '' && name === 'content' ? value : yield* fieldIn(value, at + pointerTo([name]), longTexts),
@@ -208,9 +210,9 @@ function* fieldIn(value: Buffer, pointer: string, longTexts: readonly string[]):
   if (json === null || value.length <= MAX_FIELD_BYTES) return JSON.parse(value.toString());
   if (!isObject(value) || !longTexts.some((text) => text.startsWith(`${pointer}/`)))
     throw invalid({ pointer, detail: `must have at most ${MAX_FIELD_BYTES} bytes as JSON` });
-  const members = membersOf(json) ?? [];
-  rejectRepeated(json, members, pointer);
-  return yield* valuesOf(members, pointer, longTexts);
+  const sentFields = fieldsOf(json) ?? [];
+  rejectRepeated(json, sentFields, pointer);
+  return yield* valuesOf(sentFields, pointer, longTexts);
 }
 
 /** `levels` are those of its content. Throws a `validation-failed` problem if it is too large. */
@@ -230,9 +232,9 @@ export function* contentOf(value: Buffer, maxBytes = Infinity): Steps<Content> {
   return text?.isWellFormed() === true ? { kind: 'string', text } : new EncodedContent('json', value);
 }
 
-/** Throws a `validation-failed` problem if a member occurs twice, because parsers differ in which one counts, or was not read. */
-function rejectRepeated({ partCount }: SentJson, members: readonly Member[] | null, at = ''): void {
-  const repeated = members?.find(([name], i) => members.findIndex(([other]) => other === name) < i);
+/** Throws a `validation-failed` problem if a field occurs twice, because parsers differ in which one counts, or was not read. */
+function rejectRepeated({ partCount }: SentJson, sentFields: readonly Field[] | null, at = ''): void {
+  const repeated = sentFields?.find(([name], i) => sentFields.findIndex(([other]) => other === name) < i);
   if (repeated !== undefined)
     throw invalid({ pointer: at + pointerTo([repeated[0]]), detail: 'occurs more than once' });
   if (partCount > MAX_FIELDS) throw invalid({ pointer: at, detail: `must have at most ${MAX_FIELDS} fields` });

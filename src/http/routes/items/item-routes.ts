@@ -118,12 +118,12 @@ function lookupRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
       // Last, because it can be several times as long as the content, and must not wait for other requests in memory.
       const { kind, value } = await formInSlices(lengthOf(wanted.content), comparedFormSteps(wanted.content));
       const compared = { kind, canonical: value.toString(), sha256: hash('sha256', value) };
-      const members = hasContent ? compared : {};
+      const fields = hasContent ? compared : {};
       if (item === null) {
-        throw new ProblemError('item-not-found', 'no such item is saved', { members });
+        throw new ProblemError('item-not-found', 'no such item is saved', { fields });
       }
       if ('contentExpired' in item) {
-        throw new ProblemError('content-expired', CONTENT_EXPIRED, { members, item });
+        throw new ProblemError('content-expired', CONTENT_EXPIRED, { fields, item });
       }
       const sendAfter = (start: string) => reply.type(JSON_TYPE).send(bodyOf(reply, [start, ...jsonPieces(item), '}']));
       if (!hasContent) return sendAfter('{"item":');

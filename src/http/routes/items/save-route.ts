@@ -1,7 +1,7 @@
 // POST /v1/items: saves one item. `saveItem` queues it, and features/items/redis/save/save-store.ts then takes its lock and runs the script.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { identityOf, prepareIdentity } from '../../../model/content.ts';
-import { type ExpiredItem, type Item, itemBytes, itemJson, withMember } from '../../../model/item.ts';
+import { type ExpiredItem, type Item, itemBytes, itemJson, withField } from '../../../model/item.ts';
 import { requestToken } from '../../../model/request-token.ts';
 import type { SaveOutcome } from '../../../model/save.ts';
 import { inSlices } from '../../../lib/slices.ts';
@@ -72,7 +72,7 @@ function respondToSave(outcome: SaveOutcome, request: FastifyRequest, reply: Fas
     case 'replayed': {
       const { item, contentDiffers } = outcome;
       if (outcome.kind === 'replayed') void reply.header('idempotent-replayed', 'true');
-      const body = contentDiffers === true ? withMember(itemJson(item), 'contentDiffers', 'true') : itemBytes(item);
+      const body = contentDiffers === true ? withField(itemJson(item), 'contentDiffers', 'true') : itemBytes(item);
       return reply.code(201).headers(headersOf(item)).send(body);
     }
     case 'duplicate': {
@@ -82,12 +82,12 @@ function respondToSave(outcome: SaveOutcome, request: FastifyRequest, reply: Fas
         return reply
           .code(200)
           .headers({ ...headersOf(item), 'preference-applied': preferenceApplied({ lenient: true }) })
-          .send(contentDiffers === undefined ? json : withMember(json, 'contentDiffers', `${contentDiffers}`));
+          .send(contentDiffers === undefined ? json : withField(json, 'contentDiffers', `${contentDiffers}`));
       }
       return sendProblem(request, reply, {
         code: 'duplicate-item',
         message: 'this item is saved already',
-        extras: { headers: { location: pathOf(item) }, members: { contentDiffers }, item },
+        extras: { headers: { location: pathOf(item) }, fields: { contentDiffers }, item },
       });
     }
     case 'busy':

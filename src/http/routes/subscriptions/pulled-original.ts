@@ -1,7 +1,7 @@
 // The request that an item came with, for workers that pass it on.
 import type { FastifyRequest } from 'fastify';
 import { PUSH_CALLER } from '../../../features/auth/keyring.ts';
-import { type Item, itemJson, itemPieces, withMember } from '../../../model/item.ts';
+import { type Item, itemJson, itemPieces, withField } from '../../../model/item.ts';
 import { requestOf } from '../../../model/original.ts';
 import type { PulledOriginal } from '../../../features/push-request/pulled-items.ts';
 import type { DeferredBytes } from '../../../features/delivery/deferred-content.ts';
@@ -33,7 +33,7 @@ export function deferredJson(item: Item): string {
     item: itemPieces(item).reduce((sum, piece) => sum + Buffer.byteLength(piece), 0),
     body: requestOf(item).body.length,
   };
-  return withMember(
+  return withField(
     itemJson({ ...item, content: { kind: 'json', text: 'null' } }),
     'deferredBytes',
     JSON.stringify(bytes),

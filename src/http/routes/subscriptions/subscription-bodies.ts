@@ -76,9 +76,9 @@ export const contentBody = z.strictObject(
   OBJECT,
 );
 
-const entryOf = <T extends z.ZodRawShape>(members: T) =>
+const entryOf = <T extends z.ZodRawShape>(fields: T) =>
   z
-    .array(z.strictObject({ receipt, ...members }, OBJECT))
+    .array(z.strictObject({ receipt, ...fields }, OBJECT))
     .max(MAX_RECEIPTS)
     .default([]);
 const afterSeconds = z.number().min(0).max(MAX_RETRY_SECONDS).optional();

@@ -7,7 +7,7 @@ import type { Element } from '../../../features/sources/elements.ts';
 import type { Source } from '../../../features/sources/source.ts';
 import { MAX_REPEATED_BYTES, maxEnvelopesBytes } from '../../../features/sources/webhook-items.ts';
 import { ByteBudget } from '../../../features/delivery/byte-budget.ts';
-import { isLarge, readsMembersEarly } from '../../../features/intake/read-large.ts';
+import { isLarge, readsTreeEarly } from '../../../features/intake/read-large.ts';
 import { envelopeBytesOf } from '../../../features/intake/webhook-limits.ts';
 import { MAX_BODY_BYTES } from '../../server/limits.ts';
 import { TOO_MANY } from '../../admission/overload/refusals.ts';
@@ -41,7 +41,7 @@ export class Reservation implements Disposable {
   forBody(unpacked: Buffer, type: string): Promise<void> | undefined {
     if (!isLarge(unpacked)) return undefined;
     const isForm = kindOf(type) === 'form' || kindOf(type) === 'multipart';
-    const isCopied = isForm || charsetOf(type) !== null || readsMembersEarly(this.#source) || !isUtf8(unpacked);
+    const isCopied = isForm || charsetOf(type) !== null || readsTreeEarly(this.#source) || !isUtf8(unpacked);
     return isCopied ? this.#reserve(this.#budgets.copies, COPIES * unpacked.length) : undefined;
   }
 

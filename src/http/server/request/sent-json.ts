@@ -5,9 +5,9 @@ import { isBlank, notJson } from './malformed.ts';
 import { ProblemError } from '../response/problems.ts';
 
 export type SentJson = Outline & { readonly bytes: Buffer };
-export type Member = readonly [name: string, value: Buffer];
+export type Field = readonly [name: string, value: Buffer];
 
-/** Finds the first `maxParts` members or elements. Throws a `malformed-json` problem. */
+/** Finds the first `maxParts` fields or elements. Throws a `malformed-json` problem. */
 export function* checkedJson(bytes: Buffer | undefined, maxParts: number): Steps<SentJson> {
   if (bytes === undefined) throw new ProblemError('malformed-json', 'the request has no body');
   const found = yield* checkJsonSteps(bytes, maxParts);
@@ -33,7 +33,7 @@ export const partsOf = ({ bytes, parts }: SentJson): Buffer[] =>
 const MAX_NAME_BYTES = 1_024;
 
 /** In their order, also those whose name is repeated. Null for other values than objects. */
-export function membersOf({ bytes, parts }: SentJson): Member[] | null {
+export function fieldsOf({ bytes, parts }: SentJson): Field[] | null {
   if (!isObject(bytes)) return null;
   return parts.map(({ nameStart, nameEnd, start, end }) => {
     const isCut = nameEnd - nameStart > MAX_NAME_BYTES;

@@ -28,7 +28,7 @@ export const pointerTo = (path: readonly PropertyKey[]): string =>
     .map((name) => `/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`)
     .join('');
 
-/** For the name of a member, zod says only that it is invalid. */
+/** For the name of a field, zod says only that it is invalid. */
 const detailOf = (issue: z.core.$ZodIssue): string =>
   ((issue.code === 'invalid_key' ? issue.issues[0] : undefined) ?? issue).message;
 

@@ -146,8 +146,8 @@ export type ProblemDetail = { readonly detail: string; readonly pointer?: string
 type ProblemExtras = {
   readonly errors?: readonly ProblemDetail[];
   readonly headers?: Readonly<Record<string, string>>;
-  readonly members?: Readonly<Record<string, unknown>>;
-  /** The existing item, as the member `item`. */
+  readonly fields?: Readonly<Record<string, unknown>>;
+  /** The existing item, as the field `item`. */
   readonly item?: Item | ExpiredItem;
 };
 
@@ -172,7 +172,7 @@ export const RETRY_AFTER_SECONDS = '1';
 export const hasRetryAfter = (code: ProblemCode): boolean =>
   PROBLEMS[code].status > 500 || code === 'save-in-progress' || code === 'rate-limited';
 
-/** The body of a problem response (RFC 9457, section 3.1) with our own members. */
+/** The body of a problem response (RFC 9457, section 3.1) with our own fields. */
 export function problemBody(
   code: ProblemCode,
   detail: string,
@@ -186,14 +186,14 @@ export function problemBody(
 /** Sends a problem response, and keeps the problem for the log line. */
 export function sendProblem(request: FastifyRequest, reply: FastifyReply, problem: Problem): FastifyReply {
   request.failure ??= problem;
-  const { errors, headers, members, item } = problem.extras;
+  const { errors, headers, fields, item } = problem.extras;
   // Without the query, which can be long.
   const [instance = '/'] = request.url.split('?', 1);
   const body = problemBody(problem.code, problem.message, instance, request.id);
   if (errors !== undefined) body['errors'] = errors;
   if (hasRetryAfter(problem.code)) void reply.header('retry-after', RETRY_AFTER_SECONDS);
   if (headers !== undefined) void reply.headers(headers);
-  const json = JSON.stringify(Object.assign(body, members));
+  const json = JSON.stringify(Object.assign(body, fields));
   return reply
     .code(PROBLEMS[problem.code].status)
     .type('application/problem+json; charset=utf-8')

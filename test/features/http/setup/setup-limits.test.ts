@@ -101,7 +101,7 @@ test('a stored entry names no file and no network', async () => {
   const { put } = await openSetupApp();
   const ofPush = ['urlFile', 'secretFile', 'authorizationFile', 'caFile', 'certFile', 'keyFile'];
   const cases = [
-    ...ofPush.map((member) => ['subscriptions', pushTo(SHOP.push.url, { [member]: 'x' }), `/push/${member}`] as const),
+    ...ofPush.map((field) => ['subscriptions', pushTo(SHOP.push.url, { [field]: 'x' }), `/push/${field}`] as const),
     ['subscriptions', pushTo(SHOP.push.url, { headerFiles: { a: 'x' } }), '/push/headerFiles'],
     ['subscriptions', pushTo(SHOP.push.url, { allow: ['10.0.0.0/8'] }), '/push/allow'],
     ['sources', { verify: { scheme: 'stripe', secretFile: 'x' } }, '/verify/secretFile'],

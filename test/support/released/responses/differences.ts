@@ -11,7 +11,7 @@ function shown(value: unknown): string {
 const isNowAccepted = (before: unknown, now: unknown): boolean =>
   [400, 415, 422].includes(Number(before)) && [200, 201].includes(Number(now));
 
-/** A line for each value that is gone or has changed. New members are no difference, but new elements of a list are. */
+/** A line for each value that is gone or has changed. New fields are no difference, but new elements of a list are. */
 export function differences(before: unknown, now: unknown, place: string): string[] {
   // An age, which a slow machine makes greater.
   if (place.endsWith('/behindSeconds') && Number(before) > 0 && typeof now === 'number' && now > 0) return [];

@@ -14,7 +14,7 @@ const HEADERS = ['content-type', 'location', 'idempotent-replayed', 'www-authent
 /** Their lists can grow. */
 const LIST_HEADERS =
   /^(allow|accept-(encoding|post)|cache-control|preference-applied|access-control-(allow|expose)-\w+)$/;
-/** Members of which only the presence counts. */
+/** Fields of which only the presence counts. */
 const VARYING = /^(detail|title|requestId|nextCursor|cursor|receipt|next|seconds|elapsedMs|perSecond)$/;
 
 const withoutIds = (text: string): string =>

@@ -1,4 +1,4 @@
-// The scan of JSON text: positions of members, and limits.
+// The scan of JSON text: positions of fields, and limits.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readBatch } from '../../../../src/http/routes/items/item-body.ts';
@@ -10,7 +10,7 @@ import { choices, jsonValues, spell } from '../../../support/json-spelling.ts';
 
 const NO_LIMITS = { maxContentBytes: Infinity, maxContentLevels: Infinity };
 
-test('the parts of an object or array are its members with their original text', () => {
+test('the parts of an object or array are its fields with their original text', () => {
   const containers = fc.oneof(fc.array(jsonValues), fc.dictionary(fc.string({ unit: anyCharacter }), jsonValues));
   fc.assert(
     fc.property(containers, choices, (value, choose) => {

@@ -60,7 +60,7 @@ describe('GET /v1/items/{id}', () => {
     ['a zero byte', '1763712000000-0-%37%00'],
     ['a large number', '99999999999999999999-0-0'],
     ['a path', '..%2f..%2fetc'],
-    ['a member of all objects', '__proto__'],
+    ['a field of all objects', '__proto__'],
     ['101 digits', '1'.repeat(101)],
     ['16,000 digits', '9'.repeat(16_000)],
   ])('404 for an id with %s', async (_name, id) => {

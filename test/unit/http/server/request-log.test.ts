@@ -107,7 +107,7 @@ describe('nothing that a client sent is in the log', () => {
     ['JSON that is cut off', `{"content":"${MARK}`],
     ['a bare word', `{"content":${MARK}}`],
     ['bytes that are not UTF-8', Buffer.from([...Buffer.from(MARK), 0xff])],
-    ['an unknown member', `{"content":"a","${MARK}":"${MARK}"}`],
+    ['an unknown field', `{"content":"a","${MARK}":"${MARK}"}`],
     ['a content type', '{"content":"a"}', { 'content-type': `text/${MARK}` }],
     ['a content encoding', '{"content":"a"}', { 'content-encoding': MARK }],
     ['a bad key', '{"content":"a"}', { 'idempotency-key': `"${MARK}` }],

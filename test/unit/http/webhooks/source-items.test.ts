@@ -45,7 +45,7 @@ test.each(['', 'json', 'application/json, application/json', 'application/json; 
   },
 );
 
-test('a rule finds members of forms, and of JSON with the content type of a text or form', async () => {
+test('a rule finds fields of forms, and of JSON with the content type of a text or form', async () => {
   await deliver('orders', 'id=f1&x=1', typed('application/x-www-form-urlencoded;charset=utf-8'));
   await deliver('orders', '{"id":"t1"}', typed('text/plain; charset=UTF-8'));
   // The default of curl, PHP, Python and Ruby.

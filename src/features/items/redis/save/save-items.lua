@@ -36,7 +36,7 @@
 --   5 lock       the key of its Redlock lock
 --   6 lockValue  the value with which the caller acquired the lock; empty if it did not
 --   7 kind       s for a string, j for another JSON value
---   8 details    JSON of the other stored members; empty if there are none
+--   8 details    JSON of the other stored fields; empty if there are none
 --   9 late       empty, or for a webhook that is saved late: its time of arrival, and the start of the keys of notes, see
 --                erase-item.lua
 --   10 requesters  number of requesters

@@ -1,4 +1,4 @@
-// The members that the type and the preview of a row come from. A large content is shortened first, in steps.
+// The fields that the type and the preview of a row come from. A large content is shortened first, in steps.
 import { Body } from '../../model/body/body.ts';
 import { JsonValue } from '../../model/body/json-value.ts';
 import type { NewItem } from '../../model/content.ts';
@@ -7,11 +7,11 @@ import { NATIVE_STEP_LENGTH, type Work } from './work.ts';
 
 /** Of a content that is read at once. */
 const MAX_LENGTH = 32_768;
-/** Of the members that are kept on each level of a larger one. */
+/** Of the fields that are kept on each level of a larger one. */
 const MAX_LEVEL_LENGTH = 16_384;
 /** Those that a preview looks at. */
 const MAX_LEVELS = 4;
-const MAX_MEMBERS = 1_000;
+const MAX_FIELDS = 1_000;
 /** Enough for what a row shows of a value, also if each character is escaped. */
 const MAX_FIELD_LENGTH = 1_024;
 const START_OF_STRING = /^"(?:[^"\\]|\\u.{4}|\\.){0,128}/;
@@ -19,17 +19,17 @@ const MAX_NUMBER_LENGTH = 1_024;
 const LAST_ESCAPED_CHARACTER = /(?:%[c-f][\da-f](?:%[89ab][\da-f]){0,3})?(?:%[\da-f]?)?$/i;
 
 /** Null if it has none, or so many that looking through them would keep saves waiting. */
-export function* membersOf(item: NewItem): Work<JsonValue | null> {
+export function* treeOf(item: NewItem): Work<JsonValue | null> {
   const { kind, text } = item.content;
   const start = Body.ofItem({ ...item, content: { kind, text: text.slice(0, MAX_LENGTH) } });
   const json = text.length <= MAX_LENGTH ? start.json : yield* shortJson(text);
-  const members = json?.isContainer === true ? json : yield* shortForm(text, start);
+  const tree = json?.isContainer === true ? json : yield* shortForm(text, start);
   yield;
-  const isHuge = members !== null && !members.isList && members.outline.partCount > MAX_MEMBERS;
-  return isHuge ? null : members;
+  const isHuge = tree !== null && !tree.isList && tree.outline.partCount > MAX_FIELDS;
+  return isHuge ? null : tree;
 }
 
-/** The first members of each level, the first element of each list, and the beginning of each string. */
+/** The first fields of each level, the first element of each list, and the beginning of each string. */
 function* shortJson(text: string): Work<JsonValue | null> {
   let short = '';
   const open: { readonly isList: boolean; readonly level: number; isEmpty: boolean }[] = [];
@@ -68,7 +68,7 @@ function* shortForm(text: string, { kind, type, boundary }: Body): Work<JsonValu
   const separator = boundary === null ? '&' : `\r\n--${boundary}`;
   const fields: string[] = [];
   let at = 0;
-  for (let length = 0; at <= text.length && length < MAX_LENGTH && fields.length < MAX_MEMBERS / 2;) {
+  for (let length = 0; at <= text.length && length < MAX_LENGTH && fields.length < MAX_FIELDS / 2;) {
     const end = yield* indexIn(text, separator, at);
     const field = text.slice(at, Math.min(end, at + separator.length + MAX_FIELD_LENGTH));
     // Half a character would make the whole value Latin-1.
@@ -77,7 +77,7 @@ function* shortForm(text: string, { kind, type, boundary }: Body): Work<JsonValu
     at = end + separator.length;
   }
   if (boundary !== null && at <= text.length) fields.push('--');
-  return Body.ofText(Buffer.from(fields.join(separator)), type).members;
+  return Body.ofText(Buffer.from(fields.join(separator)), type).tree;
 }
 
 /** The length of the text if it does not have the part. */
