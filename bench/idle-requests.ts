@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { startGarage } from '../chaos/system/garage.ts';
 import { addSetupKey } from '../src/features/auth/setup-key.ts';
 import { openFileStore } from '../src/lib/object-store/open-file-store.ts';
-import { parsePlace } from '../src/lib/object-store/place.ts';
+import { parseLocation } from '../src/lib/object-store/location.ts';
 import { newHeldFile } from '../src/features/holding/held-file.ts';
 import { ANYBODY } from '../src/features/holding/label.ts';
 import { startSmallStack } from '../stack/small-stack.ts';
@@ -58,7 +58,7 @@ await start('a', { SITE: 'a', HOLD_URL: `${atA}/holding`, ARCHIVE_URL: `${atA}/a
 await start('b', { SITE: 'b', HOLD_URL: `${atB}/holding`, ARCHIVE_URL: `${atB}/b`, STANDBY_OF: `${atB}/a` });
 await start('empty', { HOLD_URL: `${await countedAs('only a holding location')}/empty` });
 const stuck = `${await countedAs('the same with a damaged file')}/stuck`;
-const files = await openFileStore(parsePlace(stuck)!, { region, credentials });
+const files = await openFileStore(parseLocation(stuck)!, { region, credentials });
 const { file, bytes } = newHeldFile([{ receivedMs: Date.now(), bytes: Buffer.from('{}\n') }], ANYBODY);
 await files.write(file.name, bytes.fill(0));
 files.close();

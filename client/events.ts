@@ -190,7 +190,7 @@ export type FilterMatches = {
   readonly leftOut: readonly EventSummary[];
   /** All events after this time have been looked at. Null if there are no older ones. */
   readonly reachedAt: string | null;
-  /** Places, values and sources that seem never to match. */
+  /** Field paths, values and sources that seem never to match. */
   readonly warnings: readonly string[];
   /** With `push`: what it would send for the first ten events of `taken`. */
   readonly bodies?: readonly BodyPreview[];

@@ -125,7 +125,7 @@ export type SetupHistoryCall = Call & {
   readonly limit?: number;
 };
 
-/** Needs the scope `setup`. A mistake rejects with `validation-failed`, whose `errors` name each place. */
+/** Needs the scope `setup`. A mistake rejects with `validation-failed`, whose `errors` name each field path. */
 export class Setup {
   readonly #connection: Connection;
 

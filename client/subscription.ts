@@ -364,8 +364,8 @@ export class Subscription implements AsyncIterable<Delivery> {
       const answer = await this.#ask({ ...asked, expected: [200], isAnswer }, signal);
       results.push(...(answer as { readonly results: ActionResult[] }).results);
     }
-    const places = new Map([...new Set(all)].map((id, place) => [id, place]));
-    return results.toSorted((a, b) => (places.get(a.id) ?? 0) - (places.get(b.id) ?? 0));
+    const indexes = new Map([...new Set(all)].map((id, index) => [id, index]));
+    return results.toSorted((a, b) => (indexes.get(a.id) ?? 0) - (indexes.get(b.id) ?? 0));
   }
 
   async #ask(asked: Exchange, signal?: AbortSignal): Promise<unknown> {

@@ -139,7 +139,7 @@ export class Worker<I> {
     const load = this.#load();
     if (this.#end.signal.aborted || load.free === 0) return null;
     const wanted = this.#pace(load);
-    // The open pull brings the next item, be it fresh or a retry. The pull after it asks for all free places.
+    // The open pull brings the next item, be it fresh or a retry. The pull after it asks for all free slots.
     const isSpare = this.#lingerMs > 0 && load.askedRetries > 0 && !this.#leases.hasUnsent;
     if (typeof wanted !== 'number') return isSpare ? null : wanted;
     clearTimeout(this.#wakeTimer);

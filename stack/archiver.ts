@@ -20,7 +20,7 @@ export type ArchiverOptions = {
 };
 
 /** Where an archiver is, also one that shares its process. */
-export type ArchiverPlace = Pick<ArchiverPart, 'name' | 'host' | 'url' | 'settings'>;
+export type ArchiverAddress = Pick<ArchiverPart, 'name' | 'host' | 'url' | 'settings'>;
 
 export class ArchiverPart extends Part {
   readonly host: string;

@@ -1,7 +1,7 @@
 // Instances do not get ready while Redis lacks items of the archive. That can take long, or need a person.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { commandName } from '../src/features/auth/command-name.ts';
-import type { ArchiverPlace } from './archiver.ts';
+import type { ArchiverAddress } from './archiver.ts';
 import type { Instance } from './instance.ts';
 import { LONGEST_MS } from './wait.ts';
 
@@ -27,7 +27,7 @@ async function whyNotReady(host: string, port: number | string): Promise<string>
   }
 }
 
-function whatToDo({ settings }: ArchiverPlace, { dir, isContainer = false }: Options): string {
+function whatToDo({ settings }: ArchiverAddress, { dir, isContainer = false }: Options): string {
   const hasKey = !isContainer && Object.keys(settings).some((name) => name.startsWith('ARCHIVE_ACCESS_KEY_ID'));
   return [
     `Redis is empty, and ${settings['ARCHIVE_URL']} has items. If that is not your archive, correct ARCHIVE_URL.`,
@@ -39,7 +39,7 @@ function whatToDo({ settings }: ArchiverPlace, { dir, isContainer = false }: Opt
 }
 
 /** Says what the instance waits for. */
-async function watch(instance: Instance, archiver: ArchiverPlace, options: Options, state: WaitState): Promise<void> {
+async function watch(instance: Instance, archiver: ArchiverAddress, options: Options, state: WaitState): Promise<void> {
   const said = new Set<string>();
   const sayOnce = (line: string): void => {
     if (!said.has(line)) options.say(line);
@@ -60,7 +60,7 @@ async function watch(instance: Instance, archiver: ArchiverPlace, options: Optio
 /** Waits until the instances are ready. The time limit does not apply while they wait for the archive. */
 export async function untilReady(
   instances: readonly Instance[],
-  archiver: ArchiverPlace | undefined,
+  archiver: ArchiverAddress | undefined,
   options: Options,
 ): Promise<void> {
   const state = { isOver: false, waitedMs: -Infinity };

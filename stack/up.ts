@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { keysFolder, refuseUnreadKeys } from '../src/features/auth/key-path.ts';
-import { parsePlace } from '../src/lib/object-store/place.ts';
+import { parseLocation } from '../src/lib/object-store/location.ts';
 import { msUntilDue, PollLoop } from '../src/lib/poll-loop.ts';
 import { HAS_CHECKSUM } from '../src/lib/zstd.ts';
 import { canOpenStandardOutput, containerOf, whereTheContainerIs } from './container.ts';
@@ -163,8 +163,8 @@ async function run(flags: UpFlags): Promise<void> {
 /** The programs run in another directory, so a folder needs its whole path. */
 function archiveFolders(settings: Readonly<Record<string, string>>): Record<string, string> {
   const folders = ['ARCHIVE_URL', 'STANDBY_OF'].flatMap((name) => {
-    const place = settings[name] === undefined ? null : parsePlace(settings[name]);
-    return place?.kind === 'folder' ? [[name, resolve(place.path)] as const] : [];
+    const location = settings[name] === undefined ? null : parseLocation(settings[name]);
+    return location?.kind === 'folder' ? [[name, resolve(location.path)] as const] : [];
   });
   return Object.fromEntries(folders);
 }

@@ -36,10 +36,10 @@ export const takeover: Scenario = {
       // Its own holding location, so that the first site never sees the claim.
       const home = join(dir, 'b');
       cpSync(first.HOLD_URL, join(home, 'holding'), { recursive: true });
-      const places = { HOLD_URL: join(home, 'holding'), ARCHIVE_URL: join(home, 'archive') };
+      const locations = { HOLD_URL: join(home, 'holding'), ARCHIVE_URL: join(home, 'archive') };
       const seconds = await timeTakeover(
         home,
-        { ...shared, ...places, SITE: 'b', STANDBY_OF: first.ARCHIVE_URL },
+        { ...shared, ...locations, SITE: 'b', STANDBY_OF: first.ARCHIVE_URL },
         size,
       );
       figures.push({ what: `seconds from the command to the first read, with ${size} events`, value: seconds });

@@ -30,12 +30,12 @@ export function checkFiles(
 /** Finds erased items that a place still has, or that a later response names. */
 export function checkErasures(
   erased: Erasures,
-  places: readonly NamedListing[],
+  locations: readonly NamedListing[],
   attempts: Iterable<Attempt>,
   found: FindingList,
 ): void {
   const erasedAtMs = (id: string): number => erased.get(id) ?? Infinity;
-  for (const { name, items } of places) {
+  for (const { name, items } of locations) {
     for (const { id, content } of items)
       if (erasedAtMs(id) < Infinity) found.add('revived', () => ({ what: `${name} has ${id}`, content }));
   }

@@ -5,10 +5,10 @@ import type { Entry, NamedListing } from './copy.ts';
 import type { FindingList } from './findings.ts';
 
 /** Finds webhooks whose stored bytes are not those that were sent. Returns how many bodies it has compared. */
-export function checkBodies(places: readonly NamedListing[], found: FindingList): number {
+export function checkBodies(locations: readonly NamedListing[], found: FindingList): number {
   const sent = new Map<string, string>();
   let compared = 0;
-  for (const { name, items } of places) {
+  for (const { name, items } of locations) {
     for (const { id, content, body, isAltered } of items) {
       if (isAltered === true) found.add('altered', () => ({ what: `${name} has another content for ${id}`, content }));
       if (body === undefined) continue;

@@ -12,12 +12,12 @@ export type Holding = {
 
 export function checkHolding(
   holding: Holding,
-  places: readonly NamedListing[],
+  locations: readonly NamedListing[],
   erased: Erasures,
   found: FindingList,
 ): void {
   for (const name of holding.files) found.add('stranded', () => ({ what: name }));
-  for (const { name, items } of places) {
+  for (const { name, items } of locations) {
     for (const { id, content } of items) {
       if (holding.erased.has(content) && !erased.has(id))
         found.add('revived', () => ({ what: `${name} has it again, as ${id}`, content }));

@@ -16,7 +16,7 @@ const UNSYNCED_LOST = 'changes that a power cut took';
 const LEFT_ALONE = 'foreign files that were reported and left alone';
 const LIST_HELD = 'a held webhook with 10,000 events';
 const SOURCE_GONE = 'held webhooks of a source that no instance knows';
-/** The place of another installation, with its label and held webhooks. */
+/** The location of another installation, with its label and held webhooks. */
 const FOREIGN = join(ROOT, 'test/released/held-format-1/place');
 
 const OUTAGES: readonly Scenario[] = [
@@ -188,7 +188,7 @@ export const HOLDING_IN_BUCKET = IN_BUCKET.map((one): Scenario => ({
   holds: 'bucket',
 }));
 
-/** Keeps a fault of the place until webhooks are turned away, and then waits until they are held again. */
+/** Keeps a fault of the location until webhooks are turned away, and then waits until they are held again. */
 async function untilRefused(chaos: Chaos, what: string, turn: (isOn: boolean) => unknown): Promise<void> {
   chaos.fault(`the place is ${what}`);
   turn(true);

@@ -1,4 +1,4 @@
-// The place where the instances hold webhooks: a folder that can have faults, or a bucket.
+// The location where the instances hold webhooks: a folder that can have faults, or a bucket.
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { ListObjectsV2Command, S3Client } from '@aws-sdk/client-s3';

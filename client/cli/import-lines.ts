@@ -133,7 +133,7 @@ function itemBody(text: string, dedupKey: readonly string[]): string | LocalFail
   return onOneLine(`{${posted.join()}}`);
 }
 
-/** The request body for a content. `pointers`: the places of its deduplication key, joined as those of a source. */
+/** The request body for a content. `pointers`: the field paths of its deduplication key, joined as those of a source. */
 function keyedBody(
   content: string,
   pointers: readonly string[],

@@ -57,7 +57,7 @@ export class ListInDocument {
     this.#isInObject = opens === '{';
     if (this.#isInObject && !this.#mayBeObject) {
       throw new UsageError(
-        `There is an object at ${this.#place}, not a list. ${optionFor(`${this.#pointer}/*`)} imports each of its members, ` +
+        `There is an object at ${this.#fieldPath}, not a list. ${optionFor(`${this.#pointer}/*`)} imports each of its members, ` +
           `and ${optionFor(`body:${this.#pointer}`)} the object as one item.`,
       );
     }
@@ -68,11 +68,11 @@ export class ListInDocument {
 
   /** The last documents that had no such list. `rest`: what follows them. Throws a `UsageError` if none had it. */
   end(rest: Line | undefined): Iterable<Listed> {
-    if (!this.hasFound) throw new UsageError(`There is no list at ${this.#place}.`);
+    if (!this.hasFound) throw new UsageError(`There is no list at ${this.#fieldPath}.`);
     return lackingBetween(this.#foundIn, this.#documents + (rest !== undefined && hasText(rest) ? 2 : 1));
   }
 
-  get #place(): string {
+  get #fieldPath(): string {
     return this.#pointer || 'the top of the document';
   }
 

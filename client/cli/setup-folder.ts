@@ -137,13 +137,13 @@ export function readSecrets(folder: string, kind: SetupKind, entry: EntryDefinit
 }
 
 /** A line for each value that goes (-) or comes (+). */
-export function differences(before: unknown, after: unknown, place = ''): string[] {
+export function differences(before: unknown, after: unknown, fieldPath = ''): string[] {
   if (isDeepStrictEqual(before, after)) return [];
   const [was, is] = [before, after].map((value) => (value === undefined ? {} : objectIn(value)));
   const names = was && is ? [...new Set([...Object.keys(was), ...Object.keys(is)])] : [];
   if (names.length > 0)
-    return names.flatMap((name) => differences(was?.[name], is?.[name], place ? `${place}.${name}` : name));
+    return names.flatMap((name) => differences(was?.[name], is?.[name], fieldPath ? `${fieldPath}.${name}` : name));
   const line = (sign: string, value: unknown): string[] =>
-    value === undefined || place === '' ? [] : [`${sign} ${place}: ${JSON.stringify(value)}`];
+    value === undefined || fieldPath === '' ? [] : [`${sign} ${fieldPath}: ${JSON.stringify(value)}`];
   return [...line('-', before), ...line('+', after)];
 }

@@ -51,7 +51,7 @@ async function resume(): Promise<Visit> {
 }
 
 export function App() {
-  const place = useRoute();
+  const route = useRoute();
   const resumed = useData('visit', resume, null);
   const [changed, setChanged] = useState<Visit>();
   const visit = changed ?? resumed.value;
@@ -75,14 +75,14 @@ export function App() {
     session === null ? (
       <SignIn wasRejected={wasRejected} onSession={(opened) => setChanged({ session: opened, wasRejected: false })} />
     ) : (
-      <View key={`${place.section}/${place.name}`} place={place} />
+      <View key={`${route.section}/${route.name}`} route={route} />
     );
   return (
     <SessionContext.Provider value={session}>
-      <Bar place={place} session={session} onSignOut={() => signOut(false)} />
+      <Bar route={route} session={session} onSignOut={() => signOut(false)} />
       <main class="page" tabIndex={-1}>
-        {place.isStatusPage ? <StatusView /> : <Loaded data={{ ...resumed, value: visit }}>{signedIn}</Loaded>}
-        {!place.isStatusPage && visit === undefined && lacksRedis && <HeldWithoutSession />}
+        {route.isStatusPage ? <StatusView /> : <Loaded data={{ ...resumed, value: visit }}>{signedIn}</Loaded>}
+        {!route.isStatusPage && visit === undefined && lacksRedis && <HeldWithoutSession />}
       </main>
       {session !== null && <BulkDialogs />}
       <Messages />
@@ -106,11 +106,11 @@ export const StatusApp = () => (
   </>
 );
 
-function View({ place }: { readonly place: Route }) {
+function View({ route }: { readonly route: Route }) {
   const { access } = useSession();
   const [failure] = useErrorBoundary();
   useFirstVisit();
-  const { section, name } = place;
+  const { section, name } = route;
   if (failure !== undefined)
     return <Notice tone="bad">This view has failed. {messageOf(failure)} Load the page again.</Notice>;
   if (!access.may.read) {
@@ -122,19 +122,19 @@ function View({ place }: { readonly place: Route }) {
   }
   switch (section) {
     case 'events':
-      return name === null ? <EventsView place={place} /> : <EventView id={name} place={place} />;
+      return name === null ? <EventsView route={route} /> : <EventView id={name} route={route} />;
     case 'subscriptions':
-      return name === null ? <SubscriptionsView /> : <SubscriptionView name={name} place={place} />;
+      return name === null ? <SubscriptionsView /> : <SubscriptionView name={name} route={route} />;
     case 'sources':
-      return name === null ? <SourcesView /> : <SourceView name={name} place={place} />;
+      return name === null ? <SourcesView /> : <SourceView name={name} route={route} />;
     case 'clients':
-      return name === null ? <SourcesView /> : <ClientView name={name} place={place} />;
+      return name === null ? <SourcesView /> : <ClientView name={name} route={route} />;
     case 'overview':
-      return isTopic(name) ? <DetailsView topic={name} place={place} /> : <OverviewView />;
+      return isTopic(name) ? <DetailsView topic={name} route={route} /> : <OverviewView />;
     case 'connect':
       return <ConnectView name={name} />;
     case 'setup':
-      return <SetupView place={place} />;
+      return <SetupView route={route} />;
     default:
       return (
         <Nothing title="There is no such page">

@@ -8,9 +8,9 @@ import { useWindowEvent } from './use-window-event.ts';
 
 const SECTIONS = { events: 'Events', subscriptions: 'Subscriptions', sources: 'Sources', overview: 'Overview' };
 
-type Props = { readonly place: Route; readonly session: Session | null; readonly onSignOut: () => void };
+type Props = { readonly route: Route; readonly session: Session | null; readonly onSignOut: () => void };
 
-export function Bar({ place, session, onSignOut }: Props) {
+export function Bar({ route, session, onSignOut }: Props) {
   const access = session?.access;
   return (
     <header class="bar">
@@ -26,7 +26,7 @@ export function Bar({ place, session, onSignOut }: Props) {
             <a
               key={section}
               href={pathTo(section)}
-              aria-current={section === (place.section === 'clients' ? 'sources' : place.section) ? 'page' : undefined}
+              aria-current={section === (route.section === 'clients' ? 'sources' : route.section) ? 'page' : undefined}
             >
               {title}
             </a>
@@ -34,7 +34,7 @@ export function Bar({ place, session, onSignOut }: Props) {
           <a href={rooted('/docs')}>API</a>
           <a href={rooted('/manual')}>Manual</a>
         </nav>
-        {access?.may.read && <SearchBox searched={place.searched} />}
+        {access?.may.read && <SearchBox searched={route.searched} />}
         {access?.needsKey && (
           <div class="account">
             <span title={`Scopes: ${access.scopes.join(', ')}`}>

@@ -33,7 +33,7 @@ export const eventsPath = (query: Query = {}, searched = ''): string => pathTo('
 
 const searchedIn = (hash: string): string => new URLSearchParams(hash.slice(1)).get('q') ?? '';
 
-function currentPlace(): Route {
+function currentRoute(): Route {
   const [first, section = 'events', name] = ownSegments();
   return {
     section: first === 'status' ? 'overview' : section,
@@ -44,7 +44,7 @@ function currentPlace(): Route {
   };
 }
 
-export function go(path: string, how: 'push' | 'replace' = 'push', searched = currentPlace().searched): void {
+export function go(path: string, how: 'push' | 'replace' = 'push', searched = currentRoute().searched): void {
   const { pathname, hash } = new URL(path, location.href);
   const isOtherPage = pathname !== location.pathname;
   const isCut = searched.length > MAX_IN_ADDRESS && hash !== '';
@@ -60,7 +60,7 @@ export function go(path: string, how: 'push' | 'replace' = 'push', searched = cu
 export function search(typed: string): void {
   const text = typed.trim();
   const path = eventsPath({}, text);
-  if (location.href.endsWith(path) && text === currentPlace().searched) dispatchEvent(new Event(SEARCH_AGAIN));
+  if (location.href.endsWith(path) && text === currentRoute().searched) dispatchEvent(new Event(SEARCH_AGAIN));
   else go(path, 'push', text);
 }
 
@@ -75,9 +75,9 @@ function followLink(event: MouseEvent): void {
 
 /** Use it once, at the top. */
 export function useRoute(): Route {
-  const [place, setPlace] = useState(currentPlace);
-  useWindowEvent(MOVED, () => setPlace(currentPlace()));
-  useWindowEvent('popstate', () => setPlace(currentPlace()));
+  const [route, setRoute] = useState(currentRoute);
+  useWindowEvent(MOVED, () => setRoute(currentRoute()));
+  useWindowEvent('popstate', () => setRoute(currentRoute()));
   useWindowEvent('click', followLink);
-  return place;
+  return route;
 }

@@ -1,6 +1,6 @@
 // Generates docs/reference/senders.md from the presets, and from what the console says about each secret.
 import { guideOf } from '../../console/src/setup/sender-guides.ts';
-import type { KeyPlace } from '../../src/features/sources/dedup-key.ts';
+import type { KeyPart } from '../../src/features/sources/dedup-key.ts';
 import { SENDER_NAMES } from '../../src/features/sources/known-entries.ts';
 import { hasSlot } from '../../src/features/sources/signing/template.ts';
 import { isSignature, timesOf, type AuthScheme } from '../../src/features/sources/signing/auth-scheme.ts';
@@ -50,7 +50,7 @@ function checkOf(way: AuthScheme): string {
   return `${way.kind === 'hmac' ? 'HMAC' : 'public key'}: ${covered.filter(Boolean).join(', ')}`;
 }
 
-function placeOf(at: KeyPlace): string {
+function whereIs(at: KeyPart): string {
   if (at.place === 'body') return pointer(at.path);
   if (at.place === 'header') return code(at.name);
   if (at.place === 'path') return 'the path';
@@ -59,14 +59,14 @@ function placeOf(at: KeyPlace): string {
 }
 
 /** Reads a webhook that has all optional parts. Pub/Sub has these headers only in another mode. */
-const readUsual = (at: KeyPlace): string | null =>
+const readUsual = (at: KeyPart): string | null =>
   at.place === 'header' && at.name.startsWith('x-goog-pubsub-') ? null : 'present';
 
 function comparisonOf({ key: usual, keyFor, ignored, items, signer }: Source): string {
   const key = keyFor?.(usual, readUsual) ?? usual;
   const isStandard = signer?.ways.some((way) => isSignature(way) && way.secretEncoding === 'whsec') === true;
   const content = ignored.length === 0 ? 'content' : `content without ${ignored.map(pointer).join(', ')}`;
-  const rule = key?.map(placeOf).join(', ') ?? (isStandard ? code('webhook-id') : content);
+  const rule = key?.map(whereIs).join(', ') ?? (isStandard ? code('webhook-id') : content);
   return items === null ? rule : `each event in ${pointer(items)}: ${rule}`;
 }
 

@@ -88,16 +88,16 @@ function findContradiction(config: Config): string | null {
   if (config.REDIS_SENTINELS !== undefined && config.ACKS === 0) {
     return 'ACKS=0 needs REDIS_URL: with Sentinels an unreplicated save is lost in the next failover';
   }
-  for (const place of ['HOLD', 'STANDBY'] as const) {
-    if ((config[`${place}_ACCESS_KEY_ID`] === undefined) !== (config[`${place}_SECRET_ACCESS_KEY`] === undefined))
-      return `${place}_ACCESS_KEY_ID and ${place}_SECRET_ACCESS_KEY belong together: set both or neither`;
+  for (const kind of ['HOLD', 'STANDBY'] as const) {
+    if ((config[`${kind}_ACCESS_KEY_ID`] === undefined) !== (config[`${kind}_SECRET_ACCESS_KEY`] === undefined))
+      return `${kind}_ACCESS_KEY_ID and ${kind}_SECRET_ACCESS_KEY belong together: set both or neither`;
   }
   if (config.SITE !== undefined && (config.ARCHIVE_URL === undefined || config.HOLD_URL === undefined)) {
     return 'SITE needs ARCHIVE_URL, and the HOLD_URL that both sites share';
   }
   if (config.STANDBY_OF !== undefined) {
     if (config.SITE === undefined) return 'STANDBY_OF needs SITE: give this site a name';
-    if ([config.ARCHIVE_URL, config.HOLD_URL].some((place) => isDeepStrictEqual(place, config.STANDBY_OF)))
+    if ([config.ARCHIVE_URL, config.HOLD_URL].some((location) => isDeepStrictEqual(location, config.STANDBY_OF)))
       return 'STANDBY_OF must name the archive of the other site, and ARCHIVE_URL and HOLD_URL two other locations';
   }
   if (config.HOLD_URL !== undefined && isDeepStrictEqual(config.HOLD_URL, config.ARCHIVE_URL)) {

@@ -33,45 +33,45 @@ type Needs = {
 
 /** Throws `ServiceFailure`. A holding location that cannot be read only leaves its parts pending. */
 export async function readErasureStatus(needs: Needs, query: ErasureQuery): Promise<ErasureStatus> {
-  const { store, holdingLocation: place, heldElsewhereSinceMs = Infinity, site } = needs;
+  const { store, holdingLocation: holding, heldElsewhereSinceMs = Infinity, site } = needs;
   const { space } = query;
   const facts = await store.erasureFacts();
   const { atMs = facts.nowMs } = query;
   const [rejected, held, standbys] = await Promise.all([
     store.rejected.remains(space, atMs),
-    place === undefined ? null : inTime(() => heldIn(place, atMs, space)).catch(() => 'unknown' as const),
-    place === undefined || site === undefined
+    holding === undefined ? null : inTime(() => heldIn(holding, atMs, space)).catch(() => 'unknown' as const),
+    holding === undefined || site === undefined
       ? []
-      : inTime(() => standbysIn(place, site)).catch(() => [{ name: null, cleanMs: 0 }]),
+      : inTime(() => standbysIn(holding, site)).catch(() => [{ name: null, cleanMs: 0 }]),
   ]);
   const isHeldElsewhere = held === 'none' && heldElsewhereSinceMs <= atMs + HELD_MARGIN_MS;
   return erasureStatusOf({ ...facts, rejected, held: isHeldElsewhere ? 'unknown' : held, standbys }, atMs, space);
 }
 
 /** The folder of a volume that is not mounted can be listed, and is empty. */
-async function requireLabel(place: FileStore): Promise<void> {
-  if ((await readLabel(place)) === null) throw new Error(`${place.place} has no label`);
+async function requireLabel(holding: FileStore): Promise<void> {
+  if ((await readLabel(holding)) === null) throw new Error(`${holding.location} has no label`);
 }
 
-async function heldIn(place: FileStore, atMs: number, space: string | null): Promise<ErasureFacts['held']> {
+async function heldIn(holding: FileStore, atMs: number, space: string | null): Promise<ErasureFacts['held']> {
   const untilMs = atMs + HELD_MARGIN_MS;
-  const files = (await listHeld(place)).filter(({ sinceMs }) => sinceMs <= untilMs);
-  await requireLabel(place);
+  const files = (await listHeld(holding)).filter(({ sinceMs }) => sinceMs <= untilMs);
+  await requireLabel(holding);
   if (space === null) return files.length === 0 ? 'none' : 'some';
   const plainBytes = files.reduce((sum, file) => sum + file.plainBytes, 0);
   if (files.length > MAX_HELD.files || plainBytes > MAX_HELD.plainBytes) return 'unknown';
   for (const file of files) {
-    const webhooks = await webhooksIn(file, await place.read(file.name, 0, file.size + 1));
+    const webhooks = await webhooksIn(file, await holding.read(file.name, 0, file.size + 1));
     if (typeof webhooks === 'string') return 'unknown';
     if (webhooks.some(({ source, receivedMs }) => receivedMs <= untilMs && spaceOf(source) === space)) return 'some';
   }
   return 'none';
 }
 
-async function standbysIn(place: FileStore, own: string): Promise<Reported[]> {
-  const listing = await listSites(place);
-  await requireLabel(place);
-  const reports = await Promise.all(listing.reports.map(({ name }) => readReport(place, name)));
+async function standbysIn(holding: FileStore, own: string): Promise<Reported[]> {
+  const listing = await listSites(holding);
+  await requireLabel(holding);
+  const reports = await Promise.all(listing.reports.map(({ name }) => readReport(holding, name)));
   // The site of the newest claim copies no longer, whatever it has last reported.
   const active = [own, newestOf(listing.claims)?.site];
   return reports.flatMap(({ site, copy }) =>

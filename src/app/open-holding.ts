@@ -15,7 +15,7 @@ import type { Readiness } from '../lib/observability/readiness.ts';
 import type { Logger } from '../lib/observability/logger.ts';
 import type { FairScheduler } from '../http/admission/overload/fair-scheduler.ts';
 
-/** A place that hangs delays the start no longer. */
+/** A location that hangs delays the start no longer. */
 const PREPARE_MS = 2_000;
 const HELD_TOO_LONG = 'webhooks were held for longer than FORGET_AFTER, so some of their events may now be saved twice';
 const NO_THREAD = 'the thread that writes held webhooks has failed, so holding is slower while this instance is busy';
@@ -36,7 +36,7 @@ export type OpenHolding = {
   readonly hold: Hold;
   state(): HoldingState;
   onSavedHeld(listener: SavedHeldListener): void;
-  /** Labels a new place before the instance is ready, so that it can hold from its first webhook on. */
+  /** Labels a new location before the instance is ready, so that it can hold from its first webhook on. */
   prepare(): Promise<void>;
   close(): void;
 };
@@ -95,7 +95,7 @@ export function openHolding(needs: Needs): OpenHolding | null {
   };
 }
 
-/** All instances see the same place, so take the maximum over them, not the sum. */
+/** All instances see the same location, so take the maximum over them, not the sum. */
 export function addHoldingGauges(set: MetricSet, state: () => HoldingState | null): void {
   const add = (name: string, help: string, valueIn: (state: HoldingState) => number): void =>
     void set.gauge(name, help, {}, (gauge) => {

@@ -22,7 +22,7 @@ import type { BothOrigins } from './both-origins.ts';
 
 /** A change must be in force within two seconds, also in the push workers, which wait at an instance for it. */
 const INTERVAL_MS = 1_000;
-/** A place that hangs delays the start, or a change, no longer. */
+/** A location that hangs delays the start, or a change, no longer. */
 const COPY_WAIT_MS = 2_000;
 
 type Needs = Pick<Surroundings, 'clients' | 'senders' | 'deliveries'> &
@@ -78,7 +78,7 @@ export async function openSetup(
   };
   const isOn = (): boolean => config.SETUP_KEY_FILE !== undefined || known.snapshot.stamp !== '';
   if (isOn()) await waitAtMost(syncCopy(), COPY_WAIT_MS);
-  // Apart from the reads, so that a place that hangs delays no change.
+  // Apart from the reads, so that a location that hangs delays no change.
   const copying =
     copy &&
     new PollLoop(async () => {

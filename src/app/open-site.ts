@@ -57,19 +57,19 @@ type Needs = {
 export function openSite(config: Config, { store, files, readiness, metrics, logger }: Needs): OpenSite | null {
   const site = siteOf(config);
   if (site === null || files === undefined) return null;
-  const place = files;
+  const holding = files;
   let cuts: readonly Cut[] = [];
   /** The newest claim that had ended its takeover when the cuts were read. A cut can change until then. */
   let cutsAreFor: string | null = null;
   const passive = Promise.withResolvers<void>();
 
-  const watch = new SiteWatch(site, place, store, (role) => {
+  const watch = new SiteWatch(site, holding, store, (role) => {
     readiness.passiveBecause = WHY_PASSIVE[role];
     if (WHY_PASSIVE[role] !== null) passive.resolve();
     logger[role === 'stepped-down' ? 'warn' : 'info']({ site: site.name, role }, 'the role of this site');
     void reading.now();
   });
-  const survey = new SiteSurvey(site, place, watch, () => wasUsedIn(watch.notes, place.place));
+  const survey = new SiteSurvey(site, holding, watch, () => wasUsedIn(watch.notes, holding.location));
   const lagSeconds = (): number | null => lagSecondsIn(survey.view, Date.now());
 
   async function read(): Promise<void> {
@@ -77,7 +77,7 @@ export function openSite(config: Config, { store, files, readiness, metrics, log
     if (key === cutsAreFor || key === null) return;
     await watch.confirm('active');
     if (watch.listing === null) return;
-    const [written, metas] = await Promise.all([readCuts(place, watch.listing), store.readMetas()]);
+    const [written, metas] = await Promise.all([readCuts(holding, watch.listing), store.readMetas()]);
     [cuts, cutsAreFor] = [correctedCuts(written, (partition) => metas[partition]), key];
   }
   const reading: PollLoop = new PollLoop(async () => {

@@ -1,7 +1,7 @@
 // The settings: one schema with defaults, types, units and documentation.
 import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
-import { parsePlace, PLACE_FORMS } from '../lib/object-store/place.ts';
+import { parseLocation, LOCATION_FORMS } from '../lib/object-store/location.ts';
 import { MAX_PARTITIONS } from '../redis/data/keys.ts';
 import { SITE_NAME } from '../features/site/site-files.ts';
 import { MAX_BUCKETS } from '../model/index-size.ts';
@@ -68,9 +68,9 @@ const redisUrl = z
   .url({ protocol: /^rediss?$/, error: 'must be a redis:// or rediss:// URL', abort: true })
   .refine(isOneNode, 'must have the form redis://user:password@host:port/database, encoded like any URL');
 
-const place = z.string().transform((text, context) => {
-  const parsed = parsePlace(text);
-  if (parsed === null) context.addIssue(`must be ${PLACE_FORMS}`);
+const location = z.string().transform((text, context) => {
+  const parsed = parseLocation(text);
+  if (parsed === null) context.addIssue(`must be ${LOCATION_FORMS}`);
   return parsed ?? z.NEVER;
 });
 
@@ -190,7 +190,7 @@ export const settingsSchema = z.object({
     .enum(['resends-are-saved-twice'])
     .optional()
     .describe('Confirms a `FORGET_AFTER` below `30d`. Many senders let a person resend an event for 30 days.'),
-  ARCHIVE_URL: place
+  ARCHIVE_URL: location
     .optional()
     .describe(
       'The archive: a folder, `s3://BUCKET/PREFIX` or `https://HOST/BUCKET/PREFIX`, see docs/backup.md#the-archive.',
@@ -203,7 +203,7 @@ export const settingsSchema = z.object({
     .describe(
       'How many threads the archiver may start under load, see docs/scaling.md#scale-the-archiver. Unset: two for each core, up to 8, and fewer with little memory.',
     ),
-  HOLD_URL: place
+  HOLD_URL: location
     .optional()
     .describe(
       'Where webhooks are held (buffered) while Redis cannot save them: a folder or bucket, written like ARCHIVE_URL. See docs/webhooks.md#during-an-outage.',
@@ -218,7 +218,7 @@ export const settingsSchema = z.object({
     .regex(SITE_NAME, 'must be up to 32 small letters, digits or -')
     .optional()
     .describe('Name of this site, if there is a second one that can take over, see docs/second-site.md.'),
-  STANDBY_OF: place
+  STANDBY_OF: location
     .optional()
     .describe(
       'Makes this site a standby. The value is the ARCHIVE_URL of the other site, whose archive the standby copies.',

@@ -5,7 +5,7 @@ import { parseArgs } from 'node:util';
 import { FileError, VanishedFile } from '../lib/object-store/errors.ts';
 import type { FileStore } from '../lib/object-store/file-store.ts';
 import { readRightId } from '../features/archive/format/label.ts';
-import { type FileLocation, parsePlace, PLACE_FORMS } from '../lib/object-store/place.ts';
+import { type FileLocation, parseLocation, LOCATION_FORMS } from '../lib/object-store/location.ts';
 import { copyArchive, type Progress, verifyArchive } from '../features/archive/format/verify.ts';
 import { retryDelayMs, retryUntil } from '../model/retry.ts';
 import { ConfigError, type Environment, readSettings } from '../app/config.ts';
@@ -78,7 +78,7 @@ const ignore = (): void => {};
 export async function runArchiveCommand(args: readonly string[], given: CommandDeps): Promise<number> {
   const options = { data: TEXT, buckets: TEXT, 'accept-loss': FLAG, 'own-data': FLAG, yes: FLAG, help: FLAG } as const;
   const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
-  const [command = '', place] = positionals;
+  const [command = '', location] = positionals;
   const isKnown = Object.hasOwn(ARGUMENTS, command) && ARGUMENTS[command]?.includes(positionals.length - 1) === true;
   if (values.help === true || !isKnown) {
     given.say(ARCHIVE_HELP);
@@ -99,9 +99,9 @@ export async function runArchiveCommand(args: readonly string[], given: CommandD
   const files = undo.adopt(await openFiles(settings.ARCHIVE_URL, settings), (opened) => opened.close());
   if (command === 'verify') return await verify(files, deps);
   if (command === 'copy') {
-    const target = undo.adopt(await openFiles(placeIn(place ?? ''), settings), (opened) => opened.close());
+    const target = undo.adopt(await openFiles(locationIn(location ?? ''), settings), (opened) => opened.close());
     const { copied } = await copyArchive(files, target, showProgress(deps));
-    deps.say(`Copied ${counted(copied, 'file')}. ${target.place} has the whole archive.`);
+    deps.say(`Copied ${counted(copied, 'file')}. ${target.location} has the whole archive.`);
     return 0;
   }
 
@@ -112,7 +112,7 @@ export async function runArchiveCommand(args: readonly string[], given: CommandD
     const opened = { config: loadArchiverConfig(deps.env, deps.readFile), own: files, undo };
     const { say, handOverMs = HAND_OVER_MS } = deps;
     if (command === 'recover')
-      return await runRecover(opened, place === undefined ? undefined : placeIn(place), {
+      return await runRecover(opened, location === undefined ? undefined : locationIn(location), {
         say,
         handOverMs,
         acceptsLoss,
@@ -138,10 +138,10 @@ function bucketsIn(text: string | undefined, command: string): number | undefine
   throw new ConfigError(`--buckets must be a whole number from 1 to ${MAX_BUCKETS}`);
 }
 
-function placeIn(text: string): FileLocation {
-  const place = parsePlace(text);
-  if (place === null) throw new ConfigError(`The location must be ${PLACE_FORMS}`);
-  return place;
+function locationIn(text: string): FileLocation {
+  const location = parseLocation(text);
+  if (location === null) throw new ConfigError(`The location must be ${LOCATION_FORMS}`);
+  return location;
 }
 
 /** For a takeover. They connect when they are first needed, because an empty Redis has its layout from the copy. */
@@ -217,7 +217,7 @@ async function openContext(
     () => redis.store(),
     () => true,
   );
-  if (store === null) throw new Error(`Neither Redis nor ${files.place} has any data.`);
+  if (store === null) throw new Error(`Neither Redis nor ${files.location} has any data.`);
   const observer = {
     journaled: ignore,
     sealed: ignore,
@@ -257,7 +257,7 @@ type Options = CommandDeps & { readonly acceptsLoss: boolean; readonly buckets?:
 
 async function rebuild(archiver: Archiver, { files, store }: Context, { say, buckets }: Options): Promise<number> {
   const { reconciler, journal } = archiver;
-  if ((await readRightId(files)) === null) throw new Error(`${files.place} has no archive.`);
+  if ((await readRightId(files)) === null) throw new Error(`${files.location} has no archive.`);
   const states = await reconciler.allStates();
   const items = states.reduce((sum, { saved, deleted, forgotten }) => sum + saved - deleted - forgotten.items, 0);
   say(`Redis has all that the archive has: ${counted(items, 'item')}.`);

@@ -18,7 +18,7 @@ import { type ArchiverObserver, type Context, LIMITS } from './context.ts';
 import { TOLERANCE_MS } from './problem-report.ts';
 import { maxThreadsOf, SegmentThreads, startSegmentThread } from './segment-threads.ts';
 import { SiteJob } from './site/site-job.ts';
-import { openSitePlaces } from './site/site-places.ts';
+import { openSiteStores } from './site/site-stores.ts';
 
 const CONNECT_INTERVAL_MS = 200;
 const STANDBY_INTERVAL_MS = 1_000;
@@ -42,7 +42,7 @@ export async function startArchiver(
   await using undo = new AsyncDisposableStack();
   const files = await openArchiveFiles(config.ARCHIVE_URL, config);
   undo.defer(() => files.close());
-  const places = await openSitePlaces(config, files, undo);
+  const stores = await openSiteStores(config, files, undo);
   let archiver: Archiver | null = null;
   const buildInfo = { version, node: process.version };
   const metrics = createArchiverMetrics(
@@ -84,7 +84,7 @@ export async function startArchiver(
 
   const say = (text: string): void => logger.info(text);
   const site: SiteJob | null =
-    places && new SiteJob({ ...places, store: redis.site, archiver: () => archiver, onResult: report, say });
+    stores && new SiteJob({ ...stores, store: redis.site, archiver: () => archiver, onResult: report, say });
   undo.defer(() => site?.close());
   await site?.checkStart();
 

@@ -44,7 +44,7 @@ type Known = { readonly file: GatheredFile; readonly table: GatheredTable };
 
 /** The files of a partition that stay, and its segments without a column, in order. */
 type Tidied = { readonly known: readonly Known[]; readonly uncovered: readonly Segment[] };
-type Place = { readonly partition: number; readonly after: string };
+type Start = { readonly partition: number; readonly after: string };
 
 /** Where the first of the files begins that reach beyond this id. */
 const beginningOf = (files: readonly GatheredFile[], id: string): string =>
@@ -93,8 +93,8 @@ export class Gatherer {
     return added;
   }
 
-  /** Returns what it has found in the partitions that have files. With `only`, it compares just the files after that place. */
-  async #tidy(partitions: readonly Catalogued[], only?: Place): Promise<Map<number, Tidied>> {
+  /** Returns what it has found in the partitions that have files. With `only`, it compares just the files after that start. */
+  async #tidy(partitions: readonly Catalogued[], only?: Start): Promise<Map<number, Tidied>> {
     // The list comes before the catalog, which then has every segment that a listed file can rely on.
     const listed = await listGathered(this.#files);
     const names = new Set(listed.map(({ name }) => name));

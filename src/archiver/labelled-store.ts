@@ -4,15 +4,15 @@ import type { FileStore } from '../lib/object-store/file-store.ts';
 import { readLabel } from '../features/archive/format/label.ts';
 import { LABEL } from '../features/archive/format/names.ts';
 
-/** Throws if the place has no archive. */
+/** Throws if the location has no archive. */
 export async function requireLabel(files: FileStore): Promise<void> {
-  if ((await readLabel(files)) === null) throw new FileError('refused', `${files.place} no longer has the archive`);
+  if ((await readLabel(files)) === null) throw new FileError('refused', `${files.location} no longer has the archive`);
 }
 
 /** The same store, whose writes fail unless the label is beside the new file. */
 export function besideLabel(files: FileStore): FileStore {
   return {
-    place: files.place,
+    location: files.location,
     noun: files.noun,
     async write(name, bytes) {
       await files.write(name, bytes);

@@ -86,12 +86,12 @@ export class ArchiveReconciler {
     throw this.problem === null ? new Interrupted('some partitions are not available') : refusal(this.problem);
   }
 
-  /** Throws unless the place still has the archive. A volume can disappear, and leave an empty folder. */
+  /** Throws unless the location still has the archive. A volume can disappear, and leave an empty folder. */
   async checkLabel(): Promise<void> {
     const { files } = this.#context;
     if ((await readLabel(files)) === this.#archive) return;
     this.#archive = null;
-    throw refusal(`${files.place} no longer has the archive`);
+    throw refusal(`${files.location} no longer has the archive`);
   }
 
   /** Whether a journal file of this archive describes the partition. After a takeover, those of the old site do not count. */
@@ -135,38 +135,38 @@ export class ArchiveReconciler {
       if (inRedis.includes(label)) return label;
       if (inRedis.length === 0) throw new Interrupted('no partition is available');
       if (!inRedis.includes(id))
-        throw refusal(`A takeover has not ended in ${files.place}: see "Take over" in docs/second-site.md`);
+        throw refusal(`A takeover has not ended in ${files.location}: see "Take over" in docs/second-site.md`);
     }
     await writeLabel(files, id);
-    observer.noticed('info', `${LABEL} in ${files.place} has the id of the takeover again`);
+    observer.noticed('info', `${LABEL} in ${files.location} has the id of the takeover again`);
     return id;
   }
 
-  /** Begins an archive in an empty place, unless Redis has written to one. */
+  /** Begins an archive in an empty location, unless Redis has written to one. */
   async #begin(): Promise<string> {
     const { store, files, observer } = this.#context;
     const look = await store.states({ archive: null, roundOf: () => 0 });
     if (look.length < store.keyspace.partitions) throw new Interrupted('some partitions are not available');
     if (look.some(({ journaled, sealed }) => latest(journaled, sealed) !== NO_ID)) {
       throw refusal(
-        `Redis has an archive, and ${files.place} has no ${LABEL}: correct ARCHIVE_URL or the volume, see "Restore the archive" in docs/backup.md`,
+        `Redis has an archive, and ${files.location} has no ${LABEL}: correct ARCHIVE_URL or the volume, see "Restore the archive" in docs/backup.md`,
       );
     }
     if ((await readNewestParts(files)).length > 0)
-      throw refusal(`${files.place} has files of an archive, but no ${LABEL}`);
+      throw refusal(`${files.location} has files of an archive, but no ${LABEL}`);
     // Redis chooses between archivers that begin at the same time.
     const archive = await store.chooseArchive(look.find((state) => state.archive !== null)?.archive ?? randomUUID());
     await writeLabel(files, archive);
-    observer.noticed('info', `a new archive begins in ${files.place}`);
+    observer.noticed('info', `a new archive begins in ${files.location}`);
     return archive;
   }
 
   #problemIn(states: readonly PartitionState[]): string | null {
-    const { place } = this.#context.files;
+    const { location } = this.#context.files;
     const isForeign = states.some(({ status }) => status === 'foreign');
-    if (isForeign) return `Redis belongs to another archive than that in ${place}: correct ARCHIVE_URL`;
+    if (isForeign) return `Redis belongs to another archive than that in ${location}: correct ARCHIVE_URL`;
     return states.some(this.#isLost)
-      ? `${place} has items that Redis does not know: see "Rebuild Redis" in docs/backup.md`
+      ? `${location} has items that Redis does not know: see "Rebuild Redis" in docs/backup.md`
       : null;
   }
 }

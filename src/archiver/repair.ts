@@ -109,7 +109,7 @@ function firstReaching(segments: readonly Segment[], id: string): number {
   return low;
 }
 
-/** A place without a readable label becomes that of the archive which Redis names. */
+/** A location without a readable label becomes that of the archive which Redis names. */
 async function restoreLabel({ files, store }: Context): Promise<void> {
   if ((await unlessLost(readLabel(files))) !== null) return;
   const [state] = await store.states({ archive: null, roundOf: () => 0 });

@@ -53,7 +53,7 @@ do
   function pages.parked(part, cursor)
     local records, items = list('ZRANGEBYLEX', part.parked, cursor or '-', '+', 'LIMIT', 0, AT_ONCE), {}
     for i, record in ipairs(records) do items[i] = parkedIn(part, record) end
-    return items, #records == AT_ONCE and '(' .. placeOf(records[#records]) .. '!'
+    return items, #records == AT_ONCE and '(' .. sortable(records[#records]) .. '!'
   end
 
   local function isOld(item) return item.part.former and not isAfter(item.id, item.part.former) end
@@ -65,7 +65,7 @@ do
 
   -- Its mark is `unknown`, so it needs an ending to look done one day: a filter that wants it. Any other end replaces that.
   local function prepareEnding(item)
-    local ending = afterPlace(memberWith(item.part.endings, placeOf(item.id)))
+    local ending = afterId(memberWith(item.part.endings, sortable(item.id)))
     if ending and ending ~= 'unknown' then return end
     setEnding(item.part, item.id, '{"space":' .. cjson.encode(item.part.space) .. ',"where":{}}')
   end

@@ -2,14 +2,14 @@
 import type { NewItem } from '../model/content.ts';
 import { DECIMAL } from '../features/delivery/condition.ts';
 import { digestOf } from '../features/delivery/item-filter.ts';
-import { jsonAt, placeIn } from '../features/delivery/item-places.ts';
+import { jsonAt, selectorIn } from '../features/delivery/item-values.ts';
 
 /**
  * The order key that release 0.3.0 gave to this item, for queues that it has opened. It differs from `orderKeyOf` for
  * fractions and long numbers, which it read as doubles; it is empty where that release found no key.
  */
 export function roundedOrderKeyOf(key: string, item: NewItem): string {
-  const at = placeIn(key);
+  const at = selectorIn(key);
   if (at?.place !== 'body' || item.content.kind !== 'json') return '';
   const [found] = jsonAt(at.path, item);
   if (found?.isString === true) return digestOf(found.scalar ?? '');

@@ -83,7 +83,7 @@ export type Original = {
 export type Proof = {
   /** The name of a signature, password or token; or `import`. */
   readonly way: string;
-  /** The place of the secret in its file, from 0. */
+  /** The position of the secret in its file, from 0. */
   readonly secret?: number;
   /** Only if its field had several signatures: whether this secret made the first, and the text between two of them. */
   readonly several?: { readonly isFirst: boolean; readonly separator: string };
@@ -104,7 +104,7 @@ export const NO_DETAILS: ItemDetails = {};
  */
 export class Identity {
   readonly hex: string;
-  /** For an event without a deduplication key: the digest of its content alone. All digests of a content have the same place. */
+  /** For an event without a deduplication key: the digest of its content alone. All digests of a content have the same partition and bucket. */
   readonly ofContent: string | undefined;
 
   constructor(hex: string, ofContent?: string) {
@@ -119,7 +119,7 @@ export class Identity {
 
 const DIGEST_BYTES = 20;
 /** The store places items by the beginning of their digest. */
-export const PLACE_HEX_DIGITS = 12;
+export const PLACEMENT_HEX_DIGITS = 12;
 
 const digestOf = (text: string): string => hash('sha256', text).slice(0, 2 * DIGEST_BYTES);
 const identityFrom = (text: string, space: string): Identity => new Identity(markedDigest(digestOf(text), space));
@@ -159,9 +159,9 @@ export function possibleDigests(item: NewItem, source: string): [string, ...stri
 }
 
 function digestWithin(source: string, hex: string): string {
-  const place = hex.slice(0, PLACE_HEX_DIGITS);
-  const own = digestOf(`event\n${source}\n${hex}`).slice(PLACE_HEX_DIGITS);
-  return markedDigest(place + own, spaceOf(source));
+  const placement = hex.slice(0, PLACEMENT_HEX_DIGITS);
+  const own = digestOf(`event\n${source}\n${hex}`).slice(PLACEMENT_HEX_DIGITS);
+  return markedDigest(placement + own, spaceOf(source));
 }
 
 /** Up to this size, the worst content keeps the event loop for a few milliseconds. */

@@ -1,6 +1,7 @@
 // Parses selectors such as `body:/order/id`, `header:x-topic` and `query:shop`.
 import { pathOf } from './json/json-pointer.ts';
 
+// `place` is the part of the request. Do not rename it: stored deduplication keys hash selectors as JSON, see same-event.ts.
 /** Where a value is in a webhook or an item. The name of a header is in lower case. */
 export type FieldSelector =
   | { readonly place: 'header'; readonly name: string }

@@ -105,7 +105,7 @@ const pushSettings = settingsSchema.pick({
   PUSH_TARGETS: true,
 });
 
-/** `container|process|none`: where the push workers run. It runs in the same place, and reads the stored entries from its input. */
+/** `container|process|none`: where the push workers run. It runs on the same machine, and reads the stored entries from its input. */
 export const checkEndpoints: Step = async ([workers], { env, readFile, say }) => {
   const settings = readSettings(pushSettings, env, readFile);
   const { PUSH_TARGETS: targets = [], SOURCES_FILE: sources } = settings;

@@ -56,10 +56,10 @@ const backupSettings = settingsSchema.pick({
 
 /** `WORK`: copies the held webhooks, unless they are in a bucket, and the encryption key. */
 export const beginBackup: Step = async ([work = ''], { env, readFile }) => {
-  const { HOLD_URL: place, SETUP_KEY_FILE: keyFile } = readSettings(backupSettings, env, readFile);
+  const { HOLD_URL: location, SETUP_KEY_FILE: keyFile } = readSettings(backupSettings, env, readFile);
   if (keyFile !== undefined) writeFileSync(join(work, SETUP_KEY_NAME), readFile(keyFile));
-  if (place?.kind !== 'folder') return 0;
-  const [from, to] = [new FolderStore(place.path), new FolderStore(join(work, HOLDING))];
+  if (location?.kind !== 'folder') return 0;
+  const [from, to] = [new FolderStore(location.path), new FolderStore(join(work, HOLDING))];
   for (const { name, size } of await listHeld(from)) {
     try {
       await to.write(name, await from.read(name, 0, size));
@@ -141,7 +141,7 @@ async function addArchive(
   });
   if (id === null)
     throw new Error(
-      `${files.place} has no archive. If the service has just been installed, try again in a minute. Otherwise run "./items status".`,
+      `${files.location} has no archive. If the service has just been installed, try again in a minute. Otherwise run "./items status".`,
     );
   if (isBucket) {
     deps.say(`The archive stays in its bucket, ${url}. A restore takes newer items from there.`);
@@ -149,7 +149,7 @@ async function addArchive(
   }
   const previous = earlier.findLast(({ manifest }) => manifest.archive?.id === id && manifest.archive.bucket === null);
   const target = join(work, ARCHIVE);
-  const linked = previous ? linkUnchanged(files.place, join(previous.path, ARCHIVE), target) : [];
+  const linked = previous ? linkUnchanged(files.location, join(previous.path, ARCHIVE), target) : [];
   let trust = previous && trustIn(previous, beganAt, linked, target);
   let problem = await copyAndVerify(files, target, deps, spareBytes, trust?.isVerified);
   if (problem !== undefined && linked.length > 0) {
@@ -236,7 +236,7 @@ export const copyBucket: Step = async ([target = ''], deps) => {
   using archive = await openArchive(deps);
   if (archive === null) throw new Error('ARCHIVE_URL is not set.');
   const problem = await copyAndVerify(archive.files, target, deps);
-  if (problem !== undefined) throw new Error(`The archive in ${archive.files.place} is not whole: ${problem}.`);
+  if (problem !== undefined) throw new Error(`The archive in ${archive.files.location} is not whole: ${problem}.`);
   return 0;
 };
 

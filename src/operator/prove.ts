@@ -37,7 +37,7 @@ export const checkArchive: Step = async ([id, bucket = ''], deps) => {
   const found = archive && (await readLabel(archive.files));
   if (found !== null && found !== id)
     throw new Error(
-      `${archive?.files.place} has the archive of another installation. Correct ARCHIVE_URL, or restore on an empty machine.`,
+      `${archive?.files.location} has the archive of another installation. Correct ARCHIVE_URL, or restore on an empty machine.`,
     );
   if (archive === null || (found === null && bucket !== ''))
     throw new Error(
@@ -53,7 +53,7 @@ export const checkArchive: Step = async ([id, bucket = ''], deps) => {
   await sleep(WATCH_MS);
   if ((await newestJournal(archive.files)) !== before)
     throw new Error(
-      `Another server still writes to ${archive.files.place}. Stop it first. To test the backup beside it, add --drill.`,
+      `Another server still writes to ${archive.files.location}. Stop it first. To test the backup beside it, add --drill.`,
     );
   return 0;
 };

@@ -1,7 +1,7 @@
 // Learns from the results of requests whether an endpoint is down or wants a pause, and what it can be sent now.
 import type { Wanted } from '../../client/leases.ts';
 import type { Load } from '../../client/worker.ts';
-import { placesOfRetries } from '../features/delivery/retry-rules.ts';
+import { slotsForRetries } from '../features/delivery/retry-rules.ts';
 import type { Result } from './result.ts';
 
 export const FAILURES_WHEN_DOWN = 20;
@@ -78,8 +78,8 @@ export class EndpointHealth {
     }
     // Each new item is tried even while the endpoint is down: only that tells an outage from a long run of bad items.
     const probes = untilProbeMs > 0 ? 0 : 1;
-    const places = this.isDown ? probes : placesOfRetries(this.#concurrency);
-    const maxRetries = Math.max(0, Math.min(free, places - heldRetries - askedRetries));
+    const slots = this.isDown ? probes : slotsForRetries(this.#concurrency);
+    const maxRetries = Math.max(0, Math.min(free, slots - heldRetries - askedRetries));
     return { max: free, maxRetries, ...(maxRetries + askedRetries === 0 && SHORT_WAIT) };
   }
 

@@ -7,7 +7,7 @@ import type { Turn } from './instances.ts';
 /** So many items in one response show a backlog, for this long. */
 const BACKLOG = { items: 16, ms: 2_000 };
 /** Of `concurrency`. With fewer, the pulls would cost more than their items. */
-const MIN_PLACES_OF_INSTANCE = 25;
+const MIN_SLOTS_OF_INSTANCE = 25;
 /** Otherwise each failing instance would get its turn again and again. */
 const AFTER_FAILURE_MS = 5_000;
 /** When the backlog is over, a pull that still waits makes its instance read every new item. */
@@ -25,7 +25,7 @@ export class Spread {
     this.#concurrency = concurrency;
     // The fastest instance would use up a rate, and the items of the other shares would wait.
     const staysAtOne = needsOrder === true || perSecond !== undefined;
-    this.#maxInstances = staysAtOne ? 1 : Math.floor(concurrency / MIN_PLACES_OF_INSTANCE);
+    this.#maxInstances = staysAtOne ? 1 : Math.floor(concurrency / MIN_SLOTS_OF_INSTANCE);
   }
 
   /** Undefined if the next pull goes to the usual instance. */
@@ -35,7 +35,7 @@ export class Spread {
     return { number: this.#turns++, maxInstances: this.#maxInstances };
   }
 
-  /** What a pull asks of one of several instances. If it took all free places, only one of them would work at a time. */
+  /** What a pull asks of one of several instances. If it took all free slots, only one of them would work at a time. */
   limit({ max, waitSeconds = 0 }: Wanted, instances: number): Wanted {
     return {
       max: Math.min(max, Math.ceil(this.#concurrency / instances)),

@@ -18,8 +18,8 @@ const ENTITIES = new Map(Array.from(SIGNS.matchAll(/(\w+) (\S)/g), ([, name, sig
 /** Forms have + for a space, base64 has two alphabets, and long lines of it are broken. */
 const SAME_AS: Readonly<Record<string, string>> = { ' ': '+', '-': '+', _: '/', '\n': '', '\r': '' };
 
-/** A text, and where each of its characters begins in the answer. The last place is the end. */
-type View = { readonly text: string; readonly places: readonly number[] };
+/** A text, and where each of its characters begins in the answer. The last offset is the end. */
+type View = { readonly text: string; readonly offsets: readonly number[] };
 
 type Known = { readonly runs: Set<string>; readonly runLengths: Set<number>; readonly starts: Set<string> };
 const knownOf = new WeakMap<readonly string[], Known>();
@@ -30,15 +30,15 @@ export function withoutCredentials(answer: string, credentials: readonly string[
   const { runs, runLengths, starts } = knownOf.get(credentials) ?? learn(credentials);
   const isSecret = new Uint8Array(answer.length);
   for (const view of viewsOf(answer)) {
-    const { text, places, ends } = simplified(view);
+    const { text, offsets, ends } = simplified(view);
     for (const length of runLengths) {
       for (let at = 0; at + length <= text.length; at++) {
-        if (runs.has(text.slice(at, at + length))) isSecret.fill(1, places[at], ends[at + length - 1]);
+        if (runs.has(text.slice(at, at + length))) isSecret.fill(1, offsets[at], ends[at + length - 1]);
       }
     }
     for (const end of [text.length, text.replace(HALF_ESCAPE_AT_END, '').length]) {
       for (let at = Math.max(0, end - RUN_LENGTH); at < end; at++)
-        if (starts.has(text.slice(at, end))) isSecret.fill(1, places[at]);
+        if (starts.has(text.slice(at, end))) isSecret.fill(1, offsets[at]);
     }
   }
   if (!isSecret.includes(1)) return answer;
@@ -79,19 +79,19 @@ function spellingsOf(credential: string): string[] {
 
 /** The text as it is, and after each level of escapes. An escaped byte becomes one character. */
 function viewsOf(answer: string): View[] {
-  let view: View = { text: answer, places: Array.from({ length: answer.length + 1 }, (_, at) => at) };
+  let view: View = { text: answer, offsets: Array.from({ length: answer.length + 1 }, (_, at) => at) };
   const views = [view];
   while (views.length <= MAX_LEVELS && /[%\\&]/.test(view.text)) {
-    const outer = view.places;
-    const places: number[] = [];
+    const outer = view.offsets;
+    const offsets: number[] = [];
     let text = '';
     for (const match of view.text.matchAll(ESCAPE)) {
       const meaning = meaningOf(match);
       text += meaning;
-      for (let i = 0; i < meaning.length; i++) places.push(outer[match.index + i] as number);
+      for (let i = 0; i < meaning.length; i++) offsets.push(outer[match.index + i] as number);
     }
     if (text.length === view.text.length) break;
-    views.push((view = { text, places: [...places, answer.length] }));
+    views.push((view = { text, offsets: [...offsets, answer.length] }));
   }
   return views;
 }
@@ -107,15 +107,15 @@ function meaningOf([written, byte, unit, short, hex, decimal, name, sign]: RegEx
 /** Without what differs between spellings. Characters are left out, so each has its own end. */
 function simplified(view: View): View & { readonly ends: readonly number[] } {
   const ends: number[] = [];
-  const places: number[] = [];
+  const offsets: number[] = [];
   let text = '';
   for (let at = 0; at < view.text.length; at++) {
     const char = view.text.charAt(at);
     const same = SAME_AS[char] ?? char.toLowerCase().charAt(0);
     text += same;
     if (same === '') continue;
-    places.push(view.places[at] as number);
-    ends.push(view.places[at + 1] as number);
+    offsets.push(view.offsets[at] as number);
+    ends.push(view.offsets[at + 1] as number);
   }
-  return { text, places, ends };
+  return { text, offsets, ends };
 }

@@ -9,7 +9,7 @@ import { countsKey } from '../../src/redis/data/keys.ts';
 import { event } from '../../stack/events.ts';
 import {
   listAll,
-  newArchivePlace,
+  newArchiveStorage,
   openArchiver,
   openStoreAt,
   pathsIn,
@@ -24,10 +24,10 @@ const redis = await redisAtMaster();
 
 /** One partition, with a segment for each of these numbers of items. */
 async function sealed(...counts: number[]) {
-  const { files, keyspace: given } = newArchivePlace();
-  const place = { files, keyspace: { ...given, partitions: 1 } };
-  const store = await openStoreAt(place);
-  const jobs = await openArchiver(place);
+  const { files, keyspace: given } = newArchiveStorage();
+  const storage = { files, keyspace: { ...given, partitions: 1 } };
+  const store = await openStoreAt(storage);
+  const jobs = await openArchiver(storage);
   const ids: string[] = [];
   for (const count of counts) {
     for (let n = 0; n < count; n++) {
@@ -37,7 +37,7 @@ async function sealed(...counts: number[]) {
     await jobs.writeAllSegments();
   }
   /** As the instances do for contents that have left Redis. */
-  const expireUpTo = (n: number) => redis.hset(countsKey(place.keyspace, 0), 'expired', ids[n]!);
+  const expireUpTo = (n: number) => redis.hset(countsKey(storage.keyspace, 0), 'expired', ids[n]!);
   return { ...jobs, files, store, expireUpTo };
 }
 

@@ -4,17 +4,17 @@ import { rmSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { FilterWriter } from '../../src/features/archive/format/search-filter.ts';
 import { verifyArchive } from '../../src/features/archive/format/verify.ts';
-import { newArchivePlace, openArchiver, openStoreAt, pathsIn, webhooks } from '../support/archive.ts';
+import { newArchiveStorage, openArchiver, openStoreAt, pathsIn, webhooks } from '../support/archive.ts';
 import { saved } from '../support/open-store.ts';
 
 const ITEMS = 200;
 
 /** One segment with several blocks. Its items are also in the journal, and have left Redis. */
 async function archived() {
-  const { files, keyspace } = newArchivePlace();
-  const place = { files, keyspace: { ...keyspace, partitions: 1 } };
-  const store = await openStoreAt(place);
-  const { journal, trimAll, sweep } = await openArchiver(place, { limits: { segmentBytes: Infinity } });
+  const { files, keyspace } = newArchiveStorage();
+  const storage = { files, keyspace: { ...keyspace, partitions: 1 } };
+  const store = await openStoreAt(storage);
+  const { journal, trimAll, sweep } = await openArchiver(storage, { limits: { segmentBytes: Infinity } });
   const positions = await saved(store, ...webhooks(0, ITEMS));
   await journal();
   await trimAll();

@@ -8,7 +8,7 @@ import { waitFor } from '../../stack/wait.ts';
 import {
   finalResults,
   listAll,
-  newArchivePlace,
+  newArchiveStorage,
   openArchiver,
   openStoreAt,
   webhook,
@@ -24,12 +24,12 @@ const keysOf = async ({ prefix }: Keyspace): Promise<string[]> =>
 
 /** Has 12 items in the journal, and has seen that. Its reads give up at once. */
 async function journaled() {
-  const place = newArchivePlace();
-  const writer = await openStoreAt(place);
-  const jobs = await openArchiver(place);
+  const storage = newArchiveStorage();
+  const writer = await openStoreAt(storage);
+  const jobs = await openArchiver(storage);
   const positions = await saved(writer, ...webhooks(0, 12));
   await jobs.journal();
-  return { ...place, ...jobs, positions, writer, store: await openStoreAt(place, { deadlineMs: 500 }) };
+  return { ...storage, ...jobs, positions, writer, store: await openStoreAt(storage, { deadlineMs: 500 }) };
 }
 
 test('from the moment that its keys are deleted, an instance neither saves nor calls an item absent', async () => {

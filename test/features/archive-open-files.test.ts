@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { event } from '../../stack/events.ts';
 import { optionalProgram } from '../../stack/optional-program.ts';
 import { ROOT } from '../../stack/root.ts';
-import { listAll, newArchivePlace, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
+import { listAll, newArchiveStorage, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
 import { command, saved } from '../support/open-store.ts';
 
 const page = readFileSync(join(ROOT, 'docs/reference/file-formats.md'), 'utf8');
@@ -19,17 +19,17 @@ const orderOf = (n: number) => JSON.parse(event(n).body) as { order_number: numb
 
 /** Has segments and journal files, and items that are in both, in one, or no JSON. */
 async function filled() {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
   await saved(store, ...webhooks(0, 100), command('no JSON,\n"ü" \u2028 \0'));
-  const { journal, writeAllSegments } = await openArchiver(place);
+  const { journal, writeAllSegments } = await openArchiver(storage);
   await journal();
   await writeAllSegments();
   await saved(store, ...webhooks(100, 20));
   await journal();
   const env = { PATH: [dirname(duckdb ?? ''), process.env['PATH']].join(delimiter) };
   const run = async (script: string): Promise<string> =>
-    (await promisify(execFile)('sh', ['-ec', script], { cwd: place.files.place, env, maxBuffer: 2 ** 26 })).stdout;
+    (await promisify(execFile)('sh', ['-ec', script], { cwd: storage.files.location, env, maxBuffer: 2 ** 26 })).stdout;
   return { run, items: await listAll(store) };
 }
 

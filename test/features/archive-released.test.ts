@@ -9,7 +9,7 @@ import { FolderStore } from '../../src/lib/object-store/folder-store.ts';
 import { termOfOrigin } from '../../src/features/search/terms.ts';
 import { listSegments } from '../../src/features/archive/format/names.ts';
 import { verifyArchive } from '../../src/features/archive/format/verify.ts';
-import { finalResults, listAll, newArchivePlace, openArchiver, openStoreAt } from '../support/archive.ts';
+import { finalResults, listAll, newArchiveStorage, openArchiver, openStoreAt } from '../support/archive.ts';
 import { idsOf, subscribe } from '../support/delivery-examples.ts';
 import { command } from '../support/open-store.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -20,13 +20,13 @@ const WITH_FILTER = `${RELEASED}-filter`;
 
 async function rebuiltFrom(folder: string) {
   const files = new FolderStore(temporaryFolder('released'));
-  cpSync(join(folder, 'archive'), files.place, { recursive: true });
+  cpSync(join(folder, 'archive'), files.location, { recursive: true });
   expect((await verifyArchive(files, () => {})).problems).toEqual([]);
-  const place = newArchivePlace(files);
-  const { sweep, states } = await openArchiver(place, { rebuilds: true });
+  const storage = newArchiveStorage(files);
+  const { sweep, states } = await openArchiver(storage, { rebuilds: true });
   await sweep();
   for (const { archiveMigrated } of await states()) expect(archiveMigrated).toBe('3 1');
-  return openStoreAt(place);
+  return openStoreAt(storage);
 }
 
 test('an empty Redis is rebuilt from an archive of format 1', async () => {

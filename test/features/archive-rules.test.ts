@@ -338,12 +338,12 @@ describe('each sweep lists all segments', () => {
 });
 
 async function withTwoFiles() {
-  const place = await installation();
-  await place.save(1);
-  await place.archiver.journal.write();
-  await place.writeSegments(0);
-  await place.archiver.journal.write();
-  return place;
+  const storage = await installation();
+  await storage.save(1);
+  await storage.archiver.journal.write();
+  await storage.writeSegments(0);
+  await storage.archiver.journal.write();
+  return storage;
 }
 
 describe('a sweep that deletes journal files', () => {
@@ -494,10 +494,10 @@ describe('a file that arrives after the sweep of an erasure is found by the next
 });
 
 describe('an upload that was prepared before an erasure', () => {
-  type Place = Awaited<ReturnType<typeof installation>>;
+  type Installation = Awaited<ReturnType<typeof installation>>;
 
   /** Another archiver prepares a file with the items 1 and 2, or with their terms. */
-  const UPLOADS: [folder: string, (place: Place) => Promise<() => Promise<unknown>>][] = [
+  const UPLOADS: [folder: string, (storage: Installation) => Promise<() => Promise<unknown>>][] = [
     [JOURNAL, ({ save, rival }) => save(2).then(() => () => rival().journal.write())],
     [SEGMENTS, ({ save, rival }) => save(2).then(() => () => rival().sweeper.writeAllSegments())],
     ['filters', ({ writeSegments, rival }) => writeSegments(2).then(() => () => rival().sweeper.gather(() => true))],
@@ -512,7 +512,7 @@ describe('an upload that was prepared before an erasure', () => {
   ];
 
   /** Resolves when the next upload into the folder has begun. */
-  function holdUpload({ files }: Place, folder: string) {
+  function holdUpload({ files }: Installation, folder: string) {
     const write = files.write.bind(files);
     const held = Promise.withResolvers<{ name: string; arrive(): Promise<void>; end(error?: Error): void }>();
     files.write = (name, bytes) => {
@@ -526,7 +526,7 @@ describe('an upload that was prepared before an erasure', () => {
   }
 
   /** Times have whole milliseconds. */
-  async function eraseLater({ state, erase }: Place): Promise<number> {
+  async function eraseLater({ state, erase }: Installation): Promise<number> {
     const { readAtMs } = await state();
     await expect.poll(async () => (await state()).readAtMs).toBeGreaterThan(readAtMs);
     await erase(1);
@@ -534,13 +534,13 @@ describe('an upload that was prepared before an erasure', () => {
   }
 
   test.each(UPLOADS)('keeps the receipt pending until its file in %s is deleted', async (folder, prepare) => {
-    const place = await installation();
-    const { archiver, files, state } = place;
-    const run = await prepare(place);
-    const holding = holdUpload(place, folder);
+    const storage = await installation();
+    const { archiver, files, state } = storage;
+    const run = await prepare(storage);
+    const holding = holdUpload(storage, folder);
     const running = run().catch(() => {});
     const upload = await holding;
-    const erasedMs = await eraseLater(place);
+    const erasedMs = await eraseLater(storage);
     await archiver.sweeper.sweep();
     expect([(await state()).sweptMs, hasErasures(await state())]).toEqual([0, false]);
 
@@ -554,27 +554,27 @@ describe('an upload that was prepared before an erasure', () => {
   });
 
   test('does so also after it has failed, because its request can still arrive', async () => {
-    const place = await installation();
-    const { archiver, save, rival, state } = place;
+    const storage = await installation();
+    const { archiver, save, rival, state } = storage;
     await save(2);
-    const holding = holdUpload(place, JOURNAL);
+    const holding = holdUpload(storage, JOURNAL);
     const running = rival().journal.write();
     (await holding).end(new Error('timed out'));
     await expect(running).rejects.toThrow('timed out');
-    await eraseLater(place);
+    await eraseLater(storage);
     await archiver.sweeper.sweep();
     expect((await state()).sweptMs).toBe(0);
   });
 
   test('counts as over after its time, and makes the receipt pending again if it ends even later', async () => {
-    const place = await installation();
-    const { archiver, context, save, state, contentsIn } = place;
+    const storage = await installation();
+    const { archiver, context, save, state, contentsIn } = storage;
     await save(2);
-    const holding = holdUpload(place, JOURNAL);
+    const holding = holdUpload(storage, JOURNAL);
     const limits = { ...context.limits, uploadMs: 0 };
     const running = new Archiver({ ...context, limits }, { rebuilds: false }).journal.write();
     const upload = await holding;
-    const erasedMs = await eraseLater(place);
+    const erasedMs = await eraseLater(storage);
     await archiver.sweeper.sweep();
     expect((await state()).sweptMs).toBeGreaterThan(erasedMs);
 
@@ -588,11 +588,11 @@ describe('an upload that was prepared before an erasure', () => {
   });
 
   test('is never sent once the sweep is over', async () => {
-    const place = await installation();
-    const { archiver, save, rival, beforeStep, contentsIn } = place;
+    const storage = await installation();
+    const { archiver, save, rival, beforeStep, contentsIn } = storage;
     await save(2);
     beforeStep('beginUpload', async () => {
-      await eraseLater(place);
+      await eraseLater(storage);
       await rival().sweeper.sweep();
     });
     await expect(archiver.journal.write()).rejects.toBeInstanceOf(Interrupted);
@@ -692,11 +692,11 @@ describe('rounds never repeat', () => {
 
 /** Two files have the same range, and a rebuild would choose the one that the catalog lacks. */
 async function withRival() {
-  const place = await installation();
-  await place.writeSegments(2);
-  await place.archiver.journal.write();
-  await place.addFile(0, 2, 2);
-  return place;
+  const storage = await installation();
+  await storage.writeSegments(2);
+  await storage.archiver.journal.write();
+  await storage.addFile(0, 2, 2);
+  return storage;
 }
 
 describe('no catch-up takes a file that a sweep may delete', () => {

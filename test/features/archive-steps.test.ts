@@ -20,7 +20,7 @@ import {
   setupKeys,
   subscriptionsKey,
 } from '../../src/redis/data/keys.ts';
-import { newArchivePlace, openArchiver, openStoreAt, patiently, webhook, webhooks } from '../support/archive.ts';
+import { newArchiveStorage, openArchiver, openStoreAt, patiently, webhook, webhooks } from '../support/archive.ts';
 import { itemOf, numberedPartition } from '../support/numbered-partition.ts';
 import { redisAtMaster, saved, useFormat5 } from '../support/open-store.ts';
 import { addBeforeErased, entriesAndNodes } from '../support/stream-nodes.ts';
@@ -29,7 +29,7 @@ const redis = await redisAtMaster();
 
 /** One partition, whose five items are in one segment. */
 async function sealed() {
-  const { files, keyspace: given } = newArchivePlace();
+  const { files, keyspace: given } = newArchiveStorage();
   const keyspace = { ...given, partitions: 1 };
   const store = await useFormat5(redis, await openStoreAt({ files, keyspace }));
   const { archiver, archiverStore, states, journal, writeAllSegments } = await openArchiver({ files, keyspace });

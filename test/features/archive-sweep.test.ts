@@ -361,7 +361,7 @@ test('a cold segment is a problem until it is back, and delays only its own eras
   expect([await contentsIn(SEGMENTS), archiver.problems]).toEqual([[[2], [4]], []]);
 });
 
-test('after an erasure, it warns if the place keeps the former files', async () => {
+test('after an erasure, it warns if the location keeps the former files', async () => {
   const { archiver, files, writeSegments, erase, reports } = await numberedPartition(redis);
   Object.assign(files, { formerCopies: async () => ({ text: 'old versions stay', isCertain: true }) });
   await writeSegments(2);

@@ -4,31 +4,31 @@ import { expect, test } from 'vitest';
 import type { FileStore } from '../../src/lib/object-store/file-store.ts';
 import type { FaultPoint } from '../../src/archiver/context.ts';
 import { event } from '../../stack/events.ts';
-import { listAll, newArchivePlace, openArchiver, openStoreAt, textOfFiles, webhooks } from '../support/archive.ts';
+import { listAll, newArchiveStorage, openArchiver, openStoreAt, textOfFiles, webhooks } from '../support/archive.ts';
 import { saved } from '../support/open-store.ts';
 
 /** Returns a function that mounts it again. */
-function unmount({ place }: FileStore): () => void {
-  renameSync(place, `${place}-volume`);
-  mkdirSync(place);
+function unmount({ location }: FileStore): () => void {
+  renameSync(location, `${location}-volume`);
+  mkdirSync(location);
   return () => {
-    rmSync(place, { recursive: true });
-    renameSync(`${place}-volume`, place);
+    rmSync(location, { recursive: true });
+    renameSync(`${location}-volume`, location);
   };
 }
 
 test('no content leaves Redis for the empty folder, even before the journal has noticed it', async () => {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
-  const { trimAll } = await openArchiver(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
+  const { trimAll } = await openArchiver(storage);
   await saved(store, ...webhooks(0, 10));
   await trimAll();
   await saved(store, ...webhooks(10, 10));
 
-  const mount = unmount(place.files);
+  const mount = unmount(storage.files);
   const failure: unknown = await trimAll().catch((error: unknown) => error);
   // No erasure would reach a content that stays beneath the volume.
-  expect(await textOfFiles(place.files)).toBe('');
+  expect(await textOfFiles(storage.files)).toBe('');
   mount();
   expect(await listAll(store)).toHaveLength(20);
   expect(failure).toMatchObject({ message: expect.stringContaining('no longer has the archive') });
@@ -37,13 +37,13 @@ test('no content leaves Redis for the empty folder, even before the journal has 
 });
 
 test('an erasure stays due if the sweep has deleted its files only in the empty folder', async () => {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
   let mount: (() => void) | undefined;
   const probe = (point: FaultPoint): void => {
-    if (point === 'before-removal') mount ??= unmount(place.files);
+    if (point === 'before-removal') mount ??= unmount(storage.files);
   };
-  const { writeAllSegments, sweep, states } = await openArchiver(place, { probe });
+  const { writeAllSegments, sweep, states } = await openArchiver(storage, { probe });
   const [position] = await saved(store, ...webhooks(0, 10));
   await writeAllSegments();
   await store.erasure.erase(position!);
@@ -52,5 +52,5 @@ test('an erasure stays due if the sweep has deleted its files only in the empty 
   mount?.();
   expect((await states())[position!.partition]?.erasures).toBe(1);
   await sweep();
-  expect(await textOfFiles(place.files)).not.toContain(event(0).key);
+  expect(await textOfFiles(storage.files)).not.toContain(event(0).key);
 });

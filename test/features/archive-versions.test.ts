@@ -20,7 +20,7 @@ import { type Claim, nextClaim } from '../../src/features/site/site-files.ts';
 import { handOverNote } from '../../src/features/site/site-watch.ts';
 import { outdatedRule } from '../../src/features/delivery/outdated-rule.ts';
 import { loginAs, type Role } from '../../stack/secrets.ts';
-import { type ArchivePlace, backUp } from '../support/archive.ts';
+import { type ArchiveStorage, backUp } from '../support/archive.ts';
 import { DONE, subscribe } from '../support/delivery-examples.ts';
 import { atEnd } from '../support/ending.ts';
 import { MemoryFiles } from '../support/memory-files.ts';
@@ -44,12 +44,12 @@ async function connectAs(role: Role): Promise<Redis> {
 }
 const [asArchiver, asService] = [await connectAs('archiver'), await connectAs('service')];
 
-const newPlace = (files: FileStore = new MemoryFiles()): ArchivePlace => ({
+const newStorage = (files: FileStore = new MemoryFiles()): ArchiveStorage => ({
   files,
   keyspace: { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 1 },
 });
 
-function archiverAt({ files, keyspace }: ArchivePlace, limits: Partial<Limits> = {}, notices: string[] = []) {
+function archiverAt({ files, keyspace }: ArchiveStorage, limits: Partial<Limits> = {}, notices: string[] = []) {
   const store = new ArchiverStore(onlyShard(asArchiver, keyspace), recordingObservers([]));
   const quiet = {
     journaled: ignore,
@@ -63,13 +63,13 @@ function archiverAt({ files, keyspace }: ArchivePlace, limits: Partial<Limits> =
   return new Archiver({ files, store, observer, limits: { ...LIMITS, ...limits } }, { rebuilds: true });
 }
 
-/** A Redis with the archive of this place, which is rebuilt or catches up if it must. */
-async function serve(place: ArchivePlace, limits: Partial<Limits> = {}) {
-  const { files, keyspace } = place;
+/** A Redis with the archive of this location, which is rebuilt or catches up if it must. */
+async function serve(storage: ArchiveStorage, limits: Partial<Limits> = {}) {
+  const { files, keyspace } = storage;
   const meta = metaKey(keyspace, 0);
   if ((await readLabel(files)) === null) await redis.hset(meta, { version: 5, partitions: 1, buckets: 1 });
   const notices: string[] = [];
-  const archiver = archiverAt(place, limits, notices);
+  const archiver = archiverAt(storage, limits, notices);
   await archiver.reconciler.allStates();
   const [shards, observer] = [onlyShard(asService, keyspace), recordingObservers([])];
   const deliveries = new RedisDeliveries({ shards, observer, items: { find: async () => null }, deadlineMs: 60_000 });
@@ -105,34 +105,34 @@ async function serve(place: ArchivePlace, limits: Partial<Limits> = {}) {
     save,
     journal: () => archiver.journal.write(),
     writeAllSegments: async () => archiver.segmentWriter.writeAll((await archiver.reconciler.allStates())[0]!),
-    place,
+    storage,
     state,
     deliver,
     marks: async (...events: Parameters<typeof eventsOf>) =>
       (await deliver(eventsOf(...events))).map(({ freshness }) => freshness),
     forget: () => deliveries.forgetVersions(name),
-    keyOf: (kind: string) => `${subscriptionsKey(place.keyspace, 0)}${name}:${kind}`,
+    keyOf: (kind: string) => `${subscriptionsKey(storage.keyspace, 0)}${name}:${kind}`,
     meta,
   };
 }
 type Site = Awaited<ReturnType<typeof serve>>;
 
-async function backupOf({ place }: Site): Promise<ArchivePlace> {
-  const { prefix } = (await backUp(redis, place)).keyspace;
-  return { ...place, keyspace: { ...place.keyspace, prefix } };
+async function backupOf({ storage }: Site): Promise<ArchiveStorage> {
+  const { prefix } = (await backUp(redis, storage)).keyspace;
+  return { ...storage, keyspace: { ...storage.keyspace, prefix } };
 }
 
-const rebuild = ({ place }: Site): Promise<Site> => serve(newPlace(place.files));
+const rebuild = ({ storage }: Site): Promise<Site> => serve(newStorage(storage.files));
 
-async function noteClaim({ place, meta }: Site, site = 'b', former: Claim | null = null) {
-  const claim = nextClaim(former, site, (await readLabel(place.files)) ?? '');
+async function noteClaim({ storage, meta }: Site, site = 'b', former: Claim | null = null) {
+  const claim = nextClaim(former, site, (await readLabel(storage.files)) ?? '');
   await redis.hset(meta, `claim ${claim.key}`, 1, handOverNote(claim), 1);
   return claim;
 }
 
-async function takeOver({ place }: Site, archive: string = randomUUID()): Promise<Site> {
-  const copy = newPlace();
-  await copyArchive(place.files, copy.files, ignore);
+async function takeOver({ storage }: Site, archive: string = randomUUID()): Promise<Site> {
+  const copy = newStorage();
+  await copyArchive(storage.files, copy.files, ignore);
   await writeLabel(copy.files, archive);
   return serve(copy);
 }
@@ -145,14 +145,14 @@ async function handOver(site: Site, meanwhile: () => unknown = ignore): Promise<
 }
 
 /** Adds the newest journal file again as release 0.5.0 writes it. */
-async function journalAsBefore({ place: { files } }: Site): Promise<void> {
+async function journalAsBefore({ storage: { files } }: Site): Promise<void> {
   const parts = (await readNewestParts(files)).map((part) => ({ ...part, after: part.last, round: part.round + 1 }));
   for (const part of parts) delete part.versions;
   await storeJournal(files, new FileWriter({ hasFilter: false }), { parts });
 }
 
 /** How many versions each journal file has. */
-async function versionsInFiles({ place: { files } }: Site): Promise<number[]> {
+async function versionsInFiles({ storage: { files } }: Site): Promise<number[]> {
   const counts = (await listOurs(files, JOURNAL)).map(async (file) => {
     const reader = await openFile<AboutJournal>(files, file, 'whole');
     const pages = (reader.table.about.versionPages ?? []).map(({ section }) => reader.section(section));
@@ -162,7 +162,7 @@ async function versionsInFiles({ place: { files } }: Site): Promise<number[]> {
 }
 
 async function withVersion6(limits: Partial<Limits> = {}): Promise<Site> {
-  const site = await serve(newPlace(), limits);
+  const site = await serve(newStorage(), limits);
   await site.deliver([...eventsOf('a', 6), ...eventsOf('b', 6), ...eventsOf('c', 6)]);
   await site.journal();
   return site;
@@ -202,7 +202,7 @@ describe('a drill with six shuffled versions of each object', () => {
     const confirmed = new Map<string, number>();
     const isOvertaken = ({ id, v }: Event, by = confirmed): boolean => Number(v) < (by.get(id) ?? 0);
     const confirm = ({ id, v }: Event): unknown => isOvertaken({ id, v }) || confirmed.set(id, Number(v));
-    const first = await serve(newPlace());
+    const first = await serve(newStorage());
     for (const some of [events.splice(0, 20), events.splice(0, 20)]) {
       (await first.deliver(some)).forEach(confirm);
       await first.journal();
@@ -233,10 +233,10 @@ describe('the journal', () => {
     await site.writeAllSegments();
     await site.archiver.sweeper.sweep();
     expect(await versionsInFiles(site)).toEqual([3]);
-    expect((await verifyArchive(site.place.files, ignore)).problems).toEqual([]);
+    expect((await verifyArchive(site.storage.files, ignore)).problems).toEqual([]);
     expect(await (await handOver(site)).marks('b', 5, 7)).toEqual(['outdated', 'newest']);
 
-    await archiverAt(site.place).journal.write();
+    await archiverAt(site.storage).journal.write();
     expect((await versionsInFiles(site)).at(-1)).toBe(3);
   });
 
@@ -299,8 +299,8 @@ describe('a planned takeover marks nothing as newest', () => {
     const site = await withVersion6();
     await site.writeAllSegments();
     await site.marks('a', 7);
-    const [oldest] = await listOurs(site.place.files, JOURNAL);
-    const next = await handOver(site, () => site.place.files.remove(oldest!.name));
+    const [oldest] = await listOurs(site.storage.files, JOURNAL);
+    const next = await handOver(site, () => site.storage.files.remove(oldest!.name));
     expect([await next.marks('a', 5), await next.marks('b', 5)]).toEqual([['outdated'], ['unknown']]);
     expect(next.notices).toContainEqual(expect.stringMatching(/lacks some of the versions .* "example"/));
   });

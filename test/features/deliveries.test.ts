@@ -75,7 +75,7 @@ describe('a waiting pull', () => {
     expect(await waiting).toMatchObject([{ item: { id: ids[0] }, attemptNumber: 2 }]);
   });
 
-  test('gets the place that another instance frees', async () => {
+  test('gets the slot that another instance frees', async () => {
     const { here, there, ids } = await twoInstances(numbered(2));
     const limits = { leased: 1 };
     const first = await there.take({ limits });

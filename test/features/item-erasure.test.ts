@@ -5,7 +5,14 @@ import { identityOfEvent } from '../../src/model/content.ts';
 import type { ServiceFailure } from '../../src/model/errors.ts';
 import type { SaveCommand } from '../../src/model/ports.ts';
 import type { UnconfirmedReason } from '../../src/redis/connection/faults.ts';
-import { archiveKeys, countsKey, indexKey, itemsKey, keysOfSubscription, placeOf } from '../../src/redis/data/keys.ts';
+import {
+  archiveKeys,
+  countsKey,
+  indexKey,
+  itemsKey,
+  keysOfSubscription,
+  placementOf,
+} from '../../src/redis/data/keys.ts';
 import { RedisItemErasure } from '../../src/features/erasure/redis/item-erasure.ts';
 import { erasedKeyStart } from '../../src/features/items/redis/save/erased-note.ts';
 import { Hopeless, waitFor } from '../../stack/wait.ts';
@@ -31,7 +38,7 @@ const redis = await redisAtMaster();
 const save = async (what: SaveCommand, target = store) => (await saved(target, what))[0]!;
 
 const indexed = ({ identity: key }: SaveCommand) => {
-  const { partition, bucket } = placeOf(store.keyspace, key);
+  const { partition, bucket } = placementOf(store.keyspace, key);
   return redis.hget(indexKey(store.keyspace, partition, bucket), key.digest);
 };
 
@@ -70,7 +77,7 @@ test('always writes, because WAIT confirms nothing without a write', async () =>
 test('an index entry for another item is an error, and nothing is erased', async () => {
   const what = command('index changed by hand');
   const position = await save(what);
-  const { partition, bucket } = placeOf(store.keyspace, what.identity);
+  const { partition, bucket } = placementOf(store.keyspace, what.identity);
   await redis.hset(indexKey(store.keyspace, partition, bucket), what.identity.digest, '1-1');
   await expect(store.erasure.erase(position)).rejects.toThrow(/index does not name/);
   expect(await store.items.find(position)).not.toBeNull();
@@ -113,7 +120,7 @@ describe('after attempts that were not confirmed', () => {
   test('an item is absent if none was sent, and somebody else has erased it', async () => {
     const what = command(randomUUID());
     const position = await save(what);
-    const { partition, bucket } = placeOf(store.keyspace, what.identity);
+    const { partition, bucket } = placementOf(store.keyspace, what.identity);
     let attempts = 0;
     const erasure = doubting([], () => {
       if (attempts++ > 0) return undefined;
@@ -135,7 +142,7 @@ describe('after attempts that were not confirmed', () => {
 test('an index that disagrees only for a moment, as during a failover, is no error', async () => {
   const what = command(randomUUID());
   const position = await save(what);
-  const { partition, bucket } = placeOf(store.keyspace, what.identity);
+  const { partition, bucket } = placementOf(store.keyspace, what.identity);
   const ids = ['1-1', '1-1'];
   const erasure = doubting([], () => {
     const id = ids.pop() ?? `${position.ms}-${position.seq}`;
@@ -218,7 +225,7 @@ test('an erasure fails if a subscription cannot forget the item, and a retry com
 test('expired items are erased from every bucket of the index', async () => {
   await using own = await openTestStore({ keyspace: { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 17 } });
   const commands = Array.from({ length: 200 }, (_, n) => command(`expired ${n}`));
-  const byBucket = new Map(commands.map((one) => [placeOf(own.keyspace, one.identity).bucket, one]));
+  const byBucket = new Map(commands.map((one) => [placementOf(own.keyspace, one.identity).bucket, one]));
   const positions = await saved(own, ...byBucket.values());
   await expire(redis, own.keyspace, -60_000);
   expect(positions).toHaveLength(17);
@@ -228,7 +235,7 @@ test('expired items are erased from every bucket of the index', async () => {
 test('concurrent saves and erasures of one content leave an item with its index entry, or neither', async () => {
   await using other = await openTestStore({ keyspace: store.keyspace });
   const what = command('wanted and unwanted');
-  const { partition } = placeOf(store.keyspace, what.identity);
+  const { partition } = placementOf(store.keyspace, what.identity);
   for (let round = 0; round < 30; round++) {
     const position = await save(what);
     await Promise.all([

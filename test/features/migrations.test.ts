@@ -13,7 +13,7 @@ import { allPartitions } from '../../src/redis/data/shards.ts';
 import { DeliveryScript } from '../../src/features/delivery/redis/delivery-script.ts';
 import type { Delivery, Subscription } from '../../src/features/delivery/deliveries.ts';
 import { orderKeyOf } from '../../src/features/delivery/item-filter.ts';
-import { backUp, newArchivePlace, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
+import { backUp, newArchiveStorage, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
 import {
   AT_ONCE,
   DONE,
@@ -121,17 +121,17 @@ describe('the steps', () => {
   });
 
   test('run again after a restore and after a rebuild, but the journal keeps what the digests are', async () => {
-    const place = newArchivePlace();
-    const store = await openStoreAt(place);
+    const storage = newArchiveStorage();
+    const store = await openStoreAt(storage);
     const run = notingSteps();
-    const { journal } = await openArchiver(place);
+    const { journal } = await openArchiver(storage);
     await run(asStore(store));
     await journal();
-    const backup = await backUp(redis, place);
+    const backup = await backUp(redis, storage);
     await saved(store, ...webhooks(0, 10));
     await journal();
 
-    for (const next of [backup, newArchivePlace(place.files)]) {
+    for (const next of [backup, newArchiveStorage(storage.files)]) {
       await (await openArchiver(next, { rebuilds: true })).states();
       const restored = await openStoreAt(next);
       expect(await run(asStore(restored))).toEqual(['1 in 0,1,2', '2 in 0,1,2', '4 in 0,1,2']);
@@ -170,13 +170,13 @@ describe('old digests', () => {
   });
 
   test('come back with the journal of an earlier release, also if an instance has found Redis empty', async () => {
-    const place = newArchivePlace();
-    await saved(await openStoreAt(place), ...webhooks(0, 10));
-    for (const partition of allPartitions(place.keyspace))
-      await redis.hdel(metaKey(place.keyspace, partition), 'digests');
-    await (await openArchiver(place)).journal();
+    const storage = newArchiveStorage();
+    await saved(await openStoreAt(storage), ...webhooks(0, 10));
+    for (const partition of allPartitions(storage.keyspace))
+      await redis.hdel(metaKey(storage.keyspace, partition), 'digests');
+    await (await openArchiver(storage)).journal();
 
-    const empty = newArchivePlace(place.files);
+    const empty = newArchiveStorage(storage.files);
     const blind = await openStoreAt(empty, { archive: undefined });
     expect(blind.items.hasOldDigests()).toBe(false);
     await (await openArchiver(empty, { rebuilds: true })).states();
@@ -186,18 +186,18 @@ describe('old digests', () => {
 });
 
 test("the archiver's step runs once, and again after a catch-up", async () => {
-  const place = newArchivePlace();
-  await saved(await openStoreAt(place), ...webhooks(0, 10));
-  const { archiverStore, sweep } = await openArchiver(place);
+  const storage = newArchiveStorage();
+  await saved(await openStoreAt(storage), ...webhooks(0, 10));
+  const { archiverStore, sweep } = await openArchiver(storage);
   const step = vi.spyOn(archiverStore, 'step');
   await sweep();
   step.mockClear();
   await sweep();
   expect(step.mock.calls.map(([, name]) => name)).not.toContain('migrated');
 
-  const empty = newArchivePlace(place.files);
+  const empty = newArchiveStorage(storage.files);
   await (await openArchiver(empty, { rebuilds: true })).sweep();
-  expect([await progressOf(place, 'archiveMigrated'), await progressOf(empty, 'archiveMigrated')]).toEqual([
+  expect([await progressOf(storage, 'archiveMigrated'), await progressOf(empty, 'archiveMigrated')]).toEqual([
     ['3 0', '3 0', '3 0'],
     ['3 1', '3 1', '3 1'],
   ]);

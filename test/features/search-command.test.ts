@@ -9,7 +9,7 @@ import { items as runItems, startItems } from '../support/items-command.ts';
 import { command } from '../support/open-store.ts';
 
 test('items search prints what it finds, and fails if the search is incomplete', async () => {
-  const { place, service, archiver, save } = await openEvents();
+  const { storage, service, archiver, save } = await openEvents();
   const [id] = await save([command('\u001B[2J for Jo@example.com'), ...webhooks(0, 20)]);
   await archiver.trimAll();
   await service.app.listen({ host: '127.0.0.1', port: 0 });
@@ -25,7 +25,7 @@ test('items search prints what it finds, and fails if the search is incomplete',
     .ended;
   expect((JSON.parse(pasted.stdout) as FoundEvent).dedupKey).toBe(event(4).key);
   expect(await runItems(url, 'search', 'nobody@example.org')).toMatchObject({ code: 4, stdout: '' });
-  for (const path of pathsIn(place.files, 'items')) damage(path);
+  for (const path of pathsIn(storage.files, 'items')) damage(path);
   expect(await runItems(url, 'search', 'nobody@example.org', '--anywhere', '--ids')).toMatchObject({
     code: 3,
     stderr: expect.stringMatching(/^Not searched: .*The search is incomplete/s) as unknown,

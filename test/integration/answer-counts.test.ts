@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
 import { formatItemId, type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
-import { countsKey, placeOf, repeatsKey } from '../../src/redis/data/keys.ts';
+import { countsKey, placementOf, repeatsKey } from '../../src/redis/data/keys.ts';
 import { RedisAnswerCounter } from '../../src/features/items/redis/save/answer-counter.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { command, DECIDES_AT_ONCE, onlyShard, openTestStore, redisAtMaster } from '../support/open-store.ts';
@@ -38,7 +38,7 @@ test('unwritten counts are written when the store disconnects', async () => {
 test('an item shows when it was sent again, and how often with another content', async () => {
   const id = '1700000000000-5-3';
   const [first, other] = ['a', 'b'].map((text) => command(text).identity);
-  const { partition } = placeOf(store.keyspace, first!);
+  const { partition } = placementOf(store.keyspace, first!);
   const position = { ...(parseItemId(id) as ItemPosition), partition };
   const repeated = formatItemId(position);
   for (const contentDiffers of [false, true, false])

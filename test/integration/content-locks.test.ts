@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import Redlock, { ResourceLockedError } from 'redlock';
 import { expect, inject, onTestFinished, test, vi } from 'vitest';
-import { contentLockKey, partitionLockKey, placeOf } from '../../src/redis/data/keys.ts';
+import { contentLockKey, partitionLockKey, placementOf } from '../../src/redis/data/keys.ts';
 import type { Shards } from '../../src/redis/data/shards.ts';
 import { ContentLocks } from '../../src/features/items/redis/save/content-locks.ts';
 import { type Probe, RedisSaveStore } from '../../src/features/items/redis/save/save-store.ts';
@@ -156,7 +156,7 @@ test('an instance that cannot commit takes no locks, so others can save the item
 test('while a partition of a cluster moves, a commit saves the items of the others', async () => {
   const { script, seen, keyspace } = ownStore({ isCluster: true });
   const commands = Array.from({ length: 20 }, (_, i) => command(`item ${i}`));
-  const isMoving = commands.map(({ identity }) => placeOf(keyspace, identity).partition === 2);
+  const isMoving = commands.map(({ identity }) => placementOf(keyspace, identity).partition === 2);
   await redis.set(partitionLockKey(keyspace, 2), 'the mover');
   const during = await script.commit(commands);
   expect(during.map(({ kind }) => kind)).toEqual(isMoving.map((moving) => (moving ? 'unknown' : 'saved')));

@@ -2,10 +2,10 @@
 import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { identityOf, identityOfEvent, PLACE_HEX_DIGITS } from '../../src/model/content.ts';
+import { identityOf, identityOfEvent, PLACEMENT_HEX_DIGITS } from '../../src/model/content.ts';
 import { type ItemPosition } from '../../src/model/log-id.ts';
 import type { SaveCommand } from '../../src/model/ports.ts';
-import { countsKey, expiredSourcesKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { countsKey, expiredSourcesKey, itemsKey, placementOf } from '../../src/redis/data/keys.ts';
 import { finalResults, underSharedDigest, webhook } from '../support/archive.ts';
 import { newItem } from '../support/new-item.ts';
 import {
@@ -177,10 +177,10 @@ test('one source of items without a key is noted once, whatever items with a key
   expect(await redis.xlen(expiredSourcesKey(own.keyspace, 0))).toBe(1);
 });
 
-test('both digests of an event have the same place', () => {
+test('both digests of an event have the same partition and bucket', () => {
   const item = newItem('event');
   const [own, shared] = [identityOfEvent(item, 'shop'), identityOf(item, 'shop')];
   expect(own.ofContent).toBe(shared.hex);
-  expect(placeOf(store.keyspace, own)).toEqual(placeOf(store.keyspace, shared));
-  expect(own.hex.slice(PLACE_HEX_DIGITS)).not.toBe(shared.hex.slice(PLACE_HEX_DIGITS));
+  expect(placementOf(store.keyspace, own)).toEqual(placementOf(store.keyspace, shared));
+  expect(own.hex.slice(PLACEMENT_HEX_DIGITS)).not.toBe(shared.hex.slice(PLACEMENT_HEX_DIGITS));
 });

@@ -4,7 +4,7 @@ import type { Content } from '../../src/model/content.ts';
 import type { Item } from '../../src/model/item.ts';
 import { formatItemId, type ItemPosition } from '../../src/model/log-id.ts';
 import type { SaveCommand } from '../../src/model/ports.ts';
-import { indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { indexKey, itemsKey, placementOf } from '../../src/redis/data/keys.ts';
 import { command, openTestStore, redisAtMaster, saved } from '../support/open-store.ts';
 
 const store = await openTestStore();
@@ -43,7 +43,7 @@ test('an index entry without an item is an error, not a 404', async () => {
 
 test('an item that is erased and saved again during the lookup is found or missing, never an error', async () => {
   const wanted = command('erased');
-  const { partition, bucket } = placeOf(store.keyspace, wanted.identity);
+  const { partition, bucket } = placementOf(store.keyspace, wanted.identity);
   const looks: Promise<unknown>[] = [];
   for (let round = 0; round < 100; round++) {
     const [{ ms, seq }] = (await saved(store, wanted)) as [ItemPosition];

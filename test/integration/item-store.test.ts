@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { formatItemId, type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
 import type { SaveCommand, SaveResult } from '../../src/model/ports.ts';
-import { indexKey, itemsKey, placeOf, recordKey } from '../../src/redis/data/keys.ts';
+import { indexKey, itemsKey, placementOf, recordKey } from '../../src/redis/data/keys.ts';
 import { command, decided, DECIDES_AT_ONCE, openTestStore, redisAtMaster } from '../support/open-store.ts';
 
 const store = await openTestStore(DECIDES_AT_ONCE);
@@ -57,7 +57,7 @@ describe('a commit', () => {
   test('reports an index entry without a log entry', async () => {
     const lost = command('lost by hand');
     const id = idOf((await decide(lost))[0]);
-    const { partition } = placeOf(store.keyspace, lost.identity);
+    const { partition } = placementOf(store.keyspace, lost.identity);
     await redis.xdel(itemsKey(store.keyspace, partition), id.replace(/-\d+$/, ''));
     expect(await decide(lost)).toMatchObject([{ kind: 'damaged' }]);
   });
@@ -93,6 +93,6 @@ describe('ids are in the order of the saves', () => {
 test('the index stays small enough for its compact form', async () => {
   const one = command('indexed');
   await decide(one);
-  const { partition, bucket } = placeOf(store.keyspace, one.identity);
+  const { partition, bucket } = placementOf(store.keyspace, one.identity);
   expect(await redis.object('ENCODING', indexKey(store.keyspace, partition, bucket))).toBe('listpack');
 });

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
 import { RedisEventLog } from '../../src/features/archive/redis/event-log.ts';
-import { countsKey, feedMarkKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { countsKey, feedMarkKey, indexKey, itemsKey, placementOf } from '../../src/redis/data/keys.ts';
 import { FeedTails } from '../../src/features/items/redis/read/feed-tails.ts';
 import { RedisItemFeed } from '../../src/features/items/redis/read/item-feed.ts';
 import { readStorage, RedisItemStore } from '../../src/features/items/redis/read/item-store.ts';
@@ -166,7 +166,7 @@ test('a lookup finds an item that was erased and saved again meanwhile, and fail
   const { body } = event(0);
   const { identity } = command(body);
   const setIndex = (id: string) =>
-    redis.hset(indexKey(keyspace, 0, placeOf(keyspace, identity).bucket), identity.digest, id);
+    redis.hset(indexKey(keyspace, 0, placementOf(keyspace, identity).bucket), identity.digest, id);
   await setIndex('1-0');
   await expect(items.lookup(identity)).rejects.toThrow('which the log does not have');
   await add(0, '2-0', body);

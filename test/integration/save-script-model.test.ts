@@ -6,7 +6,7 @@ import type { Lock } from 'redlock';
 import { expect, test } from 'vitest';
 import { identityOfEvent } from '../../src/model/content.ts';
 import { formatItemId, type ItemPosition, positionOf } from '../../src/model/log-id.ts';
-import { countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { countsKey, indexKey, itemsKey, placementOf } from '../../src/redis/data/keys.ts';
 import { finalResults, underSharedDigest } from '../support/archive.ts';
 import { FakeRedis } from '../support/fake-store.ts';
 import {
@@ -67,7 +67,7 @@ test('decides like the model, and leaves one item and one index entry for each c
       for (const next of steps) {
         if ('erase' in next) {
           const key = keyOf(next.erase);
-          const { partition, bucket } = placeOf(store.keyspace, key);
+          const { partition, bucket } = placementOf(store.keyspace, key);
           // The position of the item, or an unused one.
           const id = (await redis.hget(indexKey(store.keyspace, partition, bucket), key.digest)) ?? '1-1';
           erasures.push([await store.erasure.erase(positionOf(id, partition)), model.erase(key)]);
@@ -105,7 +105,7 @@ test('decides like the model, and leaves one item and one index entry for each c
       expect(erasures.map(([outcome]) => outcome)).toEqual(erasures.map(([, modelledOutcome]) => modelledOutcome));
       for (const content of ['a', 'b', 'c']) {
         const key = keyOf(content);
-        const { partition, bucket } = placeOf(store.keyspace, key);
+        const { partition, bucket } = placementOf(store.keyspace, key);
         const entries = await redis.xrange(itemsKey(store.keyspace, partition), '-', '+');
         const stored = entries.filter(([, fields]) => fields[1] === `${run} ${content}`);
         const indexed = await redis.hget(indexKey(store.keyspace, partition, bucket), key.digest);

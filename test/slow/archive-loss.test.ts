@@ -29,8 +29,8 @@ test.each([
   const orders = { verify: 'none', dedupKey: 'body:/n', hold: true, timeout: '100s' };
   const options = archiveStack('64mb', { all: { from: 'beginning' }, later: {} }, { orders });
   // With its own folder, the stack would tell the archiver to rebuild.
-  const places = { ARCHIVE_URL: join(options.dir, 'named'), HOLD_URL: join(options.dir, 'held') };
-  const stack = await openStack({ ...options, instances: 2, env: { ...options.env, ...places } });
+  const locations = { ARCHIVE_URL: join(options.dir, 'named'), HOLD_URL: join(options.dir, 'held') };
+  const stack = await openStack({ ...options, instances: 2, env: { ...options.env, ...locations } });
   const { url } = stack;
   const send = async (n: number): Promise<{ id?: string; isHeld?: true }> => {
     const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ n }) };
@@ -79,5 +79,5 @@ test.each([
   expect((await consume(url, 'later', all.length)).toSorted()).toEqual(all);
   await expect.poll(async () => (await fetch(`${url}/v1/status`)).text()).toContain('brought back');
   await stack.stop();
-  expect(await verifyArchive(new FolderStore(places.ARCHIVE_URL), () => {})).toMatchObject({ problems: [] });
+  expect(await verifyArchive(new FolderStore(locations.ARCHIVE_URL), () => {})).toMatchObject({ problems: [] });
 });

@@ -42,7 +42,7 @@ test.skipIf(!HAS_GARAGE)('a standby takes over from a killed site, and recovers'
   const gateway = (await a.run(BRIDGE)).trim().replace(/0\/\d+$/, '1');
   expect(isIPv4(gateway)).toBe(true);
   using relay = await Relay.start(Number(bucket.port), gateway);
-  const places = `http://${gateway}:${relay.port}${bucket.pathname}`;
+  const locations = `http://${gateway}:${relay.port}${bucket.pathname}`;
   const ledger: string[] = [];
   async function send({ url }: Site, id: string) {
     const post = () => postJson(`${url}/v1/sources/shop`, JSON.stringify({ id }));
@@ -53,12 +53,16 @@ test.skipIf(!HAS_GARAGE)('a standby takes over from a killed site, and recovers'
   }
 
   a.write('keys/sources.json', { sources: { shop: { verify: 'none', dedupKey: 'body:/id' } } });
-  await addSettings(a, { HOLD_URL: `${places}/holding`, ARCHIVE_URL: `${places}/a` });
+  await addSettings(a, { HOLD_URL: `${locations}/holding`, ARCHIVE_URL: `${locations}/a` });
   await a.run(START);
   await send(a, 'first');
 
   expect(await whyRefused(b)).toContain('SITE needs a bucket in HOLD_URL');
-  await addSettings(b, { HOLD_URL: `${places}/holding`, ARCHIVE_URL: `${places}/b`, STANDBY_OF: `${places}/a` });
+  await addSettings(b, {
+    HOLD_URL: `${locations}/holding`,
+    ARCHIVE_URL: `${locations}/b`,
+    STANDBY_OF: `${locations}/a`,
+  });
   expect(await whyRefused(b)).toContain('a standby needs the setup.key of the other site');
   await a.run(`${COPY_KEY}cp -pR keys ${b.dir}`);
   await b.run(START);

@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { placeOf } from '../../src/redis/data/keys.ts';
+import { placementOf } from '../../src/redis/data/keys.ts';
 import { askRedis } from '../../stack/ask-redis.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
 import type { SentinelDeployment } from '../../stack/sentinel-deployment.ts';
@@ -165,7 +165,7 @@ test('in a Redis Cluster, the nodes of every shard report to the master of the f
   const store = await openTestStore({ access: { ...accessTo('any:1'), target: { kind: 'cluster', nodes } }, keyspace });
   const inSecond = (start: string) =>
     Array.from({ length: 100 }, (_, i) => command(`${start} ${i}`)).find(
-      ({ identity }) => placeOf(keyspace, identity).partition === 1,
+      ({ identity }) => placementOf(keyspace, identity).partition === 1,
     )!;
   const [position] = await saved(store, inSecond(MARKER), inSecond('stays'));
   await erase(store, position!);

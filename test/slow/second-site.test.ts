@@ -28,9 +28,11 @@ async function openDrill(bucket: Readonly<Record<string, string>> = {}) {
   const dir = temporaryFolder('drill');
   const ports = await opened(Ports.reserve());
   const [a, b] = [await ports.get('a'), await ports.get('b')];
-  const { ARCHIVE_URL: places, ...keys } = bucket;
+  const { ARCHIVE_URL: locations, ...keys } = bucket;
   const start = block('Practise a takeover')
-    .replace(/PLACES=\S+ WAY=\S+/, (given) => (places === undefined ? given : `PLACES=${places} WAY=${places}`))
+    .replace(/PLACES=\S+ WAY=\S+/, (given) =>
+      locations === undefined ? given : `PLACES=${locations} WAY=${locations}`,
+    )
     .replaceAll('/tmp/drill', join(dir, 'drill'))
     .replace('A=8080 B=8090', `A=${a} B=${b}`);
   const env = { ...process.env, ...keys, PATH: `${dirname(process.execPath)}:${process.env['PATH']}` };

@@ -24,8 +24,8 @@ test('entries, secrets, a position and a parked item outlast both, and no webhoo
   const dir = temporaryFolder('setup-loss');
   // With its own folder, the stack would tell the archiver to rebuild.
   const archive = new FolderStore(join(dir, 'named'));
-  const places = { ARCHIVE_URL: archive.place, HOLD_URL: holdingLocation(dir, undefined) };
-  const env = { ...setupSettings(dir, dir, {}), ...places, LOG_LEVEL: 'debug' };
+  const locations = { ARCHIVE_URL: archive.location, HOLD_URL: holdingLocation(dir, undefined) };
+  const env = { ...setupSettings(dir, dir, {}), ...locations, LOG_LEVEL: 'debug' };
   // After a full sync, the data is only in snapshots, and compression would hide a secret in them.
   const stack = await openStack({ dir, env, archivers: 1, redisArgs: ['--rdbcompression', 'no'] });
   const responses: string[] = [];

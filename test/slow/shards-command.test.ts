@@ -1,7 +1,7 @@
 // Partitions move between masters under load: no item is lost or saved twice, whichever process dies meanwhile.
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
-import { placeOf } from '../../src/redis/data/keys.ts';
+import { placementOf } from '../../src/redis/data/keys.ts';
 import { hasSlot, parseClusterNodes, slotOf } from '../../src/redis/masters/cluster-nodes.ts';
 import { askRedis, clientOptions } from '../../stack/ask-redis.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
@@ -23,7 +23,7 @@ const { redis, instances, url } = await openClusterStack({ shards: 2, voters: 2,
 const aged = Array.from({ length: 500 }, (_, i) => `aged ${i}`);
 const masters = (await redis.masters()).map((node) => new Redis(clientOptions(node)));
 for (const text of aged) {
-  await saveAged(masters[placeOf(keyspace, identityOfContent(text)).partition % 2]!, keyspace, text, 2 * DAY_MS);
+  await saveAged(masters[placementOf(keyspace, identityOfContent(text)).partition % 2]!, keyspace, text, 2 * DAY_MS);
 }
 for (const master of masters) master.disconnect();
 const load = new CheckedLoad(url, aged);

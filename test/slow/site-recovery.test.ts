@@ -198,7 +198,7 @@ test('a second recovery erases what the first has brought, and brings back nothi
   expect([await has('own late 1'), await has('own late 2')]).toEqual([false, true]);
 });
 
-test('the old site steps down once it reaches the place, and stays down without it', async () => {
+test('the old site steps down once it reaches the location, and stays down without it', async () => {
   const feed = await fetch(`${a.stack.url}/v1/items/feed?after=latest`, {
     headers: { authorization: `Bearer ${own.key}` },
   });

@@ -35,16 +35,16 @@ import {
 } from './open-store.ts';
 import { temporaryFolder } from './temporary-folder.ts';
 
-export type ArchivePlace = { readonly files: FileStore; readonly keyspace: Keyspace };
+export type ArchiveStorage = { readonly files: FileStore; readonly keyspace: Keyspace };
 
-export const newArchivePlace = (files: FileStore = new FolderStore(temporaryFolder('archive'))): ArchivePlace => ({
+export const newArchiveStorage = (files: FileStore = new FolderStore(temporaryFolder('archive'))): ArchiveStorage => ({
   files,
   keyspace: { prefix: `test-${randomUUID()}:`, partitions: 3, buckets: 8 },
 });
 
 /** Copies the data to another prefix, which then is a Redis that was restored from a backup. */
-export async function backUp(redis: Redis, { files, keyspace }: ArchivePlace): Promise<ArchivePlace> {
-  const backup = newArchivePlace(files);
+export async function backUp(redis: Redis, { files, keyspace }: ArchiveStorage): Promise<ArchiveStorage> {
+  const backup = newArchiveStorage(files);
   const keys = (
     await Array.fromAsync(redis.scanStream({ match: `${keyspace.prefix}*`, count: 10_000 }))
   ).flat() as string[];
@@ -55,7 +55,7 @@ export async function backUp(redis: Redis, { files, keyspace }: ArchivePlace): P
 }
 
 export const openStoreAt = (
-  { files, keyspace }: ArchivePlace,
+  { files, keyspace }: ArchiveStorage,
   settings: Partial<StoreSettings> = {},
 ): Promise<TestStore> => openTestStore({ ...DECIDES_AT_ONCE, keyspace, archive: files, ...settings });
 
@@ -66,10 +66,10 @@ export const patiently = <T>(work: () => Promise<T>): Promise<T> =>
 const ignore = (): void => {};
 
 /** The environment of an archiver as a program. */
-export function archiverSettings({ files, keyspace }: ArchivePlace) {
+export function archiverSettings({ files, keyspace }: ArchiveStorage) {
   const { username, password } = loginAs(inject('secrets'), 'archiver');
   return {
-    ARCHIVE_URL: files.place,
+    ARCHIVE_URL: files.location,
     PORT: '0',
     REDIS_SENTINELS: inject('sentinels'),
     REDIS_KEY_PREFIX: keyspace.prefix,
@@ -86,7 +86,7 @@ export function archiverSettings({ files, keyspace }: ArchivePlace) {
 
 /** Its segments are small, and Redis always counts as short of memory. */
 export async function openArchiver(
-  { files, keyspace: { prefix } }: ArchivePlace,
+  { files, keyspace: { prefix } }: ArchiveStorage,
   options: Partial<
     ReconcilerOptions & Pick<Context, 'probe'> & { limits: Partial<Limits>; threads: SegmentThreads }
   > = {},
@@ -198,16 +198,16 @@ export async function listAll(
 }
 
 /** The paths of the files in a folder of the archive. */
-export const pathsIn = ({ place }: FileStore, folder: string): string[] =>
-  globSync(`${folder}/**/*.zst`, { cwd: place })
+export const pathsIn = ({ location }: FileStore, folder: string): string[] =>
+  globSync(`${folder}/**/*.zst`, { cwd: location })
     .toSorted()
-    .map((name) => join(place, name));
+    .map((name) => join(location, name));
 
 /** The text of all lines in all files. */
 export async function textOfFiles(files: FileStore): Promise<string> {
   const texts: string[] = [];
   for (const path of [...pathsIn(files, 'items'), ...pathsIn(files, 'journal'), ...pathsIn(files, 'setup')]) {
-    const file = { name: path.slice(files.place.length + 1), size: readFileSync(path).length };
+    const file = { name: path.slice(files.location.length + 1), size: readFileSync(path).length };
     for await (const { bytes } of (await openFile(files, file, 'whole')).allLines()) texts.push(bytes.toString());
   }
   return texts.join('');

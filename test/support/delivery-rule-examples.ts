@@ -396,7 +396,7 @@ export function ruleExamples(open: OpenExampleStore): void {
   });
 
   describe('a limit', () => {
-    test('of leases holds for all workers, and a waiting one gets a free place', async () => {
+    test('of leases holds for all workers, and a waiting one gets a free slot', async () => {
       const { take, settle } = await start(numbered(10));
       const limits = { leased: 3 };
       const taken = await take({ limits });

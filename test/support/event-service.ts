@@ -7,7 +7,7 @@ import type { SaveCommand } from '../../src/model/ports.ts';
 import { EventFinder } from '../../src/features/search/event-finder.ts';
 import type { Subscription } from '../../src/features/delivery/deliveries.ts';
 import type { SubscriptionConfig } from '../../src/features/delivery/subscription-file.ts';
-import { newArchivePlace, openArchiver, openStoreAt, webhook } from './archive.ts';
+import { newArchiveStorage, openArchiver, openStoreAt, webhook } from './archive.ts';
 import { atEnd } from './ending.ts';
 import { saved } from './open-store.ts';
 import { createTestApp } from './test-app.ts';
@@ -32,8 +32,8 @@ export const keyOf = (space: string) => ({ authorization: `Bearer ${space || 'no
 export type Asked = Readonly<Record<string, string | number | undefined>>;
 
 export async function openEvents(times = NO_TIME, subscriptions: readonly Subscription[] = []) {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
   const configs = new Map(
     subscriptions.map((one) => [one.name, { ...one, where: [] } as unknown as SubscriptionConfig]),
   );
@@ -58,10 +58,10 @@ export async function openEvents(times = NO_TIME, subscriptions: readonly Subscr
     return response.json();
   };
   return {
-    place,
+    storage,
     store,
     service,
-    archiver: await openArchiver(place),
+    archiver: await openArchiver(storage),
     page,
     searchPage,
     save: async (commands: readonly SaveCommand[]) => (await saved(store, ...commands)).map(formatItemId),

@@ -1,8 +1,8 @@
 // A bucket of Garage for a test.
 import { startGarage } from '../../chaos/system/garage.ts';
 import type { FileStore } from '../../src/lib/object-store/file-store.ts';
-import { parsePlace } from '../../src/lib/object-store/place.ts';
-import { openFileStore } from '../../src/features/archive/format/place.ts';
+import { parseLocation } from '../../src/lib/object-store/location.ts';
+import { openFileStore } from '../../src/features/archive/format/location.ts';
 import type { Part } from '../../stack/part.ts';
 import { atEnd, opened } from './ending.ts';
 import { temporaryFolder } from './temporary-folder.ts';
@@ -31,7 +31,7 @@ export async function openGarage(): Promise<Garage> {
       ARCHIVE_SECRET_ACCESS_KEY: credentials.secretAccessKey,
     }),
     async open(prefix) {
-      const files = await openFileStore(parsePlace(urlOf(prefix))!, { region, credentials });
+      const files = await openFileStore(parseLocation(urlOf(prefix))!, { region, credentials });
       atEnd(() => files.close());
       return files;
     },

@@ -31,8 +31,8 @@ const change = fc.record({
 });
 const changed = fc.tuple(fc.constantFrom(...SEEDS), fc.array(change, { maxLength: 4 })).map(([seed, changes]) =>
   changes.reduce((text, { at, length, part }) => {
-    const place = at % (text.length + 1);
-    return text.slice(0, place) + part + text.slice(place + length);
+    const offset = at % (text.length + 1);
+    return text.slice(0, offset) + part + text.slice(offset + length);
   }, seed),
 );
 const random = fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes).toString('latin1'));

@@ -238,7 +238,7 @@ export class MemoryDeliveries implements Deliveries {
   }
 
   async seek(name: string, to: DeliveryStart): Promise<void> {
-    this.#change(name, (known) => known?.seek(this.#placeOf(to)));
+    this.#change(name, (known) => known?.seek(this.#indexOf(to)));
   }
 
   async redact(): Promise<void> {
@@ -282,20 +282,20 @@ export class MemoryDeliveries implements Deliveries {
     return change(this.known.get(name));
   }
 
-  /** The place of the first item from there on. */
-  #placeOf(start: DeliveryStart): number {
+  /** The position of the first item from there on. */
+  #indexOf(start: DeliveryStart): number {
     if (start === 'beginning') return 0;
     const isThere = ({ id, createdAt }: Item): boolean => {
       if (start === 'now') return false;
       if ('timeMs' in start) return Date.parse(createdAt) >= start.timeMs;
       return comparePositions(parseItemId(id) as ItemPosition, start) >= 0;
     };
-    const place = this.items.findIndex(isThere);
-    return place === -1 ? this.items.length : place;
+    const index = this.items.findIndex(isThere);
+    return index === -1 ? this.items.length : index;
   }
 
   #known({ name, space = '', from }: Subscription): MemorySubscription {
-    const known = this.known.get(name) ?? new MemorySubscription(this, space, this.#placeOf(from));
+    const known = this.known.get(name) ?? new MemorySubscription(this, space, this.#indexOf(from));
     this.known.set(name, known);
     return known;
   }

@@ -3,7 +3,7 @@ import { missing } from '../../src/lib/object-store/errors.ts';
 import type { FileStore, StoredFile } from '../../src/lib/object-store/file-store.ts';
 
 export class MemoryFiles implements FileStore {
-  readonly place = 'memory';
+  readonly location = 'memory';
   readonly noun = 'the archive';
   readonly bytes = new Map<string, Buffer>();
   /** The most bytes that one read has asked for. */

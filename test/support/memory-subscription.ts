@@ -80,7 +80,7 @@ export class MemorySubscription {
   /** Dropped while they were unread. */
   readonly #withdrawn = new Set<string>();
   #attempts: Attempt[] = [];
-  /** The place of the first unread item, and of that after the last `seek`. */
+  /** The position of the first unread item, and of that after the last `seek`. */
   #next: number;
   #sought = 0;
   #replay = 0;
@@ -121,14 +121,14 @@ export class MemorySubscription {
       if (entry.silent >= SILENT_BEFORE_TRIAL) break;
     }
     for (const [entry] of taken) entry.wasAlone = taken.length === 1;
-    taken.sort(([a], [b]) => this.#placeOf(a.item.id) - this.#placeOf(b.item.id));
+    taken.sort(([a], [b]) => this.#indexOf(a.item.id) - this.#indexOf(b.item.id));
     return taken.map(([, delivery]) => ({ ...delivery, leasedUntilMs: nowMs + leaseMs }));
   }
 
   settle(one: Settlement, whenParked: Subscription['whenParked']): SettleOutcome {
     const [id = '', replay, serial] = one.attempt.split('.');
     const replays = this.#replay - Number(replay);
-    if (replays > 1 || (replays === 1 && this.#placeOf(id) >= this.#sought)) return 'taken-over';
+    if (replays > 1 || (replays === 1 && this.#indexOf(id) >= this.#sought)) return 'taken-over';
     const entry = this.entries.get(id);
     if (entry === undefined || entry.state === 'parked' || entry.state === 'queued') {
       if (entry?.state === 'parked' && one.disposition === 'done') this.#finish(entry, 'done');
@@ -164,7 +164,7 @@ export class MemorySubscription {
 
   resend(item: Item, refusal: ResendOutcome | null, key = ''): ResendOutcome {
     const entry = this.entries.get(item.id);
-    if (this.#placeOf(item.id) >= this.#next) return this.#withdrawn.delete(item.id) ? 'resent' : 'unread';
+    if (this.#indexOf(item.id) >= this.#next) return this.#withdrawn.delete(item.id) ? 'resent' : 'unread';
     if (entry === undefined) {
       if (refusal === null) this.#reopenInOrder({ ...UNTRIED, item, state: 'waiting', key, serial: 1, isResent: true });
       return refusal ?? 'resent';
@@ -178,12 +178,12 @@ export class MemorySubscription {
   }
 
   replay(id: string, key: string): void {
-    const [entry, place] = [this.entries.get(id), this.#placeOf(id)];
-    if (place >= this.#next) this.#withdrawn.delete(id);
+    const [entry, index] = [this.entries.get(id), this.#indexOf(id)];
+    if (index >= this.#next) this.#withdrawn.delete(id);
     if (entry?.state === 'parked') this.#reopen(entry);
-    if (entry !== undefined || place >= this.#next) return;
+    if (entry !== undefined || index >= this.#next) return;
     const isFirst = key === '' || !this.entries.values().some((other) => other.key === key);
-    this.entries.set(id, { ...UNTRIED, item: this.#store.items[place]!, key, state: isFirst ? 'ready' : 'queued' });
+    this.entries.set(id, { ...UNTRIED, item: this.#store.items[index]!, key, state: isFirst ? 'ready' : 'queued' });
   }
 
   park(id: string, whenParked: Subscription['whenParked']): SetAsideOutcome {
@@ -233,15 +233,15 @@ export class MemorySubscription {
     return waiting.length;
   }
 
-  seek(place: number): void {
-    const isForward = place >= this.#next;
-    for (const { id } of this.#store.items.slice(Math.min(place, this.#next))) this.#outcomes.delete(id);
+  seek(index: number): void {
+    const isForward = index >= this.#next;
+    for (const { id } of this.#store.items.slice(Math.min(index, this.#next))) this.#outcomes.delete(id);
     for (const entry of this.#in('queued', 'ready', 'leased', 'waiting', 'parked')) {
-      if (this.#placeOf(entry.item.id) >= place) this.#finish(entry, null);
+      if (this.#indexOf(entry.item.id) >= index) this.#finish(entry, null);
       else if (isForward && (entry.serial === 0 || entry.state === 'queued')) this.#finish(entry, 'skipped');
     }
-    for (const id of this.#withdrawn) if (this.#placeOf(id) >= place) this.#withdrawn.delete(id);
-    this.#next = this.#sought = place;
+    for (const id of this.#withdrawn) if (this.#indexOf(id) >= index) this.#withdrawn.delete(id);
+    this.#next = this.#sought = index;
     this.#replay++;
   }
 
@@ -272,13 +272,13 @@ export class MemorySubscription {
       const dueMs = entry.state === 'leased' || entry.state === 'waiting' ? entry.dueMs || null : null;
       return { state, outcome: null, dueMs, attempts };
     }
-    const place = this.#placeOf(id);
+    const index = this.#indexOf(id);
     const gone = this.#store.gone.get(id);
     if (this.#withdrawn.has(id)) {
-      const outcome = (place < this.#next ? this.#outcomes.get(id) : undefined) ?? 'dropped';
+      const outcome = (index < this.#next ? this.#outcomes.get(id) : undefined) ?? 'dropped';
       return { state: 'finished', outcome, dueMs: null, attempts };
     }
-    if (place !== -1 && place < this.#next) {
+    if (index !== -1 && index < this.#next) {
       const outcome = gone === 'erased' ? null : (this.#outcomes.get(id) ?? 'skipped');
       return { state: 'finished', outcome, dueMs: null, attempts };
     }
@@ -324,7 +324,7 @@ export class MemorySubscription {
     };
   }
 
-  #placeOf(id: string): number {
+  #indexOf(id: string): number {
     return this.#store.items.findIndex((item) => item.id === id);
   }
 

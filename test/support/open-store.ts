@@ -17,7 +17,7 @@ import {
   itemsKey,
   type Keyspace,
   metaKey,
-  placeOf,
+  placementOf,
 } from '../../src/redis/data/keys.ts';
 import { allPartitions, type Shard, type Shards } from '../../src/redis/data/shards.ts';
 import { ContentExpiry } from '../../src/features/erasure/redis/content-expiry.ts';
@@ -238,7 +238,7 @@ export async function saveAged(
   source = 'anonymous',
 ): Promise<ItemPosition> {
   const { identity, token } = command(text, { source });
-  const { partition, bucket } = placeOf(keyspace, identity);
+  const { partition, bucket } = placementOf(keyspace, identity);
   const meta = `s ${source} ${token}`;
   const id = await redis.xadd(itemsKey(keyspace, partition), `${Date.now() - ageMs}-*`, 'c', text, 'm', meta);
   if (id === null) throw new Error('the log does not exist');

@@ -15,7 +15,7 @@ const IN_WORD = Uint8Array.from({ length: 256 }, (_, code) => {
   return /[a-z\d]/.test(char) ? char.charCodeAt(0) : 0;
 });
 
-/** A text with one byte for each of its places. V8 has many kinds of strings, and a loop that meets several is slow. */
+/** A text with one byte for each of its code units. V8 has many kinds of strings, and a loop that meets several is slow. */
 type Chars = Uint8Array;
 const charsOf = (text: string): Chars => Buffer.from(text.replaceAll(/[\u0100-\uffff]/g, ' '), 'latin1');
 const charAt = (chars: Chars, at: number): number => IN_WORD[chars[at] as number] as number;
@@ -80,7 +80,7 @@ function findInGroups(text: string, starts: readonly number[], ends: readonly nu
   return found;
 }
 
-/** A text in UTF-8 has the same terms, and need not be converted. Their places then count in bytes. */
+/** A text in UTF-8 has the same terms, and need not be converted. Their offsets then count in bytes. */
 export function findTerms(text: string | Buffer, sink: TermSink): void {
   const chars = typeof text === 'string' ? charsOf(text) : text;
   const { length } = chars;

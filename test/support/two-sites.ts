@@ -12,10 +12,10 @@ import { MemoryFiles } from './memory-files.ts';
 
 export const FIRST = 'aaaa';
 
-export const placeNamed = (place: string): MemoryFiles => Object.assign(new MemoryFiles(), { place });
+export const filesNamed = (location: string): MemoryFiles => Object.assign(new MemoryFiles(), { location });
 
 export async function newHoldingLocation(): Promise<MemoryFiles> {
-  const holding = placeNamed('holding');
+  const holding = filesNamed('holding');
   await writeHoldingLabel(holding, 'ours');
   return holding;
 }
@@ -34,8 +34,8 @@ export async function addJournal(
   await storeJournal(files, new FileWriter({ hasFilter: false }), { parts });
 }
 
-export async function newArchive(place: string, id = FIRST): Promise<MemoryFiles> {
-  const files = placeNamed(place);
+export async function newArchive(location: string, id = FIRST): Promise<MemoryFiles> {
+  const files = filesNamed(location);
   await writeLabel(files, id);
   await addJournal(files, 1);
   return files;

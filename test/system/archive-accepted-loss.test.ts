@@ -9,7 +9,7 @@ import { memberOf } from '../../src/features/archive/redis/catalog.ts';
 import {
   finalResults,
   listAll,
-  newArchivePlace,
+  newArchiveStorage,
   openArchiver,
   openStoreAt,
   pathsIn,
@@ -25,10 +25,10 @@ const LOST = [webhook(2), webhook(3), webhook(4), webhook(5, { hasKey: false }),
 
 /** One partition with three segments, which have two, five and two items. The second one is gone. */
 async function withLostFile() {
-  const { files, keyspace: given } = newArchivePlace();
-  const place = { files, keyspace: { ...given, partitions: 1 } };
-  const store = await openStoreAt(place);
-  const jobs = await openArchiver(place);
+  const { files, keyspace: given } = newArchiveStorage();
+  const storage = { files, keyspace: { ...given, partitions: 1 } };
+  const store = await openStoreAt(storage);
+  const jobs = await openArchiver(storage);
   const ids: string[] = [];
   for (const commands of [webhooks(0, 2), LOST, webhooks(10, 2)]) {
     for (const one of commands) ids.push(...(await saved(store, one)).map(formatItemId));
@@ -47,7 +47,7 @@ async function withLostFile() {
   rmSync(pathsIn(files, 'items')[1]!);
   await jobs.sweep();
   const [segment] = jobs.archiver.damage.lost.values();
-  return { ...jobs, place, ids, segment: segment!, unread, finished, halfway, store: await openStoreAt(place) };
+  return { ...jobs, storage, ids, segment: segment!, unread, finished, halfway, store: await openStoreAt(storage) };
 }
 
 /** The sender has another token this time. */
@@ -58,7 +58,7 @@ const repeats = () =>
   }));
 
 test('lost items are named, count as missed where they were unfinished, and are saved anew when they come again', async () => {
-  const { archiver, states, segment, store, ids, notices, sweep, place, unread, finished, halfway } =
+  const { archiver, states, segment, store, ids, notices, sweep, storage, unread, finished, halfway } =
     await withLostFile();
   expect(await archiver.damage.giveUp((await states())[0]!, segment)).toBe(5);
 
@@ -75,15 +75,15 @@ test('lost items are named, count as missed where they were unfinished, and are 
   expect(await unread.state()).toMatchObject({ missed: 5, unread: 0 });
 
   await sweep();
-  const empty = newArchivePlace(place.files);
+  const empty = newArchiveStorage(storage.files);
   await (await openArchiver(empty, { rebuilds: true })).states();
   expect((await listAll(await openStoreAt(empty))).map(({ id }) => id)).toEqual(all);
 });
 
 test('the items of a file that 0.4.0 has given up are duplicates, until the loss is accepted again', async () => {
-  const { archiver, archiverStore, states, segment, store, place, unread } = await withLostFile();
+  const { archiver, archiverStore, states, segment, store, storage, unread } = await withLostFile();
   const [state] = await states();
-  const context = { files: place.files, store: archiverStore, observer: { noticed() {} } } as unknown as Context;
+  const context = { files: storage.files, store: archiverStore, observer: { noticed() {} } } as unknown as Context;
   const { segment: keysOnly } = await copyFromRedis(context, state!, segment, { version: 1 });
   await archiverStore.step(state!, 'replace', { old: memberOf(segment), member: memberOf(keysOnly) });
 
@@ -98,8 +98,8 @@ test('the items of a file that 0.4.0 has given up are duplicates, until the loss
 });
 
 test('a rebuild without a file counts its items, and those that each subscription had not read', async () => {
-  const { place } = await withLostFile();
-  const empty = newArchivePlace(place.files);
+  const { storage } = await withLostFile();
+  const empty = newArchiveStorage(storage.files);
   const { states, notices } = await openArchiver(empty, { rebuilds: true, acceptsLoss: true });
   await states();
 

@@ -9,8 +9,8 @@ import { buffer } from 'node:stream/consumers';
 import { expect, test, vi } from 'vitest';
 import { ColdFile, explain } from '../../src/lib/object-store/errors.ts';
 import { overwrite } from '../../src/lib/object-store/file-store.ts';
-import { type BucketAccess, parsePlace } from '../../src/lib/object-store/place.ts';
-import { openFileStore } from '../../src/features/archive/format/place.ts';
+import { type BucketAccess, parseLocation } from '../../src/lib/object-store/location.ts';
+import { openFileStore } from '../../src/features/archive/format/location.ts';
 import { atEnd } from '../support/ending.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
@@ -55,7 +55,7 @@ async function serverWith(answers: readonly Answer[]) {
 
 async function bucketWith(answers: readonly Answer[], access: BucketAccess = KEYS) {
   const { url, requests } = await serverWith(answers);
-  const files = await openFileStore(parsePlace(`${url}/events/a%20b`)!, access);
+  const files = await openFileStore(parseLocation(`${url}/events/a%20b`)!, access);
   atEnd(() => files.close());
   return { files, requests };
 }
@@ -180,7 +180,7 @@ test('a bucket of AWS is found although ARCHIVE_REGION names another region', as
   const { url, requests } = await serverWith([moved, answer(200)]);
   useOnly({ AWS_ENDPOINT_URL: url });
   using _ = vi.spyOn(https, 'request').mockImplementation(() => expect.fail('the request is not for our server'));
-  const files = await openFileStore(parsePlace('s3://events/a')!, KEYS);
+  const files = await openFileStore(parseLocation('s3://events/a')!, KEYS);
   atEnd(() => files.close());
 
   await files.write('one', BYTES);
@@ -301,7 +301,7 @@ test.each<[string, Answer[], RegExp]>([
 });
 
 test('a bucket at Google may keep deleted files, which no request shows', async () => {
-  const files = await openFileStore(parsePlace('https://storage.googleapis.com/events')!, KEYS);
+  const files = await openFileStore(parseLocation('https://storage.googleapis.com/events')!, KEYS);
   atEnd(() => files.close());
   using _ = vi.spyOn(https, 'request').mockImplementation(() => expect.fail('it needs no request'));
   expect(await files.formerCopies?.()).toEqual({

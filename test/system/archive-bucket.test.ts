@@ -2,10 +2,10 @@
 import pLimit from 'p-limit';
 import { describe, expect, test } from 'vitest';
 import { explain } from '../../src/lib/object-store/errors.ts';
-import { parsePlace } from '../../src/lib/object-store/place.ts';
-import { openFileStore } from '../../src/features/archive/format/place.ts';
+import { parseLocation } from '../../src/lib/object-store/location.ts';
+import { openFileStore } from '../../src/features/archive/format/location.ts';
 import { verifyArchive } from '../../src/features/archive/format/verify.ts';
-import { listAll, newArchivePlace, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
+import { listAll, newArchiveStorage, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
 import { atEnd } from '../support/ending.ts';
 import { type Garage, HAS_GARAGE, openGarage } from '../support/garage.ts';
 import { saved } from '../support/open-store.ts';
@@ -41,29 +41,29 @@ describe.skipIf(!HAS_GARAGE)('a bucket (needs Garage)', () => {
       ARCHIVE_ACCESS_KEY_ID: accessKeyId = '',
     } = garage.settingsFor('');
     const access = { region, credentials: { accessKeyId, secretAccessKey: 'mistyped' } };
-    const files = await openFileStore(parsePlace(ARCHIVE_URL)!, access);
+    const files = await openFileStore(parseLocation(ARCHIVE_URL)!, access);
     atEnd(() => files.close());
     expect(await files.read('archive.json', 0, 1).catch(explain)).toContain('403 AccessDenied');
   });
 
   test('keeps trimmed items, forgets an erased one, and rebuilds Redis', async () => {
-    const place = newArchivePlace(await garage.open('items'));
-    const store = await openStoreAt(place);
+    const storage = newArchiveStorage(await garage.open('items'));
+    const store = await openStoreAt(storage);
     const [first] = await saved(store, ...webhooks(0, 150));
     const items = await listAll(store);
-    const { trimAll, journal, sweep } = await openArchiver(place);
+    const { trimAll, journal, sweep } = await openArchiver(storage);
     await journal();
     await trimAll();
     expect(await listAll(store)).toEqual(items);
 
     await store.erasure.erase(first!);
     await sweep();
-    expect(await verifyArchive(place.files, () => {})).toMatchObject({
+    expect(await verifyArchive(storage.files, () => {})).toMatchObject({
       problems: [],
       sealedItems: 149,
       journaledItems: 0,
     });
-    const empty = newArchivePlace(place.files);
+    const empty = newArchiveStorage(storage.files);
     await (await openArchiver(empty, { rebuilds: true })).states();
     expect(await listAll(await openStoreAt(empty))).toEqual(items.slice(1));
   });

@@ -13,9 +13,9 @@ import { memberOf } from '../../src/features/archive/redis/catalog.ts';
 import { event } from '../../stack/events.ts';
 import { loginAs } from '../../stack/secrets.ts';
 import {
-  type ArchivePlace,
+  type ArchiveStorage,
   listAll,
-  newArchivePlace,
+  newArchiveStorage,
   openArchiver,
   openStoreAt,
   pathsIn,
@@ -28,10 +28,10 @@ import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const redis = await redisAtMaster();
 
-async function runFully({ files, keyspace }: ArchivePlace, ...args: string[]) {
+async function runFully({ files, keyspace }: ArchiveStorage, ...args: string[]) {
   const { username, password } = loginAs(inject('secrets'), 'archiver');
   const env = {
-    ARCHIVE_URL: files.place,
+    ARCHIVE_URL: files.location,
     REDIS_SENTINELS: inject('sentinels'),
     REDIS_KEY_PREFIX: keyspace.prefix,
     // As `DECIDES_AT_ONCE`, for a busy machine.
@@ -48,8 +48,8 @@ async function runFully({ files, keyspace }: ArchivePlace, ...args: string[]) {
 }
 
 /** The exit code and the last line. */
-async function run(place: ArchivePlace, ...args: string[]): Promise<[number, string | undefined]> {
-  const { code, lines } = await runFully(place, ...args);
+async function run(storage: ArchiveStorage, ...args: string[]): Promise<[number, string | undefined]> {
+  const { code, lines } = await runFully(storage, ...args);
   return [code, lines.at(-1)];
 }
 
@@ -62,13 +62,13 @@ async function numbered() {
 }
 
 async function filled() {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
-  const jobs = await openArchiver(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
+  const jobs = await openArchiver(storage);
   const positions = await saved(store, ...webhooks(0, 12));
   await jobs.writeAllSegments();
   await jobs.journal();
-  return { place, store, positions, ...jobs };
+  return { storage, store, positions, ...jobs };
 }
 
 test.each([
@@ -78,39 +78,39 @@ test.each([
   [['sweep', 'now'], 2],
   [['verifying'], 2],
 ])('%j shows the help', async (args, code) => {
-  expect(await run(newArchivePlace(), ...args)).toEqual([code, ARCHIVE_HELP]);
+  expect(await run(newArchiveStorage(), ...args)).toEqual([code, ARCHIVE_HELP]);
 });
 
 test('verify fails for a lost file, and repair writes it and the label again', async () => {
-  const { place } = await filled();
+  const { storage } = await filled();
   const whole = [0, 'The archive is whole. Segments have 12 items, and the journal has 0.'];
-  expect(await run(place, 'verify')).toEqual(whole);
-  rmSync(pathsIn(place.files, 'items')[0]!);
-  expect(await run(place, 'verify')).toEqual([1, expect.stringContaining('The archive has 1 problem.')]);
-  rmSync(join(place.files.place, LABEL));
-  expect(await run(place, 'repair')).toEqual([0, 'The archive is whole.']);
-  expect(await run(place, 'verify')).toEqual(whole);
+  expect(await run(storage, 'verify')).toEqual(whole);
+  rmSync(pathsIn(storage.files, 'items')[0]!);
+  expect(await run(storage, 'verify')).toEqual([1, expect.stringContaining('The archive has 1 problem.')]);
+  rmSync(join(storage.files.location, LABEL));
+  expect(await run(storage, 'repair')).toEqual([0, 'The archive is whole.']);
+  expect(await run(storage, 'verify')).toEqual(whole);
 });
 
 test('repair does not begin again because the archiver writes segments beside it, or it would never end under load', async () => {
-  const { place, store, writeAllSegments } = await filled();
+  const { storage, store, writeAllSegments } = await filled();
   await saved(store, ...webhooks(12, 12));
-  const [first] = pathsIn(place.files, 'items');
+  const [first] = pathsIn(storage.files, 'items');
   onTestFinished(() => void vi.restoreAllMocks());
   vi.spyOn(Damage.prototype, 'checkSome').mockResolvedValue();
   const check = vi.spyOn(Damage.prototype, 'check').mockImplementationOnce(() => writeAllSegments().then(() => true));
-  expect(await run(place, 'repair')).toEqual([0, 'The archive is whole.']);
+  expect(await run(storage, 'repair')).toEqual([0, 'The archive is whole.']);
   expect(check.mock.calls.filter(([, { name }]) => first?.endsWith(name))).toHaveLength(1);
 });
 
 test('the only copy of items is given up only by repair with --accept-loss', async () => {
-  const { place, store, positions, trimAll } = await filled();
+  const { storage, store, positions, trimAll } = await filled();
   await trimAll();
-  rmSync(pathsIn(place.files, 'items')[0]!);
+  rmSync(pathsIn(storage.files, 'items')[0]!);
   const lost = positions.filter(({ partition }) => partition === 0).length;
-  expect(await run(place, 'sweep', '--accept-loss')).toEqual([1, expect.stringContaining('is damaged or missing')]);
-  expect(await run(place, 'repair')).toEqual([1, expect.stringContaining('use --accept-loss')]);
-  expect(await run(place, 'repair', '--accept-loss')).toEqual([
+  expect(await run(storage, 'sweep', '--accept-loss')).toEqual([1, expect.stringContaining('is damaged or missing')]);
+  expect(await run(storage, 'repair')).toEqual([1, expect.stringContaining('use --accept-loss')]);
+  expect(await run(storage, 'repair', '--accept-loss')).toEqual([
     0,
     expect.stringContaining(`of ${lost} items are lost`),
   ]);
@@ -122,44 +122,47 @@ test.each([
   ['repair --accept-loss', 'The archive is whole.'],
   ['sweep', 'No file has an erased item or an expired content.'],
 ])('%s takes the items of a lost file from the journal', async (line, result) => {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
-  const { journal, trimAll } = await openArchiver(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
+  const { journal, trimAll } = await openArchiver(storage);
   const [erased] = await saved(store, ...webhooks(0, 12));
   await journal();
   await trimAll();
   await store.erasure.erase(erased!);
   const items = await listAll(store);
-  for (const path of pathsIn(place.files, 'items')) rmSync(path);
-  expect(await run(place, ...line.split(' '))).toEqual([0, result]);
-  expect(await listAll(await openStoreAt(place))).toEqual(items);
-  expect(await textOfFiles(place.files)).not.toContain(event(0).key);
+  for (const path of pathsIn(storage.files, 'items')) rmSync(path);
+  expect(await run(storage, ...line.split(' '))).toEqual([0, result]);
+  expect(await listAll(await openStoreAt(storage))).toEqual(items);
+  expect(await textOfFiles(storage.files)).not.toContain(event(0).key);
 });
 
 test('repair --accept-loss gives up only those items of a lost file that the journal lacks', async () => {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
-  const { journal, trimAll } = await openArchiver(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
+  const { journal, trimAll } = await openArchiver(storage);
   await saved(store, ...webhooks(0, 12));
   await journal();
   const journaled = await listAll(store);
   await saved(store, ...webhooks(12, 20));
   const lost = (await listAll(store)).length - journaled.length;
   await trimAll();
-  for (const path of pathsIn(place.files, 'items')) rmSync(path);
-  expect(await run(place, 'repair', '--accept-loss')).toEqual([
+  for (const path of pathsIn(storage.files, 'items')) rmSync(path);
+  expect(await run(storage, 'repair', '--accept-loss')).toEqual([
     0,
     expect.stringContaining(`of ${lost} items are lost`),
   ]);
-  expect(await listAll(await openStoreAt(place))).toEqual(journaled);
+  expect(await listAll(await openStoreAt(storage))).toEqual(journaled);
 });
 
 test('a copy after a sweep fills an empty Redis, but only with the command rebuild', async () => {
-  const { place, store, positions } = await filled();
+  const { storage, store, positions } = await filled();
   await store.erasure.erase(positions[0]!);
-  expect(await run(place, 'sweep')).toEqual([0, 'No file has an erased item or an expired content.']);
-  const empty = newArchivePlace(new FolderStore(temporaryFolder('copy')));
-  expect(await run(place, 'copy', empty.files.place)).toEqual([0, expect.stringContaining('has the whole archive')]);
+  expect(await run(storage, 'sweep')).toEqual([0, 'No file has an erased item or an expired content.']);
+  const empty = newArchiveStorage(new FolderStore(temporaryFolder('copy')));
+  expect(await run(storage, 'copy', empty.files.location)).toEqual([
+    0,
+    expect.stringContaining('has the whole archive'),
+  ]);
   expect(await textOfFiles(empty.files)).not.toContain(event(0).key);
 
   await expect(run(empty, 'repair')).rejects.toThrow('has items that Redis does not know');
@@ -168,16 +171,16 @@ test('a copy after a sweep fills an empty Redis, but only with the command rebui
 });
 
 test('a rebuild from a wrong folder begins no archive there', async () => {
-  const place = newArchivePlace();
-  await openStoreAt(place);
-  await expect(run(place, 'rebuild')).rejects.toThrow('has no archive');
+  const storage = newArchiveStorage();
+  await openStoreAt(storage);
+  await expect(run(storage, 'rebuild')).rejects.toThrow('has no archive');
 });
 
 test('a rebuild gives up the items of a lost file only with --accept-loss', async () => {
-  const { place, positions } = await filled();
-  rmSync(pathsIn(place.files, 'items')[0]!);
+  const { storage, positions } = await filled();
+  rmSync(pathsIn(storage.files, 'items')[0]!);
   const left = positions.filter(({ partition }) => partition !== 0).length;
-  const empty = newArchivePlace(place.files);
+  const empty = newArchiveStorage(storage.files);
   await expect(run(empty, 'rebuild')).rejects.toThrow('--accept-loss');
   expect(await run(empty, 'rebuild', '--accept-loss')).toEqual([0, expect.stringContaining(`: ${left} items`)]);
 });
@@ -199,9 +202,9 @@ test.each([
 ])(
   'a sweep says that the bucket keeps former files; if that is certain (%s), it ends with %i',
   async (isCertain, code) => {
-    const place = await numbered();
-    Object.assign(place.files, { formerCopies: async () => ({ text: 'old versions stay', isCertain }) });
-    expect(await run(place, 'sweep')).toEqual([
+    const storage = await numbered();
+    Object.assign(storage.files, { formerCopies: async () => ({ text: 'old versions stay', isCertain }) });
+    expect(await run(storage, 'sweep')).toEqual([
       code,
       expect.stringMatching(/^No current file .* but old versions stay$/),
     ]);
@@ -209,47 +212,47 @@ test.each([
 );
 
 test('repair names each file that it writes again, and writes segments for the other items', async () => {
-  const place = await numbered();
-  const [segment] = await place.writeSegments(2);
-  await place.files.remove(segment!.name);
-  await place.save(1);
-  const outcome = await runFully(place, 'repair');
-  expect(outcome).toEqual({ code: 0, lines: [`Wrote ${(await place.catalog())[0]?.name}`, 'The archive is whole.'] });
-  expect(await place.state()).toMatchObject({ sealed: '3-0' });
+  const storage = await numbered();
+  const [segment] = await storage.writeSegments(2);
+  await storage.files.remove(segment!.name);
+  await storage.save(1);
+  const outcome = await runFully(storage, 'repair');
+  expect(outcome).toEqual({ code: 0, lines: [`Wrote ${(await storage.catalog())[0]?.name}`, 'The archive is whole.'] });
+  expect(await storage.state()).toMatchObject({ sealed: '3-0' });
 });
 
 test('repair --accept-loss gives up only the lost segments, and adds up their items', async () => {
-  const place = await numbered();
-  const [first, whole, third] = await place.writeSegments(1, 1, 2);
-  await place.leaveLog('trimmed', 4);
-  for (const lost of [first, third]) await place.files.remove(lost!.name);
-  expect(await run(place, 'repair', '--accept-loss')).toEqual([
+  const storage = await numbered();
+  const [first, whole, third] = await storage.writeSegments(1, 1, 2);
+  await storage.leaveLog('trimmed', 4);
+  for (const lost of [first, third]) await storage.files.remove(lost!.name);
+  expect(await run(storage, 'repair', '--accept-loss')).toEqual([
     0,
     expect.stringContaining('The archive works again. The contents of 3 items are lost.'),
   ]);
-  expect((await place.catalog())[1]).toEqual(whole);
+  expect((await storage.catalog())[1]).toEqual(whole);
 });
 
 test('repair goes on if another sweep deletes its new file before it is read back', async () => {
-  const place = await numbered();
-  await place.save(2);
-  const { write } = place.files;
-  place.files.write = async (name, bytes) => {
-    if (name.startsWith(segmentFolder(0))) place.files.write = write;
+  const storage = await numbered();
+  await storage.save(2);
+  const { write } = storage.files;
+  storage.files.write = async (name, bytes) => {
+    if (name.startsWith(segmentFolder(0))) storage.files.write = write;
     else await write(name, bytes);
   };
-  expect(await run(place, 'repair')).toEqual([0, 'The archive is whole.']);
-  expect(await place.contentsIn(segmentFolder(0))).toEqual([[1, 2]]);
+  expect(await run(storage, 'repair')).toEqual([0, 'The archive is whole.']);
+  expect(await storage.contentsIn(segmentFolder(0))).toEqual([[1, 2]]);
 });
 
 /** As a restore with release 1.2.0 could leave it. The items 2 and 3 are in two segments, and have left Redis. */
 async function withRangeTwice() {
-  const place = await numbered();
-  const [, segment] = await place.writeSegments(1, 2, 1);
-  const copy = await copyFromRedis(place.context, await place.state(), segment!, {});
-  await redis.zadd(place.keys.catalog, 0, memberOf(copy.segment));
-  await place.leaveLog('trimmed', 4);
-  return place;
+  const storage = await numbered();
+  const [, segment] = await storage.writeSegments(1, 2, 1);
+  const copy = await copyFromRedis(storage.context, await storage.state(), segment!, {});
+  await redis.zadd(storage.keys.catalog, 0, memberOf(copy.segment));
+  await storage.leaveLog('trimmed', 4);
+  return storage;
 }
 
 test.each([
@@ -258,62 +261,65 @@ test.each([
   ['repair --accept-loss', 'first'],
   ['repair --accept-loss', 'second'],
 ] as const)('%s loses nothing of a range that the catalog has twice; deleted file: %s', async (command, deleted) => {
-  const place = await withRangeTwice();
-  const [before, first, second, after] = await place.catalog();
-  if (deleted !== 'none') await place.files.remove({ first, second }[deleted]!.name);
+  const storage = await withRangeTwice();
+  const [before, first, second, after] = await storage.catalog();
+  if (deleted !== 'none') await storage.files.remove({ first, second }[deleted]!.name);
 
-  expect(await run(place, ...command.split(' '))).toEqual([0, expect.not.stringContaining('lost')]);
-  expect(await place.catalog()).toEqual([before, deleted === 'second' ? first : second, after]);
-  expect(await place.contentsIn(segmentFolder(0))).toEqual([[1], [2, 3], [4]]);
+  expect(await run(storage, ...command.split(' '))).toEqual([0, expect.not.stringContaining('lost')]);
+  expect(await storage.catalog()).toEqual([before, deleted === 'second' ? first : second, after]);
+  expect(await storage.contentsIn(segmentFolder(0))).toEqual([[1], [2, 3], [4]]);
 });
 
 test('an erasure that counts as swept also leaves the second segment of its range', async () => {
-  const place = await withRangeTwice();
-  await place.erase(2);
-  await redis.del(place.keys.erased);
-  await run(place, 'sweep');
-  expect(await place.contentsIn(segmentFolder(0))).toEqual([[1], [3], [4]]);
+  const storage = await withRangeTwice();
+  await storage.erase(2);
+  await redis.del(storage.keys.erased);
+  await run(storage, 'sweep');
+  expect(await storage.contentsIn(segmentFolder(0))).toEqual([[1], [3], [4]]);
 });
 
 test('repair replaces a damaged label, but never that of another archive', async () => {
-  const place = await numbered();
-  await place.files.write(LABEL, Buffer.from('torn'));
-  expect([await run(place, 'repair'), await readLabel(place.files)]).toEqual([[0, 'The archive is whole.'], 'ours']);
-  await redis.hset(place.keys.counts, 'archive', 'theirs');
-  await expect(run(place, 'repair')).rejects.toThrow('another archive');
-  expect(await readLabel(place.files)).toBe('ours');
+  const storage = await numbered();
+  await storage.files.write(LABEL, Buffer.from('torn'));
+  expect([await run(storage, 'repair'), await readLabel(storage.files)]).toEqual([
+    [0, 'The archive is whole.'],
+    'ours',
+  ]);
+  await redis.hset(storage.keys.counts, 'archive', 'theirs');
+  await expect(run(storage, 'repair')).rejects.toThrow('another archive');
+  expect(await readLabel(storage.files)).toBe('ours');
 });
 
 test('only a rebuild lets an older Redis catch up with a loss, not an archiver, and not repair --accept-loss', async () => {
-  const place = await numbered();
-  const { archiver, files, keys } = place;
-  const [segment] = await place.writeSegments(2);
+  const storage = await numbered();
+  const { archiver, files, keys } = storage;
+  const [segment] = await storage.writeSegments(2);
   await archiver.journal.write();
   await files.remove(segment!.name);
   // As in a backup from before the first item.
   await redis.multi().del(keys.log, keys.index, keys.catalog, keys.counts).hset(keys.counts, 'archive', 'ours').exec();
 
   await expect(archiver.reconciler.states()).rejects.toThrow('run "rebuild --accept-loss"');
-  await expect(run(place, 'repair', '--accept-loss')).rejects.toThrow('run "rebuild --accept-loss"');
+  await expect(run(storage, 'repair', '--accept-loss')).rejects.toThrow('run "rebuild --accept-loss"');
   expect(await redis.hgetall(keys.counts)).toEqual({ archive: 'ours' });
 });
 
 test('a check shows its progress at the beginning, every two seconds, and at the end', async () => {
-  const place = await numbered();
-  const { archiver, files } = place;
-  await place.writeSegments(1, 1, 1, 1);
+  const storage = await numbered();
+  const { archiver, files } = storage;
+  await storage.writeSegments(1, 1, 1, 1);
   await archiver.journal.write();
   vi.useFakeTimers({ toFake: ['performance'] });
   onTestFinished(() => void vi.useRealTimers());
   const read = files.read.bind(files);
   files.read = (...args) => (vi.advanceTimersByTime(1_000), read(...args));
-  const { code, lines } = await runFully(place, 'verify');
+  const { code, lines } = await runFully(storage, 'verify');
   expect([code, lines.slice(0, -1)]).toEqual([0, [1, 3, 5, 6].map((count) => `${count} of 6 files, 0.0 MB`)]);
 });
 
 test('gather says how many files it has gathered, and has nothing to do the second time', async () => {
-  const { place } = await filled();
-  const segments = pathsIn(place.files, 'items').length;
-  expect(await run(place, 'gather')).toEqual([0, `Gathered the filters of ${segments} files.`]);
-  expect(await run(place, 'gather')).toEqual([0, 'Gathered the filters of 0 files.']);
+  const { storage } = await filled();
+  const segments = pathsIn(storage.files, 'items').length;
+  expect(await run(storage, 'gather')).toEqual([0, `Gathered the filters of ${segments} files.`]);
+  expect(await run(storage, 'gather')).toEqual([0, 'Gathered the filters of 0 files.']);
 });

@@ -8,7 +8,7 @@ import { copyArchive, verifyArchive } from '../../src/features/archive/format/ve
 import { formatItemId } from '../../src/model/log-id.ts';
 import { isReadByInstances } from '../../src/features/archive/redis/archive-watch.ts';
 import type { FaultPoint } from '../../src/archiver/context.ts';
-import { archiveKeys, countsKey, indexKey, itemsKey, placeOf } from '../../src/redis/data/keys.ts';
+import { archiveKeys, countsKey, indexKey, itemsKey, placementOf } from '../../src/redis/data/keys.ts';
 import { erasedKeyStart } from '../../src/features/items/redis/save/erased-note.ts';
 import { event } from '../../stack/events.ts';
 import { waitFor } from '../../stack/wait.ts';
@@ -17,7 +17,7 @@ import {
   damage,
   finalResults,
   listAll,
-  newArchivePlace,
+  newArchiveStorage,
   openArchiver,
   openStoreAt,
   pathsIn,
@@ -40,12 +40,12 @@ const lasting = (...days: number[]) =>
   days.map((one) => ({ partition: 0, digest: 'ab', note: '', untilMs: Date.now() + one * DAY_MS }));
 
 async function opened() {
-  const place = newArchivePlace();
-  return { place, store: await openStoreAt(place), ...(await openArchiver(place)) };
+  const storage = newArchiveStorage();
+  return { storage, store: await openStoreAt(storage), ...(await openArchiver(storage)) };
 }
 
 test('an erased item is gone at once, and leaves segments and journal with the next sweep', async () => {
-  const { place, store, journal, writeAllSegments, trimAll, sweep, states } = await opened();
+  const { storage, store, journal, writeAllSegments, trimAll, sweep, states } = await opened();
   const trimmed = await saved(store, ...webhooks(0, 60), webhook(60, { space: 'acme' }));
   await journal();
   await trimAll();
@@ -57,7 +57,7 @@ test('an erased item is gone at once, and leaves segments and journal with the n
   const keys = [5, 105, 205].map((n) => event(n).key);
   // This fills the cache.
   expect(await listAll(store)).toHaveLength(80);
-  for (const key of keys) expect(await textOfFiles(place.files)).toContain(key);
+  for (const key of keys) expect(await textOfFiles(storage.files)).toContain(key);
 
   expect(await store.erasure.erase(trimmed[60]!)).toBe('absent');
   expect(await store.erasure.erase(trimmed[6]!, 'acme')).toBe('absent');
@@ -69,11 +69,11 @@ test('an erased item is gone at once, and leaves segments and journal with the n
   expect(await store.items.counts()).toMatchObject({ saved: 81, deleted: 3, stored: 78, expired: 0 });
 
   await sweep();
-  const text = await textOfFiles(place.files);
+  const text = await textOfFiles(storage.files);
   expect(keys.filter((key) => text.includes(key))).toEqual([]);
   expect(await listAll(store)).toEqual(left);
   expect((await states()).map(({ erasures }) => erasures)).toEqual([0, 0, 0]);
-  expect(await verifyArchive(place.files, () => {})).toMatchObject({
+  expect(await verifyArchive(storage.files, () => {})).toMatchObject({
     problems: [],
     sealedItems: 78,
     journaledItems: 0,
@@ -82,17 +82,25 @@ test('an erased item is gone at once, and leaves segments and journal with the n
 });
 
 async function withJournaledReason() {
-  const { place, store, journal, sweep, states } = await opened();
+  const { storage, store, journal, sweep, states } = await opened();
   const [position] = await saved(store, webhook(0));
   const subscription = await subscribe(store);
   await subscription.settle(await subscription.take(), { disposition: 'park', reason: 'belongs to jo@example.com' });
   await journal();
   const journaledStates = async () =>
     JSON.stringify(
-      await Array.fromAsync(listOursBackwards(place.files, JOURNAL), (file) => readJournalParts(place.files, file)),
+      await Array.fromAsync(listOursBackwards(storage.files, JOURNAL), (file) => readJournalParts(storage.files, file)),
     );
   expect(await journaledStates()).toContain('belongs to jo@');
-  return { ...subscription, deliveries: store.deliveries, position: position!, place, sweep, states, journaledStates };
+  return {
+    ...subscription,
+    deliveries: store.deliveries,
+    position: position!,
+    storage,
+    sweep,
+    states,
+    journaledStates,
+  };
 }
 type Parked = Awaited<ReturnType<typeof withJournaledReason>>;
 
@@ -105,9 +113,9 @@ test.each<[string, (parked: Parked) => Promise<unknown>]>([
   ['its subscription is removed', ({ deliveries, name }) => deliveries.remove(name)],
   [
     'an earlier release has retried it, and its history is erased',
-    async ({ deliveries, name, position, place }) => {
+    async ({ deliveries, name, position, storage }) => {
       await deliveries.retryParked(name, 'all');
-      await redis.hdel(countsKey(place.keyspace, position.partition), 'redacted');
+      await redis.hdel(countsKey(storage.keyspace, position.partition), 'redacted');
       await deliveries.redact(position, '(erased)');
     },
   ],
@@ -130,7 +138,7 @@ test('a retry of a parked item uses up none of the early sweeps, and hides no er
 });
 
 test('a held copy brings no erased webhook back after a rebuild from a copy, or a restore', async () => {
-  const { place, store, journal } = await opened();
+  const { storage, store, journal } = await opened();
   const receivedMs = Date.now();
   const held = (n: number) => {
     const { item, ...rest } = webhook(n);
@@ -138,15 +146,15 @@ test('a held copy brings no erased webhook back after a rebuild from a copy, or 
   };
   const positions = await saved(store, ...webhooks(0, 6));
   await journal();
-  const backup = await backUp(redis, place);
+  const backup = await backUp(redis, storage);
   for (const position of positions) await store.erasure.erase(position);
   await journal();
   await journal();
-  expect(pathsIn(place.files, DIGESTS)).toHaveLength(1);
+  expect(pathsIn(storage.files, DIGESTS)).toHaveLength(1);
   const { partition } = positions[0]!;
-  expect(await redis.exists(archiveKeys(place.keyspace, partition).digests)).toBe(0);
-  const copy = newArchivePlace();
-  await copyArchive(place.files, copy.files, () => {});
+  expect(await redis.exists(archiveKeys(storage.keyspace, partition).digests)).toBe(0);
+  const copy = newArchiveStorage();
+  await copyArchive(storage.files, copy.files, () => {});
 
   for (const next of [copy, backup]) {
     await (await openArchiver(next, { rebuilds: true })).states();
@@ -167,36 +175,36 @@ test('a sweep deletes the digests of erased webhooks when their time is over, an
 });
 
 test('an item that is erased while its segment is damaged leaves the files when the segment is back', async () => {
-  const { place, store, trimAll, sweep } = await opened();
+  const { storage, store, trimAll, sweep } = await opened();
   const [position] = await saved(store, ...webhooks(0, 10));
   await trimAll();
   expect(await store.erasure.erase(position!)).toBe('erased');
-  const undos = pathsIn(place.files, 'items').map(damage);
+  const undos = pathsIn(storage.files, 'items').map(damage);
   await sweep();
   for (const undo of undos) undo();
   await sweep();
-  expect(await textOfFiles(place.files)).not.toContain(event(0).key);
+  expect(await textOfFiles(storage.files)).not.toContain(event(0).key);
 });
 
 test('a content that expires while its segment is damaged leaves the files when the segment is back', async () => {
-  const { place, store, trimAll, sweep } = await opened();
+  const { storage, store, trimAll, sweep } = await opened();
   await saveAged(redis, store.keyspace, 'an old secret', 2 * DAY_MS);
   await saved(store, ...webhooks(0, 12));
   await trimAll();
-  expect(await textOfFiles(place.files)).toContain('an old secret');
-  await openStoreAt(place, { contentRetentionMs: DAY_MS });
+  expect(await textOfFiles(storage.files)).toContain('an old secret');
+  await openStoreAt(storage, { contentRetentionMs: DAY_MS });
   await expect.poll(() => store.items.counts()).toMatchObject({ expired: 1 });
-  const undos = pathsIn(place.files, 'items').map(damage);
+  const undos = pathsIn(storage.files, 'items').map(damage);
   await sweep();
   for (const undo of undos) undo();
   await sweep();
-  expect(await textOfFiles(place.files)).not.toContain('an old secret');
+  expect(await textOfFiles(storage.files)).not.toContain('an old secret');
 });
 
 test('a sweep goes on when it is overtaken at writing a segment, as under a steady load', async () => {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
-  const other = await openArchiver(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
+  const other = await openArchiver(storage);
   let overtakings = 0;
   const probe = async (point: FaultPoint): Promise<void> => {
     if (point !== 'segment-written') return;
@@ -204,17 +212,17 @@ test('a sweep goes on when it is overtaken at writing a segment, as under a stea
     await other.writeAllSegments();
     await saved(store, ...webhooks(100 * overtakings, 5));
   };
-  const { sweep } = await openArchiver(place, { probe });
+  const { sweep } = await openArchiver(storage, { probe });
   const [position] = await saved(store, ...webhooks(0, 10));
   await other.journal();
   await store.erasure.erase(position!);
   await sweep();
   expect(overtakings).toBeGreaterThan(0);
-  expect(await textOfFiles(place.files)).not.toContain(event(0).key);
+  expect(await textOfFiles(storage.files)).not.toContain(event(0).key);
 });
 
 test('what release 0.3.0 has erased without a note leaves the files, too', async () => {
-  const { place, store, journal, writeAllSegments, sweep } = await opened();
+  const { storage, store, journal, writeAllSegments, sweep } = await opened();
   const { keyspace } = store;
   const commands = webhooks(0, 4);
   const positions = await saved(store, ...commands.slice(0, 2));
@@ -224,17 +232,17 @@ test('what release 0.3.0 has erased without a note leaves the files, too', async
   for (const n of [0, 2]) {
     const { partition, ms, seq } = positions[n]!;
     const { identity } = commands[n]!;
-    await redis.hdel(indexKey(keyspace, partition, placeOf(keyspace, identity).bucket), identity.digest);
+    await redis.hdel(indexKey(keyspace, partition, placementOf(keyspace, identity).bucket), identity.digest);
     await redis.xdel(itemsKey(keyspace, partition), `${ms}-${seq}`);
     await redis.hincrby(countsKey(keyspace, partition), 'deleted', 1);
   }
   await sweep();
-  const text = await textOfFiles(place.files);
+  const text = await textOfFiles(storage.files);
   expect([0, 1, 2, 3].map((n) => text.includes(event(n).key))).toEqual([false, true, false, true]);
 });
 
 test('a sweep deletes journal files only when their items are sealed', async () => {
-  const { place, store, journal, writeAllSegments, states, sweep } = await opened();
+  const { storage, store, journal, writeAllSegments, states, sweep } = await opened();
   // The instance notes once that it can read the archive, and that change would be journaled, too.
   await expect
     .poll(async () => (await states()).some(({ meta, archive }) => isReadByInstances(meta, archive)))
@@ -243,13 +251,13 @@ test('a sweep deletes journal files only when their items are sealed', async () 
     await saved(store, ...webhooks(first, 10));
     await journal();
   }
-  const written = pathsIn(place.files, 'journal');
+  const written = pathsIn(storage.files, 'journal');
   await journal();
   await sweep();
-  expect(pathsIn(place.files, 'journal')).toEqual(written);
+  expect(pathsIn(storage.files, 'journal')).toEqual(written);
   await writeAllSegments();
   await sweep();
-  expect(await verifyArchive(place.files, () => {})).toMatchObject({
+  expect(await verifyArchive(storage.files, () => {})).toMatchObject({
     problems: [],
     sealedItems: 30,
     journaledItems: 0,
@@ -257,7 +265,7 @@ test('a sweep deletes journal files only when their items are sealed', async () 
 });
 
 test('contents expire in the archive as in Redis, and their duplicates are still recognised', async () => {
-  const { place, store, trimAll, sweep } = await opened();
+  const { storage, store, trimAll, sweep } = await opened();
   const texts = Array.from({ length: 30 }, (_, n) => `aged ${n}.`);
   const positions = [];
   for (const [n, text] of texts.entries())
@@ -265,7 +273,7 @@ test('contents expire in the archive as in Redis, and their duplicates are still
   // These expire before the archive has them.
   await expire(redis, store.keyspace, 25 * DAY_MS);
   await trimAll();
-  await openStoreAt(place, { contentRetentionMs: 10 * DAY_MS });
+  await openStoreAt(storage, { contentRetentionMs: 10 * DAY_MS });
   await waitFor(async () => (await store.items.counts()).expired === 21, { what: 'the contents did not expire' });
 
   expect(await store.items.counts()).toMatchObject({ stored: 9, expired: 21 });
@@ -273,9 +281,9 @@ test('contents expire in the archive as in Redis, and their duplicates are still
   expect((await listAll(store)).map(({ id }) => id)).toEqual(positions.slice(21).map(formatItemId));
   expect((await store.items.list('asc', 100)).expiredUntilMs).toBe(positions[20]!.ms);
   await sweep();
-  const text = await textOfFiles(place.files);
+  const text = await textOfFiles(storage.files);
   expect(texts.filter((one) => text.includes(one))).toEqual(texts.slice(21));
-  expect(await verifyArchive(place.files, () => {})).toMatchObject({ problems: [], sealedItems: 30 });
+  expect(await verifyArchive(storage.files, () => {})).toMatchObject({ problems: [], sealedItems: 30 });
   // This item has expired, so erasing it must not lower `stored`.
   await store.erasure.erase(positions[10]!);
   expect(await store.items.counts()).toMatchObject({ stored: 9, expired: 20 });

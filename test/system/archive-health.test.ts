@@ -6,7 +6,7 @@ import { verifyArchive } from '../../src/features/archive/format/verify.ts';
 import { ArchiveHealth } from '../../src/features/archive/redis/archive-health.ts';
 import {
   listAll,
-  newArchivePlace,
+  newArchiveStorage,
   openArchiver,
   openStoreAt,
   pathsIn,
@@ -29,11 +29,11 @@ class SmallDisk extends FolderStore {
 
 async function opened() {
   const files = new SmallDisk(temporaryFolder('archive'));
-  const place = newArchivePlace(files);
-  const store = await openStoreAt(place);
-  const jobs = await openArchiver(place);
+  const storage = newArchiveStorage(files);
+  const store = await openStoreAt(storage);
+  const jobs = await openArchiver(storage);
   const positions = await saved(store, ...webhooks(0, 12));
-  const health = new ArchiveHealth(onlyShard(redis, place.keyspace), files);
+  const health = new ArchiveHealth(onlyShard(redis, storage.keyspace), files);
   const problemsAt = async (nowMs: number) => health.check(nowMs).then(() => health.problems);
   return { ...jobs, files, store, positions, problemsAt };
 }
@@ -67,7 +67,7 @@ test('an instance names a file that it has missed, without any archiver, until t
   const bytes = readFileSync(path);
   rmSync(path);
   await expect(listAll(store)).rejects.toThrow('cannot read the archive');
-  const naming = expect.stringContaining(path.slice(files.place.length + 1));
+  const naming = expect.stringContaining(path.slice(files.location.length + 1));
   await expect.poll(() => store.archiveProblems()).toContainEqual(naming);
 
   writeFileSync(path, bytes);

@@ -14,7 +14,7 @@ import {
   damage,
   finalResults,
   listAll,
-  newArchivePlace,
+  newArchiveStorage,
   openArchiver,
   openStoreAt,
   pathsIn,
@@ -38,11 +38,11 @@ const redis = await redisAtMaster();
 const from = (source: string) => webhook(1, { hasKey: false, source });
 
 async function opened(commands = webhooks(0, 150)) {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
   const positions = await saved(store, ...commands);
   // Otherwise the samples of sweeps would begin anew only after a day.
-  return { place, store, commands, positions, ...(await openArchiver(place, { limits: { sweepMs: 0 } })) };
+  return { storage, store, commands, positions, ...(await openArchiver(storage, { limits: { sweepMs: 0 } })) };
 }
 
 async function entriesInRedis({ keyspace }: TestStore): Promise<number> {
@@ -137,15 +137,15 @@ test.each(['archived', 'archived and expired'])(
     const events = [1, 2].map((n) => webhook(n, { hasKey: false, source: 'shop' }));
     const post = (n: number, source: string) => command(events[n]!.item.content, { source });
     const settings = { isWebhookSource: (source: string) => source === 'shop' };
-    const { place, positions, trimAll, journal } = await opened(events.map(underSharedDigest));
-    const store = await useOldDigests(redis, await openStoreAt(place, settings));
+    const { storage, positions, trimAll, journal } = await opened(events.map(underSharedDigest));
+    const store = await useOldDigests(redis, await openStoreAt(storage, settings));
     await trimAll();
     for (const position of state === 'archived' ? [] : positions)
-      await redis.hset(countsKey(place.keyspace, position.partition), 'expired', idOf(position), 'archived', 0);
+      await redis.hset(countsKey(storage.keyspace, position.partition), 'expired', idOf(position), 'archived', 0);
     expect(await finalResults(store, [post(0, 'app')])).toMatchObject([{ kind: 'saved' }]);
     await journal();
 
-    const next = newArchivePlace(place.files);
+    const next = newArchiveStorage(storage.files);
     await (await openArchiver(next, { rebuilds: true })).states();
     const rebuilt = await openStoreAt(next, settings);
     expect(await finalResults(rebuilt, [post(0, 'job'), post(1, 'job'), ...events])).toMatchObject([
@@ -157,11 +157,11 @@ test.each(['archived', 'archived and expired'])(
 );
 
 test('a new item does not wait for the archive, even in a commit with a duplicate', async () => {
-  const { place, store, trimAll } = await opened();
+  const { storage, store, trimAll } = await opened();
   await trimAll();
-  const read = place.files.read.bind(place.files);
+  const read = storage.files.read.bind(storage.files);
   const { promise: isBack, resolve } = Promise.withResolvers<void>();
-  place.files.read = (...args) => isBack.then(() => read(...args));
+  storage.files.read = (...args) => isBack.then(() => read(...args));
   const [repeated, fresh] = await confirmed(store, [webhook(0), webhook(500)]);
   expect([repeated, fresh]).toMatchObject([{ later: expect.any(Promise) }, { kind: 'saved' }]);
   resolve();
@@ -169,11 +169,11 @@ test('a new item does not wait for the archive, even in a commit with a duplicat
 
 test('without the files, reads fail and saves go on', async () => {
   const text = command('text');
-  const { place, store, positions, trimAll, journal } = await opened([...webhooks(0, 20), text]);
+  const { storage, store, positions, trimAll, journal } = await opened([...webhooks(0, 20), text]);
   await trimAll();
-  renameSync(place.files.place, `${place.files.place}-away`);
+  renameSync(storage.files.location, `${storage.files.location}-away`);
   try {
-    for (const reader of [store, await openStoreAt(place, { archive: undefined })]) {
+    for (const reader of [store, await openStoreAt(storage, { archive: undefined })]) {
       await expect(reader.items.find(positions[0]!)).rejects.toThrow('cannot read the archive');
       await expect(reader.items.list('asc', 10)).rejects.toThrow('cannot read the archive');
       await expect(reader.items.list('desc', 10)).rejects.toThrow('cannot read the archive');
@@ -187,7 +187,7 @@ test('without the files, reads fail and saves go on', async () => {
     await expect(journal()).rejects.toThrow('no longer has the archive');
     await expect(journal()).rejects.toThrow('Redis has an archive');
   } finally {
-    renameSync(`${place.files.place}-away`, place.files.place);
+    renameSync(`${storage.files.location}-away`, storage.files.location);
   }
   expect(await listAll(store)).toHaveLength(21);
 });
@@ -228,10 +228,10 @@ test('a hole in the catalog is an error, not an absent item', async () => {
 });
 
 test('nothing is trimmed until an instance has read the archive', async () => {
-  const place = newArchivePlace();
-  const store = await useFormat5(redis, await openStoreAt(place, { archive: undefined }));
+  const storage = newArchiveStorage();
+  const store = await useFormat5(redis, await openStoreAt(storage, { archive: undefined }));
   await saved(store, ...webhooks(0, 10));
-  const { archiver, writeAllSegments } = await openArchiver(place);
+  const { archiver, writeAllSegments } = await openArchiver(storage);
   await writeAllSegments();
   await archiver.trimmer.relieve();
   expect(archiver.problems).toEqual([expect.stringContaining('no instance has read the archive')]);
@@ -242,51 +242,51 @@ test('nothing is trimmed until an instance has read the archive', async () => {
 });
 
 test('a segment that is damaged before its trim is written again', async () => {
-  const { place, store, writeAllSegments, trimAll, journal, sweep } = await opened();
+  const { storage, store, writeAllSegments, trimAll, journal, sweep } = await opened();
   const before = await listAll(store);
   await writeAllSegments();
-  const [first = '', second = ''] = pathsIn(place.files, 'items');
+  const [first = '', second = ''] = pathsIn(storage.files, 'items');
   damage(first);
   rmSync(second);
   await trimAll();
   expect(await listAll(store)).toEqual(before);
   await journal();
   await sweep();
-  expect((await verifyArchive(place.files, () => {})).problems).toEqual([]);
+  expect((await verifyArchive(storage.files, () => {})).problems).toEqual([]);
 });
 
 test('in time, sweeps read every segment again, and begin anew after the last', async () => {
-  const { place, archiver, states, trimAll } = await opened(webhooks(0, 450));
+  const { storage, archiver, states, trimAll } = await opened(webhooks(0, 450));
   await trimAll();
   const [state] = await states();
-  const paths = pathsIn(place.files, segmentFolder(0));
+  const paths = pathsIn(storage.files, segmentFolder(0));
   expect(paths.length).toBeGreaterThan(2);
   for (const path of [paths.at(-1)!, paths[0]!]) {
     damage(path);
     for (const _ of paths) await archiver.damage.checkSome(state!);
   }
-  expect([...archiver.damage.lost.keys()].map((name) => join(place.files.place, name))).toEqual([
+  expect([...archiver.damage.lost.keys()].map((name) => join(storage.files.location, name))).toEqual([
     paths.at(-1),
     paths[0],
   ]);
 });
 
 test('an archiver trims again after another process has given up the lost segment', async () => {
-  const { place, archiver, states, trimAll, sweep } = await opened(webhooks(0, 12));
+  const { storage, archiver, states, trimAll, sweep } = await opened(webhooks(0, 12));
   await trimAll();
-  damage(pathsIn(place.files, 'items')[0]!);
+  damage(pathsIn(storage.files, 'items')[0]!);
   await sweep();
   const [segment] = archiver.damage.lost.values();
-  const repair = await openArchiver(place);
+  const repair = await openArchiver(storage);
   await repair.archiver.damage.giveUp((await repair.states())[segment!.partition]!, segment!);
   await archiver.damage.checkLost(await states());
   expect(archiver.problems).toEqual([]);
 });
 
 test('while the only copy of items is damaged, nothing is trimmed; it can be brought back or given up', async () => {
-  const { place, store, archiver, states, writeAllSegments, trimAll, sweep } = await opened();
+  const { storage, store, archiver, states, writeAllSegments, trimAll, sweep } = await opened();
   await trimAll();
-  const [path = ''] = pathsIn(place.files, 'items');
+  const [path = ''] = pathsIn(storage.files, 'items');
   const undo = damage(path);
   await sweep();
   expect(archiver.problems).toEqual([expect.stringContaining('is damaged or missing')]);

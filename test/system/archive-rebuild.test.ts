@@ -10,12 +10,12 @@ import { archiveKeys, countsKey, type Keyspace, metaKey } from '../../src/redis/
 import { event } from '../../stack/events.ts';
 import { waitFor } from '../../stack/wait.ts';
 import {
-  type ArchivePlace,
+  type ArchiveStorage,
   backUp,
   damage,
   finalResults,
   listAll,
-  newArchivePlace,
+  newArchiveStorage,
   openArchiver,
   openStoreAt,
   pathsIn,
@@ -41,25 +41,25 @@ const redis = await redisAtMaster();
 
 /** Has trimmed, sealed and journaled items. */
 async function filled() {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
-  const jobs = await openArchiver(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
+  const jobs = await openArchiver(storage);
   const positions = await saved(store, ...webhooks(0, 120), webhook(120, { space: 'acme' }));
   await jobs.trimAll();
   positions.push(...(await saved(store, ...webhooks(200, 20))));
   await jobs.writeAllSegments();
   positions.push(...(await saved(store, ...webhooks(300, 20))));
   await jobs.journal();
-  return { place, store, positions, ...jobs };
+  return { storage, store, positions, ...jobs };
 }
 
-async function rebuilt(place: ArchivePlace, acceptsLoss = false) {
-  await (await openArchiver(place, { rebuilds: true, acceptsLoss })).states();
-  return openStoreAt(place);
+async function rebuilt(storage: ArchiveStorage, acceptsLoss = false) {
+  await (await openArchiver(storage, { rebuilds: true, acceptsLoss })).states();
+  return openStoreAt(storage);
 }
 
-async function expectToWait(place: ArchivePlace, why: string): Promise<void> {
-  const store = openUncheckedStore({ ...DECIDES_AT_ONCE, keyspace: place.keyspace, archive: place.files });
+async function expectToWait(storage: ArchiveStorage, why: string): Promise<void> {
+  const store = openUncheckedStore({ ...DECIDES_AT_ONCE, keyspace: storage.keyspace, archive: storage.files });
   const isWaiting = async (): Promise<boolean> => {
     await expect(store.checkDataVersion()).rejects.toThrow(/LOADING|has obstacles|isn't writeable/);
     return store.checks.obstacles?.some(({ text }) => text.includes(why)) === true;
@@ -76,13 +76,13 @@ function dieAfterJournal(point: string): void {
 const versionOf = (keyspace: Keyspace) => redis.hget(metaKey(keyspace, 0), 'version');
 
 test('an empty Redis saves nothing until it is rebuilt, and then has every item but the erased ones', async () => {
-  const { place, store, positions, journal } = await filled();
+  const { storage, store, positions, journal } = await filled();
   for (const n of [3, 125, 150]) await store.erasure.erase(positions[n]!);
   // Its former self is still in a segment.
   await saved(store, webhook(3));
   await journal();
 
-  const empty = newArchivePlace(place.files);
+  const empty = newArchiveStorage(storage.files);
   await expectToWait(empty, 'has items that Redis does not know');
   await expect((await openArchiver(empty)).states()).rejects.toThrow('has items that Redis does not know');
   const again = await rebuilt(empty);
@@ -94,21 +94,21 @@ test('an empty Redis saves nothing until it is rebuilt, and then has every item 
 });
 
 test('a rebuild from journal files that overlap has each item once, in segments of the usual size', async () => {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
   await saved(store, ...webhooks(0, 100));
-  await expect((await openArchiver(place, { probe: dieAfterJournal })).journal()).rejects.toThrow('killed');
+  await expect((await openArchiver(storage, { probe: dieAfterJournal })).journal()).rejects.toThrow('killed');
   await saved(store, ...webhooks(100, 100));
-  await (await openArchiver(place)).journal();
+  await (await openArchiver(storage)).journal();
 
-  expect(await listAll(await rebuilt(newArchivePlace(place.files)))).toEqual(await listAll(store));
-  expect(await verifyArchive(place.files, () => {})).toMatchObject({ problems: [], sealedItems: 200 });
-  expect(pathsIn(place.files, 'items').length).toBeGreaterThan(place.keyspace.partitions);
+  expect(await listAll(await rebuilt(newArchiveStorage(storage.files)))).toEqual(await listAll(store));
+  expect(await verifyArchive(storage.files, () => {})).toMatchObject({ problems: [], sealedItems: 200 });
+  expect(pathsIn(storage.files, 'items').length).toBeGreaterThan(storage.keyspace.partitions);
 });
 
 test('a restored backup catches up before it saves', async () => {
-  const { place, store, positions, journal, trimAll, sweep } = await filled();
-  const backup = await backUp(redis, place);
+  const { storage, store, positions, journal, trimAll, sweep } = await filled();
+  const backup = await backUp(redis, storage);
   for (const n of [3, 150]) await store.erasure.erase(positions[n]!);
   const [gone] = await saved(store, ...webhooks(400, 60));
   await trimAll();
@@ -125,8 +125,8 @@ test('a restored backup catches up before it saves', async () => {
 });
 
 test('after two archivers have caught up at once, as in a restore, a sweep leaves every item readable', async () => {
-  const { place, store, journal } = await filled();
-  const backup = await backUp(redis, place);
+  const { storage, store, journal } = await filled();
+  const backup = await backUp(redis, storage);
   await saved(store, ...webhooks(400, 60));
   await journal();
   const items = await listAll(store);
@@ -138,12 +138,12 @@ test('after two archivers have caught up at once, as in a restore, a sweep leave
 });
 
 test('a Redis that has lost its last items and saved others gets them back, and no item twice', async () => {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
-  const { journal } = await openArchiver(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
+  const { journal } = await openArchiver(storage);
   await saved(store, ...webhooks(0, 10));
   await journal();
-  const afterPowerCut = await backUp(redis, place);
+  const afterPowerCut = await backUp(redis, storage);
   await saved(store, ...webhooks(10, 10));
   await journal();
   await saved(await openStoreAt(afterPowerCut, { archive: undefined }), ...webhooks(15, 10));
@@ -153,16 +153,16 @@ test('a Redis that has lost its last items and saved others gets them back, and 
   const items = await listAll(await openStoreAt(afterPowerCut));
   const numbers = items.map(({ original }) => original?.query);
   expect(numbers).toEqual(Array.from({ length: 25 }, (_, n) => `n=${n}`));
-  expect(await verifyArchive(place.files, () => {})).toMatchObject({ problems: [], sealedItems: 25 });
+  expect(await verifyArchive(storage.files, () => {})).toMatchObject({ problems: [], sealedItems: 25 });
 });
 
 test('a Redis with other items in the range of a segment is refused, and keeps them', async () => {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
-  const { journal, writeAllSegments } = await openArchiver(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
+  const { journal, writeAllSegments } = await openArchiver(storage);
   await saved(store, ...webhooks(0, 10));
   await journal();
-  const fork = await backUp(redis, place);
+  const fork = await backUp(redis, storage);
   const forked = await openStoreAt(fork, { archive: undefined });
   await saved(forked, ...webhooks(100, 10));
   // Erasures that the archive lists do not explain the other items.
@@ -176,12 +176,12 @@ test('a Redis with other items in the range of a segment is refused, and keeps t
 });
 
 test('a Redis that lacks no item keeps its entries and its data version when it catches up', async () => {
-  const place = newArchivePlace();
-  const store = await useFormat5(redis, await openStoreAt(place));
-  const { journal, writeAllSegments, states } = await openArchiver(place);
+  const storage = newArchiveStorage();
+  const store = await useFormat5(redis, await openStoreAt(storage));
+  const { journal, writeAllSegments, states } = await openArchiver(storage);
   await saved(store, ...webhooks(0, 10));
   await states();
-  const backup = await backUp(redis, place);
+  const backup = await backUp(redis, storage);
   await writeAllSegments();
   await journal();
   const { states: caughtUp, notices } = await openArchiver(backup);
@@ -201,20 +201,20 @@ test('a lost catalog comes back from the files', async () => {
 test.each(['items', 'journal'])(
   'with a lost file in %s, verify says so and a rebuild needs consent',
   async (folder) => {
-    const { place, store, journal } = await filled();
+    const { storage, store, journal } = await filled();
     await saved(store, ...webhooks(400, 5));
     await journal();
     const before = await listAll(store);
     // The first journal file came before the first segment, and has no items.
-    const path = pathsIn(place.files, folder)[folder === 'journal' ? 1 : 0]!;
+    const path = pathsIn(storage.files, folder)[folder === 'journal' ? 1 : 0]!;
     damage(path);
-    expect((await verifyArchive(place.files, () => {})).problems[0]).toMatch(/\.zst is damaged/);
+    expect((await verifyArchive(storage.files, () => {})).problems[0]).toMatch(/\.zst is damaged/);
     rmSync(path);
-    expect((await verifyArchive(place.files, () => {})).problems[0]).toMatch(
+    expect((await verifyArchive(storage.files, () => {})).problems[0]).toMatch(
       /no readable file has the items of partition 0/,
     );
 
-    const empty = newArchivePlace(place.files);
+    const empty = newArchiveStorage(storage.files);
     await expect(rebuilt(empty)).rejects.toThrow(/lacks the items of partition 0.*--accept-loss/);
     const items = await listAll(await rebuilt(empty, true));
     expect(items.length).toBeGreaterThan(100);
@@ -225,56 +225,56 @@ test.each(['items', 'journal'])(
 
 test('an archiver leaves the archive of another Redis alone', async () => {
   const [ours, theirs] = [await filled(), await filled()];
-  const files = pathsIn(theirs.place.files, '.');
+  const files = pathsIn(theirs.storage.files, '.');
   const { sweep } = await openArchiver(
-    { keyspace: ours.place.keyspace, files: theirs.place.files },
+    { keyspace: ours.storage.keyspace, files: theirs.storage.files },
     { rebuilds: true },
   );
   await expect(sweep()).rejects.toThrow('Redis belongs to another archive');
-  expect(pathsIn(theirs.place.files, '.')).toEqual(files);
+  expect(pathsIn(theirs.storage.files, '.')).toEqual(files);
 });
 
-test('no new archive begins in a place that has lost its label, with this Redis or an empty one', async () => {
-  const place = newArchivePlace();
-  await saved(await openStoreAt(place), ...webhooks(0, 3));
-  await (await openArchiver(place)).journal();
-  rmSync(join(place.files.place, LABEL));
-  await expect((await openArchiver(place)).states()).rejects.toThrow('Redis has an archive');
-  const other = newArchivePlace(place.files);
+test('no new archive begins in a location that has lost its label, with this Redis or an empty one', async () => {
+  const storage = newArchiveStorage();
+  await saved(await openStoreAt(storage), ...webhooks(0, 3));
+  await (await openArchiver(storage)).journal();
+  rmSync(join(storage.files.location, LABEL));
+  await expect((await openArchiver(storage)).states()).rejects.toThrow('Redis has an archive');
+  const other = newArchiveStorage(storage.files);
   await openStoreAt(other, { archive: undefined });
   await expect((await openArchiver(other)).states()).rejects.toThrow('has files of an archive, but no');
 });
 
 test('a Redis with other partitions is not filled', async () => {
-  const place = newArchivePlace();
-  await saved(await openStoreAt(place), ...webhooks(0, 3));
-  await (await openArchiver(place)).journal();
-  const other = { files: place.files, keyspace: { ...newArchivePlace(place.files).keyspace, partitions: 2 } };
+  const storage = newArchiveStorage();
+  await saved(await openStoreAt(storage), ...webhooks(0, 3));
+  await (await openArchiver(storage)).journal();
+  const other = { files: storage.files, keyspace: { ...newArchiveStorage(storage.files).keyspace, partitions: 2 } };
   await openStoreAt(other, { archive: undefined });
   await expect(rebuilt(other)).rejects.toThrow('the archive has PARTITIONS=3 and INDEX_BUCKETS=8');
 });
 
 test('with a damaged list of erased items, a rebuild needs consent', async () => {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
-  const { journal } = await openArchiver(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
+  const { journal } = await openArchiver(storage);
   const [position] = await saved(store, ...webhooks(0, 3));
   await journal();
   await store.erasure.erase(position!);
   await journal();
-  writeFileSync(pathsIn(place.files, 'erased')[0]!, 'torn');
-  await expect(rebuilt(newArchivePlace(place.files))).rejects.toThrow('lacks the list of erased items');
+  writeFileSync(pathsIn(storage.files, 'erased')[0]!, 'torn');
+  await expect(rebuilt(newArchiveStorage(storage.files))).rejects.toThrow('lacks the list of erased items');
 });
 
 test('a restored backup gets the subscriptions of the archive, and nothing of its own state stays', async () => {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
-  const { journal } = await openArchiver(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
+  const { journal } = await openArchiver(storage);
   const { name, take, settle } = await subscribe(store);
   await saved(store, ...webhooks(0, 6));
   await settle(await take({ max: 2 }), PARK);
   await journal();
-  const backup = await backUp(redis, place);
+  const backup = await backUp(redis, storage);
   await store.deliveries.dropParked(name, 'all');
   await settle(await take({ max: 2 }), DONE);
   await journal();
@@ -285,14 +285,14 @@ test('a restored backup gets the subscriptions of the archive, and nothing of it
 });
 
 test('a paused subscription is still paused after a rebuild', async () => {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
   const { name, state } = await subscribe(store);
   await saved(store, ...webhooks(0, 3));
   await store.deliveries.halt({ name, from: 'now' }, 'ada');
-  await (await openArchiver(place)).journal();
+  await (await openArchiver(storage)).journal();
 
-  const other = await rebuilt(newArchivePlace(place.files));
+  const other = await rebuilt(newArchiveStorage(storage.files));
   const restored = await subscribe(other);
   expect((await restored.state())?.halt).toEqual({ atMs: (await state())?.halt?.atMs, by: 'ada' });
   expect(await restored.take()).toEqual([]);
@@ -301,27 +301,27 @@ test('a paused subscription is still paused after a rebuild', async () => {
 });
 
 test('after a rebuild, new items follow those of the archive, even if the clock is behind', async () => {
-  const place = newArchivePlace();
-  await openStoreAt(place);
-  const ahead = await saveAged(redis, place.keyspace, 'from tomorrow', -DAY_MS);
-  await (await openArchiver(place)).journal();
-  const positions = await saved(await rebuilt(newArchivePlace(place.files)), ...webhooks(0, 12));
+  const storage = newArchiveStorage();
+  await openStoreAt(storage);
+  const ahead = await saveAged(redis, storage.keyspace, 'from tomorrow', -DAY_MS);
+  await (await openArchiver(storage)).journal();
+  const positions = await saved(await rebuilt(newArchiveStorage(storage.files)), ...webhooks(0, 12));
   expect(new Set(positions.map(({ partition }) => partition)).size).toBe(3);
   expect(Math.min(...positions.map(({ ms }) => ms))).toBe(ahead.ms);
 });
 
 test('contents that have expired do not come back with a rebuild or a backup', async () => {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
-  const { journal, writeAllSegments } = await openArchiver(place);
-  const old = await saveAged(redis, place.keyspace, 'old', 2 * DAY_MS);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
+  const { journal, writeAllSegments } = await openArchiver(storage);
+  const old = await saveAged(redis, storage.keyspace, 'old', 2 * DAY_MS);
   await saved(store, ...webhooks(0, 6));
   await writeAllSegments();
   await journal();
-  const backup = await backUp(redis, place);
-  await expire(redis, place.keyspace, DAY_MS);
+  const backup = await backUp(redis, storage);
+  await expire(redis, storage.keyspace, DAY_MS);
   await journal();
-  for (const target of [backup, newArchivePlace(place.files)]) {
+  for (const target of [backup, newArchiveStorage(storage.files)]) {
     const again = await rebuilt(target);
     expect(await again.items.find(old)).toMatchObject({ contentExpired: true });
     expect(await again.items.counts()).toMatchObject({ stored: 6, expired: 1 });
@@ -330,113 +330,115 @@ test('contents that have expired do not come back with a rebuild or a backup', a
 
 /** Has a few items, which are only in Redis so far. */
 async function begun() {
-  const place = newArchivePlace();
-  const store = await useFormat5(redis, await openStoreAt(place));
+  const storage = newArchiveStorage();
+  const store = await useFormat5(redis, await openStoreAt(storage));
   const positions = await saved(store, ...webhooks(0, 12));
-  return { place, store, positions, ...(await openArchiver(place)) };
+  return { storage, store, positions, ...(await openArchiver(storage)) };
 }
 
 test('a rebuilt Redis has the counts of duplicates, raises an old format, and sweeps what was erased before', async () => {
-  const { place, store, positions, journal } = await begun();
+  const { storage, store, positions, journal } = await begun();
   await journal();
   await store.erasure.erase(positions[0]!);
-  await redis.hset(countsKey(place.keyspace, 1), { duplicates: 7, replayed: 4 });
+  await redis.hset(countsKey(storage.keyspace, 1), { duplicates: 7, replayed: 4 });
   await journal();
 
-  const empty = newArchivePlace(place.files);
+  const empty = newArchiveStorage(storage.files);
   const { states, sweep } = await openArchiver(empty, { rebuilds: true });
   const [, state] = await states();
   expect(state).toMatchObject({ duplicates: 7, replayed: 4, sealedItems: state?.saved, meta: { version: '7' } });
   await sweep();
-  expect(await textOfFiles(place.files)).not.toContain(event(0).key);
+  expect(await textOfFiles(storage.files)).not.toContain(event(0).key);
 });
 
 test('a rebuild takes the items of a new segment that is damaged from the journal', async () => {
-  const { place, store, journal, writeAllSegments } = await begun();
+  const { storage, store, journal, writeAllSegments } = await begun();
   await journal();
   await writeAllSegments();
-  damage(pathsIn(place.files, 'items')[0]!);
-  expect(await listAll(await rebuilt(newArchivePlace(place.files)))).toEqual(await listAll(store));
+  damage(pathsIn(storage.files, 'items')[0]!);
+  expect(await listAll(await rebuilt(newArchiveStorage(storage.files)))).toEqual(await listAll(store));
 });
 
 test('a rebuild takes the former version of a segment if the next one is damaged', async () => {
-  const { place, store, journal, writeAllSegments } = await begun();
+  const { storage, store, journal, writeAllSegments } = await begun();
   await writeAllSegments();
   await journal();
-  const [path = ''] = pathsIn(place.files, 'items');
+  const [path = ''] = pathsIn(storage.files, 'items');
   const next = path.replace('_v0_', '_v1_');
   copyFileSync(path, next);
   damage(next);
-  expect(await listAll(await rebuilt(newArchivePlace(place.files)))).toEqual(await listAll(store));
+  expect(await listAll(await rebuilt(newArchiveStorage(storage.files)))).toEqual(await listAll(store));
 });
 
 test('a restored backup does not give up its entries for a segment that is damaged', async () => {
-  const { place, store, journal, writeAllSegments } = await begun();
+  const { storage, store, journal, writeAllSegments } = await begun();
   await journal();
-  const backup = await backUp(redis, place);
+  const backup = await backUp(redis, storage);
   await saved(store, ...webhooks(12, 12));
   await journal();
   await writeAllSegments();
   await journal();
-  damage(pathsIn(place.files, 'items')[0]!);
+  damage(pathsIn(storage.files, 'items')[0]!);
   expect(await listAll(await rebuilt(backup))).toEqual(await listAll(store));
 });
 
 test('with a damaged block in the journal, a rebuild needs consent, and then works', async () => {
-  const { place, journal } = await begun();
+  const { storage, journal } = await begun();
   await journal();
-  for (const path of pathsIn(place.files, 'journal')) damage(path);
-  const empty = newArchivePlace(place.files);
+  for (const path of pathsIn(storage.files, 'journal')) damage(path);
+  const empty = newArchiveStorage(storage.files);
   await expect(rebuilt(empty)).rejects.toThrow('--accept-loss');
   expect(await listAll(await rebuilt(empty, true))).toEqual([]);
 });
 
 test('a rebuild knows of contents that have expired after the last journal file', async () => {
-  const place = newArchivePlace();
-  await openStoreAt(place);
-  const { journal, writeAllSegments } = await openArchiver(place);
-  const old = await saveAged(redis, place.keyspace, 'old', 2 * DAY_MS);
+  const storage = newArchiveStorage();
+  await openStoreAt(storage);
+  const { journal, writeAllSegments } = await openArchiver(storage);
+  const old = await saveAged(redis, storage.keyspace, 'old', 2 * DAY_MS);
   await journal();
-  await expire(redis, place.keyspace, DAY_MS);
+  await expire(redis, storage.keyspace, DAY_MS);
   await writeAllSegments();
-  expect(await (await rebuilt(newArchivePlace(place.files))).items.find(old)).toMatchObject({ contentExpired: true });
+  expect(await (await rebuilt(newArchiveStorage(storage.files))).items.find(old)).toMatchObject({
+    contentExpired: true,
+  });
 });
 
 test('a Redis that only lacks its catalog keeps its subscriptions, and its erasures of 0.3.0', async () => {
-  const { place, store, journal, writeAllSegments, states } = await begun();
+  const { storage, store, journal, writeAllSegments, states } = await begun();
   const { take, settle, state } = await subscribe(store);
   await writeAllSegments();
   await journal();
   await settle(await take(), DONE);
   const done = (await state())?.done;
-  await redis.hincrby(countsKey(place.keyspace, 1), 'deleted', 1);
-  for (const partition of [0, 1, 2]) await redis.del(archiveKeys(place.keyspace, partition).catalog);
+  await redis.hincrby(countsKey(storage.keyspace, 1), 'deleted', 1);
+  for (const partition of [0, 1, 2]) await redis.del(archiveKeys(storage.keyspace, partition).catalog);
   expect((await states())[1]).toMatchObject({ deleted: 1, noted: 0 });
   expect(await state()).toMatchObject({ done });
 });
 
 test('a restored backup needs no consent for a lost file whose items it has itself', async () => {
-  const { place, store, journal, writeAllSegments, sweep } = await begun();
+  const { storage, store, journal, writeAllSegments, sweep } = await begun();
   await writeAllSegments();
   await journal();
   await sweep();
-  const backup = await backUp(redis, place);
+  const backup = await backUp(redis, storage);
   await saved(store, ...webhooks(12, 3));
   await journal();
-  rmSync(pathsIn(place.files, 'items')[0]!);
+  rmSync(pathsIn(storage.files, 'items')[0]!);
 
   expect(await listAll(await rebuilt(backup))).toEqual(await listAll(store));
-  expect((await verifyArchive(place.files, () => {})).problems).toEqual([]);
+  expect((await verifyArchive(storage.files, () => {})).problems).toEqual([]);
 });
 
 test('a restored backup catches up while a file with its trimmed items is away, and reads it when it is back', async () => {
-  const { place, store, journal, trimAll } = await begun();
+  const { storage, store, journal, trimAll } = await begun();
   await trimAll();
   await journal();
-  const backup = await backUp(redis, place);
+  const backup = await backUp(redis, storage);
   await saved(store, ...webhooks(12, 3));
   await journal();
-  const [path = ''] = pathsIn(place.files, 'items');
+  const [path = ''] = pathsIn(storage.files, 'items');
   renameSync(path, `${path}.away`);
 
   const restored = await rebuilt(backup);
@@ -446,11 +448,11 @@ test('a restored backup catches up while a file with its trimmed items is away, 
 });
 
 test('the subscriptions of a rebuilt Redis are in its journal before any instance has run', async () => {
-  const { place, store, journal } = await begun();
+  const { storage, store, journal } = await begun();
   const { name } = await subscribe(store);
   await journal();
 
-  const { states, archiver } = await openArchiver(newArchivePlace(place.files), { rebuilds: true });
+  const { states, archiver } = await openArchiver(newArchiveStorage(storage.files), { rebuilds: true });
   await states();
 
   const { states: journaled } = await patiently(() => archiver.journal.checkpoint());
@@ -458,9 +460,9 @@ test('the subscriptions of a rebuilt Redis are in its journal before any instanc
 });
 
 test('a restored backup keeps its data version if that is newer than the one in the archive', async () => {
-  const { place, store, journal } = await begun();
+  const { storage, store, journal } = await begun();
   await journal();
-  const backup = await backUp(redis, place);
+  const backup = await backUp(redis, storage);
   await redis.hset(metaKey(backup.keyspace, 0), 'version', 7);
   await saved(store, ...webhooks(12, 12));
   await journal();
@@ -471,20 +473,20 @@ test('a restored backup keeps its data version if that is newer than the one in 
 });
 
 test('a copy is a whole archive, and a second run removes what was erased', async () => {
-  const { place, store, positions, sweep } = await filled();
+  const { storage, store, positions, sweep } = await filled();
   const copy = new FolderStore(temporaryFolder('copy'));
-  await copyArchive(place.files, copy, () => {});
+  await copyArchive(storage.files, copy, () => {});
   await store.erasure.erase(positions[0]!);
   await sweep();
-  await copyArchive(place.files, copy, () => {});
-  const namesIn = (files: typeof place.files) => pathsIn(files, '.').map((path) => path.slice(files.place.length));
-  expect(namesIn(copy)).toEqual(namesIn(place.files));
-  expect(await listAll(await rebuilt(newArchivePlace(copy)))).toEqual(await listAll(store));
+  await copyArchive(storage.files, copy, () => {});
+  const namesIn = (files: typeof storage.files) => pathsIn(files, '.').map((path) => path.slice(files.location.length));
+  expect(namesIn(copy)).toEqual(namesIn(storage.files));
+  expect(await listAll(await rebuilt(newArchiveStorage(copy)))).toEqual(await listAll(store));
 });
 
 test.each(FAULT_POINTS)('an archiver that freezes at %s and wakes much later does no harm', async (point) => {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
   const frozen = Promise.withResolvers<void>();
   const woken = Promise.withResolvers<void>();
   const probe = async (at: string): Promise<void> => {
@@ -502,9 +504,9 @@ test.each(FAULT_POINTS)('an archiver that freezes at %s and wakes much later doe
     await store.erasure.erase(position!);
     await sweep();
   };
-  const late = work(await openArchiver(place, { probe }), 0);
+  const late = work(await openArchiver(storage, { probe }), 0);
   await frozen.promise;
-  const other = await openArchiver(place);
+  const other = await openArchiver(storage);
   await work(other, 100);
   woken.resolve();
   await late;
@@ -512,6 +514,6 @@ test.each(FAULT_POINTS)('an archiver that freezes at %s and wakes much later doe
 
   const items = await listAll(store);
   expect(items).toHaveLength(78);
-  expect(await verifyArchive(place.files, () => {})).toMatchObject({ problems: [], sealedItems: 78 });
-  expect(await listAll(await rebuilt(newArchivePlace(place.files)))).toEqual(items);
+  expect(await verifyArchive(storage.files, () => {})).toMatchObject({ problems: [], sealedItems: 78 });
+  expect(await listAll(await rebuilt(newArchiveStorage(storage.files)))).toEqual(items);
 });

@@ -7,9 +7,9 @@ import { StandbyCopy } from '../../src/archiver/site/standby-copy.ts';
 import { setupKeys } from '../../src/redis/data/keys.ts';
 import { readSetup } from '../../src/features/archive/format/setup-file.ts';
 import {
-  type ArchivePlace,
+  type ArchiveStorage,
   backUp,
-  newArchivePlace,
+  newArchiveStorage,
   openArchiver,
   openStoreAt,
   pathsIn,
@@ -24,19 +24,19 @@ const redis = await redisAtMaster();
 const ignore = (): void => {};
 
 async function withSource() {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
-  const jobs = await openArchiver(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
+  const jobs = await openArchiver(storage);
   const change = (records: Record<string, string>) => storeRecords(store.storedSetup, records);
   await change(recordOf('stripe', 1));
   await jobs.journal();
-  return { place, files: place.files, store, change, ...jobs };
+  return { storage, files: storage.files, store, change, ...jobs };
 }
 
-async function rebuilt(place: ArchivePlace, acceptsLoss = false) {
-  const { states, notices } = await openArchiver(place, { rebuilds: true, acceptsLoss });
+async function rebuilt(storage: ArchiveStorage, acceptsLoss = false) {
+  const { states, notices } = await openArchiver(storage, { rebuilds: true, acceptsLoss });
   await states();
-  return { notices, setup: await (await openStoreAt(place)).storedSetup.read(null) };
+  return { notices, setup: await (await openStoreAt(storage)).storedSetup.read(null) };
 }
 
 test('a configuration without any item is rebuilt as it was, also from a copy, and the key is named', async () => {
@@ -48,23 +48,23 @@ test('a configuration without any item is rebuilt as it was, also from a copy, a
   expect((await verifyArchive(copy, ignore)).problems).toEqual([]);
   expect(await textOfFiles(copy)).toBe('');
 
-  const { setup, notices } = await rebuilt(newArchivePlace(copy));
+  const { setup, notices } = await rebuilt(newArchiveStorage(copy));
   expect(setup).toEqual(await store.storedSetup.read(null));
   expect(notices).toContainEqual(expect.stringMatching(/again: 2\. .*all secrets must be entered again/));
 });
 
 test('it is written once for each change, whatever items come and archivers start', async () => {
-  const { place, files, store, journal } = await withSource();
+  const { storage, files, store, journal } = await withSource();
   await saved(store, ...webhooks(0, 2));
   await journal();
-  await (await openArchiver(place)).journal();
+  await (await openArchiver(storage)).journal();
   expect(pathsIn(files, 'setup')).toHaveLength(1);
 });
 
 test('a restored backup gets changes and deletions, and keeps what is newer than the archive', async () => {
-  const { place, change, journal } = await withSource();
+  const { storage, change, journal } = await withSource();
   await change({ ...recordOf('gone', 2), ...recordOf('newer', 2) });
-  const backup = await backUp(redis, place);
+  const backup = await backUp(redis, storage);
   const later = { ...recordOf('stripe', 3), ...recordOf('gone', 3, 'deleted'), ...recordOf('added', 3) };
   await change({ ...later, ...recordOf('newer', 3) });
   await journal();
@@ -91,8 +91,8 @@ test('a sweep deletes the files with replaced secrets, and writes a damaged one 
 
 /** An older Redis goes on, and the file of a lost change has not arrived. Its upload was retried for so many rounds. */
 async function withLostChange(retries: number) {
-  const { place, files, change, states, journal } = await withSource();
-  const older = await openArchiver(await backUp(redis, place));
+  const { storage, files, change, states, journal } = await withSource();
+  const older = await openArchiver(await backUp(redis, storage));
   await older.states();
   await change(recordOf('stripe', 2));
   const failing = vi.spyOn(files, 'write');
@@ -106,7 +106,7 @@ async function withLostChange(retries: number) {
     for (let i = 0; i < count; i++) await states();
   };
   if (retries === 0) await passRounds(100);
-  await expect(openArchiver(place).then(({ archiver }) => archiver.journal.write())).rejects.toThrow('timed out');
+  await expect(openArchiver(storage).then(({ archiver }) => archiver.journal.write())).rejects.toThrow('timed out');
   failing.mockRestore();
   await passRounds(retries);
   await journal();
@@ -119,12 +119,12 @@ async function withLostChange(retries: number) {
 test('a configuration that Redis has lost comes back with its journal file, until a sweep has deleted both', async () => {
   const { files, older, arrive } = await withLostChange(0);
   arrive();
-  expect((await rebuilt(newArchivePlace(files))).setup?.records).toEqual(recordOf('stripe', 2));
+  expect((await rebuilt(newArchiveStorage(files))).setup?.records).toEqual(recordOf('stripe', 2));
   await older.sweep();
   expect((await verifyArchive(files, ignore)).problems).toEqual([]);
   await older.sweep();
   expect(pathsIn(files, 'setup')).toHaveLength(1);
-  expect((await rebuilt(newArchivePlace(files))).setup?.records).toEqual(recordOf('stripe', 1));
+  expect((await rebuilt(newArchiveStorage(files))).setup?.records).toEqual(recordOf('stripe', 1));
 });
 
 test.for([0, 100])(
@@ -135,7 +135,7 @@ test.for([0, 100])(
     expect(pathsIn(files, 'setup')).toHaveLength(1);
     arrive();
     expect((await verifyArchive(files, ignore)).problems).toEqual([]);
-    expect((await rebuilt(newArchivePlace(files))).setup?.records).toEqual(recordOf('stripe', 1));
+    expect((await rebuilt(newArchiveStorage(files))).setup?.records).toEqual(recordOf('stripe', 1));
   },
 );
 
@@ -145,7 +145,7 @@ test('no catch-up takes a configuration that a sweep is about to delete', async 
   await expect(older.archiver.sweeper.sweep()).rejects.toThrow('timed out');
   removing.mockRestore();
   arrive();
-  expect((await rebuilt(newArchivePlace(files))).setup?.records).toEqual(recordOf('stripe', 1));
+  expect((await rebuilt(newArchiveStorage(files))).setup?.records).toEqual(recordOf('stripe', 1));
 });
 
 test('without the newest file, a rebuild changes nothing until the loss is accepted, and a copy keeps its own', async () => {
@@ -158,17 +158,17 @@ test('without the newest file, a rebuild changes nothing until the loss is accep
   await copyArchive(files, copy, ignore);
   expect((await readSetup(copy))?.records).toEqual(recordOf('stripe', 2));
 
-  const empty = newArchivePlace(files);
+  const empty = newArchiveStorage(files);
   await expect(rebuilt(empty)).rejects.toThrow('the archive lacks the newest stored sources and subscriptions');
   expect(await redis.exists(setupKeys(empty.keyspace).stamp)).toBe(0);
   expect((await rebuilt(empty, true)).setup?.records).toEqual(recordOf('stripe', 1));
 });
 
 test('a Redis that release 0.4.0 has rebuilt without the configuration gets it, and no sweep deletes it', async () => {
-  const { place, files, store } = await withSource();
+  const { storage, files, store } = await withSource();
   const before = await store.storedSetup.read(null);
-  await redis.del(Object.values(setupKeys(place.keyspace)));
-  await (await openArchiver(place)).sweep();
+  await redis.del(Object.values(setupKeys(storage.keyspace)));
+  await (await openArchiver(storage)).sweep();
   expect([await store.storedSetup.read(null), await readSetup(files)]).toEqual([before, before]);
 });
 
@@ -180,5 +180,5 @@ test('a standby has a change after its next pass', async () => {
   await change(recordOf('stripe', 2));
   await journal();
   await standby.pass();
-  expect((await rebuilt(newArchivePlace(copy))).setup?.records).toEqual(recordOf('stripe', 2));
+  expect((await rebuilt(newArchiveStorage(copy))).setup?.records).toEqual(recordOf('stripe', 2));
 });

@@ -16,9 +16,9 @@ import { isReadByInstances } from '../../src/features/archive/redis/archive-watc
 import { archiveKeys, partitionLockKey } from '../../src/redis/data/keys.ts';
 import { event } from '../../stack/events.ts';
 import {
-  type ArchivePlace,
+  type ArchiveStorage,
   archiverSettings,
-  newArchivePlace,
+  newArchiveStorage,
   openArchiver,
   openStoreAt,
   pathsIn,
@@ -38,10 +38,10 @@ const redis = await redisAtMaster();
 const QUICK = { journalMs: 100, erasureDelayMs: 100, memoryShare: Infinity };
 
 async function opened(options: Options = {}) {
-  const place = newArchivePlace();
-  const store = await openStoreAt(place);
+  const storage = newArchiveStorage();
+  const store = await openStoreAt(storage);
   const positions = await saved(store, ...webhooks(0, 12));
-  const jobs = await openArchiver(place, options);
+  const jobs = await openArchiver(storage, options);
   const failed: Job[] = [];
   let journalRuns = 0;
   const start = (): void => {
@@ -55,7 +55,7 @@ async function opened(options: Options = {}) {
   const nextJournalRun = async (): Promise<void> => {
     await expect.poll(() => journalRuns).toBeGreaterThan(journalRuns + 1);
   };
-  return { ...jobs, ...place, store, positions, failed, start, nextJournalRun };
+  return { ...jobs, ...storage, store, positions, failed, start, nextJournalRun };
 }
 
 test('old items are journaled and sealed, and stay in Redis while it has room', async () => {
@@ -142,7 +142,7 @@ test('the journal is not written into the folder of another archive', async () =
   const { files, store, journal } = await opened();
   await journal();
   const written = pathsIn(files, 'journal');
-  writeFileSync(join(files.place, LABEL), JSON.stringify({ id: 'another', format: 1 }));
+  writeFileSync(join(files.location, LABEL), JSON.stringify({ id: 'another', format: 1 }));
   await saved(store, ...webhooks(100, 1));
   await expect(journal()).rejects.toThrow('no longer has the archive');
   expect(pathsIn(files, 'journal')).toEqual(written);
@@ -164,8 +164,8 @@ test.each([
 test('a sweep removes what a killed archiver has left half written', async () => {
   const { files, journal, sweep } = await opened();
   await journal();
-  mkdirSync(join(files.place, UNFINISHED), { recursive: true });
-  const path = join(files.place, UNFINISHED, 'half');
+  mkdirSync(join(files.location, UNFINISHED), { recursive: true });
+  const path = join(files.location, UNFINISHED, 'half');
   writeFileSync(path, event(0).body);
   await sweep();
   expect(existsSync(path)).toBe(false);
@@ -183,12 +183,12 @@ test('a sweep writes a lost segment again from a further copy', async () => {
 });
 
 test('an archive without items has no journal, so that it demands nothing of the next Redis', async () => {
-  const place = newArchivePlace();
-  await openStoreAt(place);
-  const { journal, sweep } = await openArchiver(place);
+  const storage = newArchiveStorage();
+  await openStoreAt(storage);
+  const { journal, sweep } = await openArchiver(storage);
   await journal();
   await sweep();
-  expect(pathsIn(place.files, 'journal')).toEqual([]);
+  expect(pathsIn(storage.files, 'journal')).toEqual([]);
 });
 
 test('the sweep for an erasure leaves none of the journal files, not even the newest', async () => {
@@ -247,18 +247,18 @@ test('a sweep removes nothing if the master has changed since it chose the files
 });
 
 /** The whole program, with 12 items in Redis. */
-async function running(place: ArchivePlace, journalMs: number, limits: Partial<Limits> = {}) {
-  const store = await openStoreAt(place);
+async function running(storage: ArchiveStorage, journalMs: number, limits: Partial<Limits> = {}) {
+  const store = await openStoreAt(storage);
   await saved(store, ...webhooks(0, 12));
-  return { store, ...(await programAt(place, { journalMs, ...limits })) };
+  return { store, ...(await programAt(storage, { journalMs, ...limits })) };
 }
 
-async function programAt(place: ArchivePlace, own: Partial<Limits>, rebuilds = false) {
+async function programAt(storage: ArchiveStorage, own: Partial<Limits>, rebuilds = false) {
   const log: string[] = [];
   const logger = createLogger('info', { write: (line) => void log.push(line) });
   const limits = { ...LIMITS, erasureDelayMs: LIMITS.sweepMs, memoryShare: Infinity, ...own };
   const program = await startArchiver(
-    loadArchiverConfig(archiverSettings(place), () => ''),
+    loadArchiverConfig(archiverSettings(storage), () => ''),
     '1.2.3',
     logger,
     { rebuilds, limits },
@@ -271,22 +271,22 @@ async function programAt(place: ArchivePlace, own: Partial<Limits>, rebuilds = f
 const READY = JSON.stringify({ status: 'ready', storeReachable: true });
 
 test('an archiver that shuts down writes a last journal file', async () => {
-  const place = newArchivePlace();
-  const { store, log, close, readiness } = await running(place, LIMITS.sweepMs);
+  const storage = newArchiveStorage();
+  const { store, log, close, readiness } = await running(storage, LIMITS.sweepMs);
   await expect.poll(readiness).toBe(READY);
   await saved(store, ...webhooks(100, 1));
   log.length = 0;
   await close();
   // On a busy machine, Redis can confirm too late. The log says so then.
   const hasFailed = log.some((line) => line.includes('"task":"journal"'));
-  expect(hasFailed || (await textOfFiles(place.files)).includes(event(100).key)).toBe(true);
+  expect(hasFailed || (await textOfFiles(storage.files)).includes(event(100).key)).toBe(true);
 });
 
 test('an archiver that cannot work is not ready, and says why until it works', async () => {
-  const place = newArchivePlace();
-  const label = join(place.files.place, LABEL);
+  const storage = newArchiveStorage();
+  const label = join(storage.files.location, LABEL);
   writeFileSync(label, 'torn');
-  const { log, readiness, sample } = await running(place, 100);
+  const { log, readiness, sample } = await running(storage, 100);
   await expect.poll(() => sample('archive_job_failures_total{task="journal"}')).toBeGreaterThan(1);
   const why = `${LABEL} in the archive is damaged`;
   expect(await readiness()).toContain(why);
@@ -301,7 +301,7 @@ test('an archiver that cannot work is not ready, and says why until it works', a
 
 test('an archiver counts what each of its jobs has done', async () => {
   const limits = { segmentAfterMs: 300, sweepMs: 500, erasureDelayMs: 100, memoryShare: 0 };
-  const { store, sample } = await running(newArchivePlace(), 100, limits);
+  const { store, sample } = await running(newArchiveStorage(), 100, limits);
   const names = [
     'archive_journaled_items_total',
     'archive_sealed_bytes_total',
@@ -323,7 +323,7 @@ test('an archiver counts what each of its jobs has done', async () => {
 test('an archiver that is told to rebuild fills an empty Redis', async () => {
   const { files, journal } = await opened();
   await journal();
-  const empty = newArchivePlace(files);
+  const empty = newArchiveStorage(files);
   const { readiness } = await programAt(empty, { journalMs: 100 }, true);
 
   await expect.poll(readiness).toBe(READY);
@@ -333,7 +333,7 @@ test('an archiver that is told to rebuild fills an empty Redis', async () => {
 test('the process fills an empty Redis only with --rebuild', async () => {
   const { files, journal } = await opened();
   await journal();
-  const settings = archiverSettings(newArchivePlace(files));
+  const settings = archiverSettings(newArchiveStorage(files));
   const main = join(import.meta.dirname, '../../src/archiver/main.ts');
   {
     await using usual = new ServiceProcess(settings, undefined, [main]);

@@ -97,10 +97,10 @@ test('a search that is interrupted after each page finds every event, also those
 });
 
 test('what the archive could not give is searched by the next search', async () => {
-  const { save: add, archiver, place, reader } = await inProcess();
+  const { save: add, archiver, storage, reader } = await inProcess();
   const wanted = await add(Array.from({ length: 30 }, (_, n) => command(`cus_ann ${n}`)));
   await archiver.trimAll();
-  const folder = `${place.files.place}/items`;
+  const folder = `${storage.files.location}/items`;
   renameSync(folder, `${folder}.away`);
   const first = await findHits(reader, TEXTS, { signal });
   const second = await findHits(reader, TEXTS, { signal, from: first.progress });

@@ -69,10 +69,10 @@ test.each(['in Redis', 'partly in the archive'])('lists and searches equal a pla
 });
 
 test('an order number, a key and an id are found with few of the bytes of the archive', async () => {
-  const { place, archiver, save, search } = await openEvents(PAGE_TIMES);
+  const { storage, archiver, save, search } = await openEvents(PAGE_TIMES);
   const ids = await save(webhooks(0, 1_500));
   await archiver.trimAll();
-  const bytes = pathsIn(place.files, 'items').reduce((sum, path) => sum + statSync(path).size, 0);
+  const bytes = pathsIn(storage.files, 'items').reduce((sum, path) => sum + statSync(path).size, 0);
   const n = ids.findIndex((_, i) => event(i).source === 'shop');
   const shareFor = async (text: string): Promise<number> => {
     const found = await search({ text });
@@ -99,13 +99,13 @@ test('a number is found as a whole, and inside others if it is not', async () =>
 });
 
 test('an erased item is not found, and a sweep takes it out of the filter', async () => {
-  const { place, store, archiver, save, search } = await openEvents();
+  const { storage, store, archiver, save, search } = await openEvents();
   const [id] = await save([command('card 987654321'), ...webhooks(0, 20)]);
   await archiver.trimAll();
   const isInFilter = async (): Promise<boolean> => {
-    for (const path of pathsIn(place.files, 'items')) {
-      const file = { name: path.slice(place.files.place.length + 1), size: statSync(path).size };
-      const reader = await openFile(place.files, file, 'parts');
+    for (const path of pathsIn(storage.files, 'items')) {
+      const file = { name: path.slice(storage.files.location.length + 1), size: statSync(path).size };
+      const reader = await openFile(storage.files, file, 'parts');
       if ((await reader.blocksWith(queryOf('987654321', 'whole').terms, reader.table.blocks)).length > 0) return true;
     }
     return false;
@@ -139,7 +139,7 @@ test('a search continues while its items move to the archive and their files are
 });
 
 test('what cannot be read is reported, and everything else is found', async () => {
-  const { place, store, archiver, save, search, list } = await openEvents();
+  const { storage, store, archiver, save, search, list } = await openEvents();
   await save(webhooks(0, 200));
   await archiver.trimAll();
   const recent = await save(webhooks(200, 10));
@@ -156,33 +156,33 @@ test('what cannot be read is reported, and everything else is found', async () =
       expect(ids).toEqual(expect.arrayContaining(recent));
     }
   };
-  const [path = ''] = pathsIn(place.files, 'items');
+  const [path = ''] = pathsIn(storage.files, 'items');
   damage(path);
   await expectReported(/damaged/);
   rmSync(path);
   await expectReported(/missing/);
   // Redis still has the recent ones.
-  renameSync(`${place.files.place}/items`, `${place.files.place}/away`);
+  renameSync(`${storage.files.location}/items`, `${storage.files.location}/away`);
   expect((await search({ text: event(205).key })).ids).toEqual([recent[5]]);
 });
 
 test('a damaged filter hides nothing', async () => {
-  const { place, archiver, save, search } = await openEvents();
+  const { storage, archiver, save, search } = await openEvents();
   const ids = await save(webhooks(0, 30));
   await archiver.trimAll();
-  for (const path of pathsIn(place.files, 'items')) {
+  for (const path of pathsIn(storage.files, 'items')) {
     const bytes = readFileSync(path);
-    const file = { name: path.slice(place.files.place.length + 1), size: bytes.length };
-    const { at = 0, pages = 0 } = (await openFile(place.files, file, 'parts')).table.filter ?? {};
+    const file = { name: path.slice(storage.files.location.length + 1), size: bytes.length };
+    const { at = 0, pages = 0 } = (await openFile(storage.files, file, 'parts')).table.filter ?? {};
     writeFileSync(path, bytes.fill(0, at, at + pages * 516));
   }
   expect((await search({ text: event(7).key })).ids).toEqual([ids[7]]);
 });
 
 test('a search says that contents have expired', async () => {
-  const { place, save, search } = await openEvents();
+  const { storage, save, search } = await openEvents();
   await save([command('old order')]);
-  await expire(await redisAtMaster(), place.keyspace, -60_000);
+  await expire(await redisAtMaster(), storage.keyspace, -60_000);
   const { ids, pages } = await search({ text: 'old order' });
   expect([ids, typeof pages.at(-1)?.expiredUntil]).toEqual([[], 'string']);
 });

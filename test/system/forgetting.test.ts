@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { verifyArchive } from '../../src/features/archive/format/verify.ts';
 import { type ItemPosition, msOf } from '../../src/model/log-id.ts';
 import { entryOf } from '../../src/features/archive/redis/archived-entry.ts';
-import { countsKey, indexKey, itemsKey, metaKey, placeOf } from '../../src/redis/data/keys.ts';
-import { backUp, finalResults, newArchivePlace, openArchiver, openStoreAt, webhook } from '../support/archive.ts';
+import { countsKey, indexKey, itemsKey, metaKey, placementOf } from '../../src/redis/data/keys.ts';
+import { backUp, finalResults, newArchiveStorage, openArchiver, openStoreAt, webhook } from '../support/archive.ts';
 import { subscribe } from '../support/delivery-examples.ts';
 import { forget, forgettingPartition, PERIOD_MS } from '../support/forgetting.ts';
 import { command, onlyShard, redisAtMaster, saveAged, saved, useOldDigests } from '../support/open-store.ts';
@@ -82,10 +82,10 @@ test.each(['goes on', 'is lost', 'is restored from a backup'])(
 );
 
 test('a duplicate of a forgotten item is new, and a rebuild or a restore keeps it, the counts and the backlog', async () => {
-  const place = newArchivePlace();
-  const { keyspace } = place;
-  const plain = await openStoreAt(place);
-  const { journal, trimAll, sweep } = await openArchiver(place);
+  const storage = newArchiveStorage();
+  const { keyspace } = storage;
+  const plain = await openStoreAt(storage);
+  const { journal, trimAll, sweep } = await openArchiver(storage);
   const old: ItemPosition[] = [];
   for (let n = 0; n < 12; n++) old.push(await saveAged(redis, keyspace, `old ${n}`, (60 - n) * DAY_MS));
   for (let n = 0; n < 6; n++) await saveAged(redis, keyspace, `expired ${n}`, 20 * DAY_MS);
@@ -93,9 +93,9 @@ test('a duplicate of a forgotten item is new, and a rebuild or a restore keeps i
   await saved(plain, command('young'));
   await trimAll();
   await journal();
-  const backup = await backUp(redis, place);
+  const backup = await backUp(redis, storage);
 
-  const store = await openStoreAt(place, { contentRetentionMs: 10 * DAY_MS, forgetAfterMs: PERIOD_MS });
+  const store = await openStoreAt(storage, { contentRetentionMs: 10 * DAY_MS, forgetAfterMs: PERIOD_MS });
   await expect.poll(() => store.items.counts()).toMatchObject({ expired: 18 });
   const isForgotten = async (): Promise<boolean> => {
     await sweep();
@@ -107,7 +107,7 @@ test('a duplicate of a forgotten item is new, and a rebuild or a restore keeps i
   expect(again!.ms).toBeGreaterThan(old[0]!.ms);
   await journal();
 
-  for (const next of [place, newArchivePlace(place.files), backup]) {
+  for (const next of [storage, newArchiveStorage(storage.files), backup]) {
     await (await openArchiver(next, { rebuilds: true })).states();
     const rebuilt = await openStoreAt(next);
     expect(await rebuilt.items.counts()).toMatchObject({ saved: 20, deleted: 0, stored: 2, expired: 18 });
@@ -124,12 +124,12 @@ test('a duplicate of a forgotten item is new, and a rebuild or a restore keeps i
 });
 
 test('an item that has left the files, but not yet the index, makes no event of another source a duplicate', async () => {
-  const place = newArchivePlace();
-  const { keyspace } = place;
-  const store = await useOldDigests(redis, await openStoreAt(place));
-  const { trimAll, sweep } = await openArchiver(place);
+  const storage = newArchiveStorage();
+  const { keyspace } = storage;
+  const store = await useOldDigests(redis, await openStoreAt(storage));
+  const { trimAll, sweep } = await openArchiver(storage);
   const { identity, item } = webhook(1, { hasKey: false, source: 'shop' });
-  const { partition, bucket } = placeOf(keyspace, identity);
+  const { partition, bucket } = placementOf(keyspace, identity);
   const id = `${Date.now() - 40 * DAY_MS}-0`;
   const stored = { partition, id, digest: identity.ofContent!, source: 'shop', kind: 'json', token: 't' } as const;
   const [, fields] = entryOf({ ...stored, details: null, original: null, content: item.content.text });

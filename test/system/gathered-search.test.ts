@@ -14,7 +14,7 @@ import { temporaryFolder } from '../support/temporary-folder.ts';
 
 async function gatheredEvents() {
   const events = await openEvents(PAGE_TIMES);
-  const { archiver, save, place } = events;
+  const { archiver, save, storage } = events;
   const ids: string[] = [];
   for (let round = 0; round < 4; round++) {
     ids.push(...(await save([command(`call (617) 555-014${round}`), ...webhooks(10 * round, 10)])).slice(0, 1));
@@ -22,13 +22,13 @@ async function gatheredEvents() {
   }
   const gather = () => patiently(() => archiver.archiver.sweeper.gather(() => true));
   await gather();
-  const folder = join(place.files.place, 'filters');
+  const folder = join(storage.files.location, 'filters');
   return { ...events, ids, gather, paths: () => readdirSync(folder).map((name) => join(folder, name)) };
 }
 
 test('a number that no event has opens no segment, and one that an event has opens only its own', async () => {
-  const { place, ids, search } = await gatheredEvents();
-  const read = vi.spyOn(place.files, 'read');
+  const { storage, ids, search } = await gatheredEvents();
+  const read = vi.spyOn(storage.files, 'read');
   const opened = () => new Set(read.mock.calls.map(([name]) => name).filter((name) => name.startsWith('items/')));
   expect(await search({ text: '6175550149', match: 'whole' })).toMatchObject({ ids: [], unreadable: [] });
   expect(opened().size).toBe(0);
@@ -37,7 +37,7 @@ test('a number that no event has opens no segment, and one that an event has ope
 });
 
 test('damaged and missing filters change no result, and are no damage of the archive', async () => {
-  const { place, archiver, ids, paths, search } = await gatheredEvents();
+  const { storage, archiver, ids, paths, search } = await gatheredEvents();
   const expectAll = async (): Promise<void> => {
     for (const [n, id] of ids.entries())
       expect(await search({ text: `617555014${n}`, match: 'whole' })).toMatchObject({ ids: [id], unreadable: [] });
@@ -46,17 +46,17 @@ test('damaged and missing filters change no result, and are no damage of the arc
   await archiver.journal();
   for (const path of paths()) writeFileSync(path, readFileSync(path).fill(0));
   await expectAll();
-  expect((await verifyArchive(place.files, () => {})).problems).toEqual([]);
+  expect((await verifyArchive(storage.files, () => {})).problems).toEqual([]);
   for (const path of paths()) rmSync(path);
   await expectAll();
 });
 
 test('after an erasure and a sweep, no filter has the former segment, also in a copy', async () => {
-  const { place, store, archiver, ids, paths, gather, search } = await gatheredEvents();
+  const { storage, store, archiver, ids, paths, gather, search } = await gatheredEvents();
   const copy = new FolderStore(temporaryFolder('copy'));
   await archiver.journal();
-  cpSync(place.files.place, copy.place, { recursive: true });
-  const segments = () => pathsIn(place.files, 'items').map((path) => path.slice(place.files.place.length + 1));
+  cpSync(storage.files.location, copy.location, { recursive: true });
+  const segments = () => pathsIn(storage.files, 'items').map((path) => path.slice(storage.files.location.length + 1));
   const isGathered = (name: string): boolean => paths().some((path) => readFileSync(path).includes(name));
   const before = segments();
   await store.erasure.erase(parseItemId(ids[1]!)!);
@@ -66,6 +66,6 @@ test('after an erasure and a sweep, no filter has the former segment, also in a 
   expect(segments().every(isGathered)).toBe(true);
   expect((await search({ text: '617 555 0141' })).ids).toEqual([]);
   expect((await search({ text: '617 555 0142' })).ids).toEqual([ids[2]]);
-  await copyArchive(place.files, copy, () => {});
+  await copyArchive(storage.files, copy, () => {});
   expect(await listGathered(copy)).toEqual([]);
 });

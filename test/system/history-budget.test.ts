@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { type AttemptNote, type ItemNote, MAX_AGE_MS } from '../../src/features/history/store.ts';
 import { type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
 import { countsKey, historyKeyStart, itemsKey } from '../../src/redis/data/keys.ts';
-import { newArchivePlace, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
+import { newArchiveStorage, openArchiver, openStoreAt, webhooks } from '../support/archive.ts';
 import { historyKeysIn, historyService, historyTextIn } from '../support/history-service.ts';
 import { expire, openTestStore, redisAtMaster, saveAged, saved, type TestStore } from '../support/open-store.ts';
 
@@ -40,13 +40,13 @@ describe('in a Sentinel deployment', async () => {
   });
 
   test('an item that is only in the archive gets notes, unless it was erased', async () => {
-    const place = newArchivePlace();
-    await using store = await openStoreAt(place);
+    const storage = newArchiveStorage();
+    await using store = await openStoreAt(storage);
     const positions = await saved(store, ...webhooks(0, 12));
     const [erased, kept] = [...Map.groupBy(positions, ({ partition }) => partition).values()].find(
       ({ length }) => length > 1,
     ) as [ItemPosition, ItemPosition];
-    await (await openArchiver(place)).trimAll();
+    await (await openArchiver(storage)).trimAll();
     await store.erasure.erase(erased);
     await store.history.addNotes([noteFor(erased, 'about the erased'), noteFor(kept, 'about the kept')]);
     expect(await textOf(store)).not.toContain('about the erased');

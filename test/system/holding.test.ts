@@ -28,15 +28,15 @@ const setMaxMemory = async (limit: string) =>
 
 type Listed = { id: string; createdAt: string };
 
-function installation(place: Record<string, string> = { HOLD_URL: join(dir, randomUUID()) }, store?: FileStore) {
+function installation(location: Record<string, string> = { HOLD_URL: join(dir, randomUUID()) }, store?: FileStore) {
   const settings = {
     REDIS_SENTINELS: redis.sentinels,
     ...loginSettings(inject('secrets'), 'service'),
     REDIS_KEY_PREFIX: `test-${randomUUID()}:`,
     SOURCES_FILE: join(dir, 'sources.json'),
-    ...place,
+    ...location,
   };
-  const folder = place['HOLD_URL']!;
+  const folder = location['HOLD_URL']!;
   const files = store ?? new FolderStore(folder);
   atEnd(async () => {
     await resumeAll(...redis.nodes);
@@ -140,7 +140,7 @@ test('a save that succeeded after all is neither doubled nor counted as a repeat
   await expect.poll(() => read(url, '/v1/stats')).toMatchObject({ saved: 2, duplicates: 1, replayed: 0 });
 });
 
-test('an unmounted place takes nothing, and is named', async () => {
+test('an unmounted location takes nothing, and is named', async () => {
   const { start, folder } = installation();
   const service = start();
   const url = await service.ready();

@@ -10,7 +10,7 @@ import {
   itemsKey,
   keysOfSubscription,
   partitionLockKey,
-  placeOf,
+  placementOf,
   recordKey,
   sentinelRecordKey,
   sentinelLockKey,
@@ -60,7 +60,7 @@ beforeEach(async () => {
 // These tests use partition 0, which the first shard has.
 const [LOCK, LOG] = [partitionLockKey(keyspace, 0), itemsKey(keyspace, 0)];
 const [FIRST = '', SECOND = ''] = Array.from({ length: 100 }, (_, n) => `${n}`).filter(
-  (text) => placeOf(keyspace, identityOfContent(text)).partition === 0,
+  (text) => placementOf(keyspace, identityOfContent(text)).partition === 0,
 );
 const idsAt = async (redis: Redis): Promise<string[]> => (await redis.xrange(LOG, '-', '+')).map(([id]) => id);
 

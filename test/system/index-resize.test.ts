@@ -9,12 +9,12 @@ import { countsKey, metaKey } from '../../src/redis/data/keys.ts';
 import { existing } from '../../src/features/archive/redis/index-entries.ts';
 import { waitFor } from '../../stack/wait.ts';
 import {
-  type ArchivePlace,
+  type ArchiveStorage,
   archiverSettings,
   backUp,
   finalResults,
   listAll,
-  newArchivePlace,
+  newArchiveStorage,
   openArchiver,
   openStoreAt,
   patiently,
@@ -25,81 +25,83 @@ const redis = await redisAtMaster();
 const ITEMS = Array.from({ length: 200 }, (_, n) => command(`item ${n}`));
 
 /** Returns the last line. */
-async function rebuild(place: ArchivePlace, ...options: string[]): Promise<string | undefined> {
+async function rebuild(storage: ArchiveStorage, ...options: string[]): Promise<string | undefined> {
   const lines: string[] = [];
-  const deps = { env: archiverSettings(place), readFile: () => '', say: (line: string) => void lines.push(line) };
+  const deps = { env: archiverSettings(storage), readFile: () => '', say: (line: string) => void lines.push(line) };
   expect(await runArchiveCommand(['rebuild', ...options], deps)).toBe(0);
   return lines.at(-1);
 }
 
 /** Half of the items are only in the archive. */
-async function filled(place = newArchivePlace(), items = ITEMS) {
-  const store = await openStoreAt(place);
-  const jobs = await openArchiver(place);
+async function filled(storage = newArchiveStorage(), items = ITEMS) {
+  const store = await openStoreAt(storage);
+  const jobs = await openArchiver(storage);
   const positions = await saved(store, ...items.slice(0, items.length / 2));
   await jobs.trimAll();
   positions.push(...(await saved(store, ...items.slice(items.length / 2))));
   await jobs.journal();
-  return { place, store, jobs, positions };
+  return { storage, store, jobs, positions };
 }
 
-const indexKeys = async ({ keyspace }: ArchivePlace): Promise<string[]> =>
+const indexKeys = async ({ keyspace }: ArchiveStorage): Promise<string[]> =>
   (await Array.fromAsync(redis.scanStream({ match: `${keyspace.prefix}index:*`, count: 10_000 }))).flat() as string[];
 
 /** Each item is a duplicate with its id, can be read, and has one entry in an index with so many buckets. */
-async function expectWhole(place: ArchivePlace, positions: unknown[], buckets: number, given?: TestStore) {
-  const store = given ?? (await openStoreAt(place));
+async function expectWhole(storage: ArchiveStorage, positions: unknown[], buckets: number, given?: TestStore) {
+  const store = given ?? (await openStoreAt(storage));
   const duplicates = positions.map((position) => ({ kind: 'duplicate', position }));
   expect(await finalResults(store, ITEMS)).toMatchObject(duplicates);
   expect(await listAll(store)).toHaveLength(ITEMS.length);
-  const sizes = await Promise.all([...new Set(await indexKeys(place))].map((key) => redis.hlen(key)));
+  const sizes = await Promise.all([...new Set(await indexKeys(storage))].map((key) => redis.hlen(key)));
   expect(sizes.reduce((a, b) => a + b)).toBe(ITEMS.length);
   for (const partition of [0, 1, 2])
-    expect(await redis.hgetall(metaKey(place.keyspace, partition))).toMatchObject({
+    expect(await redis.hgetall(metaKey(storage.keyspace, partition))).toMatchObject({
       buckets: `${buckets}`,
       version: '7',
     });
 }
 
 test.each([64, 13, 3])('keeps all ids with %i buckets, also for a running instance and archiver', async (buckets) => {
-  const { place, store, jobs, positions } = await filled();
-  expect(await rebuild(place, '--buckets', `${buckets}`)).toContain(`The index has ${buckets} buckets`);
+  const { storage, store, jobs, positions } = await filled();
+  expect(await rebuild(storage, '--buckets', `${buckets}`)).toContain(`The index has ${buckets} buckets`);
   await waitFor(async () => (await store.checkDataVersion()) === null && store.seen.join().includes('index now has'), {
     what: 'the instance did not take the new number',
   });
   await jobs.writeAllSegments();
   await jobs.sweep();
-  await expectWhole(place, positions, buckets, store);
+  await expectWhole(storage, positions, buckets, store);
 });
 
 test('makes large hashes compact again, and refuses too few buckets', async () => {
-  const { files, keyspace } = newArchivePlace();
+  const { files, keyspace } = newArchiveStorage();
   const many = Array.from({ length: 1_200 }, (_, n) => command(`item ${n}`));
-  const { place } = await filled({ files, keyspace: { ...keyspace, partitions: 1, buckets: 1 } }, many);
+  const { storage } = await filled({ files, keyspace: { ...keyspace, partitions: 1, buckets: 1 } }, many);
   const encodings = async () =>
-    new Set(await Promise.all((await indexKeys(place)).map((key) => redis.object('ENCODING', key))));
+    new Set(await Promise.all((await indexKeys(storage)).map((key) => redis.object('ENCODING', key))));
   expect(await encodings()).toEqual(new Set(['hashtable']));
-  await rebuild(place, '--buckets', '4');
+  await rebuild(storage, '--buckets', '4');
   expect(await encodings()).toEqual(new Set(['listpack']));
-  await expect(rebuild(place, '--buckets', '2')).rejects.toThrow('the index of 1200 items would need more than twice');
-  await expect(rebuild(place, '--buckets', '5')).rejects.toThrow('name a multiple of 4');
+  await expect(rebuild(storage, '--buckets', '2')).rejects.toThrow(
+    'the index of 1200 items would need more than twice',
+  );
+  await expect(rebuild(storage, '--buckets', '5')).rejects.toThrow('name a multiple of 4');
 });
 
 test('a walk of FORGET_AFTER begins again, because entries have moved behind it', async () => {
-  const { place } = await filled();
-  await redis.hset(countsKey(place.keyspace, 0), 'walk', '5 1-0');
-  await rebuild(place, '--buckets', '3');
-  expect(await redis.hget(countsKey(place.keyspace, 0), 'walk')).toBe('0 1-0');
+  const { storage } = await filled();
+  await redis.hset(countsKey(storage.keyspace, 0), 'walk', '5 1-0');
+  await rebuild(storage, '--buckets', '3');
+  expect(await redis.hget(countsKey(storage.keyspace, 0), 'walk')).toBe('0 1-0');
 });
 
 test.each(['0', '65537', '1.5', '8k', ''])('refuses "%s" buckets', async (text) => {
-  await expect(rebuild(newArchivePlace(), '--buckets', text)).rejects.toThrow('from 1 to 65536');
+  await expect(rebuild(newArchiveStorage(), '--buckets', text)).rejects.toThrow('from 1 to 65536');
 });
 
 test('an empty Redis gets the number, and so do a later rebuild and a snapshot from before', async () => {
-  const { place, positions } = await filled();
-  const snapshot = await backUp(redis, place);
-  const [empty, later] = [newArchivePlace(place.files), newArchivePlace(place.files)];
+  const { storage, positions } = await filled();
+  const snapshot = await backUp(redis, storage);
+  const [empty, later] = [newArchiveStorage(storage.files), newArchiveStorage(storage.files)];
   await rebuild(empty, '--buckets', '64');
   await expectWhole(empty, positions, 64);
   for (const other of [later, snapshot]) {
@@ -109,8 +111,8 @@ test('an empty Redis gets the number, and so do a later rebuild and a snapshot f
 });
 
 test('an emptied Redis to which an instance has given other buckets is filled', async () => {
-  const { place, positions } = await filled();
-  const other = { files: place.files, keyspace: { ...newArchivePlace().keyspace, buckets: 16 } };
+  const { storage, positions } = await filled();
+  const other = { files: storage.files, keyspace: { ...newArchiveStorage().keyspace, buckets: 16 } };
   await openStoreAt(other, { archive: undefined });
   await rebuild(other);
   await expectWhole(other, positions, 16);
@@ -121,31 +123,31 @@ test.each([
   ['a rebuild without a number', [], 64],
   ['one with another number', ['--buckets', '5'], 5],
 ])('an interrupted resize is finished by %s', async (_name, options, buckets) => {
-  const { place, jobs, positions } = await filled();
+  const { storage, jobs, positions } = await filled();
   const [states, request] = [await jobs.states(), { resizes: 1, to: 64 }];
   await jobs.archiverStore.resize(states, 'beginResize', request);
   expect(await jobs.archiverStore.resize(states.slice(0, 1), 'moveEntries', request)).toEqual([0]);
   // What an instance decides that starts now.
-  expect(decideLayout([await redis.hgetall(metaKey(place.keyspace, 0))])).toContain('start the newer version');
-  await rebuild(place, ...options);
-  await expectWhole(place, positions, buckets);
+  expect(decideLayout([await redis.hgetall(metaKey(storage.keyspace, 0))])).toContain('start the newer version');
+  await rebuild(storage, ...options);
+  await expectWhole(storage, positions, buckets);
 });
 
 test('a process that has missed the resize neither saves, nor calls an item absent', async () => {
-  const { place, jobs, positions } = await filled();
+  const { storage, jobs, positions } = await filled();
   // Without an archive, nothing closes its connections, as in a process that was frozen.
-  const frozen = await openTestStore({ keyspace: place.keyspace, deadlineMs: 500 });
+  const frozen = await openTestStore({ keyspace: storage.keyspace, deadlineMs: 500 });
   await saved(frozen, ITEMS.at(-1)!);
   const [state] = await jobs.states();
-  const keys = await new PartitionReader(place.keyspace, state!).indexedKeys({ after: '0-0', last: state!.tail });
-  await rebuild(place, '--buckets', '64');
+  const keys = await new PartitionReader(storage.keyspace, state!).indexedKeys({ after: '0-0', last: state!.tail });
+  await rebuild(storage, '--buckets', '64');
 
   expect(new Set((await frozen.saves.commit(ITEMS)).map(({ kind }) => kind))).toEqual(new Set(['unknown']));
-  await expect(existing(redis, place.keyspace, keys)).rejects.toThrow('LOADING');
+  await expect(existing(redis, storage.keyspace, keys)).rejects.toThrow('LOADING');
   await expect(frozen.erasure.erase(positions[0]!)).rejects.toThrow('not erased');
   await expect(jobs.archiverStore.step(state!, 'journaled', { last: idOf(positions[0]!) })).rejects.toThrow(
     Interrupted,
   );
   await patiently(() => jobs.journal());
-  await expectWhole(place, positions, 64);
+  await expectWhole(storage, positions, 64);
 });

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
-import { placeOf } from '../../src/redis/data/keys.ts';
+import { placementOf } from '../../src/redis/data/keys.ts';
 import { slotOf } from '../../src/redis/masters/cluster-nodes.ts';
 import { FeedTails } from '../../src/features/items/redis/read/feed-tails.ts';
 import { RedisSaveStore } from '../../src/features/items/redis/save/save-store.ts';
@@ -21,7 +21,7 @@ test('it holds up no other partition', async () => {
   const saves = new RedisSaveStore({ shards, data: sameData, observer: recordingObservers([]) });
   const tails = new FeedTails(shards);
   const commands = Array.from({ length: 20 }, (_, i) => command(`item ${i}`));
-  const isMoving = commands.map(({ identity }) => placeOf(keyspace, identity).partition === 2);
+  const isMoving = commands.map(({ identity }) => placementOf(keyspace, identity).partition === 2);
   const slot = slotOf(2);
   await redis.cluster('SETSLOT', slot, 'MIGRATING', await voter.cluster('MYID'));
   const results = await saves.commit(commands);

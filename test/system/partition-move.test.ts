@@ -2,7 +2,7 @@
 import { Redis } from 'ioredis';
 import { describe, expect, test, vi } from 'vitest';
 import { identityOfEvent } from '../../src/model/content.ts';
-import { countsKey, indexKey, itemsKey, partitionLockKey, placeOf } from '../../src/redis/data/keys.ts';
+import { countsKey, indexKey, itemsKey, partitionLockKey, placementOf } from '../../src/redis/data/keys.ts';
 import { RedisDeliveries } from '../../src/features/delivery/redis/deliveries.ts';
 import { hasSlot, slotOf } from '../../src/redis/masters/cluster-nodes.ts';
 import { NOT_LATEST } from '../../src/operator/reshard/epochs.ts';
@@ -27,7 +27,9 @@ const moves = await twoShards({ downAfterMs: 20_000 });
 async function fill(): Promise<void> {
   const redis = new Redis(clientOptions(await moves.cluster.masterNode(0)));
   const texts = Array.from({ length: 10 * ITEMS }, (_, i) => `${i}`);
-  const some = texts.filter((text) => placeOf(moves.keyspace, identityOfContent(text)).partition === 0).slice(0, ITEMS);
+  const some = texts
+    .filter((text) => placementOf(moves.keyspace, identityOfContent(text)).partition === 0)
+    .slice(0, ITEMS);
   for (const text of some) await saveAged(redis, moves.keyspace, text, 1_000);
   redis.disconnect();
 }
@@ -101,7 +103,7 @@ test.each([
   // No other test moves this partition.
   const partition = 2;
   const texts = Array.from({ length: 100 }, (_text, i) => `${i}`);
-  const text = texts.find((one) => placeOf(keyspace, identityOfContent(one)).partition === partition)!;
+  const text = texts.find((one) => placementOf(keyspace, identityOfContent(one)).partition === partition)!;
   const source = await redisAtMaster(deployment.sentinels);
   const target = new Redis(clientOptions(await moves.cluster.masterNode(0)));
   const copy = new PartitionCopy(keyspace, partition, source, target);
@@ -112,7 +114,7 @@ test.each([
   await saved(store, { ...command(text, { source: 'shop' }), identity });
   if (isErased) await store.erasure.erase(posted!);
   await copy.copyRest();
-  const index = indexKey(keyspace, partition, placeOf(keyspace, identity).bucket);
+  const index = indexKey(keyspace, partition, placementOf(keyspace, identity).bucket);
   const idsAt = (redis: Redis) => redis.hmget(index, identity.digest, identityOfContent(text).digest);
   expect(await idsAt(target)).toEqual(await idsAt(source));
   target.disconnect();

@@ -9,7 +9,7 @@ import { itemsKey } from '../../src/redis/data/keys.ts';
 import { waitFor } from '../../stack/wait.ts';
 import {
   archiverSettings,
-  newArchivePlace,
+  newArchiveStorage,
   openArchiver,
   openStoreAt,
   patiently,
@@ -24,20 +24,26 @@ const redis = await redisAtMaster();
 
 /** Each of three partitions has items for several segments. */
 async function withThreads(maxThreads: number, probe?: (point: string) => Promise<void> | void) {
-  const place = newArchivePlace();
-  await saved(await openStoreAt(place), ...webhooks(0, ITEMS));
-  const config = loadArchiverConfig(archiverSettings(place), () => '');
+  const storage = newArchiveStorage();
+  await saved(await openStoreAt(storage), ...webhooks(0, ITEMS));
+  const config = loadArchiverConfig(archiverSettings(storage), () => '');
   const workers: Worker[] = [];
   const start = (): Worker => workers[workers.push(startSegmentThread(config)) - 1]!;
   const threads = new SegmentThreads({ maxThreads, start, noticed() {} });
   atEnd(() => threads.close());
-  const jobs = await openArchiver(place, { threads, probe, limits: { segmentBytes: 50_000 } });
+  const jobs = await openArchiver(storage, { threads, probe, limits: { segmentBytes: 50_000 } });
   const hasAll = (): boolean => {
     threads.grow();
     return threads.count === maxThreads;
   };
   await waitFor(hasAll, { what: 'the threads did not start' });
-  return { ...place, ...jobs, threads, worker: workers.at(-1)!, verify: () => verifyArchive(place.files, () => {}) };
+  return {
+    ...storage,
+    ...jobs,
+    threads,
+    worker: workers.at(-1)!,
+    verify: () => verifyArchive(storage.files, () => {}),
+  };
 }
 
 test('a thread builds the same bytes as the main thread, and reports its progress', async () => {

@@ -17,7 +17,7 @@ import { waitFor } from '../../stack/wait.ts';
 import {
   backUp,
   listAll,
-  newArchivePlace,
+  newArchiveStorage,
   openArchiver,
   openStoreAt,
   textOfFiles,
@@ -285,36 +285,36 @@ test('a failover within a batch leaves no old event, and counts each once', asyn
 
 /** Of each source, six events are only in the archive, and three are in Redis. */
 async function archived() {
-  const place = newArchivePlace();
-  const [store, archiver] = [await openStoreAt(place), await openArchiver(place)];
+  const storage = newArchiveStorage();
+  const [store, archiver] = [await openStoreAt(storage), await openArchiver(storage)];
   const others = await saved(store, ...events('payments', 10, 6));
   await saved(store, ...events('health', 0, 6));
   await archiver.trimAll();
   others.push(...(await saved(store, ...events('payments', 30, 3))));
   await saved(store, ...events('health', 20, 3));
   await archiver.journal();
-  return { ...retentionOn(store), place, store, others: sorted(others), archiver };
+  return { ...retentionOn(store), storage, store, others: sorted(others), archiver };
 }
 
 describe('with an archive', () => {
   test('the events leave its files, and neither a rebuild nor a restore brings them back', async () => {
-    const { place, others, archiver, instance, waitADay, finish } = await archived();
-    const [job, backup] = [instance(), await backUp(redis, place)];
+    const { storage, others, archiver, instance, waitADay, finish } = await archived();
+    const [job, backup] = [instance(), await backUp(redis, storage)];
     await waitADay(job);
     expect(job.planOf('health')?.announced).toEqual({ events: 9, isComplete: true });
     await finish(job);
     await archiver.sweep();
-    const text = await textOfFiles(place.files);
+    const text = await textOfFiles(storage.files);
     expect([0, 20, 10].map((n) => text.includes(event(n).key))).toEqual([false, false, true]);
-    for (const next of [backup, newArchivePlace(place.files)]) {
+    for (const next of [backup, newArchiveStorage(storage.files)]) {
       await (await openArchiver(next, { rebuilds: true })).states();
       expect(await idsIn(await openStoreAt(next))).toEqual(others);
     }
   });
 
   test('while it is unavailable nothing is skipped, and a lost position only costs a search', async () => {
-    const { place, store, others, state, instance, pass, finish } = await archived();
-    const [folder, job] = [`${place.files.place}/items`, instance()];
+    const { storage, store, others, state, instance, pass, finish } = await archived();
+    const [folder, job] = [`${storage.files.location}/items`, instance()];
     renameSync(folder, `${folder}.away`);
     await pass(31, job);
     expect([job.planOf('health')?.announced?.isComplete, job.problemsOf('health')]).toMatchObject([
@@ -324,8 +324,8 @@ describe('with an archive', () => {
     renameSync(`${folder}.away`, folder);
     await finish(job);
     expect(await idsIn(store)).toEqual(others);
-    for (const partition of allPartitions(place.keyspace))
-      await redis.hdel(countsKey(place.keyspace, partition), 'retentionProgress');
+    for (const partition of allPartitions(storage.keyspace))
+      await redis.hdel(countsKey(storage.keyspace, partition), 'retentionProgress');
     await pass(25, job);
     expect([await idsIn(store), state.erased.length]).toEqual([others, 9]);
   });
@@ -345,7 +345,7 @@ describe('with an archive', () => {
   });
 
   test('a first run waits for the sweep after so many events, but not forever', async () => {
-    const { place, store, state, archiver, instance, pass, waitADay } = await archived();
+    const { storage, store, state, archiver, instance, pass, waitADay } = await archived();
     await saved(store, ...Array.from({ length: 60 }, (_, n) => json({ n })));
     const job = instance({ limits: { batch: 2, unswept: 2 } });
     await waitADay(job);
@@ -353,12 +353,12 @@ describe('with an archive', () => {
     await job.round();
     expect(state.erased).toHaveLength(6);
     await archiver.sweep();
-    expect(await redis.scard(archiveKeys(place.keyspace, 0).sweep)).toBe(0);
+    expect(await redis.scard(archiveKeys(storage.keyspace, 0).sweep)).toBe(0);
     await job.round();
     expect(state.erased).toHaveLength(12);
     // The moved clock would make the last sweep look new.
-    for (const partition of allPartitions(place.keyspace))
-      await redis.hdel(countsKey(place.keyspace, partition), 'sweptMs');
+    for (const partition of allPartitions(storage.keyspace))
+      await redis.hdel(countsKey(storage.keyspace, partition), 'sweptMs');
     await pass(2.5, job);
     expect(state.erased).toHaveLength(18);
   });

@@ -22,7 +22,7 @@ async function loadTimeline(client: ItemsClient, id: string, signal: AbortSignal
   return timeline && { ...timeline, seenAt: now };
 }
 
-export function EventView({ id, place: { query, searched } }: { readonly id: string; readonly place: Route }) {
+export function EventView({ id, route: { query, searched } }: { readonly id: string; readonly route: Route }) {
   const session = useSession();
   const stored = useData(id, (signal) => loadEvent(session, id, signal), null);
   const timeline = useData(id, (signal) => loadTimeline(session.client, id, signal), LIVE_MS);

@@ -140,11 +140,11 @@ function repeatStep({ count, differs, changes, hasMoreChanges }: RepeatedEntry):
 }
 
 function Difference({ in: part, path, offset, saved, repeated }: Change) {
-  const place =
+  const fieldPath =
     path === '' && offset !== undefined ? `from character ${number(offset + 1)}` : path || 'the whole content';
   return (
     <div class="change">
-      <code>{{ body: place, query: `query: ${place}`, path: 'the path of the URL' }[part]}</code>
+      <code>{{ body: fieldPath, query: `query: ${fieldPath}`, path: 'the path of the URL' }[part]}</code>
       <p>
         <span class="muted">saved</span>
         {saved === null ? <i class="muted">missing</i> : <ins>{saved}</ins>}

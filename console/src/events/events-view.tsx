@@ -21,7 +21,7 @@ import { SearchResults } from './search-results.tsx';
 const MAX_QUOTED = 60;
 const MAX_SUGGESTED_TYPES = 200;
 
-export function EventsView({ place: { query, searched } }: { readonly place: Route }) {
+export function EventsView({ route: { query, searched } }: { readonly route: Route }) {
   const { client, access } = useSession();
   const knownSubscriptions = useData('subscriptions', (signal) => client.subscriptions({ signal }), SLOW_MS).value;
   const subscriptions = knownSubscriptions ?? [];

@@ -13,7 +13,7 @@ import { ONLY_FOR_OPERATORS, useStatus } from './use-status.ts';
 
 const TITLES: Readonly<Record<Topic, string>> = { instances: 'Instances', redis: 'Redis' };
 
-export function DetailsView({ topic, place }: { readonly topic: Topic; readonly place: Route }) {
+export function DetailsView({ topic, route }: { readonly topic: Topic; readonly route: Route }) {
   const Details = topic === 'redis' ? RedisDetails : InstanceDetails;
   return (
     <>
@@ -22,7 +22,7 @@ export function DetailsView({ topic, place }: { readonly topic: Topic; readonly 
         {(snapshot) => (
           <>
             {snapshot === null ? <p class="muted">{ONLY_FOR_OPERATORS}</p> : <Details {...snapshot} />}
-            <MeaningsCard topic={topic} figure={place.query.get('figure')} />
+            <MeaningsCard topic={topic} figure={route.query.get('figure')} />
           </>
         )}
       </Loaded>

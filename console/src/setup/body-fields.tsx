@@ -12,8 +12,8 @@ import { formatOf, withReader } from './modes.ts';
 const READERS: Options = [['item', 'An API that is no chat'], ...CHAT_FORMATS];
 const OWN_VALUES = ['id', 'source', 'createdAt', 'link', 'body'];
 
-/** `places` are the fields of the newest event. */
-export function BodyFields({ places, ...draft }: DraftProps & { readonly places: readonly string[] }) {
+/** `fieldPaths` are the fields of the newest event. */
+export function BodyFields({ fieldPaths, ...draft }: DraftProps & { readonly fieldPaths: readonly string[] }) {
   const { entry, onChange } = draft;
   const as = formatOf(entry);
   const body = valueAt(entry, 'push.body');
@@ -39,7 +39,7 @@ export function BodyFields({ places, ...draft }: DraftProps & { readonly places:
     type(field.value);
     field.focus();
   }
-  const names = [...places.map((place) => place.replace(/^\//, 'body:/')), ...OWN_VALUES];
+  const names = [...fieldPaths.map((fieldPath) => fieldPath.replace(/^\//, 'body:/')), ...OWN_VALUES];
   return (
     <div class="stack tight">
       <SelectField

@@ -17,7 +17,7 @@ export const TESTS = {
   json: 'meets this JSON',
 };
 export type Test = keyof typeof TESTS;
-export type Row = { readonly place: string; readonly test: Test; readonly text: string };
+export type Row = { readonly fieldPath: string; readonly test: Test; readonly text: string };
 
 export const needsValue = ({ test }: Row): boolean => test !== 'exists' && test !== 'missing';
 
@@ -26,20 +26,21 @@ const isPlain = (value: unknown): boolean =>
   [value].flat().every((one) => typeof one !== 'object' && listIn(textOf(one))[0] === textOf(one));
 
 export function rowsOf(where: unknown): Row[] {
-  return Object.entries(isObject(where) ? where : {}).flatMap(([place, wanted]): Row[] => {
-    if (isPlain(wanted)) return [{ place, test: 'is', text: textOf(wanted) }];
+  return Object.entries(isObject(where) ? where : {}).flatMap(([fieldPath, wanted]): Row[] => {
+    if (isPlain(wanted)) return [{ fieldPath, test: 'is', text: textOf(wanted) }];
     const rows = Object.entries(isObject(wanted) ? wanted : {}).map(([test, value]): Row | null => {
-      if (test === 'exists' && typeof value === 'boolean') return { place, test: value ? test : 'missing', text: '' };
+      if (test === 'exists' && typeof value === 'boolean')
+        return { fieldPath, test: value ? test : 'missing', text: '' };
       const isKnown = ['not', 'prefix', 'contains', 'gt', 'gte', 'lt', 'lte'].includes(test) && isPlain(value);
-      return isKnown ? { place, test: test as Test, text: textOf(value) } : null;
+      return isKnown ? { fieldPath, test: test as Test, text: textOf(value) } : null;
     });
     const isExpressible = rows.length > 0 && rows.every((row) => row !== null);
-    return isExpressible ? rows : [{ place, test: 'json', text: JSON.stringify(wanted) }];
+    return isExpressible ? rows : [{ fieldPath, test: 'json', text: JSON.stringify(wanted) }];
   });
 }
 
 /** People write `type`, `data.object.amount` or `$.lines[0].sku` for a JSON pointer. Any other text stays as it is. */
-export function placeOf(typed: string): string {
+export function fieldPathOf(typed: string): string {
   const text = typed.trim();
   if (text === '' || text === 'path' || /[/:]/.test(text)) return text;
   const steps = text
@@ -54,10 +55,10 @@ export function placeOf(typed: string): string {
 const LIKE_HEADER = /^(?:[xX](?:-\w+)+|[A-Z]\w*(?:-\w+)+)$/;
 
 /** The same for a part of `dedupKey`. */
-export function keyPlaceOf(typed: string): string {
+export function keyPartOf(typed: string): string {
   if (LIKE_HEADER.test(typed)) return `header:${typed.toLowerCase()}`;
-  const place = ['body', 'delivery'].includes(typed) ? typed : placeOf(typed);
-  return place.startsWith('/') ? `body:${place}` : place;
+  const fieldPath = ['body', 'delivery'].includes(typed) ? typed : fieldPathOf(typed);
+  return fieldPath.startsWith('/') ? `body:${fieldPath}` : fieldPath;
 }
 
 function wantedBy({ test, text }: Row): unknown {
@@ -85,8 +86,8 @@ function doubtAbout({ test, text }: Row): string | null {
 export function whereOf(rows: readonly Row[], before?: unknown): { where: EntryDefinition; mistakes: string[] } {
   const where = new Map<string, unknown>();
   const mistakes = rows.map((row) => {
-    const place = placeOf(row.place);
-    if (place === '' || (needsValue(row) && listIn(row.text).length === 0))
+    const fieldPath = fieldPathOf(row.fieldPath);
+    if (fieldPath === '' || (needsValue(row) && listIn(row.text).length === 0))
       return 'Complete this condition, or remove it.';
     const doubt = doubtAbout(row);
     if (doubt !== null) return doubt;
@@ -96,38 +97,38 @@ export function whereOf(rows: readonly Row[], before?: unknown): { where: EntryD
     } catch {
       return 'This is not valid JSON.';
     }
-    const earlier = where.get(place);
-    if (earlier === undefined) where.set(place, wanted);
+    const earlier = where.get(fieldPath);
+    if (earlier === undefined) where.set(fieldPath, wanted);
     else if (isObject(earlier) && isObject(wanted) && !Object.keys(wanted).some((name) => name in earlier))
-      where.set(place, { ...earlier, ...wanted });
-    else return `${place} has a condition already. Put all its values into one, with commas between them.`;
+      where.set(fieldPath, { ...earlier, ...wanted });
+    else return `${fieldPath} has a condition already. Put all its values into one, with commas between them.`;
     return '';
   });
-  for (const [place, wanted] of Object.entries(isObject(before) ? before : {})) {
-    const own = rows.filter((row) => row.place === place);
-    if (JSON.stringify(own) === JSON.stringify(rowsOf({ [place]: wanted }))) where.set(place, wanted);
+  for (const [fieldPath, wanted] of Object.entries(isObject(before) ? before : {})) {
+    const own = rows.filter((row) => row.fieldPath === fieldPath);
+    if (JSON.stringify(own) === JSON.stringify(rowsOf({ [fieldPath]: wanted }))) where.set(fieldPath, wanted);
   }
   return { where: Object.fromEntries(where), mistakes };
 }
 
-const MAX_PLACES = 200;
+const MAX_PATHS = 200;
 const MAX_DEPTH = 5;
 
-/** The places of an event that have a value, the upper ones first. */
-export function placesIn(content: unknown, headers: Readonly<Record<string, string>> = {}): string[] {
-  const places = new Set(Object.keys(headers).map((name) => `header:${name}`));
+/** The field paths of an event that have a value, the upper ones first. */
+export function fieldPathsIn(content: unknown, headers: Readonly<Record<string, string>> = {}): string[] {
+  const fieldPaths = new Set(Object.keys(headers).map((name) => `header:${name}`));
   let level: (readonly [string, unknown])[] = [['', content]];
   for (let depth = 0; depth <= MAX_DEPTH; depth++) {
-    level = level.slice(0, MAX_PLACES).flatMap(([place, value]): (readonly [string, unknown])[] => {
-      if (Array.isArray(value)) return value.length === 0 ? [] : [[`${place}/*`, value[0]]];
+    level = level.slice(0, MAX_PATHS).flatMap(([fieldPath, value]): (readonly [string, unknown])[] => {
+      if (Array.isArray(value)) return value.length === 0 ? [] : [[`${fieldPath}/*`, value[0]]];
       if (isObject(value))
         return Object.entries(value).map(([name, inner]) => [
-          `${place}/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`,
+          `${fieldPath}/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`,
           inner,
         ]);
-      if (place !== '' && value !== null) places.add(place);
+      if (fieldPath !== '' && value !== null) fieldPaths.add(fieldPath);
       return [];
     });
   }
-  return [...places].slice(0, MAX_PLACES);
+  return [...fieldPaths].slice(0, MAX_PATHS);
 }

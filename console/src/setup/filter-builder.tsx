@@ -11,7 +11,7 @@ import { Badge, Notice } from '../ui/parts.tsx';
 import { Clock } from '../ui/time.tsx';
 import { useData } from '../use-data.ts';
 import { fieldsIn, pairsText } from './body-draft.ts';
-import { needsValue, placesIn, type Row, rowsOf, type Test, TESTS, whereOf } from './conditions.ts';
+import { needsValue, fieldPathsIn, type Row, rowsOf, type Test, TESTS, whereOf } from './conditions.ts';
 import type { DraftProps } from './draft-fields.tsx';
 import { isObject, textOf, withValue } from './draft.ts';
 import { errorsOf, inWordsOfForm, LABELS } from './labels.ts';
@@ -22,20 +22,25 @@ const TYPING_MS = 300;
 const SHOWN_EVENTS = 5;
 const SHOWN_BODY_LENGTH = 5_000;
 
-/** The places of the newest event of these sources, as suggestions. */
-export function usePlaces({ sources, space }: EntryDefinition): readonly string[] {
+/** The field paths of the newest event of these sources, as suggestions. */
+export function useFieldPaths({ sources, space }: EntryDefinition): readonly string[] {
   const { client } = useSession();
   async function load(signal: AbortSignal): Promise<string[]> {
     const call = { sources, ...(space === '_service' && { space }) } as FilterCall;
     const [newest] = (await client.tryFilter({ ...call, limit: 1, signal })).taken;
     const item = newest && (await client.get(newest.id, { signal }));
-    return item ? placesIn(item.content, item.headers) : [];
+    return item ? fieldPathsIn(item.content, item.headers) : [];
   }
   return useData(JSON.stringify(sources ?? null), load, null).value ?? [];
 }
 
-/** `places` is the id of a list of suggestions. */
-export function Conditions({ entry, onChange, places, trial }: DraftProps & { places: string; trial: Trial | null }) {
+/** `fieldPaths` is the id of a list of suggestions. */
+export function Conditions({
+  entry,
+  onChange,
+  fieldPaths,
+  trial,
+}: DraftProps & { fieldPaths: string; trial: Trial | null }) {
   const id = useId();
   const [rows, setRows] = useState(() => rowsOf(entry['where']));
   const [first] = useState(entry['where']);
@@ -66,9 +71,9 @@ export function Conditions({ entry, onChange, places, trial }: DraftProps & { pl
               ref={(field) => field?.setCustomValidity(mistakes[index] ?? '')}
               aria-label={label('Field')}
               placeholder="data.object.status"
-              list={places}
-              value={row.place}
-              onInput={(event) => set({ place: event.currentTarget.value })}
+              list={fieldPaths}
+              value={row.fieldPath}
+              onInput={(event) => set({ fieldPath: event.currentTarget.value })}
             />
             <select
               class="field"
@@ -106,7 +111,7 @@ export function Conditions({ entry, onChange, places, trial }: DraftProps & { pl
           type="button"
           class="button"
           id={`${id}-add`}
-          onClick={() => replace([...rows, { place: '', test: 'is', text: '' }], String(rows.length))}
+          onClick={() => replace([...rows, { fieldPath: '', test: 'is', text: '' }], String(rows.length))}
         >
           <Icon name="plus" />
           Add a condition

@@ -107,9 +107,9 @@ const SECRETS: Readonly<Record<string, Partial<Guide>>> = {
   zoom: the('secret token of the app'),
 };
 
-/** `tokenPlace` is the field `verify.in`. */
-export function guideOf(scheme: string, tokenPlace = ''): Guide {
-  const [, query] = /^query:(.+)/.exec(tokenPlace) ?? [];
+/** `tokenField` is the field `verify.in`. */
+export function guideOf(scheme: string, tokenField = ''): Guide {
+  const [, query] = /^query:(.+)/.exec(tokenField) ?? [];
   return GUIDES[scheme] ?? { ...USUAL, ...(scheme === 'token' && query ? inAddress(query) : SECRETS[scheme]) };
 }
 

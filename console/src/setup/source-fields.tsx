@@ -5,7 +5,7 @@ import { duplicatesText } from '../sources/source-rows.ts';
 import { senderName } from '../sources/source-texts.ts';
 import { type Options, SelectField } from '../ui/fields.tsx';
 import { Notice } from '../ui/parts.tsx';
-import { keyPlaceOf } from './conditions.ts';
+import { keyPartOf } from './conditions.ts';
 import { type DraftProps, EntryField } from './draft-fields.tsx';
 import { listIn, numberIn, oneOrListIn, textOf, timeIn, valueAt, withValue } from './draft.ts';
 import { LABELS, type Path } from './labels.ts';
@@ -84,7 +84,7 @@ export const DedupKeyField = ({
   <EntryField
     {...{ entry, onChange }}
     path="dedupKey"
-    read={(text) => oneOrListIn(listIn(text).map(keyPlaceOf).join())}
+    read={(text) => oneOrListIn(listIn(text).map(keyPartOf).join())}
     required={isRequired}
     hint={
       <>

@@ -6,10 +6,10 @@ import { SLOW_MS } from '../use-data.ts';
 import { Checkbox, type Options, SelectField, Tiles } from '../ui/fields.tsx';
 import { Notice } from '../ui/parts.tsx';
 import { BodyFields } from './body-fields.tsx';
-import { placeOf } from './conditions.ts';
+import { fieldPathOf } from './conditions.ts';
 import { type DraftProps, EntryField } from './draft-fields.tsx';
 import { listIn, numberIn, oneOrListIn, textOf, timeIn, valueAt, withValue } from './draft.ts';
-import { Conditions, type Trial, usePlaces } from './filter-builder.tsx';
+import { Conditions, type Trial, useFieldPaths } from './filter-builder.tsx';
 import { LABELS } from './labels.ts';
 import {
   formatOf,
@@ -57,8 +57,8 @@ type Props = DraftProps & {
 
 export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress, onSecretAddress, ...draft }: Props) {
   const { entry, onChange } = draft;
-  const places = useId();
-  const suggested = usePlaces(entry);
+  const fieldPaths = useId();
+  const suggested = useFieldPaths(entry);
   const way = wayOf(entry);
   const ways = waysFor('the sender').toSpliced(-1, 0, BODY_TILE);
   // What it began with stays on offer. Notices can also return from a body to the format of their chat.
@@ -69,10 +69,10 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
   return (
     <>
       <Sources {...draft} names={sourceNames} />
-      <Conditions {...draft} places={places} trial={trial} />
-      <datalist id={places}>
-        {suggested.map((place) => (
-          <option key={place} value={place} />
+      <Conditions {...draft} fieldPaths={fieldPaths} trial={trial} />
+      <datalist id={fieldPaths}>
+        {suggested.map((fieldPath) => (
+          <option key={fieldPath} value={fieldPath} />
         ))}
       </datalist>
       <Tiles
@@ -99,11 +99,11 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
           />
         </div>
       )}
-      {way === OWN_BODY && <BodyFields {...draft} places={suggested} />}
+      {way === OWN_BODY && <BodyFields {...draft} fieldPaths={suggested} />}
       {way !== PULL && <RequestFields {...draft} />}
       {way !== PULL && <DefaultFields {...draft} />}
       {stored === null && <Start {...draft} />}
-      <Order key={isByArrival(entry)} {...draft} places={places} />
+      <Order key={isByArrival(entry)} {...draft} fieldPaths={fieldPaths} />
       <EntryField
         {...draft}
         path="delay"
@@ -203,7 +203,7 @@ const OUTDATED: Options = [
   ['skip', 'Skip it'],
 ];
 
-function Order({ places, ...draft }: DraftProps & { readonly places: string }) {
+function Order({ fieldPaths, ...draft }: DraftProps & { readonly fieldPaths: string }) {
   const { entry, onChange } = draft;
   const then = outdatedOf(entry);
   return (
@@ -211,8 +211,8 @@ function Order({ places, ...draft }: DraftProps & { readonly places: string }) {
       <EntryField
         {...draft}
         path="orderKey"
-        read={(text) => (text.trim() === 'source' ? 'source' : placeOf(text))}
-        list={places}
+        read={(text) => (text.trim() === 'source' ? 'source' : fieldPathOf(text))}
+        list={fieldPaths}
         hint="The order key: a field such as /data/object/id, or the word source. Events with the same value there come one after the other. If empty, none waits for another."
       />
       {(entry['orderKey'] !== undefined || then !== '') && (
@@ -227,8 +227,8 @@ function Order({ places, ...draft }: DraftProps & { readonly places: string }) {
             <EntryField
               {...draft}
               path="outdated.version"
-              read={(text) => oneOrListIn(listIn(text).map(placeOf).join())}
-              list={places}
+              read={(text) => oneOrListIn(listIn(text).map(fieldPathOf).join())}
+              list={fieldPaths}
               required={valueAt(entry, 'outdated.steps') === undefined}
               hint="A whole number or a time, such as /created for Stripe."
             />

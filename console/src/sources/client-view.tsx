@@ -23,7 +23,7 @@ const withInvalid = <Counts extends { readonly rejected: number; readonly failed
   return { ...counts, invalid: rejected - failed, failed };
 };
 
-export function ClientView({ name: linked, place }: { readonly name: string; readonly place: Route }) {
+export function ClientView({ name: linked, route }: { readonly name: string; readonly route: Route }) {
   const { client, access } = useSession();
   const data = useClients();
   // The link of a problem includes the space.
@@ -60,7 +60,7 @@ export function ClientView({ name: linked, place }: { readonly name: string; rea
                 </Notice>
               ))}
               {!isUnknown && <ClientFigures {...state} />}
-              <Posted name={name} query={place.query} />
+              <Posted name={name} query={route.query} />
               <Rejections title="Rejected posts" of={client.client(name)} />
             </>
           )

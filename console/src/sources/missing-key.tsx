@@ -20,13 +20,13 @@ export function MissingKey({
   readonly source: SetupEntry;
   readonly events: readonly EventSummary[];
 }) {
-  const places = listIn(textOf(source.entry['dedupKey']));
+  const paths = listIn(textOf(source.entry['dedupKey']));
   // Earlier ones can have been saved by another rule, and the whole body always gives a digest.
   const recent = events.filter((event) => isOfSender(event) && event.createdAt > (source.changedAt ?? ''));
-  if (places.length === 0 || places.includes('body') || recent.length === 0 || !recent.every(lacksId)) return null;
+  if (paths.length === 0 || paths.includes('body') || recent.length === 0 || !recent.every(lacksId)) return null;
   return (
     <Notice tone="warn">
-      <strong>No recent webhook has {valuesText(places)}.</strong> So their contents are compared: a retry can be saved
+      <strong>No recent webhook has {valuesText(paths)}.</strong> So their contents are compared: a retry can be saved
       twice, and another event can be dropped. Correct “{LABELS.dedupKey}” of the source.
     </Notice>
   );

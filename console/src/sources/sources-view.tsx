@@ -139,7 +139,7 @@ const NoSources = ({ isLimited }: { readonly isLimited: boolean }) => (
   </Empty>
 );
 
-export function SourceView({ name, place }: { readonly name: string; readonly place: Route }) {
+export function SourceView({ name, route }: { readonly name: string; readonly route: Route }) {
   const { client, access } = useSession();
   const data = useSources();
   const list = useSetup().value;
@@ -199,7 +199,7 @@ export function SourceView({ name, place }: { readonly name: string; readonly pl
               {source.lastEventAt === null && source.lastRejection === null ? (
                 <p class="muted">If a webhook is missing, check that its sender has exactly the URL above.</p>
               ) : (
-                <Incoming title="Webhooks" of={client.source(name)} query={place.query} />
+                <Incoming title="Webhooks" of={client.source(name)} query={route.query} />
               )}
               <Rejections of={client.source(name)} title="Rejected requests" />
               <EntryCard {...setup} />

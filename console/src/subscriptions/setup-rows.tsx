@@ -60,7 +60,7 @@ const Address = (push: Push) => (
 function OutdatedRule({ version = [], steps = {}, per = [], then }: NonNullable<SubscriptionSetup['outdated']>) {
   const order = [
     version.join(' or ').replace(/^createdAt$/, 'the order of arrival'),
-    ...Object.keys(steps).map((place) => `the steps of ${place}`),
+    ...Object.keys(steps).map((path) => `the steps of ${path}`),
   ];
   return (
     <>

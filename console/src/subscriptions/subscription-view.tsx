@@ -36,7 +36,7 @@ const LIMITS: Readonly<Record<string, string>> = {
   rate: 'the rate limit',
 };
 
-export function SubscriptionView({ name, place }: { readonly name: string; readonly place: Route }) {
+export function SubscriptionView({ name, route }: { readonly name: string; readonly route: Route }) {
   const { client, access } = useSession();
   const subscription = client.subscription(name);
   const data = useData(name, (signal) => subscription.state({ signal }), LIVE_MS);
@@ -87,7 +87,7 @@ export function SubscriptionView({ name, place }: { readonly name: string; reado
             )}
             <LossNotices {...loaded} />
             <Figures {...loaded} />
-            <Attempts state={loaded} query={place.query}>
+            <Attempts state={loaded} query={route.query}>
               <ErrorGroupsCard state={loaded} title="Errors" />
             </Attempts>
             <EntryCard {...entry} rows={loaded.setup ? setupRows(loaded.setup) : undefined} />

@@ -20,7 +20,7 @@ export function Field({ label, hint, children }: Labelled & { children: (ids: De
   );
 }
 
-/** For names, places and addresses, which a phone must not correct. */
+/** For names, field paths and addresses, which a phone must not correct. */
 export const VERBATIM = { class: 'field', autocomplete: 'off', autocapitalize: 'none', spellcheck: false } as const;
 
 type Valued<T> = { readonly value: T; readonly onChange: (value: T) => void };

@@ -27,7 +27,7 @@ import {
 } from '../../features/site/site-files.ts';
 import { untilHandedOver } from './hand-over.ts';
 import { lateItems } from './late-items.ts';
-import type { SitePlaces } from './site-places.ts';
+import type { SiteStores } from './site-stores.ts';
 import { trueCuts } from './true-cuts.ts';
 
 /** Of one step, after which its ids are noted. */
@@ -37,7 +37,7 @@ const BATCH_CHARACTERS = 8_388_608;
 const SAVE_DEADLINE_MS = 60_000;
 const WHEN_BACK = 'Run this again when it is back. If it is lost for good, add --accept-loss.';
 
-export type RecoverDeps = SitePlaces & {
+export type RecoverDeps = SiteStores & {
   /** Called once it is certain that this site is active, because it would give an empty Redis a layout. */
   readonly connect: () => Promise<Store>;
   readonly say: (line: string) => void;
@@ -99,12 +99,12 @@ async function findOldArchive(
   if (other === null)
     throw refusal('Name the archive of the old site: set STANDBY_OF, or run "archive recover LOCATION".');
   const from = await readLabel(other).catch((error: Error) => {
-    throw refusal(`The archive of the old site, ${other.place}, cannot be read (${explain(error)}). ${WHEN_BACK}`);
+    throw refusal(`The archive of the old site, ${other.location}, cannot be read (${explain(error)}). ${WHEN_BACK}`);
   });
-  if (from === null) throw refusal(`${other.place} has no archive. ${WHEN_BACK}`);
+  if (from === null) throw refusal(`${other.location} has no archive. ${WHEN_BACK}`);
   const cut = from === into ? null : sharedUpTo(cuts, into, from);
   if (cut === null)
-    throw refusal(`No takeover in ${holding.place} leads from ${other.place} to the archive of this site.`);
+    throw refusal(`No takeover in ${holding.location} leads from ${other.location} to the archive of this site.`);
   return { other, from, cut };
 }
 
@@ -121,7 +121,7 @@ async function bring(
 ): Promise<boolean> {
   const { own, holding, say } = deps;
   const store = await deps.connect();
-  say(`Reading ${other.place}, as soon as the old site has stepped down and completed it.`);
+  say(`Reading ${other.location}, as soon as the old site has stepped down and completed it.`);
   const isFinal = await untilHandedOver(other, from, claims, deps.handOverMs);
   const losses: string[] = [];
   const ownIdsOf = await recoveredBefore(holding, cuts, from, into);

@@ -4,12 +4,12 @@ import { readLabel } from '../../features/archive/format/label.ts';
 import { isReplaced } from '../../features/site/history.ts';
 import { type Claim, listSites, newestOf, type SiteListing } from '../../features/site/site-files.ts';
 import { claimsIn } from '../../features/site/site-watch.ts';
-import type { SitePlaces } from './site-places.ts';
+import type { SiteStores } from './site-stores.ts';
 
 export type Takeovers = { readonly newest: Claim | null; readonly listing: SiteListing };
 
 /** The journal knows the claims, too, in case the holding location was replaced. Throws `FileError`. */
-export async function readTakeovers({ holding, own }: SitePlaces): Promise<Takeovers> {
+export async function readTakeovers({ holding, own }: SiteStores): Promise<Takeovers> {
   const notes = (await readNewestParts(own)).flatMap(({ meta }) => Object.keys(meta));
   const listing = await listSites(holding);
   return { newest: newestOf([...listing.claims, ...claimsIn(notes)]), listing };
@@ -19,8 +19,8 @@ export async function readTakeovers({ holding, own }: SitePlaces): Promise<Takeo
  * What is wrong with the settings of a standby, and what to do; else null. It judges the copy, and before there is one, the
  * archive that would be copied. Throws `FileError`.
  */
-export async function whyReplaced(places: SitePlaces, { newest, listing }: Takeovers): Promise<string | null> {
-  const { site, own, other } = places;
+export async function whyReplaced(stores: SiteStores, { newest, listing }: Takeovers): Promise<string | null> {
+  const { site, own, other } = stores;
   if (newest === null) return null;
   const copy = await readLabel(own);
   const archive = copy ?? (other && (await readLabel(other)));
@@ -29,7 +29,7 @@ export async function whyReplaced(places: SitePlaces, { newest, listing }: Takeo
   if (archive === null || isInterrupted || !isReplaced(archive, newest, listing)) return null;
   const lacks = `has an earlier archive, which lacks all that the site ${newest.site} has saved since its takeover`;
   const current = `the archive that ${newest.site} uses now`;
-  if (copy === null) return `${other?.place} ${lacks}: set STANDBY_OF to ${current}`;
-  if (newest.site === site.name) return `${own.place} ${lacks}: set ARCHIVE_URL to the archive of that takeover`;
-  return `${own.place} ${lacks}: give this site a new, empty ARCHIVE_URL, and set STANDBY_OF to ${current}`;
+  if (copy === null) return `${other?.location} ${lacks}: set STANDBY_OF to ${current}`;
+  if (newest.site === site.name) return `${own.location} ${lacks}: set ARCHIVE_URL to the archive of that takeover`;
+  return `${own.location} ${lacks}: give this site a new, empty ARCHIVE_URL, and set STANDBY_OF to ${current}`;
 }

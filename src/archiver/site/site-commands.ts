@@ -1,13 +1,13 @@
 // Wires `archive take-over` and `archive recover`. The first has the Redis user of the archiver, the second that of an instance.
 import type { FileStore } from '../../lib/object-store/file-store.ts';
-import type { FileLocation } from '../../lib/object-store/place.ts';
+import type { FileLocation } from '../../lib/object-store/location.ts';
 import { systemClock } from '../../model/ports.ts';
 import { SaveQueue } from '../../features/items/save-queue.ts';
 import { type Config, ConfigError } from '../../app/config.ts';
 import { openCommandStore, readLayout } from '../../app/open-command-store.ts';
 import { storeSettings } from '../../app/store-settings.ts';
 import { recover, type RecoverDeps } from './recover.ts';
-import { openSitePlaces, type SitePlaces } from './site-places.ts';
+import { openSiteStores, type SiteStores } from './site-stores.ts';
 import { takeOver, type TakeOverDeps } from './take-over.ts';
 
 /** More than a batch of the recovery. */
@@ -16,23 +16,23 @@ const MAX_BUSY_MS = 30_000;
 
 type Opened = { readonly config: Config; readonly own: FileStore; readonly undo: AsyncDisposableStack };
 
-async function placesOf({ config, own, undo }: Opened, other?: FileLocation): Promise<SitePlaces> {
-  const places = await openSitePlaces(config, own, undo, other);
-  if (places === null) throw new ConfigError('SITE is unset: see docs/second-site.md#set-it-up');
-  return places;
+async function storesOf({ config, own, undo }: Opened, other?: FileLocation): Promise<SiteStores> {
+  const stores = await openSiteStores(config, own, undo, other);
+  if (stores === null) throw new ConfigError('SITE is unset: see docs/second-site.md#set-it-up');
+  return stores;
 }
 
-export async function runTakeOver(opened: Opened, deps: Omit<TakeOverDeps, keyof SitePlaces>): Promise<number> {
+export async function runTakeOver(opened: Opened, deps: Omit<TakeOverDeps, keyof SiteStores>): Promise<number> {
   if (opened.config.REDIS_USERNAME === 'service')
     throw new ConfigError(
       'take-over rebuilds Redis, so run it with the settings of the archiver: see docs/second-site.md#take-over',
     );
-  return takeOver({ ...(await placesOf(opened)), ...deps });
+  return takeOver({ ...(await storesOf(opened)), ...deps });
 }
 
 export async function runRecover(
   opened: Opened,
-  place: FileLocation | undefined,
+  location: FileLocation | undefined,
   deps: Pick<RecoverDeps, 'say' | 'handOverMs' | 'acceptsLoss'>,
 ): Promise<number> {
   const { config, own, undo } = opened;
@@ -53,5 +53,5 @@ export async function runRecover(
     undo.defer(() => queue.close());
     return { submit: (request, waiter) => queue.submit(request, waiter), erasure: store.erasure };
   };
-  return recover({ ...(await placesOf(opened, place)), ...deps, connect, forgetAfterMs: config.FORGET_AFTER });
+  return recover({ ...(await storesOf(opened, location)), ...deps, connect, forgetAfterMs: config.FORGET_AFTER });
 }

@@ -10,7 +10,7 @@ import { claimsIn, handOverNote, LEASE_MS, type SiteStore, SiteWatch } from '../
 import { waitAtMost } from '../../lib/timeout.ts';
 import type { Archiver } from '../archiver.ts';
 import { readTakeovers, whyReplaced } from './replaced-archive.ts';
-import type { SitePlaces } from './site-places.ts';
+import type { SiteStores } from './site-stores.ts';
 import { onlyWhile, StandbyCopy } from './standby-copy.ts';
 
 const TICK_MS = 1_000;
@@ -21,10 +21,10 @@ const MAX_PAUSE_MS = 60_000;
 const REPORT_MS = 65_000;
 /** By then, each instance has read the claim in Redis or has lost its lease, and has had its last replies. */
 const STEP_DOWN_MS = LEASE_MS + 1_000;
-/** A place or a Redis that is unavailable delays the start no longer. The copy job then reports the same error. */
+/** A location or a Redis that is unavailable delays the start no longer. The copy job then reports the same error. */
 const START_CHECK_MS = 5_000;
 
-export type SiteJobDeps = SitePlaces & {
+export type SiteJobDeps = SiteStores & {
   readonly store: SiteStore;
   /** Null until it runs. */
   readonly archiver: () => Archiver | null;
@@ -129,7 +129,7 @@ export class SiteJob {
       failure: error && explain(error),
       ...(sweptMs > 0 && { sweptAt: new Date(sweptMs).toISOString() }),
     };
-    if (!(await this.#report(copy))) throw new Error(`${holding.place} has no ${HOLDING_LABEL}`);
+    if (!(await this.#report(copy))) throw new Error(`${holding.location} has no ${HOLDING_LABEL}`);
     this.#reported = { startedMs, hasFailed, sweptMs };
   }
 
@@ -143,7 +143,7 @@ export class SiteJob {
     await this.#copy.pass();
   }
 
-  /** Returns false while the place has no label: it is new, or its volume is not mounted. */
+  /** Returns false while the location has no label: it is new, or its volume is not mounted. */
   async #report(copy: SiteReport['copy']): Promise<boolean> {
     const { holding, site, onResult } = this.#deps;
     if ((await readHoldingLabel(holding)) === null) return false;

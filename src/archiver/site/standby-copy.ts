@@ -29,7 +29,7 @@ const IDLE_WHOLE_PASS_MS = 3_600_000;
 /** The same store, which changes nothing once `check` throws. */
 export function onlyWhile(files: FileStore, check: () => Promise<void>): FileStore {
   return {
-    place: files.place,
+    location: files.location,
     noun: files.noun,
     write: (name, bytes) => check().then(() => files.write(name, bytes)),
     remove: (name) => check().then(() => files.remove(name)),

@@ -31,7 +31,7 @@ import {
 import { whyLocked } from '../../features/site/standby-keys.ts';
 import { untilHandedOver } from './hand-over.ts';
 import { readTakeovers, type Takeovers, whyReplaced } from './replaced-archive.ts';
-import type { SitePlaces } from './site-places.ts';
+import type { SiteStores } from './site-stores.ts';
 import { onlyWhile } from './standby-copy.ts';
 
 /** A copy job or another run looks at the claims before each write. By then, the writes that were under way have ended. */
@@ -42,7 +42,7 @@ const COPY_RETRY_MS = 30_000;
 const INSTANCES_MS = 15_000;
 const POLL_MS = 250;
 
-export type TakeOverDeps = SitePlaces & {
+export type TakeOverDeps = SiteStores & {
   /** What each partition in Redis has. It changes nothing. */
   readonly look: () => Promise<readonly PartitionState[]>;
   /** Gives Redis all that the archive has. */
@@ -64,7 +64,9 @@ const refusal = (text: string): FileError => new FileError('refused', `${text} N
 export async function takeOver(deps: TakeOverDeps): Promise<number> {
   const { site, own, holding, say } = deps;
   if ((await readHoldingLabel(holding)) === null)
-    throw refusal(`${holding.place} has no ${HOLDING_LABEL}, so the other site would not see a claim: check HOLD_URL.`);
+    throw refusal(
+      `${holding.location} has no ${HOLDING_LABEL}, so the other site would not see a claim: check HOLD_URL.`,
+    );
   const takeovers = await readTakeovers(deps);
   const { newest } = takeovers;
   const label = await readRightId(own);
@@ -162,7 +164,7 @@ async function checkIsNewest({ holding }: TakeOverDeps, expected: Claim | null):
 async function whyUnreadable({ other }: TakeOverDeps): Promise<string | null> {
   if (other === null) return 'STANDBY_OF is unset';
   return inTime(() => readLabel(other)).then(
-    (label) => (label === null ? `${other.place} has no archive` : null),
+    (label) => (label === null ? `${other.location} has no archive` : null),
     explain,
   );
 }
@@ -191,7 +193,7 @@ async function checkCopy(deps: TakeOverDeps, { newest, listing }: Takeovers, fai
   const { site, own, look, acceptsLoss } = deps;
   const label = await readLabel(own);
   if (label === null || (await readNewestParts(own)).length === 0)
-    throw refusal(`${own.place} has no complete copy yet: ${failure ?? 'the other archive has no journal file'}.`);
+    throw refusal(`${own.location} has no complete copy yet: ${failure ?? 'the other archive has no journal file'}.`);
   const first = recoveryOf(label, listing) === 'done' ? '' : 'first run "archive recover" there. Then ';
   if ((await look()).some(({ archive, meta, tail }) => archive !== null || 'partitions' in meta || tail !== NO_ID))
     throw refusal(
@@ -215,7 +217,7 @@ async function checkIsCurrent(deps: TakeOverDeps, takeovers: Takeovers, copied: 
   // Without a claim, nothing says which of the two is right.
   if (newest === null && atOther !== null && atOther !== copied && !acceptsLoss)
     throw refusal(
-      `${own.place} is no copy of ${other?.place}, and lacks its items: correct STANDBY_OF, or give this site a new, empty ARCHIVE_URL. If the other site has lost its archive and begun a new one, add --accept-loss.`,
+      `${own.location} is no copy of ${other?.location}, and lacks its items: correct STANDBY_OF, or give this site a new, empty ARCHIVE_URL. If the other site has lost its archive and begun a new one, add --accept-loss.`,
     );
   const why = await whyReplaced(deps, takeovers);
   if (why === null) return null;

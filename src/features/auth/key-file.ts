@@ -81,18 +81,18 @@ export const readKeyFile = (path: string, readFile: ReadFile = readTextFile): Ke
 export function parseKeyFile(text: string, nowMs: number): KeyFile {
   const file = parseFile(keyFile, text);
   const mistakes: string[] = [];
-  const placeOf = (keys: readonly KeyRecord[]): string => `keys.${file.keys.indexOf(keys.at(-1) as KeyRecord)}`;
+  const pathOf = (keys: readonly KeyRecord[]): string => `keys.${file.keys.indexOf(keys.at(-1) as KeyRecord)}`;
   for (const [id, same] of Map.groupBy(file.keys, (key) => key.id)) {
-    if (same.length > 1) mistakes.push(`${placeOf(same)}: the id ${id} occurs twice; remove one of the two keys`);
+    if (same.length > 1) mistakes.push(`${pathOf(same)}: the id ${id} occurs twice; remove one of the two keys`);
   }
   for (const key of file.keys) {
     if (key.scopes.includes(SETUP_SCOPE) && (key.space ?? key.subscriptions) !== undefined)
-      mistakes.push(`${placeOf([key])}: the scope setup is only for keys without a space and for all subscriptions`);
+      mistakes.push(`${pathOf([key])}: the scope setup is only for keys without a space and for all subscriptions`);
   }
   for (const [client, live] of Map.groupBy(file.keys.filter(isLiveAt(nowMs)), fullNameOf)) {
     if (live.length <= MAX_LIVE_KEYS) continue;
     mistakes.push(
-      `${placeOf(live)}: ${client} would have ${live.length} valid keys, and can have ${MAX_LIVE_KEYS}: revoke one`,
+      `${pathOf(live)}: ${client} would have ${live.length} valid keys, and can have ${MAX_LIVE_KEYS}: revoke one`,
     );
   }
   if (mistakes.length > 0) throw new FileError(mistakes.join('\n'));

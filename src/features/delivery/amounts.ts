@@ -1,6 +1,6 @@
 // Writes an amount for `|cents`. Senders agree neither on where its currency is, nor on how many decimals that has.
 import type { Item } from '../../model/item.ts';
-import { jsonAt } from './item-places.ts';
+import { jsonAt } from './item-values.ts';
 import { CURRENCY, type Formatted } from './templates/value-formats.ts';
 
 type Decimals = Readonly<Record<string, number>>;
@@ -102,17 +102,17 @@ function currencyOf({ item, path, currency }: Amount): string | undefined {
   const option = path.find((field, i) => path[i - 1] === 'currency_options' && CURRENCY.test(field));
   if (option !== undefined) return option.toUpperCase();
   if (path.at(-2) === 'currency_conversion') return textsAt(path.with(path.length - 1, 'source_currency'), item);
-  const places = path.toReversed().flatMap((field, up) => {
+  const pointers = path.toReversed().flatMap((field, up) => {
     // Stripe's `presentment_amount` is in `presentment_currency`, and Adyen's `authorisedAmountValue` in `authorisedAmountCurrency`.
     const twin = field.replace(/_amount$/, '_currency').replace(/AmountValue$/, 'AmountCurrency');
     const own = twin === field ? [] : [twin];
     return [...own, 'currency', 'currency_code', 'currencyCode'].map((name) => [...path.slice(0, -1 - up), name]);
   });
   // Stripe lists only the fields that have changed, so the currency of a former amount is in the present object.
-  const present = path[1] === 'previous_attributes' ? places.map((place) => place.map(inPresentObject)) : [];
-  return [...places, ...present]
+  const present = path[1] === 'previous_attributes' ? pointers.map((pointer) => pointer.map(inPresentObject)) : [];
+  return [...pointers, ...present]
     .values()
-    .map((place) => codesAt(place, item))
+    .map((pointer) => codesAt(pointer, item))
     .find((codes) => codes !== '');
 }
 

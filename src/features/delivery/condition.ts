@@ -5,7 +5,7 @@ import type { NewItem } from '../../model/content.ts';
 import type { ItemSelector } from '../../model/field-selector.ts';
 import { compareNumbers } from '../../model/json/canonical-number.ts';
 import type { Steps } from '../../lib/slices.ts';
-import { eachValueAt } from './item-places.ts';
+import { eachValueAt } from './item-values.ts';
 
 export const DECIMAL = /^-?\d+(?:\.\d+)?(?:e[-+]?\d+)?$/i;
 
@@ -23,8 +23,8 @@ export type Operators = Tests & {
 /** A value that must be there, or operators. */
 export type Choice = Scalar | Operators;
 
-/** The place must meet one of the choices. `text` is the place as it was written. */
-export type Condition = { readonly place: ItemSelector; readonly text: string; readonly choices: readonly Choice[] };
+/** The field path must meet one of the choices. `text` is the field path as it was written. */
+export type Condition = { readonly selector: ItemSelector; readonly text: string; readonly choices: readonly Choice[] };
 
 /** A long number is a text in the file. In an item, it has its canonical form. */
 export function asInItems(given: Scalar): string {
@@ -110,7 +110,7 @@ export function* meetsCondition(condition: Condition, item: NewItem): Steps<bool
   const met = new Set<Choice>();
   let isPresent = false;
   let work = 0;
-  for (const found of eachValueAt(condition.place, item)) {
+  for (const found of eachValueAt(condition.selector, item)) {
     if (found === undefined || (work += WORK.ofValue) > WORK.ofStep) work = yield* pause();
     if (found == null) continue;
     isPresent = true;

@@ -28,7 +28,7 @@ export type Subscription = {
   /** Deliver only items that meet all of these. */
   readonly where?: readonly Condition[] | undefined;
   /**
-   * A place in the item. Items with the same value there are delivered one after the other, in the order in which they
+   * A field path. Items with the same value there are delivered one after the other, in the order in which they
    * were saved; the next one only after the last one is done. Items without such a value wait for nobody.
    */
   readonly orderKey?: string | undefined;

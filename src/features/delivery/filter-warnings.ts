@@ -6,7 +6,7 @@ import { nameIn, SERVICE_SPACE, spaceOf } from '../../model/space.ts';
 import { type Choice, comparisonsIn, type Condition, difference, type Operators } from './condition.ts';
 import { typeWarningsOf } from './templates/content-type.ts';
 import { meets } from './item-filter.ts';
-import { placeIn, type Value, valuesAt } from './item-places.ts';
+import { selectorIn, type Value, valuesAt } from './item-values.ts';
 import type { OutdatedRule } from './outdated-rule.ts';
 import type { RequestTemplate } from './templates/request-template.ts';
 import { MAX_VERSION_DIGITS, stepOf, versionAt } from './versions.ts';
@@ -23,13 +23,13 @@ type Selection = {
 
 /**
  * One sentence for each mistake. `senders` are the names of all sources and clients, with their spaces. `recent` are the
- * newest items: a place that none of them has is probably misspelt.
+ * newest items: a field path that none of them has is probably misspelt.
  */
 export function warningsOf(selection: Selection, senders: readonly string[], recent: readonly Item[] = []): string[] {
   const { space = '', sources, where, orderKey, outdated } = selection;
   const own = recent.filter(({ source }) => sources?.includes(source) ?? spaceOf(source) === space);
   const items = affordable(own, where);
-  const orderPlace = orderKey === undefined ? null : placeIn(orderKey);
+  const orderSelector = orderKey === undefined ? null : selectorIn(orderKey);
   const wanted = orderKey === undefined ? [] : items.filter((item) => meets(where, item));
   const isKnown = (source: string): boolean => senders.includes(source) || own.some((item) => item.source === source);
   return [
@@ -37,7 +37,9 @@ export function warningsOf(selection: Selection, senders: readonly string[], rec
       .filter((source) => space !== SERVICE_SPACE && !isKnown(source))
       .map((source) => `sources: there is no webhook source or API client named "${nameIn(source)}"`),
     ...where.flatMap((condition) => ofCondition(condition, items).map((text) => `where "${condition.text}": ${text}`)),
-    ...(orderPlace === null ? [] : ofOrderKey(orderPlace, wanted)).map((text) => `orderKey "${orderKey}": ${text}`),
+    ...(orderSelector === null ? [] : ofOrderKey(orderSelector, wanted)).map(
+      (text) => `orderKey "${orderKey}": ${text}`,
+    ),
     ...(outdated === undefined ? [] : ofOutdated(outdated, wanted)),
     ...typeWarningsOf(selection.push),
   ];
@@ -57,23 +59,23 @@ function affordable(items: readonly Item[], where: readonly Condition[]): readon
   return end === -1 ? items : items.slice(0, end);
 }
 
-function ofCondition({ place, choices }: Condition, items: readonly Item[]): string[] {
+function ofCondition({ selector, choices }: Condition, items: readonly Item[]): string[] {
   const warnings = choices.flatMap(ofChoice);
   // A condition that asks for a missing value knows that it can be missing.
   const allowsMissing = choices.some((choice) => typeof choice === 'object' && choice.exists !== undefined);
-  const missing = whyMissing(place, allowsMissing ? [] : items);
+  const missing = whyMissing(selector, allowsMissing ? [] : items);
   if (missing !== null) warnings.push(missing);
-  else if (!allowsMissing && isAlwaysObject(place, items)) warnings.push(ONLY_OBJECTS);
+  else if (!allowsMissing && isAlwaysObject(selector, items)) warnings.push(ONLY_OBJECTS);
   return [...new Set(warnings)];
 }
 
 const ONLY_OBJECTS = 'recent items have an object there; name one of its fields';
 
-function ofOrderKey(place: ItemSelector, items: readonly Item[]): string[] {
-  const missing = whyMissing(place, items) ?? (isAlwaysObject(place, items) ? ONLY_OBJECTS : null);
+function ofOrderKey(selector: ItemSelector, items: readonly Item[]): string[] {
+  const missing = whyMissing(selector, items) ?? (isAlwaysObject(selector, items) ? ONLY_OBJECTS : null);
   if (missing !== null) return [`${missing}. Items without an order key have no order`];
   const hasSeveral =
-    ('path' in place && place.path.includes('*')) || items.some((item) => valuesAt(place, item, 2).length > 1);
+    ('path' in selector && selector.path.includes('*')) || items.some((item) => valuesAt(selector, item, 2).length > 1);
   return hasSeveral ? ['an item can have several values there, and only the first one counts'] : [];
 }
 
@@ -81,29 +83,29 @@ const NO_VERSION = `recent items have no version there: one whole number of up t
 
 function ofOutdated(rule: OutdatedRule, items: readonly Item[]): string[] {
   const { version, steps = {}, per = [] } = rule;
-  /** One of the places is enough. `unread` is the warning if values are there, but `isRead` holds for no item. */
-  const check = (field: string, places: readonly string[], isRead: (item: Item) => boolean, unread: string) => {
-    const missing = places.flatMap((place) => placeIn(place) ?? []).map((place) => whyMissing(place, items));
+  /** One of the field paths is enough. `unread` is the warning if values are there, but `isRead` holds for no item. */
+  const check = (field: string, paths: readonly string[], isRead: (item: Item) => boolean, unread: string) => {
+    const missing = paths.flatMap((path) => selectorIn(path) ?? []).map((path) => whyMissing(path, items));
     const isUnread = items.length > 0 && !items.some(isRead);
     const text = missing.includes(null) ? (isUnread ? unread : null) : missing[0];
-    return text ? [`outdated.${field} ${places.map((place) => `"${place}"`).join(', ')}: ${text}`] : [];
+    return text ? [`outdated.${field} ${paths.map((path) => `"${path}"`).join(', ')}: ${text}`] : [];
   };
   return [
     ...(version === undefined
       ? []
       : check('version', version, (item) => versionAt(version, item) !== null, NO_VERSION)),
-    ...Object.keys(steps).flatMap((place) =>
-      check('steps', [place], (item) => stepOf(rule, item) !== '', 'recent items have none of these values'),
+    ...Object.keys(steps).flatMap((path) =>
+      check('steps', [path], (item) => stepOf(rule, item) !== '', 'recent items have none of these values'),
     ),
-    ...per.flatMap((place) =>
-      check('per', [place], () => !isAlwaysObject(placeIn(place) as ItemSelector, items), ONLY_OBJECTS),
+    ...per.flatMap((path) =>
+      check('per', [path], () => !isAlwaysObject(selectorIn(path) as ItemSelector, items), ONLY_OBJECTS),
     ),
   ];
 }
 
-function whyMissing(place: ItemSelector, items: readonly Item[]): string | null {
-  if (items.some((item) => valuesAt(place, item, 1).length > 0)) return null;
-  const name = 'name' in place ? place.name : null;
+function whyMissing(selector: ItemSelector, items: readonly Item[]): string | null {
+  if (items.some((item) => valuesAt(selector, item, 1).length > 0)) return null;
+  const name = 'name' in selector ? selector.name : null;
   if (name !== null && isCredentialName(name)) return 'this looks like a credential, and those are not stored';
   if (items.length === 0) return null;
   const which = items.length === 1 ? 'the newest item has no' : `none of the newest ${items.length} items has a`;
@@ -112,9 +114,9 @@ function whyMissing(place: ItemSelector, items: readonly Item[]): string | null 
 
 const isObject = ({ scalar }: Value): boolean => scalar === undefined;
 
-function isAlwaysObject(place: ItemSelector, items: readonly Item[]): boolean {
-  const first = items.flatMap((item) => valuesAt(place, item, 1));
-  return first.length > 0 && first.every(isObject) && items.every((item) => valuesAt(place, item).every(isObject));
+function isAlwaysObject(selector: ItemSelector, items: readonly Item[]): boolean {
+  const first = items.flatMap((item) => valuesAt(selector, item, 1));
+  return first.length > 0 && first.every(isObject) && items.every((item) => valuesAt(selector, item).every(isObject));
 }
 
 function ofChoice(choice: Choice): string[] {

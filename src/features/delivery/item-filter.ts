@@ -6,7 +6,7 @@ import { messageOf } from '../../lib/json-file/schema-messages.ts';
 import type { NewItem } from '../../model/content.ts';
 import { atOnce, type Steps } from '../../lib/slices.ts';
 import { type Condition, DECIMAL, meetsCondition } from './condition.ts';
-import { A_PLACE, eachValueAt, placeIn } from './item-places.ts';
+import { A_FIELD_PATH, eachValueAt, selectorIn } from './item-values.ts';
 
 /** Of each list in a filter, and of each text. */
 export const MAX_CHOICES = 100;
@@ -64,25 +64,25 @@ const choice = valueOr(
   }),
 );
 
-export const placeText = z.string().refine((text) => placeIn(text) !== null, `must be ${A_PLACE}`);
+export const fieldPath = z.string().refine((text) => selectorIn(text) !== null, `must be ${A_FIELD_PATH}`);
 
 /** A field path, or this word. */
-export const placeOr = (word: string) =>
-  z.string().refine((text) => text === word || placeIn(text) !== null, `must be ${A_PLACE}, or ${word}`);
+export const fieldPathOr = (word: string) =>
+  z.string().refine((text) => text === word || selectorIn(text) !== null, `must be ${A_FIELD_PATH}, or ${word}`);
 
 /** As an order key: all items of a source have the same one. */
 export const BY_SOURCE = 'source';
 
 /** The field `where` of the subscriptions file. */
-export const where = z.record(placeText, oneOrMore(choice)).transform((entries) =>
+export const where = z.record(fieldPath, oneOrMore(choice)).transform((entries) =>
   Object.entries(entries).flatMap(([text, choices]): Condition[] => {
-    const place = placeIn(text);
-    return place === null ? [] : [{ place, text, choices }];
+    const selector = selectorIn(text);
+    return selector === null ? [] : [{ selector, text, choices }];
   }),
 );
 
 /** The field `orderKey` of the subscriptions file. */
-export const orderKey = placeOr(BY_SOURCE);
+export const orderKey = fieldPathOr(BY_SOURCE);
 
 /** Whether an item meets all conditions. */
 export const meets = (conditions: readonly Condition[], item: NewItem): boolean => atOnce(meetsAll(conditions, item));
@@ -110,9 +110,9 @@ type SourcedItem = NewItem & { readonly source?: string };
 /** The same as `orderKeyOf`. */
 export function* findOrderKey(key: string, item: SourcedItem): Steps<string> {
   if (key === BY_SOURCE) return digestOf(item.source ?? '');
-  const place = placeIn(key);
+  const selector = selectorIn(key);
   let passed = 0;
-  for (const found of place === null ? [] : eachValueAt(place, item)) {
+  for (const found of selector === null ? [] : eachValueAt(selector, item)) {
     if (found) return found.scalar === undefined ? '' : digestOf(found.scalar);
     if (found === undefined || ++passed % ELEMENTS_PER_STEP === 0) yield;
   }

@@ -1,9 +1,9 @@
 // The field `outdated` of a subscription: where items have their version, and what happens to an older one.
 import { z } from 'zod';
 import { writtenAs } from '../../lib/json-file/json-file.ts';
-import { placeOr, placeText, value } from './item-filter.ts';
+import { fieldPathOr, fieldPath, value } from './item-filter.ts';
 
-const MAX_PLACES = 8;
+const MAX_PATHS = 8;
 const MAX_STEPS = 50;
 /** In `steps`, every value that is not listed. */
 export const OTHER_STEP = '*';
@@ -11,10 +11,10 @@ export const OTHER_STEP = '*';
 /** As the version: the item that was saved later is the newer one. */
 export const BY_ARRIVAL = 'createdAt';
 
-const oneOrMore = (place: z.ZodString) =>
+const oneOrMore = (path: z.ZodString) =>
   writtenAs(
-    z.union([place, z.array(place).min(1)]),
-    z.preprocess((given) => [given].flat(), z.array(place).min(1).max(MAX_PLACES)),
+    z.union([path, z.array(path).min(1)]),
+    z.preprocess((given) => [given].flat(), z.array(path).min(1).max(MAX_PATHS)),
   );
 
 /** The values in an inner list are the same step. */
@@ -26,13 +26,13 @@ const order = z
 
 export const outdatedRule = z
   .strictObject({
-    version: oneOrMore(placeOr(BY_ARRIVAL))
+    version: oneOrMore(fieldPathOr(BY_ARRIVAL))
       .optional()
       .describe(
         'The field path of the version, which is a number or a time. In a list of up to 8 paths, the first that has a value counts. For events without a version, `createdAt` is the order in which they were saved. The rule needs `version` or `steps`.',
       ),
     steps: z
-      .record(placeText, order)
+      .record(fieldPath, order)
       .refine(
         (given) => Object.keys(given).length === 1,
         'must have one field path, like {"/status": ["sent", "read"]}',
@@ -41,7 +41,7 @@ export const outdatedRule = z
       .describe(
         'One field path with up to 50 values in their order, such as `{ "/status": ["sent", "read"] }`. It decides between equal versions, or alone without `version`. `*` is every other value, and values in an inner list are the same step.',
       ),
-    per: oneOrMore(placeText)
+    per: oneOrMore(fieldPath)
       .optional()
       .describe('Up to 8 field paths that tell objects apart, in addition to the source and the order key.'),
     // oxlint-disable-next-line unicorn/no-thenable -- `await` calls only a function of this name

@@ -43,4 +43,4 @@ function attemptsIn({ parkAfter, retryAfterMs }: Rules): number {
 }
 
 /** Retries get half of the requests of a push, because they may hang again. */
-export const placesOfRetries = (concurrency: number): number => Math.ceil(concurrency / 2);
+export const slotsForRetries = (concurrency: number): number => Math.ceil(concurrency / 2);

@@ -4,7 +4,7 @@ import type { Item } from '../../model/item.ts';
 import { parseItemId } from '../../model/log-id.ts';
 import { asInItems } from './condition.ts';
 import { BY_SOURCE } from './item-filter.ts';
-import { placeIn, valuesAt } from './item-places.ts';
+import { selectorIn, valuesAt } from './item-values.ts';
 import { BY_ARRIVAL, OTHER_STEP, type OutdatedRule } from './outdated-rule.ts';
 
 /**
@@ -22,21 +22,21 @@ const MAX_AHEAD_MS = 3_600_000;
 
 /** Null if the item has no order key or no readable version. */
 export function versionedOf(orderKey: string, rule: OutdatedRule, item: Item): Versioned | null {
-  const { version: places, steps, per = [] } = rule;
-  const [key, ...others] = [orderKey, ...per].map((place) => textAt(place, item));
+  const { version: paths, steps, per = [] } = rule;
+  const [key, ...others] = [orderKey, ...per].map((path) => textAt(path, item));
   if (typeof key !== 'string' || others.includes(null)) return null;
   const step = stepOf(rule, item);
-  const version = places === undefined ? (step === '' ? null : 's') : versionAt(places, item);
+  const version = paths === undefined ? (step === '' ? null : 's') : versionAt(paths, item);
   if (version === null) return null;
   // With the rule, because versions that another rule has read cannot be compared.
-  const named = JSON.stringify([orderKey, places, steps, per, item.source, key, others]);
+  const named = JSON.stringify([orderKey, paths, steps, per, item.source, key, others]);
   return { object: hash('sha256', named).slice(0, OBJECT_LENGTH), version: `${version}-${step}` };
 }
 
 /** Undefined if nothing is there. Null for an object, or for several values: one item can then be about several objects. */
-function textAt(place: string, item: Item): string | null | undefined {
-  if (place === BY_SOURCE) return item.source;
-  const at = placeIn(place);
+function textAt(path: string, item: Item): string | null | undefined {
+  if (path === BY_SOURCE) return item.source;
+  const at = selectorIn(path);
   const [first, ...more] = at === null ? [] : valuesAt(at, item, 2);
   if (first === undefined) return undefined;
   // A form has an empty field where JSON has null.
@@ -47,8 +47,8 @@ const twoDigits = (number: number): string => String(number).padStart(2, '0');
 
 /** Empty if the item has none of the steps. */
 export function stepOf({ steps = {} }: Pick<OutdatedRule, 'steps'>, item: Item): string {
-  const [[place, order] = ['', []]] = Object.entries(steps);
-  const text = order.length === 0 ? undefined : textAt(place, item);
+  const [[path, order] = ['', []]] = Object.entries(steps);
+  const text = order.length === 0 ? undefined : textAt(path, item);
   if (typeof text !== 'string') return '';
   const indexOf = (wanted: string): number =>
     order.findIndex((step) => [step].flat().some((one) => String(one) === wanted || asInItems(one) === wanted));
@@ -56,10 +56,10 @@ export function stepOf({ steps = {} }: Pick<OutdatedRule, 'steps'>, item: Item):
   return index === undefined ? '' : twoDigits(index);
 }
 
-/** The kind and the digits of the first value at these places. Null if there is none, or if it is no version. */
-export function versionAt(places: readonly string[], item: Item): string | null {
-  if (places[0] === BY_ARRIVAL) return arrivalOf(item);
-  const text = places.map((place) => textAt(place, item)).find((found) => found !== undefined);
+/** The kind and the digits of the first value at these field paths. Null if there is none, or if it is no version. */
+export function versionAt(paths: readonly string[], item: Item): string | null {
+  if (paths[0] === BY_ARRIVAL) return arrivalOf(item);
+  const text = paths.map((path) => textAt(path, item)).find((found) => found !== undefined);
   if (typeof text !== 'string') return null;
   const digits = wholeNumberIn(text);
   if (digits !== null) return `n${sortable(digits)}`;

@@ -16,7 +16,7 @@ const MAX_REMOVALS = 8;
 const FAULT_PAUSE_MS = 15_000;
 
 type HeldSaverDeps = {
-  readonly place: Pick<HoldingLocation, 'read' | 'remove'>;
+  readonly location: Pick<HoldingLocation, 'read' | 'remove'>;
   /** Throws unless all items are confirmed. Items that still wait are not saved once `isWithdrawn` is true. */
   readonly save: (webhook: LateWebhook, isWithdrawn: () => boolean) => Promise<unknown>;
   /** Whether Redis has the data that this file belongs to. */
@@ -147,7 +147,7 @@ export class HeldSaver {
   /** Those that are not saved yet. */
   async #linesOf(file: HeldFile): Promise<Line[]> {
     try {
-      const bytes = await this.#deps.place.read(file);
+      const bytes = await this.#deps.location.read(file);
       const webhooks = bytes === null ? [] : await webhooksIn(file, bytes);
       if (typeof webhooks === 'string') {
         this.#fail(file, UNREADABLE[webhooks]);
@@ -162,13 +162,13 @@ export class HeldSaver {
   }
 
   #finish(file: HeldFile): Promise<void> {
-    const { isOurs, place } = this.#deps;
+    const { isOurs, location } = this.#deps;
     return this.#removals(async () => {
       // Redis may have come back empty since the pass began.
       const isSameData = await isOurs(file).catch(() => null);
       if (isSameData === false) this.#progress.delete(file.name);
       if (isSameData !== true) return;
-      await place.remove(file).catch((error: unknown) => this.#fail(file, `cannot be deleted: ${reasonOf(error)}`));
+      await location.remove(file).catch((error: unknown) => this.#fail(file, `cannot be deleted: ${reasonOf(error)}`));
     });
   }
 

@@ -7,7 +7,7 @@ const GATHER_MS = 250;
 /** Before compression. A file that is full leaves at once. */
 const MAX_FILE_BYTES = 4_194_304;
 const MAX_WRITES = 4;
-/** Bounds the memory while the place hangs. */
+/** Bounds the memory while the location hangs. */
 const MAX_WAITING_BYTES = 67_108_864;
 
 const MIN_WORK_MS = 20;

@@ -1,4 +1,4 @@
-// Runs the holding location of one instance: holds webhooks, watches the place, and saves them when Redis is back.
+// Runs the holding location of one instance: holds webhooks, watches the location, and saves them when Redis is back.
 import type { FileStore } from '../../lib/object-store/file-store.ts';
 import { FolderStore } from '../../lib/object-store/folder-store.ts';
 import type { LateWebhook } from '../../model/late-webhook.ts';
@@ -14,7 +14,7 @@ import type { Hold, HoldingState, HoldingStore, Turn } from './ports.ts';
 const TICK_MS = 500;
 /** A long listing takes at most this share of the time. */
 const LIST_SHARE = 0.2;
-/** A listing that took longer was not long, but has waited for a place that stalled. That must not delay the saves. */
+/** A listing that took longer was not long, but has waited for a location that stalled. That must not delay the saves. */
 const MAX_LIST_MS_PER_FILE = 0.5;
 const PROBE_MS = 300_000;
 const FAILED_PROBE_MS = 2_000;
@@ -43,7 +43,7 @@ type Label = 'present' | 'lost' | 'unwritable' | 'unknown';
 
 export class Holding {
   readonly #deps: HoldingDeps;
-  readonly #place: HoldingLocation;
+  readonly #location: HoldingLocation;
   readonly #holder: Holder;
   readonly #saver: HeldSaver;
   readonly #pace: ListingPace;
@@ -62,9 +62,9 @@ export class Holding {
   constructor(deps: HoldingDeps) {
     this.#deps = deps;
     const hasSecondSite = deps.store.confirm !== undefined;
-    this.#place = new HoldingLocation(deps.files, deps.limits, hasSecondSite, deps.writeFile);
+    this.#location = new HoldingLocation(deps.files, deps.limits, hasSecondSite, deps.writeFile);
     this.#holder = new Holder(
-      (lines) => this.#place.write(lines, this.#owners?.[0] ?? null),
+      (lines) => this.#location.write(lines, this.#owners?.[0] ?? null),
       deps.files instanceof FolderStore,
     );
     const { files, store } = deps;
@@ -73,16 +73,16 @@ export class Holding {
       await store.confirm?.();
       return (await store.owners()).includes(owner);
     };
-    const turn = files.isBucket === true ? store.listingTurn(`${files.place}/${HELD}`) : null;
+    const turn = files.isBucket === true ? store.listingTurn(`${files.location}/${HELD}`) : null;
     this.#pace = new ListingPace(turn, hasSecondSite);
-    this.#saver = new HeldSaver({ ...deps, place: this.#place, isOurs });
+    this.#saver = new HeldSaver({ ...deps, location: this.#location, isOurs });
     this.#checks = new PollLoop((nowMs) => this.#tick(nowMs), TICK_MS);
   }
 
   readonly hold: Hold = (webhook, isNeeded) => this.#holder.hold(webhook, isNeeded);
 
   get state(): HoldingState {
-    const { files } = this.#place;
+    const { files } = this.#location;
     const obstacle = this.#obstacle;
     return {
       webhooks: webhooksIn(files),
@@ -93,7 +93,7 @@ export class Holding {
     };
   }
 
-  /** Asks Redis whose files are ours, and labels the place. Null if Redis does not answer. Never rejects. */
+  /** Asks Redis whose files are ours, and labels the location. Null if Redis does not answer. Never rejects. */
   async pair(): Promise<Label | null> {
     const owners = await this.#deps.store.owners().catch(() => null);
     if (owners === null) return null;
@@ -111,26 +111,26 @@ export class Holding {
   }
 
   get #obstacle(): string | null {
-    // Writes in a row make a listing slow, and show that the place responds.
-    const silentSinceMs = Math.max(this.#checkBeganMs ?? Infinity, this.#place.writtenMs);
+    // Writes in a row make a listing slow, and show that the location responds.
+    const silentSinceMs = Math.max(this.#checkBeganMs ?? Infinity, this.#location.writtenMs);
     const isHung = performance.now() - silentSinceMs > HUNG_AFTER_MS;
-    return isHung ? 'it does not respond' : (this.#place.failure ?? this.#place.whyFull);
+    return isHung ? 'it does not respond' : (this.#location.failure ?? this.#location.whyFull);
   }
 
   #problems(files: readonly HeldFile[], obstacle: string | null): string[] {
-    const { place } = this.#deps.files;
+    const { location } = this.#deps.files;
     const isForeign = (file: HeldFile): boolean => this.#owners !== null && !this.#isPassive && !this.#isOurs(file);
     const foreign = webhooksIn(files.filter(isForeign));
     const [fault, ...others] = this.#saver.faultsOf(files);
     return [
-      obstacle !== null && `Webhooks cannot be held in ${place}: ${obstacle}.`,
+      obstacle !== null && `Webhooks cannot be held in ${location}: ${obstacle}.`,
       this.#listFailure !== null &&
         obstacle === null &&
-        `Held webhooks in ${place} cannot be found: ${this.#listFailure}.`,
+        `Held webhooks in ${location} cannot be found: ${this.#listFailure}.`,
       foreign > 0 &&
-        `Held webhooks in ${place} wait, because Redis has other data than when they came (${foreign}). Restore or rebuild Redis. To save them into it as it is, make ${LABEL} there an empty file.`,
+        `Held webhooks in ${location} wait, because Redis has other data than when they came (${foreign}). Restore or rebuild Redis. To save them into it as it is, make ${LABEL} there an empty file.`,
       fault !== undefined &&
-        `In ${place}, ${fault}.${others.length > 0 ? ` Further files with a fault: ${others.length}.` : ''}`,
+        `In ${location}, ${fault}.${others.length > 0 ? ` Further files with a fault: ${others.length}.` : ''}`,
     ].filter((text) => text !== false);
   }
 
@@ -151,7 +151,7 @@ export class Holding {
   }
 
   #situation(canSave: boolean): Situation {
-    const { files } = this.#place;
+    const { files } = this.#location;
     const isPassive = this.#isPassive;
     const awaitsRedis = !isPassive && (!canSave || this.#owners === null);
     const isTroubled = awaitsRedis || this.#obstacle !== null;
@@ -166,40 +166,40 @@ export class Holding {
 
   /** Returns whether the owners are current. */
   async #check(nowMs: number, canSave: boolean): Promise<boolean> {
-    this.#listFailure = await this.#place.list().then(() => null, reasonOf);
+    this.#listFailure = await this.#location.list().then(() => null, reasonOf);
     this.#listedMs = nowMs;
-    this.#listTookMs = Math.min(performance.now() - nowMs, this.#place.files.length * MAX_LIST_MS_PER_FILE);
+    this.#listTookMs = Math.min(performance.now() - nowMs, this.#location.files.length * MAX_LIST_MS_PER_FILE);
     const label = canSave ? await this.pair() : null;
-    const isFailing = this.#place.failure !== null || label === 'lost' || label === 'unknown';
+    const isFailing = this.#location.failure !== null || label === 'lost' || label === 'unknown';
     const isProbeDue = nowMs - this.#probedMs > (isFailing ? FAILED_PROBE_MS : PROBE_MS);
-    // Until Redis has answered, a new place has no label, and that is no fault.
+    // Until Redis has answered, a new location has no label, and that is no fault.
     if ((this.#owners !== null || this.#isPassive) && label !== 'unwritable' && isProbeDue) {
       this.#probedMs = nowMs;
-      await this.#place.probe();
+      await this.#location.probe();
     }
     return label !== null;
   }
 
-  /** Labels a new place, but none that has lost its label. */
+  /** Labels a new location, but none that has lost its label. */
   async #label(owner: string): Promise<Label> {
     const { files, store } = this.#deps;
     // In this order, because another instance writes the label first.
-    const wasUsed = await store.wasUsed(files.place);
+    const wasUsed = await store.wasUsed(files.location);
     const labelled = await readLabel(files);
     if (labelled === null && wasUsed) return 'lost';
     if (labelled !== owner) await store.confirm?.();
     if (labelled === ANYBODY) {
-      await this.#place.list();
-      await store.takeOver([...new Set(this.#place.files.map((file) => file.owner))]);
+      await this.#location.list();
+      await store.takeOver([...new Set(this.#location.files.map((file) => file.owner))]);
     }
-    if (labelled !== owner && !(await this.#place.label(owner))) return 'unwritable';
-    if (!wasUsed) await store.remember(files.place);
+    if (labelled !== owner && !(await this.#location.label(owner))) return 'unwritable';
+    if (!wasUsed) await store.remember(files.location);
     return 'present';
   }
 
   async #saveAllHeld(): Promise<void> {
     const { store, canSave, observer } = this.#deps;
-    const files = this.#saver.due(this.#place.files).filter(this.#isOurs);
+    const files = this.#saver.due(this.#location.files).filter(this.#isOurs);
     if (files.length === 0) return;
     this.#isSavingHeld = true;
     const takeTurn = async (): Promise<Turn | null> => {

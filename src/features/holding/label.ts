@@ -7,7 +7,7 @@ import { type FileStore, writeVerified } from '../../lib/object-store/file-store
 import { FORMAT } from './held-file.ts';
 
 export const LABEL = 'holding.json';
-/** The owner in an empty label, with which an operator says: this is the place, and all its files are ours. */
+/** The owner in an empty label, with which an operator says: this is the location, and all its files are ours. */
 export const ANYBODY = 'any';
 const MAX_LABEL_BYTES = 4_096;
 
@@ -22,7 +22,7 @@ export async function readLabel(files: FileStore): Promise<string | null> {
   }
 }
 
-/** Writes a file and reads it back. Returns false, and leaves no file, if the place has no label. Throws `FileError`. */
+/** Writes a file and reads it back. Returns false, and leaves no file, if the location has no label. Throws `FileError`. */
 export async function writeBesideLabel(files: FileStore, name: string, bytes: Buffer): Promise<boolean> {
   if ((await readLabel(files)) === null) return false;
   await writeVerified(files, name, bytes);

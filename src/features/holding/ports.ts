@@ -10,13 +10,13 @@ export interface HoldingStore {
   /** The owners whose files belong to this data, see label.ts. The first one is for new files. */
   owners(): Promise<readonly [string, ...string[]]>;
   takeOver(owners: readonly string[]): Promise<void>;
-  /** Whether this place has had a label. */
-  wasUsed(place: string): Promise<boolean>;
-  remember(place: string): Promise<void>;
+  /** Whether this location has had a label. */
+  wasUsed(location: string): Promise<boolean>;
+  remember(location: string): Promise<void>;
   /** Null while another instance saves the held webhooks, or Redis is full. It only saves work: two at once would save nothing twice. */
   takeTurn(): Promise<Turn | null>;
   listingTurn(folder: string): ListingTurn;
-  /** Only with a second site, before a change in the place that both share. Throws unless this site is still the active one. */
+  /** Only with a second site, before a change in the location that both share. Throws unless this site is still the active one. */
   confirm?(): Promise<void>;
 }
 

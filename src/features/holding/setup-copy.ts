@@ -14,7 +14,7 @@ const RETRY_MS = 2_000;
 
 export class SetupCopy {
   readonly #files: FileStore;
-  /** The stamp that the place has, as far as this instance knows. */
+  /** The stamp that the location has, as far as this instance knows. */
   #stamp = '';
   #writing: Promise<void> = Promise.resolve();
   #failure: { readonly reason: string; readonly atMs: number } | null = null;
@@ -26,7 +26,7 @@ export class SetupCopy {
   get problem(): string | null {
     return (
       this.#failure &&
-      `The sources and subscriptions cannot be copied to ${this.#files.place}: ${this.#failure.reason}. An instance that starts while Redis is down would not know the latest changes.`
+      `The sources and subscriptions cannot be copied to ${this.#files.location}: ${this.#failure.reason}. An instance that starts while Redis is down would not know the latest changes.`
     );
   }
 
@@ -47,7 +47,7 @@ export class SetupCopy {
     }
   }
 
-  /** Writes the newest snapshot unless the place has it. One write follows the other. Never rejects. */
+  /** Writes the newest snapshot unless the location has it. One write follows the other. Never rejects. */
   keep(newest: () => SetupSnapshot): Promise<void> {
     return (this.#writing = this.#writing.then(() => this.#write(newest())));
   }

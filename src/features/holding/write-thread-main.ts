@@ -5,9 +5,9 @@ import { FolderStore } from '../../lib/object-store/folder-store.ts';
 import { writeBesideLabel } from './label.ts';
 import type { WriteReply, WriteRequest } from './write-thread.ts';
 
-async function write({ place, noun, name, bytes }: WriteRequest): Promise<WriteReply> {
+async function write({ location, noun, name, bytes }: WriteRequest): Promise<WriteReply> {
   try {
-    return { hasLabel: await writeBesideLabel(new FolderStore(place, noun), name, Buffer.from(bytes)) };
+    return { hasLabel: await writeBesideLabel(new FolderStore(location, noun), name, Buffer.from(bytes)) };
   } catch (error) {
     return { failure: explain(error as Error) };
   }

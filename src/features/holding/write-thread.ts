@@ -13,7 +13,10 @@ const IDLE_MS = 30_000;
 const RETRY_MS = 30_000;
 const PROGRAM = new URL(`write-thread-main${extname(import.meta.url)}`, import.meta.url);
 
-export type WriteRequest = Pick<FolderStore, 'place' | 'noun'> & { readonly name: string; readonly bytes: Uint8Array };
+export type WriteRequest = Pick<FolderStore, 'location' | 'noun'> & {
+  readonly name: string;
+  readonly bytes: Uint8Array;
+};
 export type WriteReply = { readonly hasLabel: boolean } | { readonly failure: string };
 
 export class WriteThread {
@@ -33,9 +36,11 @@ export class WriteThread {
 
   /** See `writeBesideLabel`. */
   readonly write = async (name: string, bytes: Buffer): Promise<boolean> => {
-    const { place, noun } = this.#folder;
+    const { location, noun } = this.#folder;
     // The worker uses the same thread pool, so it must wait for the folder, too. It is urgent because senders wait for it.
-    const reply = await ThreadShare.of(place).run(() => this.#ask({ place, noun, name, bytes }), { isUrgent: true });
+    const reply = await ThreadShare.of(location).run(() => this.#ask({ location, noun, name, bytes }), {
+      isUrgent: true,
+    });
     // A limit on threads or memory must not cost the webhooks.
     if (reply === null) return writeBesideLabel(this.#folder, name, bytes);
     if ('failure' in reply) throw new Error(reply.failure);

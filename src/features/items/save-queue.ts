@@ -121,7 +121,7 @@ export class SaveQueue {
     if (refusal !== null) return waiter(refusal);
     if (this.#isFullFor(request)) return waiter(new ServiceFailure('overloaded', 'too many saves are waiting'));
     const inFlight = this.#byIdentity.get(request.identity.hex);
-    // A held webhook must not inherit the place of its withdrawn save, because it would overtake older held ones from there.
+    // A held webhook must not inherit the position of its withdrawn save, because it would overtake older held ones from there.
     const isAbandoned = inFlight?.isWaitingForMemory === true && inFlight.expire(this.#deps.clock.nowMs());
     if (inFlight !== undefined && !isAbandoned) {
       this.#count(request, 1);

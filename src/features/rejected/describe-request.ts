@@ -25,13 +25,13 @@ export const withoutSecrets = (text: string, length: number, { signer }: Source)
 
 /** Without the body, the query and credentials. */
 export const describeRequest = (request: Described, source: Source) =>
-  describeWith(request, (text, length) => withoutSecrets(text, length, source), source.secretPlaces);
+  describeWith(request, (text, length) => withoutSecrets(text, length, source), source.secretFields);
 
 /** `shown` shortens a text, or withholds it. */
-export function describeWith(request: Described, shown: typeof cut, secretPlaces?: Source['secretPlaces']) {
+export function describeWith(request: Described, shown: typeof cut, secretFields?: Source['secretFields']) {
   const { headers } = request;
   const valueOf = (name: string): string | null => {
-    const value = secretPlaces?.has(`header:${name}`) === true ? undefined : headers[name];
+    const value = secretFields?.has(`header:${name}`) === true ? undefined : headers[name];
     return value === undefined ? null : shown(String(value), MAX_VALUE_LENGTH);
   };
   return {

@@ -27,14 +27,14 @@ export function reasonFor(refusal: Refusal, source: Source, webhook: Webhook): R
   if (present === undefined) return { reason: 'signature-missing', detail: () => missingDetail(ways, webhook) };
   const ofFormat = formatDetail(source, webhook);
   if (ofFormat !== undefined)
-    return { reason: 'signature-format', detail: () => `the ${placeOf(present)} ${ofFormat}` };
+    return { reason: 'signature-format', detail: () => `the ${whereIs(present)} ${ofFormat}` };
   const cause = isSignature(present)
     ? 'the sender has another secret, or something on the way has changed the request'
     : 'the sender has another secret';
   return {
     reason: 'signature-wrong',
     detail: () =>
-      `the ${placeOf(present)} ${slipIn(source, webhook) ?? `is wrong: ${cause}${urlCause(present, webhook, source)}`}`,
+      `the ${whereIs(present)} ${slipIn(source, webhook) ?? `is wrong: ${cause}${urlCause(present, webhook, source)}`}`,
   };
 }
 
@@ -65,9 +65,9 @@ function urlCause(way: AuthScheme, { urls, path = '' }: Webhook, source: Source)
 const isOutdated = (way: AuthScheme): boolean => isSignature(way) && way.isOutdated === true;
 
 function missingDetail(ways: readonly AuthScheme[], webhook: Webhook): string {
-  const expected = new Set(ways.filter((way) => !isOutdated(way)).map(placeOf));
+  const expected = new Set(ways.filter((way) => !isOutdated(way)).map(whereIs));
   const outdated = ways.find((way) => isOutdated(way) && isPresent(way, webhook));
-  const note = outdated === undefined ? '' : `; the outdated ${placeOf(outdated)} is not accepted`;
+  const note = outdated === undefined ? '' : `; the outdated ${whereIs(outdated)} is not accepted`;
   return `the request has no ${[...expected].join(' or ')}${note}`;
 }
 
@@ -83,7 +83,7 @@ function slipIn({ signer }: Source, webhook: Webhook): string | undefined {
   return unusable && `does not fit the secret file: ${unusable}`;
 }
 
-function placeOf(way: AuthScheme): string {
+function whereIs(way: AuthScheme): string {
   if (way.kind === 'client-state') return 'clientState in the body';
   if (way.kind === 'basic') return 'password in the header authorization';
   const what = isSignature(way) ? 'signature' : 'token';

@@ -1,7 +1,7 @@
 // Reads JSON in steps. `JSON.parse` and `checkJson` cannot pause, and take up to a second for a large text.
 import { STEP_LENGTH, type Work } from './work.ts';
 
-/** `start` and `end` are its place in the text; those of a name or string include the quotes. */
+/** `start` and `end` are its offset in the text; those of a name or string include the quotes. */
 export type TokenSink = (token: 'open' | 'close' | 'name' | 'scalar', start: number, end: number) => void;
 
 // Each has a limit, so that it ends soon.

@@ -45,10 +45,10 @@ export class Pattern {
   readonly #fold: (code: number) => number;
   readonly #length: number;
   /** Where the pattern has each character. */
-  readonly #places = new Map<number, Bits>();
-  /** Where a ß can begin, which takes two places. */
+  readonly #indexes = new Map<number, Bits>();
+  /** Where a ß can begin, which takes two positions. */
   readonly #sharpS: Bits;
-  /** The places that can follow a space, and those that can follow another character. */
+  /** The positions that can follow a space, and those that can follow another character. */
   readonly #afterSpace: Bits;
   readonly #afterChar: Bits;
   /** Its first characters. The engine skips to them much faster than a loop. */
@@ -64,21 +64,21 @@ export class Pattern {
     const noBits = (): Bits => new Int32Array(Math.ceil(this.#length / 32));
     [this.#sharpS, this.#afterSpace, this.#afterChar] = [noBits(), noBits(), noBits()];
     const head: string[] = [];
-    let [place, previous, isInHead] = [0, '', true];
-    const mark = (bits: Bits): void => void (bits[place >> 5] = (bits[place >> 5] as number) | (1 << place));
+    let [index, previous, isInHead] = [0, '', true];
+    const mark = (bits: Bits): void => void (bits[index >> 5] = (bits[index >> 5] as number) | (1 << index));
     for (const [, spaces, part = ''] of parts) {
-      const gap = place === 0 ? 'optional' : gapBetween(previous, part.slice(0, 1), spaces !== '');
-      isInHead &&= place === 0 || (gap === 'none' && !isSharp(part) && place < MAX_HEAD_LENGTH);
+      const gap = index === 0 ? 'optional' : gapBetween(previous, part.slice(0, 1), spaces !== '');
+      isInHead &&= index === 0 || (gap === 'none' && !isSharp(part) && index < MAX_HEAD_LENGTH);
       if (isInHead) head.push(isSharp(part) ? '[sſßẞ]' : classOf(part));
       isInHead &&= !isSharp(part);
       if (gap !== 'none') mark(this.#afterSpace);
       if (isSharp(part)) mark(this.#sharpS);
       for (const [i, char] of (isSharp(part) ? ['s', 's'] : [part]).entries()) {
         const code = this.#fold(char.charCodeAt(0));
-        if (!this.#places.has(code)) this.#places.set(code, noBits());
-        mark(this.#places.get(code) as Bits);
+        if (!this.#indexes.has(code)) this.#indexes.set(code, noBits());
+        mark(this.#indexes.get(code) as Bits);
         if (i > 0 || gap !== 'needed') mark(this.#afterChar);
-        place++;
+        index++;
       }
       previous = part.slice(-1);
     }
@@ -119,12 +119,12 @@ export class Pattern {
       scan.isAfterSpace = true;
       return null;
     }
-    if (this.#rules.isLoose && isSkipped(code) && !this.#places.has(code)) return null;
+    if (this.#rules.isLoose && isSkipped(code) && !this.#indexes.has(code)) return null;
     const gaps = scan.isAfterSpace ? this.#afterSpace : this.#afterChar;
     if (this.#rules.isLoose && code > 127 && SHARP_S.has(code)) {
       scan.advance(at, this.#sharpS, gaps, true);
       scan.advance(at, this.#afterChar, this.#afterChar, false);
-    } else scan.advance(at, this.#places.get(code), gaps, true);
+    } else scan.advance(at, this.#indexes.get(code), gaps, true);
     if (!scan.isComplete) return null;
     const { start, end, accepts } = this.#rules;
     if (end !== 'open' && CUTS_END[end].test(text.charAt(at + 1))) return null;
@@ -137,7 +137,7 @@ export class Pattern {
 class Scan {
   isOpen = false;
   isAfterSpace = false;
-  /** A bit is set if the pattern up to this place ends at the last character. */
+  /** A bit is set if the pattern up to this position ends at the last character. */
   readonly #matched: Bits;
   /** A ring with the positions of the last characters. */
   readonly #positions: number[] = [];
@@ -158,13 +158,13 @@ class Scan {
     return this.#positions[this.#oldest] as number;
   }
 
-  /** Each match goes on to its next place, if both sets have that. */
-  advance(at: number, places: Bits | undefined, gaps: Bits, mayBegin: boolean): void {
+  /** Each match goes on to its next position, if both sets have that. */
+  advance(at: number, indexes: Bits | undefined, gaps: Bits, mayBegin: boolean): void {
     const matched = this.#matched;
     let [carry, any] = [mayBegin ? 1 : 0, 0];
     for (let i = 0; i < matched.length; i++) {
       const bits = matched[i] as number;
-      any |= matched[i] = ((bits << 1) | carry) & (places?.[i] ?? 0) & (gaps[i] as number);
+      any |= matched[i] = ((bits << 1) | carry) & (indexes?.[i] ?? 0) & (gaps[i] as number);
       carry = bits >>> 31;
     }
     this.isOpen = any !== 0;

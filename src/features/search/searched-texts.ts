@@ -81,17 +81,17 @@ export function partsWithEscapes(text: Buffer): string {
   for (let end = 0; end < text.length;) {
     let mark = text.length;
     for (let i = 0; i < MARKS.length; i++) {
-      if ((nextMarks[i] as number) < end) nextMarks[i] = placeOf(MARKS[i] as number, text, end);
+      if ((nextMarks[i] as number) < end) nextMarks[i] = offsetOf(MARKS[i] as number, text, end);
       mark = Math.min(mark, nextMarks[i] as number);
     }
     if (mark === text.length) break;
-    end = placeOf(QUOTE, text, mark);
+    end = offsetOf(QUOTE, text, mark);
     parts.push(text.toString('utf8', text.lastIndexOf(QUOTE, mark) + 1, end));
   }
   return parts.join('"');
 }
 
-function placeOf(byte: number, text: Buffer, from: number): number {
+function offsetOf(byte: number, text: Buffer, from: number): number {
   const at = text.indexOf(byte, from);
   return at === -1 ? text.length : at;
 }

@@ -5,7 +5,7 @@
 //           characters of an id has a term of that id, wherever it was cut
 //   grouped two or more groups of digits that follow each other, as one number
 import { DigitGroups, SEPARATOR } from './digit-groups.ts';
-import { LONG_WORD_LENGTH, placeInNextWord } from './word-scan.ts';
+import { LONG_WORD_LENGTH, offsetInNextWord } from './word-scan.ts';
 
 /**
  * Files keep their filters for ever. Raise this whenever a text gets a term of a present kind that it did not have, here
@@ -36,7 +36,7 @@ const IN_WORD = Uint8Array.from({ length: 256 }, (_, code) => {
 
 /** A text in UTF-8. V8 has many kinds of strings, and a loop that meets several is slow. */
 type Chars = Buffer;
-/** A string gets one byte for each of its places: outside of ASCII, it only matters whether a character is a separator. */
+/** A string gets one byte for each of its code units: outside of ASCII, it only matters whether a character is a separator. */
 const charsOf = (text: string | Buffer): Chars =>
   typeof text === 'string'
     ? Buffer.from(
@@ -79,7 +79,7 @@ export const MANY_GROUPS = termOf('many groups');
 const groups = new DigitGroups();
 
 /**
- * A text in valid UTF-8 has the same terms, and need not be decoded. Their places then count in bytes.
+ * A text in valid UTF-8 has the same terms, and need not be decoded. Their offsets then count in bytes.
  * After about `mostGrouped` grouped terms, `MANY_GROUPS` stands for the rest of them.
  */
 export function findTerms(text: string | Buffer, sink: TermSink, mostGrouped = 200 + text.length / 10): void {
@@ -88,7 +88,7 @@ export function findTerms(text: string | Buffer, sink: TermSink, mostGrouped = 2
   const view = new DataView(chars.buffer, chars.byteOffset, length);
   let remaining = mostGrouped;
   let endOfGroups = 0;
-  for (let end = placeInNextWord(view, length, 0); end < length; end = placeInNextWord(view, length, end)) {
+  for (let end = offsetInNextWord(view, length, 0); end < length; end = offsetInNextWord(view, length, end)) {
     let start = end;
     let digits = 0;
     for (let char; start > 0 && (char = charAt(chars, start - 1)) !== 0; start--) digits += +(char <= NINE);

@@ -22,8 +22,8 @@ function hitsIn(kinds: number, inWord: number): number {
   return ((four & (four >>> 4) & (four >>> 8)) | (kinds >>> 8)) & 0xff;
 }
 
-/** A place in the next word that has a digit or is long, or the length of the text. No word may go on at `from`. */
-export function placeInNextWord(text: DataView, length: number, from: number): number {
+/** An offset in the next word that has a digit or is long, or the length of the text. No word may go on at `from`. */
+export function offsetInNextWord(text: DataView, length: number, from: number): number {
   let inWord = 0;
   for (let at = from; at < length; at += STEP_BYTES) {
     let kinds = 0;

@@ -33,10 +33,10 @@ export function forbiddenFields(kind: Kind, name: string, entry: Definition): st
     ['push.oauth2', oauth2Of(entry)] as const,
     ...checks.map((check, i) => [`checks.${i}`, check] as const),
   ];
-  return parts.flatMap(([place, part]) =>
-    Object.keys((place === 'where' ? null : objectIn(part)) ?? {}).flatMap((field) => {
-      const at = `${kind}.${name}.${place}.${field}`;
-      if (place === 'push' && field === 'allow')
+  return parts.flatMap(([section, part]) =>
+    Object.keys((section === 'where' ? null : objectIn(part)) ?? {}).flatMap((field) => {
+      const at = `${kind}.${name}.${section}.${field}`;
+      if (section === 'push' && field === 'allow')
         return `${at}: is only for files; the operator lists private networks in PUSH_TARGETS`;
       if (!/^[a-zA-Z]+Files?$/.test(field)) return [];
       return `${at}: a configuration from the console or API can name no file; leave it out, and set secrets with PUT /v1/setup/${kind}/${name}/secrets`;

@@ -44,10 +44,10 @@ export function refusalFrom(lines: string, start: string, isAboutSecrets: boolea
     .map((line) => line.replace(MEANT_FILE, 'secrets are set apart, with PUT …/secrets'))
     .map((line) => line.slice(0, MAX_LINE_LENGTH).toWellFormed());
   const mistakes = shown.map((line): Mistake => {
-    const [, place = '', detail = line] = line.startsWith(start)
+    const [, path = '', detail = line] = line.startsWith(start)
       ? (/^(.*?): (.*)$/.exec(line.slice(start.length)) ?? [])
       : [];
-    const pointer = place.replaceAll('~', '~0').replaceAll('/', '~1').replaceAll('.', '/');
+    const pointer = path.replaceAll('~', '~0').replaceAll('/', '~1').replaceAll('.', '/');
     if (!isAboutSecrets) return { pointer, detail };
     const renamed = pointer.replace(SECRET_FIELDS, '/$1$2$3$4').replace(/^\/(secret|header)\b/, '/$1s');
     return { pointer: renamed === pointer ? '' : renamed, detail: detail.replace(/^it (.*?)(, one per line)?$/, '$1') };

@@ -82,11 +82,11 @@ async function keyWarnings(source: Source, next: Source, deps: Deps): Promise<st
   const newest = await deps.newestEvents(inSpace(next.space, next.name), next.space ?? '');
   const events = newest.filter(({ content }) => !content.text.includes(TEST_TYPE));
   if (events.length === 0 || !events.every((event) => keyToday(next, event).lacksKey)) return [];
-  const places = next.key.flatMap((at) =>
+  const paths = next.key.flatMap((at) =>
     at.place === 'header' || at.place === 'query' || at.place === 'body' ? selectorText(at) : [],
   );
   return [
-    `None of its newest events was saved with ${places.join(' and ')}. Webhooks without that are compared by their content, so a retry can be saved twice, and another event can be dropped as a duplicate.`,
+    `None of its newest events was saved with ${paths.join(' and ')}. Webhooks without that are compared by their content, so a retry can be saved twice, and another event can be dropped as a duplicate.`,
   ];
 }
 

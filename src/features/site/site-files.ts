@@ -73,8 +73,8 @@ export function nextClaim(newest: Claim | null, site: string, from: string, keep
 }
 
 /** Like all functions here, it throws `FileError`. */
-export async function listSites(place: FileStore): Promise<SiteListing> {
-  const files = await Array.fromAsync(place.list(FOLDER));
+export async function listSites(holding: FileStore): Promise<SiteListing> {
+  const files = await Array.fromAsync(holding.list(FOLDER));
   const named = (kind: string): StoredFile[] =>
     files.filter(({ name }) => name.startsWith(`${FOLDER}/${kind}_`) && name.endsWith('.json'));
   const claims = named('claim').flatMap(({ name }) => claimIn(name.slice(`${FOLDER}/claim_`.length, -5)) ?? []);
@@ -85,16 +85,16 @@ export async function listSites(place: FileStore): Promise<SiteListing> {
   return { claims, marks, cuts: named('cut'), reports: named('site') };
 }
 
-export const writeClaim = (place: FileStore, { key, site }: Claim): Promise<void> =>
-  writeJson(place, `${FOLDER}/claim_${key}.json`, { site, at: new Date().toISOString() });
+export const writeClaim = (holding: FileStore, { key, site }: Claim): Promise<void> =>
+  writeJson(holding, `${FOLDER}/claim_${key}.json`, { site, at: new Date().toISOString() });
 
 /** Its name says all. With a time in it, two commands would each take the other's file for damaged, and remove it. */
-export const writeMark = (place: FileStore, { number, archive, state }: RecoveryMark): Promise<void> =>
-  writeJson(place, `${FOLDER}/recovery_${sortable(number)}_${archive}_${state}.json`, {});
+export const writeMark = (holding: FileStore, { number, archive, state }: RecoveryMark): Promise<void> =>
+  writeJson(holding, `${FOLDER}/recovery_${sortable(number)}_${archive}_${state}.json`, {});
 
 export const cutName = (archive: string): string => `${FOLDER}/cut_${archive}.json`;
 
-export const writeCut = (place: FileStore, cut: Cut): Promise<void> => writeJson(place, cutName(cut.archive), cut);
+export const writeCut = (holding: FileStore, cut: Cut): Promise<void> => writeJson(holding, cutName(cut.archive), cut);
 
 export const reportName = (site: string): string => `${FOLDER}/site_${site}.json`;
 
@@ -102,23 +102,23 @@ export const reportName = (site: string): string => `${FOLDER}/site_${site}.json
  * Not read back, because the next one replaces it, also one of a second archiver. Without `reportsKeys`, a site that is not
  * updated yet would not check the encryption keys of this one.
  */
-export const writeReport = (place: FileStore, report: SiteReport): Promise<void> =>
-  overwrite(place, reportName(report.site), jsonOf({ ...report, reportsKeys: true }));
+export const writeReport = (holding: FileStore, report: SiteReport): Promise<void> =>
+  overwrite(holding, reportName(report.site), jsonOf({ ...report, reportsKeys: true }));
 
-export const readCuts = (place: FileStore, { cuts }: SiteListing): Promise<Cut[]> =>
-  Promise.all(cuts.map(({ name }) => readJson<Cut>(place, name)));
+export const readCuts = (holding: FileStore, { cuts }: SiteListing): Promise<Cut[]> =>
+  Promise.all(cuts.map(({ name }) => readJson<Cut>(holding, name)));
 
-export const readReport = (place: FileStore, name: string): Promise<SiteReport> => readJson(place, name);
+export const readReport = (holding: FileStore, name: string): Promise<SiteReport> => readJson(holding, name);
 
 const keysName = (site: string): string => `${FOLDER}/keys_${site}.json`;
 
 /** The ids of the encryption keys that the instances of a standby have. */
-export const writeKeyIds = (place: FileStore, site: string, keyIds: readonly string[]): Promise<void> =>
-  overwrite(place, keysName(site), jsonOf({ site, keyIds }));
+export const writeKeyIds = (holding: FileStore, site: string, keyIds: readonly string[]): Promise<void> =>
+  overwrite(holding, keysName(site), jsonOf({ site, keyIds }));
 
 /** Null if none has reported them. */
-export async function readKeyIds(place: FileStore, site: string): Promise<readonly string[] | null> {
-  const found = await unlessLost(readJson<{ readonly keyIds?: unknown }>(place, keysName(site)));
+export async function readKeyIds(holding: FileStore, site: string): Promise<readonly string[] | null> {
+  const found = await unlessLost(readJson<{ readonly keyIds?: unknown }>(holding, keysName(site)));
   return Array.isArray(found?.keyIds) ? found.keyIds.map(String) : null;
 }
 
@@ -128,29 +128,29 @@ export type Recovered = { readonly into: string; readonly ids: readonly (readonl
 /** Outside of the folder that all processes list. */
 const recoveredFolder = (archive: string): string => `recovered/${archive}`;
 
-export const writeRecovered = (place: FileStore, archive: string, recovered: Recovered): Promise<void> =>
-  writeJson(place, `${recoveredFolder(archive)}/${randomBytes(8).toString('hex')}.json`, recovered);
+export const writeRecovered = (holding: FileStore, archive: string, recovered: Recovered): Promise<void> =>
+  writeJson(holding, `${recoveredFolder(archive)}/${randomBytes(8).toString('hex')}.json`, recovered);
 
-export async function* readRecovered(place: FileStore, archive: string): AsyncGenerator<Recovered> {
-  for await (const { name, size } of place.list(recoveredFolder(archive)))
-    if (name.endsWith('.json')) yield await readJson<Recovered>(place, name, size + 1);
+export async function* readRecovered(holding: FileStore, archive: string): AsyncGenerator<Recovered> {
+  for await (const { name, size } of holding.list(recoveredFolder(archive)))
+    if (name.endsWith('.json')) yield await readJson<Recovered>(holding, name, size + 1);
 }
 
 const jsonOf = (fields: object): Buffer => Buffer.from(`${JSON.stringify({ format: FORMAT, ...fields })}\n`);
 
-const writeJson = (place: FileStore, name: string, fields: object): Promise<void> =>
-  writeVerified(place, name, jsonOf(fields));
+const writeJson = (holding: FileStore, name: string, fields: object): Promise<void> =>
+  writeVerified(holding, name, jsonOf(fields));
 
-async function readJson<T>(place: FileStore, name: string, maxBytes = MAX_SMALL_FILE_BYTES): Promise<T> {
-  const text = (await place.read(name, 0, maxBytes)).toString();
+async function readJson<T>(holding: FileStore, name: string, maxBytes = MAX_SMALL_FILE_BYTES): Promise<T> {
+  const text = (await holding.read(name, 0, maxBytes)).toString();
   let found: { readonly format?: unknown } | null = null;
   try {
     found = JSON.parse(text) as { readonly format?: unknown } | null;
   } catch {
     // Reported below.
   }
-  if (typeof found?.format !== 'number') throw new FileError('damaged', `${name} in ${place.place} is damaged`);
+  if (typeof found?.format !== 'number') throw new FileError('damaged', `${name} in ${holding.location} is damaged`);
   if (found.format !== FORMAT)
-    throw new FileError('refused', `${name} in ${place.place} was written by a later version: update this one`);
+    throw new FileError('refused', `${name} in ${holding.location} was written by a later version: update this one`);
   return found as T;
 }

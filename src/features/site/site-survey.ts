@@ -21,7 +21,7 @@ export class SiteSurvey {
   /** Null until the instance has opened it. */
   setup: Pick<KnownSetup, 'keys' | 'entries'> | null = null;
   readonly #site: Site;
-  readonly #place: FileStore;
+  readonly #holding: FileStore;
   readonly #watch: SiteWatch;
   readonly #wasLabelled: () => boolean;
   readonly #keyReport: KeyReport;
@@ -34,13 +34,13 @@ export class SiteSurvey {
   /** A change of `state` is worth reading again at once. */
   #last = { state: '', startedMs: -Infinity, hasFailed: false };
 
-  /** `wasLabelled`: whether the place has ever had its label. A new one has none yet. */
-  constructor(site: Site, place: FileStore, watch: SiteWatch, wasLabelled: () => boolean) {
+  /** `wasLabelled`: whether the location has ever had its label. A new one has none yet. */
+  constructor(site: Site, holding: FileStore, watch: SiteWatch, wasLabelled: () => boolean) {
     this.#site = site;
-    this.#place = place;
+    this.#holding = holding;
     this.#watch = watch;
     this.#wasLabelled = wasLabelled;
-    this.#keyReport = new KeyReport(place, site.name);
+    this.#keyReport = new KeyReport(holding, site.name);
     this.#loop = new PollLoop((nowMs) => this.#readIfDue(nowMs), TICK_MS);
   }
 
@@ -50,7 +50,7 @@ export class SiteSurvey {
       site: this.#site,
       role,
       newest,
-      failure: failure ?? (this.#hasLostLabel ? `${this.#place.place} has no ${HOLDING_LABEL}` : null),
+      failure: failure ?? (this.#hasLostLabel ? `${this.#holding.location} has no ${HOLDING_LABEL}` : null),
       reports: this.#reports,
       startedAtMs: this.#startedAtMs,
       recovery: typeof archive === 'string' ? recoveryOf(archive, { claims, marks }) : null,
@@ -78,7 +78,7 @@ export class SiteSurvey {
     const keyIds = this.setup?.keys.map(idOf) ?? null;
     const state = JSON.stringify([role, listing.reports.map(({ name }) => name), keyIds]);
     const hasProblem = siteProblemsIn(this.view, Date.now()).length > 0;
-    const isCalm = this.#place.isBucket === true && !hasProblem && !this.#last.hasFailed;
+    const isCalm = this.#holding.isBucket === true && !hasProblem && !this.#last.hasFailed;
     if (state === this.#last.state && nowMs - this.#last.startedMs < (isCalm ? CALM_READ_MS : READ_MS) - TICK_MS / 2)
       return;
     if (hasProblem) await this.#watch.refresh();
@@ -87,15 +87,15 @@ export class SiteSurvey {
   }
 
   async #read(): Promise<void> {
-    const place = this.#place;
+    const holding = this.#holding;
     const reading = (this.#watch.listing?.reports ?? []).map(({ name }) =>
-      readReport(place, name).catch(noneIfDeleted),
+      readReport(holding, name).catch(noneIfDeleted),
     );
     const reports = (this.#reports = (await Promise.all(reading)).flat());
-    this.#hasLostLabel = reports.length === 0 && this.#wasLabelled() && (await readHoldingLabel(place)) === null;
+    this.#hasLostLabel = reports.length === 0 && this.#wasLabelled() && (await readHoldingLabel(holding)) === null;
     const standbys = reports.filter(({ site, copy }) => site !== this.#site.name && copy !== null);
     this.#standbys = await Promise.all(
-      standbys.map(async ({ site }) => ({ site, keyIds: await readKeyIds(place, site) })),
+      standbys.map(async ({ site }) => ({ site, keyIds: await readKeyIds(holding, site) })),
     );
   }
 

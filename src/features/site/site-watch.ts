@@ -55,7 +55,7 @@ export function roleOf(site: Site, newest: Claim | null, archive: string | null 
 }
 
 export class SiteWatch {
-  /** Null until the place was listed. */
+  /** Null until the location was listed. */
   listing: SiteListing | null = null;
   /** Why the last listing failed, or null. */
   failure: string | null = null;
@@ -64,10 +64,10 @@ export class SiteWatch {
   /** The notes of the store. */
   notes: readonly string[] = [];
   readonly #site: Site;
-  readonly #place: FileStore;
+  readonly #holding: FileStore;
   readonly #store: SiteStore;
   readonly #onChange: (role: Role) => void;
-  /** None is forgotten, so an emptied or unmounted place starts no old site again. */
+  /** None is forgotten, so an emptied or unmounted location starts no old site again. */
   readonly #claims = new Map<string, Claim>();
   readonly #marks = new Map<string, RecoveryMark>();
   /** Null for a folder. There listings cost nothing, and one of an unmounted volume would hide the claims from all. */
@@ -81,12 +81,12 @@ export class SiteWatch {
   #role: Role = 'undecided';
   #look = { startedMs: -Infinity, done: Promise.resolve() };
 
-  constructor(site: Site, place: FileStore, store: SiteStore, onChange: (role: Role) => void) {
+  constructor(site: Site, holding: FileStore, store: SiteStore, onChange: (role: Role) => void) {
     this.#site = site;
-    this.#place = place;
+    this.#holding = holding;
     this.#store = store;
     this.#onChange = onChange;
-    this.#turn = place.isBucket === true ? store.listingTurn(`${place.place}/${FOLDER}`) : null;
+    this.#turn = holding.isBucket === true ? store.listingTurn(`${holding.location}/${FOLDER}`) : null;
     this.#reads = new PollLoop((nowMs) => this.#readStore(nowMs), STORE_MS);
     this.#listings = new PollLoop((nowMs) => this.#listIfDue(nowMs), STORE_MS);
   }
@@ -95,7 +95,7 @@ export class SiteWatch {
     return this.#role;
   }
 
-  /** A process that was paused, or had neither the store nor the place, may have missed a whole hand-over. */
+  /** A process that was paused, or had neither the store nor the location, may have missed a whole hand-over. */
   get isActive(): boolean {
     return this.#role === 'active' && performance.now() - this.#lookedMs < LEASE_MS;
   }
@@ -112,10 +112,11 @@ export class SiteWatch {
     return newestOf(this.#claims.values());
   }
 
-  /** Before a change in a shared place. Throws unless a listing of the last second shows this role. */
+  /** Before a change in a shared location. Throws unless a listing of the last second shows this role. */
   async confirm(role: Role): Promise<void> {
     await this.refresh();
-    if (this.failure !== null) throw new Error(`the claims in ${this.#place.place} cannot be read: ${this.failure}`);
+    if (this.failure !== null)
+      throw new Error(`the claims in ${this.#holding.location} cannot be read: ${this.failure}`);
     if (this.#role !== role) throw new Error(`this site is no longer ${role}`);
   }
 
@@ -145,7 +146,7 @@ export class SiteWatch {
   async #listNow(): Promise<void> {
     const startedMs = performance.now();
     try {
-      this.listing = await inTime(() => listSites(this.#place), this.#place.noun);
+      this.listing = await inTime(() => listSites(this.#holding), this.#holding.noun);
       this.#lookedMs = Math.max(this.#lookedMs, startedMs);
       this.failure = null;
     } catch (error) {
@@ -157,7 +158,7 @@ export class SiteWatch {
     if (this.#claims.size > known) void this.#reads.now();
   }
 
-  /** Through the store, a claim reaches processes that cannot read the place, also after a restart. */
+  /** Through the store, a claim reaches processes that cannot read the location, also after a restart. */
   async #readStore(startedMs: number): Promise<number> {
     const [found, isTaken] = await Promise.all([this.#store.read().catch(() => null), this.#turn?.isTaken()]);
     this.#reliesUntilMs = isTaken === true && typeof found?.archive === 'string' ? performance.now() + 2 * STORE_MS : 0;

@@ -1,5 +1,5 @@
 // Whether a standby can decrypt the stored secrets. Only instances have keys, so they write the ids of theirs into the holding
-// place. The active site and a takeover compare these with the ids in the entries, also while those instances are down.
+// location. The active site and a takeover compare these with the ids in the entries, also while those instances are down.
 import { missing } from '../../lib/object-store/errors.ts';
 import type { FileStore } from '../../lib/object-store/file-store.ts';
 import { LABEL as HOLDING_LABEL, readLabel as readHoldingLabel } from '../holding/label.ts';
@@ -19,24 +19,24 @@ export function whyLocked(site: string, keyIds: readonly string[], records: read
 }
 
 export class KeyReport {
-  readonly #place: FileStore;
+  readonly #holding: FileStore;
   readonly #site: string;
   #written = { ids: '', atMs: -Infinity };
 
-  constructor(place: FileStore, site: string) {
-    this.#place = place;
+  constructor(holding: FileStore, site: string) {
+    this.#holding = holding;
     this.#site = site;
   }
 
-  /** Writes the ids unless the place has them. Throws `FileError`. */
+  /** Writes the ids unless the location has them. Throws `FileError`. */
   async keep(keyIds: readonly string[], records: readonly StoredEntry[]): Promise<void> {
     const ids = keyIds.join();
-    if ((await readKeyIds(this.#place, this.#site))?.join() === ids) return;
+    if ((await readKeyIds(this.#holding, this.#site))?.join() === ids) return;
     const isRecent = ids === this.#written.ids && performance.now() - this.#written.atMs < REWRITE_MS;
     if (isRecent && lockedWith(keyIds, records).length === 0) return;
     // In the folder of a volume that is not mounted, it would be hidden later.
-    if ((await readHoldingLabel(this.#place)) === null) throw missing(HOLDING_LABEL, this.#place.noun);
-    await writeKeyIds(this.#place, this.#site, keyIds);
+    if ((await readHoldingLabel(this.#holding)) === null) throw missing(HOLDING_LABEL, this.#holding.noun);
+    await writeKeyIds(this.#holding, this.#site, keyIds);
     this.#written = { ids, atMs: performance.now() };
   }
 }

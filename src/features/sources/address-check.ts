@@ -10,7 +10,7 @@ import { filteredQuery, headerOf, type Webhook } from './webhook.ts';
 export type AddressCheck = {
   /** The values that the request has. `*` is any. */
   readonly when: readonly { readonly at: FieldSelector; readonly text: string }[];
-  /** The places of `when` and of the placeholders. */
+  /** The field paths of `when` and of the placeholders. */
   readonly fields: readonly FieldSelector[];
   /** What else it can have, with everything below that. */
   readonly allow: readonly FieldSelector[];
@@ -20,7 +20,7 @@ export type AddressCheck = {
 };
 
 /** Where a source finds an event outside the body. */
-export type EventPlaces = {
+export type EventSelectors = {
   readonly takesQueries: boolean;
   readonly secretParameter: string | null;
   readonly eventHeaders: readonly string[];
@@ -40,8 +40,8 @@ export const meetsConditions = ({ when }: AddressCheck, webhook: Webhook): boole
     return found !== undefined && (text === '*' || text === found);
   });
 
-/** Whether the request has anything besides these places, so that it can be an event. */
-export function hasMore(webhook: Webhook, source: EventPlaces, { fields, allow }: Named): boolean {
+/** Whether the request has anything besides these field paths, so that it can be an event. */
+export function hasMore(webhook: Webhook, source: EventSelectors, { fields, allow }: Named): boolean {
   // Then the query is a part of the address, and the headers describe the body.
   if (fields.some(({ place }) => place === 'body')) return hasMoreInBody(webhook, { fields, allow });
   return hasMoreInBody(webhook, { fields, allow }) || hasMoreInHead(webhook, source, [...fields, ...allow]);
@@ -50,7 +50,8 @@ export function hasMore(webhook: Webhook, source: EventPlaces, { fields, allow }
 type Named = Pick<AddressCheck, 'fields' | 'allow'>;
 type Paths = readonly (readonly string[])[];
 
-const pathsOf = (places: readonly FieldSelector[]): Paths => places.flatMap((at) => ('path' in at ? [at.path] : []));
+const pathsOf = (selectors: readonly FieldSelector[]): Paths =>
+  selectors.flatMap((at) => ('path' in at ? [at.path] : []));
 
 export function hasMoreInBody({ body }: Webhook, { fields, allow }: Named): boolean {
   if (body.utf8.length < MAX_BLANK_BYTES && body.text.trim() === '') return false;
@@ -81,7 +82,7 @@ function hasOtherParts(value: JsonValue, paths: Paths, allowed: Paths): boolean 
 }
 
 /** `hub.mode` and `hub.topic` belong to `hub.challenge`. */
-export function hasMoreInHead(webhook: Webhook, source: EventPlaces, named: readonly FieldSelector[]): boolean {
+export function hasMoreInHead(webhook: Webhook, source: EventSelectors, named: readonly FieldSelector[]): boolean {
   const namesIn = (place: string): string[] =>
     named.flatMap((at) => (at.place === place && 'name' in at ? at.name : []));
   const [parameters, headers] = [namesIn('query'), namesIn('header')];

@@ -9,7 +9,7 @@ import { atOnce, type Steps } from '../../lib/slices.ts';
 import { headerOf, parameterOf, type Webhook } from './webhook.ts';
 
 /** A part of the key: a field of the body, a header, a query parameter, the sub-path, the whole body, or the id of the webhook. */
-export type KeyPlace = ItemSelector | { readonly place: 'whole' } | { readonly place: 'delivery' };
+export type KeyPart = ItemSelector | { readonly place: 'whole' } | { readonly place: 'delivery' };
 
 /** What a key can take from a webhook besides its body. */
 export type Head = Pick<Webhook, 'id' | 'headers' | 'path' | 'query'> & {
@@ -22,7 +22,7 @@ const MAX_KEY_LENGTH = 255;
 const DIGEST = 'sha256:';
 
 /** Parses `body:/order/id`, `header:x-request-id`, `query:id`, `path`, `body` or `delivery`. Returns null if the text is invalid. */
-export function keyPlace(text: string): KeyPlace | null {
+export function keyPart(text: string): KeyPart | null {
   if (text === 'delivery') return { place: 'delivery' };
   if (text === 'path') return SUB_PATH;
   return text === 'body' ? { place: 'whole' } : parseSelector(text);
@@ -39,17 +39,17 @@ export function hasComparedTree(body: Body): boolean {
 export const comparedTree = (body: Body): JsonValue | null => (hasComparedTree(body) ? body.tree : null);
 
 /**
- * The key from these parts. Null if one is missing, empty, null, an object or an array. `index` is the place of an element
+ * The key from these parts. Null if one is missing, empty, null, an object or an array. `index` is the position of an element
  * in its webhook. It tells elements apart if nothing of the key is in the body.
  */
-export function keyAt(places: readonly KeyPlace[], head: Head, body: Body, index?: number): string | null {
+export function keyAt(keyParts: readonly KeyPart[], head: Head, body: Body, index?: number): string | null {
   const parts: string[] = [];
-  for (const place of places) {
-    const part = partAt(place, head, body);
+  for (const at of keyParts) {
+    const part = partAt(at, head, body);
     if (part === undefined || part === '') return null;
     parts.push(part);
   }
-  if (index !== undefined && !places.some(({ place }) => place === 'body' || place === 'whole'))
+  if (index !== undefined && !keyParts.some(({ place }) => place === 'body' || place === 'whole'))
     parts.push(String(index));
   const [only = ''] = parts;
   const key = parts.length === 1 ? only : JSON.stringify(parts);
@@ -57,7 +57,7 @@ export function keyAt(places: readonly KeyPlace[], head: Head, body: Body, index
   return isPlain ? key : digestOf('key', JSON.stringify(key));
 }
 
-function partAt(at: KeyPlace, head: Head, body: Body): string | undefined {
+function partAt(at: KeyPart, head: Head, body: Body): string | undefined {
   if (at.place === 'body') return hasComparedTree(body) ? body.treeFor(at.path)?.scalarAt(at.path) : undefined;
   if (at.place === 'header') return headerOf(head, at.name);
   if (at.place === 'query') return parameterOf(head, at.name);
@@ -102,7 +102,7 @@ type Paths = readonly (readonly string[])[];
 export const NOTHING_IGNORED: Paths = [];
 
 /** What a key from the canonical form of a whole body leaves out. Null if these rules make no such key. */
-export function pathsOfWholeKey(key: readonly KeyPlace[] | null, ignored: Paths): Paths | null {
+export function pathsOfWholeKey(key: readonly KeyPart[] | null, ignored: Paths): Paths | null {
   if (key?.some(({ place }) => place === 'whole') === true) return NOTHING_IGNORED;
   return ignored.length === 0 ? null : ignored;
 }

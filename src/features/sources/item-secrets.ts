@@ -64,7 +64,7 @@ function tokenInOwnUrl(name: string, mark: Rule['mark']): Rule {
   return { probe: name, pattern: OWN_URL, mark: (url) => url.replaceAll(token, mark) };
 }
 
-/** For the places where a scheme has its secret. They also find a short one, a former one, and that of a deleted source. */
+/** For the fields where a scheme has its secret. They also find a short one, a former one, and that of a deleted source. */
 function schemeRules({ original }: NewItem, source: Source | undefined): Rule[] {
   const { ways = [], secrets = [] } = source?.signer ?? {};
   const mark = (found: string): string => (found.search(MARKS) === 0 ? found : markOf(secrets.indexOf(found)));
@@ -139,9 +139,9 @@ export function withoutSecrets<Stored extends NewItem>(item: Stored, source: Sou
   if (rules.ofSource.length + rules.ofItem.length + signatures.length === 0) return item;
 
   const withheld = new Set<string>();
-  const places = new Set(signatures.map((way) => selectorText(way.in)));
+  const paths = new Set(signatures.map((way) => selectorText(way.in)));
   const isKept = (at: string, value: string): boolean => {
-    const isSecret = places.has(at) || marked(value, rules) !== value;
+    const isSecret = paths.has(at) || marked(value, rules) !== value;
     if (isSecret) withheld.add(at);
     return !isSecret;
   };

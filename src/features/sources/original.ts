@@ -52,10 +52,10 @@ export function requestHeadOf(webhook: Webhook, source: Source, proof: Proof | u
   const isKept = (place: 'header' | 'query', name: string, value: string): boolean => {
     const at = `${place}:${name}`;
     const isCredential =
-      source.secretPlaces.has(at) ||
+      source.secretFields.has(at) ||
       webhook.emptied?.includes(at) === true ||
       hasSecret(value) ||
-      (looksSecret(place, name, value) && !source.usedPlaces.has(at));
+      (looksSecret(place, name, value) && !source.usedFields.has(at));
     if (isCredential) withheld.add(at);
     return !isCredential;
   };
@@ -85,7 +85,7 @@ export function withoutCredentials<Stored extends NewItem>(item: Stored, source:
   if (original === undefined) return item;
   const found = new Set<string>();
   const isKept = (at: string, looksSecret: boolean): boolean => {
-    if (!looksSecret || source?.usedPlaces.has(at) === true) return true;
+    if (!looksSecret || source?.usedFields.has(at) === true) return true;
     found.add(at);
     return false;
   };

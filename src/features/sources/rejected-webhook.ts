@@ -42,11 +42,11 @@ export function packWebhook({ webhook, receivedMs }: RejectedWebhook, source: So
 function withoutCredentials(webhook: Webhook, source: Source): Pick<Webhook, 'headers' | 'query' | 'emptied'> {
   const { headers, withheld = [] } = requestHeadOf(webhook, source, undefined);
   const signsQuery = source.signer?.ways.some((way) => isSignature(way) && hasSlot(way.signs, 'url')) === true;
-  const emptied = withheld.filter((at) => !source.usedPlaces.has(at) && !(signsQuery && at.startsWith('query:')));
+  const emptied = withheld.filter((at) => !source.usedFields.has(at) && !(signsQuery && at.startsWith('query:')));
   const kept = Object.entries(webhook.headers).flatMap(([name, value]) => {
     const at = `header:${name}`;
     if (emptied.includes(at)) return [[name, '']];
-    return Object.hasOwn(headers, name) || source.usedPlaces.has(at) ? [[name, value]] : [];
+    return Object.hasOwn(headers, name) || source.usedFields.has(at) ? [[name, value]] : [];
   });
   const fields = webhook.query.split('&').map((field) => {
     const [name] = new URLSearchParams(field).keys();

@@ -63,7 +63,7 @@ const mayDifferInHeaders = ({ key }: Source, sent: NewItem, stored: NewItem | Ex
 const hasGivenKey = ({ original }: NewItem): boolean =>
   original?.proof?.way === IMPORTED && original.hasKeyOfRule !== true;
 
-/** It lacks what is not stored, such as the place in a list. So compare it only with another one from here. */
+/** It lacks what is not stored, such as the position in a list. So compare it only with another one from here. */
 export function keyToday(source: Source, item: NewItem) {
   const { headers, path, query, body } = requestOf(item);
   const comparedQuery = body.length === 0 ? '' : comparedQueryOf(query, source.signer);

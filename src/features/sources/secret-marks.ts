@@ -3,7 +3,7 @@
 /** In the `withheld` of a request whose body has marks. */
 export const IN_BODY = 'body:secret';
 
-/** `index` is the place of the secret in its file, from 0; -1 if it is no longer there. */
+/** `index` is the position of the secret in its file, from 0; -1 if it is no longer there. */
 export const markOf = (index: number): string => (index > 0 ? `(withheld ${index + 1})` : '(withheld)');
 export const MARKS = /\(withheld(?: (\d{1,4}))?\)/g;
 

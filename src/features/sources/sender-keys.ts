@@ -1,20 +1,20 @@
 // Completes the deduplication keys of senders whose id is unique only in an account or for a time, or is elsewhere in some mode.
 // Where the id is signed, each added part must be signed too. Otherwise a copy of a webhook could be saved again and again.
-import type { KeyPlace } from './dedup-key.ts';
+import type { KeyPart } from './dedup-key.ts';
 
 /** The parts of the key of one event. `usual` are those in senders.json. `read` returns null for a missing value. */
 export type KeyFor = (
-  usual: readonly KeyPlace[] | null,
-  read: (at: KeyPlace) => string | null,
-) => readonly KeyPlace[] | null;
+  usual: readonly KeyPart[] | null,
+  read: (at: KeyPart) => string | null,
+) => readonly KeyPart[] | null;
 
-const inHeader = (name: string): KeyPlace => ({ place: 'header', name });
-const inBody = (...path: string[]): KeyPlace => ({ place: 'body', path });
-const inAdyenEvent = (...path: string[]): KeyPlace => inBody('NotificationRequestItem', ...path);
+const inHeader = (name: string): KeyPart => ({ place: 'header', name });
+const inBody = (...path: string[]): KeyPart => ({ place: 'body', path });
+const inAdyenEvent = (...path: string[]): KeyPart => inBody('NotificationRequestItem', ...path);
 
 /** Adds those of these parts that the event has. */
 const within =
-  (...scope: KeyPlace[]): KeyFor =>
+  (...scope: KeyPart[]): KeyFor =>
   (usual, read) =>
     usual && [...usual, ...scope.filter((at) => read(at) !== null)];
 

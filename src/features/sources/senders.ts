@@ -1,7 +1,7 @@
 // The habits of well-known senders that an entry of the sources file cannot express. Their entries are in senders.json.
 import type { JsonValue } from '../../model/body/json-value.ts';
 import type { FieldSelector } from '../../model/field-selector.ts';
-import type { KeyPlace } from './dedup-key.ts';
+import type { KeyPart } from './dedup-key.ts';
 import { templateOf } from './signing/template.ts';
 import { hmacIn, type Signature, type AuthScheme } from './signing/auth-scheme.ts';
 import { headerOf, type Webhook } from './webhook.ts';
@@ -18,9 +18,9 @@ export type Sender = {
   /** Whether a webhook only reports that something changed. Such webhooks can be equal, so each counts as new. */
   readonly isNotice?: (tree: JsonValue, webhook: Pick<Webhook, 'headers'>) => boolean;
   /** For webhooks that lack the usual key. */
-  readonly spareKey?: readonly KeyPlace[];
+  readonly spareKey?: readonly KeyPart[];
   /** The key of releases up to 0.3.0, if it was another one. Null if they compared the content. */
-  readonly earlierKey?: readonly KeyPlace[] | null;
+  readonly earlierKey?: readonly KeyPart[] | null;
   /** Its query never has an event. */
   readonly takesQueries?: false;
   /** It takes 201 for a failure. */

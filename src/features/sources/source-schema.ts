@@ -6,10 +6,10 @@ import { ipRange } from '../../lib/json-file/ip-range.ts';
 import { readBy, writtenAs } from '../../lib/json-file/json-file.ts';
 import { type FieldSelector, HEADER_NAME } from '../../model/field-selector.ts';
 import { pathOf } from '../../model/json/json-pointer.ts';
-import { keyPlace } from './dedup-key.ts';
+import { keyPart } from './dedup-key.ts';
 import { Preset, SENDER_NAMES, withKnownEntry } from './known-entries.ts';
 import { addressCheck, response } from './response-schema.ts';
-import { placeIn, templateOf } from './signing/template.ts';
+import { selectorIn, templateOf } from './signing/template.ts';
 
 export const MAX_SOURCES = 200;
 
@@ -26,12 +26,12 @@ const secretFile = z
   .describe(
     'The file with the secret, relative to the sources file. To rotate the secret, add the new one on a second line. With `public-key`, the file has the public key or certificate.',
   );
-const tokenPlace = (text: string) => {
-  const place = placeIn(text);
-  return place?.place === 'body' ? null : place;
+const tokenField = (text: string) => {
+  const selector = selectorIn(text);
+  return selector?.place === 'body' ? null : selector;
 };
 const itemsPath = (text: string) => (text === 'none' ? text : text.startsWith('body:') ? pathOf(text.slice(5)) : null);
-const place = readBy(placeIn, 'like header:x-signature or body:/signature');
+const selector = readBy(selectorIn, 'like header:x-signature or body:/signature');
 
 const SCHEME =
   'The name of a sender with a preset, see docs/reference/senders.md. For other senders: `hmac`, `public-key` (Ed25519, ECDSA or RSA), `token`, `basic` (Basic authentication, whose secret is `user:password`), or `none`.';
@@ -41,7 +41,7 @@ const IN =
 const signature = {
   secretFile,
   header: headerName.optional().describe('With `hmac` and `public-key`: the header that has the signature.'),
-  in: place.optional().describe(IN),
+  in: selector.optional().describe(IN),
   prefix: z.string().max(100).default('').describe('The text in front of the signature, such as `v1=`.'),
   encoding: z.enum(['hex', 'base64']).describe('The encoding of the signature. `hmac` and `public-key` require it.'),
   algorithm: z.enum(['sha1', 'sha256', 'sha512']).default('sha256').describe('The hash function of the signature.'),
@@ -60,9 +60,14 @@ const signature = {
     .optional()
     .describe('How old a signed timestamp may be, such as `10m`. Unset: `5m`, or the value of the preset.'),
 };
-const hasPlace = ({ header, in: at }: { header?: string | undefined; in?: FieldSelector | undefined }): boolean =>
-  (header === undefined) !== (at === undefined);
-const ONE_PLACE = 'needs either header or in, where the signature is';
+const hasSignatureField = ({
+  header,
+  in: at,
+}: {
+  header?: string | undefined;
+  in?: FieldSelector | undefined;
+}): boolean => (header === undefined) !== (at === undefined);
+const ONE_FIELD = 'needs either header or in, where the signature is';
 
 const verify = z.discriminatedUnion(
   'scheme',
@@ -77,13 +82,15 @@ const verify = z.discriminatedUnion(
           .default('text')
           .describe('With `hmac`: how the secret is encoded in its file.'),
       })
-      .refine(hasPlace, ONE_PLACE),
-    z.strictObject({ scheme: z.literal('public-key').describe(SCHEME), ...signature }).refine(hasPlace, ONE_PLACE),
+      .refine(hasSignatureField, ONE_FIELD),
+    z
+      .strictObject({ scheme: z.literal('public-key').describe(SCHEME), ...signature })
+      .refine(hasSignatureField, ONE_FIELD),
     z.strictObject({ scheme: z.literal('basic').describe(SCHEME), secretFile }),
     z.strictObject({
       scheme: z.literal('token').describe(SCHEME),
       secretFile,
-      in: readBy(tokenPlace, 'like query:token or header:x-token').describe(IN),
+      in: readBy(tokenField, 'like query:token or header:x-token').describe(IN),
     }),
     z.strictObject({ scheme: z.literal('none').describe(SCHEME) }),
   ],
@@ -110,7 +117,7 @@ const source = z.strictObject({
     .transform((given) => [given].flat())
     .pipe(
       z
-        .array(readBy(keyPlace, 'delivery, body, path, or like body:/order/id, header:x-request-id or query:id'))
+        .array(readBy(keyPart, 'delivery, body, path, or like body:/order/id, header:x-request-id or query:id'))
         .min(1)
         .max(8),
     )
@@ -232,10 +239,10 @@ const source = z.strictObject({
     ),
   echo: z
     .union([
-      place.transform((from) => ({ from, to: undefined })),
+      selector.transform((from) => ({ from, to: undefined })),
       z.strictObject({
-        from: place.describe('Where the request has the value: `body:/POINTER`, `header:NAME` or `query:NAME`.'),
-        to: place.optional().describe('Where the response has the value, such as `body:/verification`.'),
+        from: selector.describe('Where the request has the value: `body:/POINTER`, `header:NAME` or `query:NAME`.'),
+        to: selector.optional().describe('Where the response has the value, such as `body:/verification`.'),
       }),
     ])
     .optional()

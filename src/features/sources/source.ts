@@ -4,7 +4,7 @@ import { FileError, type ReadFile, secretsIn } from '../../lib/json-file/json-fi
 import { isCredentialName } from '../../model/credentials.ts';
 import { type FieldSelector, selectorText } from '../../model/field-selector.ts';
 import type { AddressCheck } from './address-check.ts';
-import type { KeyPlace } from './dedup-key.ts';
+import type { KeyPart } from './dedup-key.ts';
 import { mistakenSecrets } from './mistaken-secrets.ts';
 import type { ResponseTemplate } from './response-template.ts';
 import { type KeyFor, SENDER_KEYS } from './sender-keys.ts';
@@ -32,7 +32,7 @@ export type Comparison = {
   /** See `Sender.events`. */
   readonly keepsEnvelope: boolean;
   /** The parts of the deduplication key; null if the content is compared. */
-  readonly key: readonly KeyPlace[] | null;
+  readonly key: readonly KeyPart[] | null;
   /** Only with the rule of a preset: the parts for one event, where `key` is not enough. */
   readonly keyFor?: KeyFor | undefined;
   /** Fields of the body that are not compared. */
@@ -63,10 +63,10 @@ export type Source = Comparison & {
   readonly keepsRejected: boolean;
   /** Whether its webhooks may be held while Redis cannot save them. */
   readonly holds: boolean;
-  /** The places of its passwords and tokens, like `header:x-token`. Also those of signatures that never expire. */
-  readonly secretPlaces: ReadonlySet<string>;
-  /** The places that its rules read. They are stored even if their names look like credentials. */
-  readonly usedPlaces: ReadonlySet<string>;
+  /** The field paths of its passwords and tokens, like `header:x-token`. Also those of signatures that never expire. */
+  readonly secretFields: ReadonlySet<string>;
+  /** The field paths that its rules read. They are stored even if their names look like credentials. */
+  readonly usedFields: ReadonlySet<string>;
   /** Whether an event can be in the query. Not with a signature that does not cover it. */
   readonly takesQueries: boolean;
   /** The query parameter that contains the secret. */
@@ -88,7 +88,7 @@ export type Source = Comparison & {
   readonly expectEveryMs: number | null;
   /** Older events are erased, see `src/features/erasure/retention`. Null: never. */
   readonly forgetAfterMs: number | null;
-  /** For requests that verify the address: copies the text at `from` to the place `to` of the response. */
+  /** For requests that verify the address: copies the text at `from` to the field path `to` of the response. */
   readonly echo: { readonly from: FieldSelector; readonly to?: FieldSelector | undefined } | null;
   /** Empty unless it is a well-known one. */
   readonly sender: Pick<Sender, 'checkFields' | 'wants200' | 'answersFormsEmpty' | 'wantsEmpty401' | 'testsSignatures'>;
@@ -112,8 +112,8 @@ export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile)
   const ways = signer?.ways ?? [];
   const [first] = ways;
   const comparison = comparisonOf(entry);
-  const passwordPlaces = [...SECRET_HEADERS, ...ways.filter((way) => !isSignature(way)).flatMap(placesOf)];
-  const headers = (entry.headers ?? []).filter((header) => !passwordPlaces.includes(`header:${header}`));
+  const passwordFields = [...SECRET_HEADERS, ...ways.filter((way) => !isSignature(way)).flatMap(fieldsOf)];
+  const headers = (entry.headers ?? []).filter((header) => !passwordFields.includes(`header:${header}`));
   const keyHeaders = (comparison.key ?? []).flatMap((at) => (at.place === 'header' ? at.name : []));
   const hasPresetKey = entry.preset?.compares === true && comparison.key !== null;
   return {
@@ -129,8 +129,8 @@ export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile)
     signer,
     holds: entry.hold ?? true,
     keepsRejected: entry.keepRejected ?? true,
-    secretPlaces: new Set([...passwordPlaces, ...ways.filter(neverExpires).flatMap(placesOf)]),
-    usedPlaces: usedPlacesOf({ ...entry, headers }, ways),
+    secretFields: new Set([...passwordFields, ...ways.filter(neverExpires).flatMap(fieldsOf)]),
+    usedFields: usedFieldsOf({ ...entry, headers }, ways),
     takesQueries: sender.takesQueries ?? (first === undefined || coversQuery(first)),
     secretParameter: first?.kind === 'token' && first.in.place === 'query' ? first.in.name : null,
     // Microsoft Graph has no event without a body, because its secret is there.
@@ -238,9 +238,9 @@ const neverExpires = (way: AuthScheme): boolean =>
 const spelt = (at: FieldSelector): string[] =>
   at.place === 'header' ? spellingsOf(at.name).map((name) => `header:${name}`) : [selectorText(at)];
 
-const placesOf = (way: AuthScheme): string[] => spelt(fieldOf(way));
+const fieldsOf = (way: AuthScheme): string[] => spelt(fieldOf(way));
 
-function usedPlacesOf(
+function usedFieldsOf(
   { headers = [], parameters = [], dedupKey = [] }: SourceEntry,
   ways: readonly AuthScheme[],
 ): Set<string> {

@@ -73,8 +73,8 @@ function signed(source: Source, way: AuthScheme | null, asked: Asked): Webhook {
   const sample = sampleOf(id, nowMs, added.fields);
   const request = new Outgoing({ method: 'POST', query: '', headers: { ...added.headers }, body: sample }, address);
   // Without its key, a second test would be a duplicate, or would count as a webhook that lacks it.
-  const places = [...(source.key ?? []), ...(signature?.each === undefined ? (signature?.signs ?? []) : [])];
-  const fields = places.filter((at): at is FieldSelector => ['header', 'query', 'body'].includes(at.place));
+  const selectors = [...(source.key ?? []), ...(signature?.each === undefined ? (signature?.signs ?? []) : [])];
+  const fields = selectors.filter((at): at is FieldSelector => ['header', 'query', 'body'].includes(at.place));
   for (const at of fields) if (at.place !== 'body' || !at.path.includes('*')) request.set(at, id);
   for (const name of source.headers) if (TYPE_HEADER.test(name)) request.headers[name] ??= TEST_TYPE;
 

@@ -78,8 +78,8 @@ export function keyOf(rules: Comparison, head: Head, body: Body, index?: number)
   const { ignored, isNotice, spareKey, keyFor } = rules;
   const key = keyFor === undefined ? rules.key : keyFor(rules.key, (at) => keyAt([at], head, body));
   const tree = isNotice === undefined ? null : comparedTree(body);
-  const places = tree !== null && isNotice?.(tree, head) === true ? EACH : key;
-  const ownKey = places && keyAt(places, head, body, index);
+  const keyParts = tree !== null && isNotice?.(tree, head) === true ? EACH : key;
+  const ownKey = keyParts && keyAt(keyParts, head, body, index);
   const dedupKey =
     ownKey ??
     (ignored.length === 0 ? null : keyWithAddress(head, keyOfBody(body, ignored))) ??

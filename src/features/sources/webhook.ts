@@ -11,7 +11,7 @@ export type Webhook = {
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;
   /** The names of the headers as they were written. */
   readonly headerNames?: readonly string[];
-  /** Only of a webhook that was kept: the places that have lost their values, like `query:code`. */
+  /** Only of a webhook that was kept: the field paths that have lost their values, like `query:code`. */
   readonly emptied?: readonly string[];
   /** What follows the name of the source in its address, like `/orders/paid`. Missing or empty if nothing does. */
   readonly path?: string | undefined;

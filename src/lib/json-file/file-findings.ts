@@ -11,9 +11,9 @@ export type Finding = { readonly path: string; readonly line?: number; readonly 
 export type ReadFiles = { readonly path: string; readonly texts: ReadonlyMap<string, string> };
 
 /** `FILE:LINE`, which editors and terminals can open. */
-export const placeOf = ({ path, line }: Finding): string => (line === undefined ? path : `${path}:${line}`);
+export const fileAndLineOf = ({ path, line }: Finding): string => (line === undefined ? path : `${path}:${line}`);
 
-export const findingText = (finding: Finding): string => `${placeOf(finding)}: ${finding.message}`;
+export const findingText = (finding: Finding): string => `${fileAndLineOf(finding)}: ${finding.message}`;
 
 /** A finding for each line of a message like that of a `FileError`. */
 export function locate(message: string, { path, texts }: ReadFiles): Finding[] {
@@ -35,17 +35,17 @@ function fieldOf(node: Node, message: string): Node | undefined {
     .filter(({ name }) => message.startsWith(`${name}.`) || message.startsWith(`${name}: `))
     .toReversed()
     .toSorted((a, b) => b.name.length - a.name.length);
-  if (child !== undefined) return fieldOf(child.value, message.slice(child.name.length + 1)) ?? child.place;
-  return children.find(({ name }) => message.includes(`unknown field ${JSON.stringify(name)}`))?.place;
+  if (child !== undefined) return fieldOf(child.value, message.slice(child.name.length + 1)) ?? child.nameNode;
+  return children.find(({ name }) => message.includes(`unknown field ${JSON.stringify(name)}`))?.nameNode;
 }
 
-export type Field = { readonly at: readonly string[]; readonly place: Node; readonly value: Node };
+export type Field = { readonly at: readonly string[]; readonly nameNode: Node; readonly value: Node };
 
 /** All fields and elements, at any depth. */
 export function* fieldsIn(node: Node, above: readonly string[] = []): Generator<Field> {
-  for (const { name, place, value } of childrenOf(node)) {
+  for (const { name, nameNode, value } of childrenOf(node)) {
     const at = [...above, name];
-    yield { at, place, value };
+    yield { at, nameNode, value };
     yield* fieldsIn(value, at);
   }
 }
@@ -63,11 +63,12 @@ export function doubtsAbout({ path, texts }: ReadFiles): Finding[] {
   const secretFiles = new Map<string, string[]>();
   const earlier = new Map<string, Node>();
   for (const field of fieldsIn(root)) {
-    const { at, place, value } = field;
+    const { at, nameNode, value } = field;
     const key = `${value.parent?.parent?.offset} ${at.join('.')}`;
     const doubt = doubtAbout(field, earlier.get(key), text);
-    earlier.set(key, place);
-    if (doubt !== null) doubts.push({ path, line: lineAt(text, place.offset), message: `${at.join('.')}: ${doubt}` });
+    earlier.set(key, nameNode);
+    if (doubt !== null)
+      doubts.push({ path, line: lineAt(text, nameNode.offset), message: `${at.join('.')}: ${doubt}` });
     if (['secretFile', 'authorizationFile'].includes(at.at(-1) ?? '') || at.at(-2) === 'headerFiles') {
       const secretPath = resolve(dirname(path), String(value.value));
       secretFiles.set(secretPath, [...(secretFiles.get(secretPath) ?? []), at.join('.')]);

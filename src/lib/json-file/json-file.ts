@@ -8,7 +8,7 @@ import { messageOf } from './schema-messages.ts';
 import { secretLinesIn } from './secret-file.ts';
 
 /**
- * An invalid file. The message has a line for each mistake, and contains no secrets. A line that begins with its place, as in
+ * An invalid file. The message has a line for each mistake, and contains no secrets. A line that begins with its field path, as in
  * `line 4: …` or `sources.shop.verify: …`, gets its file and line from `locate`.
  */
 export class FileError extends Error {

@@ -107,12 +107,12 @@ function mistakeOf(code: string, text: string, offset: number): Remark {
   return { line: rest === '' ? lineAt(text, before.length) : line, message: `it is not valid JSON: ${cure}` };
 }
 
-/** The fields of an object, or the elements of a list by their numbers. `place` is the name of a field. */
-export function childrenOf(node: Node): { readonly name: string; readonly place: Node; readonly value: Node }[] {
+/** The fields of an object, or the elements of a list by their numbers. `nameNode` is the name of a field. */
+export function childrenOf(node: Node): { readonly name: string; readonly nameNode: Node; readonly value: Node }[] {
   return (node.children ?? []).flatMap((child, index) => {
-    if (child.type !== 'property') return [{ name: String(index), place: child, value: child }];
-    const [place, value] = child.children ?? [];
-    return place === undefined || value === undefined ? [] : [{ name: String(place.value), place, value }];
+    if (child.type !== 'property') return [{ name: String(index), nameNode: child, value: child }];
+    const [nameNode, value] = child.children ?? [];
+    return nameNode === undefined || value === undefined ? [] : [{ name: String(nameNode.value), nameNode, value }];
   });
 }
 

@@ -12,7 +12,7 @@ import {
 import { hash } from 'node:crypto';
 import { FileError, ColdFile, missing } from './errors.ts';
 import type { FileStore, FormerCopies, StoredFile } from './file-store.ts';
-import type { Bucket, BucketAccess } from './place.ts';
+import type { Bucket, BucketAccess } from './location.ts';
 
 /** Of one attempt. The SDK makes three. */
 const CONNECT_TIMEOUT_MS = 3_000;
@@ -36,7 +36,7 @@ type Version = {
 };
 
 export class BucketStore implements FileStore {
-  readonly place: string;
+  readonly location: string;
   readonly noun: string;
   readonly isBucket = true;
   readonly #bucket: Bucket;
@@ -46,7 +46,7 @@ export class BucketStore implements FileStore {
   #hasVersions = false;
 
   constructor(bucket: Bucket, { region, credentials }: BucketAccess, noun: string) {
-    this.place = bucket.url;
+    this.location = bucket.url;
     this.noun = noun;
     this.#bucket = bucket;
     const config: S3ClientConfig = {

@@ -7,7 +7,7 @@ export const THE_ARCHIVE = 'the archive';
 
 export type DiskSpace = { readonly freeBytes: number; readonly totalBytes: number };
 
-/** `name` is a path from the top of the place. */
+/** `name` is a path from the top of the location. */
 export type StoredFile = { readonly name: string; readonly size: number };
 
 export type FormerCopies = { readonly text: string; readonly isCertain: boolean };
@@ -15,7 +15,7 @@ export type FormerCopies = { readonly text: string; readonly isCertain: boolean 
 /** All methods throw `FileError`. */
 export interface FileStore {
   /** The folder or URL, for messages. */
-  readonly place: string;
+  readonly location: string;
   /** What messages call it, such as "the archive". */
   readonly noun: string;
   /** A bucket charges for each request. */
@@ -32,7 +32,7 @@ export interface FileStore {
   remove(name: string): Promise<void>;
   /** Only in a bucket with versions: deletes those that later writes have replaced, if it may. Never rejects. */
   removeReplaced?(name: string): Promise<void>;
-  /** A sentence if the place itself may still have removed files, as a bucket with versions can. `isCertain`: it has some. */
+  /** A sentence if the location itself may still have removed files, as a bucket with versions can. `isCertain`: it has some. */
   formerCopies?(): Promise<FormerCopies | null>;
   /** Null for a bucket. */
   diskSpace(): Promise<DiskSpace | null>;

@@ -12,19 +12,19 @@ export const UNFINISHED = 'unfinished';
 const isAbsent = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT';
 
 export class FolderStore implements FileStore {
-  readonly place: string;
+  readonly location: string;
   readonly noun: string;
   readonly #share: ThreadShare;
 
   constructor(path: string, noun = THE_ARCHIVE) {
-    this.place = resolve(path);
+    this.location = resolve(path);
     this.noun = noun;
-    this.#share = ThreadShare.of(this.place);
+    this.#share = ThreadShare.of(this.location);
   }
 
   async write(name: string, bytes: Buffer): Promise<void> {
-    const path = join(this.place, name);
-    const unfinished = join(this.place, UNFINISHED, randomUUID());
+    const path = join(this.location, name);
+    const unfinished = join(this.location, UNFINISHED, randomUUID());
     await this.#share
       .run(() => writeThrough(unfinished, path, bytes))
       .catch((error: unknown) => {
@@ -34,7 +34,7 @@ export class FolderStore implements FileStore {
 
   async read(name: string, at: number, length: number): Promise<Buffer> {
     try {
-      return await this.#share.run(() => readPart(join(this.place, name), at, length));
+      return await this.#share.run(() => readPart(join(this.location, name), at, length));
     } catch (error) {
       throw isAbsent(error) ? missing(name, this.noun) : this.#unavailable(`read ${name}`, error);
     }
@@ -53,16 +53,16 @@ export class FolderStore implements FileStore {
       if (isAbsent(error)) return null;
       throw this.#unavailable(`list ${folder}`, error);
     };
-    const entries = (await this.#share.run(() => readdir(join(this.place, folder))).catch(unlessAbsent)) ?? [];
+    const entries = (await this.#share.run(() => readdir(join(this.location, folder))).catch(unlessAbsent)) ?? [];
     for (const name of choose(entries.map((entry) => `${folder}/${entry}`).toSorted())) {
-      const found = await this.#share.run(() => stat(join(this.place, name))).catch(unlessAbsent);
+      const found = await this.#share.run(() => stat(join(this.location, name))).catch(unlessAbsent);
       if (found?.isFile() === true) yield { name, size: found.size };
     }
   }
 
   async remove(name: string): Promise<void> {
     await this.#share
-      .run(() => rm(join(this.place, name), { force: true }))
+      .run(() => rm(join(this.location, name), { force: true }))
       .catch((error: unknown) => {
         throw this.#unavailable(`remove ${name}`, error);
       });
@@ -70,7 +70,7 @@ export class FolderStore implements FileStore {
 
   async diskSpace(): ReturnType<FileStore['diskSpace']> {
     const { bavail, blocks, bsize } = await this.#share
-      .run(() => statfs(this.place))
+      .run(() => statfs(this.location))
       .catch((error: unknown) => {
         throw this.#unavailable('measure the disk', error);
       });

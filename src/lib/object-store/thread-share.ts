@@ -5,7 +5,7 @@
 export const MAX_WAITING = 1_024;
 /** After an operation has taken so long, the others fail at once until it ends. */
 export const HUNG_AFTER_MS = 30_000;
-/** So many waiting operations keep their places. Urgent ones in a row would otherwise let only one pass at a time. */
+/** So many waiting operations keep their positions. Urgent ones in a row would otherwise let only one pass at a time. */
 const NEVER_OVERTAKEN = 3;
 
 type Waiting = { readonly resolve: () => void; readonly reject: (error: Error) => void };

@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { commandName } from '../../features/auth/command-name.ts';
 import { keysFolder, type Shell, usualKeyPath } from '../../features/auth/key-path.ts';
-import { findingText, placeOf } from '../../lib/json-file/file-findings.ts';
+import { findingText, fileAndLineOf } from '../../lib/json-file/file-findings.ts';
 import { type AddressesOf, lookUp } from './check-addresses.ts';
 import { checkFiles, type FilePaths, type Findings } from './check-files.ts';
 import { jsonSchemas } from './json-schemas.ts';
@@ -84,7 +84,7 @@ export function runCheckCommand(
 
 export const linesOf = ({ mistakes, warnings }: Findings): string[] => [
   ...mistakes.map(findingText),
-  ...warnings.map((warning) => `${placeOf(warning)}: warning: ${warning.message}`),
+  ...warnings.map((warning) => `${fileAndLineOf(warning)}: warning: ${warning.message}`),
 ];
 
 const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;

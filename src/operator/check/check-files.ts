@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { ANONYMOUS, isLiveAt, type KeyFile, readKeyFile } from '../../features/auth/key-file.ts';
 import { SETUP_KEY_NAME } from '../../features/auth/setup-key.ts';
-import { doubtsAbout, type Finding, locate, fieldsIn, placeOf } from '../../lib/json-file/file-findings.ts';
+import { doubtsAbout, type Finding, locate, fieldsIn, fileAndLineOf } from '../../lib/json-file/file-findings.ts';
 import { FileError, type ReadFile, readTextFile } from '../../lib/json-file/json-file.ts';
 import { childrenOf, lineAt, syntaxOf, valueOf } from '../../lib/json-file/json-syntax.ts';
 import { nearest } from '../../lib/json-file/schema-messages.ts';
@@ -108,7 +108,7 @@ function checkFile(path: string, field: string | null, read: Read, knownWarnings
 }
 
 const inOrder = (findings: readonly Finding[]): Finding[] =>
-  findings.toSorted((a, b) => placeOf(a).localeCompare(placeOf(b), 'en', { numeric: true }));
+  findings.toSorted((a, b) => fileAndLineOf(a).localeCompare(fileAndLineOf(b), 'en', { numeric: true }));
 
 /** Empty without the file; null if its mistakes hide the entries. */
 function entriesIn(path: string, field: string): Entries | null {
@@ -132,7 +132,7 @@ const textsAt = (entry: unknown, field: string): string[] =>
 function unreadableFiles(path: string, text: string, readFile: ReadFile): { reason: string; finding: Finding }[] {
   const { root } = syntaxOf(text);
   if (root === undefined) return [];
-  return [...fieldsIn(root)].flatMap(({ at, place, value }) => {
+  return [...fieldsIn(root)].flatMap(({ at, nameNode, value }) => {
     const namesFile = /^\w+File$/.test(at.at(-1) ?? '') || at.at(-2) === 'headerFiles';
     if (!namesFile || value.type !== 'string' || value.value === '') return [];
     try {
@@ -140,7 +140,9 @@ function unreadableFiles(path: string, text: string, readFile: ReadFile): { reas
       return [];
     } catch (error) {
       const { message: reason } = error as FileError;
-      return [{ reason, finding: { path, line: lineAt(text, place.offset), message: `${at.join('.')}: ${reason}` } }];
+      return [
+        { reason, finding: { path, line: lineAt(text, nameNode.offset), message: `${at.join('.')}: ${reason}` } },
+      ];
     }
   });
 }

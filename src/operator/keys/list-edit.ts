@@ -8,7 +8,7 @@ type WithId = { readonly id: string };
 export function withElements(text: string, name: string, elements: readonly WithId[]): string {
   const ids = new Set(elements.map(({ id }) => id));
   let edited = text;
-  // From the end, so that the places of the others stay right.
+  // From the end, so that the offsets of the others stay right.
   for (const node of (listIn(text, name).children ?? []).toReversed()) {
     if (ids.delete((valueOf(node) as WithId).id)) continue;
     const end = node.offset + node.length;

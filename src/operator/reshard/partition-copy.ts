@@ -17,7 +17,7 @@ import {
   newRecordsKey,
   partitionKeys,
   partitionLockKey,
-  placeOf,
+  placementOf,
   recordKeyPrefix,
   repeatsKey,
   setupKeys,
@@ -155,13 +155,13 @@ export class PartitionCopy {
 
   /** Makes the index of the target equal to that of the source for these identities, whether they were saved or erased. */
   async #copyIndexEntries(identities: readonly Identity[]): Promise<void> {
-    const places = identities.map((identity) => {
-      const { bucket } = placeOf(this.#keyspace, identity);
+    const entries = identities.map((identity) => {
+      const { bucket } = placementOf(this.#keyspace, identity);
       return [indexKey(this.#keyspace, this.#partition, bucket), identity.digest] as const;
     });
-    const reads = places.map((place): Command => ['HGET', ...place]);
+    const reads = entries.map((entry): Command => ['HGET', ...entry]);
     const ids = (await sendAll(this.#source, reads)) as (string | null)[];
-    const writes = ids.map((id, i): Command => (id === null ? ['HDEL', ...places[i]!] : ['HSET', ...places[i]!, id]));
+    const writes = ids.map((id, i): Command => (id === null ? ['HDEL', ...entries[i]!] : ['HSET', ...entries[i]!, id]));
     await sendImported(this.#target, writes);
   }
 

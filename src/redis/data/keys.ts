@@ -60,8 +60,8 @@ export class StoredKeyspace implements Keyspace {
   }
 }
 
-/** The place of an item, calculated from the first 12 digits of its digest, see `PLACE_HEX_DIGITS`. */
-export const placeOf = (keyspace: Keyspace, identity: Identity): { partition: number; bucket: number } => ({
+/** The partition and bucket of an item, calculated from the first 12 digits of its digest, see `PLACEMENT_HEX_DIGITS`. */
+export const placementOf = (keyspace: Keyspace, identity: Identity): { partition: number; bucket: number } => ({
   partition: partitionOf(keyspace, identity),
   bucket: Number.parseInt(identity.hex.slice(4, 12), 16) % keyspace.buckets,
 });
@@ -121,7 +121,7 @@ export const newRecordsKey = (keyspace: Keyspace, partition: number): string =>
 /** Several keys in one argument of a script. Prefixes contain no space. */
 export const keyLine = (keys: readonly string[]): string => keys.join(' ');
 
-/** String with TTL: the digest of the item for which an idempotency key was used. Its place depends on the request token. */
+/** String with TTL: the digest of the item for which an idempotency key was used. Its partition depends on the request token. */
 export const recordKey = (keyspace: Keyspace, token: string): string =>
   recordKeyPrefix(keyspace, partitionOfToken(keyspace, token)) + token;
 export const recordKeyPrefix = (keyspace: Keyspace, partition: number | 'k'): string =>

@@ -29,12 +29,12 @@ export function parseClusterNodes(reply: string): ClusterNode[] {
     .split('\n')
     .map((line) => line.trim().split(' '))
     .filter(([, , flags = 'handshake']) => !flags.split(',').includes('handshake'))
-    .map(([id = '', place = '', flags = '', master = '-', , , epoch, , ...slots]) => {
+    .map(([id = '', announced = '', flags = '', master = '-', , , epoch, , ...slots]) => {
       const has = new Set(flags.split(','));
       return {
         id,
         // A node does not know its own address before it has met another one.
-        address: has.has('noaddr') || /^:\d/.test(place) ? null : place.slice(0, place.indexOf('@')),
+        address: has.has('noaddr') || /^:\d/.test(announced) ? null : announced.slice(0, announced.indexOf('@')),
         isMyself: has.has('myself'),
         masterId: master === '-' ? null : master,
         isDown: has.has('fail') || has.has('fail?'),

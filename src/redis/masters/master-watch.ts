@@ -35,7 +35,7 @@ export class MasterWatch {
   readonly #shards = new Map<string, WatchedShard>();
   readonly #lastMasters = new WeakMap<WatchedShard, string>();
   /** The name of the shard of each partition. */
-  readonly #places: (string | null)[] = [];
+  readonly #owners: (string | null)[] = [];
   readonly #idle: IdleTracker;
   #unowned: readonly number[] = [];
   /** Null with a URL, see `UrlWatch`. */
@@ -62,7 +62,7 @@ export class MasterWatch {
 
   /** The shard that a majority named last; null until then. */
   shardOf(partition: number): WatchedShard | null {
-    return this.#shards.get(this.#places[partition] ?? ONLY_SHARD) ?? null;
+    return this.#shards.get(this.#owners[partition] ?? ONLY_SHARD) ?? null;
   }
 
   /** Partitions without an owner that most masters agree on. */
@@ -88,7 +88,7 @@ export class MasterWatch {
     // It may have opened connections meanwhile.
     if (this.#polls?.isClosed) return electors.close();
     this.#updateShards(new Set(shards.keys()));
-    this.#placePartitions(ownerOf);
+    this.#assignPartitions(ownerOf);
     const updates = [...shards].map(async ([name, answers]) => {
       const shard = this.#shards.get(name) as WatchedShard;
       const poll = await shard.update({ ...replies, askedAtMs, answers });
@@ -135,11 +135,11 @@ export class MasterWatch {
     }
   }
 
-  #placePartitions(ownerOf: Election['ownerOf']): void {
+  #assignPartitions(ownerOf: Election['ownerOf']): void {
     const owners = Array.from({ length: this.#options.partitions }, (_, partition) => ownerOf(slotOf(partition)));
     this.#unowned = [...owners.keys()].filter((partition) => owners[partition] === null);
     for (const [partition, owner] of owners.entries()) {
-      this.#places[partition] = owner ?? this.#places[partition] ?? null;
+      this.#owners[partition] = owner ?? this.#owners[partition] ?? null;
     }
   }
 }

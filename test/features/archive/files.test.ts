@@ -18,7 +18,7 @@ import {
   type Segment,
   segmentIn,
 } from '../../../src/features/archive/format/names.ts';
-import { parsePlace } from '../../../src/lib/object-store/place.ts';
+import { parseLocation } from '../../../src/lib/object-store/location.ts';
 import { PAGE_BYTES } from '../../../src/features/archive/format/search-filter.ts';
 import { SegmentCache } from '../../../src/features/archive/format/segment-cache.ts';
 import { FOOTER_BYTES, FORMAT } from '../../../src/features/archive/format/table.ts';
@@ -445,7 +445,7 @@ test.each([
   ['s3://events', { endpoint: null, name: 'events', prefix: '' }],
   ['s3://events/a/b/', { endpoint: null, name: 'events', prefix: 'a/b/' }],
   ['https://store.example:9000/events/a', { endpoint: 'https://store.example:9000', name: 'events', prefix: 'a/' }],
-])('%s is a place', (text, place) => expect(parsePlace(text)).toMatchObject(place));
+])('%s is a location', (text, location) => expect(parseLocation(text)).toMatchObject(location));
 
 test.each([
   'https://store.example',
@@ -458,4 +458,4 @@ test.each([
   's3://events?region=x',
   's3:events',
   's3://e/%',
-])('%s is no place', (text) => expect(parsePlace(text)).toBeNull());
+])('%s is no location', (text) => expect(parseLocation(text)).toBeNull());

@@ -23,7 +23,7 @@ const never = () => new Promise<never>(() => {});
 
 type Site = Pick<HoldingStore, 'confirm'> & { readonly isPassive?: boolean };
 
-/** One Redis and one place, for any number of instances. */
+/** One Redis and one location, for any number of instances. */
 function world() {
   const files = new MemoryFiles();
   const redis = {
@@ -41,9 +41,9 @@ function world() {
     return { isLost: false, release: () => void (redis.isTaken = false) };
   };
   const listingTurn = listingTurns();
-  const start = (limits = {}, place: FileStore = files, site: Site = {}) => {
+  const start = (limits = {}, location: FileStore = files, site: Site = {}) => {
     const holding = new Holding({
-      files: place,
+      files: location,
       store: {
         owners: () => answer(() => [...redis.owners]),
         takeOver: (owners) => answer(() => void redis.owners.push(...owners)),
@@ -154,7 +154,7 @@ describe('holding', () => {
     expect(Math.max(...waitsMs)).toBeLessThanOrEqual(1_000);
   });
 
-  test('a place responds while it takes files, however long its listing waits', async () => {
+  test('a location responds while it takes files, however long its listing waits', async () => {
     const { holding, hold, files } = await inOutage();
     files.list = () => ({ [Symbol.asyncIterator]: () => ({ next: never }) }) as never;
     await pass(60_000);
@@ -189,7 +189,7 @@ describe('holding', () => {
         (files.write = () => Promise.reject(new FileError('unavailable', 'no', { cause: new Error('ENOSPC') }))),
       /ENOSPC/,
     ],
-  ])('nothing counts as held in a place that %s', async (_case, damage, problem) => {
+  ])('nothing counts as held in a location that %s', async (_case, damage, problem) => {
     const { holding, hold, files, held } = await inOutage();
     damage(files);
     expect([await hold('one'), held()]).toEqual([false, []]);
@@ -215,7 +215,7 @@ describe('holding', () => {
     expect(holding.state.problems).toEqual([expect.stringContaining('its disk is nearly full')]);
   });
 
-  test('a place that hangs is reported, and takes a bounded amount of memory', async () => {
+  test('a location that hangs is reported, and takes a bounded amount of memory', async () => {
     const { holding, files } = await inOutage();
     Object.assign(files, { read: never, diskSpace: never });
     const large = lateWebhook('x'.repeat(8_000_000));
@@ -301,7 +301,7 @@ describe('saving the held webhooks', () => {
     );
   });
 
-  test('begins soon after the place has stalled for a minute', async () => {
+  test('begins soon after the location has stalled for a minute', async () => {
     const { files, put, start, redis } = world();
     const stall = new Promise((resolve) => setTimeout(resolve, 60_000));
     Object.assign(files, { diskSpace: () => stall.then(() => null) });

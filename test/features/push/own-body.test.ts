@@ -15,11 +15,8 @@ import { sourcesIn } from '../../support/sources.ts';
 import { sharedTestApp } from '../../support/test-app.ts';
 
 const TOKEN = 'the-token-of-the-sender';
-const PLACES = ['header:x-shop', 'query:t'];
-const entries = PLACES.map((place, n) => [
-  `shop-${n}`,
-  { verify: { scheme: 'token', in: place, secretFile: 'token' } },
-]);
+const PATHS = ['header:x-shop', 'query:t'];
+const entries = PATHS.map((path, n) => [`shop-${n}`, { verify: { scheme: 'token', in: path, secretFile: 'token' } }]);
 const sources = sourcesIn(JSON.stringify({ sources: { ...Object.fromEntries(entries), open: { verify: 'none' } } }), {
   '/etc/token': TOKEN,
 });
@@ -93,14 +90,14 @@ test('the endpoint gets the method, and values in its URL and headers as text', 
   });
 });
 
-test.each(PLACES)('no placeholder has the token that a sender sends in %s', async (place) => {
-  const query = place === 'query:t' ? `?t=${TOKEN}` : '';
+test.each(PATHS)('no placeholder has the token that a sender sends in %s', async (path) => {
+  const query = path === 'query:t' ? `?t=${TOKEN}` : '';
   const payload = '{"order":1}';
-  const headers = { 'x-copy': `is ${TOKEN}`, ...(place === 'header:x-shop' && { 'x-shop': TOKEN }) };
-  await receive(`shop-${PLACES.indexOf(place)}${query}`, payload, headers);
+  const headers = { 'x-copy': `is ${TOKEN}`, ...(path === 'header:x-shop' && { 'x-shop': TOKEN }) };
+  await receive(`shop-${PATHS.indexOf(path)}${query}`, payload, headers);
   using to = await startEndpoint();
-  const defaults = { [place]: '', 'header:x-copy': '' };
-  await using _ = start({ url: to.url, body: `{${place}} {header:x-copy} {body}`, defaults });
+  const defaults = { [path]: '', 'header:x-copy': '' };
+  await using _ = start({ url: to.url, body: `{${path}} {header:x-copy} {body}`, defaults });
   await expect.poll(done).toBe(1);
   expect(String(to.received[0]?.body)).toContain('"order":1');
   expect(String(to.received[0]?.body)).not.toContain(TOKEN);

@@ -54,7 +54,7 @@ const names = [
   'patient',
   'removed',
 ];
-// Leases never end here, so that of a replaced worker must not use up the places.
+// Leases never end here, so that of a replaced worker must not use up the slots.
 const entry = to('https://receiver.test', 'a.secret', { concurrency: 100 });
 const file = { subscriptions: Object.fromEntries(names.map((name) => [name, entry])) };
 const configs = readSubscriptions(JSON.stringify(file));

@@ -157,7 +157,7 @@ test.each([
   ['forgotten when 10,000', 10_000, 0],
 ])('how often an item got 429 is %s others get it', async (_name, count, afterSeconds) => {
   const ids = ['a', ...Array.from({ length: count }, (_, n) => `other ${n}`), 'a'];
-  // Each pull takes all places, so that none runs when a pause begins. The first comes twice.
+  // Each pull takes all slots, so that none runs when a pause begins. The first comes twice.
   const batches = Array.from({ length: 101 }, (_, n) => ids.slice(100 * n, 100 * (n + 1)));
   const pulls = [batches[0]!, ...batches];
   const answers = pulls.flat().map(() => answer(429, '10'));

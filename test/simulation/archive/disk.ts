@@ -118,7 +118,7 @@ export function filesOf(actor: Pick<Actor, 'name' | 'call'>, { disk, isFolder, p
     actor.call(`${prefix}${verb}:${name.split('/')[0]?.replace('archive.json', 'label')}`, name, effect);
   const noun = 'the archive';
   return {
-    place: `${prefix}archive`,
+    location: `${prefix}archive`,
     noun,
     write: (name, bytes) => call('write', name, () => void disk().set(name, fileOf(name, bytes, actor.name))),
     remove: (name) => call('remove', name, () => void disk().delete(name)),

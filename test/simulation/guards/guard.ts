@@ -5,7 +5,7 @@ export type Guard = {
   readonly name: string;
   readonly file: string;
   readonly line: number;
-  /** Its place in the text of the file. */
+  /** Its offset in the text of the file. */
   readonly start: number;
   readonly end: number;
   /** It fires by being true, by being false, or by throwing. */

@@ -7,7 +7,7 @@ const IF = /^(\s*(?:else)?if )(.+?) then(?: (.*))?$/;
 /** A guard looks at Redis, or compares ids. Other conditions only choose between the forms of a call. */
 const LOOKS = /\bkeys\b|redis\.|isAfter|\b(is|has)[A-Z]|[<>]|~= [^']/;
 
-/** The places of the parts of a condition between the operators that no parenthesis encloses. */
+/** The offsets of the parts of a condition between the operators that no parenthesis encloses. */
 function operandsOf(condition: string, operator: ' and ' | ' or '): [start: number, end: number][] {
   const bounds: [number, number][] = [];
   let [start, depth] = [0, 0];

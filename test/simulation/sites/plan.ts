@@ -5,14 +5,14 @@ import type { Fault } from '../archive/plan.ts';
 /** In each round, the `new` site takes over from the `old` one. */
 export type Side = 'old' | 'new';
 /** The holding location, the archive of the other site, and the archive and Redis of the site itself. */
-export type Place = 'hold' | 'other' | 'own' | 'redis';
+export type Location = 'hold' | 'other' | 'own' | 'redis';
 
 export type Action =
   /** A request goes to the other side if this one is not active. Items with an odd number are webhooks. */
   | { readonly do: 'send' | 'erase'; readonly at: Side; readonly item: number }
   | { readonly do: 'consume'; readonly at: Side; readonly count: number }
   /** `who` is the start of the names of processes, such as `a-` or `a-instance`. */
-  | { readonly do: 'cut off'; readonly who: string; readonly from: Place; readonly ms: number }
+  | { readonly do: 'cut off'; readonly who: string; readonly from: Location; readonly ms: number }
   | { readonly do: 'turn off'; readonly at: Side; readonly ms: number }
   | { readonly do: 'destroy the old site'; readonly keepsArchive: boolean }
   | { readonly do: 'take over, too' | 'recover' }

@@ -6,7 +6,7 @@ import type { Limits } from '../../../src/archiver/context.ts';
 import { HAND_OVER_MS } from '../../../src/archiver/site/hand-over.ts';
 import { recover } from '../../../src/archiver/site/recover.ts';
 import { SiteJob } from '../../../src/archiver/site/site-job.ts';
-import type { SitePlaces } from '../../../src/archiver/site/site-places.ts';
+import type { SiteStores } from '../../../src/archiver/site/site-stores.ts';
 import { takeOver } from '../../../src/archiver/site/take-over.ts';
 import { explain, FileError } from '../../../src/lib/object-store/errors.ts';
 import type { FileStore } from '../../../src/lib/object-store/file-store.ts';
@@ -24,7 +24,7 @@ import { type Disk, filesOf } from '../archive/disk.ts';
 import { Instance } from '../archive/instance.ts';
 import type { Story } from '../story.ts';
 import { openSaves } from './open-saves.ts';
-import type { Place, Plan } from './plan.ts';
+import type { Location, Plan } from './plan.ts';
 
 const BUCKETS = 2;
 /** See archiver-runtime.ts. */
@@ -39,7 +39,7 @@ export type SiteSurroundings = Surroundings & {
   readonly story: Story;
   readonly limits: Limits;
   readonly holding: Disk;
-  isCutOff(name: string, from: Place): boolean;
+  isCutOff(name: string, from: Location): boolean;
   /** A request that was sent before the cutover point was chosen has changed the copy afterwards. */
   changedLate(name: string): void;
 };
@@ -115,34 +115,34 @@ export class Site {
   takeOver(keepsData: boolean): Promise<CommandResult> {
     return this.#command('take-over', async ({ actor }, say) => {
       await using undo = new AsyncDisposableStack();
-      const places = this.#placesOf(actor, this.standbyOf);
+      const stores = this.#storesOf(actor, this.standbyOf);
       const options = { say, acceptsLoss: false };
       const steps = stepsInRedis(
-        places.own,
+        stores.own,
         {
           ...options,
           env: { ARCHIVE_URL: '/archive', REDIS_URL: 'redis://unused' },
           readFile: () => '',
-          connect: () => ({ store: () => this.#openStore(actor, places.own), close: async () => {} }),
+          connect: () => ({ store: () => this.#openStore(actor, stores.own), close: async () => {} }),
           limits: this.#around.limits,
         },
         undo,
       );
       const flags = { isConfirmed: true, keepsData, handOverMs: HAND_OVER_MS };
-      return await takeOver({ ...places, ...steps, ...options, ...flags, onProgress() {} });
+      return await takeOver({ ...stores, ...steps, ...options, ...flags, onProgress() {} });
     });
   }
 
   recover(from: Site, acceptsLoss: boolean): Promise<CommandResult> {
     return this.#command('recover', ({ actor }, say) => {
-      const places = this.#placesOf(actor, from);
-      const { trimmedKeys } = openArchive(actor.shards, places.own, UNOBSERVED);
+      const stores = this.#storesOf(actor, from);
+      const { trimmedKeys } = openArchive(actor.shards, stores.own, UNOBSERVED);
       const deps = { shards: actor.shards, observer: UNOBSERVED, deadlineMs: ERASURE_DEADLINE_MS, trimmedKeys };
       // No item is foreign to a recovery.
       const erasure = new RedisItemErasure(deps) as ItemErasure;
-      const connect = async () => ({ submit: openSaves(actor, places.own), erasure });
+      const connect = async () => ({ submit: openSaves(actor, stores.own), erasure });
       // It only decides how soon a run reads an archive that is not complete.
-      return recover({ ...places, connect, say, acceptsLoss, handOverMs: HAND_OVER_MS / 10 });
+      return recover({ ...stores, connect, say, acceptsLoss, handOverMs: HAND_OVER_MS / 10 });
     });
   }
 
@@ -176,7 +176,7 @@ export class Site {
   #startInstance(): void {
     const process = this.#newProcess('instance');
     const { actor } = process;
-    const { site, holding } = this.#placesOf(actor, null);
+    const { site, holding } = this.#storesOf(actor, null);
     const watch: SiteWatch = new SiteWatch(site, holding, this.#siteStoreOf(actor, 'service'), (role) => {
       this.#say(process, `is ${role}`);
       // The note of archive-watch.ts, for which a takeover waits.
@@ -191,7 +191,7 @@ export class Site {
   #startArchiver(): void {
     const process = this.#newProcess('archiver');
     const { actor, undo } = process;
-    const places = this.#placesOf(actor, this.standbyOf);
+    const stores = this.#storesOf(actor, this.standbyOf);
     const failures = new Map<string, string | undefined>();
     const onResult = (job: string, error: Error | null): void => {
       if (error !== null && error.message !== failures.get(job)) this.#say(process, `${job} fails: ${error.message}`);
@@ -202,7 +202,7 @@ export class Site {
     const say = (text: string): void => this.#say(process, `says: ${text}`);
     const store = this.#siteStoreOf(actor, 'archiver');
     const job = new SiteJob({
-      ...places,
+      ...stores,
       store,
       archiver: () => archiver,
       onResult,
@@ -211,10 +211,10 @@ export class Site {
     });
     const connecting: PollLoop = new PollLoop(async () => {
       if (!(await job.mayArchive())) return job.isWaiting ? CONNECT_MS.waiting : CONNECT_MS.otherwise;
-      const opened = await this.#openStore(actor, places.own).catch(() => null);
+      const opened = await this.#openStore(actor, stores.own).catch(() => null);
       if (opened === null || connecting.isClosed) return CONNECT_MS.otherwise;
       connecting.close();
-      const context = { files: places.own, store: opened, limits: this.#around.limits, observer: UNOBSERVED };
+      const context = { files: stores.own, store: opened, limits: this.#around.limits, observer: UNOBSERVED };
       archiver = new Archiver({ ...context, isOfSite: true }, { rebuilds: false });
       return archiver.start(onResult);
     }, CONNECT_MS.otherwise);
@@ -246,7 +246,7 @@ export class Site {
     return { ...siteStoreOf(shards, user), read, listingTurn };
   }
 
-  #placesOf(actor: Actor, other: Site | null): SitePlaces {
+  #storesOf(actor: Actor, other: Site | null): SiteStores {
     const around = this.#around;
     // Faults can wait for one kind of file in the folder of the sites, such as `hold-write:cut`.
     const call: Actor['call'] = (usual, name, effect) => {
@@ -257,12 +257,12 @@ export class Site {
         /^(write|remove):|^hold-write:cut/.test(kind) ? this.#watched(name, effect) : effect,
       );
     };
-    const open = (place: Place, disk: Disk, isLost = () => false): FileStore => {
+    const open = (location: Location, disk: Disk, isLost = () => false): FileStore => {
       const reachable = (): Disk => {
-        if (!isLost() && !around.isCutOff(actor.name, place)) return disk;
-        throw new FileError('unavailable', `${place} is unavailable`);
+        if (!isLost() && !around.isCutOff(actor.name, location)) return disk;
+        throw new FileError('unavailable', `${location} is unavailable`);
       };
-      const prefix = place === 'own' ? '' : `${place}-`;
+      const prefix = location === 'own' ? '' : `${location}-`;
       const files = filesOf({ name: actor.name, call }, { disk: reachable, isFolder: false, prefix });
       // An empty copy is searched for all 256 partitions that could exist.
       const list: FileStore['list'] = (folder, after) =>

@@ -13,7 +13,7 @@ import { type Detail, Story } from '../story.ts';
 import { beginVirtualTime, wallMs } from '../virtual-time.ts';
 import { Clients } from './clients.ts';
 import { Ledger } from './ledger.ts';
-import type { Action, Place, Plan, PlanEvent, Round, Side } from './plan.ts';
+import type { Action, Location, Plan, PlanEvent, Round, Side } from './plan.ts';
 import { type CommandResult, Site, type SiteSurroundings } from './site.ts';
 
 /** "Within about five seconds", and the time of the calls. */
@@ -26,7 +26,7 @@ const RETRY_MS = 2_000;
 /** Longer than a plan delays an upload with items. */
 const UPLOAD_MS = 15_000;
 
-type Outage = { readonly who: string; readonly from: Place; readonly untilMs: number };
+type Outage = { readonly who: string; readonly from: Location; readonly untilMs: number };
 type Report = { copy: { at: string; failure: string | null; sweptAt?: string } | null };
 
 export class World implements SiteSurroundings {
@@ -86,7 +86,7 @@ export class World implements SiteSurroundings {
     this.#mayMissHandOver ||= call.actor.name.startsWith(this.#sites.old.name) || call.kind.startsWith('other-');
   }
 
-  isCutOff(name: string, from: Place): boolean {
+  isCutOff(name: string, from: Location): boolean {
     const { nowMs } = this.scheduler;
     return this.#outages.some((one) => one.from === from && name.startsWith(one.who) && nowMs < one.untilMs);
   }

@@ -340,7 +340,7 @@ test('the metrics have the problems of the store, for the alerts', async () => {
 test('the store reads from the archive of the settings', async () => {
   const ARCHIVE_URL = temporaryFolder('archive');
   const { openStore } = await ready({ ARCHIVE_URL });
-  expect(openStore.mock.calls[0]?.[0].archive?.place).toBe(ARCHIVE_URL);
+  expect(openStore.mock.calls[0]?.[0].archive?.location).toBe(ARCHIVE_URL);
 });
 
 test('the metrics have the last backup and the shards of a cluster', async () => {

@@ -161,7 +161,7 @@ test('a check names each damaged file, and the items that no other one has', asy
 test('an archive without its label is not whole, and is not copied', async () => {
   const { files } = await archiveOf('ours');
   await files.remove(LABEL);
-  expect(await problemsOf(files)).toEqual([`${files.place} has no ${LABEL}`]);
+  expect(await problemsOf(files)).toEqual([`${files.location} has no ${LABEL}`]);
   await expect(copy(files, new MemoryFiles())).rejects.toThrow('has no archive');
 });
 
@@ -232,7 +232,7 @@ test('the copy drops nothing while a journal file of the archive is unreadable',
 
 test('without a journal, the copy cannot know what was replaced, and drops nothing', async () => {
   const { files, segment, backup } = await withBackup();
-  for (const name of await journalOf(files)) for (const place of [files, backup]) await place.remove(name);
+  for (const name of await journalOf(files)) for (const location of [files, backup]) await location.remove(name);
   await files.remove(segment);
   await copy(files, backup);
   expect(backup.bytes.has(segment)).toBe(true);

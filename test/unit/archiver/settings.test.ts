@@ -18,7 +18,7 @@ test.each([{}, { AUTH: '' }])('an archiver in a container with %j needs no API k
 
 const run = (env: Record<string, string>, ...args: string[]) => runArchiveCommand(args, { env, readFile, say() {} });
 
-test('the command says which place is missing or invalid', async () => {
+test('the command says which location is missing or invalid', async () => {
   await expect(run({}, 'verify')).rejects.toThrow('ARCHIVE_URL is unset');
   await expect(run({ ARCHIVE_URL: temporaryFolder('archive') }, 'copy', 'gs://events')).rejects.toThrow(
     'The location must be',

@@ -7,8 +7,8 @@ import { readRetryAfterMs } from '../../../client/retry-after.ts';
 
 /** Cuts a text at these positions, in any order and beyond the end. */
 function chunksOf<T extends { length: number; slice: (a: number, b?: number) => T }>(whole: T, cuts: number[]): T[] {
-  const places = [0, ...cuts.map((cut) => cut % (whole.length + 1)).toSorted((a, b) => a - b), whole.length];
-  return places.slice(1).map((end, n) => whole.slice(places[n] ?? 0, end));
+  const offsets = [0, ...cuts.map((cut) => cut % (whole.length + 1)).toSorted((a, b) => a - b), whole.length];
+  return offsets.slice(1).map((end, n) => whole.slice(offsets[n] ?? 0, end));
 }
 const cuts = fc.array(fc.nat(10_000), { maxLength: 20 });
 

@@ -1,4 +1,4 @@
-// A worker with `lingerMs` fills several places with one pull, and never waits long for that.
+// A worker with `lingerMs` fills several slots with one pull, and never waits long for that.
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Channel } from '../../../client/leases.ts';
 import { DEFAULT_RETRY } from '../../../client/retry.ts';
@@ -53,7 +53,7 @@ test('no pull waits once most handlers are idle', async () => {
 
 const handleSlowly = () => new Promise((resolve) => setTimeout(resolve, 50));
 
-test('an idle worker goes back to one pull for all its places', async () => {
+test('an idle worker goes back to one pull for all its slots', async () => {
   useFakeTime();
   const open: { max: number; respond: (deliveries: object[]) => void }[] = [];
   const send: Channel['send'] = (_action, body) =>

@@ -31,7 +31,7 @@ function workerWith(options: WorkerOptions) {
   return { sent, handlers, answer, finish, end, running };
 }
 
-test('a worker asks only for the places that no item and no open pull has', async () => {
+test('a worker asks only for the slots that no item and no open pull has', async () => {
   const { sent, answer, finish } = workerWith({ concurrency: 3 });
   await answer('a');
   await vi.advanceTimersByTimeAsync(100);

@@ -1,7 +1,14 @@
 // The rows of the filter builder mean the same as the filter that they come from.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { keyPlaceOf, placeOf, placesIn, type Row, rowsOf, whereOf } from '../../../console/src/setup/conditions.ts';
+import {
+  keyPartOf,
+  fieldPathOf,
+  fieldPathsIn,
+  type Row,
+  rowsOf,
+  whereOf,
+} from '../../../console/src/setup/conditions.ts';
 import { inWordsOfForm } from '../../../console/src/setup/labels.ts';
 import { warningsOf } from '../../../src/features/delivery/filter-warnings.ts';
 import { meets, where } from '../../../src/features/delivery/item-filter.ts';
@@ -40,14 +47,14 @@ test('a filter takes the same events after it has been in the form', () => {
   );
 });
 
-test('two rows about one place are joined, or else the second is a mistake', () => {
+test('two rows about one field path are joined, or else the second is a mistake', () => {
   const rows: Row[] = [
-    { place: '/total', test: 'gte', text: '100' },
-    { place: '/total', test: 'lt', text: '1000' },
-    { place: '/type', test: 'is', text: 'paid, voided' },
-    { place: '/type', test: 'is', text: 'created' },
-    { place: '/id', test: 'json', text: '[820982911946154502' },
-    { place: '/note', test: 'is', text: ' ' },
+    { fieldPath: '/total', test: 'gte', text: '100' },
+    { fieldPath: '/total', test: 'lt', text: '1000' },
+    { fieldPath: '/type', test: 'is', text: 'paid, voided' },
+    { fieldPath: '/type', test: 'is', text: 'created' },
+    { fieldPath: '/id', test: 'json', text: '[820982911946154502' },
+    { fieldPath: '/note', test: 'is', text: ' ' },
   ];
   expect(whereOf(rows)).toEqual({
     where: { '/total': { gte: '100', lt: '1000' }, '/type': ['paid', 'voided'] },
@@ -55,8 +62,8 @@ test('two rows about one place are joined, or else the second is a mistake', () 
   });
 });
 
-test('suggests the places of an event that have a value', () => {
-  expect(placesIn({ data: { lines: [{ 'a/b': 1 }], none: null }, type: 'paid' }, { 'x-topic': 'orders' })).toEqual([
+test('suggests the field paths of an event that have a value', () => {
+  expect(fieldPathsIn({ data: { lines: [{ 'a/b': 1 }], none: null }, type: 'paid' }, { 'x-topic': 'orders' })).toEqual([
     'header:x-topic',
     '/type',
     '/data/lines/*/a~1b',
@@ -74,8 +81,8 @@ test.each([
   ['event-id', '/event-id', 'body:/event-id'],
   ['path', 'path', 'path'],
   ['delivery', '/delivery', 'delivery'],
-])('%s is the field path %s, and %s in a deduplication key', (typed, place, keyPlace) => {
-  expect([placeOf(typed), keyPlaceOf(typed)]).toEqual([place, keyPlace]);
+])('%s is the field path %s, and %s in a deduplication key', (typed, fieldPath, keyPart) => {
+  expect([fieldPathOf(typed), keyPartOf(typed)]).toEqual([fieldPath, keyPart]);
 });
 
 test('the advice for a * names the choice in the form', () => {

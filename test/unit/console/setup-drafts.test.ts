@@ -130,9 +130,9 @@ test.each(['shop.example/a', ' "https://shop.example/a", ', '<https://shop.examp
 test('a number that can be read in two ways is not guessed', () => {
   expect(['1.000', '1,5', '0.125', '1000'].map(numberIn)).toEqual(['1.000', '1,5', 0.125, 1_000]);
   const { where, mistakes } = whereOf([
-    { place: '/a', test: 'gt', text: '1.500' },
-    { place: '/b', test: 'is', text: '19,90' },
-    { place: '/c', test: 'is', text: '19, 90' },
+    { fieldPath: '/a', test: 'gt', text: '1.500' },
+    { fieldPath: '/b', test: 'is', text: '19,90' },
+    { fieldPath: '/c', test: 'is', text: '19, 90' },
   ]);
   expect(where).toEqual({ '/c': ['19', '90'] });
   expect(mistakes).toEqual(['Write 1500 or 1.5, whichever you mean.', expect.stringContaining('For one number'), '']);

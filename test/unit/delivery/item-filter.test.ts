@@ -78,7 +78,7 @@ test('a list below a * does not keep the text beside it from matching', () => {
 
 test('a list contains only its whole elements, and each text below a * its parts', () => {
   const item = json('{"tags":["no-vip",17],"lines":[{"sku":"a-vip"}]}');
-  const has = (place: string, contains: unknown) => wants({ [place]: { contains } }, item);
+  const has = (path: string, contains: unknown) => wants({ [path]: { contains } }, item);
   expect([has('/tags', 'vip'), has('/tags', 7)]).toEqual([false, false]);
   expect([has('/tags', 'no-vip'), has('/tags', 17), has('/lines/*/sku', 'vip')]).toEqual([true, true, true]);
   expect(() => has('/tags', '')).toThrow('must not be empty');
@@ -137,9 +137,9 @@ test('only a decimal number is compared with a limit', () => {
   expect(totals.map((item) => wants({ '/total': { lt: 5 } }, item))).toEqual([false, false, false, true, true]);
 });
 
-test.each(['/tag', '/tag/*'])('%s finds a field of a form, whether it comes once or twice', (place) => {
+test.each(['/tag', '/tag/*'])('%s finds a field of a form, whether it comes once or twice', (path) => {
   const forms = ['tag=b', 'tag=a&tag=b', 'tag=a'].map((form) => text(form, FORM));
-  expect(forms.map((form) => wants({ [place]: 'b' }, form))).toEqual([true, true, false]);
+  expect(forms.map((form) => wants({ [path]: 'b' }, form))).toEqual([true, true, false]);
 });
 
 test('a pointer leads into JSON in a text, as Amazon SNS and the forms of GitHub have it', () => {
@@ -147,7 +147,7 @@ test('a pointer leads into JSON in a text, as Amazon SNS and the forms of GitHub
   expect(wants({ '/payload/action': 'opened' }, text('payload=%7B%22action%22%3A%22opened%22%7D', FORM))).toBe(true);
 });
 
-test('the headers and the query of a webhook are places', () => {
+test('the headers and the query of a webhook have field paths', () => {
   const item = text('x', 'text/plain', 'shop=a%20b');
   expect(wants({ 'header:Content-Type': 'text/plain', 'query:shop': 'a b' }, item)).toBe(true);
   expect(wants({ 'query:shop': 'a b' }, text('x'))).toBe(false);
@@ -185,7 +185,7 @@ describe('an order key', () => {
 const warnings = (entry: object, ...recent: Item[]) =>
   warningsOf(subscriptionWith(entry), ['shop', 'acme/crm'], recent);
 
-test('"exists": false selects only items without that place', () => {
+test('"exists": false selects only items without that field', () => {
   const { where } = subscriptionWith({ where: { '/refund': { exists: false } } });
   expect([meets(where, json('{}')), meets(where, json('{"refund":1}'))]).toEqual([true, false]);
 });
@@ -337,7 +337,7 @@ describe('a warning', () => {
     expect(list.mock.lastCall?.[0]).toBe('desc');
   });
 
-  test('is not given for a source that only items name, nor for a place that only some items have', () => {
+  test('is not given for a source that only items name, nor for a field that only some items have', () => {
     expect(warnings({ sources: ['former'] }, json('{}', { source: 'former' }))).toEqual([]);
     expect(warnings({ where: { '/buyer': 'a' } }, ORDER, json('{}'), json('{"buyer":"b"}'))).toEqual([]);
     expect(warnings({ where: { '/buyer': { exists: true } } }, ORDER)).toEqual([]);

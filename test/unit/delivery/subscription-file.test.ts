@@ -41,7 +41,7 @@ test('the examples of the documentation are right', () => {
   expect(examples).toEqual([['billing', 'warehouse'], ['invoices'], ['build']]);
 });
 
-test('every mistake has a line with its place', () => {
+test('every mistake has a line with its field path', () => {
   const wrong = {
     'Not a name': {},
     'a.dot': {},
@@ -56,8 +56,8 @@ test('every mistake has a line with its place', () => {
     if (!(error instanceof FileError)) throw error;
     lines = error.message.split('\n');
   }
-  const places = lines.map((line) => line.slice('subscriptions.'.length, line.indexOf(': ')));
-  expect(places.toSorted()).toEqual(
+  const paths = lines.map((line) => line.slice('subscriptions.'.length, line.indexOf(': ')));
+  expect(paths.toSorted()).toEqual(
     [
       'Not a name',
       'a.dot',

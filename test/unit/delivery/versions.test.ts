@@ -118,7 +118,7 @@ describe('a version', () => {
     expect(versionOf('"1801389600.500000"')).toBe(versionOf('1801389600.5'));
   });
 
-  test('comes from the first place that has a value, also a header', () => {
+  test('comes from the first field path that has a value, also a header', () => {
     const rule = { version: ['/v', 'header:X-Version'] };
     const withHeader = (text: string) => versioned(rule, json(text, 'shop', { 'x-version': '7' }))?.version;
     expect(withHeader('{"id":1,"v":5}')).toBe(versionOf('5'));

@@ -19,7 +19,7 @@ const CLEAN: StoreFacts = { nowMs: AT + HOUR, sweptMs: AT + 1, nodes: nodes(AT +
 
 type Given = Partial<StoreFacts> & {
   rejected?: Omit<RejectedRemains, 'acceptedMs'>;
-  place?: MemoryFiles;
+  location?: MemoryFiles;
   site?: string;
   heldElsewhereSinceMs?: number;
   space?: string | null;
@@ -27,7 +27,7 @@ type Given = Partial<StoreFacts> & {
 
 function statusOf({
   rejected = { sources: [], goneMs: 0 },
-  place,
+  location,
   site,
   heldElsewhereSinceMs = Infinity,
   space = '',
@@ -37,7 +37,7 @@ function statusOf({
     erasureFacts: async () => ({ ...CLEAN, ...facts }),
     rejected: { ...NO_REJECTED, remains: async () => ({ ...rejected, acceptedMs: 0 }) },
   };
-  return readErasureStatus({ store, holdingLocation: place, site, heldElsewhereSinceMs }, { atMs: AT, space });
+  return readErasureStatus({ store, holdingLocation: location, site, heldElsewhereSinceMs }, { atMs: AT, space });
 }
 
 const pendingIn = ({ locations }: ErasureStatus): string[] =>
@@ -46,14 +46,14 @@ const stateOf = async (kind: string, given: Given) =>
   (await statusOf(given)).locations.find((location) => location.kind === kind);
 
 async function labelled(): Promise<MemoryFiles> {
-  const place = new MemoryFiles();
-  await writeLabel(place, 'ours');
-  return place;
+  const location = new MemoryFiles();
+  await writeLabel(location, 'ours');
+  return location;
 }
 
 test('webhooks from before that another machine holds keep it pending', async () => {
-  const place = await labelled();
-  const states = [AT - 1, AT + HOUR].map((ms) => stateOf('held-webhooks', { place, heldElsewhereSinceMs: ms }));
+  const location = await labelled();
+  const states = [AT - 1, AT + HOUR].map((ms) => stateOf('held-webhooks', { location, heldElsewhereSinceMs: ms }));
   expect(await Promise.all(states)).toMatchObject([{ state: 'pending' }, { state: 'done' }]);
 });
 
@@ -110,10 +110,10 @@ test('the notes are done only when archive and nodes were cleaned after their ei
 });
 
 async function holding(source: string, receivedMs: number): Promise<MemoryFiles> {
-  const place = await labelled();
+  const location = await labelled();
   const { file, bytes } = newHeldFile([lineOf({ ...lateWebhook('order', receivedMs), source })], 'ours');
-  await place.write(file.name, bytes);
-  return place;
+  await location.write(file.name, bytes);
+  return location;
 }
 
 describe('held webhooks', () => {
@@ -125,35 +125,35 @@ describe('held webhooks', () => {
     ['acme/shop', AT, '', 'done'],
     ['acme/shop', AT, 'other', 'done'],
   ])('of %s at %i are for the space %j %s', async (source, receivedMs, space, state) => {
-    expect(await stateOf('held-webhooks', { place: await holding(source, receivedMs), space })).toMatchObject({
+    expect(await stateOf('held-webhooks', { location: await holding(source, receivedMs), space })).toMatchObject({
       state,
     });
   });
 
   test('a volume that is not mounted leaves them and the standby pending', async () => {
-    const place = await labelled();
-    await place.remove(LABEL);
-    expect(pendingIn(await statusOf({ place, site: 'a' }))).toEqual(['standby', 'held-webhooks']);
+    const location = await labelled();
+    await location.remove(LABEL);
+    expect(pendingIn(await statusOf({ location, site: 'a' }))).toEqual(['standby', 'held-webhooks']);
   });
 });
 
 test('a standby is done when its copy has followed a later sweep, whenever it has copied', async () => {
-  const place = await labelled();
+  const location = await labelled();
   const at = new Date(AT + HOUR).toISOString();
   const swept = (ms: number) => ({ at, failure: null, sweptAt: new Date(ms).toISOString() });
-  await writeReport(place, { site: 'a', copy: null });
-  await writeReport(place, { site: 'of-release-5', copy: { at, failure: null } });
-  await writeReport(place, { site: 'behind', copy: swept(AT) });
-  await writeReport(place, { site: 'current', copy: swept(AT + 1) });
-  expect(pendingIn(await statusOf({ place, site: 'a' }))).toEqual(['behind', 'of-release-5']);
-  await writeClaim(place, nextClaim(null, 'behind', 'abc'));
-  expect(pendingIn(await statusOf({ place, site: 'behind' }))).toEqual(['of-release-5']);
+  await writeReport(location, { site: 'a', copy: null });
+  await writeReport(location, { site: 'of-release-5', copy: { at, failure: null } });
+  await writeReport(location, { site: 'behind', copy: swept(AT) });
+  await writeReport(location, { site: 'current', copy: swept(AT + 1) });
+  expect(pendingIn(await statusOf({ location, site: 'a' }))).toEqual(['behind', 'of-release-5']);
+  await writeClaim(location, nextClaim(null, 'behind', 'abc'));
+  expect(pendingIn(await statusOf({ location, site: 'behind' }))).toEqual(['of-release-5']);
 });
 
 test('a space learns neither names nor numbers of nodes and sites', async () => {
-  const place = await labelled();
-  await writeReport(place, { site: 'frankfurt', copy: { at: new Date(AT).toISOString(), failure: null } });
-  const status = await statusOf({ place, site: 'a', space: 'acme', nodes: nodes(AT + HOUR, 0, 0) });
+  const location = await labelled();
+  await writeReport(location, { site: 'frankfurt', copy: { at: new Date(AT).toISOString(), failure: null } });
+  const status = await statusOf({ location, site: 'a', space: 'acme', nodes: nodes(AT + HOUR, 0, 0) });
   expect(pendingIn(status)).toEqual(['redis-node', 'standby']);
   expect(JSON.stringify(status)).not.toMatch(/redis-\d|frankfurt/);
 });

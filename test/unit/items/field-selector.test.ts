@@ -1,8 +1,8 @@
 // The selectors that signatures, deduplication keys and filters accept.
 import { expect, test } from 'vitest';
-import { keyPlace } from '../../../src/features/sources/dedup-key.ts';
-import { placeIn as signedPlace } from '../../../src/features/sources/signing/template.ts';
-import { placeIn as filterPlace } from '../../../src/features/delivery/item-places.ts';
+import { keyPart } from '../../../src/features/sources/dedup-key.ts';
+import { selectorIn as signedSelector } from '../../../src/features/sources/signing/template.ts';
+import { selectorIn as filterSelector } from '../../../src/features/delivery/item-values.ts';
 
 const LONG = 'a'.repeat(200);
 
@@ -18,5 +18,5 @@ test.each([
   ),
 ])('%s is %j for: %s', (text, selector, users) => {
   const expected = ['signature', 'key', 'filter'].map((user) => (users.includes(user) ? selector : null));
-  expect([signedPlace(text), keyPlace(text), filterPlace(text)]).toEqual(expected);
+  expect([signedSelector(text), keyPart(text), filterSelector(text)]).toEqual(expected);
 });

@@ -16,8 +16,8 @@ const valid = fc
   .tuple(jsonValues, choices, fc.constantFrom(0, 0, 0, 255, 600))
   .map(([value, choose, levels]) => '['.repeat(levels) + spell(value, choose) + ']'.repeat(levels));
 const damaged = fc.tuple(valid, fc.nat(), fc.nat(2), textOf(PIECES, 2)).map(([text, at, removed, added]) => {
-  const place = at % (text.length + 1);
-  return text.slice(0, place) + added + text.slice(place + removed);
+  const offset = at % (text.length + 1);
+  return text.slice(0, offset) + added + text.slice(offset + removed);
 });
 const anyText = fc.oneof(valid, damaged, textOf(PIECES, 6)).map((text) => Buffer.from(text));
 

@@ -3,8 +3,8 @@ import { hash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { roundedOrderKeyOf } from '../../../src/migrations/rounded-order-key.ts';
 
-const keyOf = (id: string, place = '/id'): string =>
-  roundedOrderKeyOf(place, { content: { kind: 'json', text: `{"id":${id}}` }, details: { headers: { 'x-id': id } } });
+const keyOf = (id: string, path = '/id'): string =>
+  roundedOrderKeyOf(path, { content: { kind: 'json', text: `{"id":${id}}` }, details: { headers: { 'x-id': id } } });
 
 test('there is none for a header, and for what is neither a text nor a number', () => {
   expect([keyOf('17', 'header:x-id'), keyOf('true'), keyOf('{}'), keyOf('[17]')]).toEqual(['', '', '', '']);

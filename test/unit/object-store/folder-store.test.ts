@@ -15,7 +15,7 @@ import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 test('a file that cannot be read is unavailable, not missing', async () => {
   const files = new FolderStore(temporaryFolder('archive'));
-  mkdirSync(join(files.place, 'unreadable'));
+  mkdirSync(join(files.location, 'unreadable'));
   await expect(files.read('absent', 0, 1)).rejects.toMatchObject({ code: 'missing' });
   await expect(files.read('unreadable', 0, 1)).rejects.toMatchObject({ code: 'unavailable' });
 });
@@ -51,16 +51,16 @@ test('a listing has the files after a name, and no folders', async () => {
 
 test('a write that fails leaves nothing behind', async () => {
   const files = new FolderStore(temporaryFolder('archive'));
-  mkdirSync(join(files.place, 'taken'));
+  mkdirSync(join(files.location, 'taken'));
   await expect(files.write('taken', BYTES)).rejects.toMatchObject({ code: 'unavailable' });
-  expect(readdirSync(join(files.place, UNFINISHED))).toEqual([]);
+  expect(readdirSync(join(files.location, UNFINISHED))).toEqual([]);
 });
 
 test('a write ends when the file, its name and the names of its new folders are on disk', async () => {
   const files = new FolderStore(temporaryFolder('archive'));
-  const inodeOf = (name: string): number => statSync(join(files.place, name)).ino;
-  mkdirSync(join(files.place, UNFINISHED));
-  await using handle = await open(files.place);
+  const inodeOf = (name: string): number => statSync(join(files.location, name)).ino;
+  mkdirSync(join(files.location, UNFINISHED));
+  await using handle = await open(files.location);
   const synced: number[] = [];
   using sync = vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'sync');
   sync.mockImplementation(async function (this: FileHandle) {
@@ -72,7 +72,7 @@ test('a write ends when the file, its name and the names of its new folders are 
 
 test('a write and a read close all that they open', async () => {
   const files = new FolderStore(temporaryFolder('archive'));
-  await using handle = await open(files.place);
+  await using handle = await open(files.location);
   const handles = Object.getPrototypeOf(handle) as FileHandle;
   using sync = vi.spyOn(handles, 'sync').mockResolvedValue();
   using read = vi.spyOn(handles, 'read');
@@ -84,7 +84,7 @@ test('a write and a read close all that they open', async () => {
 
 test('the size of the disk is in bytes', async () => {
   const files = new FolderStore(temporaryFolder('archive'));
-  const { blocks, bsize } = statfsSync(files.place);
+  const { blocks, bsize } = statfsSync(files.location);
   const { freeBytes = Number.NaN, totalBytes = 0 } = (await files.diskSpace()) ?? {};
   expect([totalBytes / (blocks * bsize), freeBytes % bsize]).toEqual([expect.closeTo(1, 0), 0]);
 });
@@ -92,7 +92,7 @@ test('the size of the disk is in bytes', async () => {
 /** Opening a named pipe blocks a thread until it has a writer, as a network volume does while its server is away. */
 function hungFolder(reads: number) {
   const files = new FolderStore(temporaryFolder('archive'));
-  const pipe = join(files.place, 'pipe');
+  const pipe = join(files.location, 'pipe');
   execFileSync('mkfifo', [pipe]);
   const ended = Promise.allSettled(Array.from({ length: reads }, () => files.read('pipe', 0, 1)));
   let resumed: Promise<void> | undefined;
@@ -118,7 +118,7 @@ test('two folders that hang leave threads for zlib and for another folder, and g
 
 test('a folder that hangs takes one thread, however often it was opened', async () => {
   const { files, resume } = hungFolder(1);
-  const again = ['', '/', '/.', '//'].map((ending) => new FolderStore(files.place + ending).read('pipe', 0, 1));
+  const again = ['', '/', '/.', '//'].map((ending) => new FolderStore(files.location + ending).read('pipe', 0, 1));
   const ended = Promise.allSettled(again);
   await expect(promisify(gzip)(BYTES)).resolves.toBeInstanceOf(Buffer);
   await Promise.all([resume(), ended]);

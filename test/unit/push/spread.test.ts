@@ -46,7 +46,7 @@ async function fourInstances(endpoint: object = {}, given: { items?: number; ite
   return { state, pulls };
 }
 
-test('during a backlog, each instance gets its share of partitions and places, and afterwards one gets all', async () => {
+test('during a backlog, each instance gets its share of partitions and slots, and afterwards one gets all', async () => {
   const { state, pulls } = await fourInstances();
   expect(await pulls()).toEqual(AT_FOUR);
   [state.items, state.nowMs] = [1, 2_000];
@@ -63,7 +63,7 @@ test.each([
   expect(await (await fourInstances(endpoint, given)).pulls()).toEqual(AT_ONE);
 });
 
-test('an instance gets at least 25 places', async () => {
+test('an instance gets at least 25 slots', async () => {
   const { pulls } = await fourInstances({ concurrency: 60 });
   expect((await pulls()).map((pull) => pull.slice(3)).toSorted()).toEqual(['0/2, 30 items, 1 s', '1/2, 30 items, 1 s']);
 });

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { NewItem } from '../../../src/model/content.ts';
 import { atOnce } from '../../../src/features/search/work.ts';
-import { placeIn, valuesAt } from '../../../src/features/delivery/item-places.ts';
+import { selectorIn, valuesAt } from '../../../src/features/delivery/item-values.ts';
 import { queryOf } from '../../support/query.ts';
 
 const FORM = 'application/x-www-form-urlencoded';
@@ -27,9 +27,9 @@ test.each([
   ['Jörg Šimek', 'header:x-name', webhook('a=1', { 'x-name': Buffer.from('Jörg Šimek').toString('latin1') })],
   ['Jörg Šimek', 'header:x-name', webhook('a=1', { 'x-name': 'J\xf6rg \x8aimek' })],
   ['Иван', 'header:x-name', webhook('a=1', { 'x-name': '\xc8\xe2\xe0\xed', ...withCharset('windows-1251') })],
-])('%s is found, and is the value at %s', (text, place, item) => {
+])('%s is found, and is the value at %s', (text, path, item) => {
   expect(isFound(text, item)).toBe(true);
-  expect(valuesAt(placeIn(place)!, item).map(({ scalar }) => scalar)).toEqual([text]);
+  expect(valuesAt(selectorIn(path)!, item).map(({ scalar }) => scalar)).toEqual([text]);
 });
 
 test('a form with bytes that are not escaped is searched in the charset that it names', () => {

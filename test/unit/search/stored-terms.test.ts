@@ -27,9 +27,9 @@ function foundBy(find: (sink: TermSink) => unknown): string[] {
   find((...term) => found.push(term.join(' ')));
   return found.toSorted();
 }
-const withoutPlaces = (found: string[]) => found.map((term) => term.split(' ', 2).join(' ')).toSorted();
+const withoutOffsets = (found: string[]) => found.map((term) => term.split(' ', 2).join(' ')).toSorted();
 
-test('a text has the terms of the reference, at the same places, and so have its bytes', () => {
+test('a text has the terms of the reference, at the same offsets, and so have its bytes', () => {
   const pieces = fc.oneof(
     fc.constantFrom(...'(0) ( ) 0 007 , . / - – \u00a0 \u2009 ’ é 😀 " _ Z'.split(' '), ' '),
     fc.stringMatching(/^\d{1,9}$/),
@@ -52,7 +52,7 @@ test('a text has the terms of the reference, at the same places, and so have its
       ]);
       expect(foundBy((sink) => findTerms(text, sink, most))).toEqual(expected);
       const inBytes = foundBy((sink) => findTerms(Buffer.from(text), sink, most));
-      expect(withoutPlaces(inBytes)).toEqual(withoutPlaces(expected));
+      expect(withoutOffsets(inBytes)).toEqual(withoutOffsets(expected));
     }),
     { seed: 1, numRuns: 2_000 },
   );

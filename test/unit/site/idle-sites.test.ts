@@ -10,7 +10,7 @@ import { nextClaim, readReport, reportName, writeClaim, writeCut } from '../../.
 import { type SiteStore, SiteWatch } from '../../../src/features/site/site-watch.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { asBucket, listingTurns } from '../../support/metered-bucket.ts';
-import { addJournal, FIRST, newArchive, newHoldingLocation, placeNamed } from '../../support/two-sites.ts';
+import { addJournal, FIRST, newArchive, newHoldingLocation, filesNamed } from '../../support/two-sites.ts';
 
 beforeEach(useFakeTime);
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
@@ -31,11 +31,11 @@ function redisWith(archive: string | null) {
   return { data, store };
 }
 
-async function startSite(name: 'a' | 'b', places: readonly FileStore[]) {
+async function startSite(name: 'a' | 'b', stores: readonly FileStore[]) {
   const redis = redisWith(name === 'a' ? FIRST : null);
   const watches: SiteWatch[] = [];
-  for (const place of places) {
-    const watch = new SiteWatch({ name, isStandby: name === 'b' }, place, redis.store, () => {});
+  for (const location of stores) {
+    const watch = new SiteWatch({ name, isStandby: name === 'b' }, location, redis.store, () => {});
     onTestFinished(() => watch.close());
     watches.push(watch);
     await pass(330);
@@ -100,11 +100,11 @@ test.each([
   ['Redis and the bucket', [true, false]],
 ])('without %s, a process stays active only while it could see a claim', async (away, expected) => {
   const { holding } = await newBucket();
-  const place = Object.create(holding) as FileStore;
-  const { store, watches } = await startSite('a', [place]);
+  const location = Object.create(holding) as FileStore;
+  const { store, watches } = await startSite('a', [location]);
   const read = store.read.bind(store);
   if (away.includes('Redis')) store.read = () => new Promise((_, reject) => setTimeout(reject, 5_000));
-  if (away.includes('bucket')) place.list = noRoute;
+  if (away.includes('bucket')) location.list = noRoute;
   const seen = new Set<boolean | undefined>();
   for (let i = 0; i < 200; i++) seen.add(await pass(100).then(() => watches[0]?.isActive));
   expect([...seen]).toEqual(expected);
@@ -124,9 +124,9 @@ test('a standby is active as soon as the takeover has filled its Redis', async (
 
 async function startStandby() {
   const bucket = await newBucket();
-  const [other, own] = [await newArchive('archive-a'), placeNamed('archive-b')];
-  const places = { site: { name: 'b', isStandby: true }, holding: bucket.holding, own, other };
-  const job = new SiteJob({ ...places, store: redisWith(null).store, archiver: () => null, onResult() {}, say() {} });
+  const [other, own] = [await newArchive('archive-a'), filesNamed('archive-b')];
+  const stores = { site: { name: 'b', isStandby: true }, holding: bucket.holding, own, other };
+  const job = new SiteJob({ ...stores, store: redisWith(null).store, archiver: () => null, onResult() {}, say() {} });
   onTestFinished(() => job.close());
   await pass(15 * MINUTE_MS);
   const report = async () => (await readReport(bucket.holding, reportName('b'))).copy;

@@ -95,21 +95,21 @@ test.each(['', 'acme'])('in the space "%s", only a cursor of another history goe
 });
 
 test('the files of sites are no held files, and one of a later format is refused', async () => {
-  const place = new FolderStore(temporaryFolder('sites'));
-  await writeClaim(place, there);
-  await writeCut(place, { archive: 'b', from: 'a', lastIds: [] });
-  writeFileSync(join(place.place, 'sites/claim_notes.txt'), '');
-  expect(await listHeld(place)).toEqual([]);
-  const listing = await listSites(place);
+  const files = new FolderStore(temporaryFolder('sites'));
+  await writeClaim(files, there);
+  await writeCut(files, { archive: 'b', from: 'a', lastIds: [] });
+  writeFileSync(join(files.location, 'sites/claim_notes.txt'), '');
+  expect(await listHeld(files)).toEqual([]);
+  const listing = await listSites(files);
   expect(listing.claims).toEqual([there]);
-  expect(await readCuts(place, listing)).toEqual([{ format: 1, archive: 'b', from: 'a', lastIds: [] }]);
-  writeFileSync(join(place.place, 'sites/cut_b.json'), '{"format":2}');
-  await expect(readCuts(place, listing)).rejects.toThrow('was written by a later version');
+  expect(await readCuts(files, listing)).toEqual([{ format: 1, archive: 'b', from: 'a', lastIds: [] }]);
+  writeFileSync(join(files.location, 'sites/cut_b.json'), '{"format":2}');
+  await expect(readCuts(files, listing)).rejects.toThrow('was written by a later version');
 });
 
-test('a place that is away stops no site, and starts none that has stepped down', async () => {
+test('a location that is away stops no site, and starts none that has stepped down', async () => {
   const dir = temporaryFolder('sites');
-  const place = new FolderStore(join(dir, 'holding'));
+  const files = new FolderStore(join(dir, 'holding'));
   const notes: string[] = [];
   const store: SiteStore = {
     read: async () => ({ archive: FIRST, notes }),
@@ -118,21 +118,21 @@ test('a place that is away stops no site, and starts none that has stepped down'
     listingTurn: listingTurns(),
   };
   const start = (): SiteWatch => {
-    const watch = new SiteWatch(A, place, store, () => {});
+    const watch = new SiteWatch(A, files, store, () => {});
     atEnd(() => watch.close());
     return watch;
   };
-  writeFileSync(place.place, 'no folder');
+  writeFileSync(files.location, 'no folder');
   const watch = start();
   await expect.poll(() => watch.role).toBe('active');
   await expect(watch.confirm('active')).rejects.toThrow('cannot be read');
 
-  renameSync(place.place, join(dir, 'file'));
-  mkdirSync(place.place);
-  await writeClaim(place, there);
+  renameSync(files.location, join(dir, 'file'));
+  mkdirSync(files.location);
+  await writeClaim(files, there);
   await expect.poll(() => notes.length).toBe(1);
   expect(watch.role).toBe('stepped-down');
-  renameSync(place.place, join(dir, 'unmounted'));
+  renameSync(files.location, join(dir, 'unmounted'));
   const restarted = start();
   await expect.poll(() => restarted.role).toBe('stepped-down');
 });

@@ -18,16 +18,16 @@ const setupWith = (keys: Buffer[], sealedWith: Buffer) => ({
   entries: entriesWith(sealedWith).map((record) => openEntry(record, keys)),
 });
 
-function startInstance(name: 'a' | 'b', place: FileStore, setup: SiteSurvey['setup']): SiteSurvey {
+function startInstance(name: 'a' | 'b', location: FileStore, setup: SiteSurvey['setup']): SiteSurvey {
   const site = { name, isStandby: name === 'b' };
   const read = async () => ({ archive: name === 'a' ? FIRST : null, notes: [] });
   const watch = new SiteWatch(
     site,
-    place,
+    location,
     { read, readMetas: async () => [], note: async () => {}, listingTurn: listingTurns() },
     () => {},
   );
-  const survey = Object.assign(new SiteSurvey(site, place, watch, () => true), { setup });
+  const survey = Object.assign(new SiteSurvey(site, location, watch, () => true), { setup });
   onTestFinished(() => [watch, survey].forEach((one) => one.close()));
   return survey;
 }

@@ -5,7 +5,7 @@ import { TAKEOVER } from '../../../src/features/archive/format/names.ts';
 import { storeSetup } from '../../../src/features/archive/format/setup-file.ts';
 import { recover, type RecoverDeps } from '../../../src/archiver/site/recover.ts';
 import { SiteJob } from '../../../src/archiver/site/site-job.ts';
-import type { SitePlaces } from '../../../src/archiver/site/site-places.ts';
+import type { SiteStores } from '../../../src/archiver/site/site-stores.ts';
 import { takeOver, type TakeOverDeps } from '../../../src/archiver/site/take-over.ts';
 import { FileError } from '../../../src/lib/object-store/errors.ts';
 import { SetupCopy } from '../../../src/features/holding/setup-copy.ts';
@@ -32,7 +32,7 @@ import {
   OLD_KEY,
   newArchive,
   newHoldingLocation,
-  placeNamed,
+  filesNamed,
   untilEnded,
 } from '../../support/two-sites.ts';
 
@@ -40,18 +40,18 @@ beforeEach(useFakeTime);
 
 const standby = (name: string) => ({ name, isStandby: true });
 
-async function takingOver(places: SitePlaces, options: Partial<TakeOverDeps> = {}): Promise<string> {
+async function takingOver(stores: SiteStores, options: Partial<TakeOverDeps> = {}): Promise<string> {
   const lines: string[] = [];
   const flags = { isConfirmed: true, acceptsLoss: false, keepsData: false, handOverMs: 20_000 };
   const redis = { look: async () => [], rebuild: async () => {}, noteLostVersions: async () => {} };
   const say = (line: string): void => void lines.push(line);
-  await untilEnded(takeOver({ ...places, ...flags, ...redis, say, onProgress() {}, ...options }));
+  await untilEnded(takeOver({ ...stores, ...flags, ...redis, say, onProgress() {}, ...options }));
   return lines.join('\n');
 }
 
 /** `b` is the standby of `a`. */
 async function twoSites() {
-  const [holding, ofA, ofB] = [await newHoldingLocation(), await newArchive('archive-a'), placeNamed('archive-b')];
+  const [holding, ofA, ofB] = [await newHoldingLocation(), await newArchive('archive-a'), filesNamed('archive-b')];
   const b = { site: standby('b'), own: ofB, other: ofA, holding };
   return { holding, ofA, ofB, b };
 }
@@ -62,23 +62,23 @@ async function afterTakeover() {
   await takingOver(sites.b);
   return {
     ...sites,
-    a: { site: standby('a'), own: placeNamed('archive-a2'), other: sites.ofB, holding: sites.holding },
+    a: { site: standby('a'), own: filesNamed('archive-a2'), other: sites.ofB, holding: sites.holding },
   };
 }
 
-function startJob(places: SitePlaces, archive: string | null = null): SiteJob {
+function startJob(stores: SiteStores, archive: string | null = null): SiteJob {
   const store = {
     read: async () => ({ archive, notes: [] }),
     readMetas: async () => [],
     note: async () => {},
     listingTurn: listingTurns(),
   };
-  const job = new SiteJob({ ...places, store, archiver: () => null, onResult() {}, say() {} });
+  const job = new SiteJob({ ...stores, store, archiver: () => null, onResult() {}, say() {} });
   onTestFinished(() => job.close());
   return job;
 }
 
-const start = (places: SitePlaces, archive?: string) => untilEnded(startJob(places, archive).checkStart());
+const start = (stores: SiteStores, archive?: string) => untilEnded(startJob(stores, archive).checkStart());
 
 describe('an archive that a takeover has replaced', () => {
   test('is refused by the next takeover, also with --accept-loss, while the current one can be read', async () => {
@@ -107,9 +107,9 @@ describe('an archive that a takeover has replaced', () => {
 
   test('is the last resort when the current one is lost, and the command says all that it lacks', async () => {
     const { a, ofA } = await afterTakeover();
-    const places = { ...a, own: ofA, other: placeNamed('lost') };
-    await expect(takingOver(places)).rejects.toThrow('If that archive is lost for good, add --accept-loss');
-    const output = await takingOver(places, { acceptsLoss: true });
+    const stores = { ...a, own: ofA, other: filesNamed('lost') };
+    await expect(takingOver(stores)).rejects.toThrow('If that archive is lost for good, add --accept-loss');
+    const output = await takingOver(stores, { acceptsLoss: true });
     expect(output).toMatch(/all that the site b has acknowledged since its takeover will be missing[^]*5\. The site a/);
     expect(output).not.toMatch(/\d{4}-\d\d-\d\dT/);
   });
@@ -182,9 +182,9 @@ test('a standby reports the sweep that its copy has followed', async () => {
 
 test('before the first takeover, a copy of another archive than that of the other site needs --accept-loss', async () => {
   const { b } = await twoSites();
-  const places = { ...b, own: await newArchive('archive-b', 'bbbb') };
-  await expect(takingOver(places)).rejects.toThrow('archive-b is no copy of archive-a');
-  expect(await takingOver(places, { acceptsLoss: true })).toContain('5. The site b is active');
+  const stores = { ...b, own: await newArchive('archive-b', 'bbbb') };
+  await expect(takingOver(stores)).rejects.toThrow('archive-b is no copy of archive-a');
+  expect(await takingOver(stores, { acceptsLoss: true })).toContain('5. The site b is active');
 });
 
 test.each(['archive', 'holding location'])(
@@ -208,14 +208,14 @@ const noRoute = () => Promise.reject(new FileError('unavailable', 'no route'));
 const lookAtOwnData = async () =>
   [{ archive: FIRST, meta: {} }] as unknown as Awaited<ReturnType<TakeOverDeps['look']>>;
 
-async function recovering(places: SitePlaces, acceptsLoss = false) {
+async function recovering(stores: SiteStores, acceptsLoss = false) {
   const lines: string[] = [];
   const say = (line: string): void => void lines.push(line);
-  const code = await untilEnded(recover({ ...places, connect, say, handOverMs: 0, acceptsLoss }));
+  const code = await untilEnded(recover({ ...stores, connect, say, handOverMs: 0, acceptsLoss }));
   return { code, output: lines.join('\n') };
 }
-const stateOf = async ({ holding }: SitePlaces) => recoveryOf(FIRST, await listSites(holding));
-const handOver = async ({ holding, other }: SitePlaces) =>
+const stateOf = async ({ holding }: SiteStores) => recoveryOf(FIRST, await listSites(holding));
+const handOver = async ({ holding, other }: SiteStores) =>
   addJournal(other!, 2, (await listSites(holding)).claims.map(handOverNote));
 const atLine = (beginning: string, act: () => unknown) => ({
   say: (line: string) => void (line.startsWith(beginning) && act()),
@@ -251,7 +251,7 @@ describe('the recovery', () => {
 
   test('names an archive that is unavailable, and can be given up and be done later', async () => {
     const { b } = await afterTakeover();
-    const away = { ...b, other: Object.assign(placeNamed('archive-a'), { read: noRoute }) };
+    const away = { ...b, other: Object.assign(filesNamed('archive-a'), { read: noRoute }) };
     await expect(recovering(away)).rejects.toThrow(/old site, archive-a, cannot be read \(no route\)\. Run this again/);
     expect([(await recovering(away, true)).code, await stateOf(b)]).toEqual([0, 'abandoned']);
     await handOver(b);

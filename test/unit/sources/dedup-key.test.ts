@@ -3,12 +3,12 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Body } from '../../../src/model/body/body.ts';
 import { pathOf } from '../../../src/model/json/json-pointer.ts';
-import { keyAt, keyOfRest, keyPlace } from '../../../src/features/sources/dedup-key.ts';
+import { keyAt, keyOfRest, keyPart } from '../../../src/features/sources/dedup-key.ts';
 import { anyCharacter } from '../../support/any-character.ts';
 
 const key = (rules: readonly string[], json: string | null, headers: Record<string, string> = {}) =>
   keyAt(
-    rules.map((rule) => keyPlace(rule) ?? expect.fail(rule)),
+    rules.map((rule) => keyPart(rule) ?? expect.fail(rule)),
     { headers, id: 'd1', query: 'order=a+b' },
     Body.ofRequest(Buffer.from(json ?? ''), ''),
   );

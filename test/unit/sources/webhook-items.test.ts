@@ -143,7 +143,7 @@ describe('the key', () => {
     expect(keysIn(entry, { body, headers })[0]).toMatch(key);
   });
 
-  test('of an element that is compared as a whole does not depend on its place', () => {
+  test('of an element that is compared as a whole does not depend on its position', () => {
     const entry = { items: 'body:/*', dedupKey: 'body' };
     const other = event(2, 'small').body;
     expect(keysIn(entry, { body: `[${other},${body}]` })[1]).toBe(keysIn(entry, { body: `[${body}]` })[0]);

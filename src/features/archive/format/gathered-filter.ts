@@ -38,7 +38,7 @@ const pageOf = (term: number): number => (term >>> 1) % PAGES;
 const bitOf = (term: number, probe: number, width: number): number =>
   (mixed((term + Math.imul(probe + 1, 0x9e3779b1)) | 0) >>> 0) % ((8 * width) >>> 0);
 export const widthOf = (columns: readonly ColumnHead[]): number => columns.reduce((sum, { width }) => sum + width, 0);
-/** A page from another place or file does not pass either. */
+/** A page from another offset or file does not pass either. */
 const crcOf = (bits: Buffer, page: number, tableCrc: number): number => (checksum(bits) ^ mixed(tableCrc + page)) >>> 0;
 
 /** The section of a segment with its column. Those of release 0.5.0 and earlier have none. */
@@ -90,8 +90,8 @@ export async function storeGathered(
     for (const { bits, width } of columns) at += bits.copy(bytes, at, page * width, (page + 1) * width);
     at = bytes.writeUInt32LE(crcOf(bytes.subarray(start, at), page, tableCrc), at);
   }
-  const place = `${String(partition).padStart(3, '0')}_${sortable(after)}_${sortable(last)}`;
-  const name = `${FOLDER}/${place}_${table.length + CRC_BYTES}_${randomBytes(8).toString('hex')}.filter`;
+  const range = `${String(partition).padStart(3, '0')}_${sortable(after)}_${sortable(last)}`;
+  const name = `${FOLDER}/${range}_${table.length + CRC_BYTES}_${randomBytes(8).toString('hex')}.filter`;
   await writeVerified(files, name, bytes);
 }
 

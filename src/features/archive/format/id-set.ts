@@ -7,7 +7,7 @@ const SEQS_PER_GROUP = 2 ** 26;
 
 type Group = { readonly numbers: number[]; isSorted: boolean };
 
-function placeOf({ id, partition }: LogPosition): [group: string, number: number] {
+function slotOf({ id, partition }: LogPosition): [group: string, number: number] {
   const { ms, seq } = positionOf(id, partition);
   return [
     `${partition} ${Math.floor(ms / MS_PER_GROUP)} ${Math.floor(seq / SEQS_PER_GROUP)}`,
@@ -24,7 +24,7 @@ export class IdSet {
   }
 
   add(position: LogPosition): void {
-    const [name, number] = placeOf(position);
+    const [name, number] = slotOf(position);
     const group = this.#groups.get(name) ?? { numbers: [], isSorted: false };
     this.#groups.set(name, group);
     group.numbers.push(number);
@@ -48,7 +48,7 @@ export class IdSet {
   }
 
   has(position: LogPosition): boolean {
-    const [name, number] = placeOf(position);
+    const [name, number] = slotOf(position);
     const group = this.#groups.get(name);
     if (group === undefined) return false;
     if (!group.isSorted) group.numbers.sort((a, b) => a - b);

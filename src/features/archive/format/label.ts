@@ -8,7 +8,7 @@ import { FORMAT } from './table.ts';
 
 const MAX_LABEL_BYTES = 4_096;
 
-/** The id of the archive; null if the place has none. */
+/** The id of the archive; null if the location has none. */
 export async function readLabel(files: FileStore): Promise<string | null> {
   let label: { readonly id?: unknown; readonly format?: unknown } | null;
   try {

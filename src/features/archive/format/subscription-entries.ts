@@ -6,7 +6,7 @@ import type { SavedKey, SavedKeys } from './journal-file.ts';
 export const KINDS = ['state', 'orderQueues', 'open', 'parked', 'endings', 'marks', 'tried'] as const;
 export type Kind = (typeof KINDS)[number];
 
-/** Fields with their values, or members with their scores. In `parked`, the place of an item with the rest of its record. */
+/** Fields with their values, or members with their scores. In `parked`, the sortable id of an item with the rest of its record. */
 export type Entries = Record<Kind, Map<string, string>>;
 
 /** Names and values in turns. A removal has only the name, so that it repeats no error that was erased. */
@@ -40,8 +40,8 @@ export function splitMember(member: string): [first: string, rest: string] {
 export const keyOfParked = (rest: string): string => rest.split(' ', 2)[1] ?? '';
 
 export function queuedIn(member: string): { readonly key: string; readonly id: string; readonly partition: number } {
-  const [key = '', place = '', partition] = member.split(' ');
-  return { key, id: fromSortable(place), partition: Number(partition) };
+  const [key = '', sortableId = '', partition] = member.split(' ');
+  return { key, id: fromSortable(sortableId), partition: Number(partition) };
 }
 
 export function applyChanges(entries: Entries, { set, removed }: Changes): Entries {
@@ -76,9 +76,9 @@ export function savedKeysOf(entries: Entries, queued: ReadonlyMap<string, string
   const keys = new Map(queued);
   const parked = new Map<string, string>();
   for (const [id, key] of entries.open.keys().map(splitMember)) if (key !== '') keys.set(id, key);
-  for (const [place, rest] of entries.parked) {
-    parked.set(`${place} ${rest}`, '0');
-    if (keyOfParked(rest) !== '') keys.set(fromSortable(place), keyOfParked(rest));
+  for (const [sortableId, rest] of entries.parked) {
+    parked.set(`${sortableId} ${rest}`, '0');
+    if (keyOfParked(rest) !== '') keys.set(fromSortable(sortableId), keyOfParked(rest));
   }
   const filled = Object.entries({ ...entries, parked, keys }).filter(([, { size }]) => size > 0);
   return Object.fromEntries(filled.map(([kind, map]) => [kind, { type: typeOf(kind), values: pairsOf(map) }]));
@@ -87,7 +87,7 @@ export function savedKeysOf(entries: Entries, queued: ReadonlyMap<string, string
 /** `oldest` is `MAX_ID` if there is none. */
 export type Unfinished = { readonly oldest: string; readonly count: number };
 
-/** Each text begins with the id or the place of an item, which can be in several lists. */
+/** Each text begins with the id or the sortable id of an item, which can be in several lists. */
 export function unfinishedIn(...lists: readonly Iterable<string>[]): Unfinished {
   const ids = new Set<string>();
   for (const list of lists) for (const member of list) ids.add(fromSortable(splitMember(member)[0]));

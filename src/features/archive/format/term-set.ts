@@ -14,7 +14,7 @@ export class TermSet {
     if (term === 0) {
       if (this.#hasZero) return;
       this.#hasZero = true;
-    } else if (!place(this.#slots, term)) return;
+    } else if (!insert(this.#slots, term)) return;
     this.#terms[this.#size++] = term;
     if (this.#size === this.#terms.length) this.#grow();
   }
@@ -44,7 +44,7 @@ export class TermSet {
     this.#slots = new Int32Array(4 * terms.length);
     this.#terms = new Int32Array(2 * terms.length);
     this.#terms.set(terms);
-    placeAll(this.#slots, terms);
+    insertAll(this.#slots, terms);
     free(terms);
   }
 }
@@ -52,12 +52,12 @@ export class TermSet {
 /** A sender can choose words by their terms. With this secret, it cannot make them queue for one slot. */
 const SPREAD = (Math.random() * 2 ** 32) | 1;
 
-function placeAll(slots: Int32Array, terms: Int32Array): void {
-  for (let i = 0; i < terms.length; i++) place(slots, terms[i] as number);
+function insertAll(slots: Int32Array, terms: Int32Array): void {
+  for (let i = 0; i < terms.length; i++) insert(slots, terms[i] as number);
 }
 
 /** Returns whether the term is new. */
-function place(slots: Int32Array, term: number): boolean {
+function insert(slots: Int32Array, term: number): boolean {
   const mask = slots.length - 1;
   for (let slot = Math.imul(term, SPREAD) >>> Math.clz32(mask); ; slot = (slot + 1) & mask) {
     const found = slots[slot];

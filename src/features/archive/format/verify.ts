@@ -32,7 +32,7 @@ export async function verifyArchive(
   onProgress: (progress: Progress) => void,
   isVerified: (name: string) => boolean = () => false,
 ): Promise<Verification> {
-  const problems = (await readLabel(files)) === null ? [`${files.place} has no ${LABEL}`] : [];
+  const problems = (await readLabel(files)) === null ? [`${files.location} has no ${LABEL}`] : [];
   const all = (await listAll(files)).filter(({ name }) => !isVerified(name));
   const damaged = new Set<string>();
   let bytes = 0;
@@ -95,7 +95,7 @@ async function checkFile(files: FileStore, file: StoredFile): Promise<number> {
 
 /**
  * Makes `to` equal to `from`, and checks each file on both sides. Copies only what is missing, so a second run is short. The
- * label comes last: an archiver accepts no place without one. `isExact` is false if `to` keeps files that `from` lacks.
+ * label comes last: an archiver accepts no location without one. `isExact` is false if `to` keeps files that `from` lacks.
  */
 export async function copyArchive(
   from: FileStore,
@@ -103,17 +103,18 @@ export async function copyArchive(
   onProgress: (progress: Progress) => void,
 ): Promise<{ readonly copied: number; readonly isExact: boolean }> {
   const id = await readLabel(from);
-  if (id === null) throw new Error(`${from.place} has no archive`);
+  if (id === null) throw new Error(`${from.location} has no archive`);
   const present = await listAll(to);
   // Again before each change, because a takeover gives the copy an id of its own.
   const checkIsCopy = async (): Promise<string | null> => {
     const label = await readLabel(to);
-    if ((label ?? id) !== id) throw new Error(`${to.place} has another archive`);
+    if ((label ?? id) !== id) throw new Error(`${to.location} has another archive`);
     return label;
   };
   await checkIsCopy();
   const wanted = await listAll(from);
-  if (newestJournalIn(present) > newestJournalIn(wanted)) throw new Error(`${to.place} is newer than ${from.place}`);
+  if (newestJournalIn(present) > newestJournalIn(wanted))
+    throw new Error(`${to.location} is newer than ${from.location}`);
   const sizes = new Map(present.map(({ name, size }) => [name, size]));
   const todo = wanted.filter(({ name, size }) => sizes.get(name) !== size);
   let bytes = 0;

@@ -130,8 +130,8 @@ export class ArchiveComparison {
   }
 
   #objection(partition: number, now: ArchiveStamp, before: Seen | undefined, archive: Archive | null): string | null {
-    const { place } = this.#files;
-    const lost = `Redis has lost its data: saves and reads wait until the archiver has rebuilt it from ${place}. If it does not, ${SEE_MANUAL}`;
+    const { location } = this.#files;
+    const lost = `Redis has lost its data: saves and reads wait until the archiver has rebuilt it from ${location}. If it does not, ${SEE_MANUAL}`;
     if (now.isResizing) return RESIZING;
     const isOurs = now.archive !== null && now.archive === archive?.id;
     // This needs no look at the archive, so it also holds while the archive is away.
@@ -141,7 +141,7 @@ export class ArchiveComparison {
       return 'Redis is older than the archive: saves and reads wait until the archiver has brought it up to date';
     // Another archive says nothing about this Redis.
     if (now.archive !== null) return null;
-    return before?.archive ? lost : `${place} has items that Redis does not know: ${SEE_MANUAL}`;
+    return before?.archive ? lost : `${location} has items that Redis does not know: ${SEE_MANUAL}`;
   }
 
   /** Leaves out the partitions that are on another master, or on their way there. */

@@ -87,7 +87,7 @@ export class ArchiveWatch {
     if (files === null) return 'ARCHIVE_URL is not set';
     try {
       const found = await inTime(() => readLabel(files));
-      return found === archive ? null : `${files.place} has ${found === null ? 'none' : 'another one'}`;
+      return found === archive ? null : `${files.location} has ${found === null ? 'none' : 'another one'}`;
     } catch (error) {
       return explain(error as Error);
     }

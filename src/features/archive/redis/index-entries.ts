@@ -5,14 +5,15 @@ import type { ItemKey } from '../format/line.ts';
 import { Identity } from '../../../model/content.ts';
 import { holdWrites } from '../../../redis/connection/connect.ts';
 import { checkBuckets } from '../../../redis/data/kept-counts.ts';
-import { indexKey, type Keyspace, placeOf } from '../../../redis/data/keys.ts';
+import { indexKey, type Keyspace, placementOf } from '../../../redis/data/keys.ts';
 
 const READ_BUCKETS = readFileSync(new URL('read-buckets.lua', import.meta.url), 'utf8');
 /** Reading them blocks Redis for 3 ms if each has 500 entries. */
 const BUCKETS_PER_READ = 16;
 const KEYS_PER_READ = 1_000;
 
-export const bucketOf = (keyspace: Keyspace, digest: string): number => placeOf(keyspace, new Identity(digest)).bucket;
+export const bucketOf = (keyspace: Keyspace, digest: string): number =>
+  placementOf(keyspace, new Identity(digest)).bucket;
 
 /** Whether the index has this digest with this id. */
 export async function isIndexed(redis: Redis, keyspace: Keyspace, key: Omit<ItemKey, 'source'>): Promise<boolean> {

@@ -365,9 +365,9 @@ export class RedisDeliveries implements Deliveries {
         const some = entries.slice(from, from + MAX_SETTLED_AT_ONCE);
         const call = { name, holdsKey: whenParked !== 'continue', settlements: some.map(([, one]) => one) };
         const reply = await this.#masters.at(partition, 'settle', call, deadlineMs, isHere, mayWait && from === 0);
-        for (const [i, [place]] of some.entries()) {
-          outcomes[place] = OUTCOMES[reply[i] as number] as SettleOutcome;
-          if (reply[i] === REPEATED) onRepeated?.(place);
+        for (const [i, [index]] of some.entries()) {
+          outcomes[index] = OUTCOMES[reply[i] as number] as SettleOutcome;
+          if (reply[i] === REPEATED) onRepeated?.(index);
         }
       }
     };

@@ -33,7 +33,7 @@ do
     if not part.pos or expired == '0-0' then return { 0 } end
     if part.seeking and not sweepParts(partsOf(call.name)) then return { 0, call.cursor } end
     passExpired(part)
-    local records = list('ZRANGEBYLEX', part.parked, '-', '(' .. placeOf(expired) .. '!', 'LIMIT', 0, LOOKED_AT_ONCE)
+    local records = list('ZRANGEBYLEX', part.parked, '-', '(' .. sortable(expired) .. '!', 'LIMIT', 0, LOOKED_AT_ONCE)
     for _, record in ipairs(records) do finished = finished + finishExpired(parkedIn(part, record)) end
     local cursor, found = unpack(command('ZSCAN', part.open, call.cursor, 'COUNT', LOOKED_AT_ONCE))
     spend(#found)

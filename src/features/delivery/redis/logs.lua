@@ -39,9 +39,8 @@ end
 
 local function digits(number) return string.format('%.0f', number) end
 
--- A place is an id with leading zeros, so that places sort like ids.
-local placeOf = sortable
-local function idAt(place) return string.format('%.0f-%.0f', numbersOf(place)) end
+-- A sortable id has leading zeros, see `sortable`. This removes them.
+local function idAt(sortableId) return string.format('%.0f-%.0f', numbersOf(sortableId)) end
 
 local allLogs, logOf = {}, {}
 for number, lock, items, counts, subs in logs:gmatch('(%S+) (%S+) (%S+) (%S+) (%S+)') do

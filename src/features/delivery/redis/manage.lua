@@ -165,7 +165,7 @@ do
     if call.ids then
       for _, id in ipairs(call.ids) do items[#items + 1] = parkedAt(part, id) end
     else
-      local records = list('ZRANGEBYLEX', part.parked, '(' .. placeOf(call.after) .. '!', '+', 'LIMIT', 0, CHANGED_AT_ONCE)
+      local records = list('ZRANGEBYLEX', part.parked, '(' .. sortable(call.after) .. '!', '+', 'LIMIT', 0, CHANGED_AT_ONCE)
       for i, record in ipairs(records) do items[i] = parkedIn(part, record) end
       last = #records == CHANGED_AT_ONCE and items[#items].id or nil
     end

@@ -20,8 +20,8 @@ do
     -- An unknown version would not be outdated afterwards.
     if #members < 2 or not isFirstInQueue(item) or versions.freshnessOf(home, one) == 'unknown' then return followers end
     for i = 2, #members do
-      local place, number = members[i]:match('^%S+ (%S+) (%S+)$')
-      followers[i - 1] = number .. ' ' .. idAt(place)
+      local sortableId, number = members[i]:match('^%S+ (%S+) (%S+)$')
+      followers[i - 1] = number .. ' ' .. idAt(sortableId)
     end
     return followers
   end

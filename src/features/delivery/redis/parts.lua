@@ -2,9 +2,9 @@
 --   state     hash        the fields below
 --   open      sorted set  "ID", or "ID KEY", of items that are ready, leased or waiting; states.lua explains the scores
 --   tried     hash        id -> the attempts of an item that was handed out and came back, see `triesIn`
---   parked    sorted set  "PLACE TIME KEY REASON"; KEY is empty unless later items wait for this one
+--   parked    sorted set  "SORTABLE_ID TIME KEY REASON"; KEY is empty unless later items wait for this one
 --   failures  stream      the last failed attempts
---   lanes     sorted set  the order queues, only in partition 0: "KEY PLACE PARTITION" of each unfinished item with a key
+--   lanes     sorted set  the order queues, only in partition 0: "KEY SORTABLE_ID PARTITION" of each unfinished item with a key
 --   keys      hash        id -> KEY, so that an item is found without a search
 --   marks, endings        see outcomes.lua
 --   versions, confirmed, overtaken, unqueued   see versions.lua and compare.lua
@@ -206,11 +206,11 @@ local function expiredIn(part)
   local expired = math.max(0, counts.saved - part.passed - storedIn(part.log))
   -- An unread item has an ending only if an operator has dropped it, see outcomes.lua.
   local dropped = part.withdrawn and isAfter(part.withdrawn, part.pos)
-    and #list('ZRANGEBYLEX', part.endings, '(' .. placeOf(part.pos) .. '!', '(' .. placeOf(counts.expired) .. '!') or 0
+    and #list('ZRANGEBYLEX', part.endings, '(' .. sortable(part.pos) .. '!', '(' .. sortable(counts.expired) .. '!') or 0
   return expired, math.max(0, expired - dropped - countOwn(part, part.pos, counts.expired))
 end
 
--- What waiting pulls of this instance should know, by subscription: a place became free, or an item became due.
+-- What waiting pulls of this instance should know, by subscription: a slot became free, or an item became due.
 local FREED, DUE = 1, 2
 local news = {}
 local function tell(name, what) news[name] = math.max(news[name] or 0, what) end

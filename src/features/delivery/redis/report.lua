@@ -111,7 +111,7 @@ do
 
   function run.parked(call)
     local part, page = partOf(logAt(call.partition), call.name), {}
-    local records = list('ZRANGEBYLEX', part.parked, '(' .. placeOf(call.after) .. '!', '+', 'LIMIT', 0, call.limit)
+    local records = list('ZRANGEBYLEX', part.parked, '(' .. sortable(call.after) .. '!', '+', 'LIMIT', 0, call.limit)
     for i, record in ipairs(records) do
       local at, reason = record:match('^%S+ (%d+) %S* (.*)$')
       page[i] = { idAt(record), tonumber(at), attemptNumber(triesOf(part, idAt(record))), reason }
@@ -134,7 +134,7 @@ do
 
   function run.newestParked(call)
     local part, page = partOf(logAt(call.partition), call.name), {}
-    local from = call.before and '(' .. placeOf(call.before) or '+'
+    local from = call.before and '(' .. sortable(call.before) or '+'
     for i, record in ipairs(list('ZRANGE', part.parked, from, '-', 'BYLEX', 'REV', 'LIMIT', 0, call.limit)) do
       local at, reason = record:match('^%S+ (%d+) %S* (.*)$')
       page[i] = { idAt(record), tonumber(at), reason }

@@ -53,7 +53,7 @@ local function parkedIn(part, record)
 end
 
 local function parkedAt(part, id)
-  local record = memberWith(part.parked, placeOf(id))
+  local record = memberWith(part.parked, sortable(id))
   return record and parkedIn(part, record)
 end
 
@@ -66,11 +66,11 @@ end
 
 local function hasQueues() return logOf[0] ~= nil and isHere(logOf[0]) end
 local function queuesOf(name) return logOf[0].subs .. name .. ':lanes' end
-local function queueMemberOf(item) return item.key .. ' ' .. placeOf(item.id) .. ' ' .. item.part.log.number end
+local function queueMemberOf(item) return item.key .. ' ' .. sortable(item.id) .. ' ' .. item.part.log.number end
 
 local function queuedIn(name, member)
-  local key, place, number = member:match('^(%S+) (%S+) (%S+)$')
-  return itemOf(partOf(logOf[tonumber(number)], name), idAt(place), key)
+  local key, sortableId, number = member:match('^(%S+) (%S+) (%S+)$')
+  return itemOf(partOf(logOf[tonumber(number)], name), idAt(sortableId), key)
 end
 
 local function firstInQueue(name, key)
@@ -155,7 +155,7 @@ end
 -- unread -> finished: the items up to `id` are withdrawn, or the filter does not want them.
 local function passOver(part, id, number)
   local endings = part.withdrawn and isAfter(part.withdrawn, part.pos)
-    and list('ZRANGEBYLEX', part.endings, '(' .. placeOf(part.pos) .. '!', '(' .. placeOf(id) .. '!') or {}
+    and list('ZRANGEBYLEX', part.endings, '(' .. sortable(part.pos) .. '!', '(' .. sortable(id) .. '!') or {}
   for _, ending in ipairs(endings) do setEnding(part, idAt(ending), 'dropped') end
   moveTo(part, id, part.passed + number)
   count(part, 'filtered', math.max(0, number - #endings))
@@ -292,7 +292,7 @@ local function park(item, tries, reason, holdsKey)
   local part, key = item.part, holdsKey and item.key or ''
   storeTries(part, item.id, tries)
   command('ZREM', part.open, memberOf(item))
-  command('ZADD', part.parked, 0, string.format('%s %.0f %s ', placeOf(item.id), now, key) .. reason)
+  command('ZADD', part.parked, 0, string.format('%s %.0f %s ', sortable(item.id), now, key) .. reason)
   if key == '' then leaveQueue(item) end
 end
 
@@ -331,7 +331,7 @@ local function discard(item)
   if item.score then command('ZREM', item.part.open, memberOf(item)) end
   if item.record then removeRecord(item) end
   -- A parked item can be stored with this ending, which would hide how it really ends.
-  if command('HDEL', item.part.tried, item.id) == 1 then command('ZREM', item.part.endings, placeOf(item.id) .. ' unknown') end
+  if command('HDEL', item.part.tried, item.id) == 1 then command('ZREM', item.part.endings, sortable(item.id) .. ' unknown') end
   leaveQueue(item)
 end
 

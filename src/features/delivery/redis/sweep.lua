@@ -43,7 +43,7 @@ do
   function stages.parked(part, cursor)
     local records = list('ZRANGEBYLEX', part.parked, cursor, '+', 'LIMIT', 0, SWEPT_AT_ONCE)
     for _, record in ipairs(records) do sweepItem(parkedIn(part, record)) end
-    return #records == SWEPT_AT_ONCE and '(' .. placeOf(records[#records]) .. '!' or nil
+    return #records == SWEPT_AT_ONCE and '(' .. sortable(records[#records]) .. '!' or nil
   end
 
   function stages.endings(part, cursor)

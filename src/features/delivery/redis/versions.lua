@@ -1,7 +1,7 @@
 -- The highest version of each object that the consumer has confirmed. Only subscriptions with `outdated` have these keys:
 --   versions   hash        only in partition 0: OBJECT -> "VERSION ITEM", and " tied" if another item had that version, too
 --   confirmed  sorted set  only in partition 0: OBJECT, by the time of its last confirmation. No two get the same score
---   overtaken  sorted set  "PLACE ITEM": an outdated item, and the item with the higher version. Keeps only the newest
+--   overtaken  sorted set  "SORTABLE_ID ITEM": an outdated item, and the item with the higher version. Keeps only the newest
 -- OBJECT and VERSION come from features/delivery/versions.ts. The archiver copies the first two by their scores, see
 -- features/archive/format/version-pages.ts. The field `versionsSince` of the state says from when on a loss of versions concerns the subscription.
 --
@@ -116,18 +116,18 @@ do
 
   -- Without `by`, the item is no longer outdated.
   function versions.noteOvertaken(part, id, by)
-    local place = placeOf(id)
-    if part.hasOvertaken then command('ZREMRANGEBYLEX', part.overtaken, '[' .. place .. ' ', '(' .. place .. '!') end
+    local sortableId = sortable(id)
+    if part.hasOvertaken then command('ZREMRANGEBYLEX', part.overtaken, '[' .. sortableId .. ' ', '(' .. sortableId .. '!') end
     if not by then return end
     if not part.hasOvertaken then setField(part, 'hasOvertaken', 1) end
-    command('ZADD', part.overtaken, 0, place .. ' ' .. by)
+    command('ZADD', part.overtaken, 0, sortableId .. ' ' .. by)
     if command('ZCARD', part.overtaken) <= maxWaiting then return end
     command('ZREM', part.overtaken, command('ZRANGE', part.overtaken, 0, 0)[1])
   end
 
   -- The item that was newer when this one was handed out last, or nil.
   function versions.overtakerOf(part, id)
-    return part.hasOvertaken and afterPlace(memberWith(part.overtaken, placeOf(id))) or nil
+    return part.hasOvertaken and afterId(memberWith(part.overtaken, sortable(id))) or nil
   end
 end
 

@@ -4,7 +4,7 @@ import { isCredentialParameter } from '../../../model/credentials.ts';
 import type { Item } from '../../../model/item.ts';
 import { nameIn, SERVICE_SPACE, spaceOf } from '../../../model/space.ts';
 import { amountWriter } from '../amounts.ts';
-import { eachJsonAt, jsonAt, valuesAt } from '../item-places.ts';
+import { eachJsonAt, jsonAt, valuesAt } from '../item-values.ts';
 import { type Placeholder, SECRET_IN_BODY, withoutFormat } from './placeholders.ts';
 import { type Format, timeText } from './value-formats.ts';
 

@@ -66,17 +66,17 @@ end
 
 -- Here, so that neither a delivery nor a crash can come between erasure and count. deliver/parts.lua describes the keys.
 local function countMissed(call)
-  local isWanted, place = {}, sortable(id)
+  local isWanted, sortableId = {}, sortable(id)
   for _, name in ipairs(call.wantedBy) do isWanted[name] = true end
   for _, name in ipairs(redis.call('SMEMBERS', call.subscriptions)) do
     local start = call.subscriptions .. name .. ':'
     local pos, isMissed = redis.call('HGET', start .. 'state', 'pos'), false
     if pos and not isAfter(id, pos) then
       isMissed = redis.call('HGET', start .. 'keys', id) or redis.call('ZSCORE', start .. 'open', id)
-        or redis.call('ZRANGEBYLEX', start .. 'parked', '[' .. place .. ' ', '(' .. place .. '!')[1]
+        or redis.call('ZRANGEBYLEX', start .. 'parked', '[' .. sortableId .. ' ', '(' .. sortableId .. '!')[1]
     elseif pos and isAfter(id, redis.call('HGET', counts, 'expired')) then
       redis.call('HINCRBY', start .. 'state', 'passed', 1)
-      isMissed = isWanted[name] and not redis.call('ZSCORE', start .. 'endings', place .. ' withdrawn')
+      isMissed = isWanted[name] and not redis.call('ZSCORE', start .. 'endings', sortableId .. ' withdrawn')
     end
     if isMissed then
       for _, field in ipairs({ 'missed', 'missedWanted' }) do redis.call('HINCRBY', start .. 'state', field, 1) end

@@ -21,7 +21,7 @@ import {
   newRecordsKey,
   partitionKeys,
   partitionLockKey,
-  placeOf,
+  placementOf,
   subscriptionsKey,
 } from '../../../redis/data/keys.ts';
 import type { Shards } from '../../../redis/data/shards.ts';
@@ -110,7 +110,11 @@ export class RedisItemErasure {
       throw notErased(reasonOf(error));
     });
     const erasable = isForeign ? null : found;
-    const index = indexKey(keyspace, partition, erasable === null ? 0 : placeOf(keyspace, erasable.identity).bucket);
+    const index = indexKey(
+      keyspace,
+      partition,
+      erasable === null ? 0 : placementOf(keyspace, erasable.identity).bucket,
+    );
     const keys = [
       itemsKey(keyspace, partition),
       index,
@@ -169,7 +173,7 @@ export class RedisItemErasure {
   async #identityIn(redis: Redis, { partition }: ItemPosition, [id, fields]: StreamEntry): Promise<Identity> {
     const { keyspace } = this.#deps.shards;
     const [likely, ...others] = possibleDigests(savedItem(fields), sourceIn(fields));
-    const index = indexKey(keyspace, partition, placeOf(keyspace, new Identity(likely)).bucket);
+    const index = indexKey(keyspace, partition, placementOf(keyspace, new Identity(likely)).bucket);
     const ids = await Promise.all(others.map((hex) => redis.hget(index, new Identity(hex).digest)));
     return new Identity(others[ids.indexOf(id)] ?? likely);
   }

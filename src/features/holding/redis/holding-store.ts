@@ -20,7 +20,7 @@ const USED = 'holds in ';
 export const ownerOf = (id: string): string => hash('sha256', id).slice(0, 12);
 
 /** `fields` are those of the meta hash. */
-export const wasUsedIn = (fields: readonly string[], place: string): boolean => fields.includes(USED + place);
+export const wasUsedIn = (fields: readonly string[], location: string): boolean => fields.includes(USED + location);
 
 export class RedisHoldingStore implements HoldingStore {
   readonly #shards: Shards;
@@ -50,12 +50,12 @@ export class RedisHoldingStore implements HoldingStore {
     await addToMeta(this.#redis, this.#metaKey, Object.fromEntries(owners.map((owner) => [TAKEN_OVER + owner, '1'])));
   }
 
-  async wasUsed(place: string): Promise<boolean> {
-    return wasUsedIn(Object.keys(await this.#redis.hgetall(this.#metaKey)), place);
+  async wasUsed(location: string): Promise<boolean> {
+    return wasUsedIn(Object.keys(await this.#redis.hgetall(this.#metaKey)), location);
   }
 
-  async remember(place: string): Promise<void> {
-    await addToMeta(this.#redis, this.#metaKey, { [USED + place]: '1' });
+  async remember(location: string): Promise<void> {
+    await addToMeta(this.#redis, this.#metaKey, { [USED + location]: '1' });
   }
 
   listingTurn(folder: string): ListingTurn {

@@ -49,7 +49,7 @@ export class Outgoing implements Webhook {
     return (this.#body ??= Body.ofRequest(this.unpacked, this.headers['content-type'] ?? ''));
   }
 
-  /** Whether the request had a value at this place that was not stored. */
+  /** Whether the request had a value at this field path that was not stored. */
   lacks(at: FieldSelector): boolean {
     if (at.place === 'body') return false;
     const names = at.place === 'header' ? spellingsOf(at.name) : [at.name];
@@ -63,7 +63,7 @@ export class Outgoing implements Webhook {
     this.#unpacked = this.#body = undefined;
   }
 
-  /** `text` must be ASCII for a place in the body. */
+  /** `text` must be ASCII for a field path in the body. */
   set(at: FieldSelector, text: string): void {
     if (at.place === 'header') {
       const came = (name: string): boolean => name in this.headers || this.#withheld.includes(`header:${name}`);

@@ -70,7 +70,7 @@ export function exceededLimit(ways: readonly AuthScheme[], body: Body): string |
   return hasTooMany ? `at most ${MAX_SIGNED_ELEMENTS} events can have signatures of their own` : body.exceededLimit;
 }
 
-/** The text at a place; undefined if it is missing. */
+/** The text at a field path; undefined if it is missing. */
 export function textAt(webhook: Webhook, at: FieldSelector): string | undefined {
   if (at.place === 'header') return headerOf(webhook, at.name);
   if (at.place === 'query') return parameterOf(webhook, at.name);
@@ -118,8 +118,8 @@ export function signaturesOf(way: Signature, { body }: Webhook): Signature[] {
 export function isPresent(way: AuthScheme, webhook: Webhook): boolean {
   if (way.kind === 'client-state') return true;
   if (way.kind === 'basic') return headerOf(webhook, 'authorization') !== undefined;
-  const places = isSignature(way) ? signaturesOf(way, webhook) : [way];
-  return places.some((one) => textAt(webhook, one.in) !== undefined);
+  const ways = isSignature(way) ? signaturesOf(way, webhook) : [way];
+  return ways.some((one) => textAt(webhook, one.in) !== undefined);
 }
 
 /** What a template needs besides the webhook. */
@@ -188,7 +188,7 @@ function pieceAt(slot: Slot, way: Signature, webhook: Webhook, bytes: Buffer): s
 /** Those of `:/?@!$'()*,;`, which HubSpot lists. */
 const DECODED_ESCAPES = /%(?:3[abf]|40|2[14789acf])/gi;
 
-/** The text at a place, or of a part of the field with the signature. */
+/** The text at a field path, or of a part of the field with the signature. */
 export function slotText(slot: Slot, way: Signature, webhook: Webhook): string | undefined {
   if (slot.place === 'header' || slot.place === 'query' || slot.place === 'body') return textAt(webhook, slot);
   if (slot.place !== 'part') return undefined;

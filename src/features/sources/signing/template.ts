@@ -1,4 +1,4 @@
-// Parses the places and templates of the sources file, such as `header:x-token` and `{t}.{body}`.
+// Parses the field paths and templates of the sources file, such as `header:x-token` and `{t}.{body}`.
 import { type FieldSelector, parseSelector, PLACEHOLDER } from '../../../model/field-selector.ts';
 
 /** A piece of a template. `part` is a named part of the field with the signature, such as `t` in `t=1,v1=…`. */
@@ -18,7 +18,7 @@ const WORDS = { body: 'whole', url: 'url', method: 'method', crc32: 'crc32', for
 const TIME_NAME = /(?:^|[-_/:])(?:t|ts|time|timestamp)$/i;
 
 /** Parses `header:x-token`, `query:token` or `body:/token`. Returns null if the text is invalid. */
-export const placeIn = (text: string): FieldSelector | null => parseSelector(text, { maxPointerLength: 200 });
+export const selectorIn = (text: string): FieldSelector | null => parseSelector(text, { maxPointerLength: 200 });
 
 /** Returns null for an invalid template, or one without placeholders. */
 export function templateOf(text: string): Template | null {
@@ -32,7 +32,7 @@ export function templateOf(text: string): Template | null {
 
 function slotOf(text: string): Slot | null {
   if (Object.hasOwn(WORDS, text)) return { place: WORDS[text as keyof typeof WORDS] };
-  return text.includes(':') ? placeIn(text) : { place: 'part', name: text };
+  return text.includes(':') ? selectorIn(text) : { place: 'part', name: text };
 }
 
 export const hasSlot = (template: Template, place: Slot['place']): boolean =>

@@ -84,7 +84,7 @@ function tooLargeDetail(message: string, { headers }: Described, source: Source)
     'svix-id',
   ];
   const name = names.find(
-    (one) => !source.secretPlaces.has(`header:${one}`) && /^[\w-]{1,100}$/.test(String(headers[one] ?? '')),
+    (one) => !source.secretFields.has(`header:${one}`) && /^[\w-]{1,100}$/.test(String(headers[one] ?? '')),
   );
   const delivery =
     name === undefined ? '' : ` (${name}: ${withoutSecrets(String(headers[name]), MAX_VALUE_LENGTH, source)})`;

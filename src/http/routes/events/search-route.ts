@@ -81,8 +81,8 @@ async function searchPage(request: FastifyRequest, deps: SearchDeps, search: Eve
     hasFoundAsTyped: false,
     isWidened,
   });
-  const place = cursor === undefined ? await start(false) : placeIn(cursors, cursor);
-  const { from, newerCursor } = await newerOf(deps, view, { after, cursor }, place.before);
+  const progress = cursor === undefined ? await start(false) : progressIn(cursors, cursor);
+  const { from, newerCursor } = await newerOf(deps, view, { after, cursor }, progress.before);
   const texts: string[] = [];
   for (const one of [typed, ...or]) texts.push(await finder.run(trimmed(one)));
   const queryAt = ({ isWidened, hasFound }: SearchCursor): Promise<Query> =>
@@ -91,8 +91,8 @@ async function searchPage(request: FastifyRequest, deps: SearchDeps, search: Eve
         ? Query.beyondWhole(texts[0] as string)
         : Query.ofAny(texts, match ?? (isWidened ? 'anywhere' : 'whole')),
     );
-  const query = await queryAt(place);
-  const asked = { filter, visible, before: place.before, from, limit, isWanted };
+  const query = await queryAt(progress);
+  const asked = { filter, visible, before: progress.before, from, limit, isWanted };
 
   const short = history ? [] : texts.filter(({ length }) => length <= MAX_PASTED_ID_LENGTH);
   const pastedIds = new Set(short.map((text) => cleaned(text).trim()));
@@ -106,10 +106,10 @@ async function searchPage(request: FastifyRequest, deps: SearchDeps, search: Eve
   });
   // With a query, the finder returns only events with a snippet.
   const events = [...named, ...page.events.filter((event) => !pastedIds.has(event.id))] as FoundEvent[];
-  const hasFound = place.hasFound || (!place.isWidened && events.length > 0);
+  const hasFound = progress.hasFound || (!progress.isWidened && events.length > 0);
   const hasFoundAsTyped =
-    place.hasFoundAsTyped || named.length > 0 || events.some(({ snippet }) => query.isAsTyped(snippet));
-  const covered = place.covered + Math.round(page.covered);
+    progress.hasFoundAsTyped || named.length > 0 || events.some(({ snippet }) => query.isAsTyped(snippet));
+  const covered = progress.covered + Math.round(page.covered);
   // Words in other places, or digits in other groups, must not hide the typed text inside a longer number.
   const widens =
     page.rest === null &&
@@ -117,7 +117,7 @@ async function searchPage(request: FastifyRequest, deps: SearchDeps, search: Eve
     (hasFound ? !hasFoundAsTyped && query.matchAsTyped === 'whole' : query.match === 'whole');
   const next = widens
     ? await start(true, hasFound)
-    : page.rest && { ...place, before: page.rest, covered, hasFound, hasFoundAsTyped };
+    : page.rest && { ...progress, before: page.rest, covered, hasFound, hasFoundAsTyped };
   const share = page.rest === null ? 1 : await shareOf(deps, asked, reachedMsOf(page.rest), covered);
   const isSlow = !history && next !== null && (widens ? await queryAt(next) : query).readsAll;
   const itemsLeft = widens ? covered : share > 0 ? (covered * Math.max(0, 1 - share)) / share : null;
@@ -190,14 +190,14 @@ const secondsFor = (view: string, seconds: number): number =>
 
 const FLAGS = { hasFoundAsTyped: 1, isWidened: 2, hasFound: 4 };
 
-/** The rest of a place takes the room of one more position, so that it is encrypted for limited views too. */
+/** The rest of a cursor takes the space of one more position, so that it is encrypted for limited views too. */
 function cursorOf(cursors: Cursors, { before, covered, hasFound, hasFoundAsTyped, isWidened }: SearchCursor): string {
   const flags =
     (hasFoundAsTyped ? FLAGS.hasFoundAsTyped : 0) | (isWidened ? FLAGS.isWidened : 0) | (hasFound ? FLAGS.hasFound : 0);
   return cursors.encode({ order: 'desc', positions: [...before, { ms: covered, seq: flags }] });
 }
 
-function placeIn(cursors: Cursors, text: string): SearchCursor {
+function progressIn(cursors: Cursors, text: string): SearchCursor {
   const before = positionsIn(cursors, 'cursor', text, 'desc');
   const { ms: covered, seq: flags } = before.pop() as StreamPosition;
   const has = (flag: number): boolean => (flags & flag) !== 0;

@@ -11,7 +11,7 @@ import { isLongPoll } from '../../../features/delivery/deliveries.ts';
 import { Dispatcher, type Receipted, type Report, type ReportOutcome } from '../../../features/delivery/dispatcher.ts';
 import { type Share, SHARE_HEADER, shareIn } from '../../../features/delivery/partition-share.ts';
 import { DIGEST_HEADER, digestIn } from '../../../features/delivery/request-digest.ts';
-import { placesOfRetries } from '../../../features/delivery/retry-rules.ts';
+import { slotsForRetries } from '../../../features/delivery/retry-rules.ts';
 import type { SubscriptionConfig } from '../../../features/delivery/subscription-file.ts';
 import { unauthorized } from '../../admission/access/authentication.ts';
 import type { BodyOf } from '../contract/body-of.ts';
@@ -85,7 +85,7 @@ export function pullRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps & S
       leaseMs: leaseSeconds === undefined ? subscription.leaseMs : leaseSeconds * 1_000,
       limits: push && {
         leased: push.concurrency,
-        leasedRetries: placesOfRetries(push.concurrency),
+        leasedRetries: slotsForRetries(push.concurrency),
         perSecond: push.perSecond,
       },
       current: () => {

@@ -19,7 +19,7 @@ export async function replaySpan(
   { store, deliveries, partitions }: Deps,
   isWanted: () => boolean,
 ): ReturnType<typeof countMatches> {
-  // Each one takes memory until it is done, and half of the places stay free for new items.
+  // Each one takes memory until it is done, and half of the slots stay free for new items.
   const { waiting = 0 } = (await deliveries.state(subscription.name)) ?? {};
   if (waiting >= (MAX_WAITING * partitions()) / 2) {
     const since = new Date(sinceMs).toISOString();

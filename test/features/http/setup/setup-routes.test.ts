@@ -117,7 +117,7 @@ test.each([
   expect((await put(path, entry)).body['warnings']).toEqual([expect.stringContaining(warning)]);
 });
 
-test('a mistake gets the message that it gets in a file, and its place', async () => {
+test('a mistake gets the message that it gets in a file, and its field path', async () => {
   const { put } = await openSetupApp();
   const entry = { leaseSeconds: 0, retryAftr: [] };
   const { status, body } = await put('/subscriptions/shop', entry);

@@ -68,7 +68,7 @@ test('a path to a list means its elements, also in the field of a form; rules ap
   expect(saved().at(-1)).toMatchObject({ kind: 'string', text: 'text' });
 });
 
-test('a key that all items share is completed by their place', async () => {
+test('a key that all items share is completed by their position', async () => {
   const body = { entry: [{ changes: ['a', 'a'] }, { changes: ['a'] }] };
   expect(await deliverAll('notes', body, { 'x-id': '1' })).toEqual([201, [false, false, false]]);
   expect(await deliverAll('notes', body, { 'x-id': '1' })).toEqual([200, [true, true, true]]);

@@ -12,10 +12,11 @@ const isNowAccepted = (before: unknown, now: unknown): boolean =>
   [400, 415, 422].includes(Number(before)) && [200, 201].includes(Number(now));
 
 /** A line for each value that is gone or has changed. New fields are no difference, but new elements of a list are. */
-export function differences(before: unknown, now: unknown, place: string): string[] {
+export function differences(before: unknown, now: unknown, fieldPath: string): string[] {
   // An age, which a slow machine makes greater.
-  if (place.endsWith('/behindSeconds') && Number(before) > 0 && typeof now === 'number' && now > 0) return [];
-  if (!isObject(before) || !isObject(now)) return before === now ? [] : [`${place}: ${shown(before)} → ${shown(now)}`];
+  if (fieldPath.endsWith('/behindSeconds') && Number(before) > 0 && typeof now === 'number' && now > 0) return [];
+  if (!isObject(before) || !isObject(now))
+    return before === now ? [] : [`${fieldPath}: ${shown(before)} → ${shown(now)}`];
   if (isNowAccepted(before['status'], now['status'])) return [];
   // In a header of CORS, it stands for all names.
   if (now['*'] === true) return [];
@@ -23,5 +24,5 @@ export function differences(before: unknown, now: unknown, place: string): strin
   const outcome = ['status', 'exitCode'].find((name) => name in before && before[name] !== now[name]);
   const names = outcome === undefined ? Object.keys(before) : [outcome];
   if (Array.isArray(before)) names.push('length');
-  return names.flatMap((name) => differences(before[name], now[name], `${place}/${name}`));
+  return names.flatMap((name) => differences(before[name], now[name], `${fieldPath}/${name}`));
 }

@@ -12,7 +12,7 @@ import { Hopeless, waitFor } from '../../../../stack/wait.ts';
 import { COMPILE_CACHE } from '../../compile-cache.ts';
 import { commands } from './commands.ts';
 import { batches, deduplicationKeys, metrics, ORIGIN, otherRoutes, singleItems } from './items.ts';
-import { apiKeys, FEED_PLACES, SECRET, SOURCES, SUBSCRIPTIONS, subscriptions, webhooks } from './senders.ts';
+import { apiKeys, FEED_SLOTS, SECRET, SOURCES, SUBSCRIPTIONS, subscriptions, webhooks } from './senders.ts';
 import { type Results, Session } from './session.ts';
 
 /** Writes files to `dir`, and returns the settings of the service and what to send to it. */
@@ -36,7 +36,7 @@ function withKeys(dir: string, root: string): ReturnType<Part> {
     return { authorization: `Bearer ${output.split('\n')[0]}` };
   };
   const [all, writer] = [create('all', 'items:write,items:read,items:delete'), create('writer', 'items:write')];
-  return [{ API_KEYS_FILE, MAX_FEED_CONSUMERS: `${FEED_PLACES}` }, (session) => apiKeys(session, all, writer)];
+  return [{ API_KEYS_FILE, MAX_FEED_CONSUMERS: `${FEED_SLOTS}` }, (session) => apiKeys(session, all, writer)];
 }
 
 /** Each part has its own service and its own, empty Redis. */

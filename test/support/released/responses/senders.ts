@@ -4,7 +4,7 @@ import { waitFor } from '../../../../stack/wait.ts';
 import { type Headers, idIn, nested, type Session } from './session.ts';
 
 export const SECRET = 'only-for-tests-of-responses';
-export const FEED_PLACES = 8;
+export const FEED_SLOTS = 8;
 
 const open = { verify: 'none' };
 const signed = (scheme: string) => ({ verify: { scheme, secretFile: 'secret' } });
@@ -83,7 +83,7 @@ export async function apiKeys(session: Session, all: Headers, writer: Headers): 
     session.keep(`${path} without a key`, { status: (await session.send(null, `GET ${path}`)).status });
   const stop = new AbortController();
   const feeds: Response[] = [];
-  for (let n = 0; n < FEED_PLACES; n++)
+  for (let n = 0; n < FEED_SLOTS; n++)
     feeds.push(await fetch(`${session.url}/v1/items/feed`, { headers: all, signal: stop.signal }));
   stop.abort();
   session.keep('feeds of one client', { accepted: feeds.filter(({ ok }) => ok).length });

@@ -88,11 +88,11 @@ test.each([
   [{ where: Object.fromEntries(Array.from({ length: 101 }, (_, n) => [`/${n}`, 1])) }, '/where'],
   [{ orderKey: 'id' }, '/orderKey'],
   [{ filter: {} }, '/filter'],
-])('names the place of a mistake: case %#', async (body, pointer) => {
+])('names the field path of a mistake: case %#', async (body, pointer) => {
   expect((await ask(body)).json()).toMatchObject({ status: 422, errors: [{ pointer }] });
 });
 
-test('says how a place is written', async () => {
+test('says how a field path is written', async () => {
   expect((await ask({ where: { type: 'ping' } })).json()).toMatchObject({
     errors: [{ detail: expect.stringContaining('a JSON pointer like') as string }],
   });

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { FeedSlots } from '../../../../src/http/admission/limits/feed-slots.ts';
 
-function placesOf(max: number) {
+function slotsOf(max: number) {
   const slots = new FeedSlots(max);
   const disconnected: string[] = [];
   const leaves: (() => void)[] = [];
@@ -17,19 +17,19 @@ function placesOf(max: number) {
 }
 
 test('one client gets all slots', () => {
-  const { connect, disconnected } = placesOf(8);
+  const { connect, disconnected } = slotsOf(8);
   expect([connect('a', 9), disconnected]).toEqual([8, []]);
 });
 
 test('a second client gets a quarter of them, from the newest feeds of the first, which cannot take them back', () => {
-  const { connect, disconnected, slots } = placesOf(8);
+  const { connect, disconnected, slots } = slotsOf(8);
   connect('a', 8);
   expect([connect('b', 8), connect('a', 2)]).toEqual([2, 0]);
   expect([disconnected, slots.taken]).toEqual([['a7', 'a6'], 8]);
 });
 
 test('a disconnected feed frees its slot only once', () => {
-  const { connect, leaves, slots } = placesOf(8);
+  const { connect, leaves, slots } = slotsOf(8);
   connect('a', 8);
   connect('b', 2);
   for (const leave of leaves) leave();

@@ -281,7 +281,7 @@ test('many items that are read together are each sent once, in order', async () 
   for (let n = 0; n <= 9; n++) expect(await stream.nextItem()).toMatchObject({ id: eventAt(n).item.id });
 });
 
-test('a consumer that loses its place to another client is disconnected', async () => {
+test('a consumer that loses its slot to another client is disconnected', async () => {
   await restart({ maxFeedConsumers: 4, isTrustedProxy: () => true });
   await using streams = new AsyncDisposableStack();
   const open = async (address: string) => {

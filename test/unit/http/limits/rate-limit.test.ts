@@ -147,7 +147,7 @@ test('one concurrent request too many gets 429, until another one ends', async (
   expect((await from('192.0.2.1')).statusCode).toBe(200);
 });
 
-test('a client that hangs up gets its place back', async () => {
+test('a client that hangs up gets its slot back', async () => {
   await limit(null, 1, 1);
   const url = `${await service.app.listen({ host: '127.0.0.1', port: 0 })}/v1/items`;
   const [arrived, hold] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];

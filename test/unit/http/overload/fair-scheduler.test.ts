@@ -180,11 +180,11 @@ test.each([
   [1, 3_000],
   [4, 1_536],
 ])(
-  'bursts of several sources with a cost of %i share %i places, and a small burst still passes',
-  async (cost, places) => {
+  'bursts of several sources with a cost of %i share %i slots, and a small burst still passes',
+  async (cost, slots) => {
     const { scheduler, send, run, waitsOf } = open();
     for (let i = 0; i < 2_000; i++) for (const sender of [LOUD, ONCE]) void scheduler.take(sender, cost, () => false);
-    expect(scheduler.waiting).toBe(places);
+    expect(scheduler.waiting).toBe(slots);
     send(QUIET, 300);
     await run(5);
     expect(waitsOf(QUIET, 'granted').length).toBe(300);

@@ -9,7 +9,7 @@ import { useFakeTime } from '../../../support/fake-time.ts';
 import { MemoryDeliveries } from '../../../support/memory-deliveries.ts';
 import { createTestApp } from '../../../support/test-app.ts';
 
-test('a misspelt place is logged once, however many items show it', async () => {
+test('a misspelt field path is logged once, however many items show it', async () => {
   vi.useFakeTimers();
   atEnd(() => void vi.useRealTimers());
   const configs = readSubscriptions('{"subscriptions":{"billing":{"where":{"/tpye":"paid"}},"all":{}}}');

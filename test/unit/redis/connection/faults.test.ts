@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { failureOf, isRefusal, quoteOf, reasonOf } from '../../../../src/redis/connection/faults.ts';
-import { contentLockKey, indexKey, placeOf } from '../../../../src/redis/data/keys.ts';
+import { contentLockKey, indexKey, placementOf } from '../../../../src/redis/data/keys.ts';
 import { identityOfContent } from '../../../support/new-item.ts';
 
 describe('an error', () => {
@@ -67,7 +67,7 @@ describe('the location of a content', () => {
     fc.assert(
       fc.property(fc.string(), (text) => {
         const key = identityOfContent(text);
-        const { partition, bucket } = placeOf(keyspace, key);
+        const { partition, bucket } = placementOf(keyspace, key);
         expect(partition).toBeLessThan(16);
         expect(bucket).toBeLessThan(4_096);
         const tag = `{${partition}}`;

@@ -10,7 +10,7 @@ import {
   isKeyOf,
   metaKey,
   newRecordsKey,
-  placeOf,
+  placementOf,
   recordKey,
   sentinelRecordKey,
   repeatsKey,
@@ -19,7 +19,10 @@ import {
 const SPACE = { prefix: 'own:', partitions: 12, buckets: 4_096 };
 
 test('the first four digits of a digest choose the partition, and the next eight the bucket', () => {
-  expect(placeOf(SPACE, new Identity(`001100001123${'f'.repeat(28)}`))).toEqual({ partition: 17 % 12, bucket: 0x123 });
+  expect(placementOf(SPACE, new Identity(`001100001123${'f'.repeat(28)}`))).toEqual({
+    partition: 17 % 12,
+    bucket: 0x123,
+  });
 });
 
 test('a key belongs to a partition only with the prefix of the service', () => {

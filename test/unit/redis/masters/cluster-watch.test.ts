@@ -37,16 +37,16 @@ afterEach(() => {
 });
 
 const nextPoll = () => vi.advanceTimersByTimeAsync(POLL_INTERVAL_MS);
-const places = () => [0, 1].map((partition) => watch.shardOf(partition)?.name);
+const shardNames = () => [0, 1].map((partition) => watch.shardOf(partition)?.name);
 
 test('a partition follows its owner, and stays where it was while the masters disagree', async () => {
-  expect([places(), watch.unowned]).toEqual([['a', 'b'], []]);
+  expect([shardNames(), watch.unowned]).toEqual([['a', 'b'], []]);
   owners = ['a', null];
   await nextPoll();
-  expect([places(), watch.unowned]).toEqual([['a', 'b'], [1]]);
+  expect([shardNames(), watch.unowned]).toEqual([['a', 'b'], [1]]);
   owners = ['a', 'a'];
   await nextPoll();
-  expect([places(), watch.unowned]).toEqual([['a', 'a'], []]);
+  expect([shardNames(), watch.unowned]).toEqual([['a', 'a'], []]);
 });
 
 test('a shard that has left is reported once, and the others stay the same objects', async () => {

@@ -136,7 +136,7 @@ export type StateReply = [
 
 export function stateIn(
   [status, description]: StateReply,
-  place: Pick<PartitionState, 'partition' | 'shard' | 'connection'>,
+  origin: Pick<PartitionState, 'partition' | 'shard' | 'connection'>,
   knownSetup?: SavedSetup,
 ): PartitionState {
   const [values, meta, tail, stored, oldestUnsealed, untrimmed, erasures, unlistedErasures, subscriptions, setup] =
@@ -147,7 +147,7 @@ export function stateIn(
   const numbers = Object.fromEntries(NUMBERS.map((name) => [name, Number(valueOf(name))])) as Numbers;
   const { saved, deleted, duplicates, replayed, archived } = numbers;
   return {
-    ...place,
+    ...origin,
     ...marks,
     ...numbers,
     status,
@@ -160,7 +160,7 @@ export function stateIn(
     // `unfiled` is ahead while the instances finish what they began without an archive.
     forgotten: { last: latest(valueOf('forgotten') ?? NO_ID, marks.unfiled), items: Number(valueOf('forgottenItems')) },
     oldestUnsealed,
-    untrimmed: untrimmed === null ? null : segmentOf(place.partition, untrimmed),
+    untrimmed: untrimmed === null ? null : segmentOf(origin.partition, untrimmed),
     erasures,
     lateUploads: { tickets: (description[13]?.[0] ?? []).toSorted(), areOver: description[13]?.[1] !== 0 },
     counts: { deleted, duplicates, replayed, expired: Math.max(0, saved - deleted - stored - archived) },

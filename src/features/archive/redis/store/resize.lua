@@ -53,7 +53,7 @@ local function moveBucket(keys, bucket, buckets)
     redis.call('HDEL', keys.index .. bucket, unpack(digests, first, math.min(#digests, first + DIGESTS_AT_ONCE - 1)))
   end
   for i = 1, #entries, 2 do
-    -- As `placeOf` in keys.ts.
+    -- As `placementOf` in keys.ts.
     redis.call('HSETNX', keys.index .. struct.unpack('>I4', entries[i], 3) % buckets, entries[i], entries[i + 1])
   end
   return #digests

@@ -101,10 +101,10 @@ function giveEachItemOneState(entries: Entries, queued: ReadonlyMap<string, Queu
     const inQueue = queued.get(id);
     return !isAfter(id, pos) && !placed.has(id) && (inQueue === undefined || (inQueue.isFirst && inQueue.key === key));
   };
-  for (const [place, rest] of parked) {
-    const id = fromSortable(place);
+  for (const [sortableId, rest] of parked) {
+    const id = fromSortable(sortableId);
     if (mayPlace(id, keyOfParked(rest))) placed.add(id);
-    else parked.delete(place);
+    else parked.delete(sortableId);
   }
   for (const member of open.keys()) {
     const [id, key] = splitMember(member);
@@ -120,8 +120,8 @@ function giveEachItemOneState(entries: Entries, queued: ReadonlyMap<string, Queu
     else if (!placed.has(id)) open.set(id, DUE);
   }
   for (const member of endings.keys()) {
-    const [place, outcome] = splitMember(member);
-    const id = fromSortable(place);
+    const [sortableId, outcome] = splitMember(member);
+    const id = fromSortable(sortableId);
     const isUnread = isAfter(id, pos);
     if (isUnread ? outcome !== 'withdrawn' : placed.has(id) && !WHILE_UNFINISHED.has(outcome)) endings.delete(member);
     // A pull has passed an item that an operator had dropped.

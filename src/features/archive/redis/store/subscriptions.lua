@@ -62,10 +62,10 @@ end
 local function countMissed(keys, name, ids)
   local function keyOf(kind) return subscriptionKey(keys, name, kind) end
   local function isUnfinished(id)
-    local place = sortable(id)
+    local sortableId = sortable(id)
     -- This ZADD changes nothing. The archiver's user may not use ZSCORE here.
     return redis.call('HMGET', keyOf('keys'), id)[1] or redis.call('ZADD', keyOf('open'), 'XX', 'INCR', 0, id)
-      or redis.call('ZRANGE', keyOf('parked'), '[' .. place .. ' ', '(' .. place .. '!', 'BYLEX', 'LIMIT', 0, 1)[1]
+      or redis.call('ZRANGE', keyOf('parked'), '[' .. sortableId .. ' ', '(' .. sortableId .. '!', 'BYLEX', 'LIMIT', 0, 1)[1]
   end
   local pos, passed, missed = unpack(redis.call('HMGET', keyOf('state'), 'pos', 'passed', 'missed'))
   if not pos then return end

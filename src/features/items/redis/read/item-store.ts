@@ -12,7 +12,7 @@ import { reasonOf } from '../../../../redis/connection/faults.ts';
 import { parseInfo } from '../../../../redis/connection/node-info.ts';
 import { readExpiredOf, itemOf, sourceIn } from '../../../../redis/data/stream-entry.ts';
 import { checkBuckets } from '../../../../redis/data/kept-counts.ts';
-import { countsKey, indexKey, itemsKey, ownItemsKey, partitionOf, placeOf } from '../../../../redis/data/keys.ts';
+import { countsKey, indexKey, itemsKey, ownItemsKey, partitionOf, placementOf } from '../../../../redis/data/keys.ts';
 import { spaceOf } from '../../../../model/space.ts';
 import { allPartitions, readEach, type Shards } from '../../../../redis/data/shards.ts';
 import { listItems } from './item-list.ts';
@@ -55,7 +55,7 @@ export class RedisItemStore implements ItemStore {
     for (;;) {
       const [id] = await this.#readIn(partition, (redis) =>
         Promise.all([
-          redis.hget(indexKey(keyspace, partition, placeOf(keyspace, identity).bucket), identity.digest),
+          redis.hget(indexKey(keyspace, partition, placementOf(keyspace, identity).bucket), identity.digest),
           keyspace.archived?.has(partition) === true && checkBuckets(redis, keyspace, partition, keyspace.buckets),
         ]),
       );

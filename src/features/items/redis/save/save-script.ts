@@ -12,7 +12,7 @@ import {
   keyLine,
   partitionKeys,
   partitionLockKey,
-  placeOf,
+  placementOf,
   sentinelRecordKey,
   sentinelLockKey,
 } from '../../../../redis/data/keys.ts';
@@ -59,7 +59,7 @@ export function saveCall(
   const texts: (string | Buffer)[] = [];
   for (const { command, packed, lockKey, lockValue } of commands) {
     const { identity, item, requesters } = command;
-    const { partition, bucket } = placeOf(keyspace, identity);
+    const { partition, bucket } = placementOf(keyspace, identity);
     if (!partitions.includes(partition)) partitions.push(partition);
     batch.byte(partitions.indexOf(partition));
     batch.shortText(String(bucket));

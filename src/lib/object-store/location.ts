@@ -18,10 +18,10 @@ export type BucketAccess = {
   readonly credentials?: { readonly accessKeyId: string; readonly secretAccessKey: string } | undefined;
 };
 
-export const PLACE_FORMS = 'a folder, s3://BUCKET/PREFIX or https://HOST/BUCKET/PREFIX, without password or query';
+export const LOCATION_FORMS = 'a folder, s3://BUCKET/PREFIX or https://HOST/BUCKET/PREFIX, without password or query';
 
-/** Null unless the text has one of `PLACE_FORMS`. */
-export function parsePlace(text: string): FileLocation | null {
+/** Null unless the text has one of `LOCATION_FORMS`. */
+export function parseLocation(text: string): FileLocation | null {
   if (!/^[a-z][a-z0-9+.-]+:/i.test(text)) return { kind: 'folder', path: text };
   const url = URL.canParse(text) ? new URL(text) : null;
   if (url === null || url.username + url.password + url.search + url.hash !== '') return null;

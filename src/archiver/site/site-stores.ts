@@ -1,11 +1,11 @@
-// Opens the places that the archiver of a site needs besides its own archive.
+// Opens the locations that the archiver of a site needs besides its own archive.
 import type { FileStore } from '../../lib/object-store/file-store.ts';
-import type { FileLocation } from '../../lib/object-store/place.ts';
+import type { FileLocation } from '../../lib/object-store/location.ts';
 import { type Config, siteOf } from '../../app/config.ts';
 import { openFiles } from '../../app/open-archive-files.ts';
 import type { Site } from '../../features/site/site-watch.ts';
 
-export type SitePlaces = {
+export type SiteStores = {
   readonly site: Site;
   /** The archive of this site. */
   readonly own: FileStore;
@@ -15,18 +15,18 @@ export type SitePlaces = {
 };
 
 /** Null without SITE. `undo` closes what it opens. */
-export async function openSitePlaces(
+export async function openSiteStores(
   config: Config,
   own: FileStore,
   undo: AsyncDisposableStack,
-  otherPlace: FileLocation | undefined = config.STANDBY_OF,
-): Promise<SitePlaces | null> {
+  otherLocation: FileLocation | undefined = config.STANDBY_OF,
+): Promise<SiteStores | null> {
   const site = siteOf(config);
   if (site === null || config.HOLD_URL === undefined) return null;
-  const open = async (place: FileLocation, kind: 'HOLD' | 'STANDBY'): Promise<FileStore> => {
-    const files = await openFiles(kind, place, config);
+  const open = async (location: FileLocation, kind: 'HOLD' | 'STANDBY'): Promise<FileStore> => {
+    const files = await openFiles(kind, location, config);
     return undo.adopt(files, () => files.close());
   };
-  const other = otherPlace === undefined ? null : await open(otherPlace, 'STANDBY');
+  const other = otherLocation === undefined ? null : await open(otherLocation, 'STANDBY');
   return { site, own, other, holding: await open(config.HOLD_URL, 'HOLD') };
 }

@@ -8,7 +8,7 @@ import type { NewItem } from '../../model/content.ts';
 import { type ItemSelector, parseSelector, SUB_PATH } from '../../model/field-selector.ts';
 import type { Steps } from '../../lib/slices.ts';
 
-/** What stands at a place. Objects and lists have no `scalar`. */
+/** What stands at a field path. Objects and lists have no `scalar`. */
 export type Value = { readonly scalar: string | undefined; readonly isElement: boolean };
 
 /** Yields what it finds, null for each element of a list that it passes, and undefined after other work that took long. */
@@ -20,13 +20,13 @@ const foundBy = <Found extends object>(steps: Walk<Found>, most = Infinity): Fou
   return found;
 };
 
-export const A_PLACE = 'a JSON pointer like /order/id, or like header:x-topic or query:shop';
+export const A_FIELD_PATH = 'a JSON pointer like /order/id, or like header:x-topic or query:shop';
 
 /** Parses `/type`, `body:/type`, `header:x-shopify-topic`, `query:shop` or `path`. Returns null if the text is invalid. */
-export const placeIn = (text: string): ItemSelector | null =>
+export const selectorIn = (text: string): ItemSelector | null =>
   text === 'path' ? SUB_PATH : parseSelector(text, { allowsBarePointer: true, allowsAnyParameter: true });
 
-/** The first values at this place, but `null`. If a list is there, its elements. */
+/** The first values at this field path, but `null`. If a list is there, its elements. */
 export const valuesAt = (at: ItemSelector, item: NewItem, most = Infinity): readonly Value[] =>
   foundBy(eachValueAt(at, item), most);
 
