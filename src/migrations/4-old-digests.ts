@@ -1,4 +1,4 @@
-// Records that data from before 2.0 can have items under old digests, see ../old-digests/README.md. They cannot be migrated.
+// Records that data from before 2.0 can have items under old digests, see features/old-digests/README.md. They cannot be migrated.
 import { OLD_DIGESTS } from '../redis/data/data-version.ts';
 import { metaKey } from '../redis/data/keys.ts';
 import { addToMeta } from '../redis/data/meta-hash.ts';

@@ -1,4 +1,4 @@
-// One example for each transition and each limit of src/features/delivery/redis/README.md. They run against Redis and the store in memory.
+// One example for each transition and each limit of src/features/delivery/README.md. They run against Redis and the store in memory.
 import { describe, expect, test } from 'vitest';
 import { type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
 import type {

@@ -1,4 +1,4 @@
-// One subscription of `MemoryDeliveries`. src/features/delivery/redis/README.md draws the states.
+// One subscription of `MemoryDeliveries`. src/features/delivery/README.md draws the states.
 import type { Item } from '../../src/model/item.ts';
 import { formatItemId, type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
 import type {

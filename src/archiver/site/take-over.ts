@@ -1,4 +1,4 @@
-// `archive take-over`: makes the standby the active site. ../../site/README.md says why it can be repeated after each step.
+// `archive take-over`: makes the standby the active site. features/site/README.md says why it can be repeated after each step.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FileError, explain, isMissing } from '../../lib/object-store/errors.ts';
 import type { FileStore } from '../../lib/object-store/file-store.ts';

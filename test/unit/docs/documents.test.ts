@@ -9,7 +9,10 @@ import { SITE_SCENARIOS } from '../../../chaos/sites/site-scenarios.ts';
 const ROOT = join(import.meta.dirname, '../../..');
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 const exists = (path: string): boolean => existsSync(join(ROOT, path));
-const PAGES = globSync(['*.md', 'client/*.md', 'console/*.md', 'docs/**/*.md', 'ops/**/*.md'], { cwd: ROOT });
+const PAGES = globSync(
+  ['*.md', 'client/*.md', 'console/*.md', 'docs/**/*.md', 'ops/**/*.md', 'src/{,*/,features/*/}README.md'],
+  { cwd: ROOT },
+);
 
 /** The text without its code, where brackets are not links. */
 const textOf = (page: string): string =>

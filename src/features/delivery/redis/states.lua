@@ -1,4 +1,4 @@
--- The states of an item in a subscription. README.md draws them. Each transition is one function here, and no other file
+-- The states of an item in a subscription. ../README.md draws them. Each transition is one function here, and no other file
 -- changes `open`, `parked` or the order queues. clock.lua only moves their times.
 --
 --   unread    after `pos`, and not withdrawn
