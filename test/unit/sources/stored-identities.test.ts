@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { identityOfEvent, type NewItem } from '../../../src/model/content.ts';
 import { OLD_FORMS } from '../../../src/features/old-digests/forms.ts';
+import { insteadOf } from '../../../src/features/sources/same-event.ts';
 import { itemsOf } from '../../../src/features/sources/webhook-items.ts';
 import { sourceWith, webhook } from '../../support/sources.ts';
 
@@ -33,4 +34,16 @@ test('it is another one only where the body names a charset that was overlooked'
         .join() !== stored[3].join(),
   );
   expect(changed.filter(([, type]) => !/xml|multipart|urlencoded; ?charset/.test(type))).toEqual([]);
+});
+
+test('the further key of an event stays the same, although it is made from the rule as the code has it', () => {
+  const source = sourceWith({ dedupKey: ['header:x-id', 'body:/id'] });
+  const [stored, sent] = ['1', '2'].map(
+    (id) => itemsOf(source, webhook({ body: '{"id":7}', headers: { 'x-id': id } }))[0]!.item,
+  );
+  const item = { ...stored!, details: sent!.details, id: '1-0-0', source: source.name, createdAt: 1 };
+  const instead = insteadOf(source, sent!, sent!)?.({ kind: 'duplicate', item, contentDiffers: true });
+  expect(instead?.item.details.dedupKey).toBe(
+    'sha256:7490a0df37424b2afae5d40d06ed304d109713ae7294a6e1f3efdf502b2ace19',
+  );
 });
