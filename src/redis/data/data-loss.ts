@@ -22,7 +22,10 @@ const lostField = (): string => `${LOST}${new Date().toISOString().slice(0, 16)}
 /** For the meta hash of a Redis that has lost data under a running archiver. */
 export const rebuiltNote = (): Meta => ({ [lostField()]: REBUILT });
 
-/** For the first meta hash: consumers may have confirmed versions that Redis lacks. deliver/versions.lua reads it. */
+/**
+ * For the first meta hash: consumers may have confirmed versions that Redis lacks. features/delivery/redis/versions.lua
+ * reads it.
+ */
 export const lostVersionsNote = (): Meta => ({ [`versions lost ${Date.now()}`]: '1' });
 
 type LossObserver = {

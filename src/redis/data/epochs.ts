@@ -1,6 +1,6 @@
 // Rounds never repeat: each catch-up begins an epoch. So no snapshot and no late file of a former history looks newer.
 
-/** The same as in archiver-store/common.lua. */
+/** The same as in features/archive/redis/store/common.lua. */
 const EPOCH_ROUNDS = 1_000_000_000;
 
 export const epochOf = (round: number): number => Math.floor(round / EPOCH_ROUNDS);

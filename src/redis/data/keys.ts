@@ -160,8 +160,8 @@ export const metaKey = ({ prefix }: Pick<Keyspace, 'prefix'>, partition: number)
   `${prefix}meta:{${partition}}`;
 
 /**
- * Set: the names of all subscriptions. Also the beginning of their keys, see `deliver/parts.lua`. Does not exist without
- * subscriptions.
+ * Set: the names of all subscriptions. Also the beginning of their keys, see `features/delivery/redis/parts.lua`. Does
+ * not exist without subscriptions.
  */
 export const subscriptionsKey = (keyspace: Keyspace, partition: number): string =>
   `${keyspace.prefix}sub:{${partition}}:`;
@@ -188,7 +188,10 @@ export const setupKeys = (keyspace: Keyspace) => {
   return { stamp: `${start}stamp`, entries: `${start}entries`, history: `${start}history` };
 };
 
-/** Sorted set: the service's own items, see `notices/notices.lua`. `deliver/report.lua` knows its name, too. */
+/**
+ * Sorted set: the service's own items, see `features/notices/redis/notices.lua`. `features/delivery/redis/report.lua`
+ * knows its name, too.
+ */
 export const ownItemsKey = (keyspace: Keyspace, partition: number): string =>
   `${subscriptionsKey(keyspace, partition)}own.items`;
 
@@ -200,7 +203,8 @@ export const rejectedKeys = (keyspace: Keyspace) => {
 
 /**
  * The keys of a subscription in a partition that the archive keeps, and that move with it. `orderQueues` exists only in partition
- * 0 of a Sentinel deployment. Those of `deliver/versions.lua` are left out, because each journal file would have all of them.
+ * 0 of a Sentinel deployment. Those of `features/delivery/redis/versions.lua` are left out, because each journal file
+ * would have all of them.
  */
 export const keysOfSubscription = (keyspace: Keyspace, partition: number, name: string) => {
   const keyOf = (kind: string): string => `${subscriptionsKey(keyspace, partition)}${name}:${kind}`;
@@ -217,14 +221,14 @@ export const keysOfSubscription = (keyspace: Keyspace, partition: number, name: 
   };
 };
 
-/** String with TTL: what this instance was handed out last, see `deliver/run.lua`. */
+/** String with TTL: what this instance was handed out last, see `features/delivery/redis/run.lua`. */
 export const givenKey = (keyspace: Keyspace, partition: number, instance: string): string =>
   `${subscriptionsKey(keyspace, partition)}given:${instance}`;
 
 /** String with TTL: an encrypted OAuth 2 token of the push workers. Its rights are those of subscriptions. */
 export const tokenKey = (keyspace: Keyspace, id: string): string => `${subscriptionsKey(keyspace, 0)}token.${id}`;
 
-/** The keys of the archive in a partition, see `archiver-store/common.lua`. */
+/** The keys of the archive in a partition, see `features/archive/redis/store/common.lua`. */
 export const archiveKeys = ({ prefix }: Keyspace, partition: number) => ({
   catalog: `${prefix}archive:{${partition}}:catalog`,
   erased: `${prefix}archive:{${partition}}:erased`,

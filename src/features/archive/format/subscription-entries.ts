@@ -1,4 +1,5 @@
-// What a subscription has in one partition, as single entries that can be compared. ../redis/deliver/parts.lua describes the keys.
+// What a subscription has in one partition, as single entries that can be compared. features/delivery/redis/parts.lua
+// describes the keys.
 import { fromSortable, idBefore, isAfter, MAX_ID } from '../../../model/log-id.ts';
 import type { SavedKey, SavedKeys } from './journal-file.ts';
 

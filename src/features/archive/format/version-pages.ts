@@ -1,5 +1,5 @@
 // The confirmed versions of subscriptions with `outdated`, in sections of journal files. Each confirmation has a higher score
-// than the one before, so a file needs only a range of scores. See ../redis/deliver/versions.lua.
+// than the one before, so a file needs only a range of scores. See features/delivery/redis/versions.lua.
 import { unlessLost } from '../../../lib/object-store/errors.ts';
 import type { FileStore } from '../../../lib/object-store/file-store.ts';
 import { openFile } from './file-reader.ts';

@@ -33,7 +33,7 @@
 --   trial                   the item that is on trial, see take.lua
 --   receiver                only in partition 0: when the push workers reported the problem of the endpoint, and the text
 --   endpoint                only in partition 0: the problem that the last requests of any push worker have shown
---   notices                 only in partition 0: see notices/notices.lua
+--   notices                 only in partition 0: see features/notices/redis/notices.lua
 --   filter, forgotten, withdrawn   see outcomes.lua
 --   own                     `replay` and `pos` once more. A part in which they differ needs a migration
 --   former                  the filter was not applied to the items up to this id, so a take needs a migration
@@ -193,7 +193,7 @@ local function attemptsOf(part, id)
   return attempts
 end
 
--- Notices and heartbeats are nobody else's backlog or loss, see notices/notices.lua.
+-- Notices and heartbeats are nobody else's backlog or loss, see features/notices/redis/notices.lua.
 local function countOwn(part, after, last)
   if part.space == '_service' then return 0 end
   return command('ZCOUNT', part.log.subs .. 'own.items', '(' .. after:match('^%d+'), last and last:match('^%d+') or '+inf')

@@ -34,7 +34,7 @@ local items, index, counts, lock = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 local id, digest, erased, history = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 local note, noteText, noteTtlMs, newRecords, digests, due = ARGV[5], ARGV[6], ARGV[7], ARGV[8], ARGV[9], ARGV[10]
 
--- See archiver-store/common.lua for these fields.
+-- See features/archive/redis/store/common.lua for these fields.
 local function tellArchiver(wasInLog)
   local archive, expired, forgotten = unpack(redis.call('HMGET', counts, 'archive', 'expired', 'forgotten'))
   if not archive then return end
@@ -64,7 +64,8 @@ local function eraseNotes()
   redis.call('HINCRBY', state, 'deleted', 1)
 end
 
--- Here, so that neither a delivery nor a crash can come between erasure and count. deliver/parts.lua describes the keys.
+-- Here, so that neither a delivery nor a crash can come between erasure and count. features/delivery/redis/parts.lua
+-- describes the keys.
 local function countMissed(call)
   local isWanted, sortableId = {}, sortable(id)
   for _, name in ipairs(call.wantedBy) do isWanted[name] = true end

@@ -93,7 +93,7 @@ redis.call('HSET', counts, 'expired', last[1])
 -- What is only in the archive is older than any entry.
 if redis.call('HGET', counts, 'archived') then redis.call('HSET', counts, 'archived', 0) end
 local lastRemoved = oldest[#oldest].id
--- The trim must end at an entry that stays, see `removeUpTo` in archiver-store/common.lua.
+-- The trim must end at an entry that stays, see `removeUpTo` in features/archive/redis/store/common.lua.
 local kept = redis.call('XRANGE', items, idAfter(lastRemoved), '+', 'COUNT', 1)[1]
 if kept then redis.call('XTRIM', items, 'MINID', kept[1]) else redis.call('XTRIM', items, 'MAXLEN', 0) end
 return lastRemoved == last[1] and 0 or 1

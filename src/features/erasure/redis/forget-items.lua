@@ -35,7 +35,7 @@ local MIN_STEP_MS = 60000
 if redis.call('EXISTS', lock) == 1 then return 0 end
 local moving, archive, expired, forgettable, forgotten, unfiled, unindexed, walk, walkedAt, resized = unpack(redis.call('HMGET',
   counts, 'moving', 'archive', 'expired', 'forgettable', 'forgotten', 'unfiled', 'unindexed', 'walk', 'walkedAt', 'buckets'))
--- See archiver-store/resize.lua.
+-- See features/archive/redis/store/resize.lua.
 if resized and tonumber(resized) ~= buckets then return 0 end
 -- The copy of a partition must end with the same index as its source.
 if moving or not expired then return 0 end

@@ -32,7 +32,8 @@
 --   lastList     the name of the newest list of erased ids
 --   erasedAgainMs  when an erased item last left a restored backup, or the copy of a move; see erasure-facts.ts
 --   noted        how many erasures reached `erased`. A migration looks for the others that `deleted` counts
---   redacted     how often a text of a subscription was removed, see deliver/parts.lua; redactedSwept: how many of these are in no file
+--   redacted     how often a text of a subscription was removed, see features/delivery/redis/parts.lua; redactedSwept:
+--                how many of these are in no file
 --   unparked     equal to `redacted` if all texts that wait for a sweep were removed without an erasure
 --   raised       since when contents may leave Redis, in milliseconds
 --   problems     only in partition 0: JSON with what an archiver has last reported, and when; see archive-health.ts
@@ -83,7 +84,7 @@ local function removeUpTo(keys, id)
   return redis.call('XTRIM', keys.items, 'MINID', kept[1])
 end
 
--- The hash and the sorted set of deliver/versions.lua.
+-- The hash and the sorted set of features/delivery/redis/versions.lua.
 local function versionKeysOf(keys, name)
   return keys.subscriptions .. name .. ':versions', keys.subscriptions .. name .. ':confirmed'
 end

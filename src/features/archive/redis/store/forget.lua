@@ -1,4 +1,4 @@
--- The steps of FORGET_AFTER, also those of a catch-up. erasure/forget-items.lua describes the marks.
+-- The steps of FORGET_AFTER, also those of a catch-up. features/erasure/redis/forget-items.lua describes the marks.
 --
 -- A rebuild gets the right counts because this always holds: saved = deleted + forgottenItems + the entries of the index after
 -- `forgotten`.

@@ -41,7 +41,7 @@ const NUMBERS = [
   'resizes',
   'resizeTo',
 ] as const;
-/** The fields of the counts; common.lua, resize.lua and erasure/forget-items.lua describe them. */
+/** The fields of the counts; common.lua, resize.lua and features/erasure/redis/forget-items.lua describe them. */
 export const STATE_FIELDS = [
   'archive',
   'archiveMigrated',

@@ -75,7 +75,7 @@ function resize.finishResize(keys, call)
   if not isAsked or countOf(keys, 'resizeAt') < countOf(keys, 'resizeEnd') then return 0 end
   redis.call('HSET', keys.counts, 'buckets', call.to)
   redis.call('HDEL', keys.counts, 'resizeAt', 'resizeEnd')
-  -- The walk of erasure/forget-items.lua begins again, because entries have moved into buckets that it had passed.
+  -- The walk of features/erasure/redis/forget-items.lua begins again, because entries have moved into buckets that it had passed.
   local last = (redis.call('HGET', keys.counts, 'walk') or ''):match('^%d+ (%S+)$')
   if last then redis.call('HSET', keys.counts, 'walk', '0 ' .. last) end
   describeResize(keys)

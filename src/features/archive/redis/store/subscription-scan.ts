@@ -13,7 +13,7 @@ import { type Keyspace, keysOfSubscription } from '../../../../redis/data/keys.t
 import { checkConnection } from './archiver-store.ts';
 import type { PartitionState } from './partition-state.ts';
 
-/** Scores in `open`, see deliver/states.lua. */
+/** Scores in `open`, see features/delivery/redis/states.lua. */
 const [READY, DUE] = ['0', '-1'];
 /** The endings that an unfinished item can have. Any other was written after the item was read. */
 const WHILE_UNFINISHED = new Set(['done', 'unknown']);

@@ -1,4 +1,4 @@
--- The steps that read and restore subscriptions. deliver/parts.lua describes their keys.
+-- The steps that read and restore subscriptions. features/delivery/redis/parts.lua describes their keys.
 
 -- Streams have only the history of attempts, and are left out.
 local BY_TYPE = {

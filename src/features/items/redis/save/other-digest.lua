@@ -1,5 +1,5 @@
 -- For save-items.lua: finds an item under the other digest that its content can have in data from before 2.0. Only a save with
--- such a digest runs this, see ../old-digests/old-digest-saves.ts.
+-- such a digest runs this, see features/old-digests/redis/old-digest-saves.ts.
 
 -- Exports:
 local readOther, findUnderOther, expiredSourceOf

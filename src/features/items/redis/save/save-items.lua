@@ -27,7 +27,7 @@
 --   4 moveLock  string  exists while the partition is being moved, see keys.ts
 --   5 sources   stream  of expired items, see expire-contents.lua
 --   6 isArchived  1 if its counts must have the id of an archive, see kept-counts.ts
---   7 buckets   the number with which the caller has found the buckets, see archiver-store/resize.lua
+--   7 buckets   the number with which the caller has found the buckets, see features/archive/redis/store/resize.lua
 -- The batch contains for each item, as in ITEM:
 --   1 partition  its line in partitions, from 0
 --   2 bucket     of the index
