@@ -131,7 +131,8 @@ export const deliveries: Command = {
       if (output.isJson) await output.json(one);
       else await output.line(historyText(one, removed));
     }
-    if (found.length === 0) output.say('No item has this id, deduplication key or content.');
+    if (found.length === 0)
+      output.say('No item has this id, deduplication key or whole content. "items search" finds a text inside items.');
     return found.length === 0 ? EXIT.notFound : EXIT.ok;
   },
 };

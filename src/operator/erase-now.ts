@@ -75,8 +75,9 @@ export async function followErasure(
   }
 }
 
+/** The receipt and the manual call the notes digests. */
 const titleOf = ({ kind, name }: ErasureLocation): string =>
-  [kind.replace('redis-', 'Redis ').replace('-', ' '), name].filter(Boolean).join(' ');
+  [kind.replace('notes', 'digests').replace('redis-', 'Redis ').replace('-', ' '), name].filter(Boolean).join(' ');
 
 function fixFor({ kind, detail, sources = [] }: ErasureLocation): string {
   if (kind === 'redis-node')

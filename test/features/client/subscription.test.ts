@@ -137,7 +137,7 @@ test('the items command shows what failed, and delivers it again', async () => {
   const history =
     /^[\d-]+  saved .*\n  sent again 1970.*, 3 times, 1 with .*\nshop: parked\n  1 .* no such customer\n$/;
   for (const text of [id, '1']) expect(await run('deliveries', text)).toMatch(history);
-  await runTo(4, ['deliveries', 'unknown']);
+  expect(await runTo(4, ['deliveries', 'unknown'], 'stderr')).toContain('"items search" finds');
   await run('parked', 'shop', '--retry', id);
   await run('parked', 'shop', '--drop', 'all');
   await runTo(4, ['parked', 'shop', '--drop', id]);

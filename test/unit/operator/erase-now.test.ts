@@ -22,7 +22,7 @@ async function follow(pendingAt: (ms: number) => ErasureLocation[], unstarted: s
   const [lines, startMs] = [[] as string[], performance.now()];
   const read = async () => {
     const open = pendingAt(performance.now() - startMs);
-    const locations = [...open, pending('backups', { state: 'out-of-reach' })];
+    const locations = [...open, pending('notes', { state: 'retained' }), pending('backups', { state: 'out-of-reach' })];
     return { at: AT, checkedAt: AT, space: null, isComplete: open.length === 0, locations };
   };
   const ending = followErasure(read, unstarted, (line) => lines.push(line));
@@ -36,6 +36,7 @@ test('it waits as long as locations keep reporting, and then names what it canno
     lines: [
       'Waiting for Redis node a:1, Redis node b:1.',
       'Waiting for Redis node b:1.',
+      'Retained: digests. Why.',
       'Out of reach: backups. Why.',
       expect.stringMatching(/^Complete: what was erased before 2027-01-31T12:00:00Z /),
     ],
