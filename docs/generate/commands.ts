@@ -6,7 +6,7 @@ import { block, page, readProjectFile, table } from './markdown.ts';
 const HOW_TO_RUN = `| Commands | Docker Compose | A checkout, without Docker | The installed package | Kubernetes |
 |---|---|---|---|---|
 | [Operate the service](#operate-the-service) | \`./items status\` | \`./items status --data DIR\` | \`npx --no-install items status\` | [\`helm\` and \`kubectl\`](../kubernetes.md) |
-| [Work with items](#work-with-items) | \`./items search 4711\` | \`npx --no-install items search 4711\` | the same | the same, from any machine, with \`ITEMS_URL\` |
+| [Work with items](#work-with-items) | \`./items search 4711\` | \`./items search 4711 --data DIR\` | \`npx --no-install items search 4711\` | the same, from any machine, with \`ITEMS_URL\` |
 | [\`archive\`](#operate-the-archive) | \`./items archive verify\` | \`./items archive verify --data DIR\` | \`npx --no-install items archive verify\` | \`kubectl -n items exec deploy/items-archiver -- node src/archiver/command.ts verify\` |
 | [\`check-files\`](#other-commands) | \`./items check-files\` | \`npm run check-files\` | \`npx --no-install item-integration check-files\` | in a checkout, before you apply the files |`;
 

@@ -1,4 +1,4 @@
-// Tells a sender's check of the address from an event, and what the sender expects back from each.
+// Tells a verification handshake from an event, and what the sender expects back from each.
 import type { FieldSelector } from '../../model/field-selector.ts';
 import {
   type AddressCheck,
