@@ -5,7 +5,6 @@ import { Recorder } from '../../src/features/history/recorder.ts';
 import { ClientHealth } from '../../src/features/sender-health/client-health.ts';
 import { KnownClients, seriesOfClient } from '../../src/features/sender-health/known-clients.ts';
 import { PartitionScript } from '../../src/redis/data/script.ts';
-import type { AppDeps } from '../../src/http/app.ts';
 import { atEnd } from '../support/ending.ts';
 import { openTestStore } from '../support/open-store.ts';
 
@@ -17,7 +16,7 @@ test('of 2,500 clients, those that became quiet first are named, and the other q
   const known = new KnownClients();
   const names = Array.from({ length: 2_500 }, (_, n) => `device-${n}`);
   known.use(names.map((client) => ({ id: client, client, scopes: ['items:write'], expectEvery: '1h' }) as KeyRecord));
-  const health = new ClientHealth({ history: { store, recorder }, clients: { known } } as unknown as AppDeps);
+  const health = new ClientHealth({ history: { store, recorder }, clients: { known } });
   // Every tenth is quiet, and the last one the longest. Half of those have never posted.
   const nowMs = Date.now();
   for (const [n, name] of names.entries()) {
