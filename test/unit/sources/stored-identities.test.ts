@@ -41,7 +41,13 @@ test('the further key of an event stays the same, although it is made from the r
   const [stored, sent] = ['1', '2'].map(
     (id) => itemsOf(source, webhook({ body: '{"id":7}', headers: { 'x-id': id } }))[0]!.item,
   );
-  const item = { ...stored!, details: sent!.details, id: '1-0-0', source: source.name, createdAt: 1 };
+  const item = {
+    ...stored!,
+    details: sent!.details,
+    id: '1-0-0',
+    source: source.name,
+    createdAt: '2027-01-01T00:00:00Z',
+  };
   const instead = insteadOf(source, sent!, sent!)?.({ kind: 'duplicate', item, contentDiffers: true });
   expect(instead?.item.details.dedupKey).toBe(
     'sha256:7490a0df37424b2afae5d40d06ed304d109713ae7294a6e1f3efdf502b2ace19',
