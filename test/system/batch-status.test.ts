@@ -66,11 +66,11 @@ test('a slow upload without a length gets its status after the last line', async
   expect((await client.head()).statusCode).toBe(507);
 });
 
-test('the client of the last release gets an error for what a retry could save', async () => {
+test('the client of the last release gets an error if nothing was saved, or a retry could save more', async () => {
   const old = await releasedClient(temporaryFolder('client'));
   const client = new old.ItemsClient({ baseUrl: nginx.url, retry: false });
   await expect(client.saveStream(['a', 'bad']).next()).rejects.toMatchObject({ status: 507 });
   await expect(client.saveBatch(['a', 'bad'])).rejects.toMatchObject({ status: 507 });
   const invalid = client.saveStream(['a'], { minimal: true, dedupKey: () => '' });
-  expect(await Array.fromAsync(invalid)).toMatchObject([{ kind: 'failed', status: 422 }]);
+  await expect(invalid.next()).rejects.toMatchObject({ status: 422 });
 });
