@@ -642,7 +642,7 @@ test('an invalid file is among the problems, until it is mended', async () => {
   await expectText(cardOf(page, 'Problems'), 'SOURCES_FILE is invalid, so its previous version stays in use');
   const row = cardOf(page, 'Problems').getByRole('listitem').filter({ hasText: 'SOURCES_FILE is invalid' });
   const [manual] = await Promise.all([page.waitForEvent('popup'), row.getByRole('link', { name: 'Help' }).click()]);
-  await expectText(manual.locator(':target'), 'Find a problem');
+  await expectText(manual.getByRole('main'), /^Runbook[^]*items doctor/);
   await manual.close();
   await page.getByRole('link', { name: 'SOURCES_FILE is invalid' }).click();
   await expectText(page.getByRole('alert'), /SOURCES_FILE is invalid[^]*Reported by/);
