@@ -11,8 +11,10 @@ export type Field = readonly [name: string, value: Buffer];
 export function* checkedJson(bytes: Buffer | undefined, maxParts: number): Steps<SentJson> {
   if (bytes === undefined) throw new ProblemError('malformed-json', 'the request has no body');
   const found = yield* checkJsonSteps(bytes, maxParts);
-  if (typeof found === 'number')
-    throw isBlank(bytes) ? new ProblemError('malformed-json', 'the body is empty') : notJson(bytes, found);
+  if (typeof found === 'number') {
+    if (found === bytes.length && isBlank(bytes)) throw new ProblemError('malformed-json', 'the body is empty');
+    throw notJson(bytes, found);
+  }
   const { levels, values, parts, partCount } = found;
   return { bytes, levels, values, parts, partCount };
 }
