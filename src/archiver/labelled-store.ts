@@ -4,9 +4,12 @@ import type { FileStore } from '../lib/object-store/file-store.ts';
 import { readLabel } from '../features/archive/format/label.ts';
 import { LABEL } from '../features/archive/format/names.ts';
 
+const withoutArchive = ({ location }: FileStore): FileError =>
+  new FileError('refused', `${location} no longer has the archive`);
+
 /** Throws if the location has no archive. */
 export async function requireLabel(files: FileStore): Promise<void> {
-  if ((await readLabel(files)) === null) throw new FileError('refused', `${files.location} no longer has the archive`);
+  if ((await readLabel(files)) === null) throw withoutArchive(files);
 }
 
 /** The same store, whose writes fail unless the label is beside the new file. */
@@ -17,11 +20,12 @@ export function besideLabel(files: FileStore): FileStore {
     async write(name, bytes) {
       await files.write(name, bytes);
       if (name === LABEL) return;
-      // Afterwards, because the volume can go away during the write.
-      await requireLabel(files).catch(async (error: unknown) => {
+      // Afterwards, because the volume can go away during the write. If the label only cannot be read, the file stays: it may be
+      // in the archive, where the catch-up of another archiver can put it into the catalog.
+      if ((await readLabel(files)) === null) {
         await files.remove(name);
-        throw error;
-      });
+        throw withoutArchive(files);
+      }
     },
     read: (name, at, length) => files.read(name, at, length),
     list: (folder, after) => files.list(folder, after),

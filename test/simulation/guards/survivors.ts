@@ -27,7 +27,7 @@ export const SURVIVORS: Readonly<Record<string, readonly string[]>> = {
     'catch-up.ts catchUp: await checkNotOvertaken(context, states);',
     'catch-up.ts checkNotOvertaken: states.some(({ partition, catchUps }) => counts.get(partition) !== catchUps)',
     'catch-up.ts planAndRestore: await checkNotOvertaken(context, states);',
-    'labelled-store.ts besideLabel: await requireLabel(files).catch(async (error: unknown) => { await files.remove(name); throw error; });',
+    'labelled-store.ts besideLabel: (await readLabel(files)) === null',
   ],
   'The time of the last step tells the same, unless a clock is wrong. The simulation has one right clock': [
     'late-files.ts isEarlier: epochOf(round) < epochOf(state.round)',
