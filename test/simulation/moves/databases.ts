@@ -10,6 +10,7 @@ const COPY = `for _, key in ipairs(redis.call('KEYS', '*')) do redis.call('COPY'
 const CLEAR = `for _, key in ipairs(redis.call('KEYS', ARGV[1])) do redis.call('DEL', key) end`;
 /** In a cluster, Redis chooses the ids. They continue the last one, because that is ahead of its real clock. */
 const SET_CLOCK = `
+  if redis.call('EXISTS', KEYS[1]) == 0 then return end
   local last = redis.call('XINFO', 'STREAM', KEYS[1])[8]
   if tonumber(last:match('%d+')) < tonumber(ARGV[1]) then redis.call('XSETID', KEYS[1], ARGV[1] .. '-0') end`;
 const FACTS = `
