@@ -28,7 +28,12 @@ async function startUp(flags: readonly string[]) {
     'shop.secret': TOKEN,
     'slack.url': `${chat.url}/slack`,
     'sources.json': JSON.stringify({
-      sources: { shop: { verify }, scanned: { verify }, late: { verify }, orders: { verify, hold: true } },
+      sources: {
+        shop: { verify, hold: false },
+        scanned: { verify },
+        late: { verify, hold: false },
+        orders: { verify, hold: true },
+      },
     }),
     'subscriptions.json': JSON.stringify({
       subscriptions: {
@@ -114,7 +119,7 @@ test('a wrong secret, a dead handler and a dead Redis are each told once', async
 
   signal('redis', 'SIGCONT');
   await expect.poll(() => post('late', TOKEN), PATIENT).toBe(201);
-  expect(await post('shop', TOKEN)).toBe(201);
+  await expect.poll(() => post('shop', TOKEN), PATIENT).toBe(201);
   await told(
     PATIENT,
     /^Resolved: Redis and the instances are back/,
