@@ -64,7 +64,7 @@ export async function searchFor(page: Page, text: string): Promise<void> {
 /** Texts with a digit that are in no link. Addresses to copy and footnotes are not figures. */
 export function unlinkedFiguresOf(page: Page): Promise<string[]> {
   return page.evaluate<string[]>(String.raw`[...document.querySelectorAll('main *')]
-    .filter((element) => element.closest('a[href], .copyable, .card-foot, .day .card-head') === null)
+    .filter((element) => element.closest('a[href], .copyable, .card-foot, .day .card-head, .plot-place') === null)
     .flatMap((element) => [...element.childNodes].filter((node) => node.nodeType === Node.TEXT_NODE))
     .map((node) => node.data)
     .filter((text) => /\d/.test(text))`);
