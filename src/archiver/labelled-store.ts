@@ -20,8 +20,8 @@ export function besideLabel(files: FileStore): FileStore {
     async write(name, bytes) {
       await files.write(name, bytes);
       if (name === LABEL) return;
-      // Afterwards, because the volume can go away during the write. If the label only cannot be read, the file stays: it may be
-      // in the archive, where the catch-up of another archiver can put it into the catalog.
+      // Check after the write, because the volume can go away during it. Delete the file only if the label is missing. After a
+      // read error it may be in the real archive, and another archiver may already use it.
       if ((await readLabel(files)) === null) {
         await files.remove(name);
         throw withoutArchive(files);

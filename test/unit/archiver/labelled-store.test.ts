@@ -1,4 +1,4 @@
-// What becomes of a new file if the label of the archive is not found beside it.
+// After each write, the archiver reads the archive's label. These tests show when it then deletes the new file.
 import { expect, test, vi } from 'vitest';
 import { besideLabel } from '../../../src/archiver/labelled-store.ts';
 import { writeLabel } from '../../../src/features/archive/format/label.ts';
@@ -12,7 +12,7 @@ test('it is deleted if the location has no archive', async () => {
   expect(await Array.fromAsync(files.list('items'))).toEqual([]);
 });
 
-test('it stays if the label only cannot be read, because another archiver may have begun to use it', async () => {
+test('it stays if reading the label fails, because another archiver may have begun to use it', async () => {
   const files = new MemoryFiles();
   await writeLabel(files, 'ours');
   vi.spyOn(files, 'read').mockRejectedValueOnce(new Error('no response'));
