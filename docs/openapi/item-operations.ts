@@ -9,7 +9,7 @@ import {
   itemPage,
   lookupResult,
 } from '../../src/http/routes/contract/item-schemas.ts';
-import { lookupExpired, lookupMiss } from '../../src/http/routes/contract/problem-schemas.ts';
+import { lookupExpired, lookupMiss, warnings } from '../../src/http/routes/contract/problem-schemas.ts';
 import { keyOnly, newItem } from '../../src/http/routes/items/item-body.ts';
 import { listQuery, lookupQuery } from '../../src/http/server/request/queries.ts';
 import type { ProblemCode } from '../../src/http/server/response/problems.ts';
@@ -63,7 +63,7 @@ export const itemOperations: ZodOpenApiPathsObject = {
         201: {
           description: 'Saved by this request, or by an earlier one with the same Idempotency-Key.',
           headers: headersOf(['Location', 'ETag'], ['Idempotent-Replayed']),
-          content: jsonOf(z.union([item, item.extend({ contentDiffers })]), { saved: ITEM }),
+          content: jsonOf(z.union([item, item.extend({ contentDiffers, warnings })]), { saved: ITEM }),
         },
         200: {
           description: 'A duplicate, with `Prefer: handling=lenient`. Returns the original item.',

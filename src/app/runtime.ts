@@ -170,6 +170,7 @@ function appDepsOf(
     snapshot: latestSnapshots(status),
     senders,
     setup,
+    clientRules: () => undefined,
     rateLimit: openRateLimit(config, saving.nowMs),
     // With API keys, the status page is only on the port for operators.
     status: config.API_KEYS_FILE === undefined ? status : null,

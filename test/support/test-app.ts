@@ -217,6 +217,7 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     sources: new Map(),
     auditLog: null,
     rateLimit: null,
+    clientRules: () => undefined,
     status: null,
     subscriptions: { subscriptionConfigs: () => new Map(), deliveries: new MemoryDeliveries(), pushMark: null },
     senders: () => ['anonymous', 'shop', 'acme/shop'],

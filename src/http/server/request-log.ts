@@ -142,5 +142,7 @@ export type BatchCounts = {
   /** How many of the duplicates and replays have `contentDiffers` or `uncompared`. Missing if there are none. */
   readonly differing?: number;
   readonly uncompared?: number;
+  /** How many of the saved and replayed items have `warnings`. Missing if there are none. */
+  readonly warned?: number;
   readonly failed: number;
 };

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { newItem } from '../items/item-body.ts';
 import { MAX_BATCH_ITEMS } from '../../server/limits.ts';
 import { contentDiffers, item, itemId, original } from './item-schemas.ts';
-import { problemCodes, problemDetail } from './problem-schemas.ts';
+import { problemCodes, problemDetail, warnings } from './problem-schemas.ts';
 
 export const batchBody = z
   .strictObject({ items: z.array(newItem).min(1).max(MAX_BATCH_ITEMS) })
@@ -31,6 +31,7 @@ export const batchResult = z
         .meta({ description: 'An earlier request with this idempotency key saved the item.' })
         .optional(),
       contentDiffers,
+      warnings,
     }),
     ...naming({ status: z.literal(409), code: z.literal('duplicate-item'), contentDiffers, uncompared }, original),
     ...naming(
@@ -64,6 +65,9 @@ const totals = {
   uncompared: count
     .optional()
     .meta({ description: 'How many of the duplicates have `uncompared`. Missing if there are none.' }),
+  warned: count
+    .optional()
+    .meta({ description: 'How many of the saved and replayed items have `warnings`. Missing if there are none.' }),
   failed: count,
 };
 
@@ -71,7 +75,7 @@ export const batchTotals = z
   .strictObject({
     ...totals,
     unlisted: count
-      .meta({ description: 'The number of failed, differing and uncompared lines that are not listed.' })
+      .meta({ description: 'The number of failed, differing, uncompared and warned lines that are not listed.' })
       .optional(),
   })
   .meta({ id: 'BatchTotals', description: 'The last line of a stream that does not list all results.' });

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { exportedItem } from '../items/exported-item.ts';
 import { batchResult } from './batch-schemas.ts';
 import { contentDiffers, item, itemId, itemPage } from './item-schemas.ts';
+import { warnings } from './problem-schemas.ts';
 
 export const exportPage = z
   .strictObject({
@@ -31,6 +32,7 @@ const eventResult = z.union([
     id: itemId.optional(),
     replayed: z.literal(true).optional(),
     contentDiffers,
+    warnings,
     space: z.string().optional().meta({ description: 'The space of the item, if it is not that of the API key.' }),
     lacksHeader: z.string().optional().meta({ description: 'The header for the type of the event, if it is missing.' }),
     subscriptions: names(

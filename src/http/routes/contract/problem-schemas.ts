@@ -13,6 +13,10 @@ export const problemDetail = z
   })
   .meta({ id: 'ProblemDetail', description: 'One error in a request.' });
 
+export const warnings = z.array(problemDetail).min(1).max(20).optional().meta({
+  description: 'Where the content violates the JSON Schema of its client, if that only reports. The item is saved.',
+});
+
 const FIELDS: Partial<Record<ProblemCode, z.core.$ZodShape>> = {
   'duplicate-item': { contentDiffers, item: original },
   'content-expired': { item: expiredItem },

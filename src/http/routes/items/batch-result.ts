@@ -26,6 +26,8 @@ export type BatchResult = ImportReport & {
   readonly contentDiffers?: boolean | undefined;
   /** A duplicate by its deduplication key, whose original has no content any more to compare it with. */
   readonly uncompared?: true;
+  /** Of a saved item, see `SentItem`. */
+  readonly warnings?: readonly ProblemDetail[] | undefined;
   readonly item?: Item | ExpiredItem;
   /** Replaces the item with `Prefer: return=minimal`, and beyond the limit of shown-originals.ts. */
   readonly id?: string;
@@ -35,16 +37,23 @@ export type BatchResult = ImportReport & {
   readonly events?: readonly BatchResult[];
 };
 
-export type ItemOutcome = SaveOutcome & Pick<BatchResult, 'uncompared'> & { readonly showsOnlyId?: true };
+export type ItemOutcome = SaveOutcome & Pick<BatchResult, 'uncompared' | 'warnings'> & { readonly showsOnlyId?: true };
 
 export function resultOf(outcome: ItemOutcome, form: Preferences): BatchResult {
   const { lenient } = form;
   const minimal = form.minimal || outcome.showsOnlyId === true;
+  const warned = outcome.warnings && { warnings: outcome.warnings };
   switch (outcome.kind) {
     case 'saved':
-      return { status: 201, ...shown(outcome.item, minimal) };
+      return { status: 201, ...warned, ...shown(outcome.item, minimal) };
     case 'replayed':
-      return { status: 201, replayed: true, contentDiffers: outcome.contentDiffers, ...shown(outcome.item, minimal) };
+      return {
+        status: 201,
+        replayed: true,
+        contentDiffers: outcome.contentDiffers,
+        ...warned,
+        ...shown(outcome.item, minimal),
+      };
     case 'duplicate':
       return {
         ...(lenient ? { status: 200 } : { status: 409, code: 'duplicate-item' }),

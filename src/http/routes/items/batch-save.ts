@@ -41,6 +41,7 @@ import {
   resultOf,
 } from './batch-result.ts';
 import type { BatchStatus } from './batch-status.ts';
+import { checkedBySchema } from './client-schema.ts';
 import type { LineFormat, SentItem } from './item-body.ts';
 import { readRequestIds, rejectIfNew, submitItem, unsavedProblem, visibleTo } from './save-request.ts';
 import { keptLengthOf, ShownOriginals } from './shown-originals.ts';
@@ -175,7 +176,7 @@ export class BatchSave {
     try {
       if (this.#deps.keys?.isStillValid(this.#request.caller) === false)
         throw new ProblemError('unauthorized', 'this API key is no longer valid');
-      const item = await read(one);
+      const item = this.#checked(await read(one), number);
       if (events !== null && item.problem !== undefined) throw item.problem;
       if (events?.items && importing !== undefined) return await this.#split(item, events, number, answer);
       if (events !== null) return await this.#submitEvent(await this.#imported(events, item), number, waiter);
@@ -189,6 +190,12 @@ export class BatchSave {
     } catch (error) {
       this.#reject(error as Error, waiter);
     }
+  }
+
+  #checked(item: SentItem, number: number): SentItem {
+    const { events, mode, first } = this.#options;
+    if (events !== null) return item;
+    return checkedBySchema(item, this.#request, this.#deps, mode === 'batch' ? `/items/${number - first}` : '');
   }
 
   /** One that has waited for as long as a save may take is not begun. */
@@ -275,7 +282,8 @@ export class BatchSave {
           : visibleTo(this.#request.caller, shownOutcome(result, this.#deps.sources), isEvent ? undefined : item);
       const outcome = sent.details.dedupKey === undefined ? shown : ofKeyed(shown);
       if (outcome instanceof Error) return respond(outcome);
-      const limited = form.minimal ? outcome : this.#originals.within(outcome, item);
+      const within = form.minimal ? outcome : this.#originals.within(outcome, item);
+      const limited = sent.warnings === undefined ? within : { ...within, warnings: sent.warnings };
       if (importing === undefined || (outcome.kind !== 'saved' && outcome.kind !== 'replayed')) return respond(limited);
       inSlices(importing.reportOn(outcome.item)).then((report) => respond({ ...limited, report }), respond);
     };
@@ -311,6 +319,7 @@ export class BatchSave {
       this.counts[COUNTED_AS[result.kind] ?? 'failed']++;
       const doubt = doubtOf(shown);
       if (doubt !== null) this.counts[doubt] = (this.counts[doubt] ?? 0) + 1;
+      if (shown.warnings !== undefined) this.counts.warned = (this.counts.warned ?? 0) + 1;
       return importing === undefined ? shown : importResult(shown, result.report);
     }
     this.counts.failed++;

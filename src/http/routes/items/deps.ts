@@ -1,6 +1,7 @@
 // What the routes of items need from outside.
 import type { Submit } from '../../../model/save.ts';
 import type { ItemErasure, ItemFeed, TakeoverHistory, ItemStore } from '../../../model/ports.ts';
+import type { RulesOfClient } from '../../../features/auth/client-rules.ts';
 import type { ReadErasureStatus } from '../../../features/erasure/status.ts';
 import type { SourceLookup } from '../../../features/sources/source.ts';
 import type { SourceRetention } from '../../../features/erasure/retention/ports.ts';
@@ -43,6 +44,7 @@ export type ItemRouteDeps = SetupAccessDeps & {
   readonly scheduler: FairScheduler;
   /** Null turns rate limits off. */
   readonly rateLimit: RateLimit | null;
+  readonly clientRules: RulesOfClient;
   readonly sources: SourceLookup;
   /** All names that the `source` of an item can have, with their spaces. */
   readonly senders: () => readonly string[];

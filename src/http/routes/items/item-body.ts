@@ -67,6 +67,8 @@ export const keyOnly = z.strictObject({ dedupKey });
 export type SentItem = NewItem & {
   /** Why it is rejected if it is new. Such items can be stored from before a limit, and their duplicates get a 409. */
   readonly problem?: ProblemError;
+  /** Where it violates a schema that only reports. Only a new item is reported, because only that would be rejected. */
+  readonly warnings?: readonly ProblemDetail[];
   /** Only of an exported item: its source, with the space. */
   readonly source?: string;
   /** Only of an exported item without a request: it is of a webhook source, and so compared within that. */

@@ -12,7 +12,7 @@ export class NdjsonResults {
   #bytesLeft: number;
   #isCut: boolean;
   readonly #listed: string[] = [];
-  readonly #listedBytes = { failed: 0, differing: 0, uncompared: 0 };
+  readonly #listedBytes = { failed: 0, differing: 0, uncompared: 0, warned: 0 };
   #unlisted = 0;
 
   /** `firstNumber` is that of the first line. After `maxBytes` of results, only failures and doubts are listed. */
@@ -54,7 +54,8 @@ export class NdjsonResults {
   }
 
   #list(result: BatchResult): void {
-    const kind = result.status >= 400 && result.code !== 'duplicate-item' ? 'failed' : doubtOf(result);
+    const hasFailed = result.status >= 400 && result.code !== 'duplicate-item';
+    const kind = hasFailed ? 'failed' : (doubtOf(result) ?? (result.warnings ? 'warned' : null));
     if (kind === null) return;
     const text = `${JSON.stringify({ number: this.#number, ...result, item: undefined })}\n`;
     this.#listedBytes[kind] += text.length;

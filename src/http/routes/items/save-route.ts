@@ -11,7 +11,8 @@ import { isFailureOfService } from '../../server/response/error-handler.ts';
 import { sendProblem } from '../../server/response/problems.ts';
 import { etagOf, JSON_TYPE, pathOf } from '../../server/response/responses.ts';
 import { shownOutcome } from '../../../features/sources/shown-item.ts';
-import { readItem } from './item-body.ts';
+import { checkedBySchema } from './client-schema.ts';
+import { readItem, type SentItem } from './item-body.ts';
 import { readRequestIds, rejectIfNew, saveItem, unsavedProblem, visibleTo } from './save-request.ts';
 import type { ItemRouteDeps } from './deps.ts';
 
@@ -36,9 +37,9 @@ export function saveRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
       const { source } = ids;
       const sender = senderOfClient(request);
       await awaitTurn(deps.scheduler, sender, request.body?.length ?? 0, reply);
-      const item = await inSlices(readItem(request.body, deps));
+      const item = checkedBySchema(await inSlices(readItem(request.body, deps)), request, deps);
       await prepareIdentity(item, source);
-      // A content with too many levels still gets its 409 if it is saved already.
+      // An invalid content still gets its 409 if it is saved already.
       await rejectIfNew(item, source, deps);
       const identity = identityOf(item, source);
       const token = requestToken({ ...ids, isKeyRandom: hasRandomKey(request.headers) });
@@ -54,7 +55,7 @@ export function saveRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
           Number(outcome.kind !== 'saved'),
           Number(outcome.contentDiffers === true),
         );
-      return respondToSave(visibleTo(request.caller, shownOutcome(outcome, deps.sources), item), request, reply);
+      return respondToSave(visibleTo(request.caller, shownOutcome(outcome, deps.sources), item), item, request, reply);
     },
   );
 }
@@ -66,13 +67,19 @@ const headersOf = (item: Item | ExpiredItem) => ({
 });
 
 /** Not thrown, because throwing the 409 cost 1.3× the CPU. */
-function respondToSave(outcome: SaveOutcome, request: FastifyRequest, reply: FastifyReply): FastifyReply {
+function respondToSave(
+  outcome: SaveOutcome,
+  { warnings }: SentItem,
+  request: FastifyRequest,
+  reply: FastifyReply,
+): FastifyReply {
   switch (outcome.kind) {
     case 'saved':
     case 'replayed': {
       const { item, contentDiffers } = outcome;
       if (outcome.kind === 'replayed') void reply.header('idempotent-replayed', 'true');
-      const body = contentDiffers === true ? withField(itemJson(item), 'contentDiffers', 'true') : itemBytes(item);
+      let body = contentDiffers === true ? withField(itemJson(item), 'contentDiffers', 'true') : itemBytes(item);
+      if (warnings !== undefined) body = withField(body.toString(), 'warnings', JSON.stringify(warnings));
       return reply.code(201).headers(headersOf(item)).send(body);
     }
     case 'duplicate': {
