@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inject } from 'vitest';
 import { parseMarks } from '../../src/redis/masters/fence-marks.ts';
-import { askRedis } from '../../stack/ask-redis.ts';
+import { askRedis, fields } from '../../stack/ask-redis.ts';
 import { LocalLauncher } from '../../stack/local-launcher.ts';
 import { type RedisCluster, type RedisClusterOptions, startRedisCluster } from '../../stack/redis-cluster.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
@@ -55,6 +55,25 @@ async function owned<Servers extends RedisServers>(starting: Promise<Servers>, r
     if (refused.length > 0) throw new Error(`refused by ${refused.join('; ')}`);
   });
   return servers;
+}
+
+/**
+ * Has `former` replaced by a planned failover, and waits until `isDone`. It asks again while `former` stays master, because on
+ * a busy machine Sentinel refuses or aborts a failover if its last look at the replicas is a second old.
+ */
+export async function failOver(
+  deployment: SentinelDeployment,
+  former: RedisNode,
+  isDone = async () => (await deployment.master()) !== former.address,
+): Promise<void> {
+  const ask = (what: string) => askRedis(deployment.sentinelNodes[0]!, ['SENTINEL', what, deployment.masterName]);
+  const advance = async () => {
+    if (await isDone()) return true;
+    const { port, flags } = fields(await ask('MASTER'));
+    if (port === `${former.port}` && flags === 'master') await ask('FAILOVER');
+    return false;
+  };
+  await waitFor(advance, { what: `the failover from ${former.name} was not done` });
 }
 
 /** Freezes nodes and waits until they really are silent. */

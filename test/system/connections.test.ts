@@ -3,7 +3,7 @@ import { expect, inject, test } from 'vitest';
 import { askRedis } from '../../stack/ask-redis.ts';
 import { connect, leave } from '../../src/redis/connection/connect.ts';
 import { nodeIn } from '../../src/redis/connection/connection-options.ts';
-import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
+import { waitFor } from '../../stack/wait.ts';
 import {
   accessTo,
   command,
@@ -12,7 +12,7 @@ import {
   recordingObservers,
   redisAtMaster,
 } from '../support/open-store.ts';
-import { ownSentinelDeployment } from '../support/own-redis.ts';
+import { failOver, ownSentinelDeployment } from '../support/own-redis.ts';
 
 /** A client of the master at this address. */
 const clientOf = (address: () => string | null) =>
@@ -50,8 +50,7 @@ test('a planned failover leaves no connection at the former master', async () =>
   await using own = await ownSentinelDeployment({ downAfterMs: 60_000 });
   await using store = await openTestStore({ access: accessTo(own.sentinels), ackTimeoutMs: 300 });
   const before = await own.masterNode();
-  await askRedis(own.sentinelNodes[0]!, ['SENTINEL', 'FAILOVER', own.masterName], LONGEST_MS);
-  await waitFor(async () => (await own.master()) !== before.address, { what: 'no failover' });
+  await failOver(own, before);
   await waitFor(
     async () => {
       const clients = String(await askRedis(before, ['CLIENT', 'LIST', 'TYPE', 'normal']));

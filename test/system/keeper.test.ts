@@ -5,7 +5,7 @@ import type { Keeper } from '../../stack/keeper.ts';
 import type { RedisNode } from '../../stack/redis-node.ts';
 import { LONGEST_MS, waitFor } from '../../stack/wait.ts';
 import { sampleOf } from '../support/metrics-text.ts';
-import { ownSentinelDeployment, pauseAll, resumeAll } from '../support/own-redis.ts';
+import { failOver, ownSentinelDeployment, pauseAll, resumeAll } from '../support/own-redis.ts';
 
 let keeper: Keeper;
 
@@ -24,6 +24,9 @@ const metric = (name: string) => sampleOf(keeper.url, name);
 /** How often a replica got priority 100. If the reply was lost, it counts as a failure. */
 const raises = async () =>
   (await metric('keeper_priority_changes_total{to="100"}')) + (await metric('keeper_action_failures_total'));
+
+/** The same for nodes that were redirected. */
+const demotions = async () => (await metric('keeper_demotions_total')) + (await metric('keeper_action_failures_total'));
 
 const becomes = (node: RedisNode, priority: number) =>
   waitFor(
@@ -105,18 +108,18 @@ describe('the keeper', () => {
     await expect.poll(() => metric('keeper_nodes{state="promotable"}')).toBe(2);
   });
 
-  test('makes a former master follow the new one long before the Sentinels do', async () => {
-    const before = await metric('keeper_demotions_total');
-    // On a busy machine, the Sentinels can be faster than the keeper.
-    do {
-      const former = await own.masterNode();
-      await askRedis(own.sentinelNodes[0]!, ['SENTINEL', 'FAILOVER', own.masterName], LONGEST_MS);
-      const isReplaced = async () => (await own.master()) !== former.address;
-      await waitFor(isReplaced, { what: 'no failover' });
-      // Before `settled`, which makes the Sentinels faster.
-      await becomes(former, 100);
-      await own.settled();
-    } while ((await metric('keeper_demotions_total')) === before);
+  test('makes a former master follow the new one without the Sentinels', async () => {
+    const before = await demotions();
+    const former = await own.masterNode();
+    const ask = (...command: [string, ...string[]]) => askRedis(former, command, LONGEST_MS);
+    // Otherwise they do it after 8 s, which a keeper on a busy machine can miss.
+    await ask('ACL', 'SETUSER', 'sentinel', '-slaveof');
+    await failOver(own, former, async () => ((await ask('ROLE')) as string[])[0] === 'slave');
+    await ask('ACL', 'SETUSER', 'sentinel', '+slaveof');
+    expect((await own.refused()).filter((line) => !line.includes('sentinel, command slaveof'))).toEqual([]);
+    await ask('ACL', 'LOG', 'RESET');
+    await expect.poll(demotions).toBeGreaterThan(before);
+    await own.settled();
     await expectMarks();
   });
 });
