@@ -44,6 +44,7 @@ import { FeedTails } from '../features/items/redis/read/feed-tails.ts';
 import { RedisItemFeed } from '../features/items/redis/read/item-feed.ts';
 import { readStorage, RedisItemStore } from '../features/items/redis/read/item-store.ts';
 import { MasterProofs } from '../features/items/redis/read/master-proofs.ts';
+import { withDeliveries } from '../features/erasure/redis/with-deliveries.ts';
 import { RedisRetentionStore } from '../features/erasure/redis/retention-store.ts';
 import { openSaveLayers } from './save-layers.ts';
 import { RedisAnswerCounter } from '../features/items/redis/save/answer-counter.ts';
@@ -153,14 +154,14 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     notice: (level, text) => observers.dataNoticed(level, text),
   });
   const archive = openArchive(shards, settings.archive ?? null, observers);
-  const { logs, trimmedKeys } = archive;
+  const { logs, trimmedKeys, trimmedKeysAt } = archive;
   const clock = new ClockAhead(shards);
   const feed = new RedisItemFeed(new FeedTails(shards, logs), deadlineMs);
   const answerCounter = new RedisAnswerCounter(shards);
   const confirming = { proofs: new MasterProofs(shards), keyspace, deadlineMs };
   const items = new ConfirmedItems(new RedisItemStore(shards, logs, deadlineMs, data.hasOldDigests), confirming);
   const events = new RedisEventLog({ shards, files: settings.archive ?? null, observer: archive.observer, deadlineMs });
-  const erasure = new RedisItemErasure({ shards, observer: observers, deadlineMs, trimmedKeys });
+  const erasure = new RedisItemErasure({ shards, observer: observers, deadlineMs, trimmedKeysAt });
   const deliveries = new RedisDeliveries({ shards, observer: observers, items, deadlineMs, log: archive.logReader });
   const prepare = deliveries.prepare.bind(deliveries);
   const { isWebhookSource, hasWebhookSources } = settings;
@@ -209,14 +210,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
       erasure,
       deliveries,
     }),
-    erasure: {
-      async erase(position, ofSpace) {
-        const outcome = await erasure.erase(position, ofSpace);
-        const isForeign = outcome === 'foreign';
-        await deliveries.forget(isForeign ? { ...position, ms: 0, seq: 0 } : position, outcome === 'erased');
-        return isForeign ? 'absent' : outcome;
-      },
-    },
+    erasure: withDeliveries(erasure, deliveries),
     feed,
     answerCounter,
     reports: {

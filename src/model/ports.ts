@@ -177,6 +177,8 @@ export interface ItemErasure {
    * With null, the space does not matter.
    */
   erase(position: ItemPosition, space?: string | null): Promise<EraseOutcome>;
+  /** The same for different items, with one deadline. Returns for each its outcome, or the error that `erase` would throw. */
+  eraseAll(positions: readonly ItemPosition[], space: string | null): Promise<(EraseOutcome | Error)[]>;
 }
 
 /** Totals since the beginning; `stored` is the current number. */

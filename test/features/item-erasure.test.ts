@@ -1,5 +1,5 @@
 // Erasing: index and log stay consistent, and the replicas confirm it.
-import { randomUUID } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { describe, expect, test, vi } from 'vitest';
 import { identityOfEvent } from '../../src/model/content.ts';
 import type { ServiceFailure } from '../../src/model/errors.ts';
@@ -107,7 +107,7 @@ function doubting(doubts: UnconfirmedReason[], before: () => UnconfirmedReason |
   const { commits, ...rest } = onlyShard(redis, store.keyspace).shardOf(0);
   const ackRule = () => before() ?? { commands: [], judge: () => doubts.pop() ?? null };
   const shards = singleShard({ ...rest, commits: { ...commits, ackRule } }, store.keyspace);
-  const deps = { shards, observer: recordingObservers([]), deadlineMs: 600_000, trimmedKeys: async () => [] };
+  const deps = { shards, observer: recordingObservers([]), deadlineMs: 600_000, trimmedKeysAt: async () => [] };
   return new RedisItemErasure(deps);
 }
 
@@ -154,7 +154,7 @@ test('an index that disagrees only for a moment, as during a failover, is no err
 
 test('an erasure is repeated if the item cannot be read', async () => {
   const position = await save(command(randomUUID()));
-  using _ = vi.spyOn(redis, 'xrangeBuffer').mockRejectedValueOnce(new Error('Connection is closed.'));
+  using _ = vi.spyOn(redis, 'callBuffer').mockRejectedValueOnce(new Error('Connection is closed.'));
   expect(await doubting([]).erase(position)).toBe('erased');
 });
 
@@ -162,7 +162,7 @@ test('an erasure is repeated if the item cannot be read', async () => {
 async function withOldItem(deadlineMs = 600_000) {
   const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 1, buckets: 1 };
   const position = await saveAged(redis, keyspace, 'old', 7_200_000);
-  const deps = { shards: onlyShard(redis, keyspace), observer: recordingObservers([]), trimmedKeys: async () => [] };
+  const deps = { shards: onlyShard(redis, keyspace), observer: recordingObservers([]), trimmedKeysAt: async () => [] };
   const erase = () => new RedisItemErasure({ ...deps, deadlineMs }).erase(position);
   return { keyspace, position, erase, counts: countsKey(keyspace, 0), erased: archiveKeys(keyspace, 0).erased };
 }
@@ -337,5 +337,36 @@ describe('a webhook that is saved late', () => {
       ttls.push(await redis.ttl(erasedKeyStart(store.keyspace, position.partition) + what.identity.hex));
     }
     expect(ttls.map((seconds) => (seconds < 0 ? 'none' : Math.round(seconds / 86_400)))).toEqual(['none', 8]);
+  });
+});
+
+describe('many items at once', () => {
+  test('each gets its own outcome, over several steps and partitions, and a damaged one fails alone', async () => {
+    await using own = await openTestStore();
+    const large = Array.from({ length: 40 }, () => command(randomBytes(30_000).toString('hex')));
+    const small = Array.from({ length: 450 }, (_, n) => command(`small ${n}`));
+    const positions = await saved(own, ...large, ...small);
+    const damaged = command('damaged');
+    const others = await saved(own, command('theirs', { source: 'acme/shop' }), damaged);
+    const { partition, bucket } = placementOf(own.keyspace, damaged.identity);
+    await redis.hset(indexKey(own.keyspace, partition, bucket), damaged.identity.digest, '1-1');
+    const unknown = { ms: 1, seq: 0, partition: 0 };
+
+    const [theirs, failure, never, ...outcomes] = await own.erasure.eraseAll([...others, unknown, ...positions], '');
+    expect([theirs, never, new Set(outcomes), outcomes.length]).toEqual(['absent', 'absent', new Set(['erased']), 490]);
+    expect(String(failure)).toMatch(/index does not name/);
+    expect(await own.items.counts()).toMatchObject({ deleted: 490, stored: 2 });
+    expect(new Set(await own.erasure.eraseAll(positions, ''))).toEqual(new Set(['absent']));
+  });
+
+  test('expired items are found among others, and only those of the space', async () => {
+    await using own = await openTestStore();
+    const old = await saved(own, ...Array.from({ length: 60 }, (_, n) => command(`old ${n}`)));
+    const theirs = await save(command('old', { source: 'acme/shop' }), own);
+    await expire(redis, own.keyspace, -60_000);
+    const young = await save(command('young'), own);
+    const outcomes = await own.erasure.eraseAll([theirs, young, ...old.slice(10)], '');
+    expect(outcomes).toEqual(['absent', ...Array.from({ length: 51 }, () => 'erased')]);
+    expect(await own.erasure.eraseAll([theirs, old[0]!], 'acme')).toEqual(['erased', 'absent']);
   });
 });

@@ -54,7 +54,7 @@ beforeEach(async () => void (await Promise.all([source.flushall(), target.flusha
 const observer = recordingObservers([]);
 const shards = { ...onlyShard(source, keyspace), isCluster: true };
 const saves = new RedisSaveStore({ shards, data: sameData, observer });
-const erasure = new RedisItemErasure({ shards, observer, deadlineMs: 600_000, trimmedKeys: async () => [] });
+const erasure = new RedisItemErasure({ shards, observer, deadlineMs: 600_000, trimmedKeysAt: async () => [] });
 const reservations = new KeyReservations(shards, observer);
 const save = (...texts: string[]) => saved({ saves }, ...texts.map((text) => command(text)));
 const reserve = (token: string) =>

@@ -33,7 +33,7 @@ function partition(bytes = 4_000_000) {
   const budget = { quotaIn: async () => ({ bytes, mayWrite: true }) } as unknown as Budget;
   const instance = (find: ItemStore['find'] = async () => null) => new RedisNotes({ shards, budget, items: { find } });
   const observer = recordingObservers([]);
-  const erasure = new RedisItemErasure({ shards, observer, deadlineMs: 600_000, trimmedKeys: async () => [] });
+  const erasure = new RedisItemErasure({ shards, observer, deadlineMs: 600_000, trimmedKeysAt: async () => [] });
   const start = historyKeyStart(keyspace, 0);
   const notes = instance();
   return {

@@ -28,7 +28,7 @@ async function moving(partitions = 1) {
 test('an erasure fails, and the item stays', async () => {
   const { keyspace, shards } = await moving();
   const position = await saveAged(redis, keyspace, 'stays', 0);
-  const erasure = new RedisItemErasure({ shards, observer, deadlineMs: 300, trimmedKeys: async () => [] });
+  const erasure = new RedisItemErasure({ shards, observer, deadlineMs: 300, trimmedKeysAt: async () => [] });
   await expect(erasure.erase(position)).rejects.toMatchObject({ code: 'store-unavailable' });
   expect(await redis.xlen(itemsKey(keyspace, 0))).toBe(1);
 });

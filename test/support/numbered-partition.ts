@@ -46,7 +46,7 @@ const reportingTo = (reports: string[]): Context['observer'] => ({
 });
 
 /** Without the archive, an erasure finds a trimmed item in the index. */
-const trimmedKeys = () => Promise.reject(new ServiceFailure('store-unavailable', 'no archive'));
+const trimmedKeysAt = () => Promise.reject(new ServiceFailure('store-unavailable', 'no archive'));
 
 type Step = Parameters<ArchiverStore['step']>[1];
 type Options = { readonly limits?: Partial<Limits>; readonly partitions?: number };
@@ -103,7 +103,7 @@ export async function numberedPartition(redis: Redis, { limits = {}, partitions 
     return catalog();
   }
 
-  const erasure = new RedisItemErasure({ shards, observer: quiet, deadlineMs: 60_000, trimmedKeys });
+  const erasure = new RedisItemErasure({ shards, observer: quiet, deadlineMs: 60_000, trimmedKeysAt });
   async function erase(...numbers: number[]): Promise<void> {
     for (const ms of numbers) {
       const outcome = await erasure.erase({ ms, seq: 0, partition: 0 });

@@ -98,6 +98,7 @@ export class MemoryItems {
       this.#byIdentity.delete(hex);
       return 'erased';
     },
+    eraseAll: (positions, space) => Promise.all(positions.map((position) => this.erasure.erase(position, space))),
   };
 
   readonly store: ItemStore = {

@@ -41,7 +41,7 @@ const BUCKET_SIZES = `
   local sizes = {}
   for bucket = ARGV[1], ARGV[2] do sizes[#sizes + 1] = redis.call('HLEN', KEYS[1] .. bucket) end
   return table.concat(sizes, ' ')`;
-/** Fields of the counts, see erase-item.lua. */
+/** Fields of the counts, see erase-items.lua. */
 export const MOVING = 'moving';
 export const ERASED = 'erased ';
 

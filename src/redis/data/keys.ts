@@ -81,7 +81,7 @@ const indexKeyPrefix = (keyspace: Keyspace, partition: number): string => `${key
  * A hash with the counts `saved`, `duplicates`, `replayed`, `deleted` and `commits`. Scripts explain their own fields:
  * - `expire-contents.lua`: `expired` and `sourced`
  * - `forget-items.lua`: `forgotten`, and the other marks of FORGET_AFTER
- * - `erase-item.lua`: `moving` and `erasedMs`
+ * - `erase-items.lua`: `moving` and `erasedMs`
  * - `migrations/progress.ts`: `migrated` and `archiveMigrated`
  * - `notices.lua`: `own`
  * - `resize.lua`: `buckets`, and the progress of a resize

@@ -88,7 +88,7 @@ export class Instance {
       shards: this.actor.shards,
       observer: UNOBSERVED,
       deadlineMs: 1,
-      trimmedKeys: this.#open().trimmedKeys,
+      trimmedKeysAt: this.#open().trimmedKeysAt,
     };
     return new RedisItemErasure(deps).erase(parseItemId(id) as ItemPosition);
   }

@@ -136,10 +136,10 @@ export class Site {
   recover(from: Site, acceptsLoss: boolean): Promise<CommandResult> {
     return this.#command('recover', ({ actor }, say) => {
       const stores = this.#storesOf(actor, from);
-      const { trimmedKeys } = openArchive(actor.shards, stores.own, UNOBSERVED);
-      const deps = { shards: actor.shards, observer: UNOBSERVED, deadlineMs: ERASURE_DEADLINE_MS, trimmedKeys };
+      const { trimmedKeysAt } = openArchive(actor.shards, stores.own, UNOBSERVED);
+      const deps = { shards: actor.shards, observer: UNOBSERVED, deadlineMs: ERASURE_DEADLINE_MS, trimmedKeysAt };
       // No item is foreign to a recovery.
-      const erasure = new RedisItemErasure(deps) as ItemErasure;
+      const erasure = new RedisItemErasure(deps) as unknown as ItemErasure;
       const connect = async () => ({ submit: openSaves(actor, stores.own), erasure });
       // It only decides how soon a run reads an archive that is not complete.
       return recover({ ...stores, connect, say, acceptsLoss, handOverMs: HAND_OVER_MS / 10 });

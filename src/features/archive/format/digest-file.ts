@@ -6,7 +6,7 @@ import { FileWriter } from './file-writer.ts';
 
 export const DIGESTS = 'digests';
 
-/** `note` is as Redis has it, see erase-item.lua. */
+/** `note` is as Redis has it, see erase-items.lua. */
 export type ErasedDigest = {
   readonly partition: number;
   readonly digest: string;

@@ -1,7 +1,17 @@
 // Reads the items that have left Redis. The index decides whether they exist, so an erasure acts at once, despite any cache.
 import type { Redis } from 'ioredis';
 import { FileError, isMissing } from '../../../lib/object-store/errors.ts';
-import { earliest, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, only } from '../../../model/log-id.ts';
+import {
+  earliest,
+  idBefore,
+  type IdRange,
+  isAfter,
+  isEmpty,
+  isIn,
+  latest,
+  type LogId,
+  only,
+} from '../../../model/log-id.ts';
 import { type ArchivedItem, digestIn, itemIn, type ItemKey, itemWith, type Line } from '../format/line.ts';
 import type { Segment } from '../format/names.ts';
 import type { SegmentCache } from '../format/segment-cache.ts';
@@ -117,6 +127,21 @@ export class ArchivedItems {
         }
       }
       return [];
+    });
+  }
+
+  /** The keys of those of these items that exist. The ids are sorted. It reads only the segments that have one of them. */
+  keysAt(redis: Redis, partition: number, ids: readonly LogId[]): Promise<ItemKey[]> {
+    return this.#reading(async (cache) => {
+      const catalog = new Catalog(redis, this.#keyspace, partition);
+      const found: ItemKey[] = [];
+      for (let left = ids; left[0] !== undefined;) {
+        const segment = await catalog.continuing(idBefore(left[0]));
+        const wanted = new Set(left);
+        found.push(...(await cache.keys(segment)).filter(({ id }) => wanted.has(id)));
+        left = left.filter((id) => isAfter(id, segment.last));
+      }
+      return existing(redis, this.#keyspace, found);
     });
   }
 

@@ -32,6 +32,7 @@ export function openArchive(shards: Shards, files: FileStore | null, given: Arch
     logs: through.logs(redisLogs(keyspace)),
     logReader: through.reader(redisLogReader(shards)),
     trimmedKeys: through.keys.bind(through),
+    trimmedKeysAt: through.keysAt.bind(through),
     archivedItems: items,
     memoryWatch,
   };

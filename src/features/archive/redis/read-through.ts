@@ -6,7 +6,9 @@ import {
   type IdRange,
   isAfter,
   isEmpty,
+  isIn,
   latest,
+  type LogId,
   type LogPosition,
   MAX_ID,
   NO_ID,
@@ -80,6 +82,13 @@ export class ReadThrough {
   async keys(redis: Redis, partition: number, range: IdRange, count: number): Promise<ItemKey[]> {
     const archived = await this.#archivedIn(redis, partition, range);
     return isEmpty(archived) ? [] : this.#archive.keys(redis, partition, archived, count);
+  }
+
+  /** See `TrimmedKeysAt`. */
+  async keysAt(redis: Redis, partition: number, ids: readonly LogId[]): Promise<ItemKey[]> {
+    const archived = await this.#archivedIn(redis, partition, { after: NO_ID, last: MAX_ID });
+    const wanted = ids.filter((id) => isIn(id, archived));
+    return wanted.length === 0 ? [] : this.#archive.keysAt(redis, partition, wanted);
   }
 
   async #entryUpTo(redis: Redis, { partition, id }: LogPosition, entryBytes = Infinity): Promise<LogEntry | null> {

@@ -1,6 +1,6 @@
 // What erasure and expiry need to know of the items whose entries are only in the archive.
 import type { Redis } from 'ioredis';
-import type { IdRange } from '../../../model/log-id.ts';
+import type { IdRange, LogId } from '../../../model/log-id.ts';
 import type { ItemKey } from '../format/line.ts';
 
 /**
@@ -13,3 +13,6 @@ export type TrimmedKeys = (
   range: IdRange,
   count: number,
 ) => Promise<readonly ItemKey[]>;
+
+/** Returns those that have one of these ids, which are sorted. Throws like `TrimmedKeys`. */
+export type TrimmedKeysAt = (redis: Redis, partition: number, ids: readonly LogId[]) => Promise<readonly ItemKey[]>;

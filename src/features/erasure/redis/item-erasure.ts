@@ -1,46 +1,41 @@
-// Erases items: reads the identity of the item, then runs erase-item.lua, and retries both until the result is confirmed.
+// Erases items in steps: each reads the digests of some items, and runs erase-items.lua. Retries until the results are confirmed.
 import { readFileSync } from 'node:fs';
-import type { Redis } from 'ioredis';
 import pLimit from 'p-limit';
-import { Identity, possibleDigests } from '../../../model/content.ts';
+import { Identity } from '../../../model/content.ts';
 import { ServiceFailure } from '../../../model/errors.ts';
-import { formatItemId, idOf, isBefore, type ItemPosition, NO_ID, only } from '../../../model/log-id.ts';
+import {
+  comparePositions,
+  formatItemId,
+  idOf,
+  type ItemPosition,
+  type LogPosition,
+  NO_ID,
+} from '../../../model/log-id.ts';
 import type { EraseOutcome } from '../../../model/ports.ts';
 import { retryUntil } from '../../../model/retry.ts';
 import { isMarkedFor, spaceOf } from '../../../model/space.ts';
-import { type AckObserver, ConfirmedScript } from '../../../redis/confirm/confirmed-script.ts';
+import { type AckObserver, ConfirmedScript, type ScriptCall } from '../../../redis/confirm/confirmed-script.ts';
 import { failureOf, reasonOf, type UnconfirmedReason } from '../../../redis/connection/faults.ts';
 import { withIds } from '../../../redis/data/ids-in-lua.ts';
 import { checkBuckets } from '../../../redis/data/kept-counts.ts';
 import {
   archiveKeys,
-  countsKey,
   historyKeyStart,
-  indexKey,
-  itemsKey,
+  type Keyspace,
   newRecordsKey,
   partitionKeys,
   partitionLockKey,
   placementOf,
   subscriptionsKey,
 } from '../../../redis/data/keys.ts';
-import type { Shards } from '../../../redis/data/shards.ts';
-import {
-  readEntry,
-  readExpiredOf,
-  savedItem,
-  sourceIn,
-  type StreamEntry,
-  tokenIn,
-} from '../../../redis/data/stream-entry.ts';
-import type { TrimmedKeys } from '../../archive/redis/trimmed-keys.ts';
+import type { Shard, Shards } from '../../../redis/data/shards.ts';
+import type { TrimmedKeysAt } from '../../archive/redis/trimmed-keys.ts';
 import { erasedKeyStart, NOTE_TTL_MS } from '../../items/redis/save/erased-note.ts';
+import { byPartition, type Erasable, findErasable } from './erasable.ts';
 
-const readScript = (name: string): string => readFileSync(new URL(name, import.meta.url), 'utf8');
-const ERASE_SCRIPT = withIds(readScript('erase-item.lua'));
-const FIND_SCRIPT = readScript('find-expired.lua');
-/** Reading them blocks Redis: for 0.3 ms with 30 entries in each bucket, for 3 ms with 500. */
-const BUCKETS_PER_READ = 16;
+const ERASE_SCRIPT = withIds(readFileSync(new URL('erase-items.lua', import.meta.url), 'utf8'));
+/** Limits how long a script blocks Redis. */
+const ITEMS_PER_STEP = 200;
 /** Limits how long erasures use the connection of the commits. */
 const MAX_WAITING = 200;
 /**
@@ -54,25 +49,26 @@ type ItemErasureDeps = {
   readonly observer: AckObserver;
   /** How long an erasure is repeated while it cannot be confirmed. */
   readonly deadlineMs: number;
-  readonly trimmedKeys: TrimmedKeys;
+  readonly trimmedKeysAt: TrimmedKeysAt;
 };
 
 /** `foreign`: the item is in another space. */
 type Outcome = EraseOutcome | 'foreign';
-/** `webhook` is null for an item that is certainly none. Its fields are empty where they are not known. */
-type Erasable = {
-  readonly identity: Identity;
-  readonly webhook: { readonly token: string; readonly source: string } | null;
+/** `wantedBy` is for an item that its source's `forgetAfter` erases: these subscriptions want it, if they have not read it yet. */
+type Scope = { readonly space: string | null; readonly wantedBy?: readonly string[] | undefined };
+/** The erasure of one item. `mayBeErased`: an attempt got no confirmation, but may have erased it. */
+type Task = LogPosition & {
+  readonly position: ItemPosition;
+  mayBeErased: boolean;
+  disagreements: number;
+  result?: Outcome | Error;
 };
-/** For an item that its source's `forgetAfter` erases. These subscriptions want it, in case they have not read it yet. */
-type Due = { readonly wantedBy: readonly string[] };
-/** What earlier attempts have found. `mayBeErased`: one got no confirmation, but may have erased the item. */
-type History = { mayBeErased: boolean; disagreements: number };
+type Found = LogPosition & { readonly task: Task; readonly erasable: Erasable | null; readonly isForeign: boolean };
 
 export class RedisItemErasure {
   readonly #deps: ItemErasureDeps;
   readonly #script: ConfirmedScript;
-  /** One at a time, because commits on the same connection wait for them. */
+  /** One step at a time, because commits on the same connection wait for them. */
   readonly #queue = pLimit(1);
   #waiting = 0;
 
@@ -81,137 +77,142 @@ export class RedisItemErasure {
     this.#script = new ConfirmedScript(ERASE_SCRIPT, deps.observer);
   }
 
+  async erase(position: ItemPosition, space: string | null = '', wantedBy?: readonly string[]): Promise<Outcome> {
+    return onlyOutcome(await this.eraseAll([position], { space, wantedBy }));
+  }
+
   /** See `ItemErasure`. A foreign item takes as long as an absent one. */
-  async erase(position: ItemPosition, ofSpace: string | null = '', due?: Due): Promise<Outcome> {
-    if (position.partition >= this.#deps.shards.keyspace.partitions) return 'absent';
+  async eraseAll(positions: readonly ItemPosition[], scope: Scope): Promise<(Outcome | Error)[]> {
+    const { partitions } = this.#deps.shards.keyspace;
     if (this.#waiting >= MAX_WAITING) throw new ServiceFailure('overloaded', 'too many erasures wait');
+    const tasks = positions.map((position): Task => {
+      const { partition } = position;
+      const task = { partition, id: idOf(position), position, mayBeErased: false, disagreements: 0 };
+      return partition < partitions ? task : { ...task, result: 'absent' };
+    });
+    const sorted = tasks.toSorted((a, b) => a.partition - b.partition || comparePositions(a.position, b.position));
     const deadlineMs = performance.now() + this.#deps.deadlineMs;
-    const history = { mayBeErased: false, disagreements: 0 };
-    let lastFailure: Error = notErased('timeout');
-    const attempt = (): Promise<Outcome> => {
+    let failure: Error = notErased('timeout');
+    const step = (some: readonly Task[]): Promise<number> => {
       // It may have waited for its turn until now.
-      if (performance.now() >= deadlineMs) throw lastFailure;
-      return this.#attempt(position, ofSpace, history, due);
+      if (performance.now() >= deadlineMs) throw failure;
+      return this.#step(some, scope);
     };
-    const isTemporary = (error: Error): boolean => {
-      lastFailure = error;
-      return error instanceof ServiceFailure;
+    const attempt = async (): Promise<void> => {
+      for (const open of Map.groupBy(sorted.filter(isOpen), (task) => this.#shardOrNull(task)).values()) {
+        try {
+          while (open.length > 0) open.splice(0, await this.#queue(step, open.slice(0, ITEMS_PER_STEP)));
+        } catch (error) {
+          if (!(error instanceof ServiceFailure)) throw error;
+          // The other masters may work.
+          failure = error;
+        }
+      }
+      if (sorted.some(isOpen)) throw failure;
     };
     this.#waiting++;
-    return retryUntil(deadlineMs, () => this.#queue(attempt), isTemporary).finally(() => this.#waiting--);
+    await retryUntil(deadlineMs, attempt, (error) => error instanceof ServiceFailure).catch((error: Error) => {
+      failure = error;
+    });
+    this.#waiting--;
+    return tasks.map(({ result }) => result ?? failure);
   }
 
-  /** Throws `ServiceFailure` if another attempt can succeed. */
-  async #attempt(position: ItemPosition, ofSpace: string | null, history: History, due?: Due): Promise<Outcome> {
+  #shardOrNull({ partition }: Task): Shard | null {
+    try {
+      return this.#deps.shards.shardOf(partition);
+    } catch {
+      // The step fails with the reason.
+      return null;
+    }
+  }
+
+  /** Returns how many of the first tasks it has tried. Throws `ServiceFailure` if another attempt can succeed. */
+  async #step(tasks: readonly Task[], scope: Scope): Promise<number> {
     const { keyspace } = this.#deps.shards;
-    const { partition } = position;
     const { buckets } = keyspace;
-    const { at, found, isForeign } = await this.#read(position, ofSpace).catch((error: Error) => {
-      throw notErased(reasonOf(error));
-    });
-    const erasable = isForeign ? null : found;
-    const index = indexKey(
-      keyspace,
-      partition,
-      erasable === null ? 0 : placementOf(keyspace, erasable.identity).bucket,
-    );
-    const keys = [
-      itemsKey(keyspace, partition),
-      index,
-      countsKey(keyspace, partition),
-      partitionLockKey(keyspace, partition),
-    ];
-    const args = [
-      isForeign ? NO_ID : idOf(position),
-      erasable?.identity.digest ?? '',
-      archiveKeys(keyspace, partition).erased,
-      historyKeyStart(keyspace, partition),
-      erasable?.webhook && due === undefined ? erasedKeyStart(keyspace, partition) + erasable.identity.hex : '',
-      `${Date.now()} ${idOf(position)} ${erasable?.webhook?.token} ${erasable?.webhook?.source}`,
-      String(NOTE_TTL_MS),
-      newRecordsKey(keyspace, partition),
-      archiveKeys(keyspace, partition).digests,
-      due === undefined ? '' : JSON.stringify({ ...due, subscriptions: subscriptionsKey(keyspace, partition) }),
-    ];
-    const result = await this.#script.run(at, { keys, args });
+    const { at, found } = await this.#read(tasks, scope).catch(failed);
+    const result = await this.#script.run(at, eraseCall(keyspace, found, scope));
     if (result.kind !== 'confirmed') {
-      history.mayBeErased ||= result.mayHaveRun && erasable !== null;
+      for (const { task, erasable } of found) task.mayBeErased ||= result.mayHaveRun && erasable !== null;
       throw notErased(result.reason);
     }
-    if (result.reply !== 'erased') {
-      await checkBuckets(at.redis, keyspace, partition, buckets).catch((error: Error) => {
-        throw notErased(reasonOf(error));
-      });
+    const replies = (result.reply as string).split(' ') as (EraseOutcome | 'disagree')[];
+    for (const [i, { task }] of found.entries()) if (replies[i] === 'erased') task.result = 'erased';
+    const missed = byPartition(found.filter(({ task }) => isOpen(task)));
+    await Promise.all(missed.map(([partition]) => checkBuckets(at.redis, keyspace, partition, buckets))).catch(failed);
+    for (const [i, { task, isForeign }] of found.entries()) {
+      if (isForeign) task.result = 'foreign';
+      else if (replies[i] === 'absent') task.result = task.mayBeErased ? 'erased' : 'absent';
+      else if (replies[i] === 'disagree' && ++task.disagreements >= MAX_DISAGREEMENTS)
+        task.result = new Error(`the index does not name the item ${formatItemId(task.position)} that the log has`);
     }
-    if (isForeign) return 'foreign';
-    if (result.reply !== 'disagree') return history.mayBeErased ? 'erased' : (result.reply as EraseOutcome);
-    if (++history.disagreements < MAX_DISAGREEMENTS) throw notErased('other_master');
-    throw new Error(`the index does not name the item ${formatItemId(position)} that the log has`);
+    if (found.some(({ task }) => isOpen(task))) throw notErased('other_master');
+    return found.length;
   }
 
-  /** Reads on the connection of the script, because another one may lead to a former master with another item under this id. */
-  async #read(position: ItemPosition, ofSpace: string | null) {
-    const { shards } = this.#deps;
-    const { partition } = position;
-    const at = shards.shardOf(partition).commits;
-    const id = idOf(position);
-    const entry = await readEntry(at.redis, itemsKey(shards.keyspace, partition), id);
-    if (entry === null) {
-      const found = await this.#findRemoved(at.redis, position);
-      return { at, found, isForeign: found !== null && ofSpace !== null && !isMarkedFor(found.identity.hex, ofSpace) };
-    }
-    const [, fields] = entry;
-    const source = sourceIn(fields);
-    const found: Erasable = {
-      identity: await this.#identityIn(at.redis, position, entry),
-      webhook: savedItem(fields).original === undefined ? null : { token: tokenIn(fields), source },
-    };
-    return { at, found, isForeign: ofSpace !== null && spaceOf(source) !== ofSpace };
-  }
-
-  /** The identity of an item in the index. */
-  async #identityIn(redis: Redis, { partition }: ItemPosition, [id, fields]: StreamEntry): Promise<Identity> {
-    const { keyspace } = this.#deps.shards;
-    const [likely, ...others] = possibleDigests(savedItem(fields), sourceIn(fields));
-    const index = indexKey(keyspace, partition, placementOf(keyspace, new Identity(likely)).bucket);
-    const ids = await Promise.all(others.map((hex) => redis.hget(index, new Identity(hex).digest)));
-    return new Identity(others[ids.indexOf(id)] ?? likely);
-  }
-
-  /** An item whose entry has left the log, or null. An erasure also works while the archive is away. */
-  async #findRemoved(redis: Redis, position: ItemPosition): Promise<Erasable | null> {
-    const { shards, trimmedKeys } = this.#deps;
-    const { partition } = position;
-    const id = idOf(position);
-    try {
-      const [key] = await trimmedKeys(redis, partition, only(id), 1);
-      if (key !== undefined) return removed(key.digest, key.source);
-    } catch (error) {
-      if (!(error instanceof ServiceFailure)) throw error;
-      return this.#findInIndex(redis, position);
-    }
-    const hasExpired = !isBefore(await readExpiredOf(redis, shards.keyspace, partition), position);
-    return hasExpired ? this.#findInIndex(redis, position) : null;
-  }
-
-  /** Reads up to the whole index of the partition. */
-  async #findInIndex(redis: Redis, position: ItemPosition): Promise<Erasable | null> {
-    const { partition } = position;
-    const { keyspace } = this.#deps.shards;
-    const [, , index = ''] = partitionKeys(keyspace, partition);
-    for (let first = 0; first < keyspace.buckets; first += BUCKETS_PER_READ) {
-      const last = Math.min(first + BUCKETS_PER_READ, keyspace.buckets) - 1;
-      const digest = await redis.callBuffer('EVAL', FIND_SCRIPT, 1, index, idOf(position), first, last);
-      if (digest !== null) return removed((digest as Buffer).toString('hex'), '');
-    }
-    return null;
+  /** Reads on the connection of the script, because another one may lead to a former master with another item under an id. */
+  async #read(tasks: readonly Task[], scope: Scope) {
+    const { shards, trimmedKeysAt } = this.#deps;
+    const at = shards.shardOf((tasks[0] as Task).partition).commits;
+    const all = await findErasable({ keyspace: shards.keyspace, trimmedKeysAt }, at.redis, tasks);
+    const found = all.map((erasable, i): Found => {
+      const task = tasks[i] as Task;
+      const isForeign = erasable !== null && !isWithin(scope, erasable);
+      const id = isForeign ? NO_ID : task.id;
+      return { partition: task.partition, id, task, erasable: isForeign ? null : erasable, isForeign };
+    });
+    return { at, found };
   }
 }
 
-const removed = (hex: string, source: string): Erasable => ({
-  identity: new Identity(hex),
-  webhook: { token: '', source },
-});
+/** Of an erasure of one item. */
+export function onlyOutcome<T extends string>([result]: readonly (T | Error)[]): T {
+  if (typeof result !== 'string') throw result as Error;
+  return result;
+}
+
+const isOpen = ({ result }: Task): boolean => result === undefined;
+
+/** If only the index knows an item, its digest tells its space. */
+function isWithin({ space }: Scope, { source, digests }: Erasable): boolean {
+  return space === null || (source === null ? isMarkedFor(digests[0], space) : spaceOf(source) === space);
+}
+
+function eraseCall(keyspace: Keyspace, found: readonly Found[], { wantedBy }: Scope): ScriptCall {
+  const nowMs = Date.now();
+  const itemOf = ({ id, erasable }: Found): (string | number)[] => {
+    if (erasable === null) return [id, 0, 0];
+    const { digests, source, webhookToken } = erasable;
+    const item = [id, String(placementOf(keyspace, new Identity(digests[0])).bucket), digests.length];
+    const leavesNote = webhookToken !== null && wantedBy === undefined;
+    return leavesNote ? [...item, `${nowMs} ${id} ${webhookToken} ${source ?? ''}`] : item;
+  };
+  const partitions = byPartition(found).map(([partition, some]) => {
+    const [log, counts, index] = partitionKeys(keyspace, partition);
+    const { erased, digests: unlisted } = archiveKeys(keyspace, partition);
+    return {
+      log,
+      index,
+      counts,
+      lock: partitionLockKey(keyspace, partition),
+      erased,
+      unlisted,
+      newRecords: newRecordsKey(keyspace, partition),
+      history: historyKeyStart(keyspace, partition),
+      subscriptions: subscriptionsKey(keyspace, partition),
+      notes: erasedKeyStart(keyspace, partition),
+      items: some.map(itemOf),
+    };
+  });
+  const digests = Buffer.from(found.flatMap(({ erasable }) => erasable?.digests ?? []).join(''), 'hex');
+  const due = wantedBy === undefined ? '' : JSON.stringify(wantedBy);
+  return { keys: [], args: [JSON.stringify(partitions), digests, String(NOTE_TTL_MS), due] };
+}
 
 const notErased = (reason: UnconfirmedReason): ServiceFailure =>
   new ServiceFailure(failureOf(reason), `not erased: ${reason}`);
+
+function failed(error: Error): never {
+  throw notErased(reasonOf(error));
+}

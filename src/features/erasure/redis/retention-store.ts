@@ -1,4 +1,4 @@
-// See `RetentionStore`. Events leave only through erase-item.lua.
+// See `RetentionStore`. Events leave only through erase-items.lua.
 import { readFileSync } from 'node:fs';
 import type { Redis } from 'ioredis';
 import type { Page, RetentionStore, State, StateName } from '../retention/ports.ts';
@@ -91,7 +91,7 @@ export class RedisRetentionStore implements RetentionStore {
 
   async erase(position: ItemPosition, source: string, takers: readonly Subscription[]): Promise<boolean> {
     const { erasure, deliveries } = this.#deps;
-    const outcome = await erasure.erase(position, spaceOf(source), { wantedBy: await this.#wanting(position, takers) });
+    const outcome = await erasure.erase(position, spaceOf(source), await this.#wanting(position, takers));
     // The erasure has counted it already, so this can be repeated.
     if (outcome !== 'foreign') await deliveries.forget(position, false);
     return outcome === 'erased';

@@ -6,7 +6,7 @@
 -- a note needs no index and no timer. The hash `state` has:
 --   pools     JSON: for each pool its generations, oldest first, each with slot, startMs, bytes, and the times of its
 --             oldest and newest item
---   deleted   the count of erased items when notes were last removed for one, see erase-item.lua
+--   deleted   the count of erased items when notes were last removed for one, see erase-items.lua
 --   erasedMs  no item that was saved later has been erased
 --   lostMs    items that were saved until then may lack notes, other than those of successes
 --

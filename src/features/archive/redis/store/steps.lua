@@ -177,7 +177,7 @@ function steps.swept(keys, call)
   return 1
 end
 
--- Removes trimmed items whose content is lost, as erase-item.lua would. Each is bucket, digest and id.
+-- Removes trimmed items whose content is lost, as erase-items.lua would. Each is bucket, digest and id.
 function steps.lose(keys, call)
   local ids, isMoving = {}, redis.call('HGET', keys.counts, 'moving')
   for _, item in ipairs(call.items) do

@@ -1,4 +1,4 @@
-// The note that an erased webhook leaves, so that a copy which is saved late does not bring it back. See erase-item.lua.
+// The note that an erased webhook leaves, so that a copy which is saved late does not bring it back. See erase-items.lua.
 import { type Keyspace, recordKeyPrefix } from '../../../../redis/data/keys.ts';
 
 /** Longer than rejected webhooks are kept, and than held ones wait while Redis works. */

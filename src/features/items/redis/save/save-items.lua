@@ -38,7 +38,7 @@
 --   7 kind       s for a string, j for another JSON value
 --   8 details    JSON of the other stored fields; empty if there are none
 --   9 late       empty, or for a webhook that is saved late: its time of arrival, and the start of the keys of notes, see
---                erase-item.lua
+--                erase-items.lua
 --   10 requesters  number of requesters
 -- then for each requester, in the order of arrival, as in REQUESTER:
 --   1 token     the request token
