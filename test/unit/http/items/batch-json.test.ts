@@ -210,7 +210,7 @@ test('a batch takes an eighth of the queue at a time, and each item is saved onc
   const release = small.items.hold();
 
   const answer = small.post(JSON.stringify({ items }), {}, '/v1/items/batch');
-  await expect.poll(() => small.items.saves.length).toBeGreaterThan(0);
+  await expect.poll(() => small.items.saves.length).toBeGreaterThan(1);
   const begun = small.items.saves.length;
   release();
 
