@@ -8,6 +8,8 @@ export type ItemsClientOptions = {
   readonly apiKey?: string;
   /** `x-api-key` leaves `Authorization` to a proxy. A password in `baseUrl` implies it. */
   readonly apiKeyHeader?: 'authorization' | 'x-api-key';
+  /** Acts in this space, with an admin API key. `setup` is the same in all spaces. A service before 2.0 ignores it. */
+  readonly space?: string | undefined;
   /** Changes some of the defaults; `false` sends every request once. */
   readonly retry?: Partial<RetryOptions> | false;
   readonly fetch?: typeof globalThis.fetch;
@@ -18,6 +20,7 @@ export type ItemsClientOptions = {
 export type Connection = {
   /** Without a slash at the end. */
   readonly baseUrl: string;
+  readonly space: string | undefined;
   readonly fetch: typeof globalThis.fetch;
   /** The credentials. */
   readonly headers: Readonly<Record<string, string>>;
@@ -30,6 +33,7 @@ export function connectionOf(options: ItemsClientOptions): Connection {
   const { baseUrl, fetch = globalThis.fetch, parse = parseKeepingDigits, retry = {} } = options;
   return {
     baseUrl: Object.assign(new URL(baseUrl), { username: '', password: '' }).href.replace(/\/+$/, ''),
+    space: options.space,
     // Browsers reject fetch if it is called as a method of another object.
     fetch: async (...args) => await fetch(...args),
     parse: (text) => parse(text),

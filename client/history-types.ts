@@ -13,7 +13,10 @@ export type Access = {
   /** The client of the key, without its space. Null without keys. */
   readonly client: string | null;
   readonly keyId: string | null;
+  /** The one that the request acts in. */
   readonly space: string | null;
+  /** The spaces of all API keys, sources and subscriptions. Null unless it may act in any space. */
+  readonly spaces: readonly string[] | null;
   readonly scopes: readonly string[];
   /** The only subscriptions that it may use; null for all of its space. */
   readonly subscriptions: readonly string[] | null;
@@ -235,7 +238,7 @@ export type ClientState = Pick<
   readonly placeholdersLastDay?: number;
 };
 
-/** `isComplete` is false if the space has more than 200 clients. */
+/** `isComplete` is false if there are more than 200 clients. */
 export type ClientList = { readonly clients: readonly ClientState[]; readonly isComplete: boolean };
 
 /** Rejected webhooks that can be accepted when the secret is corrected. */

@@ -288,7 +288,7 @@ export class ItemsClient {
     return new Source(name, this.#connection);
   }
 
-  /** The API clients of your space that post items. */
+  /** The API clients of your space that post items. An admin also gets those of other spaces, as `SPACE/NAME`. */
   async clients({ signal }: Call = {}): Promise<ClientList> {
     return await read(this.#connection, '/v1/clients', has('clients'), signal);
   }

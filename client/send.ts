@@ -19,7 +19,8 @@ export function randomKey(): string {
  * Follows a redirect only if the request stays the same, and its credentials stay with their origin. Throws a `ProblemError`
  * if the service has another URL, and otherwise an `UnreachableError`.
  */
-export async function send(connection: Connection, path: string, request: Request): Promise<Response> {
+export async function send(connection: Connection, route: string, request: Request): Promise<Response> {
+  const path = withSpace(route, connection);
   const { fetch, baseUrl, headers: login } = connection;
   const isRead = (request.method ?? 'GET') === 'GET';
   const id = isRead ? null : ID_PREFIX + randomKey();
@@ -52,6 +53,12 @@ export async function send(connection: Connection, path: string, request: Reques
     }
     url = movedBase + path;
   }
+}
+
+/** An entry of the configuration names its space itself. */
+function withSpace(path: string, { space }: Connection): string {
+  if (space === undefined || path.startsWith('/v1/setup')) return path;
+  return `${path}${path.includes('?') ? '&' : '?'}space=${encodeURIComponent(space)}`;
 }
 
 /** The base URL at which `target` has this path, or null if it has another one. */

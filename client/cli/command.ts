@@ -31,6 +31,8 @@ export type Context = {
   readonly url: string;
   /** False if `url` is the default. */
   readonly isUrlGiven: boolean;
+  /** From --space. */
+  readonly space: string | undefined;
   readonly values: Values;
   readonly positionals: readonly string[];
   readonly output: Output;
@@ -51,12 +53,14 @@ export type Command = {
 
 const COMMON: Options = {
   url: { type: 'string' },
+  space: { type: 'string' },
   json: { type: 'boolean', default: false },
   deadline: { type: 'string' },
   help: { type: 'boolean', short: 'h', default: false },
 };
 
 const COMMON_HELP = `  --url URL           the service (ITEMS_URL, or http://localhost:8080)
+  --space NAME        act in this space, with an admin API key
   --json              machine output
   --deadline SECONDS  give up after this time without success
   --help              this text`;

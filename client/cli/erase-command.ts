@@ -213,7 +213,8 @@ async function renew(context: Context, path: string): Promise<number> {
     throw new UsageError('--status takes only the receipt.');
   const former = await readReceipt(path);
   const status = await client.erasureStatus({ at: former.at, signal });
-  if (status.space !== former.space) throw new UsageError('The receipt is of another space than this API key.');
+  if (status.space !== former.space)
+    throw new UsageError('The receipt is of another space than this API key, or than --space.');
   const receipt = withStatus({ ...former, returned: await existingOf(client, former.erased, signal) }, status);
   await show(context, receipt);
   // A crash must not cost the only list of the ids.

@@ -104,7 +104,7 @@ export const importItems: Command = {
 };
 
 async function importFile(context: Context, path: string): Promise<number> {
-  const { values, url } = context;
+  const { values, url, space } = context;
   const statePath = textOf(values, 'state') ?? `${path}.items-import.json`;
   const failedPath = textOf(values, 'failed') ?? `${path}.failed.ndjson`;
   const own = [path, resolve(statePath), resolve(failedPath)];
@@ -119,7 +119,7 @@ async function importFile(context: Context, path: string): Promise<number> {
   const position = { bytes: 0, sizeBytes: mark.sizeBytes };
   const opened = await openImport(context, () => bytesOf(file, mark, position), path);
   if (values['dry-run'] === true) return await previewImport(context, opened);
-  const state = await stateFor(context, statePath, { url, form: opened.name, file: mark });
+  const state = await stateFor(context, statePath, { url, space, form: opened.name, file: mark });
   try {
     const savedIds = await AppendedFile.open(savedIdsPath(statePath), state.savedIdsBytes ?? 0);
     return await run(context, state, opened, position, failedPath, savedIds, (now) => writeState(statePath, now));
@@ -150,12 +150,12 @@ async function* bytesOf(file: FileHandle, mark: FileMark, position: FilePosition
 }
 
 async function importStdin(context: Context): Promise<number> {
-  const { values, url } = context;
+  const { values, url, space } = context;
   if (textOf(values, 'state') !== undefined) throw new UsageError('An import from "-" cannot be resumed: no --state.');
   const position = { bytes: 0, sizeBytes: null };
   const opened = await openImport(context, () => stdin(position, context.signal), null);
   if (values['dry-run'] === true) return await previewImport(context, opened);
-  const state = newState({ url, form: opened.name, file: null, idempotencyKey: randomUUID() });
+  const state = newState({ url, space, form: opened.name, file: null, idempotencyKey: randomUUID() });
   const failedPath = textOf(values, 'failed') ?? 'stdin.failed.ndjson';
   return await run(context, state, opened, position, failedPath, null, async () => {});
 }
@@ -170,7 +170,7 @@ async function* stdin(position: FilePosition, signal: AbortSignal): AsyncGenerat
 async function stateFor(
   context: Context,
   path: string,
-  given: Pick<ImportState, 'url' | 'form' | 'file'>,
+  given: Pick<ImportState, 'url' | 'space' | 'form' | 'file'>,
 ): Promise<ImportState> {
   const { values, output } = context;
   const before = await readState(path).catch((error: Error) => {
@@ -179,8 +179,9 @@ async function stateFor(
   });
   const fresh = newState({ ...given, idempotencyKey: randomUUID() });
   // What earlier imports of this file have saved can still be undone.
-  if (before?.url === given.url && before.savedIdsBytes !== undefined) fresh.savedIdsBytes = before.savedIdsBytes;
-  if (before?.url === given.url && before.savedElsewhere !== undefined) fresh.savedElsewhere = before.savedElsewhere;
+  const isSameTarget = before?.url === given.url && before.space === given.space;
+  if (isSameTarget && before.savedIdsBytes !== undefined) fresh.savedIdsBytes = before.savedIdsBytes;
+  if (isSameTarget && before.savedElsewhere !== undefined) fresh.savedElsewhere = before.savedElsewhere;
   const left = values['restart'] === true ? null : before;
   if (left === null) return fresh;
   const isQuiet = values['quiet'] === true;

@@ -21,6 +21,8 @@ export type FileMark = { readonly sizeBytes: number; readonly modifiedMs: number
 export type ImportState = {
   readonly version: 2;
   readonly url: string;
+  /** From --space. */
+  readonly space?: string | undefined;
   /** The detected format, as text for the user. */
   readonly form: string;
   readonly file: FileMark | null;
@@ -48,7 +50,7 @@ const HEAD_BYTES = 65_536;
 export const savedIdsPath = (statePath: string): string => `${statePath.replace(/\.json$/, '')}.ids`;
 
 /** A state at the beginning of a file. */
-export function newState(given: Pick<ImportState, 'url' | 'form' | 'file' | 'idempotencyKey'>): ImportState {
+export function newState(given: Pick<ImportState, 'url' | 'space' | 'form' | 'file' | 'idempotencyKey'>): ImportState {
   const counts = { saved: 0, replayed: 0, duplicates: 0, failed: 0, blank: 0 };
   return { version: 2, ...given, lines: 0, nextNumber: 1, failedBytes: 0, counts, isFinished: false };
 }
@@ -99,9 +101,13 @@ export function isSameFile(a: FileMark | null, b: FileMark | null): boolean {
   return JSON.stringify(a) === JSON.stringify(b);
 }
 
+export const withSpace = ({ space }: ImportState): string =>
+  space === undefined ? 'without --space' : `with --space ${space}`;
+
 /** Why an import cannot continue from a state, or null. */
-export function obstacle(state: ImportState, now: Pick<ImportState, 'url' | 'form' | 'file'>): string | null {
+export function obstacle(state: ImportState, now: Pick<ImportState, 'url' | 'space' | 'form' | 'file'>): string | null {
   if (!isSameFile(state.file, now.file)) return 'the file has changed since';
   if (state.url !== now.url) return `it used the service at ${state.url}`;
+  if (state.space !== now.space) return `it ran ${withSpace(state)}`;
   return state.form === now.form ? null : `it read the file as ${state.form}`;
 }

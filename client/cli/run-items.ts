@@ -99,8 +99,12 @@ async function run(
   const url = givenUrl ?? 'http://localhost:8080';
   if (!/^https?:\/\//.test(url) || !URL.canParse(url)) throw new UsageError(`--url is not an http URL: "${url}".`);
   const apiKey = env['ITEMS_API_KEY'];
+  const space = textOf(values, 'space');
+  if (space !== undefined && command === setup)
+    throw new UsageError('items setup takes no --space: each source and subscription names its own.');
   const client = new ItemsClient({
     baseUrl: url,
+    space,
     parse: parseExactly,
     ...(apiKey === undefined ? {} : { apiKey }),
     retry: { deadlineMs: deadlineOf(textOf(values, 'deadline'), command.deadlineSeconds) * 1_000 },
@@ -111,12 +115,22 @@ async function run(
     client,
     url: shownUrl,
     isUrlGiven: givenUrl !== undefined,
+    space,
     values,
     positionals,
     output,
     signal,
   };
+  if (space !== undefined) await checkSpace(context);
   return await command.run(context);
+}
+
+/** An older service would act in the default space, and a mistyped space would only look empty. */
+async function checkSpace({ client, space = '', output, signal }: Context): Promise<void> {
+  const access = await client.access({ signal });
+  if (access.space !== space) throw new UsageError('The service ignores --space, and needs an update.');
+  if (access.spaces?.includes(space) === false)
+    output.say(`No API key, source or subscription has the space ${space}. Check its spelling.`);
 }
 
 function deadlineOf(text: string | undefined, byDefault: number): number {

@@ -3,7 +3,7 @@ import { readFile, rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { type Command, EXIT, onlyArgument, textOf, UsageError } from './command.ts';
 import { lockImport } from './import-lock.ts';
-import { readState, savedIdsPath } from './import-state.ts';
+import { readState, savedIdsPath, withSpace } from './import-state.ts';
 
 const CONCURRENT_REQUESTS = 16;
 
@@ -22,6 +22,8 @@ export const undoImport: Command = {
     const state = await readState(statePath);
     if (state === null) throw new UsageError(`There is no import of ${path} to undo: ${statePath} is missing.`);
     if (state.url !== url) throw new UsageError(`The import used the service at ${state.url}. Use --url ${state.url}.`);
+    if (state.space !== context.space)
+      throw new UsageError(`The import ran ${withSpace(state)}. Undo it the same way.`);
     const idsPath = savedIdsPath(statePath);
     // The file can be longer, if the import was killed while it wrote.
     const idsBytes = state.savedIdsBytes ?? 0;

@@ -1,5 +1,6 @@
 // The OpenAPI document, created from the schemas.
 import { createDocument, type ZodOpenApiObject, type ZodOpenApiPathsObject } from 'zod-openapi';
+import { spaceQuery, takesSpace } from '../../src/http/admission/access/chosen-space.ts';
 import { checksQuery } from '../../src/http/server/request/known-parameters.ts';
 import { batchResult, batchTotals } from '../../src/http/routes/contract/batch-schemas.ts';
 import { batchOperations } from './batch-operations.ts';
@@ -30,8 +31,9 @@ type OpenApiDocument = ReturnType<typeof createDocument>;
 
 const KEY = 'apiKey';
 const KEY_HEADER = 'apiKeyHeader';
+const SPACE = spaceQuery.shape.space.meta({ param: { name: 'space', in: 'query' } });
 
-/** Adds the API key and its problems to all paths below /v1, and to pages with items. */
+/** Adds the API key, its choice of a space and its problems to all paths below /v1, and to pages with items. */
 function withKeys(paths: ZodOpenApiPathsObject): ZodOpenApiPathsObject {
   const rejections = problemResponses('unauthorized', 'forbidden');
   const invalid = problemResponses('validation-failed');
@@ -44,6 +46,7 @@ function withKeys(paths: ZodOpenApiPathsObject): ZodOpenApiPathsObject {
               method,
               {
                 ...operation,
+                ...(takesSpace(path) && { parameters: [...(operation.parameters ?? []), SPACE] }),
                 security: [{ [KEY]: [] }, { [KEY_HEADER]: [] }, {}],
                 responses: { ...rejections, ...(checksQuery(path) && invalid), ...operation.responses },
               },

@@ -134,7 +134,7 @@ const CLIENT = {
   lastRejection: INVALID_POST,
   problems: [],
 };
-const inClient = { path: z.object({ client: text('The client of an API key, without its space.') }), header };
+const inClient = { path: z.object({ client: text('The `name` from the list of clients.') }), header };
 
 const ACCESS = {
   needsKey: true,
@@ -143,6 +143,7 @@ const ACCESS = {
   client: 'support',
   keyId: 'k3x9a1b7c2d4',
   space: null,
+  spaces: null,
   scopes: ['items:read'],
   subscriptions: null,
   may: { save: false, read: true, erase: false, deliver: false, manage: false, watch: false, setup: false },

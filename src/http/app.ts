@@ -2,6 +2,7 @@
 import fastify, { type FastifyInstance, type FastifyServerOptions } from 'fastify';
 import type { SpanTracer } from '../lib/observability/tracing-spans.ts';
 import { authenticate, type AuthenticationDeps } from './admission/access/authentication.ts';
+import { chooseSpace, type SpaceDeps } from './admission/access/chosen-space.ts';
 import { type CorsOrigins, installCors } from './admission/access/cors.ts';
 import { keepPathInHeaders } from './admission/access/forwarded.ts';
 import { checkHost } from './admission/access/known-hosts.ts';
@@ -57,6 +58,7 @@ export { urlOf } from './server/base-app.ts';
 type ClientAppDeps = ServerDeps &
   AuthenticationDeps &
   LocalOnlyDeps &
+  SpaceDeps &
   LoadShedderDeps & {
     readonly proxyWatch: ProxyWatch;
     /** Null turns rate limits off. */
@@ -94,6 +96,7 @@ async function prepareForClients(app: FastifyInstance, deps: AppDeps): Promise<(
     authenticate(app, deps),
     keepLocal(deps),
     limitRate(app, deps.rateLimit),
+    chooseSpace(app, deps),
     checkParameters,
     parseJsonBodies(app),
     limitBodies(),

@@ -24,6 +24,7 @@ export type LateWebhook = {
     readonly address: string;
     readonly client?: string | undefined;
     readonly keyId?: string | undefined;
+    readonly space?: string | undefined;
   };
   readonly items: readonly LateItem[];
 };

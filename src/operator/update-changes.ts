@@ -56,6 +56,18 @@ export const CHANGES: readonly Change[] = [
     toCheck:
       'If you start Redis or the keepers yourself: after a failover, saves now continue only with a keeper, so run two on different machines. Remove REPLICA_PRIORITY and REPLICA_NO_FAILOVER, which turn the fence off.',
   },
+  {
+    since: '2.0.0',
+    find: ({ keys }) =>
+      keys.some(({ space }) => space !== undefined)
+        ? keys
+            .filter(({ scopes }) => scopes.includes('setup') && scopes.includes('items:read'))
+            .map(({ id, client }) => ({
+              text: `The API key ${id} of ${client} now uses all its scopes in any space. If it must not, replace it by one without the scope setup.`,
+              isLoss: false,
+            }))
+        : [],
+  },
   { since: '2.0.0', toCheck: 'GET /v1/status has no "problems" any more. Read "openProblems".' },
   {
     since: '2.0.0',

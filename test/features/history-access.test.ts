@@ -109,6 +109,7 @@ test('a key learns what it is and may do', async () => {
     client: 'stranger',
     keyId: idOf('stranger'),
     space: 'acme',
+    spaces: null,
     scopes: ['items:read', 'subscriptions:manage'],
     subscriptions: null,
     may: { save: false, read: true, erase: false, deliver: false, manage: true, watch: false, setup: false },

@@ -90,6 +90,7 @@ export function recordRequest(
     // There is no caller if the request was rejected before authentication.
     client: caller?.client,
     keyId: caller?.keyId,
+    space: request.chosenSpace,
     ...request.saveLog,
     ...request.feedLog,
     ...trace?.ids,

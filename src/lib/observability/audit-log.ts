@@ -15,6 +15,8 @@ export type AuditEvent = {
   /** The client that the API key belongs to, or the source of a webhook; undefined without a valid key. */
   readonly client?: string | undefined;
   readonly keyId?: string | undefined;
+  /** The space that an admin has acted in. */
+  readonly space?: string | undefined;
   readonly digest?: string | undefined;
   readonly itemId?: string | undefined;
   readonly subscription?: string | undefined;

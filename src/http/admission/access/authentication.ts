@@ -6,7 +6,7 @@ import { ServiceFailure } from '../../../model/errors.ts';
 import type { ExpiredItem, Item } from '../../../model/item.ts';
 import type { ItemPosition } from '../../../model/log-id.ts';
 import { compact } from '../../../model/original.ts';
-import { SERVICE_SPACE, spaceOf } from '../../../model/space.ts';
+import { inSpace, SERVICE_SPACE, spaceOf } from '../../../model/space.ts';
 import type { Metrics } from '../../../lib/observability/metrics.ts';
 import type { AuditLog } from '../../../lib/observability/audit-log.ts';
 import type { ItemStore } from '../../../model/ports.ts';
@@ -34,6 +34,8 @@ declare module 'fastify' {
   interface FastifyRequest {
     /** The client that the API key belongs to; null without authentication. */
     caller: Caller | null;
+    /** The space that an admin has named, see chosen-space.ts. `caller` stays who it is, for limits, metrics and logs. */
+    chosenSpace: string | undefined;
   }
   interface FastifyContextConfig {
     /** The scope that the route requires, or several of which one is enough. Routes without one need no key. */
@@ -65,6 +67,7 @@ export function authenticate(
   { keys, metrics: { httpAuthentications }, nowMs, auditLog }: AuthenticationDeps,
 ): Check | null {
   app.decorateRequest('caller', null);
+  app.decorateRequest('chosenSpace', undefined);
   const failures = new TokenBuckets({
     perSecond: FAILURES_PER_SECOND,
     burst: FAILURES_BURST,
@@ -128,11 +131,17 @@ function bearerIn(authorization = ''): string {
         .replace(/^[^:]*:/, '')}`;
 }
 
-/** The `source` of saved items. Idempotency keys are valid for one source. */
-export const sourceOf = (caller: Caller | null): string => caller?.client ?? ANONYMOUS;
+/** Who asks, and where. */
+export type Asking = Pick<FastifyRequest, 'caller' | 'chosenSpace'>;
 
-/** The space of the client; empty if it has none. */
-export const spaceIn = ({ caller }: Pick<FastifyRequest, 'caller'>): string => spaceOf(sourceOf(caller));
+/** The `source` of saved items. Idempotency keys are valid for one source. */
+export const sourceOf = ({ caller, chosenSpace }: Asking): string => inSpace(chosenSpace, caller?.client ?? ANONYMOUS);
+
+/** The space that the request acts in: that of its client, or the one that an admin has named. Empty for the default one. */
+export const spaceIn = (request: Asking): string => spaceOf(sourceOf(request));
+
+/** Whether the API key itself has a space, and so must learn nothing of others. */
+export const isConfined = ({ caller }: Pick<FastifyRequest, 'caller'>): boolean => spaceOf(caller?.client ?? '') !== '';
 
 /** The scope of a route that also serves the push workers before Redis has said whether API keys are required. */
 export const unlessPush =
@@ -143,7 +152,7 @@ export const unlessPush =
 /** Whether it manages all subscriptions, and has no space. Without API keys, everybody does. */
 export const isOperator = ({ caller }: Pick<FastifyRequest, 'caller'>): boolean =>
   caller === null ||
-  (caller.scopes.has('subscriptions:manage') && spaceIn({ caller }) === '' && caller.subscriptions === undefined);
+  (caller.scopes.has('subscriptions:manage') && !isConfined({ caller }) && caller.subscriptions === undefined);
 
 /** The item at this position, if it is in the client's space. Operators also find the service's own. */
 export async function findInSpace(

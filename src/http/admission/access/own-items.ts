@@ -30,9 +30,9 @@ export const ifCertainlyOwn = <T extends Item | ExpiredItem>(request: Asking, it
  * Names the part of the items that the request sees: its space, or its client. Unless that is empty, cursors are encrypted
  * for it and times are rounded, because they would show when others saved.
  */
-export function viewOf(request: Asking): string {
+export function viewOf(request: Pick<FastifyRequest, 'caller' | 'chosenSpace'>): string {
   const client = onlyClientOf(request);
-  return client === undefined ? spaceOf(request.caller?.client ?? '') : `client ${client}`;
+  return client === undefined ? (request.chosenSpace ?? spaceOf(request.caller?.client ?? '')) : `client ${client}`;
 }
 
 /** Whether the request may see the duplicates of an item. Only a client itself can repeat its own deduplication key. */

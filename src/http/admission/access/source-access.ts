@@ -20,13 +20,14 @@ export const findSource = (request: FastifyRequest, { sources }: Deps): Source |
 export function visibleSource(request: FastifyRequest, deps: Deps): Source {
   const source = findSource(request, deps);
   if (source === undefined) throw noSource();
-  if (request.caller !== null && spaceIn(request) !== (source.space ?? '')) throw noSource();
+  if ((request.caller !== null || request.chosenSpace !== undefined) && spaceIn(request) !== (source.space ?? ''))
+    throw noSource();
   return source;
 }
 
 /** Throws a `forbidden` problem if the source names its clients, and not this one. Whoever may change that list may post. */
-export function checkClient({ caller }: FastifyRequest, { name, clients }: Source): void {
-  const client = nameIn(sourceOf(caller));
-  if (clients?.includes(client) === false && caller?.scopes.has(SETUP_SCOPE) !== true)
+export function checkClient(request: FastifyRequest, { name, clients }: Source): void {
+  const client = nameIn(sourceOf(request));
+  if (clients?.includes(client) === false && request.caller?.scopes.has(SETUP_SCOPE) !== true)
     throw forbidden(`the client ${client} is not in "clients" of the source ${name}`);
 }

@@ -19,7 +19,7 @@ function isVisible(request: FastifyRequest, name: string, space = ''): boolean {
   if (caller === PUSH_CALLER) return true;
   if (space !== SERVICE_SPACE) return mayUse(caller, name) && space === spaceIn(request);
   // Notices name the sources and subscriptions of all spaces, so no key gets them unless it is meant to.
-  return isOperator(request) || (spaceIn(request) === '' && caller?.subscriptions?.has(name) === true);
+  return spaceIn(request) === '' && (isOperator(request) || caller?.subscriptions?.has(name) === true);
 }
 
 /**

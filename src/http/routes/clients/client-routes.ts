@@ -1,8 +1,10 @@
-// What the clients of a space have posted, and what was rejected.
+// What the clients of a space have posted, and what was rejected. An admin who names no space sees those of all.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { RANGES, type Rejection, sumOf } from '../../../features/history/store.ts';
 import { inSpace, nameIn, spaceOf } from '../../../model/space.ts';
 import { isOperator, spaceIn } from '../../admission/access/authentication.ts';
+import { seesAllSpaces } from '../../admission/access/chosen-space.ts';
+import type { SetupAccessDeps } from '../../admission/access/setup-access.ts';
 import { onlyClientOf } from '../../admission/access/own-items.ts';
 import type * as schemas from '../contract/traffic-schemas.ts';
 import { ratesOf, READ_OWN_HISTORY, sendFresh, timeOf, trafficQuery, withTime } from '../common/responses.ts';
@@ -15,25 +17,29 @@ import { type Client, postCounts, seriesOfClient } from '../../../features/sende
 import type { HistoryAccess } from '../../../features/history/recorder.ts';
 import type { ClientRecords } from '../../admission/rejections/client-records.ts';
 
-export type ClientRouteDeps = { readonly history: HistoryAccess; readonly clients: ClientRecords };
+export type ClientRouteDeps = SetupAccessDeps & { readonly history: HistoryAccess; readonly clients: ClientRecords };
 
 const knowsAllOf = (request: FastifyRequest, { name }: Client): boolean =>
   isOperator(request) || request.caller?.client === name;
 
-const isInView = (request: FastifyRequest, { name }: Client): boolean =>
-  spaceOf(name) === spaceIn(request) && name === (onlyClientOf(request) ?? name);
+const isInView = (request: FastifyRequest, { name }: Client, deps: ClientRouteDeps): boolean =>
+  spaceOf(name) === spaceIn(request) ? name === (onlyClientOf(request) ?? name) : seesAllSpaces(request, deps);
+
+/** The name of a client, with its space if that is not the one of the request. */
+export const shownName = (request: FastifyRequest, name: string): string =>
+  spaceOf(name) === spaceIn(request) ? nameIn(name) : name;
 
 /** Other clients of its space know a name only from its items. */
-async function isVisible(request: FastifyRequest, client: Client, { history }: ClientRouteDeps): Promise<boolean> {
-  if (!isInView(request, client)) return false;
+async function isVisible(request: FastifyRequest, client: Client, deps: ClientRouteDeps): Promise<boolean> {
+  if (!isInView(request, client, deps)) return false;
   if (knowsAllOf(request, client)) return true;
-  return sumAt(0, (await history.store.read(seriesOfClient(client.name), 'week', Date.now())).points) > 0;
+  return sumAt(0, (await deps.history.store.read(seriesOfClient(client.name), 'week', Date.now())).points) > 0;
 }
 
 /** Ordered by name. If there are too many, those that can have a problem are among them. */
 export async function visibleClients(request: FastifyRequest, deps: ClientRouteDeps) {
   const posting = [...(await watchedClients(deps)), ...deps.clients.known.all.filter(({ mayWrite }) => mayWrite)];
-  const all = [...new Set(posting)].filter((client) => isInView(request, client));
+  const all = [...new Set(posting)].filter((client) => isInView(request, client, deps));
   const listed = all.slice(0, MAX_LISTED_CLIENTS).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const areVisible = await Promise.all(listed.map((client) => isVisible(request, client, deps)));
   return { clients: listed.filter((_, i) => areVisible[i]), isComplete: listed.length === all.length };
@@ -76,7 +82,7 @@ async function stateOf(health: ClientHealth, client: Client, request: FastifyReq
   const { points, rejections, facts, problems } = await health.read(client);
   const [lastRejection] = rejections;
   return {
-    name: nameIn(client.name),
+    name: shownName(request, client.name),
     lastEventAt: timeOf(facts.lastEventMs),
     expectEverySeconds: client.expectEveryMs && client.expectEveryMs / 1_000,
     lastHour: postCounts(points.map(({ counts }) => counts).reduce(sumOf, [])),

@@ -1,9 +1,8 @@
 // Keeps the response times of the posts of each space, for the overview of the console.
 import type { FastifyInstance } from 'fastify';
-import { ANONYMOUS } from '../../../features/auth/key-file.ts';
 import type { Recorder } from '../../../features/history/recorder.ts';
 import type { Series } from '../../../features/history/store.ts';
-import { spaceOf } from '../../../model/space.ts';
+import { spaceIn } from '../../admission/access/authentication.ts';
 
 const ROUTES: ReadonlySet<string | undefined> = new Set(['/v1/items', '/v1/items/batch']);
 
@@ -15,7 +14,7 @@ export function recordPostTimes(app: FastifyInstance, recorder: Pick<Recorder, '
     // A stream lasts as long as its client likes. Invalid posts end at once, and would hide slow saves.
     const isSave = !request.isRecordedByRoute && (statusCode < 300 || statusCode === 409 || statusCode >= 500);
     if (isSave && request.method === 'POST' && ROUTES.has(request.routeOptions.url))
-      recorder.timed(postsOfSpace(spaceOf(request.caller?.client ?? ANONYMOUS)), elapsedTime);
+      recorder.timed(postsOfSpace(spaceIn(request)), elapsedTime);
     done();
   });
 }

@@ -14,7 +14,10 @@ export const access = z
     now: time.meta({ description: 'By the clock of the service.' }),
     client: z.string().nullable(),
     keyId: z.string().nullable(),
-    space: z.string().nullable(),
+    space: text('The one that this request acts in.').nullable(),
+    spaces: z.array(name).nullable().meta({
+      description: 'The spaces of all API keys, sources and subscriptions. Null unless it may act in any space.',
+    }),
     scopes: z.array(z.enum(KNOWN_SCOPES)),
     subscriptions: z.array(name).nullable().meta({ description: 'The only ones that it may use; null for all.' }),
     may: z.strictObject({ save: may, read: may, erase: may, deliver: may, manage: may, watch: may, setup: may }),

@@ -119,7 +119,9 @@ export const clientList = z.strictObject({
   clients: z.array(
     z
       .strictObject({
-        name: text('The `source` of its items. `_unknown` stands for the posts whose API key names no client.'),
+        name: text(
+          'The `source` of its items. An admin API key also gets the clients of other spaces, as `SPACE/NAME`. `_unknown` stands for the posts whose API key names no client.',
+        ),
         lastEventAt: time.nullable().meta({ description: 'Its last new item or duplicate.' }),
         expectEverySeconds: z.number().nullable(),
         lastHour: z.strictObject(posts),
@@ -131,7 +133,7 @@ export const clientList = z.strictObject({
       })
       .meta({ id: 'ClientState' }),
   ),
-  isComplete: z.boolean().meta({ description: `False if the space has more than ${MAX_LISTED_CLIENTS} clients.` }),
+  isComplete: z.boolean().meta({ description: `False if there are more than ${MAX_LISTED_CLIENTS} clients.` }),
 });
 
 export const subscriptionTraffic = trafficOf({ ...attempts, ...responseTimes });

@@ -4,6 +4,7 @@ import { KNOWN_SCOPES, OWN_SCOPE, type Scope, SCOPES } from '../../../features/a
 import { nameIn } from '../../../model/space.ts';
 import { originAt } from '../../../features/notices/console-origin.ts';
 import { hasScope, isOperator, rejectUnlessOperator, spaceIn } from '../../admission/access/authentication.ts';
+import { isAdmin, knownSpaces } from '../../admission/access/chosen-space.ts';
 import { type ProxyDeps, reachedAt } from '../../admission/access/forwarded.ts';
 import type * as schemas from '../contract/service-schemas.ts';
 import { ProblemError } from '../../server/response/problems.ts';
@@ -41,6 +42,7 @@ export function accessRoutes(app: FastifyInstance, deps: HistoryRouteDeps): void
       client: caller && nameIn(caller.client),
       keyId: caller?.keyId ?? null,
       space: spaceIn(request) || null,
+      spaces: isAdmin(request, deps) ? knownSpaces(deps) : null,
       // Without a key, `may.setup` says whether it works from here.
       scopes: caller === null ? [...SCOPES] : KNOWN_SCOPES.filter(has),
       subscriptions: caller?.subscriptions === undefined ? null : [...caller.subscriptions],

@@ -2,10 +2,9 @@
 import type { FastifyInstance } from 'fastify';
 import { figuresOf, type Points, responseTimesOf } from '../../../features/history/attempt-figures.ts';
 import { type Counts, RANGES, type Series, sumOf } from '../../../features/history/store.ts';
-import { nameIn } from '../../../model/space.ts';
 import { spaceIn } from '../../admission/access/authentication.ts';
 import { onlyClientOf } from '../../admission/access/own-items.ts';
-import { visibleClients } from '../clients/client-routes.ts';
+import { shownName, visibleClients } from '../clients/client-routes.ts';
 import { postCounts, seriesOfClient } from '../../../features/sender-health/known-clients.ts';
 import { postsOfSpace } from '../clients/post-times.ts';
 import type * as schemas from '../contract/traffic-schemas.ts';
@@ -41,7 +40,7 @@ export function trafficRoute(app: FastifyInstance, deps: HistoryRouteDeps): void
       onlyClientOf(request) === undefined
         ? deps.history.store.read(postsOfSpace(spaceIn(request)), range, nowMs)
         : null,
-      Promise.all(posting.map(({ name }) => read(nameIn(name), seriesOfClient(name)))),
+      Promise.all(posting.map(({ name }) => read(shownName(request, name), seriesOfClient(name)))),
       Promise.all(visibleSources(request, deps).map((source) => read(source.name, seriesOf(source)))),
       Promise.all(
         names.map((name) => read(name, seriesFor(request, known?.subscriptionConfigs().get(name) ?? { name }))),

@@ -155,11 +155,14 @@ async function respond(
 
 /** The webhook source that a client fills, or null. Throws if the client may not do that. */
 function namedSource(request: FastifyRequest, { sources }: ItemRouteDeps): Source | null {
-  const { caller } = request;
+  const { caller, chosenSpace } = request;
   const { source: name } = request.query as Readonly<Record<string, unknown>>;
   if (name === undefined) return null;
   const found = typeof name === 'string' ? sources.get(name) : undefined;
-  if (found === undefined || (caller !== null && spaceIn(request) !== (found.space ?? ''))) {
+  if (
+    found === undefined ||
+    ((caller !== null || chosenSpace !== undefined) && spaceIn(request) !== (found.space ?? ''))
+  ) {
     const errors = [{ parameter: 'source', detail: 'is not the name of a source in the sources file' }];
     throw new ProblemError('validation-failed', 'there is no source with this name', { errors });
   }

@@ -4,7 +4,8 @@ import { z } from 'zod';
 import type { Item } from '../../../model/item.ts';
 import type { ListCursor } from '../../../model/ports.ts';
 import { nameIn, SERVICE_SPACE, spaceOf } from '../../../model/space.ts';
-import { spaceIn } from '../../admission/access/authentication.ts';
+import { isConfined, spaceIn } from '../../admission/access/authentication.ts';
+import { invalidSpace } from '../../admission/access/chosen-space.ts';
 import { onlyClientOf, READ_OWN, viewOf } from '../../admission/access/own-items.ts';
 import type { RestOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/moving-schemas.ts';
@@ -42,6 +43,7 @@ export function exportRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
       throw forbidden(`To export all spaces, you need the right to change the configuration. ${refusal}`);
     if (all && onlyClientOf(request) !== undefined)
       throw forbidden('To export all spaces, an API key needs the scope items:read.');
+    if (all && request.chosenSpace !== undefined) throw invalidSpace('cannot be used with all; use requests instead');
     app.responseShare.rejectWhenFull();
     const space = spaceIn(request);
     const cursors = acrossTakeovers(
@@ -88,7 +90,7 @@ async function undeliveredFor(request: FastifyRequest, hasAllSpaces: boolean, { 
   );
   const states = await Promise.all(meant.map(({ name }) => subscriptions.deliveries.state(name)));
   // `unread` can include items of other spaces.
-  const showsUnread = spaceIn(request) === '';
+  const showsUnread = !isConfined(request);
   return states
     .filter((state) => state !== null)
     .filter(({ parked, waiting, leased, unread }) => !showsUnread || parked + waiting + leased + unread > 0)

@@ -12,6 +12,7 @@ import type { Source } from '../../../features/sources/source.ts';
 import { meetsAll } from '../../../features/delivery/item-filter.ts';
 import { passesFilter } from '../../../features/delivery/selection.ts';
 import { spaceIn } from '../../admission/access/authentication.ts';
+import { invalidSpace } from '../../admission/access/chosen-space.ts';
 import { MAX_BODY_BYTES, MAX_EXPORTED_LINE_BYTES, MAX_HEADER_BYTES } from '../../server/limits.ts';
 import { batchQuery, flagParameter } from '../../server/request/queries.ts';
 import { parseQuery } from '../../server/request/validation.ts';
@@ -73,6 +74,8 @@ export async function importingFor(
     const errors = [{ parameter: 'source', detail: 'cannot be used with exported, whose lines name their sources' }];
     throw new ProblemError('validation-failed', 'the request has invalid fields or parameters', { errors });
   }
+  if (exported && request.chosenSpace !== undefined)
+    throw invalidSpace('cannot be used with exported, whose lines name their spaces');
   // Otherwise a client could keep from the consumers what another one is about to post.
   if ((exported || noDelivery) && request.caller?.scopes.has('items:delete') === false)
     throw forbidden('to import an export, or without delivery, an API key needs the scope items:delete');

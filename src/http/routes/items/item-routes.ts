@@ -57,7 +57,7 @@ function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret, tak
 
   app.get('/v1/items', { config: { scope: READ_OWN } }, async (request, reply) => {
     // After a 301, 302 or 303, HTTP libraries repeat a post as a GET. Its program would take the list for a success.
-    if (request.headers['idempotency-key'] !== undefined && !request.url.includes('?'))
+    if (request.headers['idempotency-key'] !== undefined && Object.keys(request.query as object).length === 0)
       throw new ProblemError('bad-request', REDIRECTED_POST);
     const { limit, cursor, order, source } = parseQuery(listQuery, request.query);
     app.responseShare.rejectWhenFull();
@@ -113,7 +113,7 @@ function lookupRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
     { config: { scope: READ_OWN } },
     async (request, reply) => {
       const { wanted, hasContent } = await inSlices(readLookupSteps(request.body, deps));
-      await prepareIdentity(wanted, sourceOf(request.caller));
+      await prepareIdentity(wanted, sourceOf(request));
       const item = await lookUp(wanted, request, deps);
       // Last, because it can be several times as long as the content, and must not wait for other requests in memory.
       const { kind, value } = await formInSlices(lengthOf(wanted.content), comparedFormSteps(wanted.content));
@@ -144,11 +144,11 @@ async function lookUp(
 ): Promise<Item | ExpiredItem | null> {
   const { caller, query } = request;
   const { webhooks = String(caller?.scopes.has('items:write') === false) } = parseQuery(lookupQuery, query);
-  const stored = await storedPost(wanted, sourceOf(caller), deps);
+  const stored = await storedPost(wanted, sourceOf(request), deps);
   if (wanted.details.dedupKey !== undefined) return unlessOfOthers(request, stored);
   const posted = ifCertainlyOwn(request, stored);
   if (posted !== null || webhooks === 'false') return posted;
-  const content = identityOf(wanted, sourceOf(caller));
+  const content = identityOf(wanted, sourceOf(request));
   const sources = deps
     .senders()
     .filter((name) => spaceOf(name) === spaceIn(request) && sourceCalled(name, deps.sources));

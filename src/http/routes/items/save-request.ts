@@ -32,7 +32,7 @@ export type SaveDeps = {
 /** The client and the ids that identify a retry. Throws a `bad-request` problem for an invalid header. */
 export function readRequestIds(request: FastifyRequest, deps: Pick<ProxyDeps, 'isTrustedProxy'>) {
   return {
-    source: sourceOf(request.caller),
+    source: sourceOf(request),
     idempotencyKey: idempotencyKeyOf(request.headers),
     attemptId: proxyAttemptOf(request, deps),
   };

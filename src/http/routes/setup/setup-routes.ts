@@ -205,7 +205,7 @@ async function* changesBefore(cursor: string | null, store: SetupDeps['store']) 
   }
 }
 
-const authorOf = ({ caller }: FastifyRequest): Author => ({ by: sourceOf(caller), keyId: caller?.keyId ?? null });
+const authorOf = (request: FastifyRequest): Author => ({ by: sourceOf(request), keyId: request.caller?.keyId ?? null });
 
 function changeRequestOf(kind: Kind, request: FastifyRequest, { isTrustedProxy }: SetupRouteDeps): ChangeRequest {
   const { headers, socket, query } = request;

@@ -18,7 +18,7 @@ import { spaceOf } from '../../../model/space.ts';
 import { dueMsWithDelay } from '../../../features/delivery/delay.ts';
 import type { ItemDelivery } from '../../../features/delivery/item-delivery.ts';
 import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
-import { findInSpace, findVisible, hasScope, spaceIn } from '../../admission/access/authentication.ts';
+import { findInSpace, findVisible, hasScope, sourceOf, spaceIn } from '../../admission/access/authentication.ts';
 import {
   ifCertainlyOwn,
   onlyClientOf,
@@ -138,7 +138,8 @@ export async function findItems(
   const position = parseItemId(text.trim());
   if (position !== null && unlessOfOthers(request, await store.find(position, space)) !== null) return [position];
   if (Buffer.byteLength(text) > maxContentBytes) return [];
-  const names = senders().filter((sender) => spaceOf(sender) === space);
+  // An admin who saves in a space is none of its senders.
+  const names = [...new Set([...senders(), sourceOf(request)])].filter((sender) => spaceOf(sender) === space);
   const [any] = names;
   // Once, because it depends on the space only, and takes long for a large content.
   const contents: Identity[] = [];

@@ -13,7 +13,7 @@ import type { SubscriptionConfig } from '../../../features/delivery/subscription
 import { behindSecondsOf, countsOf, limitOf, statusOf } from '../../../features/delivery/subscription-status.ts';
 import type { SubscriptionWarnings } from '../../../features/delivery/subscription-warnings.ts';
 import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
-import { spaceIn } from '../../admission/access/authentication.ts';
+import { isConfined } from '../../admission/access/authentication.ts';
 import { seriesFor, visibleNames } from '../../admission/access/subscription-access.ts';
 import { timeOf } from '../common/responses.ts';
 import type { SubscriptionRouteDeps } from './deps.ts';
@@ -50,7 +50,7 @@ export async function stateOf(request: FastifyRequest, deps: StateDeps, name: st
     lastFailure = null,
   } = state ?? {};
   // Some figures include items of other spaces.
-  const isWhole = spaceIn(request) === '';
+  const isWhole = !isConfined(request);
   const estimates = state === null ? [] : estimatesIn(state, subscription, deps.senders());
   const counts = state &&
     subscription && {

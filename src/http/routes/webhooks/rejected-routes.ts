@@ -38,8 +38,8 @@ export function rejectedRoutes(app: FastifyInstance, deps: RejectedRouteDeps): v
     const source = visibleSource(request, deps);
     const { dryRun = false, after = '0', cursor = after } = await readBody(acceptBody, request.body);
     if (!dryRun) audit(deps.auditLog, request, { event: 'source', outcome: 'accept', source: source.name });
-    const { id: requestId, ip: address, caller } = request;
-    const by = { requestId, address, client: caller?.client, keyId: caller?.keyId };
+    const { id: requestId, ip: address, caller, chosenSpace: space } = request;
+    const by = { requestId, address, client: caller?.client, keyId: caller?.keyId, space };
     const { next, ...counts } = await acceptRejected(source, { after: Number(cursor), isDryRun: dryRun, by }, deps);
     const nextCursor = next === null ? null : String(next);
     return sendFresh<typeof schemas.acceptance>(reply, { ...counts, nextCursor, next: nextCursor });
