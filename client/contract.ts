@@ -23,6 +23,14 @@ export type Item = {
   readonly hasRawBytes?: true;
   /** It was imported as history, so no subscription gets it. */
   readonly noDelivery?: true;
+  /** The key of the object that this item is a version of. */
+  readonly versionOf?: string;
+  /** The sender's own version or time. */
+  readonly version?: string | number;
+  /** Counts the versions of the object, from 1. */
+  readonly versionNumber?: number;
+  /** The id of the version before. */
+  readonly previousId?: string;
   /** ISO 8601 in UTC. */
   readonly createdAt: string;
   /** The true time of the save. Only if `createdAt` is later, because the clock of Redis was once ahead. */
@@ -65,6 +73,10 @@ export type ExpiredItem = Pick<Item, 'id' | 'createdAt'> & {
   readonly headers?: undefined;
   readonly hasRawBytes?: undefined;
   readonly noDelivery?: undefined;
+  readonly versionOf?: undefined;
+  readonly version?: undefined;
+  readonly versionNumber?: undefined;
+  readonly previousId?: undefined;
   readonly savedAt?: undefined;
 };
 

@@ -8,9 +8,12 @@ import {
   itemId,
   itemPage,
   lookupResult,
+  outdated,
+  versionPage,
 } from '../../src/http/routes/contract/item-schemas.ts';
 import { lookupExpired, lookupMiss, warnings } from '../../src/http/routes/contract/problem-schemas.ts';
 import { keyOnly, newItem } from '../../src/http/routes/items/item-body.ts';
+import { historyQuery, objectQuery, objectsQuery } from '../../src/http/routes/items/object-routes.ts';
 import { listQuery, lookupQuery } from '../../src/http/server/request/queries.ts';
 import type { ProblemCode } from '../../src/http/server/response/problems.ts';
 import { CURSOR, IDENTITY, ITEM, jsonOf, OTHER_ITEM } from './examples.ts';
@@ -47,6 +50,60 @@ const lookupProblem = (code: ProblemCode, description: string, schema: z.ZodType
   content: { 'application/problem+json': { schema } },
 });
 
+const VERSION = { ...ITEM, versionOf: 'SKU-1', versionNumber: 1 };
+const READ_HEADERS = z.object({ 'X-Request-Id': requestId, 'If-None-Match': ifNoneMatch });
+const VERSION_PAGE = {
+  200: {
+    description: 'A page of versions. It can be short or empty, and still have a next one.',
+    headers: headersOf(['ETag', 'Cache-Control']),
+    content: jsonOf(versionPage, { last: { items: [VERSION], nextCursor: null } }),
+  },
+  304: NOT_MODIFIED,
+  ...problemResponses('validation-failed', 'store-unavailable'),
+};
+
+const objectOperations: ZodOpenApiPathsObject = {
+  '/v1/objects': {
+    get: {
+      operationId: 'listObjects',
+      tags: ['items'],
+      summary: 'List the newest version of each object',
+      description:
+        'The objects of one source, in no useful order. If you follow the cursors, you get each object that existed all the time, once.',
+      requestParams: { query: objectsQuery, header: READ_HEADERS },
+      responses: VERSION_PAGE,
+    },
+  },
+  '/v1/objects/newest': {
+    get: {
+      operationId: 'getNewestVersion',
+      tags: ['items'],
+      summary: 'Read the newest version of an object',
+      requestParams: { query: objectQuery, header: READ_HEADERS },
+      responses: {
+        200: {
+          description: 'The item.',
+          headers: headersOf(['ETag', 'Cache-Control']),
+          content: jsonOf(item, { item: VERSION }),
+        },
+        304: NOT_MODIFIED,
+        ...problemResponses('validation-failed', 'item-not-found', 'content-expired', 'store-unavailable'),
+      },
+    },
+  },
+  '/v1/objects/history': {
+    get: {
+      operationId: 'listVersions',
+      tags: ['items'],
+      summary: 'List the versions of an object',
+      description:
+        'The newest comes first. Erased versions are missing, and the list ends with the first whose content has expired.',
+      requestParams: { query: historyQuery, header: READ_HEADERS },
+      responses: VERSION_PAGE,
+    },
+  },
+};
+
 export const itemOperations: ZodOpenApiPathsObject = {
   '/v1/items': {
     post: {
@@ -68,7 +125,10 @@ export const itemOperations: ZodOpenApiPathsObject = {
         200: {
           description: 'A duplicate, with `Prefer: handling=lenient`. Returns the original item.',
           headers: headersOf(['Location', 'ETag', 'Preference-Applied']),
-          content: jsonOf(z.union([item.extend({ contentDiffers }), expiredItem]), { original: ITEM }),
+          content: jsonOf(
+            z.union([item.extend({ contentDiffers, outdated }), expiredItem.extend({ contentDiffers, outdated })]),
+            { original: ITEM },
+          ),
         },
         ...problemResponses(
           ...BODY_CODES,
@@ -161,4 +221,5 @@ export const itemOperations: ZodOpenApiPathsObject = {
       },
     },
   },
+  ...objectOperations,
 };

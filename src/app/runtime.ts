@@ -128,6 +128,7 @@ function appDepsOf(
     ...saving,
     logger,
     readiness,
+    objects: store.objects,
     erasure: store.erasure,
     erasureStatus: (query) =>
       readErasureStatus(

@@ -45,6 +45,7 @@ import { RedisItemFeed } from '../features/items/redis/read/item-feed.ts';
 import { readStorage, RedisItemStore } from '../features/items/redis/read/item-store.ts';
 import { MasterProofs } from '../features/items/redis/read/master-proofs.ts';
 import { withDeliveries } from '../features/erasure/redis/with-deliveries.ts';
+import { RedisObjectStore } from '../features/items/redis/read/object-store.ts';
 import { RedisRetentionStore } from '../features/erasure/redis/retention-store.ts';
 import { openSaveLayers } from './save-layers.ts';
 import { RedisAnswerCounter } from '../features/items/redis/save/answer-counter.ts';
@@ -159,7 +160,8 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
   const feed = new RedisItemFeed(new FeedTails(shards, logs), deadlineMs);
   const answerCounter = new RedisAnswerCounter(shards);
   const confirming = { proofs: new MasterProofs(shards), keyspace, deadlineMs };
-  const items = new ConfirmedItems(new RedisItemStore(shards, logs, deadlineMs, data.hasOldDigests), confirming);
+  const itemStore = new RedisItemStore(shards, logs, deadlineMs, data.hasOldDigests);
+  const items = new ConfirmedItems(itemStore, confirming);
   const events = new RedisEventLog({ shards, files: settings.archive ?? null, observer: archive.observer, deadlineMs });
   const erasure = new RedisItemErasure({ shards, observer: observers, deadlineMs, trimmedKeysAt });
   const deliveries = new RedisDeliveries({ shards, observer: observers, items, deadlineMs, log: archive.logReader });
@@ -192,6 +194,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     partitions: () => keyspace.partitions,
     reserveKey: keyReservations && ((request) => keyReservations.reserve(request)),
     items,
+    objects: new RedisObjectStore(shards, itemStore, confirming),
     deliveries,
     history,
     rejected: new RedisRejectedStore(shards),

@@ -3,6 +3,7 @@ import { createHash, hash } from 'node:crypto';
 import { aloneInSlices, atOnce, inSlices, type Steps } from '../lib/slices.ts';
 import { canonicalSteps } from './json/canonical-json.ts';
 import { needsMoreThan } from './json/least-length.ts';
+import { objectDigest, versionDigest, versionMark } from './object-digest.ts';
 import { inSpace, markedDigest, spaceOf } from './space.ts';
 
 /** A content exactly as sent: the characters of a string, or the JSON text of any other value. */
@@ -36,6 +37,13 @@ export const MAX_CONTENT_LEVELS = 96;
 export type ItemDetails = {
   /** The deduplication key. It replaces the content in comparisons. */
   readonly dedupKey?: string | undefined;
+  /** The key of an object. The item is a duplicate only of the newest version of that object. */
+  readonly versionOf?: string | undefined;
+  /** The sender's own version or time, see sender-version.ts. Only with `versionOf`. */
+  readonly version?: string | number | undefined;
+  /** The store adds these to a version. The first has the number 1, and no `previousId`. */
+  readonly versionNumber?: number;
+  readonly previousId?: string;
   /** Headers of a webhook that its source stores. */
   readonly headers?: Readonly<Record<string, string>>;
   /** Some bytes of a webhook were not text, and the content has one character for each of them. */
@@ -75,6 +83,8 @@ export type Original = {
   readonly hasKeyOfRule?: true;
   /** When the webhook arrived, in milliseconds since 1970. Only if it is saved later, see `LateWebhook`. */
   readonly receivedMs?: number;
+  /** The same for a version that is saved at once, so that a held one can be compared with it. */
+  readonly arrivedMs?: number;
   /** When it arrived at the deployment whose export it comes from. Unlike `receivedMs`, it decides nothing. */
   readonly firstReceivedMs?: number;
 };
@@ -106,10 +116,13 @@ export class Identity {
   readonly hex: string;
   /** For an event without a deduplication key: the digest of its content alone. All digests of a content have the same partition and bucket. */
   readonly ofContent: string | undefined;
+  /** For a version, `hex` is that of its object, and this stands for the rest, see object-digest.ts. */
+  readonly versionMark: string | undefined;
 
-  constructor(hex: string, ofContent?: string) {
+  constructor(hex: string, ofContent?: string, mark?: string) {
     this.hex = hex;
     this.ofContent = ofContent;
+    this.versionMark = mark;
   }
 
   get digest(): Buffer {
@@ -124,12 +137,14 @@ export const PLACEMENT_HEX_DIGITS = 12;
 const digestOf = (text: string): string => hash('sha256', text).slice(0, 2 * DIGEST_BYTES);
 const identityFrom = (text: string, space: string): Identity => new Identity(markedDigest(digestOf(text), space));
 
-/** Equal for items with the same source and deduplication key, or without a key and with the same content. */
-export function identityOf({ content, details: { dedupKey } }: NewItem, source: string): Identity {
+/** Equal for items with the same source and deduplication key, or without a key and with the same content. All versions of an object have one `hex`. */
+export function identityOf({ content, details: { dedupKey, versionOf, version } }: NewItem, source: string): Identity {
   const space = spaceOf(source);
   // Names of sources contain no line break.
-  if (dedupKey !== undefined) return identityFrom(`key\n${source}\n${dedupKey}`, space);
-  return contentIdentity(content, space);
+  const own =
+    dedupKey === undefined ? contentIdentity(content, space) : identityFrom(`key\n${source}\n${dedupKey}`, space);
+  if (versionOf === undefined) return own;
+  return new Identity(objectDigest(source, versionOf), undefined, versionMark(own.hex, version));
 }
 
 /**
@@ -143,7 +158,7 @@ export const spareDigestOf = (hex: string, client: string): string => digestWith
  * somebody who posts the same content first would keep an event from its consumers.
  */
 export const identityOfEvent = (item: NewItem, source: string): Identity =>
-  item.details.dedupKey === undefined
+  item.details.dedupKey === undefined && item.details.versionOf === undefined
     ? eventWith(contentIdentity(item.content, spaceOf(source)), source)
     : identityOf(item, source);
 
@@ -152,7 +167,8 @@ export const eventWith = ({ hex }: Identity, source: string): Identity => new Id
 
 /** The digests that a stored item can have in the index, the most likely one first. The log does not say which it has. */
 export function possibleDigests(item: NewItem, source: string): [string, ...string[]] {
-  const { hex } = identityOf(item, source);
+  const { hex, versionMark: mark } = identityOf(item, source);
+  if (mark !== undefined) return [versionDigest(hex, item.details.versionNumber ?? 0, mark)];
   if (item.details.dedupKey !== undefined) return [hex];
   const own = digestWithin(source, hex);
   return item.original === undefined ? [hex, own, spareDigestOf(hex, source)] : [own, hex];

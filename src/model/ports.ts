@@ -4,7 +4,8 @@ import type { Identity, NewItem } from './content.ts';
 import type { FailureCode } from './errors.ts';
 import type { ExpiredItem, Item } from './item.ts';
 import type { ItemPosition, LogId, StreamPosition } from './log-id.ts';
-import type { SaveRequest } from './save.ts';
+import type { TokenKind } from './request-token.ts';
+import type { SaveRequest, Upload } from './save.ts';
 
 /**
  * A request that a command saves an item for. It is rejected if its idempotency key was used for another item. A new item
@@ -24,6 +25,32 @@ export type SaveCommand = {
   readonly item: NewItem;
   readonly requesters: readonly Requester[];
   readonly other?: OtherDigest;
+  /** For an item with `versionOf`, which has one requester. */
+  readonly version?: VersionRequest;
+};
+
+/** What the store needs so that a retry undoes no newer version, see features/items/README.md. */
+export type VersionRequest = Upload & {
+  readonly tokenKind: TokenKind;
+  /** An earlier commit of this request was not confirmed. */
+  readonly mayBeSaved: boolean;
+  /** If it is saved late: when it arrived, since 1970. */
+  readonly arrivedMs: number | undefined;
+  /** The versions up to this one are known to be no reason against the save. */
+  readonly examined: LogId | undefined;
+};
+
+/** A repeated or late version that differs from the newest, which was saved after `since`. Nothing was saved. */
+export type Contested = {
+  readonly kind: 'contested';
+  readonly position: ItemPosition;
+  readonly since: LogId;
+  /** An earlier request had the same token. */
+  readonly isRetry: boolean;
+  /** The sender's own version is lower than that of the object. */
+  readonly isLower: boolean;
+  /** The result that counts, once the newer versions are read. Never rejects. */
+  readonly later?: Promise<SaveResult | Error>;
 };
 
 /** Only in data with old digests: the other one that the content can have, see features/old-digests/README.md. */
@@ -49,6 +76,8 @@ export type SaveResult =
       readonly reused: readonly string[];
       /** Requesters with a new idempotency key that a full store cannot remember. They get an error. */
       readonly unrecorded: readonly string[];
+      /** A version that differs from `item`, but is older. */
+      readonly isOutdated?: true;
       /** The result that counts, if the store needs more time for this item. The others of its commit do not wait. Never rejects. */
       readonly later?: Promise<SaveResult | Error>;
     }
@@ -58,8 +87,9 @@ export type SaveResult =
   | { readonly kind: 'erased'; readonly position: ItemPosition }
   /** Another instance is saving the item. Nothing was saved. */
   | { readonly kind: 'busy' }
-  /** The reply had no room for its original. The next commit can decide it. */
-  | { readonly kind: 'postponed' }
+  /** The next commit can decide it: the reply had no room for its original, or it was contested until now. */
+  | { readonly kind: 'postponed'; readonly examined?: LogId }
+  | Contested
   /** The index refers to a missing log entry, because the data was changed by hand. */
   | { readonly kind: 'damaged'; readonly position: ItemPosition }
   /** A new item, and the store is full. Nothing was saved. */
@@ -136,6 +166,28 @@ export interface ItemStore {
   /** Not atomic over partitions. Throws `ServiceFailure` if the store does not respond. */
   counts(): Promise<ItemCounts>;
 }
+
+export type Version = { readonly item: Item | ExpiredItem; readonly versionNumber: number };
+export type VersionPage<Cursor> = { readonly versions: readonly Version[]; readonly next: Cursor | null };
+
+/**
+ * Reads the versions of the objects of a source. Each read is confirmed like a save, and throws `ServiceFailure` without that. A
+ * page can be short or empty, and still have a next one.
+ */
+export interface ObjectStore {
+  /**
+   * Null if the object has no version, or its newest was erased. `mark` stands for its content, and for the highest version that
+   * its sender has named, see object-digest.ts.
+   */
+  newest(source: string, versionOf: string): Promise<(Version & { readonly mark: string }) | null>;
+  /** Newest first, from the number `from` on. It ends with the first version whose content has expired. */
+  history(source: string, versionOf: string, from: number | null, limit: number): Promise<VersionPage<number>>;
+  /** The newest version of each object, in no useful order. */
+  list(source: string, after: ObjectCursor | null, limit: number): Promise<VersionPage<ObjectCursor>>;
+}
+
+/** `object` is the beginning of the digest of the last object that was read in this partition; empty before the first. */
+export type ObjectCursor = { readonly partition: number; readonly object: string };
 
 /** `latest` starts with the next saved item. */
 export type FeedStart = ListCursor | 'beginning' | 'latest';
@@ -227,6 +279,7 @@ export interface OpenStore {
    */
   readonly reserveKey: ((request: Pick<SaveRequest, 'token' | 'identity' | 'deadlineMs'>) => Promise<boolean>) | null;
   readonly items: ItemStore;
+  readonly objects: ObjectStore;
   readonly erasure: ItemErasure;
   readonly feed: ItemFeed;
   readonly answerCounter: AnswerCounter;

@@ -50,13 +50,24 @@ export function itemTokens(ids: RequestIds): (itemNumber: number) => RequestToke
   const { idempotencyKey } = ids;
   const { token, tokenKind } =
     idempotencyKey === undefined ? requestToken(ids) : derive('batch', ids.source, idempotencyKey);
+  const kind = tokenKind === 'batch' && ids.isKeyRandom === true ? 'random-key' : tokenKind;
   const bytes = Buffer.from(token, 'base64url');
   const at = TOKEN_BYTES - NUMBER_BYTES;
   const first = bytes.readUIntBE(at, NUMBER_BYTES);
   return (itemNumber) => {
     bytes.writeUIntBE((first + itemNumber) % 2 ** (8 * NUMBER_BYTES), at, NUMBER_BYTES);
-    return { token: bytes.toString('base64url'), tokenKind };
+    return { token: bytes.toString('base64url'), tokenKind: kind };
   };
+}
+
+/** By how many items `token` comes after `other` in one batch or stream; null if they are of different requests. */
+export function itemsBetween(other: string, token: string): number | null {
+  const [a, b] = [Buffer.from(other, 'base64url'), Buffer.from(token, 'base64url')];
+  const at = TOKEN_BYTES - NUMBER_BYTES;
+  if (a.length !== TOKEN_BYTES || b.length !== TOKEN_BYTES || a.compare(b, 0, at, 0, at) !== 0) return null;
+  return Number(
+    BigInt.asIntN(8 * NUMBER_BYTES, BigInt(b.readUIntBE(at, NUMBER_BYTES) - a.readUIntBE(at, NUMBER_BYTES))),
+  );
 }
 
 /** Headers contain no NUL, so different parts never make the same text. */

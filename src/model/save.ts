@@ -28,8 +28,24 @@ export type SaveRequest = {
   readonly isWithdrawn?: (() => boolean) | undefined;
   /** Asked about a duplicate. If that is another item after all, returns what to save instead. Must not throw. */
   readonly instead?: ((duplicate: Duplicate) => Pick<SaveRequest, 'identity' | 'item' | 'instead'> | null) | undefined;
+  /** For a version in a batch or stream. */
+  readonly upload?: Upload | undefined;
+  /** For a version that is saved late and has no `receivedMs`: when it first arrived, since 1970. */
+  readonly arrivedMs?: number | undefined;
   /** Absent unless the request is traced. */
   readonly trace?: SaveTrace | undefined;
+};
+
+/** The batch or stream that a version came in. */
+export type Upload = {
+  /** The token of its first item, which all retries share. */
+  readonly token: string;
+  /** Random, and another one for each retry. */
+  readonly attempt: string;
+  /** The number of the line in a stream; 0 in a batch, whose retry may have another order. */
+  readonly line: number;
+  /** Of an unchanged object, only the id is wanted, so nothing is read from the log or the archive. */
+  readonly wantsOnlyId: boolean;
 };
 
 /** The expected outcomes of a save. Failures are `ServiceFailure`. */
@@ -47,6 +63,8 @@ export type SaveOutcome =
       readonly contentDiffers?: boolean | undefined;
       /** Only for a `LateWebhook`: the item was erased after the webhook had arrived. */
       readonly isErased?: true;
+      /** A version that was not saved, because `item` is a newer one. */
+      readonly isOutdated?: true;
     }
   | { readonly kind: 'busy' | 'key_reused' };
 

@@ -25,7 +25,9 @@ export function sourceCalled<T extends { readonly space?: string | undefined }>(
 }
 
 const MARK_HEX_DIGITS = 8;
-const markOf = (text: string): string => hash('sha256', text).slice(0, MARK_HEX_DIGITS);
+/** Longer digests are those of versions, which have the mark of their space here, see object-digest.ts. */
+const [USUAL_HEX_DIGITS, VERSION_MARK_AT] = [40, 32];
+export const markOf = (text: string): string => hash('sha256', text).slice(0, MARK_HEX_DIGITS);
 
 /**
  * Replaces the end of a digest by marks of its space. They are all that is left to tell spaces apart after a content has
@@ -39,6 +41,7 @@ export function markedDigest(hex: string, space: string): string {
 
 /** Whether an item with this digest can be in the space; empty for those without one. */
 export function isMarkedFor(hex: string, space: string): boolean {
+  if (hex.length > USUAL_HEX_DIGITS) return hex.startsWith(markOf(`space\n${space}`), VERSION_MARK_AT);
   const own = hex.slice(0, -2 * MARK_HEX_DIGITS);
   if (space !== '') return markedDigest(hex, space) === hex;
   return hex.slice(own.length, -MARK_HEX_DIGITS) !== markOf(`any\n${own}`);

@@ -185,6 +185,10 @@ export type TestApp = AsyncDisposable & {
 };
 
 /** One Redis node that has never rewritten its files. */
+const NO_VERSIONS = async () => ({ versions: [], next: null });
+/** Versions are decided in Redis, so their tests have a real one. */
+const NO_OBJECTS = { newest: async () => null, history: NO_VERSIONS, list: NO_VERSIONS };
+
 const UNREPORTED = {
   rejected: NO_REJECTED,
   erasureFacts: async () => ({
@@ -230,6 +234,7 @@ export async function createTestApp(overrides: Partial<AppDeps> = {}, build = bu
     nowMs: () => performance.now(),
     submit: (request, waiter) => void items.save(request).then(waiter, waiter),
     store: items.store,
+    objects: NO_OBJECTS,
     erasure: items.erasure,
     erasureStatus: (query) =>
       readErasureStatus({ store: UNREPORTED, holdingLocation: undefined, site: undefined }, query),

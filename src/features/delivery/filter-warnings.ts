@@ -9,7 +9,8 @@ import { meets } from './item-filter.ts';
 import { selectorIn, type Value, valuesAt } from './item-values.ts';
 import type { OutdatedRule } from './outdated-rule.ts';
 import type { RequestTemplate } from './templates/request-template.ts';
-import { MAX_VERSION_DIGITS, stepOf, versionAt } from './versions.ts';
+import { MAX_VERSION_DIGITS } from '../../model/sender-version.ts';
+import { stepOf, versionAt } from './versions.ts';
 
 type Selection = {
   readonly space?: string | undefined;

@@ -1,11 +1,19 @@
 // One item that is being saved, with all requests that wait for it.
+import { randomUUID } from 'node:crypto';
 import { contentDiffersSoon, type Identity, type NewItem } from '../../model/content.ts';
 import { ServiceFailure } from '../../model/errors.ts';
 import { expiredItemAt, itemAt } from '../../model/item.ts';
-import { formatItemId, type ItemPosition } from '../../model/log-id.ts';
-import type { Requester, SaveCommand, SaveResult } from '../../model/ports.ts';
+import { formatItemId, type ItemPosition, type LogId } from '../../model/log-id.ts';
+import type { Requester, SaveCommand, SaveResult, VersionRequest } from '../../model/ports.ts';
 import { isRepeatable } from '../../model/request-token.ts';
-import { type SaveOutcome, type SaveRequest, type SaveStep, senderOf, type Waiter } from '../../model/save.ts';
+import {
+  type SaveOutcome,
+  type SaveRequest,
+  type SaveStep,
+  senderOf,
+  type Upload,
+  type Waiter,
+} from '../../model/save.ts';
 
 type Waiting = { readonly request: SaveRequest; readonly waiter: Waiter };
 /** Called before each response. Returns true if it takes the waiter over. */
@@ -20,6 +28,9 @@ const MAX_REQUESTERS = 64;
 type Unknown = Extract<SaveResult, { kind: 'unknown' }>;
 
 const NOT_SENT = { failure: 'store-unavailable', detail: 'the deadline passed before the save could be sent' } as const;
+
+/** See `Upload`. */
+export const newAttempt = (): string => randomUUID().slice(-12);
 
 export class PendingSave {
   readonly identity: Identity;
@@ -40,6 +51,9 @@ export class PendingSave {
   #requesters: readonly Requester[] = [];
   /** A request got `saved`. Later requests with the same token get `replayed`. */
   #isAnsweredAsSaved = false;
+  /** For a version, see `VersionRequest`. */
+  #upload: Upload | undefined;
+  #examined: LogId | undefined;
 
   constructor(request: SaveRequest, waiter: Waiter, onAnswer: OnAnswer, arrival = 0) {
     this.identity = request.identity;
@@ -100,7 +114,14 @@ export class PendingSave {
       requesters.push({ token, isIdempotencyKey, source });
     }
     this.#requesters = requesters;
-    return { identity: this.identity, item, requesters };
+    const command = { identity: this.identity, item, requesters };
+    return this.identity.versionMark === undefined ? command : { ...command, version: this.#versionOf(first.request) };
+  }
+
+  /** No other request joins the save of a version. */
+  #versionOf({ upload, token, tokenKind, item, arrivedMs = item.original?.receivedMs }: SaveRequest): VersionRequest {
+    this.#upload ??= upload ?? { token, attempt: newAttempt(), line: 0, wantsOnlyId: false };
+    return { ...this.#upload, tokenKind, mayBeSaved: this.#unknown !== null, arrivedMs, examined: this.#examined };
   }
 
   /**
@@ -121,7 +142,10 @@ export class PendingSave {
         // The time since `sentMs` does not count, because this process may have been paused.
         this.#busySinceMs ??= sentMs;
         return sentMs - this.#busySinceMs < maxBusyMs ? this.#pause('busy', nowMs) : this.#giveUp();
+      case 'contested':
+        return this.#answerAll(new Error('no layer of the store has decided about a contested version'));
       case 'postponed':
+        this.#examined = result.examined ?? this.#examined;
         return this.expire(nowMs) ? null : 'queue';
       case 'unknown':
         this.#unknown = result;
@@ -209,8 +233,10 @@ export class PendingSave {
     if (mustBeRequester && !this.#requesters.some((requester) => requester.token === token)) return 'undecided';
     if (decision.kind === 'key_reused' || decision.reused.includes(token)) return { kind: 'key_reused' };
     if (decision.unrecorded.includes(token)) return this.#withoutMemory('storage-full');
-    if (decision.item === null) return { kind: 'duplicate', item: expiredItemAt(decision.position) };
+    const outdated = decision.isOutdated && ({ contentDiffers: true, isOutdated: true } as const);
+    if (decision.item === null) return { kind: 'duplicate', item: expiredItemAt(decision.position), ...outdated };
     const item = itemAt(decision.position, decision.item, decision.source);
+    if (outdated) return { kind: 'duplicate', item, ...outdated };
     if (token !== decision.token && formerToken !== decision.token) {
       return whenCompared(sent, item, (contentDiffers) => ({ kind: 'duplicate', item, contentDiffers }));
     }

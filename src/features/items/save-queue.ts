@@ -12,6 +12,8 @@
 //   busy    25 to 100 ms have passed                          queue
 //   retry   the same; or it gets memory (`MemoryWaitQueue`)   queue
 //
+// The versions of one object share no save. They wait for each other, in the order of their arrival.
+//
 // Requests whose deadline passes get a 503 when their save leaves the queue, or would wait again. A full or closed queue
 // accepts none (503). `PendingSave.settle` decides what follows a commit.
 import type { Identity } from '../../model/content.ts';
@@ -48,6 +50,8 @@ type SaveQueueOptions = {
   readonly maxBusyMs: number;
 };
 
+type NextVersion = { readonly request: SaveRequest; readonly waiter: Waiter; readonly sinceMs: number };
+
 /** Queues that were idle for this long can be removed. The names of shards change with their nodes. */
 const MAX_IDLE_MS = 60_000;
 /** The share of the queue that shards without a master can fill. The rest is for the others. */
@@ -70,6 +74,8 @@ export class SaveQueue {
   readonly #deps: SaveQueueDeps;
   readonly #options: SaveQueueOptions;
   readonly #byIdentity = new TransientMap<string, PendingSave>();
+  /** By the digest of their object: the versions that wait for the save of an earlier one. */
+  readonly #nextVersions = new Map<string, NextVersion[]>();
   /** By the name of their shard. */
   readonly #queues = new Map<string, CommitQueue>();
   /** Saves that wait for their retry. */
@@ -121,6 +127,7 @@ export class SaveQueue {
     if (refusal !== null) return waiter(refusal);
     if (this.#isFullFor(request)) return waiter(new ServiceFailure('overloaded', 'too many saves are waiting'));
     const inFlight = this.#byIdentity.get(request.identity.hex);
+    if (inFlight !== undefined && request.identity.versionMark !== undefined) return this.#addVersion(request, waiter);
     // A held webhook must not inherit the position of its withdrawn save, because it would overtake older held ones from there.
     const isAbandoned = inFlight?.isWaitingForMemory === true && inFlight.expire(this.#deps.clock.nowMs());
     if (inFlight !== undefined && !isAbandoned) {
@@ -134,9 +141,33 @@ export class SaveQueue {
     if (queue.waitMsOf(senderOf(request)) > request.deadlineMs - this.#deps.clock.nowMs())
       return waiter(new ServiceFailure('overloaded', 'so many saves are waiting that this one would be too late'));
     this.#count(request, 1);
+    this.#begin(request, waiter, queue);
+  }
+
+  #begin(request: SaveRequest, waiter: Waiter, queue = this.#queueOf(request.identity)): void {
     const save = new PendingSave(request, waiter, this.#onAnswer, this.#arrivals++);
     this.#byIdentity.set(save.identity.hex, save);
     queue.add(save);
+  }
+
+  #addVersion(request: SaveRequest, waiter: Waiter): void {
+    const { hex } = request.identity;
+    const waiting = this.#nextVersions.get(hex) ?? [];
+    this.#nextVersions.set(hex, waiting);
+    waiting.push({ request, waiter, sinceMs: this.#deps.clock.nowMs() });
+    this.#count(request, 1);
+    request.trace?.enter('join');
+  }
+
+  /** While the versions of an object are being decided, the wait of an upload's next row does not count towards its deadline. */
+  #beginNextVersion(hex: string, wasDecided: boolean): void {
+    const waiting = this.#nextVersions.get(hex);
+    const next = waiting?.shift();
+    if (waiting?.length === 0) this.#nextVersions.delete(hex);
+    if (next === undefined) return;
+    const { request, waiter, sinceMs } = next;
+    const waitedMs = wasDecided && request.upload !== undefined ? this.#deps.clock.nowMs() - sinceMs : 0;
+    this.#begin({ ...request, deadlineMs: request.deadlineMs + waitedMs }, waiter);
   }
 
   /** Rejects new saves and resolves when all accepted ones are finished. */
@@ -182,8 +213,10 @@ export class SaveQueue {
     return other !== null;
   };
 
-  readonly #end = (save: PendingSave): void => {
-    if (this.#byIdentity.get(save.identity.hex) === save) this.#byIdentity.delete(save.identity.hex);
+  readonly #end = (save: PendingSave, wasDecided = false): void => {
+    const { hex, versionMark } = save.identity;
+    if (this.#byIdentity.get(hex) === save) this.#byIdentity.delete(hex);
+    if (versionMark !== undefined) this.#beginNextVersion(hex, wasDecided);
   };
 
   #queueOf(identity: Identity): CommitQueue {
@@ -211,7 +244,7 @@ export class SaveQueue {
     if ('later' in result) return void result.later.then((final) => this.#settled(save, final, sentMs));
     const { clock, random } = this.#deps;
     const next = save.settle(result, sentMs, clock.nowMs(), this.#options.maxBusyMs);
-    if (next === null) return this.#end(save);
+    if (next === null) return this.#end(save, 'position' in result);
     if (next === 'queue') return this.#queueOf(save.identity).add(save);
     if ('nextFreeMemory' in result) return this.#queueOf(save.identity).waitForMemory(save, result.nextFreeMemory);
     // One retry for all. Thousands of single ones would keep the process too busy to reconnect.

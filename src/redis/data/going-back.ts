@@ -1,7 +1,7 @@
 // What the previous release would expose or misread in the stored data.
 import { isBefore } from '../../lib/version.ts';
 import { beforeResize, FORGETTING_VERSION, versionIn } from './data-version.ts';
-import { metaKey } from './keys.ts';
+import { countsKey, metaKey } from './keys.ts';
 import { allPartitions, readEach, type Shards } from './shards.ts';
 
 /** The release to roll back to. */
@@ -22,6 +22,17 @@ const OBSTACLES: readonly Obstacle[] = [
       const format = await highestFormat(shards);
       return format > FORGETTING_VERSION
         ? `The data has format ${format}, and that release reads only formats up to ${FORGETTING_VERSION}. Stay with this version, or restore a backup from before the update.`
+        : null;
+    },
+  },
+  {
+    since: '2.0.0',
+    async find(shards) {
+      const marks = await readEach(shards, 'commands', allPartitions(shards.keyspace), (redis, partition) =>
+        redis.hget(countsKey(shards.keyspace, partition), 'versions'),
+      );
+      return marks.some((mark) => mark !== null)
+        ? 'Items were saved with versionOf, and that release can neither archive nor erase them. Stay with this version, or restore a backup from before the first of them.'
         : null;
     },
   },

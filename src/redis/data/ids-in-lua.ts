@@ -1,10 +1,17 @@
-// Gives a script the functions of ids.lua and server-time.lua.
+// Gives a script the functions of ids.lua and server-time.lua, and on request those of objects.lua.
 import { readFileSync } from 'node:fs';
 
-const SHARED = ['ids.lua', 'server-time.lua']
-  .map((name) => readFileSync(new URL(name, import.meta.url), 'utf8'))
-  .join('\n');
+const read = (name: string): string => readFileSync(new URL(name, import.meta.url), 'utf8');
+const SHARED = ['ids.lua', 'server-time.lua'].map(read).join('\n');
+const OBJECTS = read('objects.lua');
 /** Its flags must stay in the first line. */
 const HEADER = /^(?:#!.*\n)?(?:--.*\n)*/;
 
-export const withIds = (script: string): string => script.replace(HEADER, (header) => `${header}\n${SHARED}`);
+const including = (shared: string, script: string): string =>
+  script.replace(HEADER, (header) => `${header}\n${shared}`);
+
+export const withIds = (script: string): string => including(SHARED, script);
+
+/** Includes `withIds`. The archiver may not use HSET on the index. */
+export const withObjects = (script: string, user: 'service' | 'archiver' = 'service'): string =>
+  including(`${SHARED}\nlocal SET_FIELD = '${user === 'service' ? 'HSET' : 'HSETNX'}'\n${OBJECTS}`, script);

@@ -66,7 +66,7 @@ export const placementOf = (keyspace: Keyspace, identity: Identity): { partition
   bucket: Number.parseInt(identity.hex.slice(4, 12), 16) % keyspace.buckets,
 });
 
-export const partitionOf = ({ partitions }: Keyspace, { hex }: Identity): number =>
+export const partitionOf = ({ partitions }: Keyspace, { hex }: Pick<Identity, 'hex'>): number =>
   Number.parseInt(hex.slice(0, 4), 16) % partitions;
 
 /** Stream: the items of a partition. */
@@ -77,6 +77,19 @@ export const indexKey = (keyspace: Keyspace, partition: number, bucket: number):
   `${indexKeyPrefix(keyspace, partition)}${bucket}`;
 const indexKeyPrefix = (keyspace: Keyspace, partition: number): string => `${keyspace.prefix}index:{${partition}}:`;
 
+/** The hashes of the heads of one source in a partition. */
+export const HEAD_BUCKETS = 256;
+
+/** The start of the keys of all heads in a partition, see objects.lua. Their rights are those of the index. */
+export const headsKeyStart = (keyspace: Keyspace, partition: number): string =>
+  `${indexKeyPrefix(keyspace, partition)}objects.`;
+
+/** The hash with the head of the object that has this digest, and the field in it. */
+export const headsKey = (keyspace: Keyspace, object: string): { key: string; field: Buffer } => ({
+  key: `${headsKeyStart(keyspace, partitionOf(keyspace, { hex: object }))}${object.slice(24)}.${Number.parseInt(object.slice(4, 6), 16)}`,
+  field: Buffer.from(object.slice(0, 24), 'hex'),
+});
+
 /**
  * A hash with the counts `saved`, `duplicates`, `replayed`, `deleted` and `commits`. Scripts explain their own fields:
  * - `expire-contents.lua`: `expired` and `sourced`
@@ -86,7 +99,7 @@ const indexKeyPrefix = (keyspace: Keyspace, partition: number): string => `${key
  * - `notices.lua`: `own`
  * - `resize.lua`: `buckets`, and the progress of a resize
  * - `retention-store.ts`: `retentionProgress`, and in partition 0 `retentionSchedule`
- * - `save-items.lua`: `clock`, only in partition 0
+ * - `save-items.lua`: `clock`, only in partition 0, and `versions`
  */
 export const countsKey = (keyspace: Keyspace, partition: number): string => `${keyspace.prefix}counts:{${partition}}`;
 
@@ -121,6 +134,10 @@ export const newRecordsKey = (keyspace: Keyspace, partition: number): string =>
 /** Several keys in one argument of a script. Prefixes contain no space. */
 export const keyLine = (keys: readonly string[]): string => keys.join(' ');
 
+/** Several digests in one argument of a script, each after its length in one byte. */
+export const packedDigests = (digests: readonly string[]): Buffer =>
+  Buffer.from(digests.map((hex) => (hex.length / 2).toString(16) + hex).join(''), 'hex');
+
 /** String with TTL: the digest of the item for which an idempotency key was used. Its partition depends on the request token. */
 export const recordKey = (keyspace: Keyspace, token: string): string =>
   recordKeyPrefix(keyspace, partitionOfToken(keyspace, token)) + token;
@@ -129,6 +146,13 @@ export const recordKeyPrefix = (keyspace: Keyspace, partition: number | 'k'): st
 /** The same record where all keys are on one master. */
 export const sentinelRecordKey = (keyspace: Keyspace, token: string): string =>
   recordKeyPrefix(keyspace, keyspace.records ?? partitionOfToken(keyspace, token)) + token;
+
+/**
+ * String with TTL: when a request with versions was first seen, see save-version.lua. A Redis Cluster has one in each partition
+ * with such a version.
+ */
+export const firstSeenKey = (keyspace: Keyspace, partition: number, token: string): string =>
+  `${recordKeyPrefix(keyspace, partition)}seen.${token}`;
 
 /** Tokens of idempotency keys are the beginning of a SHA-256 in base64url. */
 export const partitionOfToken = ({ partitions }: Keyspace, token: string): number =>

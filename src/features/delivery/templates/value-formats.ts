@@ -1,6 +1,6 @@
 // The two formats of a placeholder: `|cents` for an amount (`amounts.ts`), and `|time` for a point in time.
 import { pathOf } from '../../../model/json/json-pointer.ts';
-import { microsecondsOf } from '../versions.ts';
+import { microsecondsOf } from '../../../model/sender-version.ts';
 
 export type Format =
   /** `currency` is its code, or the path of the field that has it. */

@@ -8,7 +8,7 @@
 --
 -- ARGV:
 --   1 partitions  JSON: a list of partitions, see below
---   2 digests     20 bytes each, binary: the possible digests of all items, in their order
+--   2 digests     binary, each after its length in one byte: the possible digests of all items, in their order
 --   3 noteTtlMs
 --   4 due         empty, unless its source's `forgetAfter` erases the item. Then JSON: the names of the subscriptions that
 --                 would take the item if they read it
@@ -35,8 +35,6 @@
 --   'disagree'  the log has the item, but the index has another one or none for its digests; it was not erased
 
 local partitions, digests, noteTtlMs, due = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
-local DIGEST_BYTES = 20
-local HEX = ('%02x'):rep(DIGEST_BYTES)
 
 -- See features/archive/redis/store/common.lua for the fields of the archive.
 local function open(part)
@@ -60,7 +58,12 @@ local function countForArchiver(part, id, wasInLog)
 end
 
 local function leaveNote(part, digest, text)
-  local hex = HEX:format(digest:byte(1, DIGEST_BYTES))
+  -- A copy of a version does not know its number.
+  if isVersion(digest) then
+    local object, _, mark = versionIn(digest)
+    digest = object .. mark
+  end
+  local hex = ('%02x'):rep(#digest):format(digest:byte(1, -1))
   redis.call('SET', part.notes .. hex, text, 'PX', noteTtlMs)
   if part.archive then redis.call('SADD', part.unlisted, hex .. ' ' .. text) end
   if part.moving then redis.call('RPUSHX', part.newRecords, part.notes .. hex) end
@@ -89,8 +92,7 @@ end
 
 -- Which of the possible digests the index has with this id.
 local function digestOf(index, id, possible)
-  for at = 1, #possible, DIGEST_BYTES do
-    local digest = possible:sub(at, at + DIGEST_BYTES - 1)
+  for _, digest in ipairs(possible) do
     if redis.call('HGET', index, digest) == id then return digest end
   end
 end
@@ -106,6 +108,7 @@ local function eraseItem(part, id, index, possibleDigests, noteText)
     return 'disagree'
   end
   redis.call('HDEL', index, digest)
+  afterUnindexing(part.index, digest, id)
   local wasInLog = redis.call('XDEL', part.log, id) == 1
   if part.archive then countForArchiver(part, id, wasInLog) end
   if noteText then leaveNote(part, digest, noteText) end
@@ -149,8 +152,8 @@ for _, part in ipairs(parts) do
   open(part)
   for _, item in ipairs(part.items) do
     local id, bucket, digestCount, noteText = unpack(item)
-    local possibleDigests = digests:sub(at, at + digestCount * DIGEST_BYTES - 1)
-    at = at + #possibleDigests
+    local possibleDigests = {}
+    for i = 1, digestCount do possibleDigests[i], at = struct.unpack('Bc0', digests, at) end
     table.insert(outcomes, eraseItem(part, id, part.index .. bucket, possibleDigests, noteText))
   end
   close(part)

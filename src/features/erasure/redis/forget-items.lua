@@ -76,6 +76,10 @@ local function unindex(bucket, last)
         -- Both commands return the same order, as long as nothing is removed in between.
         digests = digests or redis.call('HKEYS', key)
         redis.call('HDEL', key, digests[i])
+        if isVersion(digests[i]) then
+          afterUnindexing(index, digests[i], id)
+          spent = spent + 2
+        end
         if isAfter(id, forgotten) then uncounted = uncounted + 1 end
         spent = spent + 1
       end

@@ -2,12 +2,12 @@
 import { readFileSync } from 'node:fs';
 import { PollLoop } from '../../../lib/poll-loop.ts';
 import { reasonOf } from '../../../redis/connection/faults.ts';
-import { withIds } from '../../../redis/data/ids-in-lua.ts';
+import { withObjects } from '../../../redis/data/ids-in-lua.ts';
 import { expiredSourcesKey, partitionKeys, partitionLockKey } from '../../../redis/data/keys.ts';
 import { allPartitions, type Shards } from '../../../redis/data/shards.ts';
 import { steadyNowMs } from './content-expiry.ts';
 
-const SCRIPT = withIds(readFileSync(new URL('forget-items.lua', import.meta.url), 'utf8'));
+const SCRIPT = withObjects(readFileSync(new URL('forget-items.lua', import.meta.url), 'utf8'));
 const BUSY_PAUSE_MS = 50;
 const IDLE_PAUSE_MS = 5_000;
 const FAILED_PAUSE_MS = 30_000;

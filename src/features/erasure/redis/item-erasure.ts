@@ -16,13 +16,14 @@ import { retryUntil } from '../../../model/retry.ts';
 import { isMarkedFor, spaceOf } from '../../../model/space.ts';
 import { type AckObserver, ConfirmedScript, type ScriptCall } from '../../../redis/confirm/confirmed-script.ts';
 import { failureOf, reasonOf, type UnconfirmedReason } from '../../../redis/connection/faults.ts';
-import { withIds } from '../../../redis/data/ids-in-lua.ts';
+import { withObjects } from '../../../redis/data/ids-in-lua.ts';
 import { checkBuckets } from '../../../redis/data/kept-counts.ts';
 import {
   archiveKeys,
   historyKeyStart,
   type Keyspace,
   newRecordsKey,
+  packedDigests,
   partitionKeys,
   partitionLockKey,
   placementOf,
@@ -33,7 +34,7 @@ import type { TrimmedKeysAt } from '../../archive/redis/trimmed-keys.ts';
 import { erasedKeyStart, NOTE_TTL_MS } from '../../items/redis/save/erased-note.ts';
 import { byPartition, type Erasable, findErasable } from './erasable.ts';
 
-const ERASE_SCRIPT = withIds(readFileSync(new URL('erase-items.lua', import.meta.url), 'utf8'));
+const ERASE_SCRIPT = withObjects(readFileSync(new URL('erase-items.lua', import.meta.url), 'utf8'));
 /** Limits how long a script blocks Redis. */
 const ITEMS_PER_STEP = 200;
 /** Limits how long erasures use the connection of the commits. */
@@ -205,7 +206,7 @@ function eraseCall(keyspace: Keyspace, found: readonly Found[], { wantedBy }: Sc
       items: some.map(itemOf),
     };
   });
-  const digests = Buffer.from(found.flatMap(({ erasable }) => erasable?.digests ?? []).join(''), 'hex');
+  const digests = packedDigests(found.flatMap(({ erasable }) => erasable?.digests ?? []));
   const due = wantedBy === undefined ? '' : JSON.stringify(wantedBy);
   return { keys: [], args: [JSON.stringify(partitions), digests, String(NOTE_TTL_MS), due] };
 }

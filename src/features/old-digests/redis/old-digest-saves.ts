@@ -114,7 +114,8 @@ const NO_SENDER = ' ';
 function withOtherDigest(command: SaveCommand): SaveCommand {
   const { identity, item, requesters } = command;
   if (identity.ofContent !== undefined) return { ...command, other: { kind: 'shared', hex: identity.ofContent } };
-  if (item.details.dedupKey !== undefined || item.original !== undefined) return command;
+  if (item.details.dedupKey !== undefined || item.original !== undefined || command.version !== undefined)
+    return command;
   return { ...command, other: { kind: 'spare', hex: spareDigestOf(identity.hex, requesters[0]?.source ?? '') } };
 }
 

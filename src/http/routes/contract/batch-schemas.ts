@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { newItem } from '../items/item-body.ts';
 import { MAX_BATCH_ITEMS } from '../../server/limits.ts';
-import { contentDiffers, item, itemId, original } from './item-schemas.ts';
+import { contentDiffers, item, itemId, original, outdated } from './item-schemas.ts';
 import { problemCodes, problemDetail, warnings } from './problem-schemas.ts';
 
 export const batchBody = z
@@ -33,11 +33,15 @@ export const batchResult = z
       contentDiffers,
       warnings,
     }),
-    ...naming({ status: z.literal(409), code: z.literal('duplicate-item'), contentDiffers, uncompared }, original),
+    ...naming(
+      { status: z.literal(409), code: z.literal('duplicate-item'), contentDiffers, outdated, uncompared },
+      original,
+    ),
     ...naming(
       {
         status: z.literal(200).meta({ description: 'A duplicate, with Prefer: handling=lenient.' }),
         contentDiffers,
+        outdated,
         uncompared,
       },
       original,

@@ -13,6 +13,10 @@ export const contentDiffers = z.boolean().optional().meta({
     'Only with a deduplication key: whether the saved item has another content. A replay has it only if it is true.',
 });
 
+export const outdated = z.literal(true).optional().meta({
+  description: 'Only with `versionOf`: the item was not saved, because its object has a newer version.',
+});
+
 const createdAt = z.iso.datetime({ precision: 3 }).meta({
   description: 'RFC 3339 in UTC with milliseconds.',
   // Replaces the pattern of zod, which checks leap years and is four lines long.
@@ -23,6 +27,12 @@ export const item = z
   .strictObject({
     id: itemId,
     ...itemFields,
+    versionNumber: z
+      .int()
+      .min(1)
+      .optional()
+      .meta({ description: 'With `versionOf`: counts the versions of the object, from 1.' }),
+    previousId: itemId.optional().meta({ description: 'The version before this one.' }),
     source: z.string().min(1).meta({
       description:
         'The client or webhook source that saved the item; `anonymous` without an API key; `*` in a duplicate that the API key may not read. With the scope `items:read-own`, the id is then `0-0-0`, and the time is that of this id.',
@@ -67,6 +77,13 @@ export const itemPage = z
     }),
   })
   .meta({ id: 'ItemPage' });
+
+export const versionPage = z
+  .strictObject({
+    items: z.array(original),
+    nextCursor: cursor.nullable().meta({ description: 'The cursor of the next page; null on the last page.' }),
+  })
+  .meta({ id: 'VersionPage' });
 
 /** What the service compares. */
 export const comparedContent = {

@@ -1,7 +1,7 @@
 // A schema for each problem, created from `PROBLEMS`.
 import { z } from 'zod';
 import { PROBLEMS, type ProblemCode } from '../../server/response/problems.ts';
-import { comparedContent, contentDiffers, cursor, expiredItem, original } from './item-schemas.ts';
+import { comparedContent, contentDiffers, cursor, expiredItem, original, outdated } from './item-schemas.ts';
 
 export const problemCodes = Object.keys(PROBLEMS) as ProblemCode[];
 
@@ -18,7 +18,7 @@ export const warnings = z.array(problemDetail).min(1).max(20).optional().meta({
 });
 
 const FIELDS: Partial<Record<ProblemCode, z.core.$ZodShape>> = {
-  'duplicate-item': { contentDiffers, item: original },
+  'duplicate-item': { contentDiffers, outdated, item: original },
   'content-expired': { item: expiredItem },
   'cursor-expired': { cursor },
   'validation-failed': { errors: z.array(problemDetail).min(1).max(20) },

@@ -28,6 +28,8 @@ export type BatchResult = ImportReport & {
   readonly uncompared?: true;
   /** Of a saved item, see `SentItem`. */
   readonly warnings?: readonly ProblemDetail[] | undefined;
+  /** A version that was not saved, because its object has a newer one. */
+  readonly outdated?: true;
   readonly item?: Item | ExpiredItem;
   /** Replaces the item with `Prefer: return=minimal`, and beyond the limit of shown-originals.ts. */
   readonly id?: string;
@@ -58,6 +60,7 @@ export function resultOf(outcome: ItemOutcome, form: Preferences): BatchResult {
       return {
         ...(lenient ? { status: 200 } : { status: 409, code: 'duplicate-item' }),
         contentDiffers: outcome.contentDiffers,
+        ...(outcome.isOutdated && { outdated: true }),
         ...(outcome.uncompared && { uncompared: true }),
         ...shown(outcome.item, minimal),
       };

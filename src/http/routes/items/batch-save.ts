@@ -16,8 +16,9 @@ import {
 import { ServiceFailure } from '../../../model/errors.ts';
 import type { Item } from '../../../model/item.ts';
 import { prepareOriginal, withPoster } from '../../../model/original.ts';
+import { compareMarks } from '../../../model/object-digest.ts';
 import { itemTokens } from '../../../model/request-token.ts';
-import type { SaveOutcome, SaveRequest, Waiter } from '../../../model/save.ts';
+import type { SaveOutcome, SaveRequest, Upload, Waiter } from '../../../model/save.ts';
 import { inSpace } from '../../../model/space.ts';
 import type { SaveMetricOutcome } from '../../../lib/observability/metrics.ts';
 import { yieldIfDue, inSlices, type Steps } from '../../../lib/slices.ts';
@@ -26,10 +27,11 @@ import { insteadOf } from '../../../features/sources/same-event.ts';
 import type { Source } from '../../../features/sources/source-file.ts';
 import type { WebhookItem } from '../../../features/sources/webhook-items.ts';
 import { senderOfClient } from '../../admission/overload/senders.ts';
-import type { Preferences } from '../../server/request/prefer.ts';
+import { hasRandomKey, type Preferences } from '../../server/request/prefer.ts';
 import { toProblem } from '../../server/response/error-handler.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { eventsToSave, formToSave, storedEvent, storedPost } from '../../../features/old-digests/lookups.ts';
+import { newAttempt } from '../../../features/items/pending-save.ts';
 import { PART_EVENTS } from '../../../features/intake/save-each.ts';
 import {
   type BatchResult,
@@ -103,6 +105,7 @@ export class BatchSave {
   readonly #sender: string;
   readonly #tokenOf: ReturnType<typeof itemTokens>;
   #nextNumber: number;
+  #upload: Omit<Upload, 'line'> | undefined;
   /** Items are read one after the other, so that they keep their order although each can pause. */
   readonly #unread: (() => Promise<void>)[] = [];
   /** The events of lists, which must not flood the save queue. */
@@ -121,7 +124,7 @@ export class BatchSave {
     this.#source = events === null ? ids.source : inSpace(events.space, events.name);
     // A stream keeps the queue filled, and must not stop the other requests of its client.
     this.#sender = `${senderOfClient(request).key}${options.mode === 'stream' ? ' stream' : ''}`;
-    this.#tokenOf = itemTokens(ids);
+    this.#tokenOf = itemTokens({ ...ids, isKeyRandom: hasRandomKey(request.headers) });
     this.#nextNumber = first;
   }
 
@@ -295,13 +298,20 @@ export class BatchSave {
     // before, so a retry may change the order.
     const byNumber = this.#tokenOf(number);
     const token = mode === 'stream' ? byNumber : this.#tokenOf(this.#count(identity));
-    const formerToken = mode === 'stream' ? undefined : byNumber.token;
+    const upload = identity.versionMark === undefined ? undefined : this.#uploadAt(number);
+    const formerToken = mode === 'stream' || upload !== undefined ? undefined : byNumber.token;
     submitItem(
-      { identity, item, source, sender: this.#sender, token, formerToken, instead, mode },
+      { identity, item, source, sender: this.#sender, token, formerToken, instead, upload, mode },
       this.#request,
       this.#deps,
       waiter,
     );
+  }
+
+  #uploadAt(number: number): Upload {
+    const { mode, form } = this.#options;
+    this.#upload ??= { token: this.#tokenOf(0).token, attempt: newAttempt(), wantsOnlyId: form.minimal };
+    return { ...this.#upload, line: mode === 'stream' ? number % NUMBERS_PER_EVENT : 0 };
   }
 
   /** Counts an item, and returns how often it occurred before. */
@@ -342,6 +352,7 @@ async function foreseen(
   isEvent: boolean,
   deps: ItemRouteDeps,
 ): Promise<SaveOutcome> {
+  if (item.details.versionOf !== undefined) return foreseenVersion(item, item.details.versionOf, source, deps);
   const found = await (isEvent ? storedEvent(item, source, deps.store) : storedPost(item, source, deps));
   if (found === null) return { kind: 'saved', item: { ...item, id: '', source, createdAt: '' } };
   const duplicate = {
@@ -351,6 +362,21 @@ async function foreseen(
   } as const;
   const other = instead?.(duplicate) ?? null;
   return other === null ? duplicate : foreseen(other, source, isEvent, deps);
+}
+
+async function foreseenVersion(
+  item: NewItem,
+  versionOf: string,
+  source: string,
+  deps: ItemRouteDeps,
+): Promise<SaveOutcome> {
+  const newest = await deps.objects.newest(source, versionOf);
+  const order = newest && compareMarks(identityOf(item, source).versionMark ?? '', newest.mark);
+  if (newest !== null && order === 'unchanged') return { kind: 'duplicate', item: newest.item };
+  if (newest !== null && order === 'outdated')
+    return { kind: 'duplicate', item: newest.item, contentDiffers: true, isOutdated: true };
+  const details = { ...item.details, versionNumber: (newest?.versionNumber ?? 0) + 1 };
+  return { kind: 'saved', item: { ...item, details, id: '', source, createdAt: '' } };
 }
 
 function importResult({ id, ...result }: BatchResult, report: ImportReport | undefined): BatchResult {

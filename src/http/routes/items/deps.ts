@@ -1,6 +1,6 @@
 // What the routes of items need from outside.
 import type { Submit } from '../../../model/save.ts';
-import type { ItemErasure, ItemFeed, TakeoverHistory, ItemStore } from '../../../model/ports.ts';
+import type { ItemErasure, ItemFeed, TakeoverHistory, ItemStore, ObjectStore } from '../../../model/ports.ts';
 import type { RulesOfClient } from '../../../features/auth/client-rules.ts';
 import type { ReadErasureStatus } from '../../../features/erasure/status.ts';
 import type { SourceLookup } from '../../../features/sources/source.ts';
@@ -22,6 +22,7 @@ import type { ENDLESS_TIMES } from '../../server/limits.ts';
 export type ItemRouteDeps = SetupAccessDeps & {
   readonly submit: Submit;
   readonly store: ItemStore;
+  readonly objects: ObjectStore;
   readonly erasure: ItemErasure;
   readonly erasureStatus: ReadErasureStatus;
   readonly feed: ItemFeed;

@@ -43,7 +43,8 @@ const text = z
 export const importedEvent = z
   .strictObject(
     {
-      ...itemFields,
+      content: itemFields.content,
+      dedupKey: itemFields.dedupKey,
       type: text.min(1).max(1_000).optional().meta({
         description: 'The type of the event, for a source that has it in a header, such as `X-GitHub-Event`.',
       }),

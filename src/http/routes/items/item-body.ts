@@ -1,7 +1,8 @@
 // Reads posted items: single ones, and those of a batch in one JSON body.
 import { z } from 'zod';
-import { type Content, EncodedContent, type NewItem, NO_DETAILS } from '../../../model/content.ts';
+import { type Content, EncodedContent, type ItemDetails, type NewItem, NO_DETAILS } from '../../../model/content.ts';
 import { charactersOf } from '../../../model/json/parse-in-steps.ts';
+import { sortableVersion } from '../../../model/sender-version.ts';
 import type { Steps } from '../../../lib/slices.ts';
 import { MAX_BATCH_ITEMS } from '../../server/limits.ts';
 import { parseBody, pointerTo } from '../../server/request/validation.ts';
@@ -41,24 +42,40 @@ const KEY = new RegExp(`^.{1,${MAX_KEY_LENGTH}}$`, 'su');
 /** In JSON, with each character as two escapes. */
 const MAX_KEY_BYTES = 12 * MAX_KEY_LENGTH + 2;
 
-export const dedupKey = z
+const key = z
   .string('must be a string')
   .refine(
-    (key) => KEY.test(key) && key.isWellFormed(),
+    (text) => KEY.test(text) && text.isWellFormed(),
     `must have 1 to ${MAX_KEY_LENGTH} characters and no lone surrogate`,
-  )
-  .meta({
-    minLength: 1,
-    maxLength: MAX_KEY_LENGTH,
-    description:
-      'The deduplication key. Items of one source with the same key are duplicates, whatever their contents. Without a key, the contents are compared.',
-  });
+  );
+const keyFor = (description: string) => key.meta({ minLength: 1, maxLength: MAX_KEY_LENGTH, description });
 
-export const itemFields = { content: sentContent, dedupKey: dedupKey.optional() };
+export const dedupKey = keyFor(
+  'The deduplication key. Items of one source with the same key are duplicates, whatever their contents. Without a key, the contents are compared.',
+);
+
+export const versionOf = keyFor(
+  'The key of an object, such as a SKU. The item is then a duplicate only of the newest item of its source with this key.',
+);
+
+const NO_VERSION = 'must be a whole number, or a time like 2027-01-31T10:00:00Z that is at most an hour ahead';
+const MAX_VERSION_LENGTH = 64;
+
+const version = z.union([z.string().max(MAX_VERSION_LENGTH, NO_VERSION), z.number()], NO_VERSION).meta({
+  description:
+    "With `versionOf`: the sender's own version of the object, as a whole number or a time. An item with a lower one than the object has had is not saved.",
+});
+
+export const versionFields = { versionOf: versionOf.optional(), version: version.optional() };
+
+export const itemFields = { content: sentContent, dedupKey: dedupKey.optional(), ...versionFields };
 
 /** An item to save: a request body, a line of a stream or an element of a batch. */
 export const newItem = z
-  .strictObject({ ...itemFields, dedupKey: dedupKey.nullish() }, 'must be an object with the field content')
+  .strictObject(
+    { ...itemFields, dedupKey: dedupKey.nullish(), versionOf: versionOf.nullish(), version: version.nullish() },
+    'must be an object with the field content',
+  )
   .meta({ id: 'NewItem' });
 
 /** A lookup can leave out the content, because a deduplication key alone identifies an item. */
@@ -92,13 +109,32 @@ export const RECORDS_HINT =
 export function* readItem(body: Buffer | undefined, limits: ContentLimits, at = ''): Steps<SentItem> {
   const json = yield* checkedJson(body, MAX_FIELDS);
   const sentFields = fieldsOf(json);
-  const sent = shallow(sentFields, (name, value) => (name === 'dedupKey' ? keyIn(value) : value));
-  const { content: value, dedupKey: key } = parseItem(newItem, sent, at);
+  const sent = shallow(sentFields, (name, value) =>
+    name === 'content' ? value : name === 'version' ? versionIn(value) : keyIn(value),
+  );
+  const fields = parseItem(newItem, sent, at);
   rejectRepeated(json, sentFields, at);
-  const details = key == null ? NO_DETAILS : { dedupKey: key };
-  const content = yield* contentOf(value as Buffer, limits.maxContentBytes);
+  const details = detailsOf(fields, at);
+  const content = yield* contentOf(fields.content as Buffer, limits.maxContentBytes);
   // The item itself is the first level.
   return checkedItem({ content, details }, json.levels - 1, limits, at);
+}
+
+/** The details that a client can send. Throws a `validation-failed` problem if they do not fit together. */
+export function detailsOf(sent: Omit<z.output<typeof newItem>, 'content'>, at = ''): ItemDetails {
+  if (sent.versionOf == null) {
+    if (sent.version != null) throw invalid({ pointer: `${at}/version`, detail: 'needs versionOf' });
+    return sent.dedupKey == null ? NO_DETAILS : { dedupKey: sent.dedupKey };
+  }
+  if (sent.dedupKey != null)
+    throw invalid({
+      pointer: `${at}/dedupKey`,
+      detail: 'cannot be used with versionOf; to retry safely, send an Idempotency-Key',
+    });
+  if (sent.version == null) return { versionOf: sent.versionOf };
+  if (sortableVersion(String(sent.version), Date.now()) === null)
+    throw invalid({ pointer: `${at}/version`, detail: NO_VERSION });
+  return { versionOf: sent.versionOf, version: sent.version };
 }
 
 /** Like `readItem`. The item of a body with only a deduplication key gets an empty content. */
@@ -169,6 +205,13 @@ function parseItem<T extends z.ZodType>(schema: T, sent: object | null, at = '')
     if (!(error instanceof ProblemError) || (sent !== null && 'content' in sent)) throw error;
     throw new NoContent(error.code, error.message, error.extras);
   }
+}
+
+/** A number that a double cannot hold becomes a string of its digits. */
+function versionIn(value: Buffer): unknown {
+  const text = value.length > MAX_VERSION_LENGTH ? '' : value.toString();
+  if (!/^[-\d]/.test(text)) return keyIn(value);
+  return /^\d{16,}$/.test(text) && String(Number(text)) !== text ? text : Number(text);
 }
 
 function keyIn(value: Buffer): unknown {

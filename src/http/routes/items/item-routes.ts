@@ -13,6 +13,7 @@ import {
 } from '../../../model/content.ts';
 import type { ExpiredItem, Item } from '../../../model/item.ts';
 import { formatItemId, parseItemId } from '../../../model/log-id.ts';
+import { sameContent } from '../../../model/object-digest.ts';
 import type { ListCursor, ListOrder } from '../../../model/ports.ts';
 import { inSpace, sourceCalled, spaceOf } from '../../../model/space.ts';
 import type { EraseMetricOutcome } from '../../../lib/observability/metrics.ts';
@@ -31,6 +32,7 @@ import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown } from '../../server/respo
 import { storedPost } from '../../../features/old-digests/lookups.ts';
 import { exportRoute } from './export-route.ts';
 import { readLookupSteps } from './item-body.ts';
+import { objectRoutes } from './object-routes.ts';
 import type { ItemRouteDeps } from './deps.ts';
 
 const CONTENT_EXPIRED = 'the content of this item has expired';
@@ -41,6 +43,7 @@ const REDIRECTED_POST =
 export function itemRoutes(app: FastifyInstance, deps: ItemRouteDeps): void {
   lookupRoute(app, deps);
   readRoutes(app, deps);
+  objectRoutes(app, deps);
   exportRoute(app, deps);
   eraseRoute(app, deps);
 }
@@ -144,6 +147,11 @@ async function lookUp(
 ): Promise<Item | ExpiredItem | null> {
   const { caller, query } = request;
   const { webhooks = String(caller?.scopes.has('items:write') === false) } = parseQuery(lookupQuery, query);
+  if (wanted.details.versionOf !== undefined) {
+    const newest = await deps.objects.newest(sourceOf(request), wanted.details.versionOf);
+    const mark = identityOf(wanted, sourceOf(request)).versionMark ?? '';
+    return newest !== null && sameContent(mark, newest.mark) ? unlessOfOthers(request, newest.item) : null;
+  }
   const stored = await storedPost(wanted, sourceOf(request), deps);
   if (wanted.details.dedupKey !== undefined) return unlessOfOthers(request, stored);
   const posted = ifCertainlyOwn(request, stored);

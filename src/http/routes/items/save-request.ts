@@ -40,7 +40,9 @@ export function readRequestIds(request: FastifyRequest, deps: Pick<ProxyDeps, 'i
 
 /** Throws the problem of an item that cannot be saved, unless it is saved already. */
 export async function rejectIfNew(item: SentItem, source: string, deps: LookupDeps): Promise<void> {
-  if (item.problem !== undefined && (await storedPost(item, source, deps)) === null) throw item.problem;
+  if (item.problem === undefined) return;
+  // No version is from before a limit.
+  if (item.details.versionOf !== undefined || (await storedPost(item, source, deps)) === null) throw item.problem;
 }
 
 /**
@@ -54,7 +56,10 @@ export function visibleTo<Outcome extends SaveOutcome>(
 ): Outcome | StoredOutcome {
   if (outcome.kind !== 'duplicate' || caller === null || caller.scopes.has('items:read')) return outcome;
   const { item } = outcome;
-  const isOwn = 'contentExpired' in item ? sent?.details.dedupKey !== undefined : isSavedBy(item, caller.client);
+  const isOwn =
+    'contentExpired' in item
+      ? (sent?.details.dedupKey ?? sent?.details.versionOf) !== undefined
+      : isSavedBy(item, caller.client);
   if (isOwn) return outcome;
   if (readsOnlyOwn(caller.scopes)) return { kind: 'duplicate', item: hiddenItem(sent?.content) };
   return 'contentExpired' in item ? outcome : { ...outcome, item: withoutOrigin(item) };
@@ -66,7 +71,7 @@ export const outcomeOf = (result: SaveOutcome | Error): SaveMetricOutcome =>
 /** One item of a request. */
 type ItemToSave = Pick<
   SaveRequest,
-  'identity' | 'item' | 'source' | 'sender' | 'formerToken' | 'isWithdrawn' | 'instead' | 'trace'
+  'identity' | 'item' | 'source' | 'sender' | 'formerToken' | 'isWithdrawn' | 'instead' | 'upload' | 'trace'
 > & {
   readonly token: RequestToken;
   readonly mode: (typeof SAVE_MODES)[number];
@@ -92,13 +97,13 @@ export async function saveItem(toSave: ItemToSave, request: FastifyRequest, deps
 
 /** Gives an item to the save queue, and records its outcome in the metrics and the audit log. Batches and streams call this directly. */
 export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: SaveDeps, waiter: Waiter): void {
-  const { identity, item, source, sender, formerToken, isWithdrawn, instead, trace, mode, client } = toSave;
+  const { identity, item, source, sender, formerToken, isWithdrawn, instead, upload, trace, mode, client } = toSave;
   const { token, tokenKind } = toSave.token;
   const { submit, nowMs, metrics, auditLog } = deps;
   const startedMs = nowMs();
   const deadlineMs = startedMs + deps.saveDeadlineMs;
   submit(
-    { identity, item, source, sender, token, tokenKind, formerToken, deadlineMs, isWithdrawn, instead, trace },
+    { identity, item, source, sender, token, tokenKind, formerToken, deadlineMs, isWithdrawn, instead, upload, trace },
     (result) => {
       // Whoever has taken the item over records it.
       if (isWithdrawn?.() === true) return waiter(result);

@@ -83,9 +83,9 @@ function respondToSave(
       return reply.code(201).headers(headersOf(item)).send(body);
     }
     case 'duplicate': {
-      const { item, contentDiffers } = outcome;
+      const { item, contentDiffers, isOutdated: outdated } = outcome;
       if (readPreferences(request.headers).lenient) {
-        const json = itemJson(item);
+        const json = outdated ? withField(itemJson(item), 'outdated', 'true') : itemJson(item);
         return reply
           .code(200)
           .headers({ ...headersOf(item), 'preference-applied': preferenceApplied({ lenient: true }) })
@@ -93,8 +93,8 @@ function respondToSave(
       }
       return sendProblem(request, reply, {
         code: 'duplicate-item',
-        message: 'this item is saved already',
-        extras: { headers: { location: pathOf(item) }, fields: { contentDiffers }, item },
+        message: outdated ? 'a newer version of this object is saved' : 'this item is saved already',
+        extras: { headers: { location: pathOf(item) }, fields: { contentDiffers, outdated }, item },
       });
     }
     case 'busy':

@@ -16,14 +16,14 @@ const documentedAsInteger = (minimum: number, maximum: number, byDefault: number
   },
 });
 
-const source = z
+export const source = z
   .string('must be given once')
   .regex(/^[a-z0-9._-]{1,64}$/, 'is not the name of a source')
   .optional();
 
 const cursor = z.string('must be given once').max(MAX_CURSOR_LENGTH, NO_CURSOR).optional();
 
-const limit = z
+export const limit = z
   .string(`must be a whole number from 1 to ${MAX_LIMIT}, given once`)
   .regex(/^[1-9]\d{0,3}$/, `must be a whole number from 1 to ${MAX_LIMIT}`)
   .transform(Number)

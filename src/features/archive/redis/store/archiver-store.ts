@@ -9,7 +9,7 @@ import { BUSY } from '../../../history/busy.ts';
 import { countOfEntries, restoredSetup } from '../../../setup/restored.ts';
 import { type AckObserver, ConfirmedScript } from '../../../../redis/confirm/confirmed-script.ts';
 import { type NodeMemory, readMemory } from '../../../../redis/connection/node-info.ts';
-import { withIds } from '../../../../redis/data/ids-in-lua.ts';
+import { withObjects } from '../../../../redis/data/ids-in-lua.ts';
 import {
   archiveKeys,
   type Keyspace,
@@ -36,10 +36,11 @@ import {
   type StateReply,
 } from './partition-state.ts';
 
-const SOURCE = withIds(
+const SOURCE = withObjects(
   ['common', 'subscriptions', 'uploads', 'steps', 'forget', 'resize', 'catch-up', 'run']
     .map((name) => readFileSync(new URL(`${name}.lua`, import.meta.url), 'utf8'))
     .join('\n'),
+  'archiver',
 );
 
 export type IndexEntry = readonly [bucket: string, digest: string, id: string];

@@ -22,6 +22,7 @@ function catchUp.erase(keys, call)
     local index, digest, id = keys.index .. item[1], bytesOf(item[2]), item[3]
     if redis.call('HGET', index, digest) == id then
       redis.call('HDEL', index, digest)
+      afterUnindexing(keys.index, digest, id)
       redis.call('XDEL', keys.items, id)
       redis.call('HINCRBY', keys.counts, 'deleted', 1)
       setCount(keys, 'erasedAgainMs', serverMs())
@@ -62,6 +63,7 @@ function catchUp.index(keys, call)
     local index, digest, id = keys.index .. item[1], bytesOf(item[2]), item[3]
     if redis.call('HSETNX', index, digest, id) == 1 then
       added = added + 1
+      if afterIndexing(keys.index, call.buckets, digest, id) then setCount(keys, 'versions', 1) end
     else
       -- It was saved again after Redis had lost it, or after an erasure that no list has yet. Only the later one exists.
       local known = redis.call('HGET', index, digest)

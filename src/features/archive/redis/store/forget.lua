@@ -45,6 +45,7 @@ function catchUp.unindex(keys, call)
     local index, digest, id = keys.index .. item[1], bytesOf(item[2]), item[3]
     if redis.call('HGET', index, digest) == id then
       redis.call('HDEL', index, digest)
+      afterUnindexing(keys.index, digest, id)
       if isAfter(id, forgotten) then uncounted = uncounted + 1 end
     end
   end

@@ -5,7 +5,14 @@ import { compareIds, type IdRange, isAfter, isIn, latest } from '../../../../mod
 import type { ItemKey, ItemToWrite } from '../../format/line.ts';
 import { possibleDigests } from '../../../../model/content.ts';
 import { digestHintIn, plainBytes, withDecompressed } from '../../../../redis/data/compression.ts';
-import { archiveKeys, countsKey, indexKey, itemsKey, type Keyspace } from '../../../../redis/data/keys.ts';
+import {
+  archiveKeys,
+  countsKey,
+  indexKey,
+  itemsKey,
+  type Keyspace,
+  packedDigests,
+} from '../../../../redis/data/keys.ts';
 import { rawEntry, savedItem, sourceIn, type StoredEntry } from '../../../../redis/data/stream-entry.ts';
 import { archivedItemOf } from '../archived-entry.ts';
 import { Catalog } from '../catalog.ts';
@@ -140,7 +147,7 @@ export class PartitionReader {
     );
     const digests = likely.map(({ digest }) => digest);
     const keys = digests.map((digest) => indexKey(this.#keyspace, partition, bucketOf(this.#keyspace, digest)));
-    const reply = await this.#redis.eval(INDEXED_IDS, keys.length, ...keys, Buffer.from(digests.join(''), 'hex'));
+    const reply = await this.#redis.eval(INDEXED_IDS, keys.length, ...keys, packedDigests(digests));
     const ids = String(reply).split(' ');
     if (likely.every(({ id }, i) => id === ids[i])) return likely;
     return Promise.all(

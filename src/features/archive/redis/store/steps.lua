@@ -184,6 +184,7 @@ function steps.lose(keys, call)
     local index, digest, id = keys.index .. item[1], bytesOf(item[2]), item[3]
     if redis.call('HGET', index, digest) == id and isAfter(id, markOf(keys, 'expired')) then
       redis.call('HDEL', index, digest)
+      afterUnindexing(keys.index, digest, id)
       redis.call('SADD', keys.erased, id)
       if isMoving then redis.call('HSET', keys.counts, 'erased ' .. id, digest) end
       ids[#ids + 1] = id

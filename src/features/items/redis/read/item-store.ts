@@ -69,27 +69,33 @@ export class RedisItemStore implements ItemStore {
   }
 
   async list(from: ListCursor | ListOrder, limit: number, options: ListOptions = {}): Promise<ItemPage> {
-    if (this.#listings.pendingCount >= MAX_WAITING_LISTINGS) {
-      throw new ServiceFailure('overloaded', 'too many listings wait');
-    }
     // The wait for a turn counts.
     const deadlineMs = performance.now() + this.#retryForMs;
-    return this.#listings(async () => {
+    return this.inTurn(async () => {
       if (options.isWanted?.() === false) return { items: [], next: null };
-      return this.#read(() => listItems(this.#shards, this.#logs, from, limit, options), deadlineMs);
+      return this.retried(() => listItems(this.#shards, this.#logs, from, limit, options), deadlineMs);
     });
   }
 
+  /** Runs the reading of a page when few others are being read. */
+  async inTurn<T>(readPage: () => Promise<T>): Promise<T> {
+    if (this.#listings.pendingCount >= MAX_WAITING_LISTINGS) {
+      throw new ServiceFailure('overloaded', 'too many listings wait');
+    }
+    return this.#listings(readPage);
+  }
+
   async counts(): Promise<ItemCounts> {
-    const { archived: _, forgotten: __, ...counts } = await this.#read(() => readCounts(this.#shards));
+    const { archived: _, forgotten: __, ...counts } = await this.retried(() => readCounts(this.#shards));
     return counts;
   }
 
   #readIn<T>(partition: number, read: (redis: Redis) => Promise<T>): Promise<T> {
-    return this.#read(() => read(this.#shards.shardOf(partition).pages));
+    return this.retried(() => read(this.#shards.shardOf(partition).pages));
   }
 
-  async #read<T>(attempt: () => Promise<T>, deadlineMs = performance.now() + this.#retryForMs): Promise<T> {
+  /** Repeats a read through a failover. Throws `ServiceFailure`. */
+  async retried<T>(attempt: () => Promise<T>, deadlineMs = performance.now() + this.#retryForMs): Promise<T> {
     try {
       return await retryUntil(deadlineMs, attempt, (error) => reasonOf(error) !== 'other');
     } catch (error) {

@@ -1,6 +1,8 @@
 // Binds idempotency keys to items before these are saved, because key and item are usually on different masters.
 import { readFileSync } from 'node:fs';
+import type { Identity } from '../../../../model/content.ts';
 import { ServiceFailure } from '../../../../model/errors.ts';
+import { keyRecordOf } from '../../../../model/object-digest.ts';
 import type { SaveRequest } from '../../../../model/save.ts';
 import { retryUntil } from '../../../../model/retry.ts';
 import { failureOf, reasonOf, type UnconfirmedReason } from '../../../../redis/connection/faults.ts';
@@ -97,7 +99,7 @@ export class KeyReservations {
       ]),
     );
     const ordered = [...byPartition.values()].flat();
-    const digests = Buffer.concat(ordered.map(({ identity }) => identity.digest));
+    const digests = Buffer.concat(ordered.map(({ identity }) => recordedOf(identity)));
     const args = [String(IDEMPOTENCY_KEY_TTL_SECONDS), records.join('\n'), digests];
     answer(ordered, await this.#script.run(commits, { keys: [], args }));
   }
@@ -106,6 +108,9 @@ export class KeyReservations {
     return partitionOfToken(this.#shards.keyspace, token);
   }
 }
+
+const recordedOf = ({ hex, versionMark }: Identity): Buffer =>
+  Buffer.from(versionMark === undefined ? hex : keyRecordOf(hex, versionMark), 'hex');
 
 const isFull = (error: Error): boolean => error instanceof ServiceFailure && error.code === 'storage-full';
 const isTemporary = (error: Error): boolean => error instanceof ServiceFailure && !isFull(error);

@@ -1,5 +1,6 @@
 -- Saves a batch of items atomically. It alone decides whether an item is new, in decideNext at the end.
--- A requester is one of the requests that want to save an item. save-script.ts writes the arguments, and adds ids.lua and other-digest.lua.
+-- A requester is one of the requests that want to save an item. save-script.ts writes the arguments, and adds ids.lua, objects.lua,
+-- other-digest.lua and save-version.lua.
 --
 -- It always writes, if only a count: without a write, WAIT confirms nothing (Redis 7.2 and later).
 --
@@ -22,7 +23,8 @@
 --   isFull   1 if Redis is full: then no item is saved and no key recorded. Otherwise absent
 -- The line of a partition:
 --   1 items     stream  the log of the partition
---   2 counts    hash    saved; commits without a new item, so that they write, too; expired, see expire-contents.lua
+--   2 counts    hash    saved; commits without a new item, so that they write, too; expired, see expire-contents.lua;
+--                       versions, 1 once it has had a version of an object
 --   3 index     start of the keys of its index; the number of the bucket follows. Hash: digest -> stream id
 --   4 moveLock  string  exists while the partition is being moved, see keys.ts
 --   5 sources   stream  of expired items, see expire-contents.lua
@@ -31,7 +33,7 @@
 -- The batch contains for each item, as in ITEM:
 --   1 partition  its line in partitions, from 0
 --   2 bucket     of the index
---   3 digest     20 bytes, binary
+--   3 digest     20 bytes, binary. For a version, that of its object
 --   4 other      empty, unless the data can have old digests, see other-digest.lua
 --   5 lock       the key of its Redlock lock
 --   6 lockValue  the value with which the caller acquired the lock; empty if it did not
@@ -40,6 +42,7 @@
 --   9 late       empty, or for a webhook that is saved late: its time of arrival, and the start of the keys of notes, see
 --                erase-items.lua
 --   10 requesters  number of requesters
+--   11 isVersion   1 if the fields of save-version.lua follow
 -- then for each requester, in the order of arrival, as in REQUESTER:
 --   1 token     the request token
 --   2 source    the source of the request
@@ -52,6 +55,10 @@
 --                                         saved earlier, by the request with this source and token. unrecorded: tokens
 --                                         whose key could not be recorded because of isFull. fields: those of the log
 --                                         entry, absent if they equal the request, EXPIRED if the content has expired
+--   {'version', id, details}              a version, saved now. details: the end of their JSON, with what was added
+--   {'unchanged', id, number}             a duplicate of the newest version, of which only the id is wanted
+--   {'contested', id, since, isRetry, isLower}
+--                                         a version that may be older than the newest, see `Contested`; nothing was saved
 --   {'key_reused'}                        every requester's key was used for another item; nothing was saved
 --   {'erased', id}                        a late webhook whose item was erased after its arrival; nothing was saved
 --   {'unlocked'}                          a new item, and the caller does not hold its lock; nothing was saved
@@ -63,7 +70,7 @@
 
 local PARTITION = '(%S+) (%S+) (%S+) (%S+) (%S+) (%d) (%d+)'
 -- Numbers are big-endian, and each text follows its length.
-local ITEM = '>B Bc0 c20 Bc0 Bc0 Bc0 Bc0 I4c0 Bc0 B'
+local ITEM = '>B Bc0 c20 Bc0 Bc0 Bc0 Bc0 I4c0 Bc0 B B'
 local REQUESTER = '>Bc0 Bc0 Bc0'
 -- The second field of a log entry: kind, source and request token. Sources contain no space.
 local META = '^(%w) (%S*) (.*)$'
@@ -91,7 +98,7 @@ for items, counts, index, moveLock, sources, isArchived, buckets in partitions:g
     obstacle = isArchived == '1' and not kept[1] and 'LOADING the keys of the partition were deleted'
       or kept[2] and kept[2] ~= buckets and 'LOADING the index is being resized'
   end
-  keysOf[#keysOf + 1] = { items, counts, index, sources, obstacle }
+  keysOf[#keysOf + 1] = { items, counts, index, sources, obstacle, buckets }
 end
 
 -- The last id from the clock; nil before the first new item.
@@ -110,6 +117,12 @@ local function nextId()
   end
   clockSeq = clockSeq + 1
   return string.format('%d-%d', clockMs, clockSeq)
+end
+
+-- All later saves have a later id.
+local function lastId()
+  if clock == '' then return string.format('%.0f-999999999999999', serverMs() - 1) end
+  return clockMs and string.format('%d-%d', clockMs, clockSeq) or redis.call('HGET', clock, 'clock') or '0-0'
 end
 
 local function append(items, ...)
@@ -167,24 +180,40 @@ end
 local saved = {}
 -- The counts of a partition that is here.
 local written
+-- The counts of the partitions that have got a version.
+local versioned = {}
 
 local function decideNext(content, request)
-  local partition, bucket, digest, other, lock, lockValue, kind, details, late, requesters
-  partition, bucket, digest, other, lock, lockValue, kind, details, late, requesters, at = struct.unpack(ITEM, batch, at)
-  local items, counts, index, sources, obstacle = unpack(keysOf[partition + 1])
+  local partition, bucket, digest, other, lock, lockValue, kind, details, late, requesters, version
+  partition, bucket, digest, other, lock, lockValue, kind, details, late, requesters, version, at = struct.unpack(ITEM, batch, at)
+  if version == 1 then version, at = readVersion(batch, at) else version = nil end
+  local items, counts, indexStart, sources, obstacle, buckets = unpack(keysOf[partition + 1])
   if obstacle then return undecided(requesters, 'moved', obstacle) end
-  index, written = index .. bucket, counts
+  local index = indexStart .. bucket
+  written = counts
   -- The fields of an entry are found by their position.
   if request ~= '' and details == '' then details = '{}' end
 
   other = other ~= '' and readOther(other)
   if late ~= '' then
-    local erased = erasedSince(late, digest) or other and other.isShared and erasedSince(late, other.digest)
+    local erased = erasedSince(late, version and digest .. version.mark or digest)
+      or other and other.isShared and erasedSince(late, other.digest)
     if erased then return undecided(requesters, 'erased', erased) end
   end
 
-  local id = redis.call('HGET', index, digest)
-  local indexed = digest
+  local id, result
+  local indexed, recorded = digest, digest
+  if version then
+    id, result = compareVersion(version, indexStart, buckets, digest, lastId, isFull)
+    if result then
+      nextRequester()
+      return result
+    end
+    -- As `keyRecordOf` in object-digest.ts.
+    recorded = digest:sub(1, OBJECT_BYTES - CONTENT_BYTES) .. version.mark:sub(1, CONTENT_BYTES)
+  else
+    id = redis.call('HGET', index, digest)
+  end
   if other then
     local _, requesterSource = struct.unpack(REQUESTER, batch, at)
     id, indexed = findUnderOther(other, digest, id, requesterSource, index, items, counts, sources)
@@ -212,7 +241,7 @@ local function decideNext(content, request)
   local reused, unrecorded = {}, {}
   for _ = 1, requesters do
     local token, requesterSource, record = nextRequester()
-    local usedElsewhere = record ~= '' and isReused(record, digest)
+    local usedElsewhere = record ~= '' and isReused(record, recorded)
     if usedElsewhere == nil then
       unrecorded[#unrecorded + 1] = token
     elseif usedElsewhere then
@@ -225,6 +254,10 @@ local function decideNext(content, request)
   if #reused == requesters then return { 'key_reused' } end
   if id then return { 'duplicate', id, source, creator, reused, unrecorded, original } end
   local meta = kind .. ' ' .. source .. ' ' .. creator
+  if version then
+    indexed, result = noteVersion(version, digest, items)
+    index, details, versioned[counts] = bucketKeyOf(indexStart, buckets, indexed), details:sub(1, -2) .. ',' .. result, true
+  end
   if details == '' then
     id = append(items, 'c', content, 'm', meta)
   elseif request == '' then
@@ -234,6 +267,7 @@ local function decideNext(content, request)
   end
   redis.call('HSET', index, indexed, id)
   saved[counts] = (saved[counts] or 0) + 1
+  if version then return { 'version', id, result } end
   if #reused == 0 then return id end
   return { 'saved', id, source, creator, reused }
 end
@@ -242,5 +276,7 @@ local results = {}
 for i = 5, #ARGV - 1, 2 do results[#results + 1] = decideNext(ARGV[i], ARGV[i + 1]) end
 if clockMs then redis.call('HSET', clock, 'clock', string.format('%d-%d', clockMs, clockSeq)) end
 for counts, n in pairs(saved) do redis.call('HINCRBY', counts, 'saved', n) end
+for counts in pairs(versioned) do redis.call('HSET', counts, 'versions', 1) end
+if not isFull then writeRequests() end
 if written and next(saved) == nil then redis.call('HINCRBY', written, 'commits', 1) end
 return results

@@ -1,15 +1,18 @@
 // The arguments and replies of save-items.lua. Only this file knows them.
 import { readFileSync } from 'node:fs';
-import type { NewItem } from '../../../../model/content.ts';
-import { positionOf } from '../../../../model/log-id.ts';
+import type { ItemDetails, NewItem } from '../../../../model/content.ts';
+import { idBefore, positionOf } from '../../../../model/log-id.ts';
 import { storedOriginal } from '../../../../model/original.ts';
-import type { SaveCommand, SaveResult } from '../../../../model/ports.ts';
+import type { SaveCommand, SaveResult, VersionRequest } from '../../../../model/ports.ts';
+import type { TokenKind } from '../../../../model/request-token.ts';
 import type { ScriptCall } from '../../../../redis/confirm/confirmed-script.ts';
-import { withIds } from '../../../../redis/data/ids-in-lua.ts';
+import { withObjects } from '../../../../redis/data/ids-in-lua.ts';
 import {
   countsKey,
   expiredSourcesKey,
+  firstSeenKey,
   keyLine,
+  newRecordsKey,
   partitionKeys,
   partitionLockKey,
   placementOf,
@@ -28,11 +31,19 @@ import {
 import { ByteWriter } from './byte-writer.ts';
 import { erasedKeyStart } from './erased-note.ts';
 
-const FILES = ['other-digest.lua', 'save-items.lua'];
-export const SAVE_SCRIPT = withIds(
+const FILES = ['other-digest.lua', 'save-version.lua', 'save-items.lua'];
+export const SAVE_SCRIPT = withObjects(
   FILES.map((name) => readFileSync(new URL(name, import.meta.url), 'utf8')).join('\n'),
 );
 export const IDEMPOTENCY_KEY_TTL_SECONDS = 24 * 60 * 60;
+/** For how long a retry undoes no newer version. Each request has a record, so it is short where no program can repeat it. */
+export const RETRY_WINDOW_SECONDS: Readonly<Record<TokenKind, number>> = {
+  key: IDEMPOTENCY_KEY_TTL_SECONDS,
+  batch: IDEMPOTENCY_KEY_TTL_SECONDS,
+  'random-key': 3_600,
+  attempt: 300,
+  random: 300,
+};
 /** Of one item in the argument `batch`, with one requester. */
 const EXPECTED_BYTES = 256;
 
@@ -58,7 +69,7 @@ export function saveCall(
   const batch = new ByteWriter(commands.length * EXPECTED_BYTES);
   const texts: (string | Buffer)[] = [];
   for (const { command, packed, lockKey, lockValue } of commands) {
-    const { identity, item, requesters } = command;
+    const { identity, item, requesters, version } = command;
     const { partition, bucket } = placementOf(keyspace, identity);
     if (!partitions.includes(partition)) partitions.push(partition);
     batch.byte(partitions.indexOf(partition));
@@ -72,6 +83,9 @@ export function saveCall(
     const receivedMs = item.original?.receivedMs;
     batch.shortText(receivedMs === undefined ? '' : `${receivedMs} ${erasedKeyStart(keyspace, partition)}`);
     batch.byte(requesters.length);
+    batch.byte(Number(version !== undefined));
+    if (version !== undefined)
+      writeVersion(batch, identity.versionMark ?? '', version, { keyspace, isCluster }, partition);
     for (const { token, source, isIdempotencyKey } of requesters) {
       batch.shortText(token);
       batch.shortText(source);
@@ -102,7 +116,46 @@ function writeOther(batch: ByteWriter, other: SaveCommand['other']): void {
   batch.hex(bytes.toString('hex'));
 }
 
-export function decisionIn(reply: SaveReply, { requesters, item }: SaveCommand, partition: number): Decision {
+/** See `VERSION` in save-version.lua. */
+function writeVersion(
+  batch: ByteWriter,
+  mark: string,
+  { token, tokenKind, attempt, line, mayBeSaved, wantsOnlyId, arrivedMs, examined = '' }: VersionRequest,
+  { keyspace, isCluster }: Pick<Shards, 'keyspace' | 'isCluster'>,
+  partition: number,
+): void {
+  batch.byte(mark.length / 2);
+  batch.hex(mark);
+  const record = firstSeenKey(keyspace, isCluster ? partition : 0, token);
+  const newRecords = isCluster ? newRecordsKey(keyspace, partition) : '-';
+  batch.text(`${record} ${RETRY_WINDOW_SECONDS[tokenKind]} ${attempt} ${newRecords}`);
+  batch.shortText(String(line));
+  batch.byte(Number(mayBeSaved) + 2 * Number(wantsOnlyId));
+  batch.shortText(arrivedMs === undefined ? '' : idBefore(`${Math.floor(arrivedMs)}-0`));
+  batch.shortText(examined);
+}
+
+/** The item of the command, with what the store has added to its details. */
+function versionAt(
+  kind: 'saved' | 'duplicate',
+  id: unknown,
+  added: ItemDetails,
+  { requesters: [first], item }: SaveCommand,
+  partition: number,
+): Decision {
+  return {
+    kind,
+    position: positionOf(String(id), partition),
+    item: { ...item, details: { ...item.details, ...added } },
+    source: first?.source ?? '',
+    token: kind === 'saved' ? (first?.token ?? '') : '',
+    reused: [],
+    unrecorded: [],
+  };
+}
+
+export function decisionIn(reply: SaveReply, command: SaveCommand, partition: number): Decision {
+  const { requesters, item } = command;
   if (Buffer.isBuffer(reply)) {
     const [first] = requesters;
     if (first === undefined) throw new Error('an item was saved without a claim');
@@ -125,6 +178,15 @@ export function decisionIn(reply: SaveReply, { requesters, item }: SaveCommand, 
         reused: reused.map(String),
         unrecorded: unrecorded.map(String),
       };
+    }
+    case 'version':
+      return versionAt('saved', values[0], JSON.parse(`{${String(values[1])}`) as ItemDetails, command, partition);
+    case 'unchanged':
+      return versionAt('duplicate', values[0], { versionNumber: values[1] as number }, command, partition);
+    case 'contested': {
+      const [id, since, isRetry, isLower] = values;
+      const position = positionOf(String(id), partition);
+      return { kind, position, since: String(since), isRetry: isRetry === 1, isLower: isLower === 1 };
     }
     case 'unlocked':
     case 'key_reused':

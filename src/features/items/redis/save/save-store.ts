@@ -149,7 +149,7 @@ export class RedisSaveStore implements SaveStore {
   #pack(command: SaveCommand): PackedCommand {
     const { content, details } = command.item;
     // The digest of a deduplication key costs the archiver little.
-    const hint = details.dedupKey === undefined ? command.identity.hex : undefined;
+    const hint = details.dedupKey === undefined && command.version === undefined ? command.identity.hex : undefined;
     return { command, packed: compressed(content, hint) };
   }
 

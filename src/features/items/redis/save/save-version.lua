@@ -1,0 +1,103 @@
+-- For save-items.lua: compares a version with the newest one of its object. features/items/README.md explains the rules.
+
+-- Exports:
+local readVersion, compareVersion, noteVersion, writeRequests
+
+do
+  -- For each version, after the fields of its item:
+  --   1 mark       see model/object-digest.ts
+  --   2 request    the key of its record, the TTL in seconds, the attempt, and the list of new records (see keys.ts)
+  --   3 line       its number in the request
+  --   4 flags      1: an earlier commit may have saved it. 2: of an unchanged object, only the id is wanted
+  --   5 arrived    for a late one, the last id before its arrival; else empty
+  --   6 examined   the versions up to this id are no reason against it; may be empty
+  local VERSION = '>Bc0 I4c0 Bc0 B Bc0 Bc0'
+
+  function readVersion(batch, at)
+    local version = {}
+    version.mark, version.request, version.line, version.flags, version.arrived, version.examined, at =
+      struct.unpack(VERSION, batch, at)
+    return version, at
+  end
+
+  -- The record of a request is "SINCE ATTEMPT LINE BEFORE": the last id when it was first seen, its latest attempt, the highest
+  -- line that was seen, and the highest that earlier attempts had brought. So an unchanged row needs no record of its own.
+  local requests = {}
+
+  local function requestOf(text, lastId)
+    if requests[text] then return requests[text] end
+    local key, ttlSeconds, attempt, newRecords = text:match('(%S+) (%d+) (%S+) (%S+)')
+    local stored = redis.call('GET', key)
+    local since, latest, line, before = (stored or ''):match('(%S+) (%S+) (%S+) (%S+)')
+    requests[text] = {
+      key = key, ttlSeconds = ttlSeconds, attempt = attempt, newRecords = newRecords, stored = stored,
+      since = since or lastId(), line = tonumber(line or 0), before = tonumber(latest == attempt and before or line or -1),
+    }
+    return requests[text]
+  end
+
+  function writeRequests()
+    for _, one in pairs(requests) do
+      local record = string.format('%s %s %.0f %.0f', one.since, one.attempt, one.line, one.before)
+      -- Only the first attempt sets the time, or a key that is used each night would never expire.
+      if one.before < 0 then
+        redis.call('SET', one.key, record, 'EX', one.ttlSeconds)
+      else
+        redis.call('SET', one.key, record, 'KEEPTTL')
+      end
+      if record ~= one.stored and one.newRecords ~= '-' then redis.call('RPUSHX', one.newRecords, one.key) end
+    end
+  end
+
+  -- Of two versions that senders have named: positive if the first is higher. Nil if one is missing, or of another kind.
+  local function compare(a, b)
+    if a == '' or b == '' or math.floor(a:byte() / 16) ~= math.floor(b:byte() / 16) then return nil end
+    for i = 1, math.max(#a, #b) do
+      local difference = (a:byte(i) or 0) - (b:byte(i) or 0)
+      if difference ~= 0 then return difference end
+    end
+    return 0
+  end
+
+  -- The id after which newer versions speak against this one, or nil.
+  local function contestedSince(version, request, isRetry)
+    local since = (isRetry or version.flags % 2 == 1) and request.since or nil
+    if version.arrived ~= '' and (not since or isAfter(since, version.arrived)) then since = version.arrived end
+    return since and version.examined ~= '' and isAfter(version.examined, since) and version.examined or since
+  end
+
+  -- Returns the id of the newest version if the item is a duplicate of it; or false, and a result if it must not be saved either.
+  function compareVersion(version, index, buckets, object, lastId, isFull)
+    local request, head = requestOf(version.request, lastId), readHead(index, object)
+    local line = tonumber(version.line)
+    local isRetry, id = line <= request.before, newestId(index, buckets, object, head)
+    request.line, version.head, version.previous = math.max(request.line, line), head, id or erasedId(head)
+    if not id then return false end
+    local order = compare(namedIn(version.mark), highestOf(head))
+    local since = contestedSince(version, request, isRetry)
+    if head.mark:sub(1, CONTENT_BYTES) == version.mark:sub(1, CONTENT_BYTES) then
+      -- Otherwise another content with a version in between would replace it.
+      if not isFull and namedIn(version.mark) ~= '' and (order or 1) > 0 then
+        head.rest = namedIn(version.mark)
+        writeHead(head)
+      end
+      if version.flags >= 2 and not since then return false, { 'unchanged', id, head.number } end
+      return id
+    end
+    local isLower = order and order < 0
+    if isLower or (order or 0) == 0 and since and isAfter(id, since) then
+      return false, { 'contested', id, since or id, isRetry and 1 or 0, isLower and 1 or 0 }
+    end
+    return false
+  end
+
+  -- Makes the version the newest. Returns its digest, and the fields to add to its details, which end that JSON.
+  function noteVersion(version, object, items)
+    local head = version.head
+    local highest = namedIn(version.mark) == '' and highestOf(head) or ''
+    head.number, head.count, head.mark, head.rest = head.number + 1, head.count + 1, version.mark, highest
+    writeHead(head)
+    local previous = version.previous and ',"previousId":"' .. version.previous .. '-' .. items:match('{(%d+)}$') .. '"' or ''
+    return versionDigest(object, head.number, head.mark), string.format('"versionNumber":%.0f%s}', head.number, previous)
+  end
+end
