@@ -13,6 +13,8 @@ export type Item = {
   readonly content: unknown;
   /** The API key client or webhook source that saved it. */
   readonly source: string;
+  /** Only from a subscription with `spaces`: the space of the item, or null for the default space. */
+  readonly space?: string | null;
   /** The client whose API key posted it to that webhook source. */
   readonly postedBy?: string;
   /** The deduplication key, if it was saved with one. */
@@ -276,6 +278,8 @@ export type SubscriptionSetup = {
     /** Also if the entry has `perMinute`. It can be a fraction. */
     readonly perSecond: number | null;
   } | null;
+  /** Only if it takes the items of many spaces. */
+  readonly spaces?: 'all' | readonly string[];
   /** For people: a sentence for each condition of `where`. */
   readonly filter: readonly string[];
   readonly orderKey: string | null;

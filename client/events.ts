@@ -35,6 +35,8 @@ export type EventSummary = {
   readonly createdAt: string;
   /** The true time of the save. Only if `createdAt` is later, because the clock of Redis was once ahead. */
   readonly savedAt?: string;
+  /** Only if the event is in a space. */
+  readonly space?: string;
   /** The client whose API key posted it to its source. */
   readonly postedBy?: string;
   readonly source: string;
@@ -170,6 +172,8 @@ export type SearchPage = Page & {
 export type FilterCall = {
   /** Tries it on notices. */
   readonly space?: '_service' | undefined;
+  /** As in a subscription. It needs the scope `setup`. */
+  readonly spaces?: 'all' | readonly string[] | undefined;
   readonly sources?: readonly string[] | undefined;
   readonly where?: Readonly<Record<string, unknown>> | undefined;
   /** Only for `warnings`. */

@@ -1,9 +1,10 @@
 // Process entry: `node src/app/check-going-back.ts [VERSION]`, with the settings of an instance. Exits with code 1, and says
 // why, if that release is older than the previous one, or would expose or misread the stored data. `update.sh --back` runs it.
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { OWN_SCOPE, readKeyFile } from '../features/auth/key-file.ts';
+import { jsonIn } from '../lib/json-file/json-file.ts';
 import { isBefore } from '../lib/version.ts';
-import { storedEntryIn } from '../features/setup/stored-entry.ts';
+import { type Definition, storedEntryIn } from '../features/setup/stored-entry.ts';
 import { type Config, loadConfig } from './config.ts';
 import { readProcessConfig } from './entry.ts';
 import { openCommandStore, readLayout } from './open-command-store.ts';
@@ -32,7 +33,9 @@ async function obstaclesInData(): Promise<string[]> {
   try {
     await readLayout(store);
     const records = Object.values((await store.storedSetup.read(null))?.records ?? {});
-    const ofAccess = isBefore(version, '2.0.0') ? [...unknownScopes(config), ...unknownFields(records)] : [];
+    const ofAccess = isBefore(version, '2.0.0')
+      ? [...unknownScopes(config), ...unknownFields(records), ...manySpaces(config, records)]
+      : [];
     return [...(await store.obstaclesFor({ version })), ...ofAccess];
   } catch (error) {
     const causes = [(error as Error).message, ...store.checks.problems.map(({ text }) => text)];
@@ -60,4 +63,19 @@ function unknownFields(records: readonly string[]): string[] {
       ({ name }) =>
         `That release would reject all posts to the source ${name}, because it does not know "clients". Remove that field in the console. Every API key with items:write can then post there.`,
     );
+}
+
+function manySpaces({ SUBSCRIPTIONS_FILE: path }: Config, records: readonly string[]): string[] {
+  const file = path !== undefined && existsSync(path) ? jsonIn(readFileSync(path, 'utf8')) : {};
+  const { subscriptions = {} } = file as { subscriptions?: Record<string, Definition> };
+  const stored = records
+    .flatMap((text) => storedEntryIn(text) ?? [])
+    .filter(({ kind, action }) => kind === 'subscriptions' && action !== 'deleted')
+    .map(({ name, entry }) => [name, entry] as const);
+  return [...Object.entries(subscriptions), ...stored].flatMap(([name, entry]) => {
+    const start = `That release would deliver nothing to the subscription ${name}, because it does not know`;
+    if ('spaces' in entry)
+      return `${start} "spaces". Create a subscription for each space, let ${name} deliver what it has left, and delete it.`;
+    return JSON.stringify(entry).includes('{space}') ? `${start} {space}. Write the name of the space there.` : [];
+  });
 }

@@ -6,6 +6,9 @@ import { hash } from 'node:crypto';
 export const SERVICE_SPACE = '_service';
 export const SERVICE_SOURCES = ['notices', 'heartbeat'] as const;
 
+/** The space of a subscription with `spaces`. Nothing else is in it, so a check for one space leaves such a subscription out. */
+export const MANY_SPACES = '*';
+
 /** The space of a source; empty if it has none. */
 export const spaceOf = (source: string): string => source.slice(0, Math.max(0, source.indexOf('/')));
 

@@ -1,4 +1,5 @@
 // Which failures a new `push` entry may have cured, so that their items need not wait for the end of their pauses.
+import { nameIn } from '../model/space.ts';
 import type { Endpoint } from '../features/push-request/read-endpoints.ts';
 import { hasValueOfEvent, namesInUrl } from '../features/delivery/templates/url-template.ts';
 
@@ -14,7 +15,7 @@ const targetOf = ({ url, appendPath, oauth2 }: Endpoint): string => JSON.stringi
 
 const requestOf = (endpoint: Endpoint): string => {
   const { as, method, url, secrets, signers, sources, headers, headerTemplates, body, type, defaults } = endpoint;
-  const used = signers.filter(([source]) => sources?.includes(source) !== false);
+  const used = signers.filter(([source]) => sources?.includes(nameIn(source)) !== false);
   return JSON.stringify([as, method, namesInUrl(url), secrets, used, headers, headerTemplates, body, type, defaults]);
 };
 

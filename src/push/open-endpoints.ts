@@ -51,7 +51,7 @@ export function openEndpoints(
       if ('mistake' in endpoint || endpoint.as !== 'original') endpoints.set(name, endpoint);
       // It would send the events of stored sources without their signatures.
       else if (records !== null)
-        endpoints.set(name, { ...endpoint, signers: signersIn(subscriptionConfigs.get(name)?.space ?? '', signers) });
+        endpoints.set(name, { ...endpoint, signers: signersIn(subscriptionConfigs.get(name) ?? {}, signers) });
     }
     use(endpoints);
   };

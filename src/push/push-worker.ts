@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import type { Delivery } from '../../client/delivery.ts';
 import { type Load, Worker } from '../../client/worker.ts';
+import { inSpace } from '../model/space.ts';
 import type { Logger } from '../lib/observability/logger.ts';
 import { credentialsOf, lackingIn, type Prepared } from '../features/push-request/outgoing-request.ts';
 import type { PulledItem } from '../features/push-request/pulled-items.ts';
@@ -102,7 +103,8 @@ export class PushWorker {
     this.#name = name;
     this.#endpoint = endpoint;
     this.#deps = deps;
-    const signerOf = ({ source }: PulledItem) => this.#signers.get(source) ?? null;
+    // A client in one space can have the name of a webhook source in another, and must not get its signature.
+    const signerOf = ({ space, source }: PulledItem) => this.#signers.get(inSpace(space ?? '', source)) ?? null;
     this.#writer = requestWriter(endpoint, { mark: deps.mark, signerOf });
     const outage = () => deps.channels.outage();
     this.#consoleOrigin = this.#writer.needsConsoleOrigin ? new ConsoleOrigin(outage) : null;

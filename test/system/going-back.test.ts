@@ -1,4 +1,5 @@
 // The check of the stored data before a rollback.
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
@@ -38,6 +39,17 @@ test('an API key that the previous release cannot read is named, with the fix', 
   runKeyCommand(['create', '--client', 'acme'], new Date(), { cwd, env });
   expect(await check({ REDIS_URL, ...env })).toMatch(
     /^1 Do not roll back[^]*items:read-own.*\(acme\)\. Remove the scope/,
+  );
+});
+
+test('a subscription that the previous release cannot read is named, with the fix', async () => {
+  const { REDIS_URL } = await releasedData();
+  const SUBSCRIPTIONS_FILE = join(temporaryFolder('keys'), 'subscriptions.json');
+  const push = { url: 'https://a.example/{space}', secretFile: 'a.secret' };
+  const subscriptions = { shop: { spaces: 'all' }, one: { space: 'acme', push }, plain: {} };
+  writeFileSync(SUBSCRIPTIONS_FILE, JSON.stringify({ subscriptions }));
+  expect(await check({ REDIS_URL, SUBSCRIPTIONS_FILE })).toMatch(
+    /^1 Do not roll back.*\n.*subscription shop.*"spaces"\. Create.*\n.*subscription one.*\{space\}\. Write.*\n$/,
   );
 });
 

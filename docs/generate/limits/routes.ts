@@ -13,7 +13,11 @@ import { MAX_WAITING_LISTINGS } from '../../../src/features/items/redis/read/ite
 import { MAX_STORED_LENGTH } from '../../../src/features/setup/entry-rules.ts';
 import { MAX_SECRET_LENGTH, MAX_SECRETS } from '../../../src/features/setup/next-secrets.ts';
 import { MAX_SOURCES } from '../../../src/features/sources/source-schema.ts';
-import { MAX_LEASE_SECONDS, MAX_SUBSCRIPTIONS } from '../../../src/features/delivery/subscription-file.ts';
+import {
+  MAX_LEASE_SECONDS,
+  MAX_NAMED_SPACES,
+  MAX_SUBSCRIPTIONS,
+} from '../../../src/features/delivery/subscription-file.ts';
 import { MAX_VALUES } from '../../../src/http/server/request/json-body.ts';
 import { bytes, count, DEFAULTS, type LimitGroup, seconds } from './limit.ts';
 
@@ -160,6 +164,11 @@ export const configuration: LimitGroup = {
     },
     { what: 'Sources', value: count(MAX_SOURCES), beyond: '422, or the file is invalid' },
     { what: 'Subscriptions', value: count(MAX_SUBSCRIPTIONS), beyond: '422, or the file is invalid' },
+    {
+      what: 'Names in `spaces` of a subscription',
+      value: count(MAX_NAMED_SPACES),
+      beyond: '422, or the file is invalid',
+    },
     { what: 'Size of all that are configured in the console or API', value: bytes(MAX_STORED_LENGTH), beyond: '422' },
     {
       what: 'Changes on a page of the history',

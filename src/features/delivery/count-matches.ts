@@ -5,6 +5,7 @@ import { yieldIfDue } from '../../lib/slices.ts';
 import type { Replayed } from './item-delivery.ts';
 import { decideSoon } from './selection.ts';
 import type { SubscriptionConfig } from './subscription-file.ts';
+import { listOptionsFor } from './taken-spaces.ts';
 
 const PAGE_ITEMS = 1_000;
 /** A long log is counted in several requests. */
@@ -48,7 +49,7 @@ export async function countMatches(
   const isLate = (): boolean => performance.now() - startedMs > MAX_COUNT_MS;
   while (from !== null && last.ms < endMs && isWanted()) {
     if ((isLate() || matching >= most) && last.ms > sinceMs) return { matching, untilMs: last.ms };
-    const page = await store.list(from, PAGE_ITEMS, { space: subscription.space ?? '', isWanted });
+    const page = await store.list(from, PAGE_ITEMS, { ...listOptionsFor(subscription), isWanted });
     for (const item of page.items) {
       const position = parseItemId(item.id) as ItemPosition;
       if (position.ms !== last.ms) {

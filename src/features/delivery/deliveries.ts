@@ -21,9 +21,11 @@ import type { Share } from './partition-share.ts';
 export type Subscription = {
   /** 1 to 64 characters of `a-z0-9_-`. */
   readonly name: string;
-  /** Deliver only items of this space; by default those without one. */
+  /** Deliver only items of this space; by default those without one. With `spaces`, it is `MANY_SPACES`. */
   readonly space?: string | undefined;
-  /** Deliver only items of these sources, with their space. Undefined: of all. */
+  /** Deliver the items of these spaces. */
+  readonly spaces?: 'all' | readonly string[] | undefined;
+  /** Deliver only items of these sources, each with `space`. Undefined: of all. See `takesSource`. */
   readonly sources?: readonly string[] | undefined;
   /** Deliver only items that meet all of these. */
   readonly where?: readonly Condition[] | undefined;

@@ -3,6 +3,7 @@ import { inSpace } from '../../model/space.ts';
 import { longestDelayMs } from './delay.ts';
 import type { SubscriptionState } from './deliveries.ts';
 import type { SubscriptionConfig } from './subscription-file.ts';
+import { takesSource } from './taken-spaces.ts';
 
 /** Longer than a weekend. */
 const WARNING_MS = 3 * 86_400_000;
@@ -28,8 +29,7 @@ export function expiryWarnings(
   sources: Iterable<Forgetting>,
   retentionMs: number | null,
 ): string[] {
-  const isTaken = ({ space, name }: Forgetting): boolean =>
-    space === subscription.space && subscription.sources?.includes(inSpace(space, name)) !== false;
+  const isTaken = ({ space, name }: Forgetting): boolean => takesSource(subscription, inSpace(space, name));
   const periods = [
     { ms: retentionMs, cause: 'CONTENT_RETENTION or FORGET_AFTER' },
     ...[...sources]

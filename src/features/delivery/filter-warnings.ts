@@ -8,14 +8,12 @@ import { typeWarningsOf } from './templates/content-type.ts';
 import { meets } from './item-filter.ts';
 import { selectorIn, type Value, valuesAt } from './item-values.ts';
 import type { OutdatedRule } from './outdated-rule.ts';
+import { type Reach, takesSource, takesSpace } from './taken-spaces.ts';
 import type { RequestTemplate } from './templates/request-template.ts';
 import { MAX_VERSION_DIGITS } from '../../model/sender-version.ts';
 import { stepOf, versionAt } from './versions.ts';
 
-type Selection = {
-  readonly space?: string | undefined;
-  /** With their space. */
-  readonly sources?: readonly string[] | undefined;
+type Selection = Reach & {
   readonly where: readonly Condition[];
   readonly orderKey?: string | undefined;
   readonly outdated?: OutdatedRule | undefined;
@@ -27,16 +25,13 @@ type Selection = {
  * newest items: a field path that none of them has is probably misspelt.
  */
 export function warningsOf(selection: Selection, senders: readonly string[], recent: readonly Item[] = []): string[] {
-  const { space = '', sources, where, orderKey, outdated } = selection;
-  const own = recent.filter(({ source }) => sources?.includes(source) ?? spaceOf(source) === space);
+  const { where, orderKey, outdated } = selection;
+  const own = recent.filter(({ source }) => takesSource(selection, source));
   const items = affordable(own, where);
   const orderSelector = orderKey === undefined ? null : selectorIn(orderKey);
   const wanted = orderKey === undefined ? [] : items.filter((item) => meets(where, item));
-  const isKnown = (source: string): boolean => senders.includes(source) || own.some((item) => item.source === source);
   return [
-    ...(sources ?? [])
-      .filter((source) => space !== SERVICE_SPACE && !isKnown(source))
-      .map((source) => `sources: there is no webhook source or API client named "${nameIn(source)}"`),
+    ...ofSenders(selection, [...senders, ...own.map(({ source }) => source)]),
     ...where.flatMap((condition) => ofCondition(condition, items).map((text) => `where "${condition.text}": ${text}`)),
     ...(orderSelector === null ? [] : ofOrderKey(orderSelector, wanted)).map(
       (text) => `orderKey "${orderKey}": ${text}`,
@@ -44,6 +39,30 @@ export function warningsOf(selection: Selection, senders: readonly string[], rec
     ...(outdated === undefined ? [] : ofOutdated(outdated, wanted)),
     ...typeWarningsOf(selection.push),
   ];
+}
+
+function ofSenders(reach: Reach, senders: readonly string[]): string[] {
+  const { space = '', spaces = 'all', sources = [] } = reach;
+  if (space === SERVICE_SPACE) return [];
+  const knownSpaces = new Set(senders.map(spaceOf));
+  const names = new Set(senders.filter((sender) => takesSpace(reach, spaceOf(sender))).map(nameIn));
+  const place = placeOf(reach, knownSpaces);
+  return [
+    ...(spaces === 'all' ? [] : spaces)
+      .filter((one) => !knownSpaces.has(one))
+      .map((one) => `spaces: no webhook source or API client is in the space "${one}"`),
+    ...sources
+      .map(nameIn)
+      .filter((name) => !names.has(name))
+      .map((name) => `sources: there is no webhook source or API client named "${name}"${place}`),
+  ];
+}
+
+/** It does not say whether another space has the name, because all who use the subscription read it. */
+function placeOf({ space = '', spaces }: Reach, knownSpaces: ReadonlySet<string>): string {
+  if (spaces !== undefined) return spaces === 'all' ? '' : ' in these spaces';
+  if (space !== '') return ` in the space ${space}`;
+  return knownSpaces.values().some(Boolean) ? ' in the default space; for one in a space, set "space" or "spaces"' : '';
 }
 
 /** Warnings are only hints, and are made without a pause. So they read no more than this, counted once for each condition. */

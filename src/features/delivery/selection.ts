@@ -5,29 +5,27 @@ import { spaceOf } from '../../model/space.ts';
 import { atOnce, inSlices, type Steps } from '../../lib/slices.ts';
 import type { Subscription } from './deliveries.ts';
 import type { Outcome, ResendOptions, ResendOutcome } from './item-delivery.ts';
-import { findOrderKey, meets, meetsAll, orderKeyOf, where as whereSchema } from './item-filter.ts';
+import { digestOf, findOrderKey, meets, meetsAll, where as whereSchema } from './item-filter.ts';
+import { mayHoldSpace, type Reach, takesSource } from './taken-spaces.ts';
 
-type Filter = Pick<Subscription, 'space' | 'sources' | 'where'>;
+type Filter = Reach & Pick<Subscription, 'where'>;
 
 /** The digest of the order key of a wanted item, or empty. */
 export type Wanted = { readonly key: string };
 
 export type Decision = Wanted | null | Promise<Wanted | null>;
 
-const isOfSources = ({ space = '', sources }: Filter, item: Item): boolean =>
-  spaceOf(item.source) === space && sources?.includes(item.source) !== false;
-
 export const passesFilter = (filter: Filter, item: Item): boolean =>
-  isOfSources(filter, item) && meets(filter.where ?? [], item);
+  takesSource(filter, item.source) && meets(filter.where ?? [], item);
 
 /** The same as `passesFilter`. Other work goes on meanwhile, if the item is large. */
 export const passesFilterSoon = async (filter: Filter, item: Item): Promise<boolean> =>
-  isOfSources(filter, item) && inSlices(meetsAll(filter.where ?? [], item));
+  takesSource(filter, item.source) && inSlices(meetsAll(filter.where ?? [], item));
 
 export const wants = (filter: Filter, item: Item): boolean =>
   item.details.noDelivery !== true && passesFilter(filter, item);
 
-/** Whether it leaves out items of its own space. */
+/** Whether it leaves out items of its own spaces. */
 export const isSelective = ({ sources, where = [] }: Filter): boolean => sources !== undefined || where.length > 0;
 
 /** Null if the subscription does not want the item. */
@@ -41,16 +39,26 @@ export function decideSoon(subscription: Subscription, item: Item): Decision {
 }
 
 function* deciding(subscription: Subscription, item: Item): Steps<Wanted | null> {
-  const { where = [], orderKey } = subscription;
-  if (item.details.noDelivery === true || !isOfSources(subscription, item)) return null;
+  const { where = [] } = subscription;
+  if (item.details.noDelivery === true || !takesSource(subscription, item.source)) return null;
   if (where.length > 0 && !(yield* meetsAll(where, item))) return null;
-  return { key: orderKey === undefined ? '' : yield* findOrderKey(orderKey, item) };
+  return { key: yield* findQueue(subscription, item) };
+}
+
+/** The order queue of an item; empty for none. */
+export const queueOf = (subscription: Subscription, item: Item): string => atOnce(findQueue(subscription, item));
+
+function* findQueue({ orderKey, spaces }: Subscription, item: Item): Steps<string> {
+  const key = orderKey === undefined ? '' : yield* findOrderKey(orderKey, item);
+  // Two partners can both have an order 1001.
+  return key === '' || spaces === undefined ? key : digestOf(`${spaceOf(item.source)}/${key}`);
 }
 
 /** The filter as it is stored, once for each change. That costs less than a note about each item. */
-export const filterText = ({ space, sources, where = [] }: Filter): string =>
+export const filterText = ({ space, spaces, sources, where = [] }: Filter): string =>
   JSON.stringify({
     space,
+    spaces,
     sources,
     where: Object.fromEntries(where.map(({ text, choices }) => [text, choices])),
   });
@@ -80,7 +88,7 @@ export function refusalToResend(
   outcome: Outcome | null,
   passes?: boolean,
 ): ResendOutcome | null {
-  if (item === null || 'contentExpired' in item || spaceOf(item.source) !== (subscription.space ?? '')) {
+  if (item === null || 'contentExpired' in item || !mayHoldSpace(subscription, spaceOf(item.source))) {
     return 'not-found';
   }
   const wasWanted = outcome === 'done' || outcome === 'dropped' || outcome === 'outdated';
@@ -91,10 +99,10 @@ export function refusalToResend(
  * The order queue that a finished item joins when it is resent. Empty for none. Without `keepOrder`, a list gets a queue of its
  * own, because programs rely on a resend that no parked item holds up.
  */
-export function resendQueueOf({ orderKey, outdated }: Subscription, item: Item, options: ResendOptions): string {
-  const key = orderKey === undefined ? '' : orderKeyOf(orderKey, item);
+export function resendQueueOf(subscription: Subscription, item: Item, options: ResendOptions): string {
+  const key = queueOf(subscription, item);
   if (key === '' || options.keepOrder === true) return key;
   // compare.lua keeps versions apart, and knows only one queue for each object.
-  if (options.batch === undefined || outdated !== undefined) return '';
+  if (options.batch === undefined || subscription.outdated !== undefined) return '';
   return hash('sha1', key + options.batch).slice(0, key.length);
 }

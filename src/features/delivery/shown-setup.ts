@@ -50,6 +50,7 @@ export function shownSetup(subscription: SubscriptionConfig) {
             concurrency: push.concurrency,
             perSecond: push.perSecond ?? null,
           },
+    ...(subscription.spaces && { spaces: subscription.spaces === 'all' ? ('all' as const) : [...subscription.spaces] }),
     filter: where.map(conditionText),
     orderKey: orderKey ?? null,
     whenParked: orderKey === undefined ? null : (whenParked ?? 'wait'),

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { clientName } from '../auth/key-file.ts';
 import { parseFile, readBy } from '../../lib/json-file/json-file.ts';
-import { inSpace, SERVICE_SOURCES, SERVICE_SPACE } from '../../model/space.ts';
+import { inSpace, MANY_SPACES, SERVICE_SOURCES, SERVICE_SPACE } from '../../model/space.ts';
 import type { Subscription } from './deliveries.ts';
 import type { Condition } from './condition.ts';
 import { orderKey, where } from './item-filter.ts';
@@ -47,6 +47,12 @@ const spaceName = z
     'must be 1 to 64 of a-z, 0-9, . _ -, and begin with a letter or digit; or _service',
   );
 
+export const MAX_NAMED_SPACES = 1_000;
+export const manySpaces = z.union(
+  [z.literal('all'), z.array(clientName).min(1).max(MAX_NAMED_SPACES)],
+  `must be "all", or a list of 1 to ${MAX_NAMED_SPACES} spaces like ["acme", "bolt"]`,
+);
+
 /** Where a subscription begins. */
 export const deliveryStart = z.union(
   [z.enum(['now', 'beginning']), z.iso.datetime({ offset: true }).transform((text) => ({ timeMs: Date.parse(text) }))],
@@ -59,6 +65,11 @@ const subscription = z
       .optional()
       .describe(
         'The subscription gets only items of this space (tenant). The space `_service` has the notices. To change the space, create a subscription with another name.',
+      ),
+    spaces: manySpaces
+      .optional()
+      .describe(
+        'In place of `space`: the subscription gets the items of these spaces, and each item names its space. `all` includes the default space and future ones, but not `_service`. See docs/subscriptions.md#one-subscription-for-many-spaces.',
       ),
     sources: z
       .array(clientName)
@@ -130,6 +141,10 @@ const subscription = z
       .optional()
       .describe('The service posts the items to an endpoint, see docs/push.md. Unset: your workers pull them.'),
   })
+  .refine((given) => given.space === undefined || given.spaces === undefined, {
+    path: ['spaces'],
+    message: 'cannot be combined with "space"; remove one of them',
+  })
   .refine((given) => given.orderKey !== undefined || given.whenParked === undefined, {
     path: ['whenParked'],
     message: 'needs orderKey: without an order, no item waits for a parked one',
@@ -173,7 +188,8 @@ export function readSubscriptions(text: string): ReadonlyMap<string, Subscriptio
         ...rest,
         // Nobody wants a heartbeat every five minutes without asking for it.
         ...(rest.space === SERVICE_SPACE && { sources: [inSpace(SERVICE_SPACE, 'notices')] }),
-        ...(sources && { sources: sources.map((source) => inSpace(rest.space, source)) }),
+        ...(rest.spaces && { space: MANY_SPACES }),
+        ...(sources && { sources: sources.map((source) => inSpace(rest.spaces ? MANY_SPACES : rest.space, source)) }),
         ...(delay !== undefined && { delayMs: delay }),
         ...(rest.push?.perMinute !== undefined && { push: { ...rest.push, perSecond: rest.push.perMinute / 60 } }),
         name,

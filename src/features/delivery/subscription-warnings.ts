@@ -2,10 +2,10 @@
 import type { Item } from '../../model/item.ts';
 import type { ItemStore } from '../../model/ports.ts';
 import { inSlices, type Steps } from '../../lib/slices.ts';
-import { typeWarningsOf } from './templates/content-type.ts';
 import { warningsOf } from './filter-warnings.ts';
 import { isSelective } from './selection.ts';
 import type { SubscriptionConfig } from './subscription-file.ts';
+import { listOptionsFor } from './taken-spaces.ts';
 
 const RECENT_ITEMS = 100;
 /** While a space has few items, somebody is probably trying it out, and reading them costs little. */
@@ -27,7 +27,8 @@ export class SubscriptionWarnings {
 
   /** One sentence for each probable mistake. If no items can be read, only for those that the file shows by itself. */
   async of(subscription: SubscriptionConfig): Promise<string[]> {
-    if (!isSelective(subscription) && subscription.orderKey === undefined) return typeWarningsOf(subscription.push);
+    if (!isSelective(subscription) && subscription.orderKey === undefined)
+      return warningsOf(subscription, Array.isArray(subscription.spaces) ? this.#deps.senders() : []);
     const items = await this.#recentIn(subscription.space ?? '');
     return inSlices(this.#find(subscription, items));
   }
@@ -48,7 +49,7 @@ export class SubscriptionWarnings {
     const known = this.#recent.get(space);
     if (known !== undefined && performance.now() < known.untilMs) return known.items;
     const read = async (): Promise<readonly Item[]> => {
-      const page = await this.#deps.store.list('desc', RECENT_ITEMS, { space }).catch(() => null);
+      const page = await this.#deps.store.list('desc', RECENT_ITEMS, listOptionsFor({ space })).catch(() => null);
       recent.untilMs = performance.now() + (page?.next ? KEPT_MS : FEW_KEPT_MS);
       return page?.items ?? [];
     };

@@ -1,6 +1,6 @@
 // Turns what workers report into notes and counts for the history.
 import { formatItemId } from '../../model/log-id.ts';
-import { inSpace } from '../../model/space.ts';
+import { inSpace, MANY_SPACES } from '../../model/space.ts';
 import type { EndedAttempt } from '../delivery/dispatcher.ts';
 import type { Subscription } from '../delivery/deliveries.ts';
 import { isResponseTime } from '../delivery/response-time.ts';
@@ -39,6 +39,7 @@ export function noteAttempts(recorder: Recorder, subscription: Named, ended: rea
       status,
       answer: answer === undefined ? null : cut(answer, MAX_ANSWER_LENGTH[isSuccess ? 'success' : 'failure']),
       requestDigest,
+      ...(subscription.space === MANY_SPACES && { isOfManySpaces: true }),
     };
     recorder.note(position, note);
   }

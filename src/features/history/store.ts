@@ -24,6 +24,8 @@ export type AttemptNote = {
   readonly answer: string | null;
   /** Names the configuration of a push, see `requestDigestOf`. Releases up to 1.0.0 did not keep it. */
   readonly requestDigest?: string | undefined;
+  /** Its subscription has `spaces`, so it is not for the API keys of the item's space. */
+  readonly isOfManySpaces?: true | undefined;
 };
 
 export type ActionNote = {

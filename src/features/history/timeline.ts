@@ -10,7 +10,7 @@ import {
   type RepeatNote,
 } from './store.ts';
 
-type Attempt = Omit<AttemptNote, 'tag'>;
+type Attempt = Omit<AttemptNote, 'tag' | 'isOfManySpaces'>;
 type Repeated = {
   readonly kind: 'repeated';
   readonly atMs: number;
@@ -117,7 +117,7 @@ function entriesIn({ subscription, attempts }: ItemDelivery, notes: readonly Not
   ];
 }
 
-const withoutTag = ({ tag: _tag, ...attempt }: AttemptNote): Attempt => attempt;
+const withoutTag = ({ tag: _tag, isOfManySpaces: _many, ...attempt }: AttemptNote): Attempt => attempt;
 
 /** For each counted attempt of one subscription, its note. From the end, because old ones of both kinds are forgotten. */
 export function notesFor(attempts: ItemDelivery['attempts'], notes: readonly Note[]): (AttemptNote | undefined)[] {

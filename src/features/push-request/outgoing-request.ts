@@ -46,8 +46,10 @@ const USER_AGENT = { 'user-agent': 'item-integration' };
 /** A sender can have its own `webhook-id`. */
 const ID_HEADER = 'item-integration-id';
 const FRESHNESS_HEADER = 'item-integration-freshness';
+const SPACE_HEADER = 'item-integration-space';
 /** PHP and other CGI servers read `_` and `.` in a name like `-`. */
-const isFreshnessHeader = (name: string): boolean => name.replaceAll(/[_.]/g, '-') === FRESHNESS_HEADER;
+const isTrustedHeader = (name: string): boolean =>
+  [FRESHNESS_HEADER, SPACE_HEADER].includes(name.replaceAll(/[_.]/g, '-'));
 
 /** A signed time must still be recent when the request arrives, also by a clock that differs. */
 const MAX_SHARED_AGE_MS = USUAL_TOLERANCE_MS - 60_000;
@@ -65,7 +67,11 @@ export function requestFor(
   freshness: Freshness | null = null,
 ): Prepared {
   const { url, method, keys } = destination;
-  const added = { ...destination.headers, ...(freshness && { [FRESHNESS_HEADER]: freshness }) };
+  const added = {
+    ...destination.headers,
+    ...(freshness && { [FRESHNESS_HEADER]: freshness }),
+    ...(item.space && { [SPACE_HEADER]: item.space }),
+  };
   if (item.original === undefined) {
     const ours = standardHeaders({}, item.id, item.json, keys, nowMs);
     const type = item.json.length > 0 && { 'content-type': 'application/json' };
@@ -78,9 +84,9 @@ export function requestFor(
   const request = { ...head, method: method ?? head.method, body };
   const signed = signAnew(request, destination.signerOf(item), { url: addressFor(destination, head.path), nowMs });
   const isNeeded = (name: string): boolean => Object.hasOwn(item.headers ?? {}, name) || isRead(name, ways);
-  // A handler trusts the freshness, so it never comes from the sender.
+  // A handler trusts the freshness and the space, so they never come from the sender.
   const passed = Object.entries(passedHeaders(signed.headers, isNeeded));
-  const ofSender = Object.fromEntries(passed.filter(([name]) => !isFreshnessHeader(name)));
+  const ofSender = Object.fromEntries(passed.filter(([name]) => !isTrustedHeader(name)));
   const ours = standardHeaders(ofSender, item.id, signed.body, keys, nowMs);
   const came = (name: string): boolean =>
     name === 'content-length' || Object.hasOwn(ofSender, name) || head.withheld?.includes(`header:${name}`) === true;

@@ -16,6 +16,8 @@ export type PulledOriginal = Omit<OriginalRequest, 'body'> & {
 export type PulledItem = {
   readonly id: string;
   readonly source: string;
+  /** Only from a subscription with `spaces`. Null for the default space. */
+  readonly space?: string | null | undefined;
   /** Those that its source lists in `headers`. */
   readonly headers?: Readonly<Record<string, string>>;
   /** The JSON of the whole item. */

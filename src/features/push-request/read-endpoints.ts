@@ -11,6 +11,7 @@ import type { AddressRules } from '../delivery/endpoint-address.ts';
 import { addressWithLoginIn, clientSecretIn, headerIn, signingSecretsIn } from '../delivery/endpoint-secrets.ts';
 import { lackingInNotices } from '../delivery/templates/request-template.ts';
 import { type SubscriptionConfig, readSubscriptions } from '../delivery/subscription-file.ts';
+import { type Reach, takesSpace } from '../delivery/taken-spaces.ts';
 import { type Certificates, readCertificates } from './certificates.ts';
 import type { Signers } from './signers.ts';
 
@@ -29,7 +30,7 @@ export type Endpoint = Omit<PushTarget, 'headers'> &
     readonly clientSecret?: string | undefined;
     /** Where the token URL of a stored push may be. In a file, `allow` counts for both URLs. */
     readonly tokenRules?: AddressRules | undefined;
-    /** For original requests: those of the sources in its space, by name. */
+    /** For original requests: those of the sources in its space, by name. With `spaces`, a name has its space. */
     readonly signers: readonly (readonly [source: string, signer: Signer])[];
     readonly allowsLoopback: boolean;
     /** Of its subscription, without their space. Undefined if it takes all. */
@@ -87,7 +88,7 @@ export function endpointOf(
   readFile: ReadFile,
 ): Endpoint {
   const { space = '', retryAfterMs, sources, where } = subscription;
-  const signers = push.as === 'original' ? signersIn(space, files.signers) : [];
+  const signers = push.as === 'original' ? signersIn(subscription, files.signers) : [];
   const noticeFilter = sources?.includes(NOTICES) === true ? where : undefined;
   const ofSubscription = { sources: sources?.map(nameIn), retryAfterMs, noticeFilter };
   const endpoint = endpointFrom(push, files, readFile);
@@ -130,11 +131,11 @@ function endpointFrom(
   };
 }
 
-export function signersIn(space: string, signers: Signers | null): Endpoint['signers'] {
+export function signersIn(reach: Reach, signers: Signers | null): Endpoint['signers'] {
   if (signers === null) throw new FileError('Nothing can be signed, because the sources file has an error.');
   return [...signers]
-    .filter(([source]) => spaceOf(source) === space)
-    .map(([source, signer]) => [nameIn(source), signer]);
+    .filter(([source]) => takesSpace(reach, spaceOf(source)))
+    .map(([source, signer]) => [reach.spaces === undefined ? nameIn(source) : source, signer]);
 }
 
 /** The owner of each secret. Mistakes in these files are reported by the instances. */

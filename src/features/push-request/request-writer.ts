@@ -4,7 +4,7 @@ import { PUSH_HEADER } from '../auth/keyring.ts';
 import { JsonValue } from '../../model/body/json-value.ts';
 import { EncodedContent, type ItemDetails } from '../../model/content.ts';
 import type { Item } from '../../model/item.ts';
-import { inSpace, SERVICE_SPACE } from '../../model/space.ts';
+import { inSpace, MANY_SPACES, SERVICE_SPACE } from '../../model/space.ts';
 import type { ContentPart } from '../delivery/deferred-content.ts';
 import { linkTo, type NotSent } from '../delivery/templates/placeholder-values.ts';
 import { isChatFormat } from '../delivery/push-target.ts';
@@ -88,14 +88,14 @@ export function requestWriter(
 
   function requestTo(to: Destination, item: PulledItem, own: string | null, { nowMs, freshness }: Attempt): Prepared {
     if (as === 'original') return requestFor(item, to, nowMs, freshness);
-    const { id, source, json } = item;
-    if (own === null && isChatFormat(as)) return chatRequestFor(as, { id, source, json }, to, nowMs);
-    return requestFor({ id, source, json: own === null ? json : Buffer.from(own) }, to, nowMs, freshness);
+    const plain = { id: item.id, source: item.source, space: item.space, json: item.json };
+    if (own === null && isChatFormat(as)) return chatRequestFor(as, plain, to, nowMs);
+    return requestFor(own === null ? plain : { ...plain, json: Buffer.from(own) }, to, nowMs, freshness);
   }
 
   function write(pulled: PulledItem, attempt: Attempt): Prepared | NotSent {
     if (writer === null) return requestTo(destination, pulled, isEmpty ? '' : null, attempt);
-    const item = itemIn(pulled, space);
+    const item = itemIn(pulled, space === MANY_SPACES ? (pulled.space ?? '') : space);
     const filled = writer.write({
       item,
       link: linkTo(item, attempt.consoleOrigin ?? null),

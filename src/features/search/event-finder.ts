@@ -5,8 +5,9 @@ import { ServiceFailure } from '../../model/errors.ts';
 import { isSavedBy, type Item } from '../../model/item.ts';
 import { parseItemId, type StreamPosition } from '../../model/log-id.ts';
 import type { ItemStore } from '../../model/ports.ts';
-import { nameIn, spaceOf } from '../../model/space.ts';
+import { nameIn, SERVICE_SPACE, spaceOf } from '../../model/space.ts';
 import type { ItemState } from '../delivery/item-delivery.ts';
+import { type Reach, takesSource } from '../delivery/taken-spaces.ts';
 import { type DifferingRepeats, marksOf, NO_REPEATS, scanDiffering } from './differing-repeats.ts';
 import { BEGINNING, compareInPartition, type EventLog, type Scan } from './event-log.ts';
 import { type MergedPage, mergePage } from './event-page.ts';
@@ -30,6 +31,8 @@ import { bytesIn, paced, type Work } from './work.ts';
 
 export type EventFilter = {
   readonly space: string;
+  /** In place of `space` and `source`. */
+  readonly reach?: Reach | undefined;
   /** With its space. */
   readonly source?: string | undefined;
   /** Only what this client has saved. With its space. */
@@ -73,6 +76,7 @@ type EventFailure = {
 
 export type EventSummary = Pick<Item, 'id' | 'createdAt' | 'source'> & {
   readonly savedAt?: string;
+  readonly space?: string;
   readonly postedBy?: string;
   readonly type: string | null;
   readonly dedupKey: string | null;
@@ -172,12 +176,14 @@ export class EventFinder {
       await this.#pace();
       const type = eventTypeOf(item, tree);
       await this.#pace();
+      const space = spaceOf(item.source);
       const isData = tree === null && item.content.kind === 'string' && isBinary(item.content.text);
       summaries.push({
         id: item.id,
         createdAt: item.createdAt,
         ...(item.details.savedAt !== undefined && { savedAt: item.details.savedAt }),
         source: nameIn(item.source),
+        ...(space !== '' && space !== SERVICE_SPACE && { space }),
         ...(item.original?.postedBy !== undefined && { postedBy: item.original.postedBy }),
         type,
         dedupKey: item.details.dedupKey ?? null,
@@ -204,7 +210,17 @@ export class EventFinder {
 
   async #read(request: PageRequest): Promise<EventPage> {
     const { filter, visible, query, history, shown = (item) => item, before, from, limit, isWanted } = request;
-    const { space, source, client, repeat, type, ids, sinceMs = 0, untilMs } = filter;
+    const {
+      space,
+      source,
+      reach = { space, sources: source ? [source] : undefined },
+      client,
+      repeat,
+      type,
+      ids,
+      sinceMs = 0,
+      untilMs,
+    } = filter;
     const snippets = new Map<string, Snippet>();
     let isAbandoned = false;
     // A long text in a large item can take a minute, and other searches wait for this turn.
@@ -223,7 +239,7 @@ export class EventFinder {
     };
     const keeps = async (stored: Item): Promise<boolean> => {
       await this.#pace();
-      if (spaceOf(stored.source) !== space || (source !== undefined && stored.source !== source)) return false;
+      if (!takesSource(reach, stored.source)) return false;
       const item = shown(stored);
       if (client !== undefined && !isSavedBy(item, client)) return false;
       if (repeat !== undefined && !showsRepeats(item, client)) return false;

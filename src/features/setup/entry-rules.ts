@@ -1,6 +1,6 @@
 // What a changed entry must meet besides its schema, because of the other entries and the operator's settings.
 import { doubtsAbout } from '../../lib/json-file/file-findings.ts';
-import { inSpace } from '../../model/space.ts';
+import { inSpace, MANY_SPACES } from '../../model/space.ts';
 import { exposedSecretsOf, withForgeryGuard } from '../sources/response-secrets.ts';
 import { MAX_SOURCES } from '../sources/source-schema.ts';
 import type { Source } from '../sources/source.ts';
@@ -82,7 +82,10 @@ async function applyRules(next: OpenEntry, former: Source | undefined, around: S
   if (ofToken) throw invalid('/push/oauth2/url', ofToken);
   const space = (await around.deliveries.spaces()).get(name);
   if (space !== undefined && space !== (subscription.space ?? ''))
-    throw invalid('/space', 'cannot change, because the waiting and parked items belong to it; choose another name');
+    throw invalid(
+      [space, subscription.space].includes(MANY_SPACES) ? '/spaces' : '/space',
+      'cannot change, because the waiting and parked items belong to it; choose another name',
+    );
   const delivering = (one: SubscriptionConfig): Delivering => ({
     subscription: one,
     address: one.push?.url ?? URL.parse(around.known.find(kind, one.name)?.secrets?.url ?? ''),

@@ -8,6 +8,7 @@ import { nameOf } from '../sources/signing/auth-scheme.ts';
 import type { Source } from '../sources/source.ts';
 import { TEST_TYPE } from '../sources/test-event.ts';
 import type { SubscriptionConfig } from '../delivery/subscription-file.ts';
+import { takesSource } from '../delivery/taken-spaces.ts';
 import type { Surroundings } from './entry-rules.ts';
 
 /** `source` has its space. Both throw `ServiceFailure`. */
@@ -38,18 +39,17 @@ const namesOf = (subscriptionConfigs: readonly SubscriptionConfig[]): string =>
 
 /** `next` is undefined for a deletion. Throws `ServiceFailure`. */
 export async function effectsOn(source: Source, next: Source | undefined, deps: Deps): Promise<string[]> {
-  const fed = [...deps.subscriptionConfigs().values()].filter(
-    ({ space, sources }) => space === source.space && sources?.includes(inSpace(space, source.name)) !== false,
+  const fed = [...deps.subscriptionConfigs().values()].filter((one) =>
+    takesSource(one, inSpace(source.space, source.name)),
   );
+  const cutOff = fed.filter((one) => next === undefined || !takesSource(one, inSpace(next.space, next.name)));
   const resigned = fed.filter(({ push }) => push?.as === 'original');
   const staying = next?.space === source.space ? next : undefined;
   return [
     ...(next === undefined
       ? ['Its URL will answer 404, and what the sender posts there is lost. Saved events stay.']
       : []),
-    ...(staying === undefined && fed.length > 0
-      ? [`These subscriptions get nothing more from it: ${namesOf(fed)}.`]
-      : []),
+    ...(cutOff.length > 0 ? [`These subscriptions get nothing more from it: ${namesOf(cutOff)}.`] : []),
     ...(staying === undefined
       ? []
       : [...handlerWarnings(source, staying, resigned), ...(await keyWarnings(source, staying, deps))]),

@@ -1,12 +1,13 @@
 // Says how a change could lose or double events, one sentence each.
 import { isDeepStrictEqual } from 'node:util';
-import { inSpace, SERVICE_SPACE } from '../../model/space.ts';
+import { inSpace, nameIn, SERVICE_SPACE } from '../../model/space.ts';
 import { isSignature } from '../sources/signing/auth-scheme.ts';
 import type { Source } from '../sources/source.ts';
 import type { SubscriptionState } from '../delivery/deliveries.ts';
 import { warningsOf } from '../delivery/filter-warnings.ts';
 import { shownAddress } from '../delivery/shown-setup.ts';
 import type { SubscriptionConfig } from '../delivery/subscription-file.ts';
+import { takesSource, takesSpace } from '../delivery/taken-spaces.ts';
 import { asWritten, withoutPlaceholders } from '../delivery/templates/url-template.ts';
 
 /** A start this recent is the way to include the first event of a new source. */
@@ -90,6 +91,9 @@ function startWarnings({ from }: SubscriptionConfig, { state, nowMs }: Surroundi
   ]);
 }
 
+/** Undefined for all. */
+const spacesOf = ({ space = '', spaces = [space] }: SubscriptionConfig) => (spaces === 'all' ? undefined : spaces);
+
 /** Whether `wide` certainly takes every item that `narrow` takes. */
 function covers(wide: SubscriptionConfig, narrow: SubscriptionConfig): boolean {
   const hasSources = wide.sources === undefined || narrow.sources?.every((one) => wide.sources?.includes(one)) === true;
@@ -97,7 +101,8 @@ function covers(wide: SubscriptionConfig, narrow: SubscriptionConfig): boolean {
     narrow.where.some(
       (other) => other.text === text && other.choices.every((one) => choices.some((my) => isDeepStrictEqual(my, one))),
     );
-  return hasSources && wide.where.every(isImplied);
+  const hasSpaces = spacesOf(narrow)?.every((one) => takesSpace(wide, one)) ?? wide.spaces === 'all';
+  return hasSpaces && hasSources && wide.where.every(isImplied);
 }
 
 function changeWarnings(next: SubscriptionConfig, before: SubscriptionConfig): string[] {
@@ -121,22 +126,26 @@ function changeWarnings(next: SubscriptionConfig, before: SubscriptionConfig): s
   ]);
 }
 
-const takes = (one: SubscriptionConfig, source: string): boolean => one.sources?.includes(source) !== false;
+/** Whether both can take the items of one source. */
+function overlap(one: SubscriptionConfig, other: SubscriptionConfig): boolean {
+  const spaces = spacesOf(one) ?? spacesOf(other) ?? [''];
+  const names = other.sources?.map(nameIn);
+  return (
+    spaces.some((space) => takesSpace(one, space) && takesSpace(other, space)) &&
+    (one.sources?.some((source) => names?.includes(nameIn(source)) !== false) ?? true)
+  );
+}
 
 function endpointWarnings({ subscription, address }: Delivering, before: Delivering | undefined, around: Surroundings) {
-  const { push, space } = subscription;
+  const { push } = subscription;
   if (push === undefined || address === null) return [];
   const isNewAddress = address.href !== before?.address?.href;
   const twins = around.others.filter(
-    (other) =>
-      other.address?.href === address.href &&
-      other.subscription.space === space &&
-      (subscription.sources?.some((source) => takes(other.subscription, source)) ?? true),
+    (other) => other.address?.href === address.href && overlap(subscription, other.subscription),
   );
   const withPasswords = around.sources.filter(
     (source) =>
-      source.space === space &&
-      takes(subscription, inSpace(space, source.name)) &&
+      takesSource(subscription, inSpace(source.space, source.name)) &&
       source.signer?.ways.some((way) => !isSignature(way)) === true,
   );
   const accepted = push.accept.filter(

@@ -38,7 +38,7 @@ const HARMLESS = {
   acceptKeptWebhooks: ['dryRun', 'after', 'cursor'],
   // These two only read.
   tryFilter: [
-    ...'space sources where orderKey limit push'.split(' '),
+    ...'space spaces sources where orderKey limit push'.split(' '),
     ...within('push', ['as', 'url', 'method', 'headers', 'body', 'type', 'defaults']),
   ],
   searchEvents: 'match or ids in source since until after state subscription status type repeat cursor limit'.split(

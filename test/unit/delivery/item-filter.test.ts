@@ -274,7 +274,7 @@ describe('a warning', () => {
   test('is about the items of its own sources', () => {
     const entry = { sources: ['shop', 'shops'], where: { '/a': 1 } };
     expect(warnings(entry, json('{}'), json('{"a":1}', { source: 'chat' }))).toEqual([
-      'sources: there is no webhook source or API client named "shops"',
+      'sources: there is no webhook source or API client named "shops" in the default space; for one in a space, set "space" or "spaces"',
       'where "/a": the newest item has no value there',
     ]);
   });

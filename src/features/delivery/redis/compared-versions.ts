@@ -1,6 +1,6 @@
 // Adds the freshness to items that were just leased, for a subscription with `outdated`. See compare.lua.
 import type { Delivery, Subscription } from '../deliveries.ts';
-import { orderKeyOf } from '../item-filter.ts';
+import { queueOf } from '../selection.ts';
 import { versionedOf } from '../versions.ts';
 import { formatAttempt, parseAttempt } from './attempt.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';
@@ -11,10 +11,11 @@ const COMPARED_AT_ONCE = 100;
 /** The deliveries of each pull, without those that are skipped or must wait. Throws `ServiceFailure`. */
 export async function withFreshness(
   masters: DeliveryMasters,
-  { name, orderKey, outdated }: Subscription,
+  subscription: Subscription,
   pulls: readonly (readonly Delivery[])[],
   perSecond: number | undefined,
 ): Promise<readonly (readonly Delivery[])[]> {
+  const { name, orderKey, outdated } = subscription;
   if (orderKey === undefined || outdated === undefined) return pulls;
   const all = pulls.flat();
   const deadlineMs = masters.deadlineMs();
@@ -23,7 +24,7 @@ export async function withFreshness(
     const some = all.slice(from, from + COMPARED_AT_ONCE).map((delivery) => {
       const { item, attempt } = delivery;
       const versioned = versionedOf(orderKey, outdated, item);
-      return { delivery, asked: { ...parseAttempt(attempt), ...versioned, orderKey: orderKeyOf(orderKey, item) } };
+      return { delivery, asked: { ...parseAttempt(attempt), ...versioned, orderKey: queueOf(subscription, item) } };
     });
     const attempts = some.map(({ asked }) => asked);
     const call = { name, meta: masters.metaKey, skips: outdated.then === 'skip', perSecond, attempts };

@@ -163,7 +163,8 @@ function valueAt(at: Placeholder, { item, link, nowMs }: Filling): Value | null 
     if (at.place === 'query' && texts.some((text) => isCredentialParameter(at.name, text))) return null;
     return texts.length === 1 ? ownValue(texts[0]) : listOf(texts.map(ownValue));
   }
-  return ownValue({ id: item.id, source: nameIn(item.source), createdAt: item.createdAt, link, nowMs }[at.place]);
+  const { id, source, createdAt } = item;
+  return ownValue({ id, source: nameIn(source), space: spaceOf(source), createdAt, link, nowMs }[at.place]);
 }
 
 /** Only the path while the URL of the console is unknown. A notice has a page of its own, and may never be saved. */

@@ -1,8 +1,8 @@
 // Finds the events of sources that are old enough, and counts or erases them.
 import { ServiceFailure } from '../../../model/errors.ts';
 import { earliest, idBefore, type ItemPosition, latest, type LogId, NO_ID, positionOf } from '../../../model/log-id.ts';
-import { spaceOf } from '../../../model/space.ts';
 import type { Subscription } from '../../delivery/deliveries.ts';
+import { takesSource } from '../../delivery/taken-spaces.ts';
 import type { RetentionStore, SavedEvent, State } from './ports.ts';
 import type { Count, Run } from './schedule.ts';
 
@@ -30,9 +30,6 @@ const NO_PROGRESS: Progress = { positions: [], batch: [], unswept: { events: 0, 
 const progressIn = ({ text }: State): Progress => (text === '' ? NO_PROGRESS : (JSON.parse(text) as Progress));
 const positionIn = ({ positions }: Progress, source: string): LogId => new Map(positions).get(source) ?? NO_ID;
 const lastIdBefore = (ms: number): LogId => idBefore(`${Math.max(0, ms)}-0`);
-
-export const takes = ({ space = '', sources }: Subscription, source: string): boolean =>
-  space === spaceOf(source) && sources?.includes(source) !== false;
 
 export type DueEventsDeps = {
   readonly store: RetentionStore;
@@ -106,7 +103,7 @@ export class DueEvents {
     }
     for (const { id, source } of events) {
       const position = positionOf(id, partition);
-      const takers = [...subscriptions()].filter((one) => takes(one, source));
+      const takers = [...subscriptions()].filter((one) => takesSource(one, source));
       if (await store.erase(position, source, takers)) erased(position, source);
     }
     const moved = run.sources.map((source) => [source, latest(last, positionIn(progress, source))] as const);

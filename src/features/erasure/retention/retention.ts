@@ -4,7 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ServiceFailure } from '../../../model/errors.ts';
 import type { Problem } from '../../status/report.ts';
 import type { Deliveries, Subscription } from '../../delivery/deliveries.ts';
-import { DueEvents, type DueEventsDeps, takes } from './due-events.ts';
+import { takesSource } from '../../delivery/taken-spaces.ts';
+import { DueEvents, type DueEventsDeps } from './due-events.ts';
 import { erasureAnnounced, erasureLate, erasureUndelivered } from './problems.ts';
 import {
   afterRun,
@@ -127,7 +128,7 @@ export class Retention {
 
   async #plansAheadOf(subscription: Subscription): Promise<Plan[]> {
     const { deliveries } = this.#deps;
-    const plans = this.#schedule.plans.filter(({ source }) => takes(subscription, source));
+    const plans = this.#schedule.plans.filter(({ source }) => takesSource(subscription, source));
     const state = plans.length === 0 ? null : await deliveries.state(subscription.name);
     if (state === null) return [];
     const ahead: Plan[] = [];

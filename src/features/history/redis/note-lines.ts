@@ -17,12 +17,13 @@ const FIELDS = {
     'status',
     'answer',
     'requestDigest',
+    'isOfManySpaces',
   ],
   action: ['kind', 'subscription', 'atMs', 'action', 'by'],
   repeat: ['kind', 'atMs', 'changes', 'hasMoreChanges'],
 } as const satisfies { attempt: (keyof AttemptNote)[]; action: (keyof ActionNote)[]; repeat: (keyof RepeatNote)[] };
 
-/** Only fields at the end can be undefined. They are left out. */
+/** Undefined fields at the end are left out. Others become null. */
 export function lineOf(note: Note): string {
   const values: unknown[] = FIELDS[note.kind].map((name) => note[name as keyof Note]);
   return `${JSON.stringify(values.slice(0, values.findLastIndex((value) => value !== undefined) + 1))}\n`;

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { commandName } from '../../../features/auth/command-name.ts';
 import { clientName, SETUP_SCOPE } from '../../../features/auth/key-file.ts';
 import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
-import { SERVICE_SPACE, spaceOf } from '../../../model/space.ts';
+import { MANY_SPACES, SERVICE_SPACE, spaceOf } from '../../../model/space.ts';
 import type { Check } from '../../server/checks.ts';
 import { checksQuery } from '../../server/request/known-parameters.ts';
 import { parseQuery } from '../../server/request/validation.ts';
@@ -41,7 +41,7 @@ export const seesAllSpaces = (request: FastifyRequest, deps: SetupAccessDeps): b
 export function knownSpaces({ senders, subscriptions }: SpaceDeps): string[] {
   const ofSubscriptions = [...(subscriptions?.subscriptionConfigs().values() ?? [])].map(({ space = '' }) => space);
   const all = new Set([...senders().map(spaceOf), ...ofSubscriptions]);
-  return [...all].filter((space) => space !== '' && space !== SERVICE_SPACE).toSorted();
+  return [...all].filter((space) => !['', SERVICE_SPACE, MANY_SPACES].includes(space)).toSorted();
 }
 
 export function invalidSpace(detail: string): ProblemError {

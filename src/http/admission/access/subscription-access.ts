@@ -1,12 +1,13 @@
 // Finds the subscription of a request.
 import type { FastifyRequest } from 'fastify';
+import { SETUP_SCOPE } from '../../../features/auth/key-file.ts';
 import { mayUse, PUSH_CALLER } from '../../../features/auth/keyring.ts';
 import { seriesOf } from '../../../features/history/attempts.ts';
-import type { Series } from '../../../features/history/store.ts';
-import { SERVICE_SPACE } from '../../../model/space.ts';
+import type { Note, Series } from '../../../features/history/store.ts';
+import { MANY_SPACES, SERVICE_SPACE } from '../../../model/space.ts';
 import type { SubscriptionConfig } from '../../../features/delivery/subscription-file.ts';
 import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
-import { isOperator, spaceIn } from './authentication.ts';
+import { hasScope, isOperator, spaceIn } from './authentication.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 
 /** The same for unknown subscriptions and those of others. */
@@ -14,13 +15,20 @@ export const noSubscription = (): ProblemError =>
   new ProblemError('not-found', 'there is no subscription with this name');
 
 /** Whether the API key may use a subscription: one of its space. The push workers serve all spaces. */
-function isVisible(request: FastifyRequest, name: string, space = ''): boolean {
+export function isVisible(request: FastifyRequest, name: string, space = ''): boolean {
   const { caller } = request;
   if (caller === PUSH_CALLER) return true;
+  // No other scope reads across spaces, so a key without this one must name the subscription.
+  if (space === MANY_SPACES)
+    return hasScope(request, SETUP_SCOPE) || (spaceIn(request) === '' && caller?.subscriptions?.has(name) === true);
   if (space !== SERVICE_SPACE) return mayUse(caller, name) && space === spaceIn(request);
   // Notices name the sources and subscriptions of all spaces, so no key gets them unless it is meant to.
   return spaceIn(request) === '' && (isOperator(request) || caller?.subscriptions?.has(name) === true);
 }
+
+/** The handler of many spaces can quote one of them in its answer about another. Such a note outlives its subscription. */
+export const maySeeNote = (request: FastifyRequest, note: Note): boolean =>
+  note.kind !== 'attempt' || note.isOfManySpaces !== true || isVisible(request, note.subscription, MANY_SPACES);
 
 /**
  * The subscriptions that the API key may use, also those that are no longer in the file. If the space in the file was changed,
@@ -57,7 +65,7 @@ export function subscriptionOf(
 export const seriesFor = (
   request: FastifyRequest,
   { name, space }: Pick<SubscriptionConfig, 'name' | 'space'>,
-): Series => seriesOf({ name, space: space === SERVICE_SPACE ? SERVICE_SPACE : spaceIn(request) });
+): Series => seriesOf({ name, space: space === SERVICE_SPACE || space === MANY_SPACES ? space : spaceIn(request) });
 
 /** The name in the URL. */
 export const nameIn = ({ params }: FastifyRequest): string => (params as { readonly name: string }).name;

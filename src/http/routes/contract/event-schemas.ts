@@ -40,6 +40,7 @@ const eventFields = {
   createdAt: time,
   savedAt: described(time.optional(), 'As in the item.'),
   source: z.string(),
+  space: described(z.string().optional(), 'Only if the event is in a space.'),
   postedBy: described(z.string().optional(), 'As in the item.'),
   type: described(z.string().nullable(), 'As its sender names it in a header or a field, such as `orders/paid`.'),
   dedupKey: z.string().nullable(),

@@ -32,6 +32,14 @@ const results = z
   )
   .meta({ id: 'SettleResults' });
 
+const deliveredItem = item
+  .extend({
+    space: z.string().nullable().optional().meta({
+      description: 'Only in a subscription with `spaces`: the space of the item, or null for the default space.',
+    }),
+  })
+  .meta({ id: 'DeliveredItem', description: 'An item in a subscription.' });
+
 const delivery = z
   .strictObject({
     receipt,
@@ -46,7 +54,7 @@ const delivery = z
         'Only in a subscription with `outdated`. Its version against the highest one of its object that was confirmed. `tied`: another item had the same. `unknown`: it has none that can be compared.',
     }),
     outdatedBy,
-    item,
+    item: deliveredItem,
     original: z
       .looseObject({
         method: z.string(),
@@ -86,6 +94,10 @@ const setup = z
         perSecond: z.number().nullable().meta({ description: 'Also if the entry has `perMinute`.' }),
       })
       .nullable(),
+    spaces: z
+      .union([z.literal('all'), z.array(z.string())])
+      .optional()
+      .meta({ description: 'Only with `spaces`.' }),
     filter: z.array(z.string()).meta({ description: 'For people: a sentence for each condition of `where`.' }),
     orderKey: z.string().nullable(),
     whenParked: z.enum(['wait', 'continue']).nullable(),
@@ -193,7 +205,7 @@ export const parkedItem = z
     attempts: z.int().min(0),
     error: z.string(),
     answer,
-    item: item.nullable().meta({ description: 'Null if the content was erased or has expired.' }),
+    item: deliveredItem.nullable().meta({ description: 'Null if the content was erased or has expired.' }),
   })
   .meta({ id: 'ParkedItem' });
 

@@ -5,8 +5,9 @@ import type { HistoryAccess } from '../../../features/history/recorder.ts';
 import type { SourceLookup } from '../../../features/sources/source.ts';
 import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
 import type { Reporter } from '../../../features/notices/reporter.ts';
+import type { SetupAccessDeps } from '../../admission/access/setup-access.ts';
 
-export type EventRouteDeps = {
+export type EventRouteDeps = SetupAccessDeps & {
   readonly events: Pick<EventFinder, keyof EventFinder>;
   readonly store: ItemStore;
   readonly history: HistoryAccess;

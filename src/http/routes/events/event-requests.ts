@@ -4,6 +4,7 @@ import { clientName } from '../../../features/auth/key-file.ts';
 import { readBy } from '../../../lib/json-file/json-file.ts';
 import { MAX_CURSOR_LENGTH } from '../../../model/list-cursor.ts';
 import { parseItemId } from '../../../model/log-id.ts';
+import { manySpaces } from '../../../features/delivery/subscription-file.ts';
 import { SERVICE_SPACE } from '../../../model/space.ts';
 import { EVENT_STATES } from '../../../features/search/event-states.ts';
 import { STATUS_FILTER } from '../../../features/search/last-attempts.ts';
@@ -168,6 +169,7 @@ export const matchesBody = z.strictObject(
     space: z.literal(SERVICE_SPACE, 'can only be _service; other spaces come with the API key').optional().meta({
       description: 'Tries the filter on notices. Only for API keys that manage all subscriptions.',
     }),
+    spaces: manySpaces.optional().meta({ description: 'As in a subscription. It needs the scope `setup`.' }),
     sources: z
       .array(clientName)
       .min(1)

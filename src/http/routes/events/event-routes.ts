@@ -23,7 +23,7 @@ export function eventRoutes(app: FastifyInstance, deps: EventRouteDeps): void {
     const { cursor, after, limit, ...filters } = parseQuery(eventsQuery, request.query);
     app.responseShare.rejectWhenFull();
     const visible = await subscriptionsFor(request, deps);
-    const filter = { ...filterOf(request, filters, visible), ids: filters.ids && new Set(filters.ids) };
+    const filter = { ...filterOf(request, filters, visible, deps), ids: filters.ids && new Set(filters.ids) };
     const view = viewOf(request) || filter.space;
     const cursors = await cursorsFor(view, deps.partitions, deps.cursorSecret);
     const from = after === undefined ? undefined : positionsIn(cursors, 'after', after, 'asc');

@@ -2,13 +2,14 @@
 import type { FastifyRequest } from 'fastify';
 import { lastAttemptsIn } from '../../../features/history/last-attempts.ts';
 import type { StreamPosition } from '../../../model/log-id.ts';
-import { inSpace, SERVICE_SPACE } from '../../../model/space.ts';
+import { inSpace, MANY_SPACES, SERVICE_SPACE } from '../../../model/space.ts';
 import type { EventFilter, EventPage } from '../../../features/search/event-finder.ts';
 import type { VisibleSubscriptions } from '../../../features/search/event-states.ts';
 import { spaceIn } from '../../admission/access/authentication.ts';
 import { onlyClientOf } from '../../admission/access/own-items.ts';
 import { type Cursors, invalidCursor, NO_CURSOR } from '../../server/request/cursors.ts';
 import { ProblemError } from '../../server/response/problems.ts';
+import { forbidden, type SetupAccessDeps, whyNotSetup } from '../../admission/access/setup-access.ts';
 import { visibleNames } from '../../admission/access/subscription-access.ts';
 import type { Filters } from './event-requests.ts';
 import type { EventRouteDeps } from './deps.ts';
@@ -32,17 +33,18 @@ export async function subscriptionsFor(
 const msOf = (time: string | undefined) => (time === undefined ? undefined : Math.max(0, Date.parse(time)));
 
 /** Throws a problem for a subscription that the client does not have, because no event would be a wrong answer. */
-export function filterOf(request: FastifyRequest, given: Filters, visible: VisibleSubscriptions | null): EventFilter {
+export function filterOf(
+  request: FastifyRequest,
+  given: Filters,
+  visible: VisibleSubscriptions | null,
+  deps: SetupAccessDeps,
+): EventFilter {
   const { source, since, until, state, subscription, status, type, repeat } = given;
   if (subscription !== undefined && visible?.names.includes(subscription) !== true) {
     throw new ProblemError('not-found', 'there is no subscription with this name');
   }
-  const isOfService = visible?.inFile.get(subscription ?? '')?.space === SERVICE_SPACE;
-  const space = isOfService ? SERVICE_SPACE : spaceIn(request);
-  return {
-    space,
+  const filter = {
     client: onlyClientOf(request),
-    source: source && inSpace(space, source),
     sinceMs: msOf(since),
     untilMs: msOf(until),
     state,
@@ -51,6 +53,22 @@ export function filterOf(request: FastifyRequest, given: Filters, visible: Visib
     type,
     repeat,
   };
+  const chosen = visible?.inFile.get(subscription ?? '');
+  const space = chosen?.space === SERVICE_SPACE ? SERVICE_SPACE : spaceIn(request);
+  const spaces = space === '' ? chosen?.spaces : undefined;
+  if (spaces !== undefined) {
+    // A list also has the events that the subscription does not want.
+    rejectUnlessAdmin(request, deps);
+    const reach = { spaces, sources: source ? [inSpace(MANY_SPACES, source)] : undefined };
+    return { ...filter, space, reach };
+  }
+  return { ...filter, space, source: source && inSpace(space, source) };
+}
+
+export function rejectUnlessAdmin(request: FastifyRequest, deps: SetupAccessDeps): void {
+  const refusal = whyNotSetup(request, deps);
+  if (refusal !== null)
+    throw forbidden(`To read the events of many spaces, you need the right to change the configuration. ${refusal}`);
 }
 
 /** Throws a problem unless the text is a cursor in this order with all its positions. */

@@ -5,10 +5,11 @@ import { z } from 'zod';
 import { FileError, jsonIn } from '../../../lib/json-file/json-file.ts';
 import type { Item } from '../../../model/item.ts';
 import type { ListCursor } from '../../../model/ports.ts';
-import { inSpace, spaceOf } from '../../../model/space.ts';
+import { inSpace, MANY_SPACES, spaceOf } from '../../../model/space.ts';
 import { yieldIfDue, type Steps } from '../../../lib/slices.ts';
 import { warningsOf } from '../../../features/delivery/filter-warnings.ts';
 import { meetsAll, orderKey, where } from '../../../features/delivery/item-filter.ts';
+import { listOptionsFor, takesSource, takesSpace } from '../../../features/delivery/taken-spaces.ts';
 import { isOperator, spaceIn } from '../../admission/access/authentication.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/event-schemas.ts';
@@ -17,7 +18,7 @@ import { ProblemError } from '../../server/response/problems.ts';
 import { previewOf } from '../../../features/delivery/templates/body-preview.ts';
 import { readBody } from '../../server/request/json-body.ts';
 import { matchesBody, triedPush } from './event-requests.ts';
-import { NO_STORE, subscriptionsFor, timeFor } from './event-view.ts';
+import { NO_STORE, rejectUnlessAdmin, subscriptionsFor, timeFor } from './event-view.ts';
 import type { EventRouteDeps } from './deps.ts';
 
 export const MAX_READ_ITEMS = 1_000;
@@ -72,14 +73,20 @@ export function matchesRoute(app: FastifyInstance, deps: EventRouteDeps): void {
 
   async function respond(request: FastifyRequest, reply: FastifyReply, endMs: number): Promise<FastifyReply> {
     await yieldIfDue();
-    const { limit, space: asked, sources: names = asked && ['notices'] } = await readBody(matchesBody, request.body);
+    const {
+      limit,
+      space: asked,
+      spaces,
+      sources: names = asked && ['notices'],
+    } = await readBody(matchesBody, request.body);
     if (asked !== undefined && !isOperator(request))
       throw new ProblemError('forbidden', 'only an API key that manages all subscriptions can read notices', {
         headers: { 'www-authenticate': 'Bearer realm="items"' },
       });
-    const space = asked ?? spaceIn(request);
+    if (spaces !== undefined) rejectUnlessAdmin(request, deps);
+    const space = spaces === undefined ? (asked ?? spaceIn(request)) : MANY_SPACES;
     const { push, ...rules } = filterIn(request.body);
-    const filter = { ...rules, space, sources: names?.map((name) => inSpace(space, name)) };
+    const filter = { ...rules, space, spaces, sources: names?.map((name) => inSpace(space, name)) };
     app.responseShare.rejectWhenFull();
 
     const isWanted = (): boolean => !reply.raw.destroyed;
@@ -89,9 +96,9 @@ export function matchesRoute(app: FastifyInstance, deps: EventRouteDeps): void {
     let from: ListCursor | 'desc' | null = 'desc';
     // A request that has waited for its turn still reads one page.
     reading: while (from !== null && read < MAX_READ_ITEMS && isWanted() && (read === 0 || !isLate())) {
-      const page = await deps.store.list(from, PAGE_ITEMS, { space, isWanted });
+      const page = await deps.store.list(from, PAGE_ITEMS, { ...listOptionsFor(filter), isWanted });
       for (const item of page.items) {
-        if (filter.sources?.includes(item.source) !== false) {
+        if (takesSource(filter, item.source)) {
           const isTaken = await unlessLate(meetsAll(filter.where, item), isLate);
           if (isTaken === undefined || keptBytes > MAX_KEPT_BYTES) break reading;
           const list = isTaken ? taken : leftOut;
@@ -109,7 +116,7 @@ export function matchesRoute(app: FastifyInstance, deps: EventRouteDeps): void {
     }
 
     const visible = await subscriptionsFor(request, deps);
-    const senders = deps.senders().filter((sender) => spaceOf(sender) === space);
+    const senders = deps.senders().filter((sender) => takesSpace(filter, spaceOf(sender)));
     const preview = push && (await previewOf(push, taken, deps));
     await yieldIfDue();
     const warnings = warningsOf(filter, senders, [...taken, ...leftOut]);

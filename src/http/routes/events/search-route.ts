@@ -24,7 +24,16 @@ const PROGRESS_STEPS = { exact: 1_000, limited: 10 };
 
 export type SearchDeps = Pick<
   EventRouteDeps,
-  'events' | 'history' | 'store' | 'sources' | 'subscriptions' | 'partitions' | 'cursorSecret' | 'takeovers'
+  | 'setup'
+  | 'keys'
+  | 'events'
+  | 'history'
+  | 'store'
+  | 'sources'
+  | 'subscriptions'
+  | 'partitions'
+  | 'cursorSecret'
+  | 'takeovers'
 >;
 
 /** Where a search is. */
@@ -71,7 +80,7 @@ async function searchPage(request: FastifyRequest, deps: SearchDeps, search: Eve
   const { text: typed, or = [], in: searched, match, cursor, after, ids, limit, ...filters } = search;
   const history = searched === 'history' ? historyFor(request, deps) : undefined;
   const visible = await subscriptionsFor(request, deps);
-  const filter = { ...filterOf(request, filters, visible), ids: ids && new Set(ids) };
+  const filter = { ...filterOf(request, filters, visible, deps), ids: ids && new Set(ids) };
   const view = viewOf(request) || filter.space;
   const cursors = await cursorsFor(view, () => deps.partitions() + 1, deps.cursorSecret);
   const start = async (isWidened: boolean, hasFound = false): Promise<SearchCursor> => ({

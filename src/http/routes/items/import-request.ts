@@ -5,7 +5,7 @@ import { SETUP_SCOPE } from '../../../features/auth/key-file.ts';
 import { formInSlices } from '../../../model/content.ts';
 import type { Item } from '../../../model/item.ts';
 import { withPoster } from '../../../model/original.ts';
-import { nameIn, spaceOf } from '../../../model/space.ts';
+import { MANY_SPACES, nameIn, spaceOf } from '../../../model/space.ts';
 import { inSlices, type Steps } from '../../../lib/slices.ts';
 import { typeHeaderOf } from '../../../features/sources/imported-item.ts';
 import type { Source } from '../../../features/sources/source.ts';
@@ -13,6 +13,7 @@ import { meetsAll } from '../../../features/delivery/item-filter.ts';
 import { passesFilter } from '../../../features/delivery/selection.ts';
 import { spaceIn } from '../../admission/access/authentication.ts';
 import { invalidSpace } from '../../admission/access/chosen-space.ts';
+import { isVisible } from '../../admission/access/subscription-access.ts';
 import { MAX_BODY_BYTES, MAX_EXPORTED_LINE_BYTES, MAX_HEADER_BYTES } from '../../server/limits.ts';
 import { batchQuery, flagParameter } from '../../server/request/queries.ts';
 import { parseQuery } from '../../server/request/validation.ts';
@@ -163,7 +164,9 @@ function* reportOn(
     ...(typeHeader !== undefined && item.original?.headers[typeHeader] === undefined && { lacksHeader: typeHeader }),
   };
   if (!seesSubscriptions(request)) return report;
-  const all = [...(deps.subscriptions?.subscriptionConfigs().values() ?? [])];
+  const all = [...(deps.subscriptions?.subscriptionConfigs().values() ?? [])].filter(
+    (one) => one.space !== MANY_SPACES || isVisible(request, one.name, one.space),
+  );
   const ofSource = item.details.noDelivery ? [] : all.filter((one) => passesFilter({ ...one, where: [] }, item));
   const [subscriptions, filteredBy]: [string[], string[]] = [[], []];
   for (const { name, where = [] } of ofSource) {

@@ -10,9 +10,9 @@ import { wants } from '../../../features/delivery/selection.ts';
 import type { SubscriptionConfig } from '../../../features/delivery/subscription-file.ts';
 import { waitAtMost } from '../../../lib/timeout.ts';
 import { audit } from '../../admission/access/audit.ts';
-import { findInSpace } from '../../admission/access/authentication.ts';
 import { rejectOtherWebsites } from '../../admission/access/other-websites.ts';
 import type * as schemas from '../contract/subscription-schemas.ts';
+import { findFor } from './delivered-item.ts';
 import { membersOfGroup } from './error-routes.ts';
 import { sendFresh, timeOf } from '../common/responses.ts';
 import { idempotencyKeyOf } from '../../server/request/request-headers.ts';
@@ -98,7 +98,7 @@ export function actionRoutes(app: FastifyInstance, deps: StateDeps): void {
   for (const action of ['park', 'drop'] as const) {
     app.post(`/v1/subscriptions/:name/${action}`, options, async (request, reply) => {
       const act = async (subscription: SubscriptionConfig, position: ItemPosition) => {
-        const item = await findInSpace(request, store, position);
+        const item = await findFor(subscription, store, position);
         if (item === null) return 'not-found';
         if (action === 'park') return deliveries.park(subscription, position);
         return deliveries.drop(subscription.name, position, !('contentExpired' in item) && wants(subscription, item));

@@ -31,7 +31,7 @@ import type * as schemas from '../contract/subscription-schemas.ts';
 import { dedupKey } from '../items/item-body.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { JSON_TYPE } from '../../server/response/responses.ts';
-import { visibleNames } from '../../admission/access/subscription-access.ts';
+import { maySeeNote, visibleNames } from '../../admission/access/subscription-access.ts';
 import { readBody } from '../../server/request/json-body.ts';
 import { timeOf } from '../common/responses.ts';
 import { searchBody } from './subscription-bodies.ts';
@@ -114,7 +114,9 @@ export async function historyOf(
       dueAt: timeOf(dueMsWithDelay({ state, dueMs }, deps.subscriptionConfigs().get(subscription), position.ms)),
       attempts: attemptsJson(
         attempts,
-        kept?.notes.filter((note) => note.kind === 'attempt' && note.subscription === subscription),
+        kept?.notes.filter(
+          (note) => note.kind === 'attempt' && note.subscription === subscription && maySeeNote(request, note),
+        ),
       ),
     })),
   };

@@ -17,11 +17,12 @@ import { unauthorized } from '../../admission/access/authentication.ts';
 import type { BodyOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/subscription-schemas.ts';
 import { giveWay } from '../../admission/overload/give-way.ts';
-import { bodyOf, escapedAtOnce, jsonPieces, type Piece } from '../../server/response/long-response.ts';
+import { bodyOf, escapedAtOnce, type Piece } from '../../server/response/long-response.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { JSON_TYPE } from '../../server/response/responses.ts';
 import { shownItem } from '../../../features/sources/shown-item.ts';
 import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
+import { deliveredPieces, withSpace } from './delivered-item.ts';
 import { deferredJson, isOfPushWorker, pulledOriginalOf } from './pulled-original.ts';
 import { subscriptionOf } from '../../admission/access/subscription-access.ts';
 import { readBody } from '../../server/request/json-body.ts';
@@ -123,7 +124,10 @@ export function pullRoutes(app: FastifyInstance, deps: SubscriptionRouteDeps & S
       const shown = shownItem(one.item, deps.sources);
       const ofRequest = isPushWorker && push?.as === 'original' ? one.item : shown;
       const request = original ? pulledOriginalOf(ofRequest, deps.sources, isWhole) : null;
-      return deliveryJson(one, isWhole ? jsonPieces(shown) : [deferredJson(shown)], request, index === 0);
+      const item = isWhole
+        ? deliveredPieces(subscription, shown)
+        : [withSpace(deferredJson(shown), subscription, shown)];
+      return deliveryJson(one, item, request, index === 0);
     });
     try {
       const response = bodyFrom([

@@ -7,18 +7,19 @@ import { formInSlices } from '../../../model/content.ts';
 import type { Item } from '../../../model/item.ts';
 import { parseItemId } from '../../../model/log-id.ts';
 import { compact, requestOf, sizeOf } from '../../../model/original.ts';
-import { nameIn, spaceOf } from '../../../model/space.ts';
+import { nameIn } from '../../../model/space.ts';
 import type { PulledItem } from '../../../features/push-request/pulled-items.ts';
 import { type MadeRequest, type PastAttempt, sentRequestOf } from '../../../features/push-request/sent-request.ts';
 import type { Steps } from '../../../lib/slices.ts';
 import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
-import { findVisible } from '../../admission/access/authentication.ts';
+import { unlessOfOthers } from '../../admission/access/own-items.ts';
 import { parseQuery } from '../../server/request/validation.ts';
-import { bodyOf, bytesOf, jsonPieces, type Piece, stringPieces } from '../../server/response/long-response.ts';
+import { bodyOf, bytesOf, type Piece, stringPieces } from '../../server/response/long-response.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { whyNotSetup } from '../../admission/access/setup-access.ts';
+import { deliveredPieces, findFor, spaceShown } from './delivered-item.ts';
 import { pulledOriginalOf } from './pulled-original.ts';
-import { subscriptionOf } from '../../admission/access/subscription-access.ts';
+import { maySeeNote, subscriptionOf } from '../../admission/access/subscription-access.ts';
 import { FRESH_HEADERS, READ_HISTORY } from '../common/responses.ts';
 import type { SubscriptionRouteDeps } from './deps.ts';
 
@@ -44,21 +45,26 @@ export function sentRequestRoute(app: FastifyInstance, deps: SubscriptionRouteDe
   async function requestFor(request: FastifyRequest<Route>): Promise<MadeRequest> {
     const { at } = parseQuery(sentRequestQuery, request.query);
     const config = subscriptionOf(request, deps);
-    const { name, push, space = '' } = config;
+    const { name, push } = config;
     if (push === undefined) throw new ProblemError('not-found', 'this subscription is not a push');
     app.responseShare.rejectWhenFull();
     const position = parseItemId(request.params.id);
-    const item = position && compact(await findVisible(request, deps.store, position));
+    const item = position && compact(unlessOfOthers(request, await findFor(config, deps.store, position)));
     if (item !== null && 'contentExpired' in item)
       throw new ProblemError('content-expired', 'the content of this item has expired', { item });
-    if (position === null || item === null || spaceOf(item.source) !== space)
-      throw new ProblemError('item-not-found', 'no item has this id');
+    if (position === null || item === null) throw new ProblemError('item-not-found', 'no item has this id');
     const [{ notes }, histories] = await Promise.all([
       deps.history.store.notesOf(position),
       deps.deliveries.historyOf(position),
     ]);
     const history = histories.find(({ subscription }) => subscription === name);
-    const attempts = history === undefined ? [] : attemptsOf(history, notes);
+    const attempts =
+      history === undefined
+        ? []
+        : attemptsOf(
+            history,
+            notes.filter((note) => maySeeNote(request, note)),
+          );
     const attempt = at === undefined ? attempts.at(-1) : attempts.findLast(({ atMs }) => atMs === Date.parse(at));
     if (attempt === undefined) throw new ProblemError('not-found', 'the delivery history has no such attempt');
 
@@ -73,8 +79,11 @@ export function sentRequestRoute(app: FastifyInstance, deps: SubscriptionRouteDe
     };
     const make = function* (): Steps<MadeRequest> {
       app.responseShare.rejectWhenFull(sizeOf(item));
-      const json = yield* bytesOf(jsonPieces(item), app.responseShare);
-      return yield* sentRequestOf(config, push, { ...past, item: asPulled(item, json, deps) });
+      const json = yield* bytesOf(deliveredPieces(config, item), app.responseShare);
+      return yield* sentRequestOf(config, push, {
+        ...past,
+        item: { ...asPulled(item, json, deps), space: spaceShown(config, item) },
+      });
     };
     const made = await formInSlices(sizeOf(item), make());
     // The item lacked a value for a placeholder. The present configuration may have a default for it.

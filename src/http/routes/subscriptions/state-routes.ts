@@ -3,17 +3,19 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { PUSH_CALLER } from '../../../features/auth/keyring.ts';
 import { failuresOf } from '../../../features/history/error-groups.ts';
 import { statusIn } from '../../../features/history/error-pattern.ts';
+import type { Item } from '../../../model/item.ts';
 import { formatItemId } from '../../../model/log-id.ts';
 import { BUSY_HEADER } from '../../../features/status/load-watch.ts';
 import type { ParkedItem } from '../../../features/delivery/deliveries.ts';
 import { READ_OWN } from '../../admission/access/own-items.ts';
 import type { BodyOf, RestOf } from '../contract/body-of.ts';
 import type * as schemas from '../contract/subscription-schemas.ts';
+import { deliveredPieces } from './delivered-item.ts';
 import { groupsOf } from './error-routes.ts';
 import { matchesQuery, parkedQuery } from '../../server/request/queries.ts';
 import { parseQuery } from '../../server/request/validation.ts';
 import { shownItem } from '../../../features/sources/shown-item.ts';
-import { bodyOf, jsonPieces, type Piece, separated } from '../../server/response/long-response.ts';
+import { bodyOf, type Piece, separated } from '../../server/response/long-response.ts';
 import { JSON_TYPE } from '../../server/response/responses.ts';
 import { continueAfterGone } from '../../../features/delivery/continue-after-gone.ts';
 import { countMatches } from '../../../features/delivery/count-matches.ts';
@@ -53,7 +55,9 @@ export function stateRoutes(app: FastifyInstance, deps: StateDeps): void {
     app.responseShare.rejectWhenFull();
     const { items, next } = await deliveries.parked(name, cursor ?? null, limit);
     const answers = hasScope(request, 'items:read') ? await answersTo(items, name, deps) : [];
-    const parked = items.map((one, i) => parkedJson(one, answers[i] ?? null, deps.sources));
+    const space = (deps.subscriptionConfigs().get(name) ?? { space: (await deliveries.spaces()).get(name) }).space;
+    const piecesOf = (item: Item): Piece[] => deliveredPieces({ space }, shownItem(item, deps.sources));
+    const parked = items.map((one, i) => parkedJson(one, answers[i] ?? null, piecesOf));
     const nextCursor = next && formatItemId(next);
     const rest = JSON.stringify({ nextCursor, next: nextCursor } satisfies RestOf<typeof schemas.parkedPage, 'parked'>);
     return reply.headers(NO_STORE).send(bodyOf(reply, ['{"parked":[', ...separated(parked), `],${rest.slice(1)}`]));
@@ -126,7 +130,7 @@ async function answersTo(
 function parkedJson(
   { item, position, parkedAtMs, attempts, reason }: ParkedItem,
   answer: string | null,
-  sources: StateDeps['sources'],
+  piecesOf: (item: Item) => Piece[],
 ): Piece[] {
   const rest = JSON.stringify({
     id: formatItemId(position),
@@ -135,5 +139,5 @@ function parkedJson(
     error: reason,
     ...(answer && { answer }),
   } satisfies RestOf<typeof schemas.parkedItem, 'item'>);
-  return [`${rest.slice(0, -1)},"item":`, ...(item === null ? ['null'] : jsonPieces(shownItem(item, sources))), '}'];
+  return [`${rest.slice(0, -1)},"item":`, ...(item === null ? ['null'] : piecesOf(item)), '}'];
 }

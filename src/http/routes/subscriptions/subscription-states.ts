@@ -12,6 +12,7 @@ import { shownSetup } from '../../../features/delivery/shown-setup.ts';
 import type { SubscriptionConfig } from '../../../features/delivery/subscription-file.ts';
 import { behindSecondsOf, countsOf, limitOf, statusOf } from '../../../features/delivery/subscription-status.ts';
 import type { SubscriptionWarnings } from '../../../features/delivery/subscription-warnings.ts';
+import { takesSpace } from '../../../features/delivery/taken-spaces.ts';
 import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
 import { isConfined } from '../../admission/access/authentication.ts';
 import { seriesFor, visibleNames } from '../../admission/access/subscription-access.ts';
@@ -104,7 +105,7 @@ function estimatesIn(
   senders: readonly string[],
 ) {
   const leavesOut = subscription === undefined || isSelective(subscription);
-  const hasOtherSpaces = senders.some((sender) => spaceOf(sender) !== (subscription?.space ?? ''));
+  const hasOtherSpaces = senders.some((sender) => !takesSpace(subscription ?? {}, spaceOf(sender)));
   const isUnreadExact = !state.isUnreadGuessed && (state.unread === 0 || !(leavesOut || hasOtherSpaces));
   return [
     ...(isUnreadExact ? [] : ['unread' as const]),

@@ -19,7 +19,7 @@ import { seesRepeatsOf, unlessOfOthers } from '../../admission/access/own-items.
 import type * as schemas from '../contract/history-schemas.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { visibleRepeats } from './item-history.ts';
-import { visibleNames } from '../../admission/access/subscription-access.ts';
+import { maySeeNote, visibleNames } from '../../admission/access/subscription-access.ts';
 import { READ_OWN_HISTORY, sendFresh, timeOf, withTime } from '../common/responses.ts';
 import type { SubscriptionRouteDeps } from './deps.ts';
 
@@ -42,7 +42,8 @@ export function timelineRoute(app: FastifyInstance, deps: SubscriptionRouteDeps 
       visibleRepeats(request, deps, position, item),
       history.store.notesOf(position).catch(() => null),
     ]);
-    const isShown = ({ kind }: Note): boolean => kind !== 'repeat' || seesRepeatsOf(request, item);
+    const isShown = (note: Note): boolean =>
+      note.kind === 'repeat' ? seesRepeatsOf(request, item) : maySeeNote(request, note);
     const { entries, gap } = timelineOf({
       createdMs: Date.parse(('details' in item ? item.details.savedAt : undefined) ?? item.createdAt),
       receivedMs: 'contentExpired' in item ? undefined : (item.original?.firstReceivedMs ?? item.original?.receivedMs),
