@@ -18,7 +18,7 @@ const COLUMNS = 8;
 /** The row of the outermost value. */
 export const ROOT = COLUMNS;
 
-/** The value may not be in its canonical form: a string with `\u` or `\/`, or a number that is no small integer. */
+/** The value may not be in its canonical form: a string with `\u` or `\/`, or a long or unusual number. */
 export const MAY_CHANGE = 1;
 const HAS_ESCAPE = 2;
 /** The flags of a name are those of a value, shifted by this. */
@@ -34,6 +34,8 @@ const LOWER_U = codeOf('u');
 const COMMA = codeOf(',');
 const COLON = codeOf(':');
 const SPACE = codeOf(' ');
+const MINUS = codeOf('-');
+const DOT = codeOf('.');
 const ZERO = codeOf('0');
 const NINE = codeOf('9');
 const OPEN_OBJECT = codeOf('{');
@@ -129,7 +131,8 @@ class RowReader {
         isInObject = byte === OPEN_OBJECT;
         at++;
       } else {
-        rows[row + END] = at = byte === QUOTE ? afterString(json, view, rows, row, at) : afterWord(json, rows, row, at);
+        if (byte === QUOTE) rows[row + END] = at = afterString(json, view, rows, row, at);
+        else at = afterWord(json, rows, row, at);
         previous = row;
       }
     }
@@ -189,20 +192,34 @@ function afterName(json: Buffer, view: DataView, rows: Int32Array, row: number, 
   return end;
 }
 
-/** A double holds every integer of this many digits. */
+/** A double holds every number of this many digits. */
 const EXACT_DIGITS = 15;
+/** A smaller number has an exponent in its canonical form. */
+const MAX_LEADING_ZEROS = 5;
 
-/** Of a number, `true`, `false` or `null`. */
+/** Of a number, `true`, `false` or `null`. A short decimal ends before its last zeros in its row, and is then canonical. */
 function afterWord(json: Buffer, rows: Int32Array, row: number, start: number): number {
-  let hasOnlyDigits = true;
-  let at = start;
+  const first = json[start] === MINUS ? start + 1 : start;
+  let dot = 0;
+  let firstNonZero = -1;
+  let afterNonZero = 0;
+  let isPlain = true;
+  let at = first;
   for (; at < json.length; at++) {
     const byte = json[at] as number;
-    if (byte <= SPACE || byte === COMMA || byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) break;
-    if (byte < ZERO || byte > NINE) hasOnlyDigits = false;
+    if (byte > ZERO && byte <= NINE) {
+      if (firstNonZero === -1) firstNonZero = at;
+      afterNonZero = at + 1;
+    } else if (byte === DOT) dot = at;
+    else if (byte <= SPACE || byte === COMMA || byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) break;
+    else if (byte !== ZERO) isPlain = false;
   }
-  const isNumber = (json[start] as number) <= NINE;
-  if (isNumber && !(hasOnlyDigits && at - start <= EXACT_DIGITS)) rows[row + FLAGS]! |= MAY_CHANGE;
+  const end = dot === 0 ? at : Math.max(dot, afterNonZero);
+  // Zero loses its sign.
+  const isUsual = firstNonZero === -1 ? first === start : dot === 0 || firstNonZero - dot - 1 <= MAX_LEADING_ZEROS;
+  const isCanonical = isPlain && isUsual && end - first <= EXACT_DIGITS;
+  rows[row + END] = isCanonical ? end : at;
+  if (!isCanonical && (json[start] as number) <= NINE) rows[row + FLAGS]! |= MAY_CHANGE;
   return at;
 }
 

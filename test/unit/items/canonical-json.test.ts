@@ -3,6 +3,7 @@ import canonicalize from 'canonicalize';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { canonicalJson } from '../../../src/model/json/canonical-json.ts';
+import { canonicalNumber } from '../../../src/model/json/canonical-number.ts';
 import { choices, jsonValues, spell } from '../../support/json-spelling.ts';
 
 test('a JSON value has the form of RFC 8785, however it is spelled', () => {
@@ -43,6 +44,19 @@ test('a value can be nested as deep as a body allows', () => {
 });
 
 describe('a number', () => {
+  test('that is a short decimal gets the form of the general rule', () => {
+    const decimals = fc.stringMatching(
+      /^-?(0|[1-9][09]{0,16}|[1-9]\d{0,8})(\.0{0,8}\d{0,12}0{1,4}|\.0{0,8}\d{1,12})?$/,
+    );
+    fc.assert(
+      fc.property(fc.array(decimals, { minLength: 10 }), (numbers) => {
+        expect(canonicalJson(`[${numbers.join()}]`)).toBe(`[${numbers.map(canonicalNumber).join()}]`);
+        expect(canonicalJson(numbers[0]!)).toBe(canonicalNumber(numbers[0]!));
+      }),
+      { numRuns: 500 },
+    );
+  });
+
   test.each([
     // What BigDecimal(19.99) of Java writes.
     ['19.989999999999998436805981327779591083526611328125', '19.99'],
