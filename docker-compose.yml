@@ -59,6 +59,12 @@ x-data-hosts: &data-hosts
     - sentinel-2=${DATA_NETWORK:-10.89.240}.22
     - sentinel-3=${DATA_NETWORK:-10.89.240}.23
 
+# While CPU is short, as when instances start, a master that is silent for 2 s is replaced. This is eight times the weight of
+# another container with cgroup v1, and three to five times with v2, where 2048 can be less than the default. Not more,
+# because a node that rewrites or loads its files would starve the instances.
+x-cpu-first: &cpu-first
+  cpu_shares: 8192
+
 x-set: &set
   REDIS_MASTER_NAME: items
   SENTINELS: &sentinels sentinel-1:26379,sentinel-2:26379,sentinel-3:26379
@@ -86,7 +92,7 @@ x-site: &site
   STANDBY_SECRET_ACCESS_KEY: ${STANDBY_SECRET_ACCESS_KEY:-}
 
 x-redis: &redis
-  <<: [*service, *data-hosts]
+  <<: [*service, *data-hosts, *cpu-first]
   image: &redis-image ${REDIS_IMAGE:-redis:8.2.11}
   user: redis
   command: [sh, /ops/redis/start-redis.sh]
@@ -106,7 +112,7 @@ x-redis: &redis
       limits: { memory: 2g, pids: 100, cpus: '2' }
 
 x-sentinel: &sentinel
-  <<: [*service, *data-hosts]
+  <<: [*service, *data-hosts, *cpu-first]
   image: *redis-image
   user: redis
   command: [sh, /ops/redis/start-sentinel.sh]
@@ -236,7 +242,7 @@ services:
 
   # Completes each failover, see docs/internals/architecture.md#the-fence. One is enough; the second takes over when the first is down.
   keeper:
-    <<: [*service, *data-hosts, *image]
+    <<: [*service, *data-hosts, *image, *cpu-first]
     command:
       [node, --max-semi-space-size=16, --heap-growing-percent=100, --no-allocation-site-pretenuring, src/keeper/main.ts]
     healthcheck: { interval: 10s }

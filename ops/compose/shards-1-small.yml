@@ -52,6 +52,8 @@ services:
     <<: *seldom
     command: [sh, /ops/redis/start-small.sh]
     environment: { REDIS_MAXMEMORY: '${REDIS_MAXMEMORY:-128mb}' }
+    # The default. Nothing replaces this node, and on one CPU its rewrites would starve the instance.
+    cpu_shares: 0
     deploy: *one-cpu
 
   # Only for "docker compose run archiver node src/archiver/command.ts".

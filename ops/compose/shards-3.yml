@@ -40,6 +40,7 @@ services:
     extends: { file: docker-compose.yml, service: keeper }
     profiles: [operator]
     restart: 'no'
+    cpu_shares: 0
     # Root, because it records in this volume that the items have moved, see ops/compose/check-settings.sh.
     user: '0:0'
     entrypoint:
