@@ -7,7 +7,7 @@ import { MAX_HELD_RESULTS_BYTES, STREAM_UNREAD_MS } from '../../src/http/server/
 import { batchQuery, feedQuery } from '../../src/http/server/request/queries.ts';
 import { BATCH_PROBLEMS } from './batch-problems.ts';
 import { bodyOf, ITEM, jsonOf, OTHER_ITEM } from './examples.ts';
-import { headersOf, LENIENT, MINIMAL, PER_ITEM, prefer, REQUEST_HEADERS, WHILE_SENDING } from './headers.ts';
+import { CHANGES, headersOf, LENIENT, MINIMAL, PER_ITEM, prefer, REQUEST_HEADERS, WHILE_SENDING } from './headers.ts';
 import { problemResponses } from './problem-responses.ts';
 
 const { 'X-Request-Id': requestId, 'Idempotency-Key': key, 'Last-Event-ID': lastEventId } = REQUEST_HEADERS;
@@ -37,7 +37,7 @@ export const batchOperations: ZodOpenApiPathsObject = {
         'As `application/json`: up to 1,000 items.',
         'As `application/x-ndjson`: any number of items, one `NewItem` per line. The response has one `BatchResult` per line. ' +
           'An invalid line fails alone. If the connection breaks, retry the request with the same `Idempotency-Key`, or send only the rest.',
-        `The status and the results arrive after the last line. After ${MAX_HELD_RESULTS_BYTES / 2 ** 20} MiB of results, the response lists only failed, differing and uncompared lines, with their \`number\`, and the totals (\`BatchTotals\`). With \`Prefer: return=minimal\`, it lists only these from the start.`,
+        `The status and the results arrive after the last line. After ${MAX_HELD_RESULTS_BYTES / 2 ** 20} MiB of results, the response lists only failed, outdated, differing and uncompared lines, with their \`number\`, and the totals (\`BatchTotals\`). With \`Prefer: return=minimal\`, it lists only these from the start.`,
         `With \`Prefer: respond=while-sending\`, all results arrive while you send. Read them at the same time: after ${STREAM_UNREAD_MS / 1_000} seconds unread, the response ends with a \`request-timeout\`, and further lines are not saved.`,
       ].join('\n\n'),
       requestParams: {
@@ -45,7 +45,7 @@ export const batchOperations: ZodOpenApiPathsObject = {
         header: z.object({
           'X-Request-Id': requestId,
           'Idempotency-Key': key,
-          Prefer: prefer(LENIENT, MINIMAL, PER_ITEM, WHILE_SENDING),
+          Prefer: prefer(LENIENT, MINIMAL, CHANGES, PER_ITEM, WHILE_SENDING),
         }),
       },
       requestBody: {

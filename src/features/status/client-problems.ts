@@ -67,7 +67,7 @@ export function lossProblems({ name, losses: { hour, day } }: ClientFacts): Prob
     differing >= placeholders
       ? [
           `${counted(differing, 'item')} with a known "dedupKey" and another content`,
-          'These contents were not saved. If they are different items, give each its own "dedupKey", and post them again.',
+          'These contents were not saved. If they are different items, give each its own "dedupKey". If they are changes of one object, send "versionOf" in its place. Then post them again.',
         ]
       : [
           `${counted(placeholders, 'placeholder')}, such as an empty value, the name of a type or one item many times in a row,`,

@@ -143,6 +143,12 @@ export type BatchCounts = {
   /** How many of the duplicates and replays have `contentDiffers` or `uncompared`. Missing if there are none. */
   readonly differing?: number;
   readonly uncompared?: number;
+  /** How many of the duplicates have `outdated`. They do not count as `differing`. */
+  readonly outdated?: number;
+  /** Only with `Prefer: results=changes`. A retry counts a replayed item as its first attempt did. */
+  readonly new?: number;
+  readonly changed?: number;
+  readonly unchanged?: number;
   /** How many of the saved and replayed items have `warnings`. Missing if there are none. */
   readonly warned?: number;
   readonly failed: number;

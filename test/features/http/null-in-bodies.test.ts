@@ -8,6 +8,7 @@ import { openSetupApp } from '../../support/setup-app.ts';
 
 const ATTEMPT = ['durationMs', 'status', 'answer'];
 const within = (parent: string, names: string[]) => names.map((name) => `${parent}/${name}`);
+const KEYS = ['dedupKey', 'versionOf', 'version'];
 const SECRETS = ['secrets', 'keep', 'generate', 'url', 'authorization', 'headers', 'clientSecret'];
 
 /** The optional fields for which a test below shows that null removes something, or is an error. */
@@ -15,9 +16,9 @@ const NEVER_IGNORED = { putSourceSecrets: SECRETS, putSubscriptionSecrets: SECRE
 
 /** Add a field only if, without it, nothing stays that null could be meant to remove, and no more items are changed. */
 const HARMLESS = {
-  saveItem: ['dedupKey'],
-  lookUpItem: ['dedupKey'],
-  saveItems: ['items/dedupKey'],
+  saveItem: KEYS,
+  lookUpItem: KEYS,
+  saveItems: within('items', KEYS),
   pullItems: ['max', 'waitSeconds', 'leaseSeconds', 'maxRetries', 'original', 'done', ...within('done', ATTEMPT)],
   settleItems: [
     ...['done', 'retry', 'park', 'release'].flatMap((list) => [list, ...within(list, ATTEMPT)]),

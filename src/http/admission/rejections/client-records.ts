@@ -12,6 +12,7 @@ export type PostResult = {
   readonly status: number;
   readonly replayed?: true;
   readonly contentDiffers?: boolean | undefined;
+  readonly outdated?: true;
   readonly code?: ProblemCode;
   readonly detail?: string;
   readonly errors?: readonly ProblemDetail[];

@@ -88,11 +88,11 @@ export class ClientWatch implements ClientRecords {
   examine(request: FastifyRequest, sent: NewItem, { kind, item, contentDiffers }: StoredOutcome): void {
     // Those of a source were imported, and the others are counted already.
     if ('isEvent' in sent || sent.original !== undefined || kind === 'replayed' || contentDiffers === true) return;
-    // With a deduplication key, an empty content can be meant. And a single one is saved as it came.
+    // With a key, an empty content can be meant. And a single one is saved as it came.
     const isFlood =
       kind === 'duplicate' &&
       (this.#timesInRow(request, item.id) > MAX_IN_ROW ||
-        (sent.details.dedupKey === undefined && isEmptyValue(sent.content)));
+        ((sent.details.dedupKey ?? sent.details.versionOf) === undefined && isEmptyValue(sent.content)));
     if (isFlood || isTypeName(sent.content)) this.#countLoss(request, this.#placeholders, PLACEHOLDERS, 1);
   }
 
@@ -103,7 +103,7 @@ export class ClientWatch implements ClientRecords {
       else if (result.status === 201 && result.replayed !== true) saved++;
       else duplicates++;
     }
-    this.accepted(request, saved, duplicates, results.filter((one) => one.contentDiffers === true).length);
+    this.accepted(request, saved, duplicates, results.filter(isDiffering).length);
   }
 
   rejected(request: Post, error: Error): void {
@@ -165,6 +165,9 @@ export class ClientWatch implements ClientRecords {
     return client;
   }
 }
+
+/** An outdated version is no fault of its client: the newer one is saved. */
+const isDiffering = ({ contentDiffers, outdated }: PostResult): boolean => contentDiffers === true && outdated !== true;
 
 const withoutKeys = (text: string, length: number): string =>
   keyIdIn(text) === null ? cut(text, length) : '(withheld)';

@@ -9,7 +9,9 @@ export const batchBody = z
   .strictObject({ items: z.array(newItem).min(1).max(MAX_BATCH_ITEMS) })
   .meta({ id: 'Batch', description: 'Items to save. Each has its own result.' });
 
-const number = z.int().meta({ description: 'The number of the line, if the stream does not list all. See `first`.' });
+const number = z
+  .int()
+  .meta({ description: 'The number of the line or item, if the response does not list all. See `first`.' });
 
 const uncompared = z.literal(true).optional().meta({
   description: 'The item with this deduplication key has expired, so nobody knows whether it had the same content.',
@@ -32,6 +34,7 @@ export const batchResult = z
         .optional(),
       contentDiffers,
       warnings,
+      versionNumber: z.int().min(1).optional().meta({ description: 'Beside the `id` of a version: 1 if it is new.' }),
     }),
     ...naming(
       { status: z.literal(409), code: z.literal('duplicate-item'), contentDiffers, outdated, uncompared },
@@ -58,17 +61,23 @@ export const batchResult = z
 
 const count = z.int().min(0);
 
+const change = (what: string) => count.optional().meta({ description: `With \`Prefer: results=changes\`: ${what}.` });
+
 const totals = {
   saved: count,
   replayed: count,
   duplicates: count,
   differing: count.optional().meta({
     description:
-      'How many of the duplicates and replays have `contentDiffers`: their content is not saved. Missing if there are none.',
+      'How many of the duplicates and replays have `contentDiffers` and are not outdated: their content is not saved. Missing if there are none.',
   }),
   uncompared: count
     .optional()
     .meta({ description: 'How many of the duplicates have `uncompared`. Missing if there are none.' }),
+  outdated: count.optional().meta({ description: 'How many of the duplicates have `outdated`. Can be missing if 0.' }),
+  new: change('the saved and replayed items that are the first version of their object, or no version'),
+  changed: change('the saved and replayed items that are a later version'),
+  unchanged: change('the duplicates that are not outdated, differing or uncompared'),
   warned: count
     .optional()
     .meta({ description: 'How many of the saved and replayed items have `warnings`. Missing if there are none.' }),
@@ -79,7 +88,7 @@ export const batchTotals = z
   .strictObject({
     ...totals,
     unlisted: count
-      .meta({ description: 'The number of failed, differing, uncompared and warned lines that are not listed.' })
+      .meta({ description: 'The number of lines that would be listed, but did not fit into the response.' })
       .optional(),
   })
   .meta({ id: 'BatchTotals', description: 'The last line of a stream that does not list all results.' });

@@ -33,6 +33,8 @@ export type BatchResult = ImportReport & {
   readonly item?: Item | ExpiredItem;
   /** Replaces the item with `Prefer: return=minimal`, and beyond the limit of shown-originals.ts. */
   readonly id?: string;
+  /** Beside the id of a saved or replayed version. */
+  readonly versionNumber?: number;
   readonly detail?: string;
   readonly errors?: readonly ProblemDetail[];
   /** Of an imported list, with ids in place of items. */
@@ -47,14 +49,14 @@ export function resultOf(outcome: ItemOutcome, form: Preferences): BatchResult {
   const warned = outcome.warnings && { warnings: outcome.warnings };
   switch (outcome.kind) {
     case 'saved':
-      return { status: 201, ...warned, ...shown(outcome.item, minimal) };
+      return { status: 201, ...warned, ...shownAsSaved(outcome.item, minimal) };
     case 'replayed':
       return {
         status: 201,
         replayed: true,
         contentDiffers: outcome.contentDiffers,
         ...warned,
-        ...shown(outcome.item, minimal),
+        ...shownAsSaved(outcome.item, minimal),
       };
     case 'duplicate':
       return {
@@ -75,8 +77,28 @@ export function failureResult({ code, message, extras: { errors } }: ProblemErro
 }
 
 /** Why the content of an item may not be saved, although the item has not failed. */
-export function doubtOf({ contentDiffers, uncompared }: BatchResult): 'differing' | 'uncompared' | null {
-  return contentDiffers === true ? 'differing' : uncompared === true ? 'uncompared' : null;
+type Doubt = 'outdated' | 'differing' | 'uncompared';
+export type Change = 'new' | 'changed' | 'unchanged';
+
+/** What became of an item. Each is also the name of a total. */
+export function effectOf(result: BatchResult): 'failed' | Doubt | Change {
+  const { status, code, outdated, contentDiffers, uncompared, versionNumber = 1 } = result;
+  if (status >= 400 && code !== 'duplicate-item') return 'failed';
+  if (outdated === true) return 'outdated';
+  if (contentDiffers === true) return 'differing';
+  if (uncompared === true) return 'uncompared';
+  return status !== 201 ? 'unchanged' : versionNumber === 1 ? 'new' : 'changed';
+}
+
+export const isChange = (effect: string): effect is Change =>
+  effect === 'new' || effect === 'changed' || effect === 'unchanged';
+
+/** Why a response that does not list all results has this one, or null. */
+export function listedAs(result: BatchResult, { changes }: Pick<Preferences, 'changes'>) {
+  const effect = effectOf(result);
+  if (!isChange(effect)) return effect;
+  if (result.warnings !== undefined) return 'warned';
+  return changes && effect !== 'unchanged' ? effect : null;
 }
 
 /** A failure that passes comes first, so that the client sends the line again. */
@@ -88,6 +110,11 @@ export function listResult(results: readonly BatchResult[]): BatchResult {
 }
 
 const shown = (item: Item | ExpiredItem, minimal: boolean) => (minimal ? { id: item.id } : { item });
+
+function shownAsSaved(item: Item, minimal: boolean) {
+  const { versionNumber } = item.details;
+  return minimal && versionNumber !== undefined ? { id: item.id, versionNumber } : shown(item, minimal);
+}
 
 export function resultJson({ item, ...rest }: BatchResult): string {
   const json = JSON.stringify(rest);

@@ -22,7 +22,7 @@ import { isFailureOfService } from '../../server/response/error-handler.ts';
 import { ProblemError, PROBLEMS } from '../../server/response/problems.ts';
 import { JSON_TYPE } from '../../server/response/responses.ts';
 import { checkClient } from '../../admission/access/source-access.ts';
-import { type BatchResult, joinedResults } from './batch-result.ts';
+import { type BatchResult, joinedResults, listedAs } from './batch-result.ts';
 import { BatchSave } from './batch-save.ts';
 import { BatchStatus, refusalHeaders, refusalJson } from './batch-status.ts';
 import { importingFor } from './import-request.ts';
@@ -39,7 +39,7 @@ const NDJSON_TYPES =
   /^(?:application\/stream\+json|(?:application|text)\/(?:x-)?(?:ndjson|ldjson|jsonl|jsonlines|json-lines))(?:;|$)/;
 
 /** A result with the id for each line. */
-const IMPORT_FORM = { lenient: false, minimal: true, each: true };
+const IMPORT_FORM = { lenient: false, minimal: true, each: true, changes: false };
 
 /** A stream is read while it arrives. */
 type Body = Buffer | undefined | Readable;
@@ -112,7 +112,10 @@ export async function batchRoute(app: FastifyInstance, deps: ItemRouteDeps): Pro
         await deps.scheduler.goOn(sender, part.length, { isFirst: true });
         results.push(...(await items.save(part, inSlices)));
       }
-      return respond(request, reply, results, items, status.refusal());
+      const listed = form.changes
+        ? results.flatMap((one, i) => (listedAs(one, form) === null ? [] : { number: first + i, ...one }))
+        : results;
+      return respond(request, reply, listed, items, status.refusal());
     }
     if (isClosed) throw new ServiceFailure('draining', 'this instance is shutting down and accepts no new stream');
     const leave = admission.admitStream(clientOf(request));

@@ -35,9 +35,10 @@ import { newAttempt } from '../../../features/items/pending-save.ts';
 import { PART_EVENTS } from '../../../features/intake/save-each.ts';
 import {
   type BatchResult,
-  doubtOf,
+  effectOf,
   failureResult,
   type ImportReport,
+  isChange,
   type ItemOutcome,
   listResult,
   resultOf,
@@ -126,6 +127,7 @@ export class BatchSave {
     this.#sender = `${senderOfClient(request).key}${options.mode === 'stream' ? ' stream' : ''}`;
     this.#tokenOf = itemTokens({ ...ids, isKeyRandom: hasRandomKey(request.headers) });
     this.#nextNumber = first;
+    if (options.form.changes) Object.assign(this.counts, { new: 0, changed: 0, unchanged: 0, outdated: 0 });
   }
 
   /** Saves the next items, and resolves with their results. `read` returns an item or throws its problem. */
@@ -327,8 +329,8 @@ export class BatchSave {
       status.add('item' in result ? null : unsavedProblem(result.kind));
       const shown = resultOf(result, form);
       this.counts[COUNTED_AS[result.kind] ?? 'failed']++;
-      const doubt = doubtOf(shown);
-      if (doubt !== null) this.counts[doubt] = (this.counts[doubt] ?? 0) + 1;
+      const effect = effectOf(shown);
+      if (isChange(effect) ? form.changes : effect !== 'failed') this.counts[effect] = (this.counts[effect] ?? 0) + 1;
       if (shown.warnings !== undefined) this.counts.warned = (this.counts.warned ?? 0) + 1;
       return importing === undefined ? shown : importResult(shown, result.report);
     }

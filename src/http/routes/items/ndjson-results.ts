@@ -1,8 +1,9 @@
 // Formats the results of a stream: one for each line, or only those that need attention, and totals.
 import { onOneLine } from '../../../model/item.ts';
+import type { Preferences } from '../../server/request/prefer.ts';
 import type { ProblemError } from '../../server/response/problems.ts';
 import type { BatchCounts } from '../../server/request-log.ts';
-import { type BatchResult, doubtOf, failureResult, resultJson } from './batch-result.ts';
+import { type BatchResult, failureResult, listedAs, resultJson } from './batch-result.ts';
 
 /** The size limit of listed results, over 5,000 of them. Each kind has its own, so that none crowds out another. */
 export const MAX_LISTED_BYTES = 1_048_576;
@@ -12,11 +13,13 @@ export class NdjsonResults {
   #bytesLeft: number;
   #isCut: boolean;
   readonly #listed: string[] = [];
-  readonly #listedBytes = { failed: 0, differing: 0, uncompared: 0, warned: 0 };
+  readonly #listedBytes = new Map<string, number>();
+  readonly #form: Pick<Preferences, 'changes'>;
   #unlisted = 0;
 
-  /** `firstNumber` is that of the first line. After `maxBytes` of results, only failures and doubts are listed. */
-  constructor(firstNumber: number, maxBytes: number) {
+  /** `firstNumber` is that of the first line. After `maxBytes` of results, it lists only some, see `listedAs`. */
+  constructor(firstNumber: number, maxBytes: number, form = { changes: false }) {
+    this.#form = form;
     this.#number = firstNumber;
     this.#bytesLeft = maxBytes;
     this.#isCut = maxBytes === 0;
@@ -54,12 +57,12 @@ export class NdjsonResults {
   }
 
   #list(result: BatchResult): void {
-    const hasFailed = result.status >= 400 && result.code !== 'duplicate-item';
-    const kind = hasFailed ? 'failed' : (doubtOf(result) ?? (result.warnings ? 'warned' : null));
+    const kind = listedAs(result, this.#form);
     if (kind === null) return;
     const text = `${JSON.stringify({ number: this.#number, ...result, item: undefined })}\n`;
-    this.#listedBytes[kind] += text.length;
-    if (this.#listedBytes[kind] > MAX_LISTED_BYTES) this.#unlisted++;
+    const bytes = (this.#listedBytes.get(kind) ?? 0) + text.length;
+    this.#listedBytes.set(kind, bytes);
+    if (bytes > MAX_LISTED_BYTES) this.#unlisted++;
     else this.#listed.push(text);
   }
 }

@@ -53,7 +53,7 @@ export function saveRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
           request,
           Number(outcome.kind === 'saved'),
           Number(outcome.kind !== 'saved'),
-          Number(outcome.contentDiffers === true),
+          Number(outcome.contentDiffers === true && !('isOutdated' in outcome)),
         );
       return respondToSave(visibleTo(request.caller, shownOutcome(outcome, deps.sources), item), item, request, reply);
     },

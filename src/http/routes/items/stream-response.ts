@@ -58,7 +58,8 @@ export class StreamResponse {
     this.#deps = deps;
     const { form, first } = options;
     const isMinimal = form.minimal && !form.each;
-    this.#results = new NdjsonResults(first, isMinimal ? 0 : form.whileSending ? Infinity : MAX_HELD_RESULTS_BYTES);
+    const maxBytes = isMinimal ? 0 : form.whileSending ? Infinity : MAX_HELD_RESULTS_BYTES;
+    this.#results = new NdjsonResults(first, maxBytes, form);
   }
 
   /** From here on, Fastify no longer controls the response. */

@@ -9,6 +9,8 @@ const PREFERENCES = {
   minimal: 'return=minimal',
   /** Such a stream also lists all ids. */
   each: 'results=each',
+  /** Implies `minimal`. A batch or stream lists all but its unchanged items, and has totals of the changes. */
+  changes: 'results=changes',
   /** The client reads every result, so the status of the whole request need not cover them. */
   perItem: 'status=per-item',
   /** The same, and it reads the results of a stream while it sends. */
@@ -34,7 +36,8 @@ export const hasRandomKey = (headers: IncomingHttpHeaders): boolean =>
 export function readPreferences(headers: IncomingHttpHeaders): Preferences {
   const first = preferencesIn(headers);
   const given = ENTRIES.map(([name, text]) => [name, first(text.slice(0, text.indexOf('='))) === text]);
-  return Object.fromEntries(given) as Preferences;
+  const form = Object.fromEntries(given) as Preferences;
+  return form.changes ? { ...form, minimal: true } : form;
 }
 
 export function preferenceApplied(applied: Partial<Preferences>): string {
