@@ -6,11 +6,18 @@ import { findHits, hasExactMatch, type Hit, type SearchOptions, type SearchProgr
 const CONCURRENT_REQUESTS = 8;
 export const RECEIPT_FORMAT = 1;
 const INTERRUPTED = 'The erasure was interrupted, so no search has checked it.';
+const NOT_OF_SOURCE =
+  'Not erased are your configuration, notices, events that the client has posted to a webhook source of another name, and the digests and ids of items whose content had expired.';
 const ACCEPTED = 'Rejected webhooks were accepted after the search.';
 
 /** It has no searched text and no content, so it can be kept. */
 export type Receipt = ErasureStatus & {
   readonly format: typeof RECEIPT_FORMAT;
+  /**
+   * Only if all items of a client or webhook source were erased. The lists of ids are then empty. `left` were found at the last
+   * check.
+   */
+  readonly source?: { readonly name: string; readonly erased: number; readonly left: number };
   /** This and the next five are ids of events. */
   readonly erased: readonly string[];
   /** They were found, and the reviewer has left them out. */
@@ -77,10 +84,7 @@ export async function eraseReviewed(
   options: Omit<SearchOptions, 'from'> & { readonly onErased?: (id: string) => void },
 ): Promise<Receipt> {
   const { signal, onErased } = options;
-  await forEachId(chosen, async (id) => {
-    await client.delete(id, { signal });
-    onErased?.(id);
-  });
+  await client.deleteAll(chosen, { signal, onDone: (ids) => ids.forEach((id) => onErased?.(id)) });
   const known = new Set(excluded);
   await forEachId(histories, (id) => client.eraseHistory(id, { signal }));
   // Before the search: if no webhook is held now, the search sees all that came before.
@@ -123,8 +127,11 @@ export async function receiptOfInterrupted(
 }
 
 /** What only another erasure can finish, one sentence each. */
-export function leftoversOf({ unreviewed, returned, remaining = [], unsearched }: Receipt): string[] {
+export function leftoversOf({ source, unreviewed, returned, remaining = [], unsearched }: Receipt): string[] {
   const sentences = [
+    source !== undefined &&
+      source.left > 0 &&
+      `Items of ${source.name} that were saved since, or are back after a restore: ${source.left}.`,
     remaining.length > 0 && `Kept, and the text is still in the event or its delivery history: ${listed(remaining)}.`,
     unreviewed.length > 0 && `Found after the review, and not erased: ${listed(unreviewed)}.`,
     returned.length > 0 && `Erased, and back again, as after a restore: ${listed(returned)}.`,
@@ -139,7 +146,10 @@ export function withStatus(former: Receipt, status: ErasureStatus): Receipt {
   const hadRejected = former.locations.some(({ sources = [] }) => sources.length > 0);
   const isAccepted = hadRejected && status.locations.some(({ acceptedAt }) => acceptedAt !== undefined);
   const unsearched = [...new Set([...former.unsearched, ...(isAccepted ? [ACCEPTED] : [])])];
-  const receipt = { ...former, ...status, unsearched };
+  const locations = status.locations.map((location) =>
+    former.source !== undefined && location.kind === 'unsearchable' ? { ...location, detail: NOT_OF_SOURCE } : location,
+  );
+  const receipt = { ...former, ...status, locations, unsearched };
   return { ...receipt, isComplete: status.isComplete && leftoversOf(receipt).length === 0 };
 }
 

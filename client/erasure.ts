@@ -1,5 +1,5 @@
-// The status of an erasure: which locations still have what was erased.
-import { type Connection, has, read } from './exchange.ts';
+// Erases many items, and reads the status of an erasure: which locations still have what was erased.
+import { type Connection, exchange, type Fields, has, read } from './exchange.ts';
 
 export type ErasureLocation = {
   /** Such as `archive`, `redis-node` or `backups`. Later versions can add kinds. */
@@ -41,6 +41,59 @@ export const readErasure = (connection: Connection, { at, signal }: ErasureCall)
     has('isComplete', 'locations'),
     signal,
   );
+
+/** `absent`: no item has this id, which can also mean that an earlier attempt erased it. */
+export type ErasedItems = { readonly erased: readonly string[]; readonly absent: readonly string[] };
+
+export type DeleteAllCall = {
+  /** Gets the ids of each step that is confirmed, erased or absent. */
+  readonly onDone?: (ids: readonly string[]) => void;
+  readonly signal?: AbortSignal | undefined;
+};
+
+const IDS_PER_REQUEST = 1_000;
+
+export async function deleteAll(
+  connection: Connection,
+  ids: readonly string[],
+  { signal, onDone }: DeleteAllCall,
+): Promise<ErasedItems> {
+  // An id ends with its partition. A request for few partitions reads few files of the archive.
+  const byPartition = new Map<string, string[]>();
+  for (const id of new Set(ids)) {
+    const partition = id.slice(id.lastIndexOf('-'));
+    if (byPartition.get(partition)?.push(id) === undefined) byPartition.set(partition, [id]);
+  }
+  const sorted = [...byPartition.values()].flat();
+  const all = { erased: [] as string[], absent: [] as string[] };
+  for (let at = 0; at < sorted.length; at += IDS_PER_REQUEST) {
+    for (const open = new Set(sorted.slice(at, at + IDS_PER_REQUEST)); open.size > 0;) {
+      const { erased, absent } = await deleteSome(connection, [...open], signal);
+      all.erased.push(...erased);
+      all.absent.push(...absent);
+      for (const id of [...erased, ...absent]) open.delete(id);
+      onDone?.([...erased, ...absent]);
+    }
+  }
+  return all;
+}
+
+/** Has the outcome of at least one id. A 503 has those that the service has confirmed before its deadline. */
+async function deleteSome(connection: Connection, ids: readonly string[], signal: AbortSignal | undefined) {
+  const wanted = new Set(ids);
+  const isAnswer = ({ erased, absent }: Fields): boolean =>
+    Array.isArray(erased) && Array.isArray(absent) && wanted.has((erased[0] ?? absent[0]) as string);
+  const asked = {
+    method: 'POST',
+    path: '/v1/items/erase',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ ids }),
+    expected: [200],
+    isAnswer,
+    isPartial: isAnswer,
+  } as const;
+  return (await exchange(connection, asked, signal)).body as ErasedItems;
+}
 
 const TITLES: Readonly<Record<string, string>> = {
   index: 'API and console',

@@ -24,6 +24,8 @@ export type Exchange = {
   readonly expected: readonly number[];
   /** Tells the JSON of the service from that of a proxy. With null, the body is returned as bytes. */
   readonly isAnswer: Test | null;
+  /** Whether a 503 has a part of the answer. It is then returned, and the caller asks for the rest. */
+  readonly isPartial?: Test;
 };
 
 export type Answer = { readonly status: number; readonly headers: Headers; readonly body: unknown };
@@ -38,7 +40,11 @@ export async function exchange(connection: Connection, asked: Exchange, signal?:
   return await withRetry(connection.retry, signal, async (timeoutMs) => {
     const { response, bytes } = await attempt(connection, signal, timeoutMs, path, request);
     const { status, headers } = response;
-    if (status >= 300) throw problemFrom(status, headers, new TextDecoder().decode(bytes));
+    if (status >= 300) {
+      const problem = problemFrom(status, headers, new TextDecoder().decode(bytes));
+      if (status === 503 && asked.isPartial?.(problem.body) === true) return { status, headers, body: problem.body };
+      throw problem;
+    }
     if (!expected.includes(status)) throw foreignResponse(response);
     // Without JSON, only this header shows that the request has reached the service.
     const answer = isAnswer === null ? headers.has('x-request-id') && bytes : parsed(connection, bytes, isAnswer);

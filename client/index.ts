@@ -2,7 +2,7 @@
 export type { ItemsClientOptions } from './connection.ts';
 export type * from './contract.ts';
 export type { Delivery } from './delivery.ts';
-export type { ErasureCall, ErasureLocation, ErasureStatus } from './erasure.ts';
+export type { DeleteAllCall, ErasedItems, ErasureCall, ErasureLocation, ErasureStatus } from './erasure.ts';
 export { ProblemError, UnreachableError } from './errors.ts';
 export type {
   BodyPreview,

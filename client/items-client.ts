@@ -15,7 +15,14 @@ import type {
   Stats,
   SubscriptionState,
 } from './contract.ts';
-import { type ErasureCall, type ErasureStatus, readErasure } from './erasure.ts';
+import {
+  deleteAll,
+  type DeleteAllCall,
+  type ErasedItems,
+  type ErasureCall,
+  type ErasureStatus,
+  readErasure,
+} from './erasure.ts';
 import { ProblemError } from './errors.ts';
 import {
   type EventPage,
@@ -75,6 +82,8 @@ export type ListCall = Call & {
   readonly limit?: number;
   /** The `nextCursor` of a page. */
   readonly cursor?: string;
+  /** Only the items of this client or webhook source. A page can then be empty, and still have a next one. */
+  readonly source?: string;
 };
 
 /**
@@ -186,6 +195,11 @@ export class ItemsClient {
     return gone !== false;
   }
 
+  /** Erases any number of items, many in each request. After an error, call it again with the same ids. */
+  async deleteAll(ids: readonly string[], call: DeleteAllCall = {}): Promise<ErasedItems> {
+    return await deleteAll(this.#connection, ids, call);
+  }
+
   /** Erases the errors, responses and differences in the delivery history of an item. The item and its deliveries stay. */
   async eraseHistory(id: string, { signal }: Call = {}): Promise<void> {
     const path = `/v1/items/${encodeURIComponent(id)}/timeline`;
@@ -203,9 +217,14 @@ export class ItemsClient {
   }
 
   /** Yields all items, one page at a time. */
-  async *list({ order = 'asc', limit = 1_000, cursor, signal }: ListCall = {}): AsyncGenerator<Page, void, undefined> {
+  async *list({ order = 'asc', limit = 1_000, cursor, source, signal }: ListCall = {}): AsyncGenerator<
+    Page,
+    void,
+    undefined
+  > {
     for (let next: string | null | undefined = cursor; next !== null;) {
       const query = new URLSearchParams({ limit: `${limit}`, order, ...(next === undefined ? {} : { cursor: next }) });
+      if (source !== undefined) query.set('source', source);
       const path = `/v1/items?${query.toString()}`;
       const page: Page = await read(this.#connection, path, has('items', 'nextCursor'), signal);
       yield page;

@@ -1,6 +1,6 @@
 // An API client of the service: what it has posted, and what was rejected.
 import type { Rejection, SourceTraffic, TrafficRange } from './history-types.ts';
-import { type Connection, has, read } from './exchange.ts';
+import { type Connection, exchange, has, read } from './exchange.ts';
 
 type Call = { readonly signal?: AbortSignal };
 
@@ -19,6 +19,12 @@ export class PostingClient {
     return (
       await read<{ rejections: Rejection[] }>(this.#connection, `${this.#path}/rejections`, has('rejections'), signal)
     ).rejections;
+  }
+
+  /** Erases its rejections and counts, and those of a webhook source with this name. Its items stay. */
+  async eraseHistory({ signal }: Call = {}): Promise<void> {
+    const asked = { method: 'DELETE', path: `${this.#path}/history`, expected: [204], isAnswer: null } as const;
+    await exchange(this.#connection, asked, signal);
   }
 
   /** Its items over time. */

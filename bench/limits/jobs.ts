@@ -98,6 +98,8 @@ export async function jobsOf({ redis, ask, start, stop, archiveCommand }: Instal
     request('POST', '/v1/subscriptions/parked/parked/retry', { ids: ids.slice(400) }),
     ...onEach('DELETE', 'missed'),
     ...onEach('DELETE', 'versions'),
+    request('POST', '/v1/items/erase', { ids: ids.slice(3, 1_000) }),
+    request('DELETE', '/v1/clients/source-0/history'),
     request('POST', '/v1/setup/rekey'),
     ['a round of notices', notify],
     ['a journal file with these changes', journal],

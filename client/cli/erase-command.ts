@@ -1,42 +1,28 @@
 // items erase: erases the reviewed events of a person, and writes the receipt.
-import { type FileHandle, open, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
-import {
-  type Choice,
-  eraseReviewed,
-  existingOf,
-  hiddenIn,
-  leftoversOf,
-  proposalFor,
-  type Receipt,
-  RECEIPT_FORMAT,
-  receiptName,
-  receiptText,
-  withStatus,
-} from '../erase-person.ts';
-import { canBeHurried, type ErasureStatus, locationLines } from '../erasure.ts';
+import { type Choice, eraseReviewed, existingOf, hiddenIn, proposalFor, receiptName } from '../erase-person.ts';
+import type { ErasureStatus } from '../erasure.ts';
 import { findHits, type Hit, type Hits, MAX_HITS } from '../person-search.ts';
 import { type Command, type Context, EXIT, listOf, textOf, UsageError } from './command.ts';
 import { ErasureProgress } from './erase-progress.ts';
+import { renew, showReceipt, writeReceipt } from './erase-receipt.ts';
 import { counted, hitText, review, summaryOf } from './erase-review.ts';
-import { textIn } from './item-commands.ts';
+import { eraseAllOf } from './erase-source-command.ts';
+import { isItemId, textIn } from './item-commands.ts';
 import { printable, showProgress } from './search-command.ts';
 
 const MAX_TEXTS = 20;
-const MAX_RECEIPT_BYTES = 1_048_576;
-const HURRY =
-  ' An operator can clean the archive and Redis at once with "./items erase --now". Without Docker, add --data and the folder of the data.';
-const ITEM_ID = /^\d+-\d+-\d+$/;
 
 export const erasePerson: Command = {
-  summary: "Erases a person's events after you have reviewed them, and writes a receipt.",
-  usage: '(TEXT… | --status FILE) [options]',
+  summary: "Erases a person's events after you have reviewed them, or all items of a client, and writes a receipt.",
+  usage: '(TEXT… | --source NAME | --status FILE) [options]',
   help: `  TEXT…               what identifies the person. An event needs only one of them, as "items search --anywhere" finds it:
                       jo@example.com '"Jo Vogel"' cus_4711
+  --source NAME       all items of this client or webhook source, however many, with its history and rejections
   --only IDS          the events that you have reviewed, separated by commas; - reads them from standard input.
                       "none" erases no event
   --history IDS       with --only: the events that stay, and lose the errors, responses and differences of their delivery
                       history, or "none". By default those that have an exact match in their history, and not in themselves
-  --yes               erase those without a question. It needs --only
+  --yes               erase without a question. It needs --only or --source
   --receipt FILE      where the receipt goes (erasure-TIME.json). It has ids, and none of the texts
   --status FILE       bring a receipt up to date. The exit code is 0 if it is complete, and 1 until then
 
@@ -47,6 +33,7 @@ It proposes only exact matches, and not joann@example.com for ann@example.com.
 The exit code is 1 if a part was not searched, or if new events were found afterwards. See docs/erasure.md.
 `,
   options: {
+    source: { type: 'string', multiple: true },
     only: { type: 'string', multiple: true },
     history: { type: 'string', multiple: true },
     yes: { type: 'boolean', default: false },
@@ -58,6 +45,9 @@ The exit code is 1 if a part was not searched, or if new events were found after
     const { client, signal, values, positionals: texts } = context;
     const statusPath = textOf(values, 'status');
     if (statusPath !== undefined) return await renew(context, statusPath);
+    const [source, ...others] = listOf(values, 'source');
+    if (others.length > 0) throw new UsageError('Give --source once.');
+    if (source !== undefined) return await eraseAllOf(context, source);
     if (texts.length === 0 || texts.length > MAX_TEXTS) throw new UsageError(`Give 1 to ${MAX_TEXTS} TEXTs.`);
     if (texts.some((text) => text.trim() === '')) throw new UsageError('A text is empty.');
     const [only, histories] = [await idsIn(context, 'only'), await idsIn(context, 'history')];
@@ -121,7 +111,7 @@ async function idsIn({ values, signal }: Context, option: string): Promise<strin
   if (given.join() === 'none') return [];
   const texts = await Promise.all([...new Set(given)].map(async (text) => (text === '-' ? textIn('-', signal) : text)));
   const ids = [...new Set(texts.join().split(/[\s,]+/))].filter((id) => id !== '');
-  const wrong = ids.find((id) => !ITEM_ID.test(id));
+  const wrong = ids.find((id) => !isItemId(id));
   if (wrong !== undefined) throw new UsageError(`--${option} has "${printable(wrong.slice(0, 60))}", which is no id.`);
   if (ids.length === 0 || ids.length > MAX_HITS) throw new UsageError(`--${option} needs 1 to ${MAX_HITS} ids.`);
   return ids;
@@ -164,89 +154,26 @@ async function erase(
   const { client, output, positionals: texts } = context;
   const { chosen, histories } = choice;
   const excluded = excludedOf(events, chosen).map(({ id }) => id);
-  // Before the erasure, because afterwards no search can find the ids again.
-  const file = await openReceipt(path);
   let count = 0;
   const onErased = (): void => showProgress(`Erased ${++count} of ${chosen.length}`);
-  let receipt: Receipt;
-  try {
-    const reviewed = { ...choice, texts, excluded, progress: searched };
-    receipt = await eraseReviewed(client, reviewed, { ...progress.options, onErased }).finally(() => showProgress(''));
-    await file.writeFile(receiptText(receipt));
-  } catch (error) {
-    await rm(path, { force: true });
-    const options = `--only ${chosen.join() || 'none'} --history ${histories.join() || 'none'} --yes`;
-    if (chosen.length + histories.length > 0)
-      output.say(
-        `Stopped while erasing ${summaryOf(choice)}. It is not known how much is erased, but at least ${counted(count)}. To finish, and to get the receipt, repeat it with: ${options}`,
-      );
-    throw error;
-  } finally {
-    await file.close();
-  }
+  const receipt = await writeReceipt(path, async () => {
+    try {
+      const reviewed = { ...choice, texts, excluded, progress: searched };
+      return await eraseReviewed(client, reviewed, { ...progress.options, onErased }).finally(() => showProgress(''));
+    } catch (error) {
+      const options = `--only ${chosen.join() || 'none'} --history ${histories.join() || 'none'} --yes`;
+      if (chosen.length + histories.length > 0)
+        output.say(
+          `Stopped while erasing ${summaryOf(choice)}. It is not known how much is erased, but at least ${counted(count)}. To finish, and to get the receipt, repeat it with: ${options}`,
+        );
+      throw error;
+    }
+  });
   await progress.remove();
   output.say(events.length === 0 ? 'No event was found.' : `Erased ${counted(events.length - excluded.length)}.`);
   const { erasedHistory = [] } = receipt;
   if (erasedHistory.length > 0)
     output.say(`Erased the texts in the delivery history of ${counted(erasedHistory.length)}.`);
-  await show(context, receipt);
-  output.say(`The receipt is ${path}. To bring it up to date: items erase --status ${path}`);
-  // To keep an event is a choice of the reviewer, and no failure of this command.
-  if (leftoversOf({ ...receipt, remaining: [] }).length > 0) return EXIT.failed;
+  if (!(await showReceipt(context, receipt, path))) return EXIT.failed;
   return chosen.length + events.length === 0 ? EXIT.notFound : EXIT.ok;
-}
-
-/** A command that was killed has left an empty file. */
-async function openReceipt(path: string): Promise<FileHandle> {
-  const found = await stat(path).catch(() => null);
-  return await open(path, found?.isFile() === true && found.size === 0 ? 'w' : 'wx').catch(
-    ({ code }: NodeJS.ErrnoException) => {
-      const why = code === 'EEXIST' ? 'exists already' : `cannot be written (${code})`;
-      throw new UsageError(`The receipt ${path} ${why}. Name another file with --receipt. Nothing was erased.`);
-    },
-  );
-}
-
-async function renew(context: Context, path: string): Promise<number> {
-  const { client, signal, values, positionals } = context;
-  if (positionals.length > 0 || (values['only'] ?? values['history'] ?? values['receipt']) !== undefined)
-    throw new UsageError('--status takes only the receipt.');
-  const former = await readReceipt(path);
-  const status = await client.erasureStatus({ at: former.at, signal });
-  if (status.space !== former.space)
-    throw new UsageError('The receipt is of another space than this API key, or than --space.');
-  const receipt = withStatus({ ...former, returned: await existingOf(client, former.erased, signal) }, status);
-  await show(context, receipt);
-  // A crash must not cost the only list of the ids.
-  await writeFile(`${path}.new`, receiptText(receipt), { mode: (await stat(path)).mode });
-  await rename(`${path}.new`, path);
-  return receipt.isComplete ? EXIT.ok : EXIT.failed;
-}
-
-const isTexts = (list: unknown): boolean => Array.isArray(list) && list.every((text) => typeof text === 'string');
-
-async function readReceipt(path: string): Promise<Receipt> {
-  const found = await stat(path).catch(() => null);
-  if (found?.isFile() !== true) throw new UsageError(`There is no file ${path}.`);
-  const text = found.size > MAX_RECEIPT_BYTES ? '' : await readFile(path, 'utf8');
-  try {
-    const receipt = JSON.parse(text) as Receipt;
-    const { format, at, erased, excluded, unreviewed, remaining = [], unsearched } = receipt;
-    const kinds = receipt.locations.map(({ kind }) => kind);
-    if (format === RECEIPT_FORMAT && [[at], kinds, erased, excluded, unreviewed, remaining, unsearched].every(isTexts))
-      return receipt;
-  } catch {
-    // Reported below.
-  }
-  throw new UsageError(`${path} is no receipt of an erasure, or one of a later version.`);
-}
-
-async function show({ output }: Context, receipt: Receipt): Promise<void> {
-  if (output.isJson) await output.json(receipt);
-  else await output.line(locationLines(receipt).join('\n'));
-  const leftovers = leftoversOf(receipt).map(printable);
-  if (leftovers.length > 0)
-    output.say([...leftovers, 'Not complete: run "items erase" with the texts again.'].join('\n'));
-  else if (receipt.isComplete) output.say('Complete, except for what is out of reach.');
-  else output.say(`Not complete yet.${canBeHurried(receipt) ? HURRY : ''}`);
 }

@@ -34,7 +34,7 @@ export async function review(
   const proposal = proposalFor(hits);
   // A receipt is still of use: it covers expired contents and earlier erasures.
   if (hits.length === 0) return proposal;
-  const isAsking = process.stdin.isTTY && process.stderr.isTTY;
+  const isAsking = isAtTerminal();
   for (const [i, hit] of hits.entries()) {
     if (isAsking) output.say(`${i + 1}. ${hitText(hit)}`);
     else await (output.isJson ? output.json(hit) : output.line(hitText(hit)));
@@ -51,7 +51,10 @@ export async function review(
   return null;
 }
 
-async function ask({ output, signal }: Context, hits: readonly Hit[]): Promise<Choice | null> {
+export const isAtTerminal = (): boolean => process.stdin.isTTY && process.stderr.isTTY;
+
+/** Asks at the terminal. Answers are in lower case. */
+export function questions(signal: AbortSignal) {
   const reader = createInterface({ input: process.stdin, terminal: false, signal });
   const lines = reader[Symbol.asyncIterator]();
   const answerTo = async (question: string): Promise<string> => {
@@ -60,20 +63,21 @@ async function ask({ output, signal }: Context, hits: readonly Hit[]): Promise<C
     signal.throwIfAborted();
     return value.trim().toLowerCase();
   };
-  try {
-    for (;;) {
-      const answer = await answerTo(QUESTION);
-      if (answer === '') return null;
-      const choice = choiceIn(answer, hits);
-      if (choice === null) {
-        output.say(`Use the numbers from 1 to ${hits.length}.`);
-        continue;
-      }
-      const question = `Erase ${summaryOf(choice)} for good, and keep ${hits.length - choice.chosen.length}? (yes/no) `;
-      return /^y(es)?$/.test(await answerTo(question)) ? choice : null;
+  return { answerTo, [Symbol.dispose]: () => reader.close() };
+}
+
+async function ask({ output, signal }: Context, hits: readonly Hit[]): Promise<Choice | null> {
+  using asking = questions(signal);
+  for (;;) {
+    const answer = await asking.answerTo(QUESTION);
+    if (answer === '') return null;
+    const choice = choiceIn(answer, hits);
+    if (choice === null) {
+      output.say(`Use the numbers from 1 to ${hits.length}.`);
+      continue;
     }
-  } finally {
-    reader.close();
+    const question = `Erase ${summaryOf(choice)} for good, and keep ${hits.length - choice.chosen.length}? (yes/no) `;
+    return /^y(es)?$/.test(await asking.answerTo(question)) ? choice : null;
   }
 }
 

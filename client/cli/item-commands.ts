@@ -16,6 +16,8 @@ const CONTENT_OPTIONS = {
   'dedup-key': { type: 'string' },
 } as const;
 
+export const isItemId = (text: string): boolean => /^(0|[1-9]\d{0,14})-(0|[1-9]\d{0,14})-(0|[1-9]\d{0,3})$/.test(text);
+
 export const post: Command = {
   summary: 'Saves a content. A duplicate is a success: its item is the original.',
   usage: `${CONTENT_USAGE} [options]`,
@@ -84,9 +86,10 @@ export const erase: Command = {
     if (ids.size === 0) throw new UsageError('Give at least one ID.');
     const what = ids.size === 1 ? 'the item' : `${ids.size} items`;
     if (values['yes'] !== true) throw new UsageError(`This erases ${what} for good. Confirm with --yes.`);
+    const erased = new Set((await client.deleteAll([...ids].filter(isItemId), { signal })).erased);
     let code: number = EXIT.ok;
     for (const id of ids) {
-      if (!(await client.delete(id, { signal }))) code = notFound(context, id);
+      if (!erased.has(id)) code = notFound(context, id);
       else if (output.isJson) await output.json({ id, deleted: true });
       else output.say(`Erased ${id}.`);
     }

@@ -5,8 +5,6 @@ import { type Command, EXIT, onlyArgument, textOf, UsageError } from './command.
 import { lockImport } from './import-lock.ts';
 import { readState, savedIdsPath, withSpace } from './import-state.ts';
 
-const CONCURRENT_REQUESTS = 16;
-
 export const undoImport: Command = {
   summary: 'Erases the items that imports of a file have saved. Duplicates that existed before stay.',
   usage: 'FILE --yes [options]',
@@ -35,14 +33,8 @@ export const undoImport: Command = {
         `Items that were saved in other spaces stay: ${savedElsewhere}. Only an API key of their space can erase them.`,
       );
     if (values['yes'] !== true) throw new UsageError(`This erases ${ids.length} items for good. Add --yes.`);
-    const counts = { erased: 0, absent: 0 };
-    const erase = async (id: string): Promise<void> => {
-      if (await client.delete(id, { signal })) counts.erased++;
-      else counts.absent++;
-    };
-    for (let at = 0; at < ids.length; at += CONCURRENT_REQUESTS) {
-      await Promise.all(ids.slice(at, at + CONCURRENT_REQUESTS).map(erase));
-    }
+    const { erased, absent } = await client.deleteAll(ids, { signal });
+    const counts = { erased: erased.length, absent: absent.length };
     await rm(idsPath, { force: true });
     await rm(statePath, { force: true });
     if (output.isJson) await output.json(counts);

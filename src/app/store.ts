@@ -180,7 +180,7 @@ export function openStore(settings: StoreSettings, observers: StoreObservers, ho
     isWebhookSource,
     hasWebhookSources,
   });
-  const history = openHistory(shards, items.unconfirmed);
+  const history = openHistory(shards, items.unconfirmed, observers);
   const keyReservations = shards.isCluster ? new KeyReservations(shards, observers, archive.isFreeingMemory) : null;
   const expiry =
     contentRetentionMs === undefined

@@ -3,7 +3,7 @@ import { vi } from 'vitest';
 import { runItems } from '../../client/cli/run-items.ts';
 
 /** Starts it. `written` grows while it runs, and `ended` gives the exit code. */
-export function startInProcess(url: string, args: readonly string[], signal = new AbortController().signal) {
+export function startInProcess(url: string, args: readonly string[], signal = new AbortController().signal, env = {}) {
   const written = { stdout: '', stderr: '' };
   const run = async (): Promise<number> => {
     using spies = new DisposableStack();
@@ -14,7 +14,7 @@ export function startInProcess(url: string, args: readonly string[], signal = ne
       };
       spies.use(vi.spyOn(process[name], 'write').mockImplementation(write));
     }
-    return await runItems(args, { env: { ITEMS_URL: url }, signal });
+    return await runItems(args, { env: { ITEMS_URL: url, ...env }, signal });
   };
   return { written, ended: run() };
 }

@@ -15,4 +15,5 @@ export const NO_HISTORY: HistoryStore = {
   read: async () => ({ points: [], lastEventMs: null }),
   lastEvents: async (series) => series.map(() => null),
   rejectionsOf: async () => [],
+  eraseSeries: async () => {},
 };

@@ -98,6 +98,7 @@ export class ScriptedService implements AsyncDisposable {
     else if (/^\/v1\/items\/batch(\/import)?$/.test(pathname))
       await this.#lines(request, response, Number(searchParams.get('first') ?? 1), fault);
     else if (pathname === '/v1/items/lookup') await this.#lookup(request, response);
+    else if (pathname === '/v1/items/erase') await this.#erase(request, response);
     else if (pathname.endsWith('/pull')) {
       const deliveries = [...this.stored.values()].map(({ item }) => ({ receipt: item.id, attempt: 1, item }));
       this.#send(response, 200, { deliveries, leaseSeconds: 60 });
@@ -203,6 +204,14 @@ export class ScriptedService implements AsyncDisposable {
     const start = Number(query.get('cursor') ?? 0);
     const end = start + Number(query.get('limit') ?? 50);
     this.#send(response, 200, { items: all.slice(start, end), nextCursor: end < all.length ? `${end}` : null });
+  }
+
+  async #erase(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { ids } = JSON.parse(Buffer.concat(await request.toArray()).toString()) as { ids: string[] };
+    const found = [...this.stored].filter(([, { item }]) => ids.includes(item.id));
+    for (const [key] of found) this.stored.delete(key);
+    const erased = found.map(([, { item }]) => item.id);
+    this.#send(response, 200, { erased, absent: ids.filter((id) => !erased.includes(id)) });
   }
 
   #byId(method: string, id: string, response: ServerResponse): void {

@@ -44,6 +44,26 @@ async function opened() {
   return { storage, store: await openStoreAt(storage), ...(await openArchiver(storage)) };
 }
 
+test('one erasure takes items from several segments and from the log, and leaves those of another space', async () => {
+  const { storage, store, journal, trimAll, sweep } = await opened();
+  const positions = [];
+  for (const first of [0, 100]) {
+    positions.push(...(await saved(store, webhook(first + 99, { space: 'acme' }), ...webhooks(first, 40))));
+    await journal();
+    await trimAll();
+  }
+  positions.push(...(await saved(store, ...webhooks(200, 10))));
+  const [, kept] = positions.splice(0, 2);
+
+  const outcomes = await store.erasure.eraseAll(positions, '');
+  expect(outcomes).toEqual(positions.map((_, i) => (i === 39 ? 'absent' : 'erased')));
+  expect(await listAll(store)).toMatchObject([{ id: formatItemId(kept!) }]);
+  expect(await store.items.counts()).toMatchObject({ stored: 3 });
+  await sweep();
+  const text = await textOfFiles(storage.files);
+  expect([0, 1, 139].map((n) => text.includes(event(n).key))).toEqual([true, false, false]);
+});
+
 test('an erased item is gone at once, and leaves segments and journal with the next sweep', async () => {
   const { storage, store, journal, writeAllSegments, trimAll, sweep, states } = await opened();
   const trimmed = await saved(store, ...webhooks(0, 60), webhook(60, { space: 'acme' }));

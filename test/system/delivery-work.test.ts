@@ -1,6 +1,7 @@
 // The work of a delivery script does not grow with the backlog, the size of contents or the number of subscriptions.
 import type { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
+import { idOf } from '../../src/model/log-id.ts';
 import { event } from '../../stack/events.ts';
 import {
   AT_ONCE,
@@ -51,7 +52,8 @@ async function watchedStore(options = {}) {
       ids.push(...(await store.save(contents.slice(from, from + 500))));
     return ids;
   };
-  const erase = async (id: string): Promise<void> => deliveries.forget(positionAt(id));
+  const erase = async (id: string): Promise<void> =>
+    deliveries.forget(positionAt(id).partition, [{ id: idOf(positionAt(id)), wasErased: true }]);
   return { deliveries, other: store.deliveries, erase, watch, saveMany };
 }
 

@@ -205,7 +205,7 @@ test('an event that comes after the review is not erased, and keeps the receipt 
   const { fetch } = globalThis;
   let late = '';
   using _ = vi.spyOn(globalThis, 'fetch').mockImplementation(async (input, init) => {
-    if (init?.method === 'DELETE') late = (await client.save({ mail, late: true })).item.id;
+    if ((input as string).endsWith('/v1/items/erase')) late = (await client.save({ mail, late: true })).item.id;
     return fetch(input, init);
   });
   expect((await items(...args, '--only', byMail, '--yes')).code).toBe(1);

@@ -1,4 +1,5 @@
 // Small requests whose cost follows what is stored: lists, exports, the feed, pulls and single items.
+import { MAX_ERASED_IDS } from '../../../src/http/routes/items/erase-routes.ts';
 import { MAX_BODY_BYTES } from '../../../src/http/server/limits.ts';
 import { filled, once, type Service, times, type WorstInput, type WorstRequest } from '../input.ts';
 
@@ -89,6 +90,10 @@ export const reads: readonly WorstInput[] = Object.entries(STORES).flatMap(([sto
   return [
     ...all.map(([name, requestFor]) => input(name, async (service) => requestFor(await stored(service)))),
     input('the request of a push', async (service) => failedPush(service, await stored(service))),
+    input('an erasure of the most ids', async (service) => {
+      const ids = [await stored(service), ...times(MAX_ERASED_IDS - 1, (n) => `${n + 1}-0-${n % 64}`)];
+      return { path: '/v1/items/erase', body: JSON.stringify({ ids }) };
+    }),
     ...all
       .filter(([name]) => IN_ARCHIVE.includes(name))
       .map(([name, requestFor]) => input(name, async (service) => requestFor(await archived(service)), true)),

@@ -1,6 +1,7 @@
 // The limits of the routes that read items, deliver them, and change the configuration.
 import { MAX_ANSWER_LENGTH } from '../../../src/features/history/attempts.ts';
 import { ENDLESS_TIMES, MAX_BODY_BYTES, MAX_LISTED_CLIENTS } from '../../../src/http/server/limits.ts';
+import { MAX_ERASED_IDS } from '../../../src/http/routes/items/erase-routes.ts';
 import { MAX_STATUS_VIEWERS } from '../../../src/http/routes/pages/status-routes.ts';
 import { MAX_LIMIT } from '../../../src/http/server/request/queries.ts';
 import { HISTORY_PAGE, MAX_HISTORY_PAGE_LENGTH, SETUP_BODY } from '../../../src/http/routes/setup/setup-routes.ts';
@@ -73,6 +74,7 @@ export const reads: LimitGroup = {
 const actions = [
   'acceptKeptWebhooks',
   'dropItems',
+  'eraseItems',
   'getPushedContent',
   'parkItems',
   'pauseSubscription',
@@ -130,6 +132,7 @@ export const deliveries: LimitGroup = {
       value: `${count(MAX_ANSWER_LENGTH.failure)}, or ${count(MAX_ANSWER_LENGTH.success)} after a success`,
       beyond: 'The rest is not stored',
     },
+    { what: 'Ids in `POST /v1/items/erase`', value: count(MAX_ERASED_IDS), beyond: '422' },
     { what: 'Ids in `resend`, `park` and `drop`', value: count(bodies.MAX_IDS), beyond: '422' },
     {
       what: 'Items that one `seek` with `until` replays',

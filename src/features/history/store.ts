@@ -132,6 +132,9 @@ export type CounterBatch = {
   readonly rejections: readonly { readonly source: string; readonly rejection: Rejection }[];
 };
 
+/** The rejections with this reason, in lists that have those of many clients. */
+export type SharedRejections = { readonly lists: readonly string[]; readonly reason: string };
+
 export type SeriesReading = {
   /** Of each step up to the current one, oldest first. */
   readonly points: readonly { readonly atMs: number; readonly counts: Counts; readonly attempts?: AttemptCounter }[];
@@ -164,6 +167,8 @@ export interface HistoryStore {
   lastEvents(series: readonly Series[]): Promise<(number | null)[]>;
   /** Newest first. */
   rejectionsOf(source: string): Promise<Rejection[]>;
+  /** Erases the counts and rejections of these sources, and those in `shared`. The replicas confirm it. */
+  eraseSeries(sources: readonly string[], shared: SharedRejections): Promise<void>;
 }
 
 /** At most `length` characters. A cut text ends with `…`. */

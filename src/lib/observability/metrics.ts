@@ -10,7 +10,6 @@ export const SAVE_MODES = ['single', 'batch', 'stream', 'source'] as const;
 export const SOURCE_OUTCOMES = ['saved', 'duplicate', 'invalid', 'failed'] as const;
 
 const ERASE_OUTCOMES = ['erased', 'absent', 'failed'] as const;
-export type EraseMetricOutcome = (typeof ERASE_OUTCOMES)[number];
 
 const AUTHENTICATION_OUTCOMES = ['accepted', 'rejected', 'forbidden'] as const;
 
@@ -135,7 +134,7 @@ export function createMetrics(labels: MetricLabels) {
     sourceExpected: set.gauge('source_expected_interval_seconds', 'How often a source expects a delivery at least.', {
       source: [],
     }),
-    itemErasures: set.counter('item_erasures_total', 'Requests to erase an item, by outcome.', {
+    itemErasures: set.counter('item_erasures_total', 'Items that were asked to be erased, by outcome.', {
       outcome: ERASE_OUTCOMES,
     }),
     itemFeedConsumers: set.gauge('item_feed_consumers', 'Connected consumers of the feed.'),

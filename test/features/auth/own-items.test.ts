@@ -193,6 +193,10 @@ test('no route tells a partner anything of another one, and each shows it its ow
       204,
     );
   }
+  const erasable = await save('eraser', { content: 'erasable' });
+  const both = await ask('eraser', 'POST /v1/items/erase', { ids: [written, erasable] });
+  expect(both.json()).toEqual({ erased: [erasable], absent: [written] });
+  expect((await ask('eraser', 'DELETE /v1/clients/acme/history')).status).toBe(403);
 });
 
 test('an event names the client that posted it, also in an export, and a source can name those that may', async () => {

@@ -116,7 +116,9 @@ describe('a single item', () => {
     const compared = { kind: 'string', canonical: 'b', sha256: '00' };
     const missing = problem(404, { code: 'item-not-found', ...compared });
     expect(await run('find b --json', missing)).toMatchObject({ code: 4, stdout: lines({ item: null, ...compared }) });
-    expect((await run('delete 1-0-0 --yes --json', noContent())).stdout).toBe(lines({ id: '1-0-0', deleted: true }));
+    expect((await run('delete 1-0-0 --yes --json', { erased: ['1-0-0'], absent: [] })).stdout).toBe(
+      lines({ id: '1-0-0', deleted: true }),
+    );
     expect((await run('stats --json', STATS)).stdout).toBe(lines(STATS));
   });
 

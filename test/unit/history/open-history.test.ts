@@ -36,7 +36,7 @@ function historyAt(usedPercent = 1) {
   };
   const keyspace = { prefix: '', partitions: 2, buckets: 8 };
   const shards = { keyspace, shardOf: () => shard, partitionsOf: () => [0, 1] } as unknown as Shards;
-  const history = openHistory(shards, { find: async () => ({}) as Item });
+  const history = openHistory(shards, { find: async () => ({}) as Item }, { acknowledged() {}, unconfirmed() {} });
   onTestFinished(() => history.close());
   const mayLackSome = (...times: number[]) =>
     Promise.all(times.map(async (ms) => (await history.notesOf(at(ms))).mayLackSome));

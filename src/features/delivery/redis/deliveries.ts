@@ -35,7 +35,7 @@ import { subscriptionsKey } from '../../../redis/data/keys.ts';
 import { type LogReader, redisLogReader } from '../../../redis/data/log-reader.ts';
 import type { Shard, Shards } from '../../../redis/data/shards.ts';
 import { parseAttempt } from './attempt.ts';
-import type { ScriptSettlement } from './delivery-calls.ts';
+import type { Forgotten, ScriptSettlement } from './delivery-calls.ts';
 import { DeliveryMasters } from './delivery-masters.ts';
 import { startAt } from './delivery-start.ts';
 import { finishExpired } from './expired-items.ts';
@@ -323,10 +323,10 @@ export class RedisDeliveries implements Deliveries {
     return this.#items.redact(position, text);
   }
 
-  /** Removes what subscriptions know of an erased item. `wasErased` is false if it was gone before. */
-  async forget(position: ItemPosition, wasErased = true): Promise<void> {
-    if (!this.#exists(position)) return;
-    if ((await this.#namesIn(position.partition))?.length !== 0) await this.#items.forget(position, wasErased);
+  /** Removes what subscriptions know of some erased items of a partition. */
+  async forget(partition: number, items: readonly Forgotten[]): Promise<void> {
+    if (!this.#exists({ partition })) return;
+    if ((await this.#namesIn(partition))?.length !== 0) await this.#items.forget(partition, items);
   }
 
   /** Counts unfinished items as missed if their contents have expired, and removes their errors. */
@@ -389,7 +389,7 @@ export class RedisDeliveries implements Deliveries {
     return (await this.#masters.at(partition, 'space', { name, partition }))[0];
   }
 
-  #exists({ partition }: ItemPosition): boolean {
+  #exists({ partition }: Pick<ItemPosition, 'partition'>): boolean {
     return partition < this.#deps.shards.keyspace.partitions;
   }
 

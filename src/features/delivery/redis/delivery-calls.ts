@@ -78,6 +78,8 @@ export type TakeReply =
 type Start = { name: string; from: string; passed: readonly number[] };
 type OfPart = { name: string; partition: number };
 type OfItem = OfPart & { id: string };
+/** `wasErased` is false if the item was gone before. */
+export type Forgotten = { readonly id: string; readonly wasErased: boolean };
 export type ItemState = 'unread' | 'queued' | 'leased' | 'waiting' | 'parked' | 'finished';
 export type ScriptState = [
   state: ItemState,
@@ -142,7 +144,7 @@ export type DeliveryCalls = {
   park: { args: OfItem & { holdsKey: boolean }; reply: SetAsideOutcome };
   drop: { args: OfItem & { isWanted: boolean }; reply: SetAsideOutcome };
   resendWaiting: { args: OfPart & { most: number }; reply: [count: number, left: number] };
-  forget: { args: OfItem & { wasErased: boolean }; reply: 1 };
+  forget: { args: OfPart & { items: readonly Forgotten[] }; reply: 1 };
   redact: { args: OfItem & { text: string }; reply: 1 };
   expire: { args: OfPart & { cursor: string }; reply: [finished: number, cursor?: string] };
   dismissMissed: { args: OfPart; reply: 1 };

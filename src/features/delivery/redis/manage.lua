@@ -287,21 +287,30 @@ do
   end
 
   -- Removes what a subscription knows of an erased item, because reasons can quote the content. Frees its order key, too.
-  function run.forget(call)
-    local part = sweptPartOf(call.partition, call.name)
-    if not part.pos then return 1 end
-    local state, item = find(part, call.id)
+  local function forget(part, id, wasErased)
+    local state, item = find(part, id)
     if state == STATE.leased then
-      local tries = triesOf(part, call.id)
+      local tries = triesOf(part, id)
       tries.isErased = true
-      storeTries(part, call.id, tries)
+      storeTries(part, id, tries)
     elseif item then
       finish(item, nil)
-    elseif call.wasErased and isAfter(call.id, part.pos) then
+    elseif wasErased and isAfter(id, part.pos) then
       moveTo(part, part.pos, part.passed + 1)
     end
-    command('ZREM', part.endings, withdrawalOf(call.id))
-    for _, attempt in ipairs(attemptsOf(part, call.id)) do command('XDEL', part.failures, attempt[1]) end
+    command('ZREM', part.endings, withdrawalOf(id))
+  end
+
+  function run.forget(call)
+    local part, isForgotten = sweptPartOf(call.partition, call.name), {}
+    if not part.pos then return 1 end
+    for _, item in ipairs(call.items) do
+      forget(part, item.id, item.wasErased)
+      isForgotten[item.id] = true
+    end
+    for _, attempt in ipairs(list('XRANGE', part.failures, '-', '+')) do
+      if isForgotten[attempt[2][2]] then command('XDEL', part.failures, attempt[1]) end
+    end
     return 1
   end
 

@@ -12,7 +12,7 @@ import type {
   SetAsideOutcome,
 } from '../item-delivery.ts';
 import { filterText, outcomeUnder, refusalToResend, resendQueueOf } from '../selection.ts';
-import type { DeliveryCalls } from './delivery-calls.ts';
+import type { DeliveryCalls, Forgotten } from './delivery-calls.ts';
 import type { DeliveryMasters } from './delivery-masters.ts';
 import { outcomeNamed } from './item-states.ts';
 
@@ -21,6 +21,8 @@ type Found = Item | ExpiredItem | null;
 
 /** Calls that are queued before a delivery. */
 const RESENT_AT_ONCE = 100;
+/** In one call, which the budget of the script cannot end. */
+const FORGOTTEN_AT_ONCE = 50;
 
 export class SingleItems {
   readonly #deps: Deps;
@@ -110,11 +112,12 @@ export class SingleItems {
     return this.#deps.masters.at(partition, 'drop', { name, partition, id: idOf(position), isWanted });
   }
 
-  async forget(position: ItemPosition, wasErased: boolean): Promise<void> {
-    const { partition } = position;
-    const forgetIn = (name: string) =>
-      this.#deps.masters.at(partition, 'forget', { name, partition, id: idOf(position), wasErased });
-    await Promise.all((await this.#namesAt(position)).map(forgetIn));
+  async forget(partition: number, all: readonly Forgotten[]): Promise<void> {
+    const names = await this.#namesAt({ partition });
+    for (let from = 0; from < all.length; from += FORGOTTEN_AT_ONCE) {
+      const items = all.slice(from, from + FORGOTTEN_AT_ONCE);
+      await Promise.all(names.map((name) => this.#deps.masters.at(partition, 'forget', { name, partition, items })));
+    }
   }
 
   async redact(position: ItemPosition, text: string): Promise<void> {
@@ -123,7 +126,7 @@ export class SingleItems {
       await this.#deps.masters.at(partition, 'redact', { name, partition, id: idOf(position), text });
   }
 
-  #namesAt({ partition }: ItemPosition): Promise<string[]> {
+  #namesAt({ partition }: Pick<ItemPosition, 'partition'>): Promise<string[]> {
     return this.#deps.masters.at(partition, 'names', { partition });
   }
 

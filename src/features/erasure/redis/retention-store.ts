@@ -90,16 +90,19 @@ export class RedisRetentionStore implements RetentionStore {
   }
 
   async erase(position: ItemPosition, source: string, takers: readonly Subscription[]): Promise<boolean> {
-    const { erasure, deliveries } = this.#deps;
+    const { erasure } = this.#deps;
     const outcome = await erasure.erase(position, spaceOf(source), await this.#wanting(position, takers));
     // The erasure has counted it already, so this can be repeated.
-    if (outcome !== 'foreign') await deliveries.forget(position, false);
+    if (outcome !== 'foreign') await this.#forget(position);
     return outcome === 'erased';
   }
 
   async complete(position: ItemPosition): Promise<void> {
-    const { items, deliveries } = this.#deps;
-    if ((await items.find(position)) === null) await deliveries.forget(position, false);
+    if ((await this.#deps.items.find(position)) === null) await this.#forget(position);
+  }
+
+  #forget(position: ItemPosition): Promise<void> {
+    return this.#deps.deliveries.forget(position.partition, [{ id: idOf(position), wasErased: false }]);
   }
 
   /** The content is read only for a subscription with conditions that has not judged it yet. */

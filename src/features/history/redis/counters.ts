@@ -9,13 +9,18 @@ import {
   type Rejection,
   type Series,
   type SeriesReading,
+  type SharedRejections,
   type CounterBatch,
 } from '../store.ts';
-import { historyKeyStart, type Keyspace, partitionLockKey } from '../../../redis/data/keys.ts';
+import { ServiceFailure } from '../../../model/errors.ts';
+import { type AckObserver, ConfirmedScript } from '../../../redis/confirm/confirmed-script.ts';
+import { failureOf, reasonOf } from '../../../redis/connection/faults.ts';
+import { countsKey, historyKeyStart, type Keyspace, partitionLockKey } from '../../../redis/data/keys.ts';
 import type { Shards } from '../../../redis/data/shards.ts';
 import { PartitionScript } from '../../../redis/data/script.ts';
 
 const SOURCE = readFileSync(new URL('counters.lua', import.meta.url), 'utf8');
+const ERASE_SOURCE = readFileSync(new URL('erase-series.lua', import.meta.url), 'utf8');
 /** The range whose hash has the time of the last event. */
 const WITH_LAST_EVENT: Range = 'hour';
 const SERIES_PER_READ = 1_000;
@@ -59,11 +64,13 @@ export async function readLastEventMs(shards: Shards, series: Series): Promise<n
 export class RedisCounters {
   readonly #shards: Shards;
   readonly #script: PartitionScript;
+  readonly #erase: ConfirmedScript;
   readonly #writerId = randomUUID();
   readonly #serials = new WeakMap<CounterBatch, number>();
   #lastSerial = 0;
 
-  constructor(shards: Shards) {
+  constructor(shards: Shards, observer: AckObserver) {
+    this.#erase = new ConfirmedScript(ERASE_SOURCE, observer);
     this.#shards = shards;
     this.#script = new PartitionScript(shards, SOURCE, 'evidence');
   }
@@ -130,6 +137,22 @@ export class RedisCounters {
       .map((line) => JSON.parse(line.slice(line.indexOf('{'))) as Rejection)
       .filter(({ atMs }) => Date.now() - atMs < MAX_AGE_MS)
       .toSorted((a, b) => b.atMs - a.atMs);
+  }
+
+  async erase(sources: readonly string[], { lists, reason }: SharedRejections): Promise<void> {
+    const { keyspace } = this.#shards;
+    const keys = sources.flatMap((name) => [
+      this.#rejectionsKey(name),
+      ...Object.keys(RANGES).map((range) => ringKey(keyspace, { kind: 'source', name }, range)),
+    ]);
+    const call = {
+      keys: [partitionLockKey(keyspace, 0), countsKey(keyspace, 0)],
+      args: [JSON.stringify({ keys, lists: lists.map((list) => this.#rejectionsKey(list)), reason })],
+    };
+    const run = async () => this.#erase.run(this.#shards.shardOf(0).commits, call);
+    const result = await run().catch((error: Error) => ({ kind: 'unknown', reason: reasonOf(error) }) as const);
+    if (result.kind !== 'confirmed')
+      throw new ServiceFailure(failureOf(result.reason), `the history was not erased: ${result.reason}`);
   }
 
   get #start(): string {

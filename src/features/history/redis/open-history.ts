@@ -2,6 +2,7 @@
 import type { HistoryStore } from '../store.ts';
 import type { ItemStore } from '../../../model/ports.ts';
 import { PollLoop } from '../../../lib/poll-loop.ts';
+import type { AckObserver } from '../../../redis/confirm/confirmed-script.ts';
 import type { Shards } from '../../../redis/data/shards.ts';
 import { Budget } from './budget.ts';
 import { RedisNotes } from './notes.ts';
@@ -18,10 +19,10 @@ export type OpenHistory = HistoryStore & {
   close(): void;
 };
 
-export function openHistory(shards: Shards, items: Pick<ItemStore, 'find'>): OpenHistory {
+export function openHistory(shards: Shards, items: Pick<ItemStore, 'find'>, observer: AckObserver): OpenHistory {
   const budget = new Budget(shards);
   const notes = new RedisNotes({ shards, budget, items });
-  const counters = new RedisCounters(shards);
+  const counters = new RedisCounters(shards, observer);
   let tidying: PollLoop | null = null;
   return {
     addNotes: (some) => notes.add(some),
@@ -37,6 +38,7 @@ export function openHistory(shards: Shards, items: Pick<ItemStore, 'find'>): Ope
     read: (series, range, nowMs) => counters.read(series, range, nowMs),
     lastEvents: (series) => counters.lastEvents(series),
     rejectionsOf: (source) => counters.rejectionsOf(source),
+    eraseSeries: (sources, shared) => counters.erase(sources, shared),
     run(hasRetention) {
       tidying ??= new PollLoop(() => notes.tidy(), hasRetention ? TIDY_WITH_RETENTION_EVERY_MS : TIDY_EVERY_MS);
     },

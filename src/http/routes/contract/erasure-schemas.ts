@@ -1,7 +1,16 @@
-// The schema of the status of an erasure.
+// The schemas of an erasure of many items, and of the status of an erasure.
 import { z } from 'zod';
 import { LOCATION_KINDS, LOCATION_STATES } from '../../../features/erasure/status.ts';
 import { count, text, time } from './common-schemas.ts';
+
+export const erasedItems = z
+  .strictObject({
+    erased: z.array(z.string()).meta({ description: 'The ids of the items that this request has erased.' }),
+    absent: z.array(z.string()).meta({
+      description: 'The ids that no item of yours has. An earlier attempt may have erased it.',
+    }),
+  })
+  .meta({ id: 'ErasedItems' });
 
 const location = z
   .strictObject({

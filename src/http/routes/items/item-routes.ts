@@ -12,12 +12,10 @@ import {
   type NewItem,
 } from '../../../model/content.ts';
 import type { ExpiredItem, Item } from '../../../model/item.ts';
-import { formatItemId, parseItemId } from '../../../model/log-id.ts';
+import { parseItemId } from '../../../model/log-id.ts';
 import { sameContent } from '../../../model/object-digest.ts';
 import type { ListCursor, ListOrder } from '../../../model/ports.ts';
 import { inSpace, sourceCalled, spaceOf } from '../../../model/space.ts';
-import type { EraseMetricOutcome } from '../../../lib/observability/metrics.ts';
-import { audit } from '../../admission/access/audit.ts';
 import { findVisible, rejectInSpace, sourceOf, spaceIn } from '../../admission/access/authentication.ts';
 import { ifCertainlyOwn, onlyClientOf, READ_OWN, unlessOfOthers, viewOf } from '../../admission/access/own-items.ts';
 import { inSlices } from '../../../lib/slices.ts';
@@ -30,6 +28,7 @@ import { bodyOf, etagOfPieces, jsonPieces, separated } from '../../server/respon
 import { ProblemError } from '../../server/response/problems.ts';
 import { etagOf, JSON_TYPE, NO_CACHE, sendUnlessKnown } from '../../server/response/responses.ts';
 import { storedPost } from '../../../features/old-digests/lookups.ts';
+import { eraseRoutes } from './erase-routes.ts';
 import { exportRoute } from './export-route.ts';
 import { readLookupSteps } from './item-body.ts';
 import { objectRoutes } from './object-routes.ts';
@@ -45,7 +44,7 @@ export function itemRoutes(app: FastifyInstance, deps: ItemRouteDeps): void {
   readRoutes(app, deps);
   objectRoutes(app, deps);
   exportRoute(app, deps);
-  eraseRoute(app, deps);
+  eraseRoutes(app, deps);
 }
 
 function readRoutes(app: FastifyInstance, { store, partitions, cursorSecret, takeovers }: ItemRouteDeps): void {
@@ -163,31 +162,4 @@ async function lookUp(
   const identities = [content, ...sources.map((source) => eventWith(content, source))];
   const found = await Promise.all(identities.map((one) => deps.store.lookup(one)));
   return found.find((item) => ifCertainlyOwn(request, item) !== null) ?? null;
-}
-
-function eraseRoute(app: FastifyInstance, { store, erasure, metrics, auditLog }: ItemRouteDeps): void {
-  app.delete<{ Params: { id: string } }>(
-    '/v1/items/:id',
-    { config: { scope: 'items:delete' } },
-    async (request, reply) => {
-      let outcome: EraseMetricOutcome = 'failed';
-      const position = parseItemId(request.params.id);
-      try {
-        const isAbsent =
-          position === null ||
-          (onlyClientOf(request) !== undefined && ifCertainlyOwn(request, await store.find(position)) === null);
-        outcome = isAbsent ? 'absent' : await erasure.erase(position, spaceIn(request));
-      } finally {
-        metrics.itemErasures.inc({ outcome });
-        // Do not log an invalid id: the client could have written anything.
-        audit(auditLog, request, {
-          event: 'erase',
-          outcome,
-          itemId: position === null ? undefined : formatItemId(position),
-        });
-      }
-      if (outcome === 'absent') throw new ProblemError('item-not-found', 'no item has this id');
-      return reply.code(204).send();
-    },
-  );
 }

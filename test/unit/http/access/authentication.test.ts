@@ -43,6 +43,8 @@ const SCOPE_OF: Readonly<Record<string, Scope>> = {
   'POST /v1/items/batch/import': 'items:write',
   'DELETE /v1/items/{id}': 'items:delete',
   'DELETE /v1/items/{id}/timeline': 'items:delete',
+  'POST /v1/items/erase': 'items:delete',
+  'DELETE /v1/clients/{client}/history': 'items:delete',
   'GET /v1/erasure': 'items:delete',
   'POST /v1/subscriptions/{name}/pull': 'items:deliver',
   'POST /v1/subscriptions/{name}/settle': 'items:deliver',

@@ -131,7 +131,7 @@ test('the secret of receipts is read again after a failure', async () => {
 test('an erased item is forgotten, also if the first look for subscriptions loses its connection', async () => {
   const { deliveries, calls, smembers } = deliveriesWith(({ kind }) => (kind === 'names' ? ['billing', 'audit'] : 1));
   smembers.mockRejectedValue(new Error('Connection is closed.'));
-  await deliveries.forget(POSITION);
+  await deliveries.forget(POSITION.partition, [{ id: '1-0', wasErased: true }]);
   expect(calls.filter(({ kind }) => kind === 'forget')).toMatchObject([BILLING, { name: 'audit' }]);
 });
 
