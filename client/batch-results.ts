@@ -9,6 +9,7 @@ type Wire = {
   readonly item?: Item | ExpiredItem;
   readonly contentDiffers?: boolean;
   readonly uncompared?: true;
+  readonly warnings?: readonly ProblemDetail[];
   readonly number?: unknown;
   readonly id?: unknown;
   readonly code?: unknown;
@@ -35,6 +36,7 @@ export function readResult(wire: unknown): BatchResult {
     id = item?.id,
     contentDiffers,
     uncompared,
+    warnings,
     number,
     code,
     detail,
@@ -52,6 +54,7 @@ export function readResult(wire: unknown): BatchResult {
       ...(item && { item }),
       ...(contentDiffers !== undefined && { contentDiffers }),
       ...(uncompared && { uncompared }),
+      ...(warnings && { warnings }),
     };
   }
   if (typeof status !== 'number' || status < 400)

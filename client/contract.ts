@@ -92,17 +92,21 @@ export type SaveKind = 'saved' | 'replayed' | 'duplicate';
 /** `contentDiffers`: a duplicate or replay with a deduplication key has another content than the existing item. */
 type Differing = { readonly contentDiffers?: boolean };
 
+/** `warnings`: the item is saved, but violates the JSON Schema of its client, which only reports. */
+type Warned = { readonly warnings?: readonly ProblemDetail[] };
+
 /** Only the item of a duplicate can have expired. */
-export type SaveOutcome = Differing & { readonly kind: SaveKind; readonly item: Item | ExpiredItem };
+export type SaveOutcome = Differing & Warned & { readonly kind: SaveKind; readonly item: Item | ExpiredItem };
 
 /** The result of one saved item of a batch or stream. `item` is missing if only ids were requested (`minimal`). */
-export type KeptResult = Differing & {
-  readonly kind: SaveKind;
-  readonly id: string;
-  readonly item?: Item | ExpiredItem;
-  /** The item with this deduplication key has expired, so nobody knows whether it had the same content. */
-  readonly uncompared?: true;
-};
+export type KeptResult = Differing &
+  Warned & {
+    readonly kind: SaveKind;
+    readonly id: string;
+    readonly item?: Item | ExpiredItem;
+    /** The item with this deduplication key has expired, so nobody knows whether it had the same content. */
+    readonly uncompared?: true;
+  };
 
 /** The result of one rejected item of a batch or stream. `code` is stable, `detail` is for people. */
 export type FailedResult = {
@@ -124,6 +128,8 @@ export type BatchOutcome = {
   /** How many of the duplicates and replays have `contentDiffers` or `uncompared`. Missing if there are none. */
   readonly differing?: number;
   readonly uncompared?: number;
+  /** How many results have `warnings`. Missing if there are none. */
+  readonly warned?: number;
   readonly failed: number;
 };
 

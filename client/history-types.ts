@@ -236,6 +236,12 @@ export type ClientState = Pick<
   readonly differingLastDay?: number | null;
   /** Items that look like a placeholder for its data. Since 2.0. */
   readonly placeholdersLastDay?: number;
+  /** Null without a JSON Schema. Since 2.0, like the next three. */
+  readonly schemaMode?: 'reject' | 'report' | null;
+  readonly rateLimit?: { readonly perSecond: number; readonly burst: number } | null;
+  /** Items that were saved although they violate the schema, and what was wrong with one of the last. */
+  readonly warnedLastDay?: number;
+  readonly lastWarning?: string | null;
 };
 
 /** `isComplete` is false if there are more than 200 clients. */

@@ -56,8 +56,8 @@ export async function saveOne(
   );
   const isReplayed = answer.headers.get('idempotent-replayed') === 'true';
   const kind = answer.status === 200 ? 'duplicate' : isReplayed ? 'replayed' : 'saved';
-  const { contentDiffers, ...item } = answer.body as Item & Pick<SaveOutcome, 'contentDiffers'>;
-  return contentDiffers === undefined ? { kind, item } : { kind, item, contentDiffers };
+  const { contentDiffers, warnings, ...item } = answer.body as Item & Pick<SaveOutcome, 'contentDiffers' | 'warnings'>;
+  return { kind, item, ...(contentDiffers !== undefined && { contentDiffers }), ...(warnings && { warnings }) };
 }
 
 export async function saveBatch<C extends Content>(

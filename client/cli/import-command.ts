@@ -272,6 +272,8 @@ async function run(
         output.say(
           '"uncompared": items with these keys exist, but have expired. Whether their contents were the same is unknown.',
         );
+      if (counts.warned !== undefined)
+        output.say('"warned": these items are saved, but violate the schema of the client.');
       if (failedFile !== null)
         output.say(
           `${doubtsIn(counts) === 0 ? 'Failed lines' : 'These lines, failed ones'} and reasons: ${failedFile}`,

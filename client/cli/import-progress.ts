@@ -88,10 +88,11 @@ export function countsText({
   duplicates,
   differing,
   uncompared,
+  warned,
   failed,
 }: ImportState['counts']): string {
   const rare = (name: string, count = 0): string => (count === 0 ? '' : `  ${name} ${grouped(count)}`);
-  const doubts = rare('differing', differing) + rare('uncompared', uncompared);
+  const doubts = rare('differing', differing) + rare('uncompared', uncompared) + rare('warned', warned);
   return `saved ${grouped(saved)}${rare('replayed', replayed)}  duplicates ${grouped(duplicates)}${doubts}  failed ${grouped(failed)}`;
 }
 

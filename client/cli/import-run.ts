@@ -124,7 +124,8 @@ const lossOf = (result: BatchResult): LocalFailure | null =>
     ? { code: 'dedup-key-taken', detail: `the item ${result.id} has the same key, but another content` }
     : null;
 
-export const doubtsIn = ({ differing = 0, uncompared = 0 }: ImportCounts): number => differing + uncompared;
+export const doubtsIn = ({ differing = 0, uncompared = 0, warned = 0 }: ImportCounts): number =>
+  differing + uncompared + warned;
 
 const unknownOf = (result: BatchResult): LocalFailure | null =>
   result.kind !== 'failed' && result.uncompared === true
@@ -165,13 +166,20 @@ async function count(
     await failed.add(tag, failure);
   } else if (result === null) counts.blank++;
   // A list can have saved events beside a failed one.
-  let doubt: LocalFailure | null = null;
+  let doubt: Parameters<FailedLines['list']>[1] | null = null;
   for (const one of failure === null ? resultsIn(result) : (result?.events ?? [])) {
     if (one.kind === 'failed') continue;
     const [loss, unknown] = [lossOf(one), unknownOf(one)];
     const name = loss ? 'differing' : unknown ? 'uncompared' : one.kind === 'duplicate' ? 'duplicates' : one.kind;
     counts[name] = (counts[name] ?? 0) + 1;
     doubt ??= loss ?? unknown;
+    if (one.warnings === undefined) continue;
+    counts.warned = (counts.warned ?? 0) + 1;
+    doubt ??= {
+      code: 'saved-with-warnings',
+      detail: 'the item is saved, but violates the schema',
+      errors: one.warnings,
+    };
   }
   if (failure === null && doubt !== null) await failed.list(tag, doubt);
   state.lines = tag.line;

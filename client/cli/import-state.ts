@@ -13,6 +13,8 @@ export type ImportCounts = {
   differing?: number;
   /** Duplicates by their deduplication key, whose originals have expired. */
   uncompared?: number;
+  /** Those of the saved and replayed items that violate a schema which only reports. */
+  warned?: number;
 };
 
 /** Recognizes a file. */

@@ -111,7 +111,7 @@ export const LENIENT = 'handling=lenient: a duplicate gets 200 and the original 
 export const RANDOM_KEY =
   'idempotency-key=random: the Idempotency-Key is new for each item, so the service saves the memory for detecting its reuse';
 export const MINIMAL =
-  'return=minimal: results have the id instead of the item, and a stream lists only failed, outdated, differing and uncompared lines, and totals. With results=each as well, a stream lists every id';
+  'return=minimal: results have the id instead of the item, and a stream lists only failed, outdated, differing, uncompared and warned lines, and totals. With results=each as well, a stream lists every id';
 export const CHANGES =
   'results=changes: as return=minimal, but a batch or stream lists every item that is not unchanged, with its number, and the totals have new, changed, unchanged and outdated';
 export const PER_ITEM =

@@ -85,9 +85,9 @@ verb_status() {
 
 verb_key() {
   case ${1:-}:${2:--} in
-    create:-* | list:* | revoke:[!-]* | setup:*) ;;
-    create:*) shift && set -- create --client "$@" ;;
-    *) misuse 'Expected "create NAME", "list" or "revoke ID".' ;;
+    create:-* | rotate:-* | rules:-* | list:* | revoke:[!-]* | setup:*) ;;
+    create:* | rotate:* | rules:*) key_verb=$1 && shift && set -- "$key_verb" --client "$@" ;;
+    *) misuse 'Expected "create NAME", "rotate NAME", "rules NAME", "list" or "revoke ID".' ;;
   esac
   key_code=0
   { key_errors=$(run_key "$@" 2>&1 >&3) || key_code=$?; } 3>&1

@@ -13,6 +13,8 @@ images:
 
 # API clients, each with a key in the Secret items-clients. Options: scopes, subscriptions, space, expiresAt and expectEvery as for
 # "npm run key". "keys: [1, 2]" adds a second key for a change without an interruption, "keys: [2]" removes the first.
+# schema, schemaMode and rateLimit are as in docs/api.md#validate-items-with-a-json-schema. Add a file with
+# --set-json "clients.acme.schema=$(cat offer.json)".
 # Without scopes, a client saves items and reads only its own. To set up in the console, a client
 # needs "scopes: [setup, items:read, subscriptions:manage]".
 # Without any, there is one client, "first", which saves and reads all items.

@@ -12,10 +12,12 @@ import { type FileVersion, haveChanged, versionOf } from './file-version.ts';
 /** Polling also notices files that are replaced, mounted or linked. */
 const POLL_INTERVAL_MS = 1_000;
 
-type Setting = 'API_KEYS_FILE' | 'SOURCES_FILE' | 'SUBSCRIPTIONS_FILE' | 'SETUP_KEY_FILE';
+type Setting = 'API_KEYS_FILE' | 'SOURCES_FILE' | 'SUBSCRIPTIONS_FILE' | 'SETUP_KEY_FILE' | 'clients.json';
 export type FileReporting = {
   readonly metrics: Pick<Metrics, 'fileInvalid'>;
   readonly logger: Logger;
+  /** Awaited before a later version is read. */
+  readonly beforeReload?: () => Promise<void>;
   /** Called when a later version of a file is in use. */
   readonly changed?: () => void;
   /** Called when a later version is invalid. */
@@ -32,7 +34,7 @@ export function openFile<T>(
   setting: Setting,
   load: (readFile: ReadFile) => T,
   use: (value: T) => void,
-  { metrics, logger, changed, rejected, unreadable }: FileReporting,
+  { metrics, logger, beforeReload, changed, rejected, unreadable }: FileReporting,
   pollIntervalMs = POLL_INTERVAL_MS,
 ): () => void {
   const versions = new Map<string, FileVersion>();
@@ -70,6 +72,7 @@ export function openFile<T>(
   }
   const polls: PollLoop = new PollLoop(async () => {
     if (!(await haveChanged(versions)) || polls.isClosed) return;
+    if (beforeReload !== undefined) await beforeReload();
     try {
       use(loadAll());
       metrics.fileInvalid.set({ file: setting }, 0);
@@ -137,7 +140,7 @@ const IF_LOST = [
  * why the service must not start. Logs the others. Throws if the store does not respond.
  */
 export async function findLostFile(config: Config, { usedFiles }: OpenStore, logger: Logger): Promise<string | null> {
-  async function isLost(file: Exclude<Setting, 'SETUP_KEY_FILE'>): Promise<boolean> {
+  async function isLost(file: Exclude<Setting, 'SETUP_KEY_FILE' | 'clients.json'>): Promise<boolean> {
     const path = config[file];
     if (path === undefined || !existsSync(path)) return usedFiles.wasUsed(file);
     // A full Redis rejects this. The next start tries again.

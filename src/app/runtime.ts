@@ -1,5 +1,6 @@
 // Composition root: opens what the service needs, wires it, and closes it in reverse order. `start` has three parts: the files,
 // the store with what works on it, and the servers.
+import type { RulesOfClient } from '../features/auth/client-rules.ts';
 import { pushMarkOf } from '../features/auth/keyring.ts';
 import { trustedProxies } from '../lib/trusted-proxy.ts';
 import { type AppDeps, buildApp, buildOpsApp, buildStreamApp, urlOf } from '../http/app.ts';
@@ -105,7 +106,7 @@ export async function start(
 
 function appDepsOf(
   { config, logger, readiness }: Start,
-  { keys, sourceWatch, holdingLocation }: StartedFiles,
+  { keys, clientRules, sourceWatch, holdingLocation }: StartedFiles,
   {
     store,
     site,
@@ -171,8 +172,8 @@ function appDepsOf(
     snapshot: latestSnapshots(status),
     senders,
     setup,
-    clientRules: () => undefined,
-    rateLimit: openRateLimit(config, saving.nowMs),
+    clientRules: clientRules.of,
+    rateLimit: openRateLimit(config, clientRules.of, saving.nowMs),
     // With API keys, the status page is only on the port for operators.
     status: config.API_KEYS_FILE === undefined ? status : null,
   };
@@ -236,8 +237,13 @@ async function openTracing(
   return tracing.openTracing({ endpoint, sampler, ratio, serviceName, version }, set, logger);
 }
 
-function openRateLimit(config: Config, nowMs: () => number): RateLimit | null {
+function openRateLimit(config: Config, clientRules: RulesOfClient, nowMs: () => number): RateLimit {
   const { RATE_LIMIT_PER_SECOND: perSecond = null, MAX_REQUESTS_PER_CLIENT: maxConcurrent = null } = config;
-  if (perSecond === null && maxConcurrent === null) return null;
-  return new RateLimit({ perSecond, burst: config.RATE_LIMIT_BURST ?? 2 * (perSecond ?? 1), maxConcurrent, nowMs });
+  return new RateLimit({
+    perSecond,
+    burst: config.RATE_LIMIT_BURST ?? 2 * (perSecond ?? 1),
+    maxConcurrent,
+    clientRules,
+    nowMs,
+  });
 }

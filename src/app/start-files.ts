@@ -7,6 +7,7 @@ import type { Metrics } from '../lib/observability/metrics.ts';
 import type { Readiness } from '../lib/observability/readiness.ts';
 import { type Config, ConfigError } from './config.ts';
 import { openArchiveFiles, openFiles } from './open-archive-files.ts';
+import { openClientRules } from './open-client-rules.ts';
 import { openKeys } from './open-keys.ts';
 import { openSources, watchSources } from './open-sources.ts';
 
@@ -32,6 +33,8 @@ export async function startFiles({ config, logger, metrics, readiness, undo }: S
   };
   const keys = openKeys(config, readiness, reporting);
   undo.defer(keys.stop);
+  const clientRules = await openClientRules(config, reporting);
+  undo.defer(clientRules.stop);
   const sourceWatch = watchSources(metrics, logger);
   const sources = openSources(config, () => keys.check.areRequired(), { ...reporting, sourceWatch });
   undo.defer(sources.stop);
@@ -46,7 +49,18 @@ export async function startFiles({ config, logger, metrics, readiness, undo }: S
   undo.defer(() => archive?.close());
   const holdingLocation = config.HOLD_URL && (await openFiles('HOLD', config.HOLD_URL, config));
   undo.defer(() => holdingLocation?.close());
-  return { fileChanges, reporting, keys, sourceWatch, sources, sourceNames, auditLog, archive, holdingLocation };
+  return {
+    fileChanges,
+    reporting,
+    keys,
+    clientRules,
+    sourceWatch,
+    sources,
+    sourceNames,
+    auditLog,
+    archive,
+    holdingLocation,
+  };
 }
 
 /** Null if the audit log is off. */

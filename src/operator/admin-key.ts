@@ -1,6 +1,6 @@
 // Adds the admin API key that the operator of the standalone image has chosen.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { editKeyFile } from './keys/key-command.ts';
+import { editKeyFile } from './keys/replace-file.ts';
 import { ALL_SCOPES, hashOfKey, keyIdOf, type KeyRecord } from '../features/auth/key-file.ts';
 import { FileError } from '../lib/json-file/json-file.ts';
 import type { Step } from './step.ts';

@@ -1,6 +1,6 @@
 // One API client: what it has posted, and why it was rejected.
 import type { ClientState } from '../../../client/index.ts';
-import { number } from '../format.ts';
+import { counted, number } from '../format.ts';
 import { OtherSpace } from '../overview/other-space.tsx';
 import { toneOf } from '../overview/problems.ts';
 import { eventsPath, pathTo, type Route } from '../router.ts';
@@ -59,6 +59,12 @@ export function ClientView({ name: linked, route }: { readonly name: string; rea
                   {problem.text}
                 </Notice>
               ))}
+              {state.lastWarning && (
+                <Notice tone="warn">
+                  In the last day, {counted(state.warnedLastDay ?? 0, 'saved event')} violated its schema. For example:{' '}
+                  {state.lastWarning}.
+                </Notice>
+              )}
               {!isUnknown && <ClientFigures {...state} />}
               <Posted name={name} query={route.query} />
               <Rejections title="Rejected posts" of={client.client(name)} />

@@ -1,6 +1,6 @@
 // Sources and API clients as rows.
 import type { Access, ClientState, SourceState } from '../../../client/index.ts';
-import { number, rate } from '../format.ts';
+import { counted, number, rate } from '../format.ts';
 import { publicUrlOf } from '../root.ts';
 import { eventsPath, pathTo } from '../router.ts';
 import { entryIn, useSetup } from '../setup/use-setup.tsx';
@@ -9,7 +9,7 @@ import { Copyable } from '../ui/actions.tsx';
 import { Badge, Table } from '../ui/parts.tsx';
 import { Ago } from '../ui/time.tsx';
 import { minuteAgo } from '../events/filters.tsx';
-import { checkText, isQuiet, retentionOf, type SenderState, unsavedOf } from './source-texts.ts';
+import { checkText, isQuiet, retentionOf, rulesOf, type SenderState, unsavedOf } from './source-texts.ts';
 import { clientTitle } from './use-clients.ts';
 
 export const addressOf = ({ path, tokenParameter }: SourceState, access: Access): string =>
@@ -45,10 +45,23 @@ function figuresOf(source: SenderState, page: string) {
 export function ClientTable({ clients }: { readonly clients: readonly ClientState[] }) {
   const rows = clients.map((client) => {
     const page = pathTo('clients', client.name);
+    const { warnedLastDay = 0 } = client;
     const link = (
-      <a class="name" href={page}>
-        {clientTitle(client.name)}
-      </a>
+      <>
+        <a class="name" href={page}>
+          {clientTitle(client.name)}
+        </a>
+        {rulesOf(client).map((rule) => (
+          <p key={rule} class="muted small">
+            {rule}
+          </p>
+        ))}
+        {warnedLastDay > 0 && (
+          <p class="small">
+            <Badge tone="warn">{counted(warnedLastDay, 'violation')} in a day</Badge>
+          </p>
+        )}
+      </>
     );
     const { rejected, failed } = client.lastHour;
     const errors = [rejected - failed, failed].map((value) => count(value, page, true));

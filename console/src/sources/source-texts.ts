@@ -49,6 +49,11 @@ export function checkText({ sender, asksFor, checks }: SourceState): string {
   return sender ? `${senderName(sender)}, checked by ${proofs}` : `Checks a ${proofs}`;
 }
 
+export const rulesOf = ({ schemaMode, rateLimit }: ClientState): string[] => [
+  ...(schemaMode ? [schemaMode === 'reject' ? 'Its schema rejects' : 'Its schema only reports'] : []),
+  ...(rateLimit ? [`At most ${rateLimit.perSecond} a second per instance`] : []),
+];
+
 /** The shorter of its own period and that of the service. Null for an API client. */
 export function retentionOf({ retention }: SenderState): { readonly period: string; readonly isOwn: boolean } | null {
   if (retention === undefined) return null;

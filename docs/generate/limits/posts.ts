@@ -24,6 +24,9 @@ import {
 } from '../../../src/http/server/limits.ts';
 import { MAX_ZSTD_FRAMES } from '../../../src/http/server/request/content-coding.ts';
 import { MAX_UNPACKED_BYTES, MAX_UNPACKED_LINES } from '../../../src/http/server/request/packed-stream.ts';
+import { MAX_STEPS, STEPS_PER_BYTE } from '../../../src/features/auth/schema/budget.ts';
+import { MAX_SCHEMA_BYTES, MAX_SUBSCHEMAS } from '../../../src/features/auth/schema/compile-schema.ts';
+import { MAX_SCHEMA_LEVELS } from '../../../src/features/auth/schema/subschemas.ts';
 import { MAX_RESTORED_BYTES } from '../../../src/features/sources/item-secrets.ts';
 import { MAX_STORED_BODY_BYTES } from '../../../src/features/sources/original.ts';
 import { bytes, count, DEFAULTS, type LimitGroup, seconds } from './limit.ts';
@@ -60,6 +63,16 @@ export const posts: LimitGroup = {
       what: 'A field of an imported line, other than its content and its body',
       value: `${bytes(MAX_FIELD_BYTES)} and ${count(MAX_FIELD_VALUES)} values`,
       beyond: INVALID,
+    },
+    {
+      what: 'The JSON Schema of a client',
+      value: `${bytes(MAX_SCHEMA_BYTES)}, ${count(MAX_SUBSCHEMAS)} subschemas and ${count(MAX_SCHEMA_LEVELS)} levels`,
+      beyond: 'The schema is refused',
+    },
+    {
+      what: 'Steps to check a content against it, about one for each value and subschema that meet',
+      value: `${count(STEPS_PER_BYTE)} for each byte, more for a large schema, and ${count(MAX_STEPS)} in all`,
+      beyond: 'The item counts as invalid',
     },
     { what: 'Items in a JSON batch', value: count(MAX_BATCH_ITEMS), beyond: '422' },
     { what: 'JSON batches of an instance at a time', value: bytes(MAX_BATCH_BODIES_BYTES), beyond: '503' },
@@ -119,7 +132,7 @@ export const posts: LimitGroup = {
     {
       what: 'Results of a stream, without `respond=while-sending`',
       value: bytes(MAX_HELD_RESULTS_BYTES),
-      beyond: `Only failed, differing and uncompared lines are listed, up to ${bytes(MAX_LISTED_BYTES)} of each kind`,
+      beyond: `Only failed, differing, uncompared and warned lines are listed, up to ${bytes(MAX_LISTED_BYTES)} of each kind`,
     },
   ],
 };

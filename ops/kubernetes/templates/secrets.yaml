@@ -36,8 +36,12 @@
 {{- if or (not $keys) (eq "Helm" (dig "metadata" "labels" "app.kubernetes.io/managed-by" "" $keys)) }}
 {{- $clients := dict }}
 {{- $records := list }}
+{{- $rules := dict }}
 {{- $before := dig "data" "api-keys.json" "" $keys | b64dec | default "{}" | fromJson }}
 {{- range $client, $options := include "clients" . | fromJson }}
+{{- with pick $options "schema" "schemaMode" "rateLimit" }}
+{{- $_ := set $rules (list $options.space $client | compact | join "/") . }}
+{{- end }}
 {{- /* A client keeps the scopes that were the default when it was added. */}}
 {{- $scopes := list "items:write" "items:read-own" }}
 {{- range $before.keys }}
@@ -49,10 +53,10 @@
 {{- $key := printf "items_%s_%s" $id (trunc 43 $hash) }}
 {{- $_ := set $clients $client $key }}
 {{- $records = append $records (merge (dict "id" $id "client" $client "sha256" (sha256sum $key) "createdAt" $created "expiresAt" $options.expiresAt)
-  (omit $options "keys") (dict "scopes" $scopes)) }}
+  (omit $options "keys" "schema" "schemaMode" "rateLimit") (dict "scopes" $scopes)) }}
 {{- end }}
 {{- end }}
-{{- $_ := set $secrets "api-keys" (dict "api-keys.json" (dict "version" 1 "keys" $records | toJson)) }}
+{{- $_ := set $secrets "api-keys" (dict "api-keys.json" (dict "version" 1 "keys" $records | toJson) "clients.json" (dict "clients" $rules | toJson)) }}
 {{- $_ := set $secrets "clients" $clients }}
 {{- end }}
 

@@ -78,12 +78,16 @@ export async function expiriesInFolder(folder: string): Promise<Expiry[]> {
 
 /** An expired key matters for two weeks, unless its client has another. The status names no clients, so only the id is given. */
 export function expiriesOfKeys(keys: readonly KeyRecord[], nowMs: number): Expiry[] {
-  const served = new Set(keys.filter(isLiveAt(nowMs)).map(fullNameOf));
+  const newest = new Map(keys.filter(isLiveAt(nowMs)).map((key) => [fullNameOf(key), key]));
   return keys.flatMap((key) => {
     if (key.expiresAt === null) return [];
     const atMs = Date.parse(key.expiresAt);
-    if (atMs <= nowMs && (served.has(fullNameOf(key)) || nowMs - atMs > WARN_BEFORE_MS)) return [];
-    const advice = `From then on, its requests get 401. "./items key list" names its client: give that a new API key, and revoke this one.`;
+    if (atMs <= nowMs && (newest.has(fullNameOf(key)) || nowMs - atMs > WARN_BEFORE_MS)) return [];
+    const cure =
+      (newest.get(fullNameOf(key)) ?? key) === key
+        ? 'give that a new API key, and revoke this one'
+        : 'when that uses its newer API key, revoke this one';
+    const advice = `From then on, its requests get 401. "./items key list" names its client: ${cure}.`;
     return { name: `api-key/${key.id}`, what: `The API key ${key.id}`, atMs, advice };
   });
 }

@@ -20,6 +20,8 @@ import {
   LATELY_REJECTED,
   PLACEHOLDERS,
   seriesOfClient,
+  WARNED,
+  warningsOfClient,
 } from './known-clients.ts';
 
 type Deps = { readonly history: HistoryAccess; readonly clients: { readonly known: KnownClients } };
@@ -98,6 +100,8 @@ export class ClientHealth {
       recent: { all: sumAt(0, recent) + sumAt(1, recent) + sumAt(2, recent), invalid: sumAt(3, recent) },
       losses: { hour: lossesIn(points), day: lossesIn(day.points) },
     };
-    return { points, rejections, facts, problems: problemsOfClient(facts, nowMs) };
+    const warnedLastDay = sumAt(WARNED, day.points);
+    const [lastWarning] = warnedLastDay === 0 ? [] : await store.rejectionsOf(warningsOfClient(name));
+    return { points, rejections, warnedLastDay, lastWarning, facts, problems: problemsOfClient(facts, nowMs) };
   }
 }

@@ -7,10 +7,15 @@ import { UNKNOWN_CLIENT } from '../status/client-problems.ts';
 /** `name` includes the space. */
 export type Client = { readonly name: string; readonly mayWrite: boolean; readonly expectEveryMs: number | null };
 
-/** It counts saved, duplicate and rejected items, and the invalid ones among those; then `DIFFERING` and `PLACEHOLDERS`. No webhook source has a colon in its name. */
+/** It counts saved, duplicate and rejected items, and the invalid ones among those; then `DIFFERING`, `PLACEHOLDERS` and `WARNED`. No webhook source has a colon in its name. */
 export const seriesOfClient = (name: string): Series => ({ kind: 'source', name: `${name}:client` });
 
 export const PLACEHOLDERS = DIFFERING + 1;
+/** Saved items that violate a schema which only reports. */
+export const WARNED = PLACEHOLDERS + 1;
+
+/** A list of rejections with the latest of them. They are no errors, so they stay apart from the client's own list. */
+export const warningsOfClient = (name: string): string => `${name}:client-warnings`;
 
 /** From the counts of that series. `failed` are the rejected items that are not invalid. */
 export const postCounts = ([saved = 0, duplicate = 0, rejected = 0, invalid = 0]: Counts) => ({

@@ -4,6 +4,7 @@ import { ANONYMOUS, clientName } from '../auth/key-file.ts';
 import { durationMs, UNITS } from '../../lib/json-file/duration.ts';
 import { ipRange } from '../../lib/json-file/ip-range.ts';
 import { readBy, writtenAs } from '../../lib/json-file/json-file.ts';
+import { rateEntry } from '../../lib/json-file/rate-rule.ts';
 import { type FieldSelector, HEADER_NAME } from '../../model/field-selector.ts';
 import { pathOf } from '../../model/json/json-pointer.ts';
 import { keyPart } from './dedup-key.ts';
@@ -215,16 +216,7 @@ const source = z.strictObject({
     .describe(
       'The API clients that may post, such as `["acme"]`. Other API keys get 403, unless they have the scope `setup`. Only without `verify`. Unset: every client of the space with the scope `items:write`.',
     ),
-  rateLimit: z
-    .strictObject({
-      perSecond: z.number().min(0.001).max(1_000_000).describe('Webhooks a second, on average. `0.5` is 30 a minute.'),
-      burst: z
-        .int()
-        .min(1)
-        .max(1_000_000)
-        .optional()
-        .describe('How many webhooks can come at once. Unset: ten times `perSecond`.'),
-    })
+  rateLimit: rateEntry('webhooks')
     .optional()
     .describe(
       'A limit for a sender in a loop. Webhooks over it get 429 or 503, depending on the preset, with `Retry-After`, and are not saved. Only verified webhooks count, a list counts as one, and each instance counts by itself.',

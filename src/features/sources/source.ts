@@ -1,4 +1,5 @@
 // A source: the address for the webhooks of one sender, as its entry in the sources file describes it.
+import { type RateRule, rateRuleOf } from '../../lib/json-file/rate-rule.ts';
 import { BlockList, isIPv6 } from 'node:net';
 import { FileError, type ReadFile, secretsIn } from '../../lib/json-file/json-file.ts';
 import { isCredentialName } from '../../model/credentials.ts';
@@ -83,7 +84,7 @@ export type Source = Comparison & {
   /** Whether the sender retries a failed webhook; null if that is unknown. */
   readonly senderRetries: boolean | null;
   /** Of verified webhooks at each instance. */
-  readonly rateLimit: { readonly perSecond: number; readonly burst: number } | null;
+  readonly rateLimit: RateRule | null;
   /** The longest normal pause between webhooks; null if it is unknown. */
   readonly expectEveryMs: number | null;
   /** Older events are erased, see `src/features/erasure/retention`. Null: never. */
@@ -140,7 +141,7 @@ export function sourceFrom(name: string, entry: SourceEntry, readFile: ReadFile)
     timeoutMs: entry.timeout ?? USUAL_TIMEOUT_MS,
     maxBytes: entry.maxBytes ?? null,
     senderRetries: entry.senderRetries ?? null,
-    rateLimit: rateLimitOf(entry),
+    rateLimit: rateRuleOf(entry.rateLimit),
     expectEveryMs: entry.expectEvery ?? null,
     forgetAfterMs: entry.forgetAfter ?? null,
     echo: entry.echo ?? null,
@@ -161,9 +162,6 @@ function listOf(ranges: NonNullable<SourceEntry['allow']>): BlockList {
 /** An IPv4 address also matches in its IPv6 form. A text that is no address never does. */
 export const mayPost = ({ allow }: Source, address: string): boolean =>
   allow?.check(address, familyOf(address)) ?? true;
-
-const rateLimitOf = ({ rateLimit }: SourceEntry): Source['rateLimit'] =>
-  rateLimit === undefined ? null : { ...rateLimit, burst: rateLimit.burst ?? Math.ceil(10 * rateLimit.perSecond) };
 
 function comparisonOf({ items, dedupKey, ignore, preset }: SourceEntry): Comparison {
   const { events, isNotice, spareKey } = preset?.compares === true ? preset.sender : {};

@@ -103,6 +103,7 @@ function doubtAbout({ at, value }: Field, twin: Node | undefined, text: string):
   if (twin !== undefined) {
     return `is also in line ${lineAt(text, twin.offset)}, and only this later one counts; rename or remove one of them`;
   }
+  if (at[0] === 'clients' && at[2] === 'schema') return null;
   const name = at.at(-1) ?? '';
   const words = value.type === 'string' ? [name, String(value.value)] : [name];
   if (words.some((word) => word.includes('\uFFFD'))) return 'has a letter that is not UTF-8; save the file as UTF-8';

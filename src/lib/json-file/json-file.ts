@@ -48,7 +48,7 @@ function accessFix(path: string): string {
 /** Reads a text file. Throws `FileError`. */
 export type ReadFile = (path: string) => string;
 
-const MAX_FILE_BYTES = 8_388_608;
+export const MAX_FILE_BYTES = 8_388_608;
 
 /** What to do about a missing file. */
 export const noFile = (path: string): string => `there is no file ${path}; create or restore it`;

@@ -90,6 +90,11 @@ export function createMetrics(labels: MetricLabels) {
       'Posted items that look like a placeholder for the data of their client, such as `System.Collections.Hashtable`.',
       { client: [] },
     ),
+    clientWarned: set.counter(
+      'client_warned_items_total',
+      'Items that were saved although they violate the JSON Schema of their client, because it only reports.',
+      { client: [] },
+    ),
     // Their series come and go with the sources in the file, see `openSources`.
     sourceWebhooks: set.counter('source_deliveries_total', 'Webhook deliveries, by source and outcome.', {
       source: [],
@@ -147,8 +152,8 @@ export function createMetrics(labels: MetricLabels) {
     apiKeys: set.gauge('api_keys', 'API keys in the file, including expired ones.'),
     fileInvalid: set.gauge(
       'file_invalid',
-      '1 while a changed file (API keys, sources, subscriptions) is invalid and its previous version stays in use.',
-      { file: ['API_KEYS_FILE', 'SOURCES_FILE', 'SUBSCRIPTIONS_FILE', 'SETUP_KEY_FILE'] },
+      '1 while a changed file (API keys, clients, sources, subscriptions) is invalid and its previous version stays in use.',
+      { file: ['API_KEYS_FILE', 'SOURCES_FILE', 'SUBSCRIPTIONS_FILE', 'SETUP_KEY_FILE', 'clients.json'] },
     ),
     auditLinesLost: set.counter(
       'audit_lines_lost_total',

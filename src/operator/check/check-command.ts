@@ -12,8 +12,8 @@ import { jsonSchemas } from './json-schemas.ts';
 
 const HELP = `${commandName('check-files')} [FOLDER] [options]
 
-Lists every error and warning in api-keys.json, sources.json, subscriptions.json and the files that they name. It needs
-no running service.
+Lists every error and warning in api-keys.json, clients.json, sources.json, subscriptions.json and the files that they name.
+It needs no running service.
 
   FOLDER     by default keys/ (KEYS_DIR, also from .env), or API_KEYS_FILE, SOURCES_FILE and SUBSCRIPTIONS_FILE
   --strict   count warnings as errors

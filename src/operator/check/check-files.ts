@@ -1,6 +1,8 @@
-// Finds all mistakes and doubts in the files of keys, sources and subscriptions, by reading them as the service does.
+// Finds all mistakes and doubts in the files of keys, clients, sources and subscriptions, by reading them as the service does.
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+import { clientRulesReader } from '../../features/auth/client-file.ts';
+import { clientsPathFor } from '../../features/auth/client-rules.ts';
 import { ANONYMOUS, isLiveAt, type KeyFile, readKeyFile } from '../../features/auth/key-file.ts';
 import { SETUP_KEY_NAME } from '../../features/auth/setup-key.ts';
 import { doubtsAbout, type Finding, locate, fieldsIn, fileAndLineOf } from '../../lib/json-file/file-findings.ts';
@@ -45,10 +47,12 @@ export function checkFiles(
   const keys = entriesIn(paths.keys, 'keys');
   const clients = keys && Object.values(keys).flatMap((key) => textsAt(key, 'client'));
   const senders = sources && clients && [...Object.keys(sources), ...clients];
+  const clientsPath = clientsPathFor(paths.keys);
   const all = [
     checkFile(paths.keys, null, (readFile) =>
       keyWarnings(readKeyFile(paths.keys, readFile), subscriptions, nowMs, unknown),
     ),
+    checkFile(clientsPath, null, (readFile) => clientWarnings(readFile(clientsPath), keys)),
     checkFile(
       paths.sources,
       'sources',
@@ -63,7 +67,7 @@ export function checkFiles(
     ),
   ];
   return {
-    checked: Object.values(paths).filter((path) => existsSync(path)),
+    checked: [...Object.values(paths), clientsPath].filter((path) => existsSync(path)),
     mistakes: all.flatMap(({ mistakes }) => mistakes),
     warnings: [...all.flatMap(({ warnings }) => warnings), ...Object.values(paths).flatMap(misnamedFiles)],
   };
@@ -134,7 +138,7 @@ function unreadableFiles(path: string, text: string, readFile: ReadFile): { reas
   if (root === undefined) return [];
   return [...fieldsIn(root)].flatMap(({ at, nameNode, value }) => {
     const namesFile = /^\w+File$/.test(at.at(-1) ?? '') || at.at(-2) === 'headerFiles';
-    if (!namesFile || value.type !== 'string' || value.value === '') return [];
+    if (at[0] === 'clients' || !namesFile || value.type !== 'string' || value.value === '') return [];
     try {
       readFile(resolve(dirname(path), String(value.value)));
       return [];
@@ -156,6 +160,13 @@ function keyWarnings({ keys }: KeyFile, subscriptions: Entries | null, nowMs: nu
       .flatMap((name) => unknown('subscription', name, known))
       .map((warning) => `keys.${index}.subscriptions: ${warning}`);
   });
+}
+
+function clientWarnings(text: string, keys: Entries | null): string[] {
+  const names = [...clientRulesReader()(text).keys()];
+  if (keys === null) return [];
+  const known = Object.values(keys).map((key) => [...textsAt(key, 'space'), ...textsAt(key, 'client')].join('/'));
+  return names.flatMap((name) => notInFiles('client', name, known).map((warning) => `clients.${name}: ${warning}`));
 }
 
 function sourceWarnings(path: string, hasKeys: boolean, readFile: ReadFile): string[] {

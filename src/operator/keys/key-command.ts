@@ -1,9 +1,8 @@
-// `npm run key`: creates, lists and revokes API keys in the file that the instances read.
-import { chmodSync, existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+// `npm run key`: creates, rotates, lists and revokes API keys in the file that the instances read.
+import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual, parseArgs } from 'node:util';
 import { durationMs } from '../../lib/json-file/duration.ts';
-import { findingText, locate } from '../../lib/json-file/file-findings.ts';
 import { FileError, jsonIn, readTextFile } from '../../lib/json-file/json-file.ts';
 import { commandName } from '../../features/auth/command-name.ts';
 import {
@@ -11,24 +10,27 @@ import {
   EMPTY_KEY_FILE,
   fullNameOf,
   isLiveAt,
-  type KeyFile,
   type KeyRecord,
   KNOWN_SCOPES,
   OWN_SCOPE,
-  parseKeyFile,
   readKeyFile,
   revokeKey,
 } from '../../features/auth/key-file.ts';
-import { limitsOf, modelFor } from '../../features/auth/key-limits.ts';
+import { limitsOf, modelFor, rotateKey } from '../../features/auth/key-limits.ts';
 import { keysFolder, otherKeyPaths, type Shell, usualKeyPath } from '../../features/auth/key-path.ts';
 import { reachSubscriptions } from '../../features/auth/keyring.ts';
-import { withElements } from './list-edit.ts';
+import { about, KeyUsageError, mistakesIn } from './key-errors.ts';
+import { editKeyFile } from './replace-file.ts';
+import { runRules } from './rules-command.ts';
 import { addSetupKey, SETUP_KEY_NAME } from '../../features/auth/setup-key.ts';
 
 const COMMAND = commandName('key');
 
 export const KEY_HELP = `${COMMAND} create --client NAME [--space NAME] [--scopes SCOPE,SCOPE] [--subscriptions NAME,NAME]
                      [--expires-days 365] [--expect-every 26h] [--no-inherit] [--file PATH]
+${COMMAND} rotate --client NAME [--space NAME] [--overlap 24h] [--expires-days 365] [--file PATH]
+${COMMAND} rules --client NAME [--space NAME] [--schema FILE|JSON|none] [--schema-mode reject|report]
+                    [--rate-limit PER_SECOND|none] [--burst N] [--file PATH]
 ${COMMAND} list [--file PATH]
 ${COMMAND} revoke ID [--file PATH]
 ${COMMAND} setup [--file PATH]
@@ -45,18 +47,19 @@ With --expect-every, you get a notice if no item of the client comes for that lo
 A further key of a client gets the space, scopes, subscriptions and lifetime of its newest key, except those that you
 name. With --no-inherit, it gets none of them.
 
+"rotate" makes a key with all limits of the client's key, which ends after --overlap: by default 24h, and 0 is at once.
+"rules" shows or changes the JSON Schema and the rate limit of a client, in clients.json beside the file. They hold for all its
+keys, see docs/api.md#validate-items-with-a-json-schema.
+
 "setup" makes no API key, but the key that encrypts stored secrets: SETUP_KEY_FILE, or else ${SETUP_KEY_NAME} in that folder.
 If the file exists, it adds a key, see docs/setup.md#rotate-the-encryption-key.`;
 
+const DEFAULT_OVERLAP = '24h';
 const MAX_DAYS = 36_500;
 const MS_PER_DAY = 86_400_000;
 
 /** `notes` are for people, and go to standard error. */
 type Output = { readonly text: string; readonly notes: readonly string[] };
-
-export class KeyUsageError extends Error {
-  override readonly name = 'KeyUsageError';
-}
 
 type Arguments = ReturnType<typeof read>;
 
@@ -64,18 +67,37 @@ type Arguments = ReturnType<typeof read>;
 export function runKeyCommand(args: readonly string[], now: Date, shell: Shell): Output {
   const given = read(args);
   const { file } = given.values;
+  refuseForeignOptions(given);
   if (isDeepStrictEqual(given.positionals, ['setup'])) return makeSetupKey(file, shell);
   const path = file === undefined ? usualKeyPath(shell) : resolve(shell.cwd, file);
   const notes = otherKeyPaths(path, shell).map(
     (other) => `${other} was not used. If your service reads that file, add --file ${other}`,
   );
   try {
-    const { text, note } = runOn(path, given, now);
+    const { client } = given.values;
+    if (isDeepStrictEqual(given.positionals, ['rules']) && client !== undefined)
+      return { text: runRules(path, client, given.values, shell.cwd), notes };
+    const { text, note } = about(path, () => runOn(path, given, now));
     return { text, notes: note === undefined ? notes : [note, ...notes] };
   } catch (error) {
     if (!(error instanceof FileError)) throw error;
-    throw new FileError([`${mistakesIn(path, error)}. Nothing was changed.`, ...notes].join('\n'));
+    throw new FileError([`${error.message}. Nothing was changed.`, ...notes].join('\n'));
   }
+}
+
+const OPTIONS_OF = new Map([
+  ['create', 'client space scopes subscriptions expect-every expires-days no-inherit'],
+  ['rotate', 'client space overlap expires-days'],
+  ['rules', 'client space schema schema-mode rate-limit burst'],
+]);
+
+/** Otherwise "create --schema" would seem to have worked. */
+function refuseForeignOptions({ values, positionals: [command = ''] }: Arguments): void {
+  const own = OPTIONS_OF.get(command)?.split(' ');
+  const foreign = Object.keys(values).find((name) => name !== 'file' && own?.includes(name) === false);
+  if (foreign === undefined) return;
+  const [other] = [...OPTIONS_OF].find(([, names]) => names.split(' ').includes(foreign)) ?? [];
+  throw new KeyUsageError(`--${foreign} is an option of "${other}", and not of "${command}"`);
 }
 
 function makeSetupKey(file: string | undefined, shell: Shell): Output {
@@ -89,17 +111,6 @@ function makeSetupKey(file: string | undefined, shell: Shell): Output {
     throw error instanceof FileError ? new FileError(`${path}: ${error.message}. Nothing was changed.`) : error;
   }
   return { text: `${next}\nBack it up: without it, all secrets must be entered again.`, notes: [] };
-}
-
-/** With the line of each mistake, if the file can be read. */
-function mistakesIn(path: string, { message }: FileError): string {
-  const texts = new Map<string, string>();
-  try {
-    texts.set(path, readTextFile(path));
-  } catch {
-    // The message says why.
-  }
-  return locate(message, { path, texts }).map(findingText).join('\n');
 }
 
 function runOn(path: string, { values, positionals }: Arguments, now: Date): { text: string; note?: string } {
@@ -121,16 +132,23 @@ function runOn(path: string, { values, positionals }: Arguments, now: Date): { t
       const found = values['no-inherit'] === true ? undefined : modelFor(file, client, named.space, now);
       return { ...createKey(file, { client, ...limitsOf(named, found, now), expectEvery }, now), model: found };
     });
-    const only = record.subscriptions === undefined ? '' : `, only ${record.subscriptions.join(' ')}`;
-    const until = record.expiresAt === null ? 'does not expire' : `expires at ${record.expiresAt}`;
     const inherited =
       model === undefined ? '' : `. The limits that you have not named are those of the key ${model.id}`;
-    const about = `Id ${record.id}, client ${fullNameOf(record)}, ${record.scopes.join(' ')}${only}, ${until}${inherited}`;
     const where = isFirst
       ? `Created ${path}. A service that reads it requires keys from now on; a running "up" does so within seconds.`
       : `Changed ${path}.`;
-    const lines = [`${key}\n`, `This is the only time that it is shown. ${about}.`, ...remarksOn(record), where];
+    const lines = [`${shownOnce(key, record)}${inherited}.`, ...remarksOn(record), where];
     return { text: lines.join('\n') };
+  }
+  if (command === 'rotate' && id === undefined && client !== undefined) {
+    const { space, overlap = DEFAULT_OVERLAP } = values;
+    const overlapMs = overlap === '0' ? 0 : durationMs(overlap);
+    if (overlapMs === null) throw new KeyUsageError('--overlap takes 0, or a duration like 90m, 24h or 7d');
+    const wanted = { client, space, overlapMs, lifetimeMs: lifetimeIn(values['expires-days']) };
+    if (!existsSync(path)) throw new FileError('there is no such file');
+    const { record, key, old } = editKeyFile(path, (file) => rotateKey(file, wanted, now));
+    const end = isLiveAt(now.getTime())(old) ? `works until ${old.expiresAt}` : 'is no longer valid';
+    return { text: `${shownOnce(key, record)}.\nThe old key ${old.id} ${end}.\nChanged ${path}.` };
   }
   if (command === 'list' && id === undefined) {
     const { keys } = existsSync(path) ? readKeyFile(path) : EMPTY_KEY_FILE;
@@ -141,7 +159,14 @@ function runOn(path: string, { values, positionals }: Arguments, now: Date): { t
     editKeyFile(path, (file) => ({ file: revokeKey(file, id) }));
     return { text: `${id} is revoked in ${path}; instances that read this file reject it within seconds.` };
   }
-  throw new KeyUsageError('expected create --client NAME, list, or revoke and the id of one key');
+  throw new KeyUsageError('expected create, rotate or rules with --client NAME, list, or revoke and the id of one key');
+}
+
+function shownOnce(key: string, record: KeyRecord): string {
+  const only = record.subscriptions === undefined ? '' : `, only ${record.subscriptions.join(' ')}`;
+  const until = record.expiresAt === null ? 'does not expire' : `expires at ${record.expiresAt}`;
+  const facts = `Id ${record.id}, client ${fullNameOf(record)}, ${record.scopes.join(' ')}${only}, ${until}`;
+  return `${key}\n\nThis is the only time that it is shown. ${facts}`;
 }
 
 /** What people may not expect of a new key. */
@@ -187,6 +212,11 @@ function read(args: readonly string[]) {
         'expect-every': { type: 'string' },
         'expires-days': { type: 'string' },
         'no-inherit': { type: 'boolean' },
+        overlap: { type: 'string' },
+        schema: { type: 'string' },
+        'schema-mode': { type: 'string' },
+        'rate-limit': { type: 'string' },
+        burst: { type: 'string' },
       },
     });
   } catch (error) {
@@ -217,43 +247,4 @@ function lineOf(key: KeyRecord, now: Date): string {
   const only = key.subscriptions === undefined ? '' : `  only ${key.subscriptions.join(' ')}`;
   const expected = key.expectEvery === undefined ? '' : `  expected every ${key.expectEvery}`;
   return `${key.id}  ${fullNameOf(key)}  ${key.scopes.join(' ')}${only}${expected}  created ${key.createdAt}  ${key.expiresAt === null ? 'never expires' : expiry}`;
-}
-
-/** Keeps what somebody has added by hand: comments, and the field `$schema`. */
-function textFor(path: string, file: KeyFile): string {
-  const before = existsSync(path) ? readTextFile(path) : '';
-  if (!/\/[/*]|"\$schema"/.test(before)) return `${JSON.stringify(file, null, 2)}\n`;
-  const text = withElements(before, 'keys', file.keys);
-  if (isDeepStrictEqual(parseKeyFile(text, Date.now()), file)) return text;
-  throw new FileError('it has the field "keys" twice; remove one');
-}
-
-/** Readable by all, because instances often run as a different user. The hashes are useless to a thief. */
-const MODE_OF_NEW_FILE = 0o644;
-
-/** Replaces the file atomically. A missing one counts as empty. Concurrent edits do not overwrite each other. Throws `FileError`. */
-export function editKeyFile<T extends { readonly file: KeyFile }>(path: string, edit: (file: KeyFile) => T): T {
-  const next = `${path}.next`;
-  try {
-    mkdirSync(dirname(path), { recursive: true });
-    // Fails if another edit is running.
-    writeFileSync(next, '', { flag: 'wx' });
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    throw new FileError(
-      code === 'EEXIST'
-        ? `another command is changing it; if not, remove ${next}`
-        : `it cannot be written: ${code ?? 'unknown error'}`,
-    );
-  }
-  try {
-    const edited = edit(existsSync(path) ? readKeyFile(path) : EMPTY_KEY_FILE);
-    chmodSync(next, existsSync(path) ? statSync(path).mode & 0o777 : MODE_OF_NEW_FILE);
-    writeFileSync(next, textFor(path, edited.file), { flush: true });
-    renameSync(next, path);
-    return edited;
-  } catch (error) {
-    rmSync(next, { force: true });
-    throw error;
-  }
 }

@@ -1,10 +1,10 @@
 // Changes a list in the text of a JSON file, and keeps the comments around it.
-import { createScanner, findNodeAtLocation } from 'jsonc-parser';
+import { applyEdits, createScanner, modify, findNodeAtLocation } from 'jsonc-parser';
 import { type Node, syntaxOf, valueOf } from '../../lib/json-file/json-syntax.ts';
 
 type WithId = { readonly id: string };
 
-/** The text with these elements in the list `name`. It can remove elements, and add others at the end. */
+/** The text with these elements in the list `name`. It can remove elements, change their fields, and add others at the end. */
 export function withElements(text: string, name: string, elements: readonly WithId[]): string {
   const ids = new Set(elements.map(({ id }) => id));
   let edited = text;
@@ -17,6 +17,18 @@ export function withElements(text: string, name: string, elements: readonly With
     edited = edited.slice(0, node.offset).replace(/(?<=\n) +$/, '') + rest.replace(/^\r?\n/, '');
   }
   for (const element of elements) if (ids.has(element.id)) edited = withLast(edited, name, element);
+  return withFields(edited, name, elements);
+}
+
+function withFields(text: string, name: string, elements: readonly WithId[]): string {
+  const written = valueOf(listIn(text, name)) as Record<string, unknown>[];
+  let edited = text;
+  for (const [index, element] of elements.entries()) {
+    for (const [field, value] of Object.entries(element)) {
+      if (JSON.stringify(written[index]?.[field]) !== JSON.stringify(value))
+        edited = applyEdits(edited, modify(edited, [name, index, field], value, {}));
+    }
+  }
   return edited;
 }
 

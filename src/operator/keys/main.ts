@@ -1,6 +1,7 @@
 // Process entry of `npm run key`.
 import { FileError } from '../../lib/json-file/json-file.ts';
-import { KEY_HELP, KeyUsageError, runKeyCommand } from './key-command.ts';
+import { KEY_HELP, runKeyCommand } from './key-command.ts';
+import { KeyUsageError } from './key-errors.ts';
 
 const args = process.argv.slice(2);
 try {

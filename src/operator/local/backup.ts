@@ -1,5 +1,6 @@
 // The steps of "backup" that differ from Compose.
 import { chmodSync, existsSync, mkdirSync } from 'node:fs';
+import { CLIENTS_FILE, clientsPathFor } from '../../features/auth/client-rules.ts';
 import { folderOf, isCheckout, isFolder, type LocalStep, type LocalSteps, setting } from './local.ts';
 import { quoted, say, warn } from './output.ts';
 import { run } from './programs.ts';
@@ -29,6 +30,8 @@ const copySettings: LocalStep = (local, [folder = '']) => {
     }
     if (existsSync(file)) run('cp', ['-p', file, `${folder}/keys/${name}`]);
     if (variable !== 'API_KEYS_FILE') warn(`Secrets that ${file} names outside ${keysDir} are not in the backup.`);
+    else if (existsSync(clientsPathFor(file)))
+      run('cp', ['-p', clientsPathFor(file), `${folder}/keys/${CLIENTS_FILE}`]);
   }
 };
 

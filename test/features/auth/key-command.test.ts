@@ -4,7 +4,8 @@ import { copyFileSync, readFileSync, readdirSync, renameSync, statSync, writeFil
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { KeyUsageError, runKeyCommand } from '../../../src/operator/keys/key-command.ts';
+import { runKeyCommand } from '../../../src/operator/keys/key-command.ts';
+import { KeyUsageError } from '../../../src/operator/keys/key-errors.ts';
 import { readKeyFile } from '../../../src/features/auth/key-file.ts';
 import { keysFolder } from '../../../src/features/auth/key-path.ts';
 import { Keyring, mayUse } from '../../../src/features/auth/keyring.ts';

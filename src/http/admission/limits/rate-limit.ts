@@ -5,6 +5,8 @@ import { setMaxListeners } from 'node:events';
 import { isIPv6 } from 'node:net';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import ipaddr from 'ipaddr.js';
+import type { RulesOfClient } from '../../../features/auth/client-rules.ts';
+import type { RateRule } from '../../../lib/json-file/rate-rule.ts';
 import type { Check } from '../../server/checks.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { ClientSlots } from './client-slots.ts';
@@ -17,6 +19,8 @@ type RateLimitOptions = {
   readonly burst: number;
   /** Concurrent requests of one client; null for no limit. */
   readonly maxConcurrent: number | null;
+  /** The `rateLimit` of a client replaces `perSecond` and `burst`. */
+  readonly clientRules?: RulesOfClient;
   /** Monotonic. */
   readonly nowMs: () => number;
 };
@@ -28,42 +32,63 @@ export class OverLimit extends ProblemError {
   }
 }
 
+/** A rule with its buckets, and the texts of its responses. */
+function rateOf({ perSecond, burst }: RateRule, maxKeys: number) {
+  const buckets = new TokenBuckets({ perSecond, burst, maxKeys });
+  return {
+    perSecond,
+    buckets,
+    policy: `"default";q=${burst};w=${seconds(buckets.fillMs)}`,
+    refusal: `too many requests and items from this client; the limit is ${perSecond} a second, and ${burst} at once`,
+  };
+}
+type Rate = ReturnType<typeof rateOf>;
+
 export class RateLimit {
-  readonly #buckets: TokenBuckets | null;
+  readonly #usual: Rate | null;
+  /** By name, because a change of any client makes new rules of all. */
+  readonly #own = new Map<string, Rate>();
+  readonly #clientRules: RulesOfClient | undefined;
   readonly #running: ClientSlots | null;
   readonly #nowMs: () => number;
-  readonly #policy: string;
-  readonly #refusals: { readonly rate: string; readonly concurrent: string };
+  readonly #tooManyRunning: string;
   readonly #end = new AbortController();
 
-  constructor({ perSecond, burst, maxConcurrent, nowMs }: RateLimitOptions) {
-    this.#buckets = perSecond === null ? null : new TokenBuckets({ perSecond, burst, maxKeys: MAX_TRACKED_CLIENTS });
+  constructor({ perSecond, burst, maxConcurrent, clientRules, nowMs }: RateLimitOptions) {
+    this.#usual = perSecond === null ? null : rateOf({ perSecond, burst }, MAX_TRACKED_CLIENTS);
+    this.#clientRules = clientRules;
     this.#running = maxConcurrent === null ? null : new ClientSlots(Infinity, maxConcurrent);
     this.#nowMs = nowMs;
-    this.#policy = `"default";q=${burst};w=${seconds(this.#buckets?.fillMs ?? 0)}`;
-    this.#refusals = {
-      rate: `too many requests and items from this client; the limit is ${perSecond} a second, and ${burst} at once`,
-      concurrent: `too many concurrent requests from this client; the limit is ${maxConcurrent}`,
-    };
+    this.#tooManyRunning = `too many concurrent requests from this client; the limit is ${maxConcurrent}`;
     // Each waiting line adds a listener.
     setMaxListeners(0, this.#end.signal);
   }
 
   /** Accepts a request or throws `rate-limited`. */
   admit(request: FastifyRequest, reply: FastifyReply): void {
-    const key = clientOf(request);
-    if (this.#buckets !== null) {
-      const { remaining, waitMs } = this.#buckets.take(key, this.#nowMs());
+    const rate = this.#rateFor(request);
+    if (rate !== null) {
+      const { buckets, policy, refusal } = rate;
+      const { remaining, waitMs } = buckets.take(clientOf(request), this.#nowMs());
       // draft-ietf-httpapi-ratelimit-headers-10, sections 3 and 4.
-      const resetSeconds = seconds(waitMs > 0 ? waitMs : this.#buckets.fillMs / this.#buckets.burst);
-      void reply.header('ratelimit-policy', this.#policy);
+      const resetSeconds = seconds(waitMs > 0 ? waitMs : buckets.fillMs / buckets.burst);
+      void reply.header('ratelimit-policy', policy);
       void reply.header('ratelimit', `"default";r=${remaining};t=${resetSeconds}`);
-      if (waitMs > 0) throw new OverLimit(this.#refusals.rate, resetSeconds);
+      if (waitMs > 0) throw new OverLimit(refusal, resetSeconds);
     }
     if (this.#running === null) return;
-    const leave = this.#running.take(key);
-    if (leave === null) throw new OverLimit(this.#refusals.concurrent, 1);
+    const leave = this.#running.take(clientOf(request));
+    if (leave === null) throw new OverLimit(this.#tooManyRunning, 1);
     reply.raw.once('close', leave);
+  }
+
+  #rateFor({ caller }: FastifyRequest): Rate | null {
+    const rule = caller && this.#clientRules?.(caller.client)?.rateLimit;
+    if (!rule) return this.#usual;
+    let rate = this.#own.get(caller.client);
+    if (rate?.perSecond !== rule.perSecond || rate.buckets.burst !== rule.burst)
+      this.#own.set(caller.client, (rate = rateOf(rule, 1)));
+    return rate;
   }
 
   /** Waits until the client is below the limit again, see `charge`. Never rejects. */
@@ -73,7 +98,7 @@ export class RateLimit {
 
   /** Counts an item of an accepted request. Returns how many milliseconds its client is over the limit. */
   charge(request: FastifyRequest): number {
-    return this.#buckets?.charge(clientOf(request), this.#nowMs()) ?? 0;
+    return this.#rateFor(request)?.buckets.charge(clientOf(request), this.#nowMs()) ?? 0;
   }
 
   /** Ends all waiting, so that started requests finish before the shutdown. */

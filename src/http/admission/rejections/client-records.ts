@@ -16,6 +16,7 @@ export type PostResult = {
   readonly code?: ProblemCode;
   readonly detail?: string;
   readonly errors?: readonly ProblemDetail[];
+  readonly warnings?: readonly ProblemDetail[] | undefined;
 };
 
 export interface ClientRecords {
@@ -24,6 +25,8 @@ export interface ClientRecords {
   accepted(request: FastifyRequest, saved: number, duplicates: number, differing?: number): void;
   /** Counts an item that looks like a placeholder for the client's data. Call it for each item that is saved or found. */
   examine(request: FastifyRequest, sent: NewItem, outcome: StoredOutcome): void;
+  /** For a new item that violates a schema which only reports. */
+  warned(request: FastifyRequest, warnings: readonly ProblemDetail[]): void;
   /** For some items of a batch or stream. */
   answered(request: FastifyRequest, results: readonly PostResult[]): void;
   /** For a whole request, which counts as one item. */

@@ -1,5 +1,6 @@
 // What the clients of a space have posted, and what was rejected. An admin who names no space sees those of all.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { RulesOfClient } from '../../../features/auth/client-rules.ts';
 import { RANGES, type Rejection, sumOf } from '../../../features/history/store.ts';
 import { inSpace, nameIn, spaceOf } from '../../../model/space.ts';
 import { isOperator, spaceIn } from '../../admission/access/authentication.ts';
@@ -17,7 +18,11 @@ import { type Client, postCounts, seriesOfClient } from '../../../features/sende
 import type { HistoryAccess } from '../../../features/history/recorder.ts';
 import type { ClientRecords } from '../../admission/rejections/client-records.ts';
 
-export type ClientRouteDeps = SetupAccessDeps & { readonly history: HistoryAccess; readonly clients: ClientRecords };
+export type ClientRouteDeps = SetupAccessDeps & {
+  readonly history: HistoryAccess;
+  readonly clients: ClientRecords;
+  readonly clientRules: RulesOfClient;
+};
 
 const knowsAllOf = (request: FastifyRequest, { name }: Client): boolean =>
   isOperator(request) || request.caller?.client === name;
@@ -56,7 +61,7 @@ export function clientRoutes(app: FastifyInstance, deps: ClientRouteDeps): void 
 
   app.get('/v1/clients', READ_OWN_HISTORY, async (request, reply) => {
     const { clients, isComplete } = await visibleClients(request, deps);
-    const states = await Promise.all(clients.map((client) => stateOf(health, client, request)));
+    const states = await Promise.all(clients.map((client) => stateOf(health, client, request, deps)));
     return sendFresh<typeof schemas.clientList>(reply, { clients: states, isComplete });
   });
 
@@ -78,16 +83,26 @@ export function clientRoutes(app: FastifyInstance, deps: ClientRouteDeps): void 
   });
 }
 
-async function stateOf(health: ClientHealth, client: Client, request: FastifyRequest) {
-  const { points, rejections, facts, problems } = await health.read(client);
+async function stateOf(
+  health: ClientHealth,
+  client: Client,
+  request: FastifyRequest,
+  { clientRules }: ClientRouteDeps,
+) {
+  const rules = clientRules(client.name);
+  const { points, rejections, warnedLastDay, lastWarning, facts, problems } = await health.read(client);
   const [lastRejection] = rejections;
   return {
     name: shownName(request, client.name),
     lastEventAt: timeOf(facts.lastEventMs),
     expectEverySeconds: client.expectEveryMs && client.expectEveryMs / 1_000,
+    schemaMode: rules?.schema?.mode ?? null,
+    rateLimit: rules?.rateLimit ?? null,
     lastHour: postCounts(points.map(({ counts }) => counts).reduce(sumOf, [])),
     differingLastDay: facts.losses.day.differing,
     placeholdersLastDay: facts.losses.day.placeholders,
+    warnedLastDay,
+    lastWarning: lastWarning?.detail ?? null,
     savedPerMinute: ratesOf(points, Date.now()),
     lastRejection: lastRejection === undefined ? null : rejectionJson(lastRejection, client, request),
     problems,

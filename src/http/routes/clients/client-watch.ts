@@ -10,6 +10,7 @@ import { type Metrics, SOURCE_OUTCOMES } from '../../../lib/observability/metric
 import { isFaultOfClient, UNKNOWN_CLIENT } from '../../../features/status/client-problems.ts';
 import { failureResult } from '../items/batch-result.ts';
 import { toProblem } from '../../server/response/error-handler.ts';
+import type { ProblemDetail } from '../../server/response/problems.ts';
 import type { ClientRecords, Post, PostResult } from '../../admission/rejections/client-records.ts';
 import {
   KnownClients,
@@ -17,6 +18,8 @@ import {
   LATELY_REJECTED,
   PLACEHOLDERS,
   seriesOfClient,
+  WARNED,
+  warningsOfClient,
 } from '../../../features/sender-health/known-clients.ts';
 import { describeWith, MAX_DETAIL_LENGTH } from '../../../features/rejected/describe-request.ts';
 
@@ -27,7 +30,7 @@ const MAX_NAMED_ERRORS = 3;
 /** No program has a reason to put one item into a request more often in a row. Separate requests can be retries. */
 const MAX_IN_ROW = 5;
 
-/** The list of clients that lose items needs only their names. */
+/** For the lists that are not shown as rejections. */
 const NO_DETAILS = {
   status: 200,
   detail: '',
@@ -47,18 +50,20 @@ export class ClientWatch implements ClientRecords {
   readonly #saves: Metrics['clientSaves'];
   readonly #differing: Metrics['clientDiffering'];
   readonly #placeholders: Metrics['clientPlaceholders'];
+  readonly #warned: Metrics['clientWarned'];
   /** The last item of each batch or stream, and how often in a row it was found. */
   readonly #rows = new WeakMap<FastifyRequest, { readonly id: string; count: number }>();
   readonly #recorder: Pick<Recorder, 'count' | 'rejected'>;
   readonly #labels = new Set<string>();
 
   constructor(
-    metrics: Pick<Metrics, 'clientSaves' | 'clientDiffering' | 'clientPlaceholders'>,
+    metrics: Pick<Metrics, 'clientSaves' | 'clientDiffering' | 'clientPlaceholders' | 'clientWarned'>,
     recorder: Pick<Recorder, 'count' | 'rejected'>,
   ) {
     this.#saves = metrics.clientSaves;
     this.#differing = metrics.clientDiffering;
     this.#placeholders = metrics.clientPlaceholders;
+    this.#warned = metrics.clientWarned;
     this.#recorder = recorder;
     this.useKeys(null);
   }
@@ -71,6 +76,7 @@ export class ClientWatch implements ClientRecords {
       this.#labels.delete(client);
       this.#differing.remove({ client });
       this.#placeholders.remove({ client });
+      this.#warned.remove({ client });
       for (const outcome of SOURCE_OUTCOMES) this.#saves.remove({ client, outcome });
     }
     for (const { name } of this.known.all) this.#labelOf(name, MAX_LABELS.atStart);
@@ -96,12 +102,21 @@ export class ClientWatch implements ClientRecords {
     if (isFlood || isTypeName(sent.content)) this.#countLoss(request, this.#placeholders, PLACEHOLDERS, 1);
   }
 
+  warned(request: FastifyRequest, errors: readonly ProblemDetail[]): void {
+    const client = request.caller?.client ?? ANONYMOUS;
+    this.#warned.inc({ client: this.#labelOf(client, MAX_LABELS.inAll) });
+    this.#recorder.count(seriesOfClient(client), [...Array<number>(WARNED).fill(0), 1]);
+    const describe = () => ({ ...NO_DETAILS, detail: detailOf({ status: 201, errors }) });
+    this.#recorder.rejected(warningsOfClient(client), 'validation-failed', describe);
+  }
+
   answered(request: FastifyRequest, results: readonly PostResult[]): void {
     let [saved, duplicates] = [0, 0];
     for (const result of results) {
       if (result.status >= 400 && result.code !== 'duplicate-item') this.#reject(request, result);
       else if (result.status === 201 && result.replayed !== true) saved++;
       else duplicates++;
+      if (result.warnings !== undefined && result.replayed !== true) this.warned(request, result.warnings);
     }
     this.accepted(request, saved, duplicates, results.filter(isDiffering).length);
   }
@@ -161,6 +176,7 @@ export class ClientWatch implements ClientRecords {
     this.#labels.add(client);
     this.#differing.inc({ client }, 0);
     this.#placeholders.inc({ client }, 0);
+    this.#warned.inc({ client }, 0);
     for (const outcome of SOURCE_OUTCOMES) this.#saves.inc({ client, outcome }, 0);
     return client;
   }

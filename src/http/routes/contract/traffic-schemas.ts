@@ -124,9 +124,16 @@ export const clientList = z.strictObject({
         ),
         lastEventAt: time.nullable().meta({ description: 'Its last new item or duplicate.' }),
         expectEverySeconds: z.number().nullable(),
+        schemaMode: z.enum(['reject', 'report']).nullable().meta({ description: 'Null without a JSON Schema.' }),
+        rateLimit: z
+          .strictObject({ perSecond: z.number(), burst: z.int() })
+          .nullable()
+          .meta({ description: 'Its own limit of requests and items, for each instance.' }),
         lastHour: z.strictObject(posts),
         differingLastDay: count('Its items of the last day whose deduplication key was saved with another content.'),
         placeholdersLastDay: count('Its items of the last day that look like a placeholder for its data.'),
+        warnedLastDay: count('Its items of the last day that were saved although they violate its JSON Schema.'),
+        lastWarning: text('What was wrong with one of the last of them.').nullable(),
         savedPerMinute: source.shape.savedPerMinute,
         lastRejection: rejection.nullable(),
         problems: openProblems,

@@ -41,7 +41,7 @@ export function readRequestIds(request: FastifyRequest, deps: Pick<ProxyDeps, 'i
 /** Throws the problem of an item that cannot be saved, unless it is saved already. */
 export async function rejectIfNew(item: SentItem, source: string, deps: LookupDeps): Promise<void> {
   if (item.problem === undefined) return;
-  // No version is from before a limit.
+  // A version that is unchanged now could be new when it is saved.
   if (item.details.versionOf !== undefined || (await storedPost(item, source, deps)) === null) throw item.problem;
 }
 

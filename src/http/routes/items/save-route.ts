@@ -55,6 +55,7 @@ export function saveRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
           Number(outcome.kind !== 'saved'),
           Number(outcome.contentDiffers === true && !('isOutdated' in outcome)),
         );
+      if (outcome.kind === 'saved' && item.warnings !== undefined) clients.warned(request, item.warnings);
       return respondToSave(visibleTo(request.caller, shownOutcome(outcome, deps.sources), item), item, request, reply);
     },
   );

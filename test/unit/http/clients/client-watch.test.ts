@@ -18,7 +18,9 @@ function watching(keys: readonly KeyRecord[], store = NO_HISTORY) {
   const clientSaves = new MetricSet().counter('saves', 'Saves.', { client: [], outcome: [] });
   const clientDiffering = new MetricSet().counter('differing', 'Differing.', { client: [] });
   const clientPlaceholders = new MetricSet().counter('placeholders', 'Placeholders.', { client: [] });
-  const watch = new ClientWatch({ clientSaves, clientDiffering, clientPlaceholders }, new Recorder(store, Date.now));
+  const clientWarned = new MetricSet().counter('warned', 'Warned.', { client: [] });
+  const metrics = { clientSaves, clientDiffering, clientPlaceholders, clientWarned };
+  const watch = new ClientWatch(metrics, new Recorder(store, Date.now));
   watch.useKeys(keys);
   return { watch, clientDiffering, series: async () => (await clientSaves.get()).values };
 }
