@@ -4,7 +4,7 @@ type Change = { readonly from: string; readonly to: string };
 
 const CHANGES = {
   // Appends duplicates, too.
-  'no-index': { from: "local id = redis.call('HGET', index, digest)", to: 'local id = false' },
+  'no-index': { from: "  id = redis.call('HGET', index, digest)", to: '  id = false' },
   // Accepts writers that lost their lock. The index still prevents duplicates, so only the count of lost locks changes.
   'no-token': { from: "elseif redis.call('GET', lock) ~= lockValue then", to: 'elseif false then' },
   // The store forgets who saved an item, so that a retry looks like a second save.

@@ -218,8 +218,18 @@ function* identitySteps(content: Content, space: string): Steps<Identity> {
 
 function identityWith({ kind, value }: ComparedForm, space: string): Identity {
   const prefix = space === '' ? `${kind}\n` : `space\n${space}\n${kind}\n`;
-  const hex = createHash('sha256').update(prefix).update(value).digest('hex');
-  return new Identity(markedDigest(hex.slice(0, 2 * DIGEST_BYTES), space));
+  return new Identity(markedDigest(sha256Of(prefix, value).slice(0, 2 * DIGEST_BYTES), space));
+}
+
+const joined = Buffer.allocUnsafe(4_096);
+
+/** For a short value, a hash object would cost more than the hash. */
+function sha256Of(prefix: string, value: string | Buffer): string {
+  if (typeof value === 'string' || 3 * prefix.length + value.length > joined.length)
+    return createHash('sha256').update(prefix).update(value).digest('hex');
+  const start = joined.write(prefix);
+  joined.set(value, start);
+  return hash('sha256', joined.subarray(0, start + value.length));
 }
 
 /** Whether the saved item with the same identity has another content, path or query. Undefined if none can differ. */

@@ -30,7 +30,9 @@ export type SaveCommand = {
 };
 
 /** What the store needs so that a retry undoes no newer version, see features/items/README.md. */
-export type VersionRequest = Upload & {
+export type VersionRequest = {
+  /** A single post counts as one of its own. */
+  readonly upload: Upload;
   readonly tokenKind: TokenKind;
   /** An earlier commit of this request was not confirmed. */
   readonly mayBeSaved: boolean;

@@ -13,6 +13,8 @@ type Result = { status: number; id?: string; item?: Version; replayed?: true; ou
 type Body = Version & Result & { items: Version[]; nextCursor: string | null; results: Result[]; errors: object[] };
 type Headers = Readonly<Record<string, string>>;
 
+const of = (key: string) => `versionOf=${encodeURIComponent(key)}`;
+
 export function versionsAt(url: string, always: Headers = {}) {
   async function ask(method: string, path: string, body?: string, headers: Headers = {}) {
     const type = body === undefined ? {} : { 'content-type': 'application/json' };
@@ -35,7 +37,6 @@ export function versionsAt(url: string, always: Headers = {}) {
     }
     return found;
   }
-  const of = (key: string) => `versionOf=${encodeURIComponent(key)}`;
   return {
     ask,
     post: (versionOf: string, content: unknown, fields: object = {}, headers?: Headers) =>

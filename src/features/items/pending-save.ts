@@ -114,14 +114,15 @@ export class PendingSave {
       requesters.push({ token, isIdempotencyKey, source });
     }
     this.#requesters = requesters;
-    const command = { identity: this.identity, item, requesters };
-    return this.identity.versionMark === undefined ? command : { ...command, version: this.#versionOf(first.request) };
+    const { identity } = this;
+    if (identity.versionMark === undefined) return { identity, item, requesters };
+    return { identity, item, requesters, version: this.#versionOf(first.request) };
   }
 
   /** No other request joins the save of a version. */
   #versionOf({ upload, token, tokenKind, item, arrivedMs = item.original?.receivedMs }: SaveRequest): VersionRequest {
     this.#upload ??= upload ?? { token, attempt: newAttempt(), line: 0, wantsOnlyId: false };
-    return { ...this.#upload, tokenKind, mayBeSaved: this.#unknown !== null, arrivedMs, examined: this.#examined };
+    return { upload: this.#upload, tokenKind, mayBeSaved: this.#unknown !== null, arrivedMs, examined: this.#examined };
   }
 
   /**

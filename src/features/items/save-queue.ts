@@ -206,7 +206,10 @@ export class SaveQueue {
     else if ('item' in result && isRepeat(request, result)) {
       const answer = result.kind === 'duplicate' ? 'duplicates' : 'replayed';
       const contentDiffers = 'contentDiffers' in result && result.contentDiffers === true;
-      this.#deps.store.answerCounter.add(request.identity, answer, { id: result.item.id, contentDiffers });
+      // The unchanged rows of a catalogue would push all other notes out.
+      const repeat =
+        request.upload === undefined || contentDiffers ? { id: result.item.id, contentDiffers } : undefined;
+      this.#deps.store.answerCounter.add(request.identity, answer, repeat);
     }
     this.#count(request, -1);
     if (this.#pending === 0) for (const wake of this.#idle) wake();

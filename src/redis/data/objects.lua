@@ -25,12 +25,13 @@ local function versionIn(digest)
 end
 
 -- As `placementOf` in keys.ts.
-local function bucketKeyOf(index, buckets, digest) return index .. struct.unpack('>I4', digest, 3) % buckets end
+local function bucketKeyOf(index, buckets, digest) return index .. string.format('%d', struct.unpack('>I4', digest, 3) % buckets) end
 
 -- As `headsKey` in keys.ts.
+local owners = {}
 local function headsKey(index, owner, bucket)
-  local space, source = struct.unpack('>I4I4', owner)
-  return string.format('%sobjects.%08x%08x.%d', index, space, source, bucket)
+  owners[owner] = owners[owner] or string.format('objects.%08x%08x.', struct.unpack('>I4I4', owner))
+  return index .. owners[owner] .. string.format('%d', bucket)
 end
 
 -- An object without a head has the number 0.
@@ -45,7 +46,7 @@ end
 local function writeHead(head)
   if head.count <= 0 or SET_FIELD == 'HSETNX' then redis.call('HDEL', head.key, head.field) end
   if head.count <= 0 then return end
-  local value = string.format('%.0f %.0f ', head.number, head.count) .. string.char(#head.mark) .. head.mark .. head.rest
+  local value = string.format('%d %d ', head.number, head.count) .. string.char(#head.mark) .. head.mark .. head.rest
   redis.call(SET_FIELD, head.key, head.field, value)
 end
 

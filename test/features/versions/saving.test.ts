@@ -13,6 +13,9 @@ const key = (idempotencyKey: string) => ({ 'idempotency-key': idempotencyKey });
 const rows = (versionOf: string, ...contents: unknown[]) => contents.map((content) => ({ versionOf, content }));
 const statuses = (results: readonly { status: number }[]) => results.map(({ status }) => status);
 const pricesOf = async (sku: string) => contentsOf(await api.history(sku)).toReversed();
+const heads = async () =>
+  (await Promise.all((await redis.keys('*objects.*')).map((one) => redis.hlen(one)))).reduce((a, b) => a + b, 0);
+const stored = async () => (await redis.keys('*')).filter((name) => /items:|index:|key:/.test(name)).length;
 
 describe('a version', () => {
   test('is a duplicate only of the newest one, and names its number and the one before', async () => {
@@ -180,8 +183,6 @@ describe('erasure', () => {
   });
 
   test('of all versions leaves nothing of the object', async () => {
-    const heads = async () =>
-      (await Promise.all((await redis.keys('*objects.*')).map((one) => redis.hlen(one)))).reduce((a, b) => a + b, 0);
     const before = await heads();
     const saved = await api.batch(rows('gone', 1, 2, 3));
     expect(await heads()).toBe(before + 1);
@@ -195,7 +196,6 @@ test('an unchanged upload stores nothing for its rows, and gets their ids', asyn
   const catalogue = Array.from({ length: 300 }, (_, n) => ({ versionOf: `row ${n}`, content: { n } }));
   const minimal = { prefer: 'return=minimal' };
   const first = await api.batch(catalogue, minimal);
-  const stored = async () => (await redis.keys('*')).filter((name) => /items:|index:|key:/.test(name)).length;
   const before = await stored();
   const again = await api.batch(catalogue, minimal);
   expect(again.map(({ status, id }) => [status, id])).toEqual(first.map(({ id }) => [409, id]));

@@ -22,6 +22,6 @@ test.each(globSync('**/*.lua', { cwd: DIRECTORY, exclude: ['**/node_modules'] })
   // A long list of arguments takes several statements.
   const body = source.slice(header.length).replaceAll(/ = (?:KEYS|ARGV)\[1\].*\nlocal /g, ', ');
   for (const names of numberedLists(header)) expect(body).toContain(names.join(', '));
-  const returned = wordsIn(body, /return (?:\{ |undecided\(requesters, )?'(\w+)'/g);
+  const returned = wordsIn(body, /return (?:(?:false, )?\{ |undecided\(requesters, )?'(\w+)'/g);
   expect(returned).toEqual(wordsIn(header, /^--\s+\{?'(\w+)'/gm));
 });

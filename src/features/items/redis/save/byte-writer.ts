@@ -23,6 +23,12 @@ export class ByteWriter {
     this.#length = this.#buffer.writeUInt8(value, this.#length);
   }
 
+  /** `>I4` */
+  number(value: number): void {
+    this.#ensureCapacity(4);
+    this.#length = this.#buffer.writeUInt32BE(value, this.#length);
+  }
+
   /** `c` and the number of bytes that the hexadecimal text spells. */
   hex(value: string): void {
     if (value === '') return;

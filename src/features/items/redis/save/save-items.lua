@@ -42,7 +42,7 @@
 --   9 late       empty, or for a webhook that is saved late: its time of arrival, and the start of the keys of notes, see
 --                erase-items.lua
 --   10 requesters  number of requesters
---   11 isVersion   1 if the fields of save-version.lua follow
+--   11 version     1 if the fields of save-version.lua follow
 -- then for each requester, in the order of arrival, as in REQUESTER:
 --   1 token     the request token
 --   2 source    the source of the request
@@ -55,10 +55,7 @@
 --                                         saved earlier, by the request with this source and token. unrecorded: tokens
 --                                         whose key could not be recorded because of isFull. fields: those of the log
 --                                         entry, absent if they equal the request, EXPIRED if the content has expired
---   {'version', id, details}              a version, saved now. details: the end of their JSON, with what was added
---   {'unchanged', id, number}             a duplicate of the newest version, of which only the id is wanted
---   {'contested', id, since, isRetry, isLower}
---                                         a version that may be older than the newest, see `Contested`; nothing was saved
+--   {'version', id, number, previous}     a version, saved now. previous: the id of the one before, if there is one
 --   {'key_reused'}                        every requester's key was used for another item; nothing was saved
 --   {'erased', id}                        a late webhook whose item was erased after its arrival; nothing was saved
 --   {'unlocked'}                          a new item, and the caller does not hold its lock; nothing was saved
@@ -66,7 +63,7 @@
 --   {'full'}                              a new item, and isFull; nothing was saved
 --   {'damaged', id}                       the index names an item that is not in the log
 --   {'moved', error}                      the partition of the item is on another master, on its way there, emptied or resized
--- reused: tokens whose idempotency key was used for another item.
+-- or a result of save-version.lua. reused: tokens whose idempotency key was used for another item.
 
 local PARTITION = '(%S+) (%S+) (%S+) (%S+) (%S+) (%d) (%d+)'
 -- Numbers are big-endian, and each text follows its length.
@@ -98,7 +95,7 @@ for items, counts, index, moveLock, sources, isArchived, buckets in partitions:g
     obstacle = isArchived == '1' and not kept[1] and 'LOADING the keys of the partition were deleted'
       or kept[2] and kept[2] ~= buckets and 'LOADING the index is being resized'
   end
-  keysOf[#keysOf + 1] = { items, counts, index, sources, obstacle, buckets }
+  keysOf[#keysOf + 1] = { items, counts, index, sources, obstacle, tonumber(buckets) }
 end
 
 -- The last id from the clock; nil before the first new item.
@@ -189,7 +186,7 @@ local function decideNext(content, request)
   if version == 1 then version, at = readVersion(batch, at) else version = nil end
   local items, counts, indexStart, sources, obstacle, buckets = unpack(keysOf[partition + 1])
   if obstacle then return undecided(requesters, 'moved', obstacle) end
-  local index = indexStart .. bucket
+  local index = not version and indexStart .. bucket
   written = counts
   -- The fields of an entry are found by their position.
   if request ~= '' and details == '' then details = '{}' end
@@ -267,7 +264,7 @@ local function decideNext(content, request)
   end
   redis.call('HSET', index, indexed, id)
   saved[counts] = (saved[counts] or 0) + 1
-  if version then return { 'version', id, result } end
+  if version then return { 'version', id, version.head.number, version.previous or nil } end
   if #reused == 0 then return id end
   return { 'saved', id, source, creator, reused }
 end

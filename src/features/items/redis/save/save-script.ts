@@ -61,13 +61,13 @@ export type SaveReply = Buffer | [kind: Buffer, ...values: unknown[]];
 /** The values of the kinds `saved` and `duplicate`. */
 type Found = [id: Buffer, source: Buffer, token: Buffer, reused: Buffer[], unrecorded?: Buffer[], fields?: Buffer[]];
 
-export function saveCall(
-  commands: readonly LockedCommand[],
-  { keyspace, isCluster }: Pick<Shards, 'keyspace' | 'isCluster'>,
-): ScriptCall {
+type Where = Pick<Shards, 'keyspace' | 'isCluster'>;
+
+export function saveCall(commands: readonly LockedCommand[], { keyspace, isCluster }: Where): ScriptCall {
   const partitions: number[] = [];
   const batch = new ByteWriter(commands.length * EXPECTED_BYTES);
   const texts: (string | Buffer)[] = [];
+  let attempt = '';
   for (const { command, packed, lockKey, lockValue } of commands) {
     const { identity, item, requesters, version } = command;
     const { partition, bucket } = placementOf(keyspace, identity);
@@ -84,8 +84,12 @@ export function saveCall(
     batch.shortText(receivedMs === undefined ? '' : `${receivedMs} ${erasedKeyStart(keyspace, partition)}`);
     batch.byte(requesters.length);
     batch.byte(Number(version !== undefined));
-    if (version !== undefined)
-      writeVersion(batch, identity.versionMark ?? '', version, { keyspace, isCluster }, partition);
+    if (version !== undefined) {
+      const isSameRecord = version.upload.attempt === attempt && !isCluster;
+      attempt = version.upload.attempt;
+      const record = isSameRecord ? '' : recordOf(version, { keyspace, isCluster }, partition);
+      writeVersion(batch, identity.versionMark ?? '', version, record);
+    }
     for (const { token, source, isIdempotencyKey } of requesters) {
       batch.shortText(token);
       batch.shortText(source);
@@ -117,22 +121,21 @@ function writeOther(batch: ByteWriter, other: SaveCommand['other']): void {
 }
 
 /** See `VERSION` in save-version.lua. */
-function writeVersion(
-  batch: ByteWriter,
-  mark: string,
-  { token, tokenKind, attempt, line, mayBeSaved, wantsOnlyId, arrivedMs, examined = '' }: VersionRequest,
-  { keyspace, isCluster }: Pick<Shards, 'keyspace' | 'isCluster'>,
-  partition: number,
-): void {
+function writeVersion(batch: ByteWriter, mark: string, version: VersionRequest, record: string): void {
+  const { upload, mayBeSaved, arrivedMs, examined = '' } = version;
   batch.byte(mark.length / 2);
   batch.hex(mark);
-  const record = firstSeenKey(keyspace, isCluster ? partition : 0, token);
-  const newRecords = isCluster ? newRecordsKey(keyspace, partition) : '-';
-  batch.text(`${record} ${RETRY_WINDOW_SECONDS[tokenKind]} ${attempt} ${newRecords}`);
-  batch.shortText(String(line));
-  batch.byte(Number(mayBeSaved) + 2 * Number(wantsOnlyId));
+  batch.text(record);
+  batch.number(upload.line);
+  batch.byte(Number(mayBeSaved) + 2 * Number(upload.wantsOnlyId));
   batch.shortText(arrivedMs === undefined ? '' : idBefore(`${Math.floor(arrivedMs)}-0`));
   batch.shortText(examined);
+}
+
+function recordOf({ upload, tokenKind }: VersionRequest, { keyspace, isCluster }: Where, partition: number): string {
+  const key = firstSeenKey(keyspace, isCluster ? partition : 0, upload.token);
+  const newRecords = isCluster ? newRecordsKey(keyspace, partition) : '-';
+  return `${key} ${RETRY_WINDOW_SECONDS[tokenKind]} ${upload.attempt} ${newRecords}`;
 }
 
 /** The item of the command, with what the store has added to its details. */
@@ -146,7 +149,7 @@ function versionAt(
   return {
     kind,
     position: positionOf(String(id), partition),
-    item: { ...item, details: { ...item.details, ...added } },
+    item: withDetails(item, Object.assign({}, item.details, added)),
     source: first?.source ?? '',
     token: kind === 'saved' ? (first?.token ?? '') : '',
     reused: [],
@@ -179,8 +182,14 @@ export function decisionIn(reply: SaveReply, command: SaveCommand, partition: nu
         unrecorded: unrecorded.map(String),
       };
     }
-    case 'version':
-      return versionAt('saved', values[0], JSON.parse(`{${String(values[1])}`) as ItemDetails, command, partition);
+    case 'version': {
+      const [id, versionNumber, previous] = values as [Buffer, number, Buffer?];
+      const added =
+        previous === undefined
+          ? { versionNumber }
+          : { versionNumber, previousId: `${previous.toString()}-${partition}` };
+      return versionAt('saved', id, added, command, partition);
+    }
     case 'unchanged':
       return versionAt('duplicate', values[0], { versionNumber: values[1] as number }, command, partition);
     case 'contested': {
@@ -202,5 +211,8 @@ export function decisionIn(reply: SaveReply, command: SaveCommand, partition: nu
       throw new Error(`the save script replied "${kind}"`);
   }
 }
+
+const withDetails = ({ content, original }: NewItem, details: ItemDetails): NewItem =>
+  original === undefined ? { content, details } : { content, details, original };
 
 const itemIn = (fields: RawFields): NewItem | null => (hasExpired(fields) ? null : savedItem(fields));

@@ -1,4 +1,8 @@
 -- For save-items.lua: compares a version with the newest one of its object. features/items/README.md explains the rules.
+--
+-- Its results; with both, nothing was saved:
+--   {'unchanged', id, number}                   a duplicate of the newest version, of which only the id is wanted
+--   {'contested', id, since, isRetry, isLower}  a version that may be older than the newest, see `Contested` in ports.ts
 
 -- Exports:
 local readVersion, compareVersion, noteVersion, writeRequests
@@ -6,17 +10,20 @@ local readVersion, compareVersion, noteVersion, writeRequests
 do
   -- For each version, after the fields of its item:
   --   1 mark       see model/object-digest.ts
-  --   2 request    the key of its record, the TTL in seconds, the attempt, and the list of new records (see keys.ts)
+  --   2 request    the key of its record, the TTL in seconds, the attempt, and the list of new records (see keys.ts).
+  --                Empty if it is that of the version before
   --   3 line       its number in the request
   --   4 flags      1: an earlier commit may have saved it. 2: of an unchanged object, only the id is wanted
   --   5 arrived    for a late one, the last id before its arrival; else empty
   --   6 examined   the versions up to this id are no reason against it; may be empty
-  local VERSION = '>Bc0 I4c0 Bc0 B Bc0 Bc0'
+  local VERSION = '>Bc0 I4c0 I4 B Bc0 Bc0'
+  -- One table for all, because each item is decided before the next one is read.
+  local version = {}
 
   function readVersion(batch, at)
-    local version = {}
-    version.mark, version.request, version.line, version.flags, version.arrived, version.examined, at =
-      struct.unpack(VERSION, batch, at)
+    local request
+    version.mark, request, version.line, version.flags, version.arrived, version.examined, at = struct.unpack(VERSION, batch, at)
+    if request ~= '' then version.request = request end
     return version, at
   end
 
@@ -69,16 +76,17 @@ do
   -- Returns the id of the newest version if the item is a duplicate of it; or false, and a result if it must not be saved either.
   function compareVersion(version, index, buckets, object, lastId, isFull)
     local request, head = requestOf(version.request, lastId), readHead(index, object)
-    local line = tonumber(version.line)
+    local line = version.line
     local isRetry, id = line <= request.before, newestId(index, buckets, object, head)
     request.line, version.head, version.previous = math.max(request.line, line), head, id or erasedId(head)
     if not id then return false end
-    local order = compare(namedIn(version.mark), highestOf(head))
+    local named = namedIn(version.mark)
+    local order = named ~= '' and compare(named, highestOf(head)) or nil
     local since = contestedSince(version, request, isRetry)
-    if head.mark:sub(1, CONTENT_BYTES) == version.mark:sub(1, CONTENT_BYTES) then
+    if head.mark == version.mark or head.mark:sub(1, CONTENT_BYTES) == version.mark:sub(1, CONTENT_BYTES) then
       -- Otherwise another content with a version in between would replace it.
-      if not isFull and namedIn(version.mark) ~= '' and (order or 1) > 0 then
-        head.rest = namedIn(version.mark)
+      if not isFull and named ~= '' and (order or 1) > 0 then
+        head.rest = named
         writeHead(head)
       end
       if version.flags >= 2 and not since then return false, { 'unchanged', id, head.number } end
@@ -98,6 +106,6 @@ do
     head.number, head.count, head.mark, head.rest = head.number + 1, head.count + 1, version.mark, highest
     writeHead(head)
     local previous = version.previous and ',"previousId":"' .. version.previous .. '-' .. items:match('{(%d+)}$') .. '"' or ''
-    return versionDigest(object, head.number, head.mark), string.format('"versionNumber":%.0f%s}', head.number, previous)
+    return versionDigest(object, head.number, head.mark), string.format('"versionNumber":%d%s}', head.number, previous)
   end
 end
