@@ -39,7 +39,11 @@ export function BodyFields({ fieldPaths, ...draft }: DraftProps & { readonly fie
     type(field.value);
     field.focus();
   }
-  const names = [...fieldPaths.map((fieldPath) => fieldPath.replace(/^\//, 'body:/')), ...OWN_VALUES];
+  const names = [
+    ...fieldPaths.map((fieldPath) => fieldPath.replace(/^\//, 'body:/')),
+    ...OWN_VALUES,
+    ...('spaces' in draft.entry ? ['space'] : []),
+  ];
   return (
     <div class="stack tight">
       <SelectField

@@ -14,6 +14,7 @@ import { formatted, isObject, parsed, textOf, valueAt } from './draft.ts';
 import { FilterPreview, useTrial } from './filter-builder.tsx';
 import { mayHaveSecret, saveSubscription, unlessChanged } from './push-address.ts';
 import { SourceFields } from './source-fields.tsx';
+import { takesSpace } from './spaces-field.tsx';
 import { SubscriptionFields } from './subscription-fields.tsx';
 import { ChangeForm, Failure, isConflict, useChange } from './use-change.tsx';
 import { entryIn, WithSetup } from './use-setup.tsx';
@@ -132,7 +133,7 @@ function Form({ kind, name: given, list, fresh, first, onTheirs }: FormProps) {
               {...draft}
               stored={stored}
               trial={trial}
-              sourceNames={list.sources.filter((one) => one.entry['space'] === entry['space']).map((one) => one.name)}
+              sourceNames={list.sources.filter((one) => takesSpace(entry, one.entry['space'])).map((one) => one.name)}
               isSecretAddress={hidesAddress}
               onSecretAddress={setSecretAddress}
             />

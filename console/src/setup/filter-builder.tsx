@@ -127,7 +127,7 @@ export type Trial = { readonly matches?: FilterMatches; readonly error?: unknown
 /** Null for a subscription in a space, whose events this key cannot read. */
 export function useTrial(entry: EntryDefinition, isWanted: boolean, secretOrigin: string | null): Trial | null {
   const { client } = useSession();
-  const { sources, where, orderKey, space } = entry;
+  const { sources, where, orderKey, space, spaces } = entry;
   const isReadable = space === undefined || space === '_service';
   const { as, method, url, headers, body, type, defaults } = isObject(entry['push'])
     ? entry['push']
@@ -143,7 +143,7 @@ export function useTrial(entry: EntryDefinition, isWanted: boolean, secretOrigin
   const tried = { url: shown, headers, body, type, ...(known.length > 0 && { defaults: Object.fromEntries(known) }) };
   const isTried = body !== undefined || headers !== undefined || hasPlaceholders;
   const push = isTried ? { ...(body !== undefined && { as }), method, ...tried } : undefined;
-  const typed = JSON.stringify({ space, sources, where, orderKey, push });
+  const typed = JSON.stringify({ space, spaces, sources, where, orderKey, push });
   const [result, setResult] = useState<Trial & { readonly typed?: string }>({});
   useEffect(() => {
     if (!isReadable || !isWanted) return;
@@ -215,6 +215,7 @@ const rowOf = (event: EventSummary, isTaken: boolean, sent?: BodyPreview) => (
       <p>
         <b>{titleOf(event)}</b>{' '}
         <span class="muted">
+          {event.space && `${event.space}/`}
           {event.source}, <Clock at={event.createdAt} />
         </span>
       </p>

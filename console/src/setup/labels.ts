@@ -17,6 +17,7 @@ export const LABELS = {
   forgetAfter: 'Erase events after',
   'rateLimit.perSecond': 'Most webhooks a second',
   'rateLimit.burst': 'Most webhooks at once',
+  spaces: 'Spaces',
   sources: 'Sources',
   where: 'Filter',
   from: 'Begin with',

@@ -24,6 +24,7 @@ import {
 } from './modes.ts';
 import { NEW_URL_HINT, withProtocol } from './push-address.ts';
 import { DefaultFields, RequestFields } from './request-fields.tsx';
+import { SpacesField, takesSpace } from './spaces-field.tsx';
 
 const RESIGNED = 'Re-signed with the secret of the source. A handler that has the same secret works unchanged.';
 
@@ -68,6 +69,7 @@ export function SubscriptionFields({ stored, trial, sourceNames, isSecretAddress
   const secretOrigin = stored?.secrets?.urlOrigin ?? null;
   return (
     <>
+      <SpacesField {...draft} isNew={stored === null} />
       <Sources {...draft} names={sourceNames} />
       <Conditions {...draft} fieldPaths={fieldPaths} trial={trial} />
       <datalist id={fieldPaths}>
@@ -159,8 +161,11 @@ function Sources({ entry, onChange, names }: DraftProps & { readonly names: read
   // One that no longer exists must stay in the list when it is unticked.
   const [first] = useState(chosen);
   const clients = useClients(SLOW_MS).value;
-  // The list has no clients of other spaces.
-  const clientNames = entry['space'] === undefined ? namesOf(clients) : [];
+  // A client of another space is listed as SPACE/NAME.
+  const clientNames = namesOf(clients).flatMap((listed) => {
+    const [name = '', space] = listed.split('/').toReversed();
+    return takesSpace(entry, space) ? name : [];
+  });
   function choose(name: string, isChosen: boolean): void {
     const next = isChosen ? [...chosen, name] : chosen.filter((one) => one !== name);
     onChange(withValue(entry, 'sources', next.length === 0 ? undefined : next));

@@ -8,6 +8,7 @@ import { SelectField } from '../ui/fields.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Cancel } from './secrets.tsx';
 import { ChangeForm, useChange } from './use-change.tsx';
+import { takesSpace } from './spaces-field.tsx';
 import { entryIn, NOTICES_PATH, useSetup } from './use-setup.tsx';
 
 export const TEST_TYPE = 'item_integration.test';
@@ -19,7 +20,7 @@ export const isOfSender = ({ type }: EventSummary): boolean => type !== TEST_TYP
 export const showEvent = (id: string | null): void => void (id !== null && go(pathTo('events', id)));
 
 const takes = ({ entry }: SetupEntry, source: SetupEntry): boolean =>
-  entry['space'] === source.entry['space'] && [entry['sources'] ?? source.name].flat().includes(source.name);
+  takesSpace(entry, source.entry['space']) && [entry['sources'] ?? source.name].flat().includes(source.name);
 
 const namesOf = (entries: readonly SetupEntry[]): string[] => [...new Set(entries.map(({ name }) => name))];
 
@@ -62,7 +63,7 @@ export function TestSubscriptionButton({
   }
   const sources = namesOf(list.sources.filter((source) => takes(subscription, source)));
   // This API key cannot open an event of a space.
-  const onSent = subscription.entry['space'] === undefined ? showEvent : () => {};
+  const onSent = (subscription.entry['space'] ?? subscription.entry['spaces']) === undefined ? showEvent : () => {};
   return sources.length === 0 ? null : <TestEventButton sources={sources} onSent={onSent} />;
 }
 

@@ -9,6 +9,7 @@ import { useStatus } from '../overview/use-status.ts';
 import { eventsPath, pathTo, type Route } from '../router.ts';
 import { useSession } from '../session.ts';
 import { EntryCard, EntryProblem } from '../setup/entry-card.tsx';
+import { takesSpace } from '../setup/spaces-field.tsx';
 import { showEvent, TestEventButton } from '../setup/test-event.tsx';
 import { connectPath, entryIn, formPath, HISTORY_PATH, isOwn, useSetup } from '../setup/use-setup.tsx';
 import { Copyable } from '../ui/actions.tsx';
@@ -146,7 +147,7 @@ export function SourceView({ name, route }: { readonly name: string; readonly ro
   const setup = { kind: 'sources', name, list } as const;
   const isTaken = list?.subscriptions
     .filter(isOwn)
-    .some(({ entry }) => entry['space'] === undefined && [entry['sources'] ?? name].flat().includes(name));
+    .some(({ entry }) => takesSpace(entry, undefined) && [entry['sources'] ?? name].flat().includes(name));
   const configured = entryIn(list, 'sources', name);
   const { origin, problem, entry: definition } = configured ?? {};
   const isUnfinished = origin === 'stored' && problem === null && definition?.['space'] === undefined && !isTaken;

@@ -5,7 +5,7 @@ import type { Rows } from '../setup/entry-card.tsx';
 import { gathersBursts } from './backlog.tsx';
 
 export function setupRows(setup: SubscriptionSetup): Rows {
-  const { push, filter, orderKey, whenParked, outdated, delaySeconds, leaseSeconds } = setup;
+  const { push, spaces, filter, orderKey, whenParked, outdated, delaySeconds, leaseSeconds } = setup;
   const conditions = filter.map((condition, index) => (
     <p key={condition}>
       {index > 0 && <span class="muted">and </span>}
@@ -19,6 +19,9 @@ export function setupRows(setup: SubscriptionSetup): Rows {
   ];
   return [
     ['Endpoint', push === null ? 'None: your workers pull the events.' : <Address {...push} />],
+    ...(spaces === undefined
+      ? []
+      : [['Spaces', spaces === 'all' ? 'All, also future ones.' : spaces.join(', ')] as const]),
     ['Filter', filter.length === 0 ? 'None: it wants every event of its sources.' : conditions],
     ...(delaySeconds === undefined ? [] : [['Delay', delayText(delaySeconds, gathersBursts(setup))] as const]),
     ['Retries', retryText(setup)],
