@@ -31,7 +31,7 @@ const stringsIn = (value: unknown): string[] =>
 /** The names that the functions of keys.ts give. */
 function builtNames(): Named[] {
   const keyspace = { prefix: 'prefix/', partitions: 1, buckets: 1 };
-  const any = Object.assign(new String('0000'), { hex: '0000' });
+  const any = Object.assign(new String('0'.repeat(40)), { hex: '0000' });
   return Object.entries(keys).flatMap(([name, build]) => {
     if (typeof build !== 'function' || !/Key(s|Start|Prefix|sOf\w+|Of\d)?$/.test(name)) return [];
     const built = stringsIn((build as (...args: unknown[]) => unknown)(keyspace, any, any, any));
