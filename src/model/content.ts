@@ -44,6 +44,8 @@ export type ItemDetails = {
   /** The store adds these to a version. The first has the number 1, and no `previousId`. */
   readonly versionNumber?: number;
   readonly previousId?: string;
+  /** Of a version from a complete export: when the first deployment saved it. It orders the versions of later imports. */
+  readonly firstSavedAt?: string;
   /** Headers of a webhook that its source stores. */
   readonly headers?: Readonly<Record<string, string>>;
   /** Some bytes of a webhook were not text, and the content has one character for each of them. */

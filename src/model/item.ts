@@ -37,7 +37,7 @@ export function itemAt(position: ItemPosition, { content, details, original }: N
 
 /** When an item arrived, in milliseconds since 1970. That is before `createdAt` if it was held or recovered. */
 export const arrivalMsOf = ({ original, details, createdAt }: Item): number =>
-  original?.receivedMs ?? original?.arrivedMs ?? Date.parse(details.savedAt ?? createdAt);
+  original?.receivedMs ?? original?.arrivedMs ?? Date.parse(details.firstSavedAt ?? details.savedAt ?? createdAt);
 
 /** The item at a position whose content has expired. */
 export const expiredItemAt = (position: ItemPosition): ExpiredItem => ({

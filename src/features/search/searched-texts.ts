@@ -40,7 +40,8 @@ export function* searchedTexts({ content, details, original }: Searchable): Work
     addDecoded('request', decoded.filter((line, i) => line !== lines[i]).join('\n'));
   }
   if (content.text !== '') texts.push(...(yield* bothWays('content', content.text, content.kind === 'string')));
-  if (details.dedupKey !== undefined) texts.push(...(yield* bothWays('key', details.dedupKey, false)));
+  for (const key of [details.dedupKey, details.versionOf])
+    if (key !== undefined) texts.push(...(yield* bothWays('key', key, false)));
   if (path !== '') texts.push(...(yield* allWays('request', path)));
   if (query !== '') texts.push(...(yield* bothWays('request', query, true)));
   texts.push(...(yield* bothWays('request', head, false)));

@@ -46,9 +46,10 @@ const HARMLESS = {
     ' ',
   ),
   // The lines of an import make new items.
-  ImportedEvent: ['dedupKey', 'type', 'headers'],
+  ImportedEvent: [...KEYS, 'type', 'headers'],
   ExportedItem: [
-    ...'id dedupKey hasRawBytes headers noDelivery savedAt createdAt contentText'.split(' '),
+    ...KEYS,
+    ...'id versionNumber previousId firstSavedAt hasRawBytes headers noDelivery savedAt createdAt contentText'.split(' '),
     ...within('request', 'receivedAt path spelling withheld isPartial postedBy body bodyBase64 proof'.split(' ')),
     ...within('request/proof', ['secret', 'several', 'isBearer', 'isOfUnpacked']),
   ],

@@ -33,6 +33,9 @@ export const item = z
       .optional()
       .meta({ description: 'With `versionOf`: counts the versions of the object, from 1.' }),
     previousId: itemId.optional().meta({ description: 'The version before this one.' }),
+    firstSavedAt: createdAt
+      .optional()
+      .meta({ description: 'Of a version from a complete export: when the first deployment saved it.' }),
     source: z.string().min(1).meta({
       description:
         'The client or webhook source that saved the item; `anonymous` without an API key; `*` in a duplicate that the API key may not read. With the scope `items:read-own`, the id is then `0-0-0`, and the time is that of this id.',

@@ -4,7 +4,6 @@ import type { FastifyRequest } from 'fastify';
 import pLimit from 'p-limit';
 import { MAX_WEBHOOK_ITEMS } from '../../../model/body/json-lines.ts';
 import {
-  contentDiffersSoon,
   formInSlices,
   type Identity,
   identityOf,
@@ -16,9 +15,8 @@ import {
 import { ServiceFailure } from '../../../model/errors.ts';
 import type { Item } from '../../../model/item.ts';
 import { prepareOriginal, withPoster } from '../../../model/original.ts';
-import { compareMarks } from '../../../model/object-digest.ts';
 import { itemTokens } from '../../../model/request-token.ts';
-import type { SaveOutcome, SaveRequest, Upload, Waiter } from '../../../model/save.ts';
+import type { Upload, Waiter } from '../../../model/save.ts';
 import { inSpace } from '../../../model/space.ts';
 import type { SaveMetricOutcome } from '../../../lib/observability/metrics.ts';
 import { yieldIfDue, inSlices, type Steps } from '../../../lib/slices.ts';
@@ -30,7 +28,7 @@ import { senderOfClient } from '../../admission/overload/senders.ts';
 import { hasRandomKey, type Preferences } from '../../server/request/prefer.ts';
 import { toProblem } from '../../server/response/error-handler.ts';
 import { ProblemError } from '../../server/response/problems.ts';
-import { eventsToSave, formToSave, storedEvent, storedPost } from '../../../features/old-digests/lookups.ts';
+import { eventsToSave, formToSave } from '../../../features/old-digests/lookups.ts';
 import { newAttempt } from '../../../features/items/pending-save.ts';
 import { PART_EVENTS } from '../../../features/intake/save-each.ts';
 import {
@@ -45,7 +43,9 @@ import {
 } from './batch-result.ts';
 import type { BatchStatus } from './batch-status.ts';
 import { checkedBySchema } from './client-schema.ts';
-import type { LineFormat, SentItem } from './item-body.ts';
+import { exportedArrivalMs } from './exported-item.ts';
+import { foreseen } from './foreseen.ts';
+import { invalid, type LineFormat, type SentItem } from './item-body.ts';
 import { readRequestIds, rejectIfNew, submitItem, unsavedProblem, visibleTo } from './save-request.ts';
 import { keptLengthOf, ShownOriginals } from './shown-originals.ts';
 import { shownOutcome } from '../../../features/sources/shown-item.ts';
@@ -221,6 +221,8 @@ export class BatchSave {
         'validation-failed',
         `the list has more than ${MAX_WEBHOOK_ITEMS} events; import its elements as items`,
       );
+    if (list !== null && item.details.versionOf !== undefined)
+      throw invalid({ pointer: '/versionOf', detail: 'cannot be used with a list of events; import its elements' });
     const results: Promise<BatchResult>[] = [];
     const first = list?.events.next().value ?? (await this.#imported(source, item));
     let [event] = await eventsToSave([first], this.#source, this.#deps);
@@ -301,9 +303,10 @@ export class BatchSave {
     const byNumber = this.#tokenOf(number);
     const token = mode === 'stream' ? byNumber : this.#tokenOf(this.#count(identity));
     const upload = identity.versionMark === undefined ? undefined : this.#uploadAt(number);
+    const arrivedMs = exportedArrivalMs(item);
     const formerToken = mode === 'stream' || upload !== undefined ? undefined : byNumber.token;
     submitItem(
-      { identity, item, source, sender: this.#sender, token, formerToken, instead, upload, mode },
+      { identity, item, source, sender: this.#sender, token, formerToken, instead, upload, arrivedMs, mode },
       this.#request,
       this.#deps,
       waiter,
@@ -346,40 +349,6 @@ const ofKeyed = (result: Outcome): Outcome =>
   'item' in result && 'contentExpired' in result.item ? { ...result, uncompared: true } : result;
 
 const withoutDelivery = (item: NewItem): NewItem => ({ ...item, details: { ...item.details, noDelivery: true } });
-
-/** The outcome that a save would have now. A new item has no id. */
-async function foreseen(
-  { item, instead }: Pick<SaveRequest, 'item' | 'instead'>,
-  source: string,
-  isEvent: boolean,
-  deps: ItemRouteDeps,
-): Promise<SaveOutcome> {
-  if (item.details.versionOf !== undefined) return foreseenVersion(item, item.details.versionOf, source, deps);
-  const found = await (isEvent ? storedEvent(item, source, deps.store) : storedPost(item, source, deps));
-  if (found === null) return { kind: 'saved', item: { ...item, id: '', source, createdAt: '' } };
-  const duplicate = {
-    kind: 'duplicate',
-    item: found,
-    contentDiffers: 'contentExpired' in found ? undefined : await contentDiffersSoon(item, found),
-  } as const;
-  const other = instead?.(duplicate) ?? null;
-  return other === null ? duplicate : foreseen(other, source, isEvent, deps);
-}
-
-async function foreseenVersion(
-  item: NewItem,
-  versionOf: string,
-  source: string,
-  deps: ItemRouteDeps,
-): Promise<SaveOutcome> {
-  const newest = await deps.objects.newest(source, versionOf);
-  const order = newest && compareMarks(identityOf(item, source).versionMark ?? '', newest.mark);
-  if (newest !== null && order === 'unchanged') return { kind: 'duplicate', item: newest.item };
-  if (newest !== null && order === 'outdated')
-    return { kind: 'duplicate', item: newest.item, contentDiffers: true, isOutdated: true };
-  const details = { ...item.details, versionNumber: (newest?.versionNumber ?? 0) + 1 };
-  return { kind: 'saved', item: { ...item, details, id: '', source, createdAt: '' } };
-}
 
 function importResult({ id, ...result }: BatchResult, report: ImportReport | undefined): BatchResult {
   return { ...result, ...(id && { id }), ...report };

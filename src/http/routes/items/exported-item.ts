@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { clientName } from '../../../features/auth/key-file.ts';
 import { checkJsonSteps } from '../../../model/body/json-check.ts';
-import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type Original } from '../../../model/content.ts';
+import { type Content, EncodedContent, type ItemDetails, MAX_CONTENT_LEVELS, type NewItem, type Original } from '../../../model/content.ts';
 import { onOneLine } from '../../../model/item.ts';
 import { canonicalSteps } from '../../../model/json/canonical-json.ts';
 import { decoded, encoded } from '../../../model/long-text.ts';
@@ -14,7 +14,7 @@ import { prepareFrame } from '../../../lib/zstd.ts';
 import { MAX_BODY_BYTES, MAX_HEADER_BYTES } from '../../server/limits.ts';
 import type { ProblemError } from '../../server/response/problems.ts';
 import { faultOfSubPath } from '../../server/request/sub-path.ts';
-import { checkedItem, contentOf, invalid, itemFields, readFields, type SentItem } from './item-body.ts';
+import { checkedItem, contentOf, detailsOf, invalid, itemFields, readFields, type SentItem, versionFields } from './item-body.ts';
 import type { SentJson } from '../../server/request/sent-json.ts';
 import type { ItemRouteDeps } from './deps.ts';
 
@@ -94,6 +94,13 @@ export const exportedItem = z
       space: clientName.nullable().meta({ description: 'Null for the default space.' }),
       source: clientName.meta({ description: 'The webhook source or API client.' }),
       dedupKey: itemFields.dedupKey,
+      ...versionFields,
+      versionNumber: z.int().optional().meta({ description: 'As in `Item`. An import counts anew.' }),
+      previousId: z.string().max(100).optional().meta({ description: 'As in `Item`. An import does not keep it.' }),
+      firstSavedAt: time.optional().meta({
+        description:
+          'As in `Item`; by default `savedAt` or `createdAt`. A version is outdated if its object has one from a later time.',
+      }),
       hasRawBytes: flag.meta({ description: 'As in `Item`.' }),
       headers: storedHeaders.optional().meta({ description: 'As in `Item`.' }),
       noDelivery: flag.meta({ description: 'As in `Item`.' }),
@@ -150,7 +157,7 @@ export function* readExported(line: Buffer, limits: Limits): Steps<SentItem & { 
   // A source can include any header in its items. A push sends those only if the item has no request.
   if (sent === null) rejectOfConnection(headers ?? {}, '/headers');
   else rejectOfConnection(sent.headers, '/request/headers');
-  const details = withoutUndefined({ dedupKey, hasRawBytes, headers, noDelivery });
+  const details = withoutUndefined({ dedupKey, ...versionIn(fields), hasRawBytes, headers, noDelivery });
   const source = inSpace(space ?? '', name);
   const configured = limits.sources.get(name);
   const isOfSource = configured !== undefined && inSpace(configured.space, name) === source;
@@ -183,6 +190,22 @@ export function* readExported(line: Buffer, limits: Limits): Steps<SentItem & { 
   if (whole !== marked && !(yield* fitsStore(whole.original))) throw tooLargeBody();
   return whole;
 }
+
+/** An event of a source can have a deduplication key as well, unlike a post. */
+function versionIn({ versionOf, version, ...fields }: z.output<typeof exportedItem>): ItemDetails {
+  const details = detailsOf({ versionOf, version });
+  const savedAt = fields.firstSavedAt ?? fields.savedAt ?? fields.createdAt;
+  if (versionOf === undefined || savedAt === undefined) return details;
+  // A time in the future would make each held webhook of the object outdated.
+  return { ...details, firstSavedAt: new Date(Math.min(Date.parse(savedAt), Date.now())).toISOString() };
+}
+
+/**
+ * When a version of an export counts as having arrived, see `SaveRequest`. It is just before its save, so that in a second
+ * import it does not replace a version of the same millisecond.
+ */
+export const exportedArrivalMs = ({ details: { firstSavedAt } }: NewItem): number | undefined =>
+  firstSavedAt === undefined ? undefined : Date.parse(firstSavedAt) - 0.5;
 
 const tooLargeBody = (): ProblemError =>
   invalid({

@@ -23,7 +23,7 @@ import { checkClient } from '../../admission/access/source-access.ts';
 import type { ImportReport } from './batch-result.ts';
 import type { Importing } from './batch-save.ts';
 import { fitsRequest, headerName, readExported, rejectUnstorable } from './exported-item.ts';
-import { checkedItem, contentOf, invalid, itemFields, readFields, readItem, type SentItem } from './item-body.ts';
+import { checkedItem, contentOf, detailsOf, invalid, itemFields, readFields, readItem, type SentItem, versionFields } from './item-body.ts';
 import type { ItemRouteDeps } from './deps.ts';
 
 export const importQuery = z.strictObject({
@@ -46,6 +46,7 @@ export const importedEvent = z
     {
       content: itemFields.content,
       dedupKey: itemFields.dedupKey,
+      ...versionFields,
       type: text.min(1).max(1_000).optional().meta({
         description: 'The type of the event, for a source that has it in a header, such as `X-GitHub-Event`.',
       }),
@@ -130,7 +131,7 @@ function* readEvent(
   { maxContentBytes, maxContentLevels }: ItemRouteDeps,
 ): Steps<SentItem> {
   const { fields, content } = yield* readFields(importedEvent, line);
-  const { dedupKey, type, headers = {} } = fields;
+  const { type, headers = {} } = fields;
   const entries = Object.entries(headers)
     .filter(([, value]) => value !== null)
     .map(([name, value]) => [name.toLowerCase(), [value].flat().join(', ')]);
@@ -146,8 +147,7 @@ function* readEvent(
   if (!fitsRequest(sentHeaders))
     throw invalid({ pointer: '/headers', detail: `must have at most ${MAX_HEADER_BYTES} bytes` });
   const limits = { maxContentBytes: source.maxBytes ?? maxContentBytes, maxContentLevels };
-  const details = dedupKey === undefined ? {} : { dedupKey };
-  const item = { content: yield* contentOf(content.bytes, limits.maxContentBytes), details };
+  const item = { content: yield* contentOf(content.bytes, limits.maxContentBytes), details: detailsOf(fields) };
   return { ...checkedItem(item, content.levels, limits), sentHeaders };
 }
 

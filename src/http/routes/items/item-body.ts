@@ -247,6 +247,7 @@ function* valuesOf(sentFields: readonly Field[], at: string, longTexts: readonly
 }
 
 function* fieldIn(value: Buffer, pointer: string, longTexts: readonly string[]): Steps<unknown> {
+  if (pointer === '/version') return versionIn(value);
   if (isString(value) && longTexts.includes(pointer)) return yield* charactersOf(value);
   // A shorter one cannot have too many values.
   const json = value.length < MAX_FIELD_VALUES ? null : yield* checkedJson(value, MAX_FIELDS);

@@ -71,7 +71,7 @@ export const outcomeOf = (result: SaveOutcome | Error): SaveMetricOutcome =>
 /** One item of a request. */
 type ItemToSave = Pick<
   SaveRequest,
-  'identity' | 'item' | 'source' | 'sender' | 'formerToken' | 'isWithdrawn' | 'instead' | 'upload' | 'trace'
+  'identity' | 'item' | 'source' | 'sender' | 'formerToken' | 'isWithdrawn' | 'instead' | 'upload' | 'arrivedMs' | 'trace'
 > & {
   readonly token: RequestToken;
   readonly mode: (typeof SAVE_MODES)[number];
@@ -97,13 +97,14 @@ export async function saveItem(toSave: ItemToSave, request: FastifyRequest, deps
 
 /** Gives an item to the save queue, and records its outcome in the metrics and the audit log. Batches and streams call this directly. */
 export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: SaveDeps, waiter: Waiter): void {
-  const { identity, item, source, sender, formerToken, isWithdrawn, instead, upload, trace, mode, client } = toSave;
+  const { identity, item, source, sender, formerToken, isWithdrawn, instead, upload, arrivedMs, trace } = toSave;
+  const { mode, client } = toSave;
   const { token, tokenKind } = toSave.token;
   const { submit, nowMs, metrics, auditLog } = deps;
   const startedMs = nowMs();
   const deadlineMs = startedMs + deps.saveDeadlineMs;
   submit(
-    { identity, item, source, sender, token, tokenKind, formerToken, deadlineMs, isWithdrawn, instead, upload, trace },
+    { identity, item, source, sender, token, tokenKind, formerToken, deadlineMs, isWithdrawn, instead, upload, arrivedMs, trace },
     (result) => {
       // Whoever has taken the item over records it.
       if (isWithdrawn?.() === true) return waiter(result);

@@ -1,4 +1,5 @@
 // What the routes of subscriptions need from outside.
+import type { ObjectStore } from '../../../model/ports.ts';
 import type { SourceRetention } from '../../../features/erasure/retention/ports.ts';
 import type { Reporter } from '../../../features/notices/reporter.ts';
 import type { Readiness } from '../../../lib/observability/readiness.ts';
@@ -17,6 +18,7 @@ export type SubscriptionRouteDeps = WithholdingDeps &
   ProxyDeps & {
     /** All names that the `source` of an item can have, with their spaces. */
     readonly senders: () => readonly string[];
+    readonly objects: Pick<ObjectStore, 'newest'>;
     readonly retention: SourceRetention;
     /** Null turns notices off. */
     readonly notices: Pick<Reporter, 'test' | 'outage' | 'reachedAt'> | null;

@@ -130,10 +130,10 @@ function attemptsJson(attempts: ItemDelivery['attempts'], notes: readonly Note[]
   });
 }
 
-/** Finds items of the space by their id, deduplication key or content, from any sender. */
+/** Finds items of the space by their id, deduplication key or content, from any sender. Of an object, it finds the newest version. */
 export async function findItems(
   request: FastifyRequest,
-  { store, senders, maxContentBytes }: Deps,
+  { store, objects, senders, maxContentBytes }: Deps,
   text: string,
 ): Promise<ItemPosition[]> {
   const space = spaceIn(request);
@@ -157,9 +157,10 @@ export async function findItems(
     ...contents.flatMap((content) => [content, eventWith(content, name)]),
     ...(store.hasOldDigests() ? contents.map(({ hex }) => new Identity(spareDigestOf(hex, name))) : []),
   ]);
-  const found = await Promise.all(
-    [...new Map(identities.map((identity) => [identity.hex, identity])).values()].map((one) => store.lookup(one)),
-  );
+  const found = await Promise.all([
+    ...[...new Map(identities.map((identity) => [identity.hex, identity])).values()].map((one) => store.lookup(one)),
+    ...(isKey ? names : []).map(async (name) => (await objects.newest(name, text))?.item ?? null),
+  ]);
   const ids = new Set(found.flatMap((item) => ifCertainlyOwn(request, item)?.id ?? []));
   return [...ids].flatMap((id) => parseItemId(id) ?? []);
 }

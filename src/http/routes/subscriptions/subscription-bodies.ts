@@ -149,7 +149,7 @@ export const idsBody = idsUpTo(MAX_IDS).meta({ id: 'Ids' });
 
 export const searchBody = z
   .strictObject(
-    { text: z.string().min(1).meta({ description: 'The id, deduplication key or content of an item.' }) },
+    { text: z.string().min(1).meta({ description: 'The id, deduplication key, `versionOf` or content of an item.' }) },
     OBJECT,
   )
   .meta({ id: 'Search' });
