@@ -7,6 +7,8 @@ type Wire = {
   readonly status?: unknown;
   readonly replayed?: unknown;
   readonly item?: Item | ExpiredItem;
+  readonly versionNumber?: number;
+  readonly outdated?: true;
   readonly contentDiffers?: boolean;
   readonly uncompared?: true;
   readonly warnings?: readonly ProblemDetail[];
@@ -34,6 +36,8 @@ export function readResult(wire: unknown): BatchResult {
     replayed,
     item,
     id = item?.id,
+    versionNumber = item?.versionNumber,
+    outdated,
     contentDiffers,
     uncompared,
     warnings,
@@ -51,6 +55,8 @@ export function readResult(wire: unknown): BatchResult {
     return {
       kind,
       id,
+      ...(!isDuplicate && versionNumber !== undefined && { versionNumber }),
+      ...(outdated && { outdated }),
       ...(item && { item }),
       ...(contentDiffers !== undefined && { contentDiffers }),
       ...(uncompared && { uncompared }),

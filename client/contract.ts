@@ -33,6 +33,8 @@ export type Item = {
   readonly versionNumber?: number;
   /** The id of the version before. */
   readonly previousId?: string;
+  /** Of a version from a complete export: when the first deployment saved it. */
+  readonly firstSavedAt?: string;
   /** ISO 8601 in UTC. */
   readonly createdAt: string;
   /** The true time of the save. Only if `createdAt` is later, because the clock of Redis was once ahead. */
@@ -44,7 +46,7 @@ export type Item = {
  * The fields of an item that clients send. The service adds the others.
  * @internal
  */
-export const POSTED_FIELDS = ['content', 'dedupKey'] as const satisfies readonly (keyof Item)[];
+export const POSTED_FIELDS = ['content', 'dedupKey', 'versionOf', 'version'] as const satisfies readonly (keyof Item)[];
 
 /** The request that an item came with. */
 export type Original = {
@@ -79,6 +81,7 @@ export type ExpiredItem = Pick<Item, 'id' | 'createdAt'> & {
   readonly version?: undefined;
   readonly versionNumber?: undefined;
   readonly previousId?: undefined;
+  readonly firstSavedAt?: undefined;
   readonly savedAt?: undefined;
 };
 
@@ -90,7 +93,11 @@ export type ExpiredItem = Pick<Item, 'id' | 'createdAt'> & {
 export type SaveKind = 'saved' | 'replayed' | 'duplicate';
 
 /** `contentDiffers`: a duplicate or replay with a deduplication key has another content than the existing item. */
-type Differing = { readonly contentDiffers?: boolean };
+type Differing = {
+  readonly contentDiffers?: boolean;
+  /** A duplicate that was not saved, because its object has a newer version. The item is that one. */
+  readonly outdated?: true;
+};
 
 /** `warnings`: the item is saved, but violates the JSON Schema of its client, which only reports. */
 type Warned = { readonly warnings?: readonly ProblemDetail[] };
@@ -106,6 +113,8 @@ export type KeptResult = Differing &
     readonly item?: Item | ExpiredItem;
     /** The item with this deduplication key has expired, so nobody knows whether it had the same content. */
     readonly uncompared?: true;
+    /** Of a saved or replayed version: 1 if its object is new. */
+    readonly versionNumber?: number;
   };
 
 /** The result of one rejected item of a batch or stream. `code` is stable, `detail` is for people. */
@@ -130,6 +139,8 @@ export type BatchOutcome = {
   readonly uncompared?: number;
   /** How many results have `warnings`. Missing if there are none. */
   readonly warned?: number;
+  /** How many of the duplicates are `outdated`. They do not count as `differing`. */
+  readonly outdated?: number;
   readonly failed: number;
 };
 

@@ -25,6 +25,7 @@ export type * from './history-types.ts';
 export type { FeedOptions } from './feed.ts';
 export type { SentRequest } from './sent-request.ts';
 export { ItemsClient, type ListCall, type LookupCall } from './items-client.ts';
+export type { ObjectCall, ObjectPagesCall, VersionPage } from './objects.ts';
 export type { BatchCall, SaveCall, StreamCall } from './saving.ts';
 export type { PostingClient } from './posting-client.ts';
 export { RECORDS_TABLE, recordOnce } from './record-once.ts';

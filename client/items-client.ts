@@ -49,11 +49,13 @@ import type {
 import { type Exchange, exchange, type Fields, has, read } from './exchange.ts';
 import { type FeedOptions, followFeed } from './feed.ts';
 import type { LineResult } from './line-stream.ts';
-import { type ExportCall, type ExportPage, exportPages } from './moving.ts';
+import { type ExportCall, type ExportPage, exportPages, queryOf } from './moving.ts';
+import { type ObjectCall, type ObjectPagesCall, type VersionPage, versionPages } from './objects.ts';
 import type { OutLine } from './read-ahead.ts';
 import {
   type BatchCall,
   bodyOf,
+  type Key,
   type KeyedCall,
   type LinesCall,
   linesOf,
@@ -99,7 +101,7 @@ export class ItemsClient {
 
   /** Saves an item, or finds the existing one. Retries until the deadline; a retry never creates a second item. */
   async save(content: Content, call: SaveCall = {}): Promise<SaveOutcome> {
-    return await this.saveBody(bodyOf(content, call.dedupKey), call);
+    return await this.saveBody(bodyOf(content, call), call);
   }
 
   /**
@@ -123,8 +125,7 @@ export class ItemsClient {
     contents: AsyncIterable<C> | Iterable<C>,
     call: StreamCall<C> = {},
   ): AsyncGenerator<BatchResult, void, undefined> {
-    for await (const { result } of this.sendLines(linesOf(contents, call.dedupKey), call))
-      if (result !== null) yield result;
+    for await (const { result } of this.sendLines(linesOf(contents, call), call)) if (result !== null) yield result;
   }
 
   /**
@@ -162,9 +163,9 @@ export class ItemsClient {
   /** Finds the item with a content, and shows how the service identifies that content. */
   lookup(content: Content, call?: LookupCall): Promise<Lookup>;
   /** Finds the item with a deduplication key. */
-  lookup(content: undefined, call: LookupCall & Required<KeyedCall>): Promise<Pick<Lookup, 'item'>>;
+  lookup(content: undefined, call: LookupCall & { readonly dedupKey: Key }): Promise<Pick<Lookup, 'item'>>;
   async lookup(content: Content | undefined, call: LookupCall = {}): Promise<Lookup> {
-    return await this.lookupBody(bodyOf(content, call.dedupKey), call);
+    return await this.lookupBody(bodyOf(content, call), call);
   }
 
   /**
@@ -230,6 +231,23 @@ export class ItemsClient {
       yield page;
       next = page.nextCursor;
     }
+  }
+
+  /** The newest version of an object. Null if there is no such object, or if that version was erased. */
+  async newest(versionOf: Key, { source, signal }: ObjectCall = {}): Promise<Item | ExpiredItem | null> {
+    const path = `/v1/objects/newest?${queryOf({ versionOf: versionOf.toString(), source })}`;
+    const asked = { method: 'GET', path, expected: [200], isAnswer: has('id', 'versionNumber') } as const;
+    return (await this.#unlessGone(asked, signal, ({ item }) => item ?? null)) as Item | ExpiredItem | null;
+  }
+
+  /** Yields the versions of an object, newest first, one page at a time. */
+  history(versionOf: Key, call: ObjectPagesCall = {}): AsyncGenerator<VersionPage, void, undefined> {
+    return versionPages(this.#connection, versionOf.toString(), call);
+  }
+
+  /** Yields the newest version of each object, one page at a time. */
+  objects(call: ObjectPagesCall = {}): AsyncGenerator<VersionPage, void, undefined> {
+    return versionPages(this.#connection, undefined, call);
   }
 
   /** @internal For `items export`. */

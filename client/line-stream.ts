@@ -6,16 +6,27 @@ import { MAX_MESSAGE_BYTES } from './limits.ts';
 import { joined, LineSplitter } from './line-splitter.ts';
 import { type ImportOptions, queryOf } from './moving.ts';
 import { type OutLine, ReadAhead } from './read-ahead.ts';
-import { DEFAULT_RETRY, isRetryable, passesByItself, pause, pauseMs } from './retry.ts';
+import {
+  DEFAULT_RETRY,
+  isRetryable,
+  MAX_VERSION_RETRY_MS,
+  maxRetryMs,
+  passesByItself,
+  pause,
+  pauseMs,
+} from './retry.ts';
+import { randomKey } from './send.ts';
 import { streamed } from './streamed.ts';
 
 /** A content that causes a 500 this many times counts as failed, so that it does not stop the stream. */
 const MAX_FAULTS_OF_A_LINE = 3;
+/** A stream then takes a new random key, so that the service still remembers it during the last retry. */
+const RANDOM_KEY_USE_MS = 600_000;
 const LINE_FEED = new Uint8Array([10]);
 
 export type LineStreamOptions = {
-  /** The service recognizes repeated lines by this key and their numbers. */
-  readonly idempotencyKey: string;
+  /** The service recognizes repeated lines by this key and their numbers. Random by default. */
+  readonly idempotencyKey: string | undefined;
   /** The number of the first line. */
   readonly first: number;
   /** The webhook source whose events the lines are. */
@@ -52,10 +63,17 @@ export async function* sendLines<T>(
   let failures = 0;
   let troubleSinceMs = 0;
   let faultsOfLine = 0;
+  const isKeyRandom = options.idempotencyKey === undefined;
+  let key = { text: options.idempotencyKey ?? randomKey(), sinceMs: performance.now() };
+  /** When the lines without a result were first sent. */
+  let sentMs: number | null = null;
   try {
     for (let lines = await ahead.take(); lines.length > 0;) {
       signal?.throwIfAborted();
-      const { results, error } = await send(connection, lines, number, options);
+      if (sentMs === null && isKeyRandom && performance.now() - key.sinceMs > RANDOM_KEY_USE_MS)
+        key = { text: randomKey(), sinceMs: performance.now() };
+      sentMs ??= performance.now();
+      const { results, error } = await send(connection, lines, number, key.text, options);
       let fault = error;
       let done = 0;
       for (const { bytes, tag } of lines) {
@@ -73,12 +91,15 @@ export async function* sendLines<T>(
         yield { tag, number, result };
         if (result !== null) number++;
       }
+      if (done === lines.length) sentMs = null;
       lines = done === lines.length ? await ahead.take() : lines.slice(done);
       if (fault === null) continue;
       if (!isRetryable(fault) || connection.retry === null) throw fault;
       if (failures++ === 0) troubleSinceMs = performance.now();
       const waitMs = pauseMs(failures, fault, retry);
       if (performance.now() + waitMs - troubleSinceMs >= retry.deadlineMs) throw fault;
+      const ageMs = sentMs === null ? 0 : performance.now() + waitMs - sentMs;
+      if (isTooOld(lines, ageMs, isKeyRandom)) throw fault;
       onInterruption?.(fault, waitMs);
       await pause(waitMs, signal);
     }
@@ -90,14 +111,19 @@ export async function* sendLines<T>(
   }
 }
 
+const isTooOld = (lines: readonly OutLine<unknown>[], ageMs: number, isKeyRandom: boolean): boolean =>
+  ageMs >= MAX_VERSION_RETRY_MS.randomKey &&
+  lines.some(({ bytes }) => bytes !== null && ageMs >= maxRetryMs(new TextDecoder().decode(bytes), isKeyRandom));
+
 /** The results that have arrived, and why there are no others; `error` is null if each line has one. */
 async function send(
   connection: Connection,
   lines: readonly OutLine<unknown>[],
   first: number,
+  idempotencyKey: string,
   options: LineStreamOptions,
 ): Promise<{ readonly results: ReportedResult[]; readonly error: Error | null }> {
-  const { idempotencyKey, headers, source, importing, signal } = options;
+  const { headers, source, importing, signal } = options;
   const sent = lines.flatMap(({ bytes }) => (bytes === null ? [] : [bytes, LINE_FEED]));
   const results: ReportedResult[] = [];
   if (sent.length === 0) return { results, error: null };

@@ -15,6 +15,16 @@ export type RetryOptions = {
 /** A save during a failover takes up to 12 s. */
 export const DEFAULT_RETRY: RetryOptions = { deadlineMs: 60_000, attemptTimeoutMs: 30_000, baseMs: 100, capMs: 5_000 };
 
+/**
+ * For how long versions of objects are sent again, whatever the deadline. A later retry could undo a newer version: the service
+ * remembers such a request for an hour if its idempotency key is random, and otherwise for a day.
+ */
+export const MAX_VERSION_RETRY_MS = { randomKey: 45 * 60_000, givenKey: 23 * 3_600_000 } as const;
+
+/** The same for a request with this body. */
+export const maxRetryMs = (body: string, isKeyRandom: boolean): number =>
+  body.includes('"versionOf"') ? MAX_VERSION_RETRY_MS[isKeyRandom ? 'randomKey' : 'givenKey'] : Infinity;
+
 const RETRYABLE_STATUS: ReadonlySet<number> = new Set([408, 425, 429, 500, 502, 503, 504, 507]);
 
 /**

@@ -6,7 +6,7 @@ import { type Exchange, exchange, type Fields } from './exchange.ts';
 import { type LineResult, sendLines } from './line-stream.ts';
 import type { ImportOptions } from './moving.ts';
 import type { OutLine } from './read-ahead.ts';
-import { passesByItself, pause, pauseMs } from './retry.ts';
+import { maxRetryMs, passesByItself, pause, pauseMs } from './retry.ts';
 import { randomKey } from './send.ts';
 
 type Call = { readonly signal?: AbortSignal };
@@ -15,17 +15,25 @@ export type RepeatableCall = Call & {
   readonly idempotencyKey?: string;
 };
 /** A number is the same key as its text. */
-type DedupKey = string | number | bigint;
+export type Key = string | number | bigint;
+/** A whole number or a time. */
+type SenderVersion = string | number | bigint | Date;
 export type KeyedCall = {
   /** Identifies the item among those of your API key, whatever its content. By default the content identifies it. */
-  readonly dedupKey?: DedupKey;
+  readonly dedupKey?: Key;
+  /** In place of `dedupKey`: the key of an object, such as a SKU. The item is a duplicate only of its newest version. */
+  readonly versionOf?: Key;
+  /** With `versionOf`: your own version or time of the object. An item with a lower one than before is `outdated`. */
+  readonly version?: SenderVersion | undefined;
 };
 export type SaveCall = RepeatableCall & KeyedCall;
 export type BatchCall<C extends Content = Content> = RepeatableCall & {
   /** Results hold ids instead of items. */
   readonly minimal?: boolean;
-  /** Returns the deduplication key of each item, see `SaveCall`. */
-  readonly dedupKey?: (content: C) => DedupKey;
+  /** These three return the value for each item, see `SaveCall`. */
+  readonly dedupKey?: (content: C) => Key;
+  readonly versionOf?: (content: C) => Key;
+  readonly version?: (content: C) => SenderVersion | undefined;
 };
 export type StreamCall<C extends Content = Content> = BatchCall<C> & {
   /** The number of the first content, to continue an interrupted stream under the same `idempotencyKey` (1). */
@@ -39,25 +47,30 @@ export type StreamCall<C extends Content = Content> = BatchCall<C> & {
   readonly onInterruption?: (error: Error, pauseMs: number) => void;
 };
 /** @internal */
-export type LinesCall = Omit<StreamCall, 'dedupKey'> & { readonly importing?: ImportOptions | undefined };
+export type LinesCall = Omit<StreamCall, keyof KeyedCall> & { readonly importing?: ImportOptions | undefined };
 
 export async function saveOne(
   connection: Connection,
   body: string,
   { idempotencyKey, signal }: RepeatableCall,
 ): Promise<SaveOutcome> {
-  // `lenient`, because a duplicate is an expected outcome here. The service needs no memory for a key that is random.
-  const prefer = idempotencyKey === undefined ? 'handling=lenient, idempotency-key=random' : 'handling=lenient';
-  const headers = saveHeaders(idempotencyKey ?? randomKey(), prefer);
+  // `lenient`, because a duplicate is an expected outcome here.
+  const headers = saveHeaders(idempotencyKey, 'handling=lenient');
   const answer = await exchange(
-    connection,
+    { ...connection, retry: retryOf(connection, body, idempotencyKey) },
     { method: 'POST', path: '/v1/items', headers, body, expected: [200, 201], isAnswer: isItem },
     signal,
   );
   const isReplayed = answer.headers.get('idempotent-replayed') === 'true';
   const kind = answer.status === 200 ? 'duplicate' : isReplayed ? 'replayed' : 'saved';
-  const { contentDiffers, warnings, ...item } = answer.body as Item & Pick<SaveOutcome, 'contentDiffers' | 'warnings'>;
-  return { kind, item, ...(contentDiffers !== undefined && { contentDiffers }), ...(warnings && { warnings }) };
+  const { contentDiffers, outdated, warnings, ...item } = answer.body as Item & Omit<SaveOutcome, 'kind' | 'item'>;
+  return {
+    kind,
+    item,
+    ...(contentDiffers !== undefined && { contentDiffers }),
+    ...(outdated && { outdated }),
+    ...(warnings && { warnings }),
+  };
 }
 
 export async function saveBatch<C extends Content>(
@@ -65,17 +78,18 @@ export async function saveBatch<C extends Content>(
   contents: readonly C[],
   call: BatchCall<C>,
 ): Promise<BatchOutcome> {
-  const { idempotencyKey = randomKey(), minimal = false, signal } = call;
+  const { idempotencyKey, minimal = false, signal } = call;
+  const sent = `{"items":[${contents.map((content) => bodyIn(content, call)).join()}]}`;
   const asked: Exchange = {
     method: 'POST',
     // `first` asks an instance of 1.3.1 for the same as `PER_ITEM`.
     path: '/v1/items/batch?first=1',
     headers: saveHeaders(idempotencyKey, minimal ? `${PER_ITEM}, return=minimal` : PER_ITEM),
-    body: `{"items":[${contents.map((content) => bodyOf(content, call.dedupKey?.(content))).join()}]}`,
+    body: sent,
     expected: [200, 207],
     isAnswer: ({ results }) => Array.isArray(results) && results.length === contents.length,
   };
-  const { retry } = connection;
+  const retry = retryOf(connection, sent, idempotencyKey);
   const endMs = performance.now() + (retry?.deadlineMs ?? 0);
   let outcome: BatchOutcome | null = null;
   for (let attempt = 1; ; attempt++) {
@@ -104,12 +118,13 @@ export function saveLines<T>(
   lines: AsyncIterable<OutLine<T>>,
   call: LinesCall,
 ): AsyncGenerator<LineResult<T>, void, undefined> {
+  const prefer = call.minimal === true ? `${PER_ITEM}, return=minimal, results=each` : PER_ITEM;
   return sendLines(connection, lines, {
-    idempotencyKey: call.idempotencyKey ?? randomKey(),
+    idempotencyKey: call.idempotencyKey,
     first: call.first ?? 1,
     source: call.source,
     importing: call.importing,
-    headers: { prefer: call.minimal === true ? `${PER_ITEM}, return=minimal, results=each` : PER_ITEM },
+    headers: { prefer: preferWith(call.idempotencyKey, prefer) },
     // The results of an import are longer, and the service holds only 6 MiB of them.
     maxLines: call.maxLines ?? (call.importing === undefined ? 4_000 : 1_000),
     maxBytes: call.maxBytes ?? 4_194_304,
@@ -126,22 +141,44 @@ const failedForNow = (result: BatchResult): boolean =>
 /** We read every result, and would lose them with an error status for a part of them. */
 const PER_ITEM = 'status=per-item';
 
-const saveHeaders = (idempotencyKey: string, prefer: string): Record<string, string> => ({
+/** The service needs less memory for a key that is random. */
+const preferWith = (givenKey: string | undefined, prefer: string): string =>
+  givenKey === undefined ? `${prefer}, idempotency-key=random` : prefer;
+
+const retryOf = ({ retry }: Connection, body: string, givenKey: string | undefined): Connection['retry'] =>
+  retry && { ...retry, deadlineMs: Math.min(retry.deadlineMs, maxRetryMs(body, givenKey === undefined)) };
+
+const saveHeaders = (givenKey: string | undefined, prefer: string): Record<string, string> => ({
   'content-type': 'application/json',
-  'idempotency-key': idempotencyKey,
-  prefer,
+  'idempotency-key': givenKey ?? randomKey(),
+  prefer: preferWith(givenKey, prefer),
 });
 
-export const bodyOf = (content: Content | undefined, dedupKey: DedupKey | undefined): string =>
-  JSON.stringify({ content, dedupKey: typeof dedupKey === 'string' ? dedupKey : dedupKey?.toString() });
+type Keys = { readonly [Name in keyof KeyedCall]?: KeyedCall[Name] | undefined };
+
+export const bodyOf = (content: Content | undefined, { dedupKey, versionOf, version }: Keys): string =>
+  JSON.stringify({
+    content,
+    dedupKey: dedupKey?.toString(),
+    versionOf: versionOf?.toString(),
+    version: typeof version === 'bigint' ? version.toString() : version,
+  });
+
+/** An item for which `versionOf` finds nothing gets the empty key, and so fails. Without a key, it would be saved as no version. */
+const bodyIn = <C extends Content>(content: C, { dedupKey, versionOf, version }: BatchCall<C>): string =>
+  bodyOf(content, {
+    dedupKey: dedupKey?.(content),
+    versionOf: versionOf && (versionOf(content) ?? ''),
+    version: version?.(content),
+  });
 
 /** @internal */
 export async function* linesOf<C extends Content>(
   contents: AsyncIterable<C> | Iterable<C>,
-  dedupKey: ((content: C) => DedupKey) | undefined,
+  call: BatchCall<C>,
 ): AsyncGenerator<OutLine<null>> {
   const encoder = new TextEncoder();
   for await (const content of contents) {
-    yield { bytes: encoder.encode(bodyOf(content, dedupKey?.(content))), tag: null };
+    yield { bytes: encoder.encode(bodyIn(content, call)), tag: null };
   }
 }

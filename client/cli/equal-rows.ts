@@ -48,6 +48,11 @@ export class EqualRows {
     return `${request.slice(0, -1)},"dedupKey":"equal-row-${times}-${hash.toString('hex')}"}`;
   }
 
+  /** The first rows that equal an earlier one. */
+  get named(): readonly EqualRow[] {
+    return this.#named;
+  }
+
   /** Whether the row would be a duplicate of an earlier one. */
   wouldMerge(request: string): boolean {
     return !this.#areKept && this.#firstLines.has(hashOf(request).toString('latin1'));

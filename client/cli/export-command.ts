@@ -1,12 +1,13 @@
 // items export: stored items, and what the export lacks of them.
 import { type FileHandle, open } from 'node:fs/promises';
-import { type Item, POSTED_FIELDS } from '../contract.ts';
+import type { Item } from '../contract.ts';
 import { CsvTable, cutCellsText } from '../csv-table.ts';
 import { MAX_EXPORTED_LINE_BYTES } from '../limits.ts';
 import type { ExportCall, ExportPage, Undelivered } from '../moving.ts';
 import { type Command, type Context, EXIT, textOf, UsageError } from './command.ts';
 import { csvPieces } from './csv-export.ts';
 import { stringifyExactly } from './exact-json.ts';
+import { postedFieldsOf } from './import-form.ts';
 import { withZone } from './local-time.ts';
 
 const OWNER_ONLY = 0o600;
@@ -182,7 +183,8 @@ function undeliveredText({ subscription, parked, waiting, unread }: Undelivered)
   return `Undelivered events of ${subscription}: ${counts.join(', ')}. An import with --no-delivery will not deliver them.${how}`;
 }
 
-const asPosted = (item: Item): object => Object.fromEntries(POSTED_FIELDS.map((name) => [name, item[name]]));
+const asPosted = (item: Item): object =>
+  Object.fromEntries(postedFieldsOf(item.versionOf !== undefined).map((name) => [name, item[name]]));
 
 async function write({ output }: Context, file: FileHandle | null, text: string): Promise<void> {
   if (file === null) return await output.write(text);

@@ -16,6 +16,8 @@ export class FailedLines {
   readonly #file: AppendedFile;
   /** Why the first line failed, as a sentence; empty before a failure. */
   firstReason = '';
+  /** Whether a line has failed because its deduplication key is saved with another content. */
+  hasTakenKey = false;
 
   /** See `AppendedFile.open`. */
   static async open(path: string, keptBytes: number): Promise<FailedLines> {
@@ -32,6 +34,7 @@ export class FailedLines {
 
   async add(tag: LineTag, failure: Failure): Promise<void> {
     this.firstReason ||= reasonFor(tag.line, failure);
+    this.hasTakenKey ||= failure.code === 'dedup-key-taken';
     await this.list(tag, failure);
   }
 

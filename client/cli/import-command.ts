@@ -4,6 +4,7 @@ import { type FileHandle, open, rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { addAbortSignal } from 'node:stream';
 import { ProblemError } from '../errors.ts';
+import { MAX_VERSION_RETRY_MS } from '../retry.ts';
 import { AppendedFile } from './appended-file.ts';
 import { type Command, type Context, EXIT, onlyArgument, textOf, UsageError } from './command.ts';
 import { FailedLines } from './failed-lines.ts';
@@ -25,6 +26,7 @@ import {
   savedIdsPath,
   writeState,
 } from './import-state.ts';
+import { changesIn } from './import-versions.ts';
 
 const SAVE_EVERY_MS = 1_000;
 /** Larger ones would make the progress of a small file jump. */
@@ -39,6 +41,10 @@ export const importItems: Command = {
   --deliver           subscriptions get the items of a complete export, although they had them under other ids
   --dedup-key POINTER the field that identifies an item, such as /id; by default the whole content does. Give it
                       several times if only several fields together identify an item. @name is the name of a member
+  --version-of POINTER
+                      in place of --dedup-key, for rows that change: the key of an object, such as /sku. A row is
+                      saved if it differs from the newest version of its object
+  --version POINTER   with --version-of: the row's own whole number or time. A lower one than before is outdated
   --source NAME       save events that were fetched from the sender of this webhook source, and add only those that it
                       missed. Their rule is that of the source
   --type TYPE         with --source: the type of the events, if the sender has it in a header such as X-GitHub-Event.
@@ -59,7 +65,7 @@ export const importItems: Command = {
                       the fields are "column 1", "column 2" and so on
   --footer COUNT      leave out the last COUNT rows of a table that are not empty, such as sums
   --all-rows          every row below the header is a record, also one that looks like a sum, a remark or a header
-  --key-as KIND       for ids in a table such as 4711.0: number makes the deduplication key 4711, text keeps it
+  --key-as KIND       for ids in a table such as 4711.0: number makes the key 4711, text keeps it
   --sheet NAME        of an Excel workbook; by default the first one with cells that is not hidden
   --as-shown          save the amounts and dates of a workbook as its sheet shows them ($1,234.50), and not as plain
                       values (1234.5)
@@ -73,6 +79,8 @@ export const importItems: Command = {
   options: {
     'dry-run': { type: 'boolean', default: false },
     'dedup-key': { type: 'string', multiple: true },
+    'version-of': { type: 'string', multiple: true },
+    version: { type: 'string' },
     source: { type: 'string' },
     type: { type: 'string' },
     headers: { type: 'string' },
@@ -119,7 +127,7 @@ async function importFile(context: Context, path: string): Promise<number> {
   const position = { bytes: 0, sizeBytes: mark.sizeBytes };
   const opened = await openImport(context, () => bytesOf(file, mark, position), path);
   if (values['dry-run'] === true) return await previewImport(context, opened);
-  const state = await stateFor(context, statePath, { url, space, form: opened.name, file: mark });
+  const state = await stateFor(context, statePath, opened, { url, space, form: opened.name, file: mark });
   try {
     const savedIds = await AppendedFile.open(savedIdsPath(statePath), state.savedIdsBytes ?? 0);
     return await run(context, state, opened, position, failedPath, savedIds, (now) => writeState(statePath, now));
@@ -170,6 +178,7 @@ async function* stdin(position: FilePosition, signal: AbortSignal): AsyncGenerat
 async function stateFor(
   context: Context,
   path: string,
+  opened: Opened,
   given: Pick<ImportState, 'url' | 'space' | 'form' | 'file'>,
 ): Promise<ImportState> {
   const { values, output } = context;
@@ -177,11 +186,14 @@ async function stateFor(
     if (values['restart'] === true) return null;
     throw error;
   });
-  const fresh = newState({ ...given, idempotencyKey: randomUUID() });
-  // What earlier imports of this file have saved can still be undone.
-  const isSameTarget = before?.url === given.url && before.space === given.space;
-  if (isSameTarget && before.savedIdsBytes !== undefined) fresh.savedIdsBytes = before.savedIdsBytes;
-  if (isSameTarget && before.savedElsewhere !== undefined) fresh.savedElsewhere = before.savedElsewhere;
+  const fresh = { ...newState({ ...given, idempotencyKey: randomUUID() }), startedMs: Date.now() };
+  // What earlier imports of this file have saved can still be undone. But a catalogue has the same name each night, and
+  // its undo must not erase the versions of all nights.
+  const isNextUpload =
+    before?.isFinished === true && (opened.versionOf.length > 0 || before.counts.changed !== undefined);
+  const keepsIds = before?.url === given.url && before.space === given.space && !isNextUpload;
+  if (keepsIds && before.savedIdsBytes !== undefined) fresh.savedIdsBytes = before.savedIdsBytes;
+  if (keepsIds && before.savedElsewhere !== undefined) fresh.savedElsewhere = before.savedElsewhere;
   const left = values['restart'] === true ? null : before;
   if (left === null) return fresh;
   const isQuiet = values['quiet'] === true;
@@ -189,7 +201,7 @@ async function stateFor(
     if (!isQuiet) output.say('This file was imported before; importing it again.');
     return fresh;
   }
-  const why = obstacle(left, given) ?? (await missingItem(context, left));
+  const why = obstacle(left, given) ?? forgotten(left, opened) ?? (await missingItem(context, left));
   if (why !== null) {
     throw new UsageError(
       `The import that was started before (${path}) cannot continue: ${why}. --restart starts over.`,
@@ -197,6 +209,14 @@ async function stateFor(
   }
   if (!isQuiet) output.say(`Continuing after line ${left.lines}.`);
   return left;
+}
+
+/** Why an import cannot continue if the service may no longer tell its repeated lines from new ones. */
+function forgotten({ startedMs = 0, counts }: ImportState, { form, versionOf, version }: Opened): string | null {
+  const hasVersions = versionOf.length > 0 || counts.changed !== undefined;
+  const isOrdered = version !== undefined || form.format === 'export';
+  if (!hasVersions || isOrdered || Date.now() - startedMs < MAX_VERSION_RETRY_MS.givenKey) return null;
+  return `it began over ${MAX_VERSION_RETRY_MS.givenKey / 3_600_000} hours ago, so its rows could undo newer versions`;
 }
 
 /** Why an import cannot continue if the service has lost items, such as after restoring an older backup. */
@@ -254,18 +274,20 @@ async function run(
     const seconds = Math.round(performance.now() - startedAtMs) / 1_000;
     const failedFile = counts.failed + doubtsIn(counts) === 0 ? null : failedPath;
     const { format } = form;
-    if (finished && !isQuiet) for (const note of equalRows?.notes() ?? []) output.say(note);
+    if (finished && !isQuiet) for (const note of (equalRows ?? opened.repeatedKeys)?.notes() ?? []) output.say(note);
     if (!isQuiet) for (const warning of reports.warnings()) output.say(warning);
     if (!isQuiet && reports.lacksType && savedIds !== null)
       output.say('To import them again with their type, first erase them with "items undo".');
     if (output.isJson) {
-      await output.json({ finished, format, lines, bytes: position.bytes, ...counts, seconds, failedFile });
+      const totals = { ...counts, ...changesIn(counts) };
+      await output.json({ finished, format, lines, bytes: position.bytes, ...totals, seconds, failedFile });
     } else if (!isQuiet) {
       output.say(`${finished ? 'Done' : 'Stopped'} after line ${lines}: ${countsText(counts)}`);
       if (state.counts.saved > 0 && savedIds !== null && target.source !== undefined && !target.importing?.noDelivery)
         output.say(`The source had missed ${counts.saved}. Their ids: ${savedIds.path}`);
       if (counts.saved > 0 && form.format === 'export')
         output.say('The items have new ids and a new "createdAt". Their delivery history was not in the export.');
+      if (counts.outdated !== undefined) output.say('"outdated": these objects have a newer version, which stays.');
       if (counts.differing !== undefined)
         output.say('"differing": the source has these events with another content, which stays.');
       if (counts.uncompared !== undefined)
@@ -279,6 +301,8 @@ async function run(
           `${doubtsIn(counts) === 0 ? 'Failed lines' : 'These lines, failed ones'} and reasons: ${failedFile}`,
         );
       if (finished && failed.firstReason !== '') output.say(failed.firstReason);
+      if (finished && failed.hasTakenKey && target.source === undefined && opened.dedupKey.length > 0)
+        output.say('To save the changes of rows, use --version-of in place of --dedup-key.');
       if (!finished && canContinue) output.say('The same command continues from here.');
     }
   }

@@ -173,7 +173,7 @@ function jsonForm({ sample, isWhole }: TextSource, lines: readonly string[]): Js
 }
 
 /** Other objects that begin like this fail as items. As JSON, an item would be saved as the content of another one. */
-const ITEM_START = /^\[?\s*\{\s*("id"\s*:\s*"\d+-\d+-\d+"\s*,\s*)?"(content|dedupKey)"\s*:/;
+const ITEM_START = /^\[?\s*\{\s*("id"\s*:\s*"\d+-\d+-\d+"\s*,\s*)?"(content|dedupKey|versionOf)"\s*:/;
 
 const formatOf = (values: readonly unknown[]): 'items' | 'json' =>
   values.filter(isItem).length * 2 > values.length ? 'items' : 'json';
@@ -181,8 +181,13 @@ const formatOf = (values: readonly unknown[]): 'items' | 'json' =>
 /** What `items export` writes, with or without `--content-only`. Other objects may have a field "content", too. */
 function isItem(value: unknown): boolean {
   if (!isObject(value) || !('content' in value)) return false;
-  return isExported(value) || Object.keys(value).every((name) => POSTED_FIELDS.some((posted) => posted === name));
+  const fields: readonly string[] = 'versionOf' in value ? POSTED_FIELDS : postedFieldsOf(false);
+  return isExported(value) || Object.keys(value).every((name) => fields.includes(name));
 }
+
+/** The fields of a post. An event of a source can have both kinds of key, and a post only one. */
+export const postedFieldsOf = (isVersion: boolean) =>
+  POSTED_FIELDS.filter((name) => name === 'content' || (name === 'dedupKey') !== isVersion);
 
 /** Whether these are the fields of an item that was read from a service. */
 export const isExported = (item: object): boolean =>

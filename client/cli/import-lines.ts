@@ -1,12 +1,12 @@
 // Reads the records of an import, and creates the request line of each.
-import { POSTED_FIELDS } from '../contract.ts';
 import type { OutLine } from '../read-ahead.ts';
 import { MAX_EXPORTED_LINE_BYTES, MAX_JSON_LEVELS, MAX_MESSAGE_BYTES } from '../limits.ts';
 import { UsageError } from './command.ts';
 import type { CsvForm } from './csv-form.ts';
 import type { EqualRows } from './equal-rows.ts';
-import { type Form, isExported } from './import-form.ts';
+import { type Form, isExported, postedFieldsOf } from './import-form.ts';
 import type { Bytes } from './import-source.ts';
+import type { RepeatedKeys } from './import-versions.ts';
 import { opened } from './items-path.ts';
 import { hasMoreLevelsThan, partAt, partsOf, withoutSlips } from '../json-parts.ts';
 import { type JsonRecord as Read, jsonRecords } from './json-records.ts';
@@ -21,12 +21,18 @@ export type LineTag = {
   readonly bytes: Uint8Array;
   /** Why the line was not sent; null for one that was sent or is blank. */
   readonly failure: LocalFailure | null;
+  /** Its request has `versionOf`. */
+  readonly isVersion?: boolean;
 };
 
 export type LineOptions = {
   readonly skippedLines?: number;
   /** JSON pointers into the content. Each `../` before one leads a level up, into the envelope. Or `FIELD_NAME`. */
   readonly dedupKey?: readonly string[];
+  /** The same for the key of an object, in place of `dedupKey`. */
+  readonly versionOf?: readonly string[];
+  /** Such a pointer, for the sender's own version. */
+  readonly version?: string | undefined;
   /** For a table. */
   readonly keyAs?: KeyAs | undefined;
   /** Such a pointer, or the type itself. */
@@ -35,27 +41,47 @@ export type LineOptions = {
   readonly headers?: string | undefined;
   /** Only for rows that their whole content identifies. */
   readonly equalRows?: EqualRows | null;
+  /** Only if rows can be versions. */
+  readonly repeatedKeys?: RepeatedKeys | null;
 };
+
+type Keys = Pick<LineOptions, 'version'> & { readonly pointers: readonly string[]; readonly isVersion: boolean };
 
 /** All lines after the first `skippedLines`. */
 export async function* importLines(
   chunks: Bytes,
   form: Form,
-  { skippedLines = 0, dedupKey = [], keyAs, type, headers, equalRows = null }: LineOptions = {},
+  options: LineOptions = {},
 ): AsyncGenerator<OutLine<LineTag>, void, undefined> {
+  const { skippedLines = 0, dedupKey = [], versionOf = [], version, keyAs, type, headers } = options;
+  const { equalRows = null, repeatedKeys = null } = options;
+  const keys = { pointers: [...dedupKey, ...versionOf], isVersion: versionOf.length > 0, version };
   let line = 0;
   for await (const read of recordsOf(chunks, form)) {
     // Later rows can equal those that an earlier run has saved.
-    if (++line <= skippedLines && equalRows === null) continue;
-    let body = bodyOf(read, form, dedupKey, keyAs);
+    if (++line <= skippedLines && equalRows === null && repeatedKeys === null) continue;
+    let body = bodyOf(read, form, keys, keyAs);
+    const objectKey = repeatedKeys && objectKeyIn(body);
+    if (objectKey !== null) repeatedKeys?.add(objectKey, line);
     if (typeof body === 'string' && equalRows !== null) body = requestAmong(equalRows, body, line, read);
     if (line <= skippedLines) continue;
     if ((type ?? headers) !== undefined && (typeof body === 'string' || body instanceof Uint8Array))
       body = withHead(typeof body === 'string' ? body : textOf(body), read, { type, headers });
     const failure = body === null || typeof body === 'string' || body instanceof Uint8Array ? null : body;
     const bytes = typeof body === 'string' ? Buffer.from(body) : body instanceof Uint8Array ? body : null;
-    yield { bytes, heldBytes: read.bytes.length, tag: { line, bytes: read.bytes, failure } };
+    const tag = { line, bytes: read.bytes, failure, ...(objectKey !== null && { isVersion: true }) };
+    yield { bytes, heldBytes: read.bytes.length, tag };
   }
+}
+
+/** The `versionOf` of a request, as JSON. */
+function objectKeyIn(body: ReturnType<typeof bodyOf>): string | null {
+  const text = body instanceof Uint8Array ? textOf(body) : body;
+  if (typeof text !== 'string' || !text.includes('"versionOf"')) return null;
+  // Only a line that is sent as it was read has not been checked.
+  if (text !== body && (hasMoreLevelsThan(text, MAX_JSON_LEVELS) || !isJson(text))) return null;
+  const key = partAt(text, '/versionOf');
+  return key?.startsWith('"') === true ? key : null;
 }
 
 /** The name of a field is not in its content, so two fields with equal values would become one item. */
@@ -91,7 +117,7 @@ async function* rowsOf(chunks: Bytes, form: CsvForm): AsyncGenerator<Read> {
 function bodyOf(
   read: Read,
   form: Form,
-  dedupKey: readonly string[],
+  keys: Keys,
   keyAs: KeyAs | undefined,
 ): Uint8Array | string | LocalFailure | null {
   const { bytes, isTooLong } = read;
@@ -100,9 +126,9 @@ function bodyOf(
   if (read.content !== undefined) return read.content;
   if (form.format === 'export' && form.layout === 'lines') return bytes;
   const text = textOf(bytes);
-  if (form.format === 'csv') return keyedBody(text, dedupKey, {}, (cell) => keyIn(cell, keyAs));
+  if (form.format === 'csv') return keyedBody(text, keys, {}, (cell) => keyIn(cell, keyAs));
   if (form.format === 'text') return JSON.stringify({ content: text.endsWith('\r') ? text.slice(0, -1) : text });
-  if (form.format === 'items' && form.layout === 'lines' && dedupKey.length === 0 && !text.includes('"createdAt"'))
+  if (form.format === 'items' && form.layout === 'lines' && keys.pointers.length === 0 && !text.includes('"createdAt"'))
     return bytes;
   if (hasMoreLevelsThan(text, MAX_JSON_LEVELS))
     return { code: 'payload-too-large', detail: `a value can have at most ${MAX_JSON_LEVELS} levels` };
@@ -111,13 +137,13 @@ function bodyOf(
     return { code: 'malformed-json', detail: 'the line is not valid JSON' };
   }
   if (form.format === 'export') return onOneLine(text);
-  return form.format === 'items' ? itemBody(text, dedupKey) : keyedBody(text.trim(), dedupKey, read);
+  return form.format === 'items' ? itemBody(text, keys) : keyedBody(text.trim(), keys, read);
 }
 
 const textOf = (bytes: Uint8Array): string => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
 
 /** Converts an exported item to a request. The service checks everything else. */
-function itemBody(text: string, dedupKey: readonly string[]): string | LocalFailure {
+function itemBody(text: string, keys: Keys): string | LocalFailure {
   const parts = text.trimStart().startsWith('{') ? partsOf(text) : new Map<string, string>();
   const content = parts.get('content');
   if (content === undefined) return onOneLine(text);
@@ -127,16 +153,18 @@ function itemBody(text: string, dedupKey: readonly string[]): string | LocalFail
       code: 'mixed-exports',
       detail: 'the line is from a complete export; import such lines from a file of their own',
     };
-  if (dedupKey.length > 0) return keyedBody(content, dedupKey);
+  if (keys.pointers.length > 0) return keyedBody(content, keys);
   if (!isExported(JSON.parse(text) as object)) return onOneLine(text);
-  const posted = POSTED_FIELDS.filter((name) => parts.has(name)).map((name) => `"${name}":${parts.get(name)}`);
+  const posted = postedFieldsOf(parts.has('versionOf'))
+    .filter((name) => parts.has(name))
+    .map((name) => `"${name}":${parts.get(name)}`);
   return onOneLine(`{${posted.join()}}`);
 }
 
-/** The request body for a content. `pointers`: the field paths of its deduplication key, joined as those of a source. */
+/** The request body for a content. `pointers`: the field paths of its key, joined as those of a source. */
 function keyedBody(
   content: string,
-  pointers: readonly string[],
+  { pointers, isVersion, version }: Keys,
   { envelopes = [], name = '' }: Partial<Read> = {},
   keyOf: (text: string) => string | LocalFailure = (text) => text,
 ): string | LocalFailure {
@@ -149,14 +177,23 @@ function keyedBody(
         ? plainNumber(found)
         : '';
     if (typeof key !== 'string') return key;
-    if (key === '') return { code: 'no-dedup-key', detail: `there is no text or number at ${pointer}` };
+    if (key === '')
+      return { code: isVersion ? 'no-version-of' : 'no-dedup-key', detail: `there is no text or number at ${pointer}` };
     keys.push(key);
   }
   const key = keys.length > 1 ? JSON.stringify(keys) : keys[0];
-  return onOneLine(`{"content":${content}${key === undefined ? '' : `,"dedupKey":${JSON.stringify(key)}`}}`);
+  let fields = key === undefined ? '' : `,"${isVersion ? 'versionOf' : 'dedupKey'}":${JSON.stringify(key)}`;
+  if (version !== undefined) {
+    const found = valueAt(version, content, envelopes);
+    if (!/^(?:"[^"]|-?\d)/.test(found))
+      return { code: 'no-version', detail: `there is no text or number at ${version}` };
+    // A workbook leaves out the time at midnight.
+    fields += `,"version":${found.replace(/^"(\d{4}-\d\d-\d\d)"$/, '"$1T00:00:00"')}`;
+  }
+  return onOneLine(`{"content":${content}${fields}}`);
 }
 
-/** In `--dedup-key`, the name of the field that an item is. */
+/** In `--dedup-key` and `--version-of`, the name of the field that an item is. */
 export const FIELD_NAME = '@name';
 
 /** Whether an option has a pointer, such as `/id` or `../id`. */

@@ -7,6 +7,7 @@ import { EqualRows } from './equal-rows.ts';
 import { describeForm, findForm, type Form, type Format, FORMATS, hasTableOptions, type Hints } from './import-form.ts';
 import { isPointer, FIELD_NAME } from './import-lines.ts';
 import { type Bytes, openText, type SourceOptions, type TextSource } from './import-source.ts';
+import { RepeatedKeys } from './import-versions.ts';
 import { checkTable, type KeyAs } from './table/contents.ts';
 import { tableOptionsIn } from './table/options.ts';
 import { bytesIn, spooled, thenClose } from './table/spool.ts';
@@ -20,8 +21,11 @@ export type Opened = {
   readonly form: Form;
   /** All of this in words. An import continues only with the same. */
   readonly name: string;
-  /** These four are as in `LineOptions`. */
+  /** These seven are as in `LineOptions`. */
   readonly dedupKey: readonly string[];
+  readonly versionOf: readonly string[];
+  readonly version: string | undefined;
+  readonly repeatedKeys: RepeatedKeys | null;
   readonly keyAs: KeyAs | undefined;
   readonly type: string | undefined;
   readonly headers: string | undefined;
@@ -36,9 +40,8 @@ const NAMED_EQUAL_ROWS = { import: 10, dryRun: 1_000_000 } as const;
 export async function openImport(context: Context, read: () => Bytes, path: string | null): Promise<Opened> {
   const { values, output } = context;
   const format = formatOf(values);
-  const dedupKey = listOf(values, 'dedup-key');
   const items = textOf(values, 'items');
-  for (const pointer of dedupKey) if (pointer !== FIELD_NAME || items === undefined) checkPointer('dedup-key', pointer);
+  const { dedupKey, versionOf, version, keyOption, keyPointers } = keysIn(values);
   const [events, type, headers] = ['source', 'type', 'headers'].map((name) => textOf(values, name));
   if (headers !== undefined) checkPointer('headers', headers);
   if (events === undefined && (type ?? headers) !== undefined)
@@ -57,16 +60,16 @@ export async function openImport(context: Context, read: () => Bytes, path: stri
   };
   const hints = { ...table, format, named: namedBy(path), items, isFile: path !== null };
   const { source, form, chunks, warnings } = await openChecked(read, options, hints, (text, csv) =>
-    checkTable(text, csv, { dedupKey, keyAs, signal: context.signal }),
+    checkTable(text, csv, { dedupKey: keyPointers, keyAs, signal: context.signal }),
   );
   if (source.table !== undefined && (table.separator !== undefined || table.quotes !== undefined))
     throw new UsageError('A workbook has no --separator or --quotes.');
-  if (form.format === 'text' && dedupKey.length > 0) throw new UsageError('Lines of text have no --dedup-key.');
+  if (form.format === 'text' && keyPointers.length > 0) throw new UsageError(`Lines of text have no --${keyOption}.`);
   const equalRows = equalRowsFor(values, form);
   const exported = form.format === 'export' || undefined;
-  if (exported && (events !== undefined || dedupKey.length > 0))
+  if (exported && (events !== undefined || keyPointers.length > 0))
     throw new UsageError(
-      'The items of a complete export keep their sources and deduplication keys: no --source or --dedup-key.',
+      `The items of a complete export keep their sources and deduplication keys: no --source or --${keyOption}.`,
     );
   const noDelivery = values['no-delivery'] === true || undefined;
   if (noDelivery && values['deliver'] === true) throw new UsageError('Give --deliver or --no-delivery, not both.');
@@ -78,7 +81,9 @@ export async function openImport(context: Context, read: () => Bytes, path: stri
     asShown && 'as shown',
     describeForm(form),
     dedupKey.length > 0 && `identified by ${dedupKey.join(' and ')}`,
+    versionOf.length > 0 && `versions of the object at ${versionOf.join(' and ')}`,
     keyAs !== undefined && `as ${keyAs}`,
+    version !== undefined && `with the version at ${version}`,
     events !== undefined && `events of the source ${events}`,
     type !== undefined && `with the type ${isPointer(type) ? 'at ' : ''}${type}`,
     headers !== undefined && `with the headers at ${headers}`,
@@ -96,6 +101,9 @@ export async function openImport(context: Context, read: () => Bytes, path: stri
     form,
     name,
     dedupKey,
+    versionOf,
+    version,
+    repeatedKeys: versionOf.length > 0 || form.format === 'items' ? new RepeatedKeys() : null,
     keyAs,
     type,
     headers,
@@ -160,6 +168,19 @@ function formatOf(values: Values): Format | undefined {
   throw new UsageError(`--format must be one of ${FORMATS.join(', ')}, not "${format}".`);
 }
 
+function keysIn(values: Values) {
+  const [dedupKey, versionOf] = [listOf(values, 'dedup-key'), listOf(values, 'version-of')];
+  const version = textOf(values, 'version');
+  if (dedupKey.length > 0 && versionOf.length > 0) throw new UsageError('Give --dedup-key or --version-of, not both.');
+  if (version !== undefined && versionOf.length === 0) throw new UsageError('--version needs --version-of.');
+  if (version !== undefined) checkPointer('version', version);
+  const keyOption = versionOf.length > 0 ? 'version-of' : 'dedup-key';
+  const keyPointers = [...dedupKey, ...versionOf];
+  for (const pointer of keyPointers)
+    if (pointer !== FIELD_NAME || values['items'] === undefined) checkPointer(keyOption, pointer);
+  return { dedupKey, versionOf, version, keyOption, keyPointers };
+}
+
 function checkPointer(option: string, pointer: string): void {
   if (!isPointer(pointer)) throw new UsageError(`--${option} must be a JSON pointer such as /id, not "${pointer}".`);
 }
@@ -176,11 +197,11 @@ function equalRowsFor(values: Values, form: Form): EqualRows | null {
   const hasKeys =
     form.format === 'items' ||
     form.format === 'export' ||
-    listOf(values, 'dedup-key').length > 0 ||
+    keysIn(values).keyPointers.length > 0 ||
     values['source'] !== undefined;
   if (!hasKeys) return new EqualRows(areKept, NAMED_EQUAL_ROWS[values['dry-run'] === true ? 'dryRun' : 'import']);
   if (!areKept) return null;
   throw new UsageError(
-    '--keep-equal-rows cannot be used with --dedup-key, --source or exported items, which have keys.',
+    '--keep-equal-rows cannot be used with --dedup-key, --version-of, --source or exported items, which have keys.',
   );
 }

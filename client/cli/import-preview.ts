@@ -9,6 +9,8 @@ import { importLines, type LineTag } from './import-lines.ts';
 import type { Opened } from './import-open.ts';
 import { ImportReports, NO_LISTS, WITHOUT_DELIVERY } from './import-report.ts';
 import { failureOf } from './import-run.ts';
+import type { ImportCounts } from './import-state.ts';
+import { changesIn, countVersion } from './import-versions.ts';
 
 const SHOWN_ITEMS = 3;
 const SHOWN_FAILURES = 5;
@@ -19,14 +21,15 @@ type Lines = AsyncIterable<OutLine<LineTag>>;
 export async function previewImport(context: Context, opened: Opened): Promise<number> {
   const { client, output, signal } = context;
   const { chunks, form, equalRows, target } = opened;
-  // Rows of an ordinary file never leave the machine in a dry run.
-  const isOrdinary = target.importing === undefined;
+  // Rows of an ordinary file never leave the machine in a dry run. Only the service knows which versions have changed.
+  const isOrdinary = target.importing === undefined && opened.versionOf.length === 0;
   const answer = isOrdinary && !context.isUrlGiven ? null : await tryService(context, opened);
   const isAsked = !isOrdinary && answer !== null;
   const counts = { items: 0, failed: 0 };
   const lines = shown(importLines(chunks, form, opened), context, () => counts.items++);
   const call = { ...target, importing: { ...target.importing, dryRun: true }, signal } as const;
   const reports = new ImportReports();
+  const foreseen: ImportCounts = { saved: 0, replayed: 0, duplicates: 0, failed: 0, blank: 0 };
   for await (const answered of isAsked ? client.sendLines(lines, call) : unsent(lines)) {
     const { tag, result } = answered;
     const failure = failureOf(answered, target.source);
@@ -36,15 +39,27 @@ export async function previewImport(context: Context, opened: Opened): Promise<n
     }
     if (result?.events)
       counts.items += result.events.filter(({ kind }) => kind !== 'failed').length - Number(failure === null);
-    for (const one of resultsIn(result)) if (one.kind === 'saved') reports.add(one.report);
+    for (const one of resultsIn(result)) {
+      if (one.kind === 'failed') continue;
+      if (one.kind === 'saved') reports.add(one.report);
+      const name = one.outdated ? 'outdated' : one.kind === 'saved' ? 'saved' : 'duplicates';
+      foreseen[name] = (foreseen[name] ?? 0) + 1;
+      countVersion(foreseen, one, tag.isVersion === true);
+    }
   }
-  for (const note of equalRows?.notes() ?? []) output.say(note);
+  for (const note of equalRows?.notes() ?? opened.repeatedKeys?.notes(isAsked) ?? []) output.say(note);
   if (isOrdinary && answer !== null) sayWhoTakes(answer, context);
   if (isAsked && reports.count > 0) for (const note of [reports.forecast(), ...reports.warnings()]) output.say(note);
   const { count, subscriptions } = reports;
   const totals = `Items in the file: ${counts.items}. Lines that fail: ${counts.failed}.`;
-  if (output.isJson) await output.json({ dryRun: true, ...counts, ...(isAsked && { new: count, subscriptions }) });
-  else output.say(isAsked ? `Nothing was saved. ${totals} New items: ${count}.` : `Nothing was sent. ${totals}`);
+  const changes = changesIn(foreseen);
+  const effects =
+    changes === null
+      ? `New items: ${count}.`
+      : `New: ${changes.new}. Changed: ${changes.changed}. Unchanged: ${changes.unchanged}. Outdated: ${changes.outdated}.`;
+  if (output.isJson)
+    await output.json({ dryRun: true, ...counts, ...(isAsked && { new: count, ...changes, subscriptions }) });
+  else output.say(isAsked ? `Nothing was saved. ${totals} ${effects}` : `Nothing was sent. ${totals}`);
   return counts.failed === 0 ? EXIT.ok : EXIT.failed;
 }
 

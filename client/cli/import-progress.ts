@@ -1,5 +1,6 @@
 // Shows the progress of an import: a bar on a terminal, a line every few seconds elsewhere.
 import type { ImportState } from './import-state.ts';
+import { changesIn } from './import-versions.ts';
 
 const REDRAW_MS = 200;
 const LINE_MS = 5_000;
@@ -82,18 +83,16 @@ export function progressLine(
 }
 
 /** Shows `replayed` only after an interrupted import. */
-export function countsText({
-  saved,
-  replayed,
-  duplicates,
-  differing,
-  uncompared,
-  warned,
-  failed,
-}: ImportState['counts']): string {
+export function countsText(counts: ImportState['counts']): string {
+  const { saved, replayed, duplicates, differing, uncompared, warned, failed } = counts;
   const rare = (name: string, count = 0): string => (count === 0 ? '' : `  ${name} ${grouped(count)}`);
   const doubts = rare('differing', differing) + rare('uncompared', uncompared) + rare('warned', warned);
-  return `saved ${grouped(saved)}${rare('replayed', replayed)}  duplicates ${grouped(duplicates)}${doubts}  failed ${grouped(failed)}`;
+  const changes = changesIn(counts);
+  const kept =
+    changes === null
+      ? `saved ${grouped(saved)}${rare('replayed', replayed)}  duplicates ${grouped(duplicates)}`
+      : `new ${grouped(changes.new)}  changed ${grouped(changes.changed)}  unchanged ${grouped(duplicates)}`;
+  return `${kept}${rare('outdated', changes?.outdated)}${doubts}  failed ${grouped(failed)}`;
 }
 
 const grouped = (value: number): string => Math.round(value).toLocaleString('en-US');

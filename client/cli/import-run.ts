@@ -1,6 +1,6 @@
 // Runs an import from a state: counts results, records failed lines, and saves the state regularly.
 import { resultsIn } from '../batch-results.ts';
-import type { BatchResult, FailedResult } from '../contract.ts';
+import type { BatchResult, FailedResult, KeptResult } from '../contract.ts';
 import type { ItemsClient } from '../items-client.ts';
 import type { LineResult } from '../line-stream.ts';
 import type { OutLine } from '../read-ahead.ts';
@@ -10,6 +10,7 @@ import type { LineTag, LocalFailure } from './import-lines.ts';
 import type { Target } from './import-open.ts';
 import type { ImportReports } from './import-report.ts';
 import type { ImportCounts, ImportState } from './import-state.ts';
+import { countVersion } from './import-versions.ts';
 
 /** End the import after this many failures without a success: the problem is the file or a setting. */
 const TRIAL_LINES = 100;
@@ -120,12 +121,15 @@ class Trial {
 
 /** A changed row, another row with the same key, or an item of another source. Nothing of it is saved. */
 const lossOf = (result: BatchResult): LocalFailure | null =>
-  result.kind !== 'failed' && result.contentDiffers === true
+  result.kind !== 'failed' && result.contentDiffers === true && result.outdated !== true
     ? { code: 'dedup-key-taken', detail: `the item ${result.id} has the same key, but another content` }
     : null;
 
-export const doubtsIn = ({ differing = 0, uncompared = 0, warned = 0 }: ImportCounts): number =>
-  differing + uncompared + warned;
+export const doubtsIn = ({ differing = 0, uncompared = 0, outdated = 0, warned = 0 }: ImportCounts): number =>
+  differing + uncompared + outdated + warned;
+
+const outdatedOf = ({ id, outdated }: KeptResult): LocalFailure | null =>
+  outdated ? { code: 'outdated', detail: `the item ${id} is a newer version of the object` } : null;
 
 const unknownOf = (result: BatchResult): LocalFailure | null =>
   result.kind !== 'failed' && result.uncompared === true
@@ -169,8 +173,11 @@ async function count(
   let doubt: Parameters<FailedLines['list']>[1] | null = null;
   for (const one of failure === null ? resultsIn(result) : (result?.events ?? [])) {
     if (one.kind === 'failed') continue;
-    const [loss, unknown] = [lossOf(one), unknownOf(one)];
-    const name = loss ? 'differing' : unknown ? 'uncompared' : one.kind === 'duplicate' ? 'duplicates' : one.kind;
+    const [loss, unknown, outdated] = [lossOf(one), unknownOf(one), outdatedOf(one)];
+    const kind = one.kind === 'duplicate' ? 'duplicates' : one.kind;
+    const name = outdated ? 'outdated' : loss ? 'differing' : unknown ? 'uncompared' : kind;
+    countVersion(counts, one, tag.isVersion === true);
+    doubt ??= outdated;
     counts[name] = (counts[name] ?? 0) + 1;
     doubt ??= loss ?? unknown;
     if (one.warnings === undefined) continue;

@@ -9,6 +9,10 @@ export type ImportCounts = {
   duplicates: number;
   failed: number;
   blank: number;
+  /** Those of the saved and replayed items that are a later version. Absent until the import meets a version. */
+  changed?: number;
+  /** Versions whose objects have a newer one. */
+  outdated?: number;
   /** Events that a source has with another content. Without `--source`, such a line fails. */
   differing?: number;
   /** Duplicates by their deduplication key, whose originals have expired. */
@@ -30,6 +34,8 @@ export type ImportState = {
   readonly file: FileMark | null;
   /** For all lines of this import, over all runs. */
   readonly idempotencyKey: string;
+  /** When the key was made, since 1970. */
+  readonly startedMs?: number;
   /** The number of lines with a result. */
   lines: number;
   /** The number of the next sent line. Other lines have none. */
@@ -54,7 +60,15 @@ export const savedIdsPath = (statePath: string): string => `${statePath.replace(
 /** A state at the beginning of a file. */
 export function newState(given: Pick<ImportState, 'url' | 'space' | 'form' | 'file' | 'idempotencyKey'>): ImportState {
   const counts = { saved: 0, replayed: 0, duplicates: 0, failed: 0, blank: 0 };
-  return { version: 2, ...given, lines: 0, nextNumber: 1, failedBytes: 0, counts, isFinished: false };
+  return {
+    version: 2,
+    ...given,
+    lines: 0,
+    nextNumber: 1,
+    failedBytes: 0,
+    counts,
+    isFinished: false,
+  };
 }
 
 /** The saved state of an import, or null. Throws an `Error` if the file is something else. */

@@ -9,11 +9,15 @@ const CONTENT_USAGE = '(CONTENT | - | --file FILE | --json-content JSON)';
 const CONTENT_HELP = `  -                   the text of standard input, byte for byte
   --file FILE         the text of a file, byte for byte
   --json-content JSON any JSON value
-  --dedup-key KEY     identifies the item instead of its content`;
+  --dedup-key KEY     identifies the item instead of its content
+  --version-of KEY    the key of an object; the item is a duplicate only of its newest version
+  --version VERSION   with --version-of: your own whole number or time; a lower one than before is outdated`;
 const CONTENT_OPTIONS = {
   file: { type: 'string' },
   'json-content': { type: 'string' },
   'dedup-key': { type: 'string' },
+  'version-of': { type: 'string' },
+  version: { type: 'string' },
 } as const;
 
 export const isItemId = (text: string): boolean => /^(0|[1-9]\d{0,14})-(0|[1-9]\d{0,14})-(0|[1-9]\d{0,3})$/.test(text);
@@ -28,10 +32,11 @@ export const post: Command = {
     const { client, output, signal, values } = context;
     const key = textOf(values, 'key');
     const call = { signal, ...(key === undefined ? {} : { idempotencyKey: key }) };
-    const { kind, item, contentDiffers } = await client.saveBody(await bodyOf(context), call);
-    await output.json(output.isJson ? { outcome: kind, contentDiffers, item } : item);
+    const { kind, item, contentDiffers, outdated } = await client.saveBody(await bodyOf(context), call);
+    await output.json(output.isJson ? { outcome: kind, contentDiffers, outdated, item } : item);
     const remark = item.contentExpired ? ', and its content has expired' : '';
-    if (!output.isJson) output.say(contentDiffers === true ? `${kind}, with another content` : `${kind}${remark}`);
+    const doubt = outdated ? 'outdated: this newer version is saved' : `${kind}, with another content`;
+    if (!output.isJson) output.say(contentDiffers === true ? doubt : `${kind}${remark}`);
     return EXIT.ok;
   },
 };
@@ -51,6 +56,7 @@ export const find: Command = {
     const { item, kind, canonical, sha256 } = found;
     if (output.isJson) await output.json(found);
     else if (item !== null) await output.json(item);
+    else if (values['version-of'] !== undefined) output.say('The object has no newest version with this content.');
     else if (key !== undefined) output.say(`No item of this client has the deduplication key ${JSON.stringify(key)}.`);
     else output.say(`No item without a deduplication key has this content: ${kind} ${canonical}\nSHA-256 ${sha256}`);
     return item === null ? EXIT.notFound : EXIT.ok;
@@ -135,8 +141,9 @@ async function bodyOf(context: Context): Promise<string> {
   }
   const path = file ?? (positionals[0] === '-' ? '-' : undefined);
   const content = json ?? JSON.stringify(path === undefined ? positionals[0] : await textIn(path, context.signal));
-  const dedupKey = textOf(values, 'dedup-key');
-  return `{"content":${content}${dedupKey === undefined ? '' : `,"dedupKey":${JSON.stringify(dedupKey)}`}}`;
+  const [dedupKey, versionOf, version] = ['dedup-key', 'version-of', 'version'].map((name) => textOf(values, name));
+  const keys = JSON.stringify({ dedupKey, versionOf, version });
+  return `{"content":${content}${keys === '{}' ? '}' : `,${keys.slice(1)}`}`;
 }
 
 /** The text of a file, or of standard input for `-`. */

@@ -11,6 +11,7 @@ import { importItems } from './import-command.ts';
 import { erase, find, get, post, stats } from './item-commands.ts';
 import { listen } from './listen-command.ts';
 import { notices } from './notices-command.ts';
+import { objects } from './objects-command.ts';
 import { Output } from './output.ts';
 import { search } from './search-command.ts';
 import { setup } from './setup-command.ts';
@@ -25,6 +26,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   post,
   get,
   find,
+  objects,
   search,
   delete: erase,
   erase: erasePerson,

@@ -35,7 +35,8 @@ export function* importedItem(
     details: { ...own, ...shownHeaders(source, head) },
     original: originalOf({ content, details: own }, request, source),
   });
-  if ((details.dedupKey ?? details.versionOf) !== undefined) return { item: itemWith(details), lacksKey: false, earlier: [] };
+  if ((details.dedupKey ?? details.versionOf) !== undefined)
+    return { item: itemWith(details), lacksKey: false, earlier: [] };
 
   // A single event has its envelope only if the items of the source keep it.
   const listed = source.keepsEnvelope ? yield* findListed(source, body) : [];

@@ -49,7 +49,9 @@ const HARMLESS = {
   ImportedEvent: [...KEYS, 'type', 'headers'],
   ExportedItem: [
     ...KEYS,
-    ...'id versionNumber previousId firstSavedAt hasRawBytes headers noDelivery savedAt createdAt contentText'.split(' '),
+    ...'id versionNumber previousId firstSavedAt hasRawBytes headers noDelivery savedAt createdAt contentText'.split(
+      ' ',
+    ),
     ...within('request', 'receivedAt path spelling withheld isPartial postedBy body bodyBase64 proof'.split(' ')),
     ...within('request/proof', ['secret', 'several', 'isBearer', 'isOfUnpacked']),
   ],

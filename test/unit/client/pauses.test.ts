@@ -218,7 +218,7 @@ test('only a duplicate counts as one in a batch', async () => {
   const { client, requests } = clientWith([() => Response.json({ results })], { retry: false });
   const outcome = await client.saveBatch([1, 2, 3], { minimal: true });
   expect(outcome.results.map(({ kind }) => kind)).toEqual(['duplicate', 'duplicate', 'failed']);
-  expect(requests[0]?.headers.get('prefer')).toBe('status=per-item, return=minimal');
+  expect(requests[0]?.headers.get('prefer')).toBe('status=per-item, return=minimal, idempotency-key=random');
 });
 
 test('a problem keeps its details, also that of a proxy its status', () => {

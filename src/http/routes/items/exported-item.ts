@@ -2,7 +2,14 @@
 import { z } from 'zod';
 import { clientName } from '../../../features/auth/key-file.ts';
 import { checkJsonSteps } from '../../../model/body/json-check.ts';
-import { type Content, EncodedContent, type ItemDetails, MAX_CONTENT_LEVELS, type NewItem, type Original } from '../../../model/content.ts';
+import {
+  type Content,
+  EncodedContent,
+  type ItemDetails,
+  MAX_CONTENT_LEVELS,
+  type NewItem,
+  type Original,
+} from '../../../model/content.ts';
 import { onOneLine } from '../../../model/item.ts';
 import { canonicalSteps } from '../../../model/json/canonical-json.ts';
 import { decoded, encoded } from '../../../model/long-text.ts';
@@ -14,7 +21,16 @@ import { prepareFrame } from '../../../lib/zstd.ts';
 import { MAX_BODY_BYTES, MAX_HEADER_BYTES } from '../../server/limits.ts';
 import type { ProblemError } from '../../server/response/problems.ts';
 import { faultOfSubPath } from '../../server/request/sub-path.ts';
-import { checkedItem, contentOf, detailsOf, invalid, itemFields, readFields, type SentItem, versionFields } from './item-body.ts';
+import {
+  checkedItem,
+  contentOf,
+  detailsOf,
+  invalid,
+  itemFields,
+  readFields,
+  type SentItem,
+  versionFields,
+} from './item-body.ts';
 import type { SentJson } from '../../server/request/sent-json.ts';
 import type { ItemRouteDeps } from './deps.ts';
 

@@ -23,7 +23,17 @@ import { checkClient } from '../../admission/access/source-access.ts';
 import type { ImportReport } from './batch-result.ts';
 import type { Importing } from './batch-save.ts';
 import { fitsRequest, headerName, readExported, rejectUnstorable } from './exported-item.ts';
-import { checkedItem, contentOf, detailsOf, invalid, itemFields, readFields, readItem, type SentItem, versionFields } from './item-body.ts';
+import {
+  checkedItem,
+  contentOf,
+  detailsOf,
+  invalid,
+  itemFields,
+  readFields,
+  readItem,
+  type SentItem,
+  versionFields,
+} from './item-body.ts';
 import type { ItemRouteDeps } from './deps.ts';
 
 export const importQuery = z.strictObject({

@@ -71,7 +71,16 @@ export const outcomeOf = (result: SaveOutcome | Error): SaveMetricOutcome =>
 /** One item of a request. */
 type ItemToSave = Pick<
   SaveRequest,
-  'identity' | 'item' | 'source' | 'sender' | 'formerToken' | 'isWithdrawn' | 'instead' | 'upload' | 'arrivedMs' | 'trace'
+  | 'identity'
+  | 'item'
+  | 'source'
+  | 'sender'
+  | 'formerToken'
+  | 'isWithdrawn'
+  | 'instead'
+  | 'upload'
+  | 'arrivedMs'
+  | 'trace'
 > & {
   readonly token: RequestToken;
   readonly mode: (typeof SAVE_MODES)[number];
@@ -104,7 +113,21 @@ export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: Sa
   const startedMs = nowMs();
   const deadlineMs = startedMs + deps.saveDeadlineMs;
   submit(
-    { identity, item, source, sender, token, tokenKind, formerToken, deadlineMs, isWithdrawn, instead, upload, arrivedMs, trace },
+    {
+      identity,
+      item,
+      source,
+      sender,
+      token,
+      tokenKind,
+      formerToken,
+      deadlineMs,
+      isWithdrawn,
+      instead,
+      upload,
+      arrivedMs,
+      trace,
+    },
     (result) => {
       // Whoever has taken the item over records it.
       if (isWithdrawn?.() === true) return waiter(result);
