@@ -43,7 +43,8 @@ function namesIn({ paths, components: { schemas } }: Document) {
       names.push(...query, ...fieldsIn(requestBody), ...(query.includes('cursor') ? fieldsIn(responses['200']) : []));
     }
   }
-  return { known: new Set(names.map(spellingOf)), queries };
+  // Items have this field, but programs add it to URLs to get past a cache.
+  return { known: new Set(names.map(spellingOf).filter((name) => name !== 'version')), queries };
 }
 
 const { known, queries } = namesIn(JSON.parse(readFileSync(OPENAPI_FILE, 'utf8')) as Document);
