@@ -68,6 +68,9 @@ const ANSWERED: Readonly<Record<string, number>> = {
   'GET /v1/items/{id}/request': 404,
   'GET /v1/items/{id}/deliveries': 404,
   'GET /v1/items/{id}/timeline': 404,
+  'GET /v1/objects': 200,
+  'GET /v1/objects/newest': 422,
+  'GET /v1/objects/history': 422,
   'GET /v1/events': 200,
   'GET /v1/events/{id}': 404,
   'POST /v1/events/search': 200,
@@ -93,6 +96,7 @@ test('no route tells a partner anything of another one, and each shows it its ow
   const others = [
     await save('acme', { content: { price: 'secret', sku: 'A-1' }, dedupKey: 'secret-key' }),
     await save('acme', common),
+    await save('acme', { content: 'secret', versionOf: 'A-1' }),
     await save('acme', { order: 1, sku: 'A-1', note: 'secret' }, '/v1/sources/orders'),
   ];
   const own = [
@@ -133,7 +137,9 @@ test('no route tells a partner anything of another one, and each shows it its ow
       }
     }
   }
-  for (const id of others) {
+  for (const path of ['', '/newest', '/history'])
+    expect((await ask('bolt', `GET /v1/objects${path}?source=acme${path && '&versionOf=A-1'}`)).text).not.toMatch(leak);
+  for (const id of [...others, 'A-1']) {
     for (const route of ['POST /v1/events/search', 'POST /v1/items/search'])
       expect((await ask('bolt', route, { text: id })).text).not.toMatch(leak);
   }
@@ -183,7 +189,7 @@ test('no route tells a partner anything of another one, and each shows it its ow
   expect(followed.toSorted()).toEqual([...own, last].toSorted());
 
   // Other API keys keep their rights.
-  expect((await ask('admin', 'GET /v1/items')).json().items).toHaveLength(7);
+  expect((await ask('admin', 'GET /v1/items')).json().items).toHaveLength(8);
   const written = await save('writer', { content: 'written' });
   expect((await ask('writer', `GET /v1/items/${written}`)).status).toBe(403);
   expect((await ask('writer', 'POST /v1/items', common)).json().item.id).toBe(others[1]);
