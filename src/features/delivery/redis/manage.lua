@@ -287,27 +287,38 @@ do
   end
 
   -- Removes what a subscription knows of an erased item, because reasons can quote the content. Frees its order key, too.
-  local function forget(part, id, wasErased)
-    local state, item = find(part, id)
-    if state == STATE.leased then
-      local tries = triesOf(part, id)
-      tries.isErased = true
-      storeTries(part, id, tries)
-    elseif item then
-      finish(item, nil)
-    elseif wasErased and isAfter(id, part.pos) then
-      moveTo(part, part.pos, part.passed + 1)
+  local function forgetRead(part, ids)
+    local keys = list('HMGET', part.keys, unpack(ids))
+    -- Usually all are finished. Only an item with a key can be queued.
+    local hasUnfinished = command('ZCARD', part.open) + command('ZCARD', part.parked) > 0
+    for i, id in ipairs(ids) do
+      local state, item
+      if hasUnfinished or keys[i] then state, item = find(part, id) end
+      if state == STATE.leased then
+        local tries = triesOf(part, id)
+        tries.isErased = true
+        storeTries(part, id, tries)
+      elseif item then
+        finish(item, nil)
+      end
     end
-    command('ZREM', part.endings, withdrawalOf(id))
   end
 
   function run.forget(call)
-    local part, isForgotten = sweptPartOf(call.partition, call.name), {}
+    local part = sweptPartOf(call.partition, call.name)
     if not part.pos then return 1 end
-    for _, item in ipairs(call.items) do
-      forget(part, item.id, item.wasErased)
-      isForgotten[item.id] = true
+    local isForgotten, withdrawals, read, passed = {}, {}, {}, part.passed
+    for i, item in ipairs(call.items) do
+      isForgotten[item.id], withdrawals[i] = true, withdrawalOf(item.id)
+      if not isAfter(item.id, part.pos) then
+        read[#read + 1] = item.id
+      elseif item.wasErased then
+        passed = passed + 1
+      end
     end
+    if passed ~= part.passed then moveTo(part, part.pos, passed) end
+    if #read > 0 then forgetRead(part, read) end
+    command('ZREM', part.endings, unpack(withdrawals))
     for _, attempt in ipairs(list('XRANGE', part.failures, '-', '+')) do
       if isForgotten[attempt[2][2]] then command('XDEL', part.failures, attempt[1]) end
     end

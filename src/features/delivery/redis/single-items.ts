@@ -1,4 +1,5 @@
 // One item in its subscriptions: what became of it, what operators do with it, and forgetting it.
+import pLimit from 'p-limit';
 import type { ExpiredItem, Item } from '../../../model/item.ts';
 import { idBefore, idOf, type ItemPosition } from '../../../model/log-id.ts';
 import type { ItemStore } from '../../../model/ports.ts';
@@ -20,9 +21,9 @@ type Deps = { readonly masters: DeliveryMasters; readonly items: Pick<ItemStore,
 type Found = Item | ExpiredItem | null;
 
 /** Calls that are queued before a delivery. */
-const RESENT_AT_ONCE = 100;
-/** In one call, which the budget of the script cannot end. */
-const FORGOTTEN_AT_ONCE = 50;
+const QUEUED_AT_ONCE = 100;
+/** The budget of the script cannot end a call. */
+const FORGOTTEN_PER_CALL = 50;
 
 export class SingleItems {
   readonly #deps: Deps;
@@ -85,8 +86,8 @@ export class SingleItems {
       return reply === 'resent' || reply === 'repeated' ? [position] : [];
     };
     const resent: ItemPosition[] = [];
-    for (let from = 0; from < positions.length; from += RESENT_AT_ONCE)
-      resent.push(...(await Promise.all(positions.slice(from, from + RESENT_AT_ONCE).map(resendOne))).flat());
+    for (let from = 0; from < positions.length; from += QUEUED_AT_ONCE)
+      resent.push(...(await Promise.all(positions.slice(from, from + QUEUED_AT_ONCE).map(resendOne))).flat());
     return resent;
   }
 
@@ -95,8 +96,8 @@ export class SingleItems {
     const all = replayed.map(({ position, key }) => ({ partition: position.partition, id: idOf(position), key }));
     // Order queues span the partitions, which are then all on one master.
     for (const [partition, some] of Map.groupBy(all, (one) => (orderKey === undefined ? one.partition : 0))) {
-      for (let from = 0; from < some.length; from += RESENT_AT_ONCE) {
-        const items = some.slice(from, from + RESENT_AT_ONCE);
+      for (let from = 0; from < some.length; from += QUEUED_AT_ONCE) {
+        const items = some.slice(from, from + QUEUED_AT_ONCE);
         await this.#deps.masters.at(partition, 'replay', { name, filterText: filterText(subscription), items });
       }
     }
@@ -114,10 +115,12 @@ export class SingleItems {
 
   async forget(partition: number, all: readonly Forgotten[]): Promise<void> {
     const names = await this.#namesAt({ partition });
-    for (let from = 0; from < all.length; from += FORGOTTEN_AT_ONCE) {
-      const items = all.slice(from, from + FORGOTTEN_AT_ONCE);
-      await Promise.all(names.map((name) => this.#deps.masters.at(partition, 'forget', { name, partition, items })));
+    const calls: DeliveryCalls['forget']['args'][] = [];
+    for (let from = 0; from < all.length; from += FORGOTTEN_PER_CALL) {
+      const items = all.slice(from, from + FORGOTTEN_PER_CALL);
+      calls.push(...names.map((name) => ({ name, partition, items })));
     }
+    await pLimit(QUEUED_AT_ONCE).map(calls, (args) => this.#deps.masters.at(partition, 'forget', args));
   }
 
   async redact(position: ItemPosition, text: string): Promise<void> {
