@@ -182,8 +182,11 @@ export class SubscriptionJournal {
         written.push(before);
         continue;
       }
-      const entries = await scanOf(part).entries(stateOf(part), queues);
-      const queued = queues.items.get(part.state.partition)?.keys() ?? [];
+      // Other partitions have only the queues of their own objects.
+      const hasOwn = part !== home && Boolean(part.glance.sizes['orderQueues']);
+      const own = hasOwn ? await scanOf(part).queues(positions) : part === home ? queues : NO_QUEUES;
+      const entries = await scanOf(part).entries(stateOf(part), queues, own);
+      const queued = [queues, own].flatMap(({ items }) => [...(items.get(part.state.partition)?.keys() ?? [])]);
       const unfinished = unfinishedIn(entries.open.keys(), entries.parked.keys(), queued);
       written.push({ ...now, unfinished, ...this.#addEntries(draft, entries, before) });
     }

@@ -101,7 +101,7 @@ do
   local function giveTurnIfFirst(item)
     local name = item.part.name
     if memberWith(queuesOf(name), item.key) ~= queueMemberOf(item) then return end
-    for _, member in ipairs(membersInQueue(name, item.key)) do
+    for _, member in ipairs(membersInQueue(item)) do
       local other = withScore(queuedIn(name, member))
       if other.score or parkedAt(other.part, other.id) then return end
     end

@@ -138,7 +138,7 @@ test('a state counts only on the connection that has confirmed it', async () => 
   const scan = new SubscriptionScan(archiverStore.keyspace, former, 'billing', 10);
   await expect(scan.queues(new Map())).rejects.toThrow('has changed');
   using laterReads = vi.spyOn(former.connection.redis, 'zrange');
-  await expect(scan.entries(new Map(), NO_QUEUES)).rejects.toThrow('has changed');
+  await expect(scan.entries(new Map(), NO_QUEUES, NO_QUEUES)).rejects.toThrow('has changed');
   expect(laterReads).not.toHaveBeenCalled();
 });
 

@@ -14,12 +14,13 @@ import { RedisItemStore } from '../../src/features/items/redis/read/item-store.t
 import { entryOf } from '../../src/features/archive/redis/archived-entry.ts';
 import { openArchive } from '../../src/features/archive/redis/open-archive.ts';
 import type { Subscription } from '../../src/features/delivery/deliveries.ts';
+import { possibleDigests } from '../../src/model/content.ts';
 import { loginAs, type Role } from '../../stack/secrets.ts';
 import { DONE, idsOf, subscribe } from './delivery-examples.ts';
 import { atEnd } from './ending.ts';
 import { MemoryFiles } from './memory-files.ts';
 import { itemOf } from './numbered-partition.ts';
-import { command, onlyShard, recordingObservers } from './open-store.ts';
+import { onlyShard, recordingObservers } from './open-store.ts';
 
 const PARTITIONS = [0, 1, 2];
 const NAME = 'example';
@@ -55,6 +56,8 @@ type Options = {
   readonly files?: MemoryFiles;
   readonly limits?: Partial<Limits>;
   readonly subscription?: Partial<Subscription>;
+  /** The field `order` of a content is the key of its object. */
+  readonly hasVersions?: boolean;
 };
 
 /** With the files of another one, it is a Redis that waits for `open` to be rebuilt. */
@@ -86,10 +89,14 @@ export function journaledSubscription(connections: Awaited<ReturnType<typeof con
   async function save(contents: readonly object[]): Promise<string[]> {
     const writes = redis.multi();
     const ids = contents.map((content) => {
-      const [partition, id] = [saved++ % PARTITIONS.length, `${++lastMs}-0`];
-      const item = { ...itemOf(saved, partition, JSON.stringify(content)), kind: 'json' } as const;
+      const object = options.hasVersions && 'order' in content ? Number(content.order) : undefined;
+      const [partition, id] = [(object ?? saved) % PARTITIONS.length, `${++lastMs}-0`];
+      const details = object === undefined ? {} : { versionOf: String(object), versionNumber: saved + 1 };
+      const version = object !== undefined && { details: JSON.stringify(details) };
+      const item = { ...itemOf(++saved, partition, JSON.stringify(content)), kind: 'json', ...version } as const;
       writes.xadd(itemsKey(keyspace, partition), id, ...entryOf(item)[1]);
-      writes.hset(indexKey(keyspace, partition, 0), command({ kind: 'json', text: item.content }).identity.digest, id);
+      const [digest] = possibleDigests({ content: { kind: 'json', text: item.content }, details }, item.source);
+      writes.hset(indexKey(keyspace, partition, 0), Buffer.from(digest, 'hex'), id);
       writes.hset(countsKey(keyspace, 0), 'clock', id).hincrby(countsKey(keyspace, partition), 'saved', 1);
       return `${id}-${partition}`;
     });

@@ -1,6 +1,7 @@
 // Subscriptions in the shared Redis deployment, with a key prefix of their own.
 import { randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
+import { identityOf } from '../../src/model/content.ts';
 import { formatItemId } from '../../src/model/log-id.ts';
 import { RedisDeliveries } from '../../src/features/delivery/redis/deliveries.ts';
 import { positionAt } from './delivery-examples.ts';
@@ -30,6 +31,21 @@ export async function openRedisStore(partitions = 4) {
         contents.map((one) => JSON.stringify(one)),
         source,
       ),
+    async saveVersion(versionOf: string, content: object, source = 'anonymous'): Promise<string> {
+      const usual = command({ kind: 'json', text: JSON.stringify(content) }, { source });
+      const item = { ...usual.item, details: { versionOf } };
+      const upload = { token: usual.token, attempt: '-', line: 0, wantsOnlyId: false };
+      const version = {
+        upload,
+        tokenKind: 'random',
+        mayBeSaved: false,
+        arrivedMs: undefined,
+        examined: undefined,
+      } as const;
+      return (await saved(store, { ...usual, identity: identityOf(item, source), item, version }))
+        .map(formatItemId)
+        .join();
+    },
     erase: (id: string) => store.erasure.erase(positionAt(id)),
     expireAll: () => expire(redis, keyspace, -60_000),
     instance: async (options: Options = {}, connection: Redis = redis): Promise<RedisDeliveries> => {

@@ -115,7 +115,7 @@ test('nothing moves if an idempotency key would be left behind', async () => {
 
 test('nothing moves while items wait in order queues', async () => {
   await inOrigin.sadd(subscriptionsKey(keyspace, 0), 'billing');
-  await inOrigin.hset(keysOfSubscription(keyspace, 0, 'billing').orderQueues, 'customer 7', '1');
+  await inOrigin.zadd(keysOfSubscription(keyspace, 0, 'billing').orderQueues, 0, 'c7 1-0 0');
   await expect(importUntil('cannot keep the order')).rejects.toThrow('remove orderKey from the subscription "billing"');
   expect(await inOrigin.get(LOCK)).toBeNull();
 });

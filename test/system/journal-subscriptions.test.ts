@@ -49,13 +49,15 @@ describe.each([
   ['without order keys', {}],
   ['with order keys', ORDERED],
   ['with order keys that parked items give up', { ...ORDERED, whenParked: 'continue' }],
-] as const)('%s', (_, subscription) => {
+  ['with versions of objects', {}],
+] as const)('%s', (title, subscription) => {
+  const hasVersions = title.includes('versions');
   /** Of so many order keys, the order is certain. */
-  const orders = 'orderKey' in subscription && !('whenParked' in subscription) ? 11 : 0;
+  const orders = hasVersions || ('orderKey' in subscription && !('whenParked' in subscription)) ? 11 : 0;
 
   test.each(SEEDS)('a rebuild skips nothing, though items move before each read (seed %i)', async (seed) => {
     const dice = new Dice(seed);
-    const site = await start({ subscription, limits: { entriesPerStep: 4 } });
+    const site = await start({ subscription, hasVersions, limits: { entriesPerStep: 4 } });
     const ids = await site.save(numbered(90).map(({ n }) => ({ n, order: n % 11 })));
     const confirmed = new Set<string>();
     const move = async (): Promise<void> => {
@@ -88,7 +90,7 @@ describe.each([
   });
 
   test('if nothing moves, a rebuild gives the same keys', async () => {
-    const site = await start({ subscription });
+    const site = await start({ subscription, hasVersions });
     await site.save(numbered(60).map(({ n }) => ({ n, ...(n % 5 > 0 && { order: n % 7 }) })));
     for (const result of [PARK, LATER, DONE, PARK]) {
       await site.settle(await site.take({ max: 4 }), result);

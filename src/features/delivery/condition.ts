@@ -2,10 +2,9 @@
 import { isLongNumber } from '../../lib/json-file/json-syntax.ts';
 import { JsonValue } from '../../model/body/json-value.ts';
 import type { NewItem } from '../../model/content.ts';
-import type { ItemSelector } from '../../model/field-selector.ts';
 import { compareNumbers } from '../../model/json/canonical-number.ts';
 import type { Steps } from '../../lib/slices.ts';
-import { eachValueAt } from './item-values.ts';
+import { eachValueAt, type ValueSelector } from './item-values.ts';
 
 export const DECIMAL = /^-?\d+(?:\.\d+)?(?:e[-+]?\d+)?$/i;
 
@@ -24,7 +23,11 @@ export type Operators = Tests & {
 export type Choice = Scalar | Operators;
 
 /** The field path must meet one of the choices. `text` is the field path as it was written. */
-export type Condition = { readonly selector: ItemSelector; readonly text: string; readonly choices: readonly Choice[] };
+export type Condition = {
+  readonly selector: ValueSelector;
+  readonly text: string;
+  readonly choices: readonly Choice[];
+};
 
 /** A long number is a text in the file. In an item, it has its canonical form. */
 export function asInItems(given: Scalar): string {

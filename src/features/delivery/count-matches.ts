@@ -59,7 +59,7 @@ export async function countMatches(
       }
       await yieldIfDue();
       const wanted = position.ms < endMs ? await decideSoon(subscription, item) : null;
-      if (wanted !== null) last.items.push({ position, key: wanted.key });
+      if (wanted !== null) last.items.push({ position, ...wanted });
     }
     from = page.next;
   }

@@ -31,7 +31,8 @@ export type Subscription = {
   readonly where?: readonly Condition[] | undefined;
   /**
    * A field path. Items with the same value there are delivered one after the other, in the order in which they
-   * were saved; the next one only after the last one is done. Items without such a value wait for nobody.
+   * were saved; the next one only after the last one is done. Items without such a value wait for nobody, but
+   * a version always waits for the earlier ones of its object.
    */
   readonly orderKey?: string | undefined;
   /** Whether later items with the same order key wait for a parked one. By default they do, so that it cannot overwrite them. */

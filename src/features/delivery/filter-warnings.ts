@@ -1,12 +1,11 @@
 // Finds sources, filters, order keys and versions of a subscription that cannot match, or that probably mean something else.
 import { isCredentialName } from '../../model/credentials.ts';
-import type { ItemSelector } from '../../model/field-selector.ts';
 import type { Item } from '../../model/item.ts';
 import { nameIn, SERVICE_SPACE, spaceOf } from '../../model/space.ts';
 import { type Choice, comparisonsIn, type Condition, difference, type Operators } from './condition.ts';
 import { typeWarningsOf } from './templates/content-type.ts';
 import { meets } from './item-filter.ts';
-import { selectorIn, type Value, valuesAt } from './item-values.ts';
+import { selectorIn, type Value, valuesAt, type ValueSelector } from './item-values.ts';
 import type { OutdatedRule } from './outdated-rule.ts';
 import { type Reach, takesSource, takesSpace } from './taken-spaces.ts';
 import type { RequestTemplate } from './templates/request-template.ts';
@@ -91,12 +90,23 @@ function ofCondition({ selector, choices }: Condition, items: readonly Item[]): 
 
 const ONLY_OBJECTS = 'recent items have an object there; name one of its fields';
 
-function ofOrderKey(selector: ItemSelector, items: readonly Item[]): string[] {
+function ofOrderKey(selector: ValueSelector, items: readonly Item[]): string[] {
   const missing = whyMissing(selector, items) ?? (isAlwaysObject(selector, items) ? ONLY_OBJECTS : null);
   if (missing !== null) return [`${missing}. Items without an order key have no order`];
+  if (changesWithinObject(selector, items)) return [CHANGES_WITHIN_OBJECT];
   const hasSeveral =
     ('path' in selector && selector.path.includes('*')) || items.some((item) => valuesAt(selector, item, 2).length > 1);
   return hasSeveral ? ['an item can have several values there, and only the first one counts'] : [];
+}
+
+const CHANGES_WITHIN_OBJECT =
+  'versions of one object have different values there, so a version can overtake an earlier one if the one between them is filtered out or dropped. Use versionOf';
+
+function changesWithinObject(selector: ValueSelector, items: readonly Item[]): boolean {
+  const versions = items.filter(({ details }) => details.versionOf !== undefined);
+  return Map.groupBy(versions, ({ source, details }) => `${source}\n${details.versionOf}`)
+    .values()
+    .some((some) => new Set(some.map((item) => valuesAt(selector, item, 1)[0]?.scalar)).size > 1);
 }
 
 const NO_VERSION = `recent items have no version there: one whole number of up to ${MAX_VERSION_DIGITS} digits, or a time that is not in the future`;
@@ -118,12 +128,12 @@ function ofOutdated(rule: OutdatedRule, items: readonly Item[]): string[] {
       check('steps', [path], (item) => stepOf(rule, item) !== '', 'recent items have none of these values'),
     ),
     ...per.flatMap((path) =>
-      check('per', [path], () => !isAlwaysObject(selectorIn(path) as ItemSelector, items), ONLY_OBJECTS),
+      check('per', [path], () => !isAlwaysObject(selectorIn(path) as ValueSelector, items), ONLY_OBJECTS),
     ),
   ];
 }
 
-function whyMissing(selector: ItemSelector, items: readonly Item[]): string | null {
+function whyMissing(selector: ValueSelector, items: readonly Item[]): string | null {
   if (items.some((item) => valuesAt(selector, item, 1).length > 0)) return null;
   const name = 'name' in selector ? selector.name : null;
   if (name !== null && isCredentialName(name)) return 'this looks like a credential, and those are not stored';
@@ -134,7 +144,7 @@ function whyMissing(selector: ItemSelector, items: readonly Item[]): string | nu
 
 const isObject = ({ scalar }: Value): boolean => scalar === undefined;
 
-function isAlwaysObject(selector: ItemSelector, items: readonly Item[]): boolean {
+function isAlwaysObject(selector: ValueSelector, items: readonly Item[]): boolean {
   const first = items.flatMap((item) => valuesAt(selector, item, 1));
   return first.length > 0 && first.every(isObject) && items.every((item) => valuesAt(selector, item).every(isObject));
 }

@@ -81,7 +81,7 @@ export type CountedTrouble = Trouble & { readonly attempts: number };
 export type StoredReason = { readonly subscription: string; readonly position: ItemPosition; readonly reason: string };
 
 /** An item that a subscription wants, with the digest of its order key; see `decide`. */
-export type Replayed = { readonly position: ItemPosition; readonly key: string };
+export type Replayed = { readonly position: ItemPosition; readonly key: string; readonly previous?: string };
 
 /** The reason of an item that `park` has set aside, as in manage.lua. */
 export const PARKED_BY_OPERATOR = 'parked by an operator';

@@ -72,6 +72,8 @@ export const fieldPathOr = (word: string) =>
 
 /** As an order key: all items of a source have the same one. */
 export const BY_SOURCE = 'source';
+/** The order key of a subscription without one. */
+export const BY_OBJECT = 'versionOf';
 
 /** The field `where` of the subscriptions file. */
 export const where = z.record(fieldPath, oneOrMore(choice)).transform((entries) =>

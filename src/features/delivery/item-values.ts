@@ -22,16 +22,21 @@ const foundBy = <Found extends object>(steps: Walk<Found>, most = Infinity): Fou
 
 export const A_FIELD_PATH = 'a JSON pointer like /order/id, or like header:x-topic or query:shop';
 
-/** Parses `/type`, `body:/type`, `header:x-shopify-topic`, `query:shop` or `path`. Returns null if the text is invalid. */
-export const selectorIn = (text: string): ItemSelector | null =>
-  text === 'path' ? SUB_PATH : parseSelector(text, { allowsBarePointer: true, allowsAnyParameter: true });
+/** What a field path names. */
+export type ValueSelector = ItemSelector | { readonly place: 'versionOf' } | { readonly place: 'versionNumber' };
+
+/** Parses `/type`, `body:/type`, `header:x-shopify-topic`, `query:shop`, `path`, `versionOf` or `versionNumber`. Null if it is invalid. */
+export function selectorIn(text: string): ValueSelector | null {
+  if (text === 'versionOf' || text === 'versionNumber') return { place: text };
+  return text === 'path' ? SUB_PATH : parseSelector(text, { allowsBarePointer: true, allowsAnyParameter: true });
+}
 
 /** The first values at this field path, but `null`. If a list is there, its elements. */
-export const valuesAt = (at: ItemSelector, item: NewItem, most = Infinity): readonly Value[] =>
+export const valuesAt = (at: ValueSelector, item: NewItem, most = Infinity): readonly Value[] =>
   foundBy(eachValueAt(at, item), most);
 
 /** The same as `valuesAt`, one by one. */
-export function* eachValueAt(at: ItemSelector, item: NewItem): Walk<Value> {
+export function* eachValueAt(at: ValueSelector, item: NewItem): Walk<Value> {
   if (at.place !== 'body') {
     for (const scalar of yield* textsInHead(at, item)) yield { scalar, isElement: false };
     return;
@@ -46,7 +51,9 @@ export function* eachValueAt(at: ItemSelector, item: NewItem): Walk<Value> {
 const valueOf = ({ isNull, scalar }: JsonValue, isElement: boolean): Value | null =>
   isNull ? null : { scalar, isElement };
 
-function* textsInHead(at: Exclude<ItemSelector, { place: 'body' }>, item: NewItem): Steps<readonly string[]> {
+function* textsInHead(at: Exclude<ValueSelector, { place: 'body' }>, item: NewItem): Steps<readonly string[]> {
+  if (at.place === 'versionOf' || at.place === 'versionNumber')
+    return [item.details[at.place] ?? []].flat().map(String);
   const { path, query = '', headers } = item.original ?? {};
   if (at.place === 'path') return path === undefined ? [] : [unescape(path)];
   const type = headers?.['content-type'] ?? '';

@@ -1,17 +1,22 @@
 // Decides whether a subscription wants an item, and what became of one that it has decided about.
 import { hash } from 'node:crypto';
 import type { ExpiredItem, Item } from '../../model/item.ts';
+import { idOf, parseItemId } from '../../model/log-id.ts';
 import { spaceOf } from '../../model/space.ts';
 import { atOnce, inSlices, type Steps } from '../../lib/slices.ts';
 import type { Subscription } from './deliveries.ts';
 import type { Outcome, ResendOptions, ResendOutcome } from './item-delivery.ts';
-import { digestOf, findOrderKey, meets, meetsAll, where as whereSchema } from './item-filter.ts';
+import { BY_OBJECT, digestOf, findOrderKey, meets, meetsAll, where as whereSchema } from './item-filter.ts';
 import { mayHoldSpace, type Reach, takesSource } from './taken-spaces.ts';
 
 type Filter = Reach & Pick<Subscription, 'where'>;
 
-/** The digest of the order key of a wanted item, or empty. */
-export type Wanted = { readonly key: string };
+export type Wanted = {
+  /** The digest of its order key, or empty. */
+  readonly key: string;
+  /** The stream id of the version before it, if that can have another key. See `keyAfter` in states.lua. */
+  readonly previous?: string;
+};
 
 export type Decision = Wanted | null | Promise<Wanted | null>;
 
@@ -42,14 +47,25 @@ function* deciding(subscription: Subscription, item: Item): Steps<Wanted | null>
   const { where = [] } = subscription;
   if (item.details.noDelivery === true || !takesSource(subscription, item.source)) return null;
   if (where.length > 0 && !(yield* meetsAll(where, item))) return null;
-  return { key: yield* findQueue(subscription, item) };
+  const key = yield* findQueue(subscription, item);
+  const { previousId } = item.details;
+  const previous = previousId === undefined || isByObject(subscription) ? null : parseItemId(previousId);
+  return previous === null ? { key } : { key, previous: idOf(previous) };
 }
 
 /** The order queue of an item; empty for none. */
 export const queueOf = (subscription: Subscription, item: Item): string => atOnce(findQueue(subscription, item));
 
-function* findQueue({ orderKey, spaces }: Subscription, item: Item): Steps<string> {
-  const key = orderKey === undefined ? '' : yield* findOrderKey(orderKey, item);
+const isByObject = ({ orderKey = BY_OBJECT }: Subscription): boolean => orderKey === BY_OBJECT;
+
+/** Such a queue is in the partition of the object, see parts.lua. Other keys are hexadecimal, and sort before it. */
+const OBJECT_QUEUE = 'v';
+export const isQueueOfObject = (key: string): boolean => key.startsWith(OBJECT_QUEUE);
+
+function* findQueue({ orderKey = BY_OBJECT, spaces }: Subscription, item: Item): Steps<string> {
+  const key = orderKey === BY_OBJECT ? '' : yield* findOrderKey(orderKey, item);
+  const { versionOf } = item.details;
+  if (key === '' && versionOf !== undefined) return OBJECT_QUEUE + digestOf(`${item.source}\n${versionOf}`).slice(1);
   // Two partners can both have an order 1001.
   return key === '' || spaces === undefined ? key : digestOf(`${spaceOf(item.source)}/${key}`);
 }
@@ -97,11 +113,11 @@ export function refusalToResend(
 
 /**
  * The order queue that a finished item joins when it is resent. Empty for none. Without `keepOrder`, a list gets a queue of its
- * own, because programs rely on a resend that no parked item holds up.
+ * own, because programs rely on a resend that no parked item holds up. A version always keeps the order of its object.
  */
 export function resendQueueOf(subscription: Subscription, item: Item, options: ResendOptions): string {
   const key = queueOf(subscription, item);
-  if (key === '' || options.keepOrder === true) return key;
+  if (key === '' || options.keepOrder === true || item.details.versionOf !== undefined) return key;
   // compare.lua keeps versions apart, and knows only one queue for each object.
   if (options.batch === undefined || subscription.outdated !== undefined) return '';
   return hash('sha1', key + options.batch).slice(0, key.length);

@@ -5,7 +5,7 @@ import { parseFile, readBy } from '../../lib/json-file/json-file.ts';
 import { inSpace, MANY_SPACES, SERVICE_SOURCES, SERVICE_SPACE } from '../../model/space.ts';
 import type { Subscription } from './deliveries.ts';
 import type { Condition } from './condition.ts';
-import { orderKey, where } from './item-filter.ts';
+import { BY_OBJECT, orderKey, where } from './item-filter.ts';
 import { outdatedRule } from './outdated-rule.ts';
 import { isChatFormat, type PushTarget, pushTarget } from './push-target.ts';
 import { lackingInNotices } from './templates/request-template.ts';
@@ -124,7 +124,7 @@ const subscription = z
     orderKey: orderKey
       .optional()
       .describe(
-        'A field path. Items with the same value there are delivered one after the other, in the order in which they were saved. With `source`, that holds for all items of a source. It is not available with Redis Cluster.',
+        'A field path. Items with the same value there are delivered one after the other, in the order in which they were saved. With `source`, that holds for all items of a source. It is not available with Redis Cluster. Unset: only the versions of each object are in order, also with Redis Cluster.',
       ),
     whenParked: z
       .enum(['wait', 'continue'])
@@ -148,6 +148,11 @@ const subscription = z
   .refine((given) => given.orderKey !== undefined || given.whenParked === undefined, {
     path: ['whenParked'],
     message: 'needs orderKey: without an order, no item waits for a parked one',
+  })
+  .refine((given) => given.orderKey !== BY_OBJECT || given.whenParked !== 'continue' || given.outdated !== undefined, {
+    path: ['whenParked'],
+    message:
+      'needs "outdated": {"version": "versionNumber"}, or the retry of a parked version would overwrite a newer one',
   })
   .refine((given) => given.orderKey !== undefined || given.outdated === undefined, {
     path: ['outdated'],

@@ -53,7 +53,9 @@ export function stepOf({ steps = {} }: Pick<OutdatedRule, 'steps'>, item: Item):
 
 /** The kind and the digits of the first value at these field paths. Null if there is none, or if it is no version. */
 export function versionAt(paths: readonly string[], item: Item): string | null {
-  if (paths[0] === BY_ARRIVAL) return arrivalOf(item);
+  // The numbers of an object begin again after all its versions were erased. Their arrival has the same order, and never does.
+  const isNumbered = paths[0] === 'versionNumber' && item.details.versionNumber !== undefined;
+  if (paths[0] === BY_ARRIVAL || isNumbered) return arrivalOf(item);
   const text = paths.map((path) => textAt(path, item)).find((found) => found !== undefined);
   return typeof text === 'string' ? sortableVersion(text, Date.parse(item.createdAt)) : null;
 }

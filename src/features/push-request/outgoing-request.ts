@@ -47,9 +47,11 @@ const USER_AGENT = { 'user-agent': 'item-integration' };
 const ID_HEADER = 'item-integration-id';
 const FRESHNESS_HEADER = 'item-integration-freshness';
 const SPACE_HEADER = 'item-integration-space';
+const OBJECT_HEADER = 'item-integration-version-of';
+const NUMBER_HEADER = 'item-integration-version-number';
 /** PHP and other CGI servers read `_` and `.` in a name like `-`. */
 const isTrustedHeader = (name: string): boolean =>
-  [FRESHNESS_HEADER, SPACE_HEADER].includes(name.replaceAll(/[_.]/g, '-'));
+  [FRESHNESS_HEADER, SPACE_HEADER, OBJECT_HEADER, NUMBER_HEADER].includes(name.replaceAll(/[_.]/g, '-'));
 
 /** A signed time must still be recent when the request arrives, also by a clock that differs. */
 const MAX_SHARED_AGE_MS = USUAL_TOLERANCE_MS - 60_000;
@@ -71,6 +73,11 @@ export function requestFor(
     ...destination.headers,
     ...(freshness && { [FRESHNESS_HEADER]: freshness }),
     ...(item.space && { [SPACE_HEADER]: item.space }),
+    ...(item.versionOf !== undefined && {
+      // A key can have line breaks, and any other character.
+      [OBJECT_HEADER]: encodeURIComponent(item.versionOf),
+      [NUMBER_HEADER]: String(item.versionNumber),
+    }),
   };
   if (item.original === undefined) {
     const ours = standardHeaders({}, item.id, item.json, keys, nowMs);
@@ -84,7 +91,7 @@ export function requestFor(
   const request = { ...head, method: method ?? head.method, body };
   const signed = signAnew(request, destination.signerOf(item), { url: addressFor(destination, head.path), nowMs });
   const isNeeded = (name: string): boolean => Object.hasOwn(item.headers ?? {}, name) || isRead(name, ways);
-  // A handler trusts the freshness and the space, so they never come from the sender.
+  // A handler trusts the freshness, the space and the version, so they never come from the sender.
   const passed = Object.entries(passedHeaders(signed.headers, isNeeded));
   const ofSender = Object.fromEntries(passed.filter(([name]) => !isTrustedHeader(name)));
   const ours = standardHeaders(ofSender, item.id, signed.body, keys, nowMs);

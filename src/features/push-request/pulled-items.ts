@@ -18,6 +18,8 @@ export type PulledItem = {
   readonly source: string;
   /** Only from a subscription with `spaces`. Null for the default space. */
   readonly space?: string | null | undefined;
+  readonly versionOf?: string | undefined;
+  readonly versionNumber?: number | undefined;
   /** Those that its source lists in `headers`. */
   readonly headers?: Readonly<Record<string, string>>;
   /** The JSON of the whole item. */

@@ -88,7 +88,8 @@ export function requestWriter(
 
   function requestTo(to: Destination, item: PulledItem, own: string | null, { nowMs, freshness }: Attempt): Prepared {
     if (as === 'original') return requestFor(item, to, nowMs, freshness);
-    const plain = { id: item.id, source: item.source, space: item.space, json: item.json };
+    const { id, source, json, versionOf, versionNumber } = item;
+    const plain = { id, source, space: item.space, json, versionOf, versionNumber };
     if (own === null && isChatFormat(as)) return chatRequestFor(as, plain, to, nowMs);
     return requestFor(own === null ? plain : { ...plain, json: Buffer.from(own) }, to, nowMs, freshness);
   }
@@ -143,13 +144,14 @@ function fixedPartOf(url: URL): URL {
 const besidePlaceholders = ({ pathname, searchParams }: URL): string[] =>
   [...pathname.split('/'), ...searchParams.values()].flatMap(literalsIn).filter(isUnusualWord);
 
-function itemIn({ id, source, headers, json, original }: PulledItem, space: string | undefined): Item {
+function itemIn(pulled: PulledItem, space: string | undefined): Item {
+  const { id, source, headers, json, original, versionOf, versionNumber } = pulled;
   const whole = JsonValue.in(json) as JsonValue;
   const [value] = whole.step('content') as [JsonValue];
   const content = value.isString
     ? ({ kind: 'string', text: value.scalar ?? '' } as const)
     : new EncodedContent('json', value.bytes);
-  const details: ItemDetails = headers === undefined ? {} : { headers };
+  const details: ItemDetails = { ...(headers && { headers }), ...(versionNumber && { versionOf, versionNumber }) };
   const createdAt = whole.scalarAt(['createdAt']) ?? '';
   return { id, source: inSpace(space, source), createdAt, content, details, ...(original && { original }) };
 }

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 import { LOCKS_MAX_AGE_MS } from '../../app/topology/open-migration.ts';
+import { isQueueOfObject } from '../../features/delivery/selection.ts';
 import {
   IMPORTING,
   IN_CLUSTER,
@@ -160,7 +161,9 @@ async function importPartition(resharding: Resharding, partition: number, origin
 /** Throws if items wait for others with the same order key, which may be in another partition. */
 async function checkOrder({ keyspace, source }: Move): Promise<void> {
   for (const name of await source.smembers(subscriptionsKey(keyspace, 0))) {
-    if ((await source.exists(keysOfSubscription(keyspace, 0, name).orderQueues)) === 1) {
+    const { orderQueues } = keysOfSubscription(keyspace, 0, name);
+    const [first] = await source.zrange(orderQueues, '0', '0');
+    if (first !== undefined && !isQueueOfObject(first)) {
       throw new Error(
         `a Redis Cluster cannot keep the order of items: remove orderKey from the subscription "${name}", and repeat the command`,
       );

@@ -226,8 +226,8 @@ export const rejectedKeys = (keyspace: Keyspace) => {
 };
 
 /**
- * The keys of a subscription in a partition that the archive keeps, and that move with it. `orderQueues` exists only in partition
- * 0 of a Sentinel deployment. Those of `features/delivery/redis/versions.lua` are left out, because each journal file
+ * The keys of a subscription in a partition that the archive keeps, and that move with it. Only in partition 0 of a Sentinel
+ * deployment, `orderQueues` has items of other partitions. Those of `features/delivery/redis/versions.lua` are left out, because each journal file
  * would have all of them.
  */
 export const keysOfSubscription = (keyspace: Keyspace, partition: number, name: string) => {

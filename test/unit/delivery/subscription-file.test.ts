@@ -38,7 +38,7 @@ test('the examples of the documentation are right', () => {
   const examples = [...page.matchAll(/```json\n(\{.*?)```/gs)].map(([, text = '']) => [
     ...readSubscriptions(text).keys(),
   ]);
-  expect(examples).toEqual([['billing', 'warehouse'], ['invoices'], ['build']]);
+  expect(examples).toEqual([['billing', 'warehouse'], ['prices'], ['invoices'], ['build']]);
 });
 
 test('every mistake has a line with its field path', () => {

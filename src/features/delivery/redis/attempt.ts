@@ -18,7 +18,7 @@ export type Attempt = Partial<Versioned> & {
 };
 
 const ATTEMPT =
-  /^(\d{1,4})-(\d{1,15}-\d{1,15})\.(\d{1,9})\.(\d{1,9})\.([0-9a-f]{0,16})(?:\.([0-3])(?:\.([0-9a-f]+)\.([nts]\d*-\d*))?)?$/;
+  /^(\d{1,4})-(\d{1,15}-\d{1,15})\.(\d{1,9})\.(\d{1,9})\.(v?[0-9a-f]{0,16})(?:\.([0-3])(?:\.([0-9a-f]+)\.([nts]\d*-\d*))?)?$/;
 
 export function formatAttempt({ partition, id, key, serial, replay, freshness, object, version }: Attempt): string {
   const start = `${partition}-${id}.${serial}.${replay}.${key}`;

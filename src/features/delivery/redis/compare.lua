@@ -30,12 +30,12 @@ do
   end
 
   -- The item of an order queue that is open or parked. That is the first, except after `requeue` and `readmit`.
-  local function currentInQueue(name, key)
+  local function currentInQueue(part, key)
     local function isCurrent(item) return withScore(item).score or parkedAt(item.part, item.id) end
-    local first = firstInQueue(name, key)
+    local first = firstInQueue(itemOf(part, nil, key))
     if not first or isCurrent(first) then return first end
-    for _, member in ipairs(membersInQueue(name, key)) do
-      local item = queuedIn(name, member)
+    for _, member in ipairs(membersInQueue(first)) do
+      local item = queuedIn(part.name, member)
       if isCurrent(item) then return item end
     end
   end
@@ -47,7 +47,7 @@ do
     if other and other ~= own and isAtWorker(home, other) then return false end
     if other then command('ZREM', home.unqueued, other) end
     if item.key == one.orderKey then return true end
-    local current = currentInQueue(home.name, one.orderKey)
+    local current = currentInQueue(item.part, one.orderKey)
     if current and isLeased(current) then return false end
     if current then voidLastAttempt(current) end
     command('ZADD', home.unqueued, 0, own)

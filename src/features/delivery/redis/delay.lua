@@ -29,9 +29,12 @@ do
   end
 
   local function isFull(take)
-    local open = 0
-    for _, part in ipairs(take.parts) do open = open + command('ZCARD', part.open) end
-    return math.max(open, command('ZCARD', queuesOf(take.call.name))) >= MAX_GATHERED
+    local open, queued = 0, 0
+    for _, part in ipairs(take.parts) do
+      open = open + command('ZCARD', part.open)
+      queued = queued + ((part.log.number == 0 or part.hasObjects) and command('ZCARD', part.lanes) or 0)
+    end
+    return math.max(open, queued) >= MAX_GATHERED
   end
 
   -- All wanted items that were saved before this time are read. Nil if there is nothing to wait for.

@@ -29,6 +29,7 @@ import type {
   StoredReason,
   Trouble,
 } from '../item-delivery.ts';
+import { isQueueOfObject } from '../selection.ts';
 import type { UnconfirmedReason } from '../../../redis/connection/faults.ts';
 import type { AckObserver } from '../../../redis/confirm/confirmed-script.ts';
 import { subscriptionsKey } from '../../../redis/data/keys.ts';
@@ -148,8 +149,9 @@ export class RedisDeliveries implements Deliveries {
       reason: 'reason' in settlement ? shortened(settlement.reason) : undefined,
       isUntried: 'isUntried' in settlement ? settlement.isUntried : undefined,
     }));
-    // With several masters, the next take may run at another one, and its items would wait for this report.
-    return this.#settle(subscription, asked, mayWait && !this.#deps.shards.isCluster, onRepeated);
+    // The next version of an object would wait for this report, and so would the items of a take at another master.
+    const holdsNoItem = !this.#deps.shards.isCluster && !asked.some(({ key }) => isQueueOfObject(key));
+    return this.#settle(subscription, asked, mayWait && holdsNoItem, onRepeated);
   }
 
   async read(name: string, attempt: string): Promise<Item | null> {

@@ -1,6 +1,7 @@
 // The calls of the delivery script, and their replies. The script has a function of the same name for each.
 import type { Freshness } from '../deliveries.ts';
 import type { SetAsideOutcome } from '../item-delivery.ts';
+import type { Wanted } from '../selection.ts';
 import type { Attempt } from './attempt.ts';
 
 /** `gone` is for items that no worker gets, see settle.lua. */
@@ -14,7 +15,7 @@ export type ScriptSettlement = Attempt & {
 /** Moves the position of a partition from one id to another: over unwanted items, or to one wanted item with its order key. */
 export type OfferStep = { readonly partition: number; readonly from: string; readonly id: string } & (
   | { readonly unwanted: number }
-  | { readonly key: string }
+  | Wanted
 );
 
 /** What an offer covers of one log. */
@@ -138,7 +139,7 @@ export type DeliveryCalls = {
   };
   /** `key` is the digest of the order key, or empty. */
   replay: {
-    args: { name: string; filterText: string; items: readonly { partition: number; id: string; key: string }[] };
+    args: { name: string; filterText: string; items: readonly ({ partition: number; id: string } & Wanted)[] };
     reply: 1;
   };
   park: { args: OfItem & { holdsKey: boolean }; reply: SetAsideOutcome };

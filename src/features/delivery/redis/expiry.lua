@@ -10,7 +10,7 @@ do
     while item and hasExpired(item.part.log, item.id) and not isLeased(item) and not (finished > 0 and isSpent()) do
       finish(item, 'expired')
       finished = finished + 1
-      local follower = item.key ~= '' and hasQueues() and firstInQueue(item.part.name, item.key)
+      local follower = hasQueue(item) and firstInQueue(item)
       item = follower and withScore(follower).score and follower
     end
     return finished

@@ -242,7 +242,7 @@ do
       elseif state == STATE.parked then
         reopen(item)
       elseif state == STATE.finished then
-        readmit(itemOf(part, one.id, one.key))
+        readmit(itemOf(part, one.id, keyAfter(part, one)))
         -- Shown when it is finished again. Under the same filter, its mark says that already.
         if outcomeOf(part, one.id) ~= call.filterText then setEnding(part, one.id, 'done') end
       end

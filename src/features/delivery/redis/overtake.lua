@@ -10,13 +10,13 @@
 
 -- Exports only its calls in `run`.
 do
-  local function isFirstInQueue(item) return memberWith(queuesOf(item.part.name), item.key) == queueMemberOf(item) end
+  local function isFirstInQueue(item) return memberWith(queueOf(item), item.key) == queueMemberOf(item) end
 
   -- The items that wait behind this attempt, as "PARTITION ID".
   function run.followers(call)
     local one, followers = call.attempt, {}
     local home, item = partOf(logAt(0), call.name), itemOf(partOf(logAt(one.partition), call.name), one.id, one.key)
-    local members = membersInQueue(call.name, one.key)
+    local members = membersInQueue(item)
     -- An unknown version would not be outdated afterwards.
     if #members < 2 or not isFirstInQueue(item) or versions.freshnessOf(home, one) == 'unknown' then return followers end
     for i = 2, #members do

@@ -4,11 +4,12 @@
 --   tried     hash        id -> the attempts of an item that was handed out and came back, see `triesIn`
 --   parked    sorted set  "SORTABLE_ID TIME KEY REASON"; KEY is empty unless later items wait for this one
 --   failures  stream      the last failed attempts
---   lanes     sorted set  the order queues, only in partition 0: "KEY SORTABLE_ID PARTITION" of each unfinished item with a key
+--   lanes     sorted set  the order queues: "KEY SORTABLE_ID PARTITION" of each unfinished item with a key
 --   keys      hash        id -> KEY, so that an item is found without a search
 --   marks, endings        see outcomes.lua
 --   versions, confirmed, overtaken, unqueued   see versions.lua and compare.lua
--- KEY is a digest of the order key. add-answers.lua describes one more key with the same start.
+-- KEY is a digest of the order key, and its queue is in partition 0. For the versions of an object it begins with v, and the queue is
+-- in their own partition, so that it also works in a Redis Cluster. add-answers.lua describes one more key with the same start.
 --
 -- The fields of `state`:
 --   pos, passed             the last item that was read, and how many were saved until then
@@ -20,6 +21,7 @@
 --   cleared                 `failures` has no attempts of items up to this expired one, see expiry.lua
 --   skipped, marked, tied, unversioned   counts of finished items by their freshness
 --   forgottenEarly, hasOvertaken, versionsSince, doubted   see versions.lua
+--   hasObjects              1 once it has queued a version of an object. Others pay nothing for the limit of those queues
 --   replay, token, sought   how often `seek` was used, the name of the last call, and where it went
 --   seeking, sweep          what is left to do after `seek`, see sweep.lua
 --   rate, recent            see rate.lua
@@ -47,7 +49,7 @@ local KEY_NAMES = {
 }
 local FIELDS = {
   'pos', 'passed', 'replay', 'sought', 'space', 'own', 'former', 'filter', 'seeking', 'guessed', 'hasOvertaken', 'datedMs',
-  'withdrawn',
+  'withdrawn', 'hasObjects',
 }
 
 -- Most calls use few of the keys.

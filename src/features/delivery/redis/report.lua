@@ -48,9 +48,10 @@ do
   -- If the queues are full: the first item of the key in their middle, which is the longest queue if one has most items.
   local function queuesIn(part, partitions)
     local length = command('ZCARD', part.lanes)
-    if length < maxWaiting * partitions then return { length = length } end
-    local middle = math.floor(length / 2)
-    local first = firstInQueue(part.name, command('ZRANGE', part.lanes, middle, middle)[1]:match('^%S+'))
+    local full = isFullOfVersions(part) and maxWaiting or length >= maxWaiting * partitions and length
+    if not full then return { length = length } end
+    local middle = length - math.ceil(full / 2)
+    local first = firstInQueue(queuedIn(part.name, command('ZRANGE', part.lanes, middle, middle)[1]))
     return { length = length, heldBy = first.id .. '-' .. first.part.log.number }
   end
 
@@ -86,10 +87,10 @@ do
     state.limit = open + state.parked >= maxWaiting and limitIn(part) or nil
     state.oldestOpenMs = open > 0 and oldestOpenIn(part) or nil
     addFailures(state, part)
+    if part.log.number == 0 or part.hasObjects then state.queues = queuesIn(part, partitions) end
     if part.log.number == 0 then
       state.objects = command('ZCARD', part.confirmed)
       state.versionsLostMs = versions.recentDoubtOf(part)
-      state.queues = queuesIn(part, partitions)
       local atMs, problem = (command('HGET', part.state, 'receiver') or ''):match('^(%d+) (.*)$')
       state.endpoint = atMs and { ageMs = math.abs(now - atMs), problem = problem }
     end

@@ -93,7 +93,11 @@ export class SingleItems {
 
   async replay(subscription: Subscription, replayed: readonly Replayed[]): Promise<void> {
     const { name, orderKey } = subscription;
-    const all = replayed.map(({ position, key }) => ({ partition: position.partition, id: idOf(position), key }));
+    const all = replayed.map(({ position, ...wanted }) => ({
+      partition: position.partition,
+      id: idOf(position),
+      ...wanted,
+    }));
     // Order queues span the partitions, which are then all on one master.
     for (const [partition, some] of Map.groupBy(all, (one) => (orderKey === undefined ? one.partition : 0))) {
       for (let from = 0; from < some.length; from += QUEUED_AT_ONCE) {

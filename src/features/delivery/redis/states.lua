@@ -66,6 +66,15 @@ end
 
 local function hasQueues() return logOf[0] ~= nil and isHere(logOf[0]) end
 local function queuesOf(name) return logOf[0].subs .. name .. ':lanes' end
+local function isOfObject(key) return key:sub(1, 1) == 'v' end
+local function hasQueue(item) return item.key ~= '' and (isOfObject(item.key) or hasQueues()) end
+local function queueOf(item) return isOfObject(item.key) and item.part.lanes or queuesOf(item.part.name) end
+
+-- The queues of objects sort last.
+local function isFullOfVersions(part)
+  return part.hasObjects and isOfObject(command('ZRANGE', part.lanes, -maxWaiting, -maxWaiting)[1] or '')
+end
+
 local function queueMemberOf(item) return item.key .. ' ' .. sortable(item.id) .. ' ' .. item.part.log.number end
 
 local function queuedIn(name, member)
@@ -73,15 +82,24 @@ local function queuedIn(name, member)
   return itemOf(partOf(logOf[tonumber(number)], name), idAt(sortableId), key)
 end
 
-local function firstInQueue(name, key)
-  local member = memberWith(queuesOf(name), key)
-  return member and queuedIn(name, member)
+local function firstInQueue(item)
+  local member = memberWith(queueOf(item), item.key)
+  return member and queuedIn(item.part.name, member)
 end
 
 -- The first item, and as many behind it as one of them can overtake.
-local function membersInQueue(name, key)
-  return list('ZRANGEBYLEX', queuesOf(name), '[' .. key .. ' ', '(' .. key .. '!', 'LIMIT', 0, 1000)
+local function membersInQueue(item)
+  return list('ZRANGEBYLEX', queueOf(item), '[' .. item.key .. ' ', '(' .. item.key .. '!', 'LIMIT', 0, 1000)
 end
+
+local function joinQueue(item)
+  if not item.part.hasObjects and isOfObject(item.key) then setField(item.part, 'hasObjects', 1) end
+  command('ZADD', queueOf(item), 0, queueMemberOf(item))
+  command('HSET', item.part.keys, item.id, item.key)
+end
+
+-- The value of an `orderKey` can change between two versions of an object. The later one then joins the queue of the earlier one.
+local function keyAfter(part, one) return one.previous and command('HGET', part.keys, one.previous) or one.key end
 
 -- Returns the state of an item, and the item unless it is unread or finished. A ready item counts as waiting.
 local function find(part, id)
@@ -92,7 +110,7 @@ local function find(part, id)
   local parked = parkedAt(part, id)
   if parked then return STATE.parked, parked end
   local item = itemOf(part, id, key)
-  local isQueued = key ~= '' and hasQueues() and command('ZSCORE', queuesOf(part.name), queueMemberOf(item))
+  local isQueued = hasQueue(item) and command('ZSCORE', queueOf(item), queueMemberOf(item))
   if isQueued then return STATE.queued, item end
   return STATE.finished
 end
@@ -115,7 +133,8 @@ end
 -- The limit that stops new items in this partition, if any.
 local function limitIn(part)
   if command('ZCOUNT', part.open, '-inf', READY) >= maxWaiting then return 'waiting-items' end
-  return command('ZCARD', part.parked) >= maxWaiting and 'parked-items' or nil
+  if command('ZCARD', part.parked) >= maxWaiting then return 'parked-items' end
+  return isFullOfVersions(part) and 'order-queue' or nil
 end
 
 local function itemsIn(part, ...)
@@ -177,10 +196,9 @@ local function admit(part, id, key)
   local item = itemOf(part, id, key)
   moveTo(part, id, part.passed + 1)
   if key == '' then return item end
-  local first, member = memberWith(queuesOf(part.name), key), queueMemberOf(item)
-  command('ZADD', queuesOf(part.name), 0, member)
-  command('HSET', part.keys, id, key)
-  return (not first or first == member) and item or nil
+  local first = memberWith(queueOf(item), key)
+  joinQueue(item)
+  return (not first or first == queueMemberOf(item)) and item or nil
 end
 
 -- queued -> ready. Does nothing if the item is open or parked: stored ids need not be in the order of the saves.
@@ -189,19 +207,16 @@ local function dequeue(item)
   if command('ZADD', item.part.open, 'NX', READY, memberOf(item)) == 1 then tell(item.part.name, DUE) end
 end
 
-local function dequeueFirst(name, key)
-  local first = firstInQueue(name, key)
+local function dequeueFirst(item)
+  local first = firstInQueue(item)
   if first then dequeue(first) end
 end
 
 -- finished -> queued or ready. It keeps the order of its key, but does not take the turn from a later item that has it.
 local function readmit(item)
   noteEdit(item.part)
-  local isQueued = item.key ~= '' and memberWith(queuesOf(item.part.name), item.key)
-  if item.key ~= '' then
-    command('ZADD', queuesOf(item.part.name), 0, queueMemberOf(item))
-    command('HSET', item.part.keys, item.id, item.key)
-  end
+  local isQueued = item.key ~= '' and memberWith(queueOf(item), item.key)
+  if item.key ~= '' then joinQueue(item) end
   if not isQueued then dequeue(item) end
 end
 
@@ -216,9 +231,9 @@ end
 local function leaveQueue(item)
   if item.key == '' then return end
   command('HDEL', item.part.keys, item.id)
-  if not hasQueues() then return end
-  command('ZREM', queuesOf(item.part.name), queueMemberOf(item))
-  if item.score or item.record then dequeueFirst(item.part.name, item.key) end
+  if not hasQueue(item) then return end
+  command('ZREM', queueOf(item), queueMemberOf(item))
+  if item.score or item.record then dequeueFirst(item) end
 end
 
 -- leased -> waiting: the lease has ended without a response. The caller must lease or postpone the item.
@@ -275,11 +290,11 @@ end
 -- ready, waiting -> queued, if an operator has resent an earlier item of its key: it may fail for lack of that very item.
 -- Returns the earlier one, which the caller must lease or dequeue.
 local function giveWay(item, tries)
-  local first = item.key ~= '' and hasQueues() and firstInQueue(item.part.name, item.key)
+  local first = hasQueue(item) and firstInQueue(item)
   if not first or first.id == item.id and first.part == item.part then return nil end
   first.tries = triesOf(first.part, first.id)
   if not first.tries.isResent or find(first.part, first.id) ~= STATE.queued then return nil end
-  if not command('ZSCORE', queuesOf(item.part.name), queueMemberOf(item)) then return nil end
+  if not command('ZSCORE', queueOf(item), queueMemberOf(item)) then return nil end
   -- A late report of its last attempt must not count.
   tries.serial = tries.serial + (item.score == READY and tries.uncounted == 0 and 0 or 1)
   requeue(item, tries)
@@ -315,11 +330,10 @@ end
 
 -- finished -> waiting or queued.
 local function reopenInOrder(item)
-  local name = item.part.name
-  local other = item.key ~= '' and firstInQueue(name, item.key)
+  local other = item.key ~= '' and firstInQueue(item)
   reopen(item)
   if item.key == '' then return end
-  command('ZADD', queuesOf(name), 0, queueMemberOf(item))
+  joinQueue(item)
   if not other then return end
   command('ZREM', item.part.open, memberOf(item))
   local first = withScore(other).score and not hasLease(other) and giveWay(other, triesOf(other.part, other.id))

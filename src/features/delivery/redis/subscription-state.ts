@@ -34,7 +34,8 @@ type PartState = Readonly<Record<Count, number>> &
     readonly rate: number;
     readonly paused: number;
     readonly halt?: NonNullable<SubscriptionState['halt']>;
-    readonly limit?: 'waiting-items' | 'parked-items';
+    readonly limit?: Blockage['limit'];
+    readonly queues?: { readonly length: number; readonly heldBy?: string };
     readonly timedOutSeconds?: number;
     readonly oldestOpenMs?: number;
     readonly oldestParkedMs?: number;
@@ -42,7 +43,6 @@ type PartState = Readonly<Record<Count, number>> &
     /** Only in partition 0. */
     readonly objects?: number;
     readonly versionsLostMs?: number;
-    readonly queues?: { readonly length: number; readonly heldBy?: string };
     readonly endpoint?: NonNullable<SubscriptionState['endpoint']>;
   };
 
@@ -63,13 +63,14 @@ export async function readState(deps: Deps, name: string): Promise<SubscriptionS
     return { ...part, unread: wanted, filtered: part.filtered + unwanted };
   });
   const sum = (count: Count): number => parts.reduce((total, part) => total + part[count], 0);
-  const { queues, endpoint = null, objects = 0, versionsLostMs } = parts.find(({ partition }) => partition === 0) ?? {};
+  const { endpoint = null, objects = 0, versionsLostMs } = parts.find(({ partition }) => partition === 0) ?? {};
   const oldest = await Promise.all(
     parts.map(async (part) => part.oldestOpenMs ?? judged.get(part.partition)?.oldestMs ?? oldestUnreadIn(deps, part)),
   );
   const failures = parts.flatMap(({ lastFailure }) => lastFailure ?? []);
   // The order queues have all unfinished items with a key. Those that are neither open nor parked wait.
-  const queued = Math.max(0, (queues?.length ?? 0) - sum('leased') - sum('waiting') - sum('parked'));
+  const inQueues = parts.reduce((total, { queues }) => total + (queues?.length ?? 0), 0);
+  const queued = Math.max(0, inQueues - sum('leased') - sum('waiting') - sum('parked'));
   return {
     name,
     unread: sum('unread'),
@@ -95,7 +96,7 @@ export async function readState(deps: Deps, name: string): Promise<SubscriptionS
       forgottenEarly: sum('forgottenEarly'),
     },
     ...(versionsLostMs !== undefined && { versionsLostMs }),
-    blockedBy: blockageOf(parts, queues?.heldBy),
+    blockedBy: blockageOf(parts),
     pausedUntilMs: parts.find(({ paused, nowMs }) => paused > nowMs)?.paused ?? null,
     halt: parts.find(({ halt }) => halt !== undefined)?.halt ?? null,
     isAtRate: parts.some(({ rate, nowMs }) => rate > nowMs),
@@ -126,10 +127,11 @@ async function readParts(masters: DeliveryMasters, name: string): Promise<PartSt
   return parts;
 }
 
-function blockageOf(parts: readonly PartState[], heldBy: string | undefined): Blockage | null {
+function blockageOf(parts: readonly PartState[]): Blockage | null {
+  const heldBy = parts.find(({ queues }) => queues?.heldBy !== undefined)?.queues?.heldBy;
   if (heldBy !== undefined) return { limit: 'order-queue', heldBy };
   const limit = parts.find((part) => part.limit !== undefined)?.limit;
-  return limit === undefined ? null : { limit };
+  return limit === undefined || limit === 'order-queue' ? null : { limit };
 }
 
 /** In twelve partitions, these are the heartbeats of two days. */

@@ -27,7 +27,6 @@ do
   local NEXT_STAGE = { queues = 'open', open = 'parked', parked = 'endings' }
 
   function stages.queues(part, cursor)
-    if part.log.number ~= 0 then return nil end
     local members = list('ZRANGEBYLEX', part.lanes, cursor, '+', 'LIMIT', 0, SWEPT_AT_ONCE)
     for _, member in ipairs(members) do sweepItem(withScore(queuedIn(part.name, member))) end
     return #members == SWEPT_AT_ONCE and '(' .. members[#members] or nil

@@ -95,13 +95,15 @@ do
       return nil, isOrdered
     elseif step.key == '' then
       if isOrdered then count(part, 'keyless', 1) end
+    elseif isOfObject(step.key) then
+      -- Their limit is that of the partition, see `limitIn`.
     elseif isQueueFull(take) then
       take.limit = 'order-queue'
       return nil, true
     else
       take.queued = take.queued + 1
     end
-    return admit(part, step.id, step.key)
+    return admit(part, step.id, keyAfter(part, step))
   end
 
   -- Reads only as far as items are needed: later ones are judged by the filter of their time.
@@ -203,9 +205,9 @@ do
     return table.concat(lines, '\n')
   end
 
-  -- Returns whether none are left.
+  -- Returns whether none are left. The versions of objects keep their order without an order key.
   local function dissolveQueues(name)
-    local members = hasQueues() and list('ZRANGE', queuesOf(name), 0, SWEPT_AT_ONCE - 1) or {}
+    local members = hasQueues() and list('ZRANGEBYLEX', queuesOf(name), '-', '(v', 'LIMIT', 0, SWEPT_AT_ONCE) or {}
     for _, member in ipairs(members) do dissolve(queuedIn(name, member)) end
     return #members < SWEPT_AT_ONCE
   end

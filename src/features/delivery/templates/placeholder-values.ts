@@ -163,6 +163,8 @@ function valueAt(at: Placeholder, { item, link, nowMs }: Filling): Value | null 
     if (at.place === 'query' && texts.some((text) => isCredentialParameter(at.name, text))) return null;
     return texts.length === 1 ? ownValue(texts[0]) : listOf(texts.map(ownValue));
   }
+  if (at.place === 'versionOf' || at.place === 'versionNumber')
+    return item.details[at.place] === undefined ? null : ownValue(item.details[at.place]);
   const { id, source, createdAt } = item;
   return ownValue({ id, source: nameIn(source), space: spaceOf(source), createdAt, link, nowMs }[at.place]);
 }

@@ -3,7 +3,7 @@ import { isCredentialName, repeatsUrl } from '../../../model/credentials.ts';
 import { type FieldSelector, parseSelector } from '../../../model/field-selector.ts';
 import { type Format, formatIn, KNOWN_FORMATS } from './value-formats.ts';
 
-const WORDS = ['id', 'source', 'space', 'createdAt', 'link', 'nowMs'] as const;
+const WORDS = ['id', 'source', 'space', 'createdAt', 'link', 'nowMs', 'versionOf', 'versionNumber'] as const;
 /** Other words with a bar, such as `{id|name}`, stay text. */
 const PLACEHOLDER = /\{([a-z][\w-]*(?::[^{}]+)?|(?:createdAt|nowMs)\|[^{}]+)\}/i;
 /** Any other bar belongs to the name of a field. */

@@ -93,9 +93,18 @@ export function sentRequestRoute(app: FastifyInstance, deps: SubscriptionRouteDe
 }
 
 function asPulled(item: Item, json: Buffer, { sources }: SubscriptionRouteDeps): PulledItem {
-  const { headers } = item.details;
+  const { headers, versionOf, versionNumber } = item.details;
   const [original, originalBody] = [pulledOriginalOf(item, sources, false), requestOf(item).body];
-  return { id: item.id, source: nameIn(item.source), ...(headers && { headers }), json, original, originalBody };
+  return {
+    id: item.id,
+    source: nameIn(item.source),
+    ...(headers && { headers }),
+    versionOf,
+    versionNumber,
+    json,
+    original,
+    originalBody,
+  };
 }
 
 function piecesOf(made: MadeRequest): Piece[] {

@@ -40,7 +40,7 @@ export class SubscriptionScan {
     this.#step = entriesPerStep;
   }
 
-  /** Only for partition 0, and before any call of `entries`. `positions` must be from one moment before. */
+  /** Before `entries` of each partition that they can have items of. `positions` must be from one moment before. */
   async queues(positions: ReadonlyMap<number, string>): Promise<Queues> {
     const members = new Map<string, string>();
     const items = new Map<number, Map<string, Queued>>();
@@ -55,16 +55,16 @@ export class SubscriptionScan {
     return { members, items };
   }
 
-  /** `state` has the position that `queues` got. */
-  async entries(state: Entries['state'], queues: Queues): Promise<Entries> {
+  /** `state` has the position that `queues` got. `home` are the queues of partition 0, and `own` those of this one. */
+  async entries(state: Entries['state'], home: Queues, own: Queues): Promise<Entries> {
     const { partition } = this.#state;
-    const entries = { ...noEntries(), state, ...(partition === 0 && { orderQueues: queues.members }) };
+    const entries = { ...noEntries(), state, orderQueues: new Map(own.members) };
     await this.#scan('zscan', this.#keys.open, entries.open);
     for (const record of await this.#members(this.#keys.parked)) entries.parked.set(...splitMember(record));
     await this.#scan('hscan', this.#keys.tried, entries.tried);
     for (const kind of ['endings', 'marks'] as const)
       for (const member of await this.#members(this.#keys[kind])) entries[kind].set(member, '0');
-    giveEachItemOneState(entries, queues.items.get(partition) ?? new Map());
+    giveEachItemOneState(entries, new Map([home, own].flatMap(({ items }) => [...(items.get(partition) ?? [])])));
     return entries;
   }
 
