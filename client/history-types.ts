@@ -87,6 +87,8 @@ export type RepeatedEntry = {
   readonly changes: readonly Change[] | null;
   /** There were more differences than `changes` has. */
   readonly hasMoreChanges: boolean;
+  /** It was an older version of the object of this item. */
+  readonly isOutdated?: true;
 };
 
 export type AttemptEntry = {

@@ -34,7 +34,12 @@ async function obstaclesInData(): Promise<string[]> {
     await readLayout(store);
     const records = Object.values((await store.storedSetup.read(null))?.records ?? {});
     const ofAccess = isBefore(version, '2.0.0')
-      ? [...unknownScopes(config), ...unknownFields(records), ...manySpaces(config, records)]
+      ? [
+          ...unknownScopes(config),
+          ...unknownFields(records),
+          ...manySpaces(config, records),
+          ...versionRules(config, records),
+        ]
       : [];
     return [...(await store.obstaclesFor({ version })), ...ofAccess];
   } catch (error) {
@@ -65,14 +70,35 @@ function unknownFields(records: readonly string[]): string[] {
     );
 }
 
-function manySpaces({ SUBSCRIPTIONS_FILE: path }: Config, records: readonly string[]): string[] {
+/** Those of the file, and those of the console and API. */
+function entriesOf(kind: 'sources' | 'subscriptions', path: string | undefined, records: readonly string[]) {
   const file = path !== undefined && existsSync(path) ? jsonIn(readFileSync(path, 'utf8')) : {};
-  const { subscriptions = {} } = file as { subscriptions?: Record<string, Definition> };
   const stored = records
     .flatMap((text) => storedEntryIn(text) ?? [])
-    .filter(({ kind, action }) => kind === 'subscriptions' && action !== 'deleted')
+    .filter((record) => record.kind === kind && record.action !== 'deleted')
     .map(({ name, entry }) => [name, entry] as const);
-  return [...Object.entries(subscriptions), ...stored].flatMap(([name, entry]) => {
+  return [...Object.entries((file as Record<string, Record<string, Definition>>)[kind] ?? {}), ...stored];
+}
+
+function versionRules({ SOURCES_FILE, SUBSCRIPTIONS_FILE }: Config, records: readonly string[]): string[] {
+  return [
+    ...entriesOf('sources', SOURCES_FILE, records)
+      .filter(([, entry]) => 'versionOf' in entry)
+      .map(
+        ([name]) =>
+          `That release would reject all posts to the source ${name}, because it does not know "versionOf". Remove that field, and "version".`,
+      ),
+    ...entriesOf('subscriptions', SUBSCRIPTIONS_FILE, records)
+      .filter(([, entry]) => /["{]version(?:Of|Number)["}|]/.test(JSON.stringify(entry)))
+      .map(
+        ([name]) =>
+          `That release would deliver nothing to the subscription ${name}, because it knows neither versionOf nor versionNumber. Remove them.`,
+      ),
+  ];
+}
+
+function manySpaces({ SUBSCRIPTIONS_FILE: path }: Config, records: readonly string[]): string[] {
+  return entriesOf('subscriptions', path, records).flatMap(([name, entry]) => {
     const start = `That release would deliver nothing to the subscription ${name}, because it does not know`;
     if ('spaces' in entry)
       return `${start} "spaces". Create a subscription for each space, let ${name} deliver what it has left, and delete it.`;

@@ -10,6 +10,8 @@ export type LateItem = {
   readonly whole?: readonly NewItem[] | undefined;
   /** That of the first attempt to save it, so that an attempt which succeeded after all is recognised. */
   readonly token: string;
+  /** See `eventTokenOf`. */
+  readonly eventToken?: string | undefined;
 };
 
 /** It has all that a save needs, so later changes of its source do not matter. */

@@ -8,7 +8,7 @@ import { nameIn } from './space.ts';
 
 export type OriginalRequest = Omit<
   Original,
-  'body' | 'around' | 'secretSpans' | 'hasKeyOfRule' | 'receivedMs' | 'firstReceivedMs'
+  'body' | 'around' | 'secretSpans' | 'hasKeyOfRule' | 'receivedMs' | 'arrivedMs' | 'firstReceivedMs'
 > & {
   readonly body: Buffer;
 };
@@ -26,6 +26,7 @@ export function requestOf({ content, details, original }: NewItem): OriginalRequ
     secretSpans: _spans,
     hasKeyOfRule: _rule,
     receivedMs: _,
+    arrivedMs: _arrived,
     firstReceivedMs: __,
     ...request
   } = original;

@@ -1,5 +1,6 @@
 // Tokens distinguish the retry of a save from another save of the same item.
 import { hash, randomUUID } from 'node:crypto';
+import type { NewItem } from './content.ts';
 
 const TOKEN_BYTES = 12;
 const TOKEN_LENGTH = 16;
@@ -20,8 +21,9 @@ export type RequestIds = {
 /**
  * The origin of a token. `random` is unique, `attempt` is shared by the proxy's retries, and the others by all requests
  * with the same idempotency key. Only for a `key` does the store keep a record, to reject its reuse for another item.
+ * An `event` is shared by all deliveries of one event, see `eventTokenOf`.
  */
-export type TokenKind = 'random' | 'attempt' | 'key' | 'random-key' | 'batch';
+export type TokenKind = 'random' | 'attempt' | 'key' | 'random-key' | 'batch' | 'event';
 /** Whether later requests can have the same token. */
 export const isRepeatable = (kind: TokenKind): boolean => kind !== 'random' && kind !== 'attempt';
 
@@ -59,6 +61,13 @@ export function itemTokens(ids: RequestIds): (itemNumber: number) => RequestToke
     return { token: bytes.toString('base64url'), tokenKind: kind };
   };
 }
+
+/**
+ * Names the record of when a version from a source was first seen, so that its sender's redelivery undoes no newer one. The item
+ * keeps the token of its request, so a redelivery is a duplicate and no replay.
+ */
+export const eventTokenOf = (source: string, { details }: NewItem, eventId: string | undefined): string | undefined =>
+  eventId === undefined ? undefined : derive('event', source, JSON.stringify([details.versionOf, eventId])).token;
 
 /** By how many items `token` comes after `other` in one batch or stream; null if they are of different requests. */
 export function itemsBetween(other: string, token: string): number | null {

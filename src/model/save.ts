@@ -30,6 +30,8 @@ export type SaveRequest = {
   readonly instead?: ((duplicate: Duplicate) => Pick<SaveRequest, 'identity' | 'item' | 'instead'> | null) | undefined;
   /** For a version in a batch or stream. */
   readonly upload?: Upload | undefined;
+  /** For a version with the id of an event, see `eventTokenOf`. */
+  readonly eventToken?: string | undefined;
   /** For a version that is saved late and has no `receivedMs`: when it first arrived, since 1970. */
   readonly arrivedMs?: number | undefined;
   /** Absent unless the request is traced. */

@@ -2,6 +2,8 @@
 
 /** A receipt must hold it. A time in nanoseconds has 19. */
 export const MAX_VERSION_DIGITS = 32;
+/** Of the text of a version. */
+export const MAX_VERSION_LENGTH = 64;
 /** One wrong clock must not make all later events of an object look old. */
 const MAX_AHEAD_MS = 3_600_000;
 

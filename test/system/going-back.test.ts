@@ -53,6 +53,18 @@ test('a subscription that the previous release cannot read is named, with the fi
   );
 });
 
+test('a rule about versions is named, in a source and in a subscription', async () => {
+  const { REDIS_URL } = await releasedData();
+  const folder = temporaryFolder('rules');
+  const [SOURCES_FILE, SUBSCRIPTIONS_FILE] = [join(folder, 'sources.json'), join(folder, 'subscriptions.json')];
+  writeFileSync(SOURCES_FILE, JSON.stringify({ sources: { shop: { versionOf: 'body:/sku' }, plain: {} } }));
+  const subscriptions = { prices: { orderKey: 'versionOf' }, plain: { orderKey: '/versionOf' } };
+  writeFileSync(SUBSCRIPTIONS_FILE, JSON.stringify({ subscriptions }));
+  expect(await check({ REDIS_URL, SOURCES_FILE, SUBSCRIPTIONS_FILE })).toMatch(
+    /^1 Do not roll back.*\n.*source shop.*"versionOf".*\n.*subscription prices.*\n$/,
+  );
+});
+
 test('an older release is refused with the fix, whatever the data is', async () => {
   expect(await check({}, '0.0.1')).toMatch(
     /^1 Do not roll back to 0\.0\.1:\n- .* only to the previous .* restore a backup/,

@@ -9,5 +9,5 @@ export function noteDifferences(
   { history }: { readonly history: HistoryAccess },
 ): void {
   if ('contentDiffers' in result && result.contentDiffers === true && !('contentExpired' in result.item))
-    history.recorder.repeated(result.item, sent);
+    history.recorder.repeated(result.item, sent, 'isOutdated' in result);
 }

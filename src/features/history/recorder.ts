@@ -34,7 +34,13 @@ const MAX_COMPARED_BYTES = 1_048_576;
 
 const ONE_DIFFERING: Counts = [...Array<number>(DIFFERING).fill(0), 1];
 
-type Repeat = { readonly position: ItemPosition; readonly atMs: number; readonly saved: Item; readonly sent: NewItem };
+type Repeat = {
+  readonly position: ItemPosition;
+  readonly atMs: number;
+  readonly saved: Item;
+  readonly sent: NewItem;
+  readonly isOutdated: boolean;
+};
 
 export class Recorder {
   readonly #store: HistoryStore;
@@ -74,9 +80,9 @@ export class Recorder {
   }
 
   /** For a duplicate that differs. The comparison runs later, so that the response does not wait for it. */
-  repeated(saved: Item, sent: NewItem): void {
-    // `ClientWatch` counts those of clients.
-    if (sent.original !== undefined) this.count({ kind: 'source', name: saved.source }, ONE_DIFFERING);
+  repeated(saved: Item, sent: NewItem, isOutdated = false): void {
+    // `ClientWatch` counts those of clients. An older version is no sign of a wrong deduplication key.
+    if (sent.original !== undefined && !isOutdated) this.count({ kind: 'source', name: saved.source }, ONE_DIFFERING);
     const position = parseItemId(saved.id);
     const nowMs = performance.now();
     if (nowMs > this.#compared.untilMs) this.#compared = { count: 0, bytes: 0, untilMs: nowMs + 1_000 };
@@ -84,7 +90,7 @@ export class Recorder {
     if (position === null || compared.count >= MAX_COMPARED || compared.bytes >= MAX_COMPARED_BYTES) return;
     compared.count++;
     for (const { content } of [saved, sent]) compared.bytes += (content.bytes ?? content.text).length;
-    this.#repeats.push({ position, atMs: this.#nowMs(), saved, sent });
+    this.#repeats.push({ position, atMs: this.#nowMs(), saved, sent, isOutdated });
     this.#writeLater(true);
   }
 
@@ -180,8 +186,11 @@ const keyOf = ({ kind, name }: Series): string => `${kind} ${name}`;
 
 function* notesOf(repeats: readonly Repeat[]): Steps<ItemNote[]> {
   const notes: ItemNote[] = [];
-  for (const { position, atMs, saved, sent } of repeats)
-    notes.push({ position, note: { kind: 'repeat', atMs, ...(yield* differences(saved, sent)) } });
+  for (const { position, atMs, saved, sent, isOutdated } of repeats)
+    notes.push({
+      position,
+      note: { kind: 'repeat', atMs, ...(yield* differences(saved, sent)), ...(isOutdated && { isOutdated }) },
+    });
   return notes;
 }
 

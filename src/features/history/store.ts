@@ -50,6 +50,8 @@ export type RepeatNote = {
   readonly atMs: number;
   readonly changes: readonly Change[];
   readonly hasMoreChanges: boolean;
+  /** It was an older version of the item's object. */
+  readonly isOutdated?: true;
 };
 
 export type Note = AttemptNote | ActionNote | RepeatNote;

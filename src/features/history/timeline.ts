@@ -18,6 +18,7 @@ type Repeated = {
   readonly differs: boolean;
   readonly changes: readonly Change[] | null;
   readonly hasMoreChanges: boolean;
+  readonly isOutdated?: true;
 };
 /** `savedAt` only if the webhook was saved late. */
 type Received = { readonly kind: 'received'; readonly atMs: number; readonly savedAt?: string };

@@ -11,6 +11,8 @@ import { compress, decompressAside } from '../../lib/zstd.ts';
 
 export const HELD = 'held';
 export const FORMAT = 1;
+/** Of a line with a version of an object. 1.3.1 would save that as an ordinary item, and now leaves its file to others. */
+const FORMAT_OF_VERSIONS = 2;
 const NAME = /^held\/(\d{15})_(\d+)_(\d+)_(\w+)_[0-9a-f]{16}_[0-9a-f]{8}\.ndjson\.zst$/;
 
 /** What the name says, so that a listing is enough to count and order the webhooks. */
@@ -29,7 +31,12 @@ type WrittenItem = { kind: Content['kind']; content: string; details: ItemDetail
 type WrittenWebhook = Pick<LateWebhook, 'source' | 'request'> & {
   format: number;
   receivedAt: string;
-  items: (WrittenItem & { token: string; earlier: WrittenItem[]; whole?: WrittenItem[] })[];
+  items: (WrittenItem & {
+    token: string;
+    eventToken?: string | undefined;
+    earlier: WrittenItem[];
+    whole?: WrittenItem[];
+  })[];
 };
 
 const written = ({ content, details, original }: NewItem): WrittenItem => ({
@@ -44,17 +51,18 @@ export const lineOf = (webhook: LateWebhook): HeldLine => atOnce(lineSteps(webho
 /** The same as `lineOf`, with a step for each item. */
 export function* lineSteps({ source, receivedMs, request, items }: LateWebhook): Steps<HeldLine> {
   const head: WrittenWebhook = {
-    format: FORMAT,
+    format: items.some(({ item }) => item.details.versionOf !== undefined) ? FORMAT_OF_VERSIONS : FORMAT,
     receivedAt: new Date(receivedMs).toISOString(),
     source,
     request,
     items: [],
   };
   const parts: (string | Buffer)[] = [JSON.stringify(head).slice(0, -']}'.length)];
-  for (const [index, { item, token, earlier, whole }] of items.entries()) {
+  for (const [index, { item, token, eventToken, earlier, whole }] of items.entries()) {
     if (index > 0) yield;
     const one: WrittenWebhook['items'][number] = {
       token,
+      eventToken,
       ...written(item),
       earlier: earlier.map(written),
       ...(whole && { whole: whole.map(written) }),
@@ -103,12 +111,13 @@ function* readLines(plain: Buffer): Steps<LateWebhook[] | 'newer'> {
   const webhooks: LateWebhook[] = [];
   for (let start = 0, end; (end = plain.indexOf('\n', start)) !== -1; start = end + 1) {
     const line = (yield* parseInSteps(plain.subarray(start, end))) as WrittenWebhook;
-    if (line.format !== FORMAT) return 'newer';
+    if (line.format !== FORMAT && line.format !== FORMAT_OF_VERSIONS) return 'newer';
     const items: LateItem[] = [];
     for (const one of line.items)
       items.push({
         item: yield* itemIn(one),
         token: one.token,
+        ...(one.eventToken && { eventToken: one.eventToken }),
         earlier: yield* itemsIn(one.earlier),
         ...(one.whole && { whole: yield* itemsIn(one.whole) }),
       });

@@ -68,6 +68,7 @@ async function saveOne(
     source,
     token: late.token,
     tokenKind: 'attempt',
+    eventToken: late.eventToken,
     deadlineMs,
     isWithdrawn,
     instead: insteadOf(sourceCalled(source, deps.sources), item, late.item),

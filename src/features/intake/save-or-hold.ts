@@ -3,7 +3,7 @@ import type { Hold } from '../holding/ports.ts';
 import { STEP_BYTES } from '../../model/body/charsets.ts';
 import { identityOfEvent, lengthOf, type NewItem, prepareIdentity } from '../../model/content.ts';
 import { ServiceFailure } from '../../model/errors.ts';
-import { type RequestToken, requestToken } from '../../model/request-token.ts';
+import { eventTokenOf, itemTokens, type RequestToken, requestToken } from '../../model/request-token.ts';
 import type { SaveOutcome, SaveRequest, StoredOutcome } from '../../model/save.ts';
 import { inSpace } from '../../model/space.ts';
 import { yieldIfDue } from '../../lib/slices.ts';
@@ -38,7 +38,7 @@ export const canHold = (source: Source, { hold }: IntakeDeps): boolean => hold !
 
 type Stored = readonly StoredOutcome[];
 
-type EventToSave = Pick<SaveRequest, 'identity' | 'item' | 'source' | 'isWithdrawn' | 'instead'> & {
+type EventToSave = Pick<SaveRequest, 'identity' | 'item' | 'source' | 'isWithdrawn' | 'instead' | 'eventToken'> & {
   readonly token: RequestToken;
 };
 
@@ -68,10 +68,12 @@ export interface WebhookRequest {
 
 /** The save of one webhook. */
 type Saving = {
-  readonly events: readonly (WebhookItem & { readonly token: RequestToken })[];
+  readonly events: readonly (WebhookItem & Pick<EventToSave, 'token' | 'eventToken'>)[];
   readonly source: Source;
   /** How long ago it arrived when its save began. */
   readonly waitedMs: number;
+  /** When it arrived, since 1970. */
+  readonly receivedMs: number;
   readonly request: WebhookRequest;
   readonly deps: IntakeDeps;
   /** Then the save stops, so that held webhooks are saved in the order of their arrival. */
@@ -92,7 +94,8 @@ export async function saveOrHold(
 ): Promise<Stored | 'held'> {
   const events: Saving['events'][number][] = [];
   let bytes = 0;
-  for (const event of withTokens(items, source, request)) {
+  const receivedMs = Math.round(Date.now() - (deps.nowMs() - request.arrivedMs));
+  for (const event of withTokens(items, source, request, receivedMs)) {
     // Here, and not in its save, which would then fall behind the later events of its list.
     const prepared = prepareIdentity(event.item, inSpace(source.space, source.name));
     if (prepared !== undefined) await prepared;
@@ -106,7 +109,7 @@ export async function saveOrHold(
   // Saves go on after a 503, because some senders never send again. Not if each webhook is an event: one that is repeated
   // would be saved twice.
   const saveDeps = isAlwaysNew(source) ? { ...deps, saveDeadlineMs: Math.min(deps.saveDeadlineMs, timeMs) } : deps;
-  const saving: Saving = { events, source, waitedMs, request, deps: saveDeps, isHeld: false };
+  const saving: Saving = { events, source, waitedMs, receivedMs, request, deps: saveDeps, isHeld: false };
   const saved = saveEvents(saving);
   try {
     if (source.holds && deps.hold !== null) return await raceWithHold(saved, saving, deps.hold, timeMs);
@@ -149,8 +152,8 @@ async function raceWithHold(
   hold: Hold,
   timeMs: number,
 ): Promise<Stored | 'held'> {
-  const { events, source, waitedMs, request, deps } = saving;
-  const [receivedMs, startedMs] = [Math.round(Date.now() - waitedMs), deps.nowMs()];
+  const { events, source, waitedMs, receivedMs, request, deps } = saving;
+  const startedMs = deps.nowMs();
   // In an outage, waiting gains nothing, and a request that nginx repeats would wait twice.
   const isOutage = !deps.readiness.canServe || deps.readiness.isStoreSilentFor(OUTAGE_AFTER_MS);
   // Holding a list saves much time. A single event is saved sooner than held, however long it has waited for its turn.
@@ -165,7 +168,13 @@ async function raceWithHold(
       source: inSpace(source.space, source.name),
       receivedMs,
       request: request.origin(),
-      items: events.map(({ item, earlier, whole, token: { token } }) => ({ item, earlier, whole, token })),
+      items: events.map(({ item, earlier, whole, token: { token }, eventToken }) => ({
+        item,
+        earlier,
+        whole,
+        token,
+        ...(eventToken && { eventToken }),
+      })),
     },
     () => !isAnswered,
   ).then((isHeld) => (saving.isHeld = isHeld));
@@ -194,12 +203,29 @@ function acknowledged(stored: Stored, { source, request, deps }: Saving): Stored
 const within = <T>(timeMs: number, saving: Promise<T>): Promise<T> =>
   withTimeout(saving, timeMs, () => new ServiceFailure('not-replicated', 'not confirmed in time'));
 
-function* withTokens(items: Iterable<WebhookItem>, { space, name }: Source, { attemptId }: WebhookRequest) {
+function* withTokens(
+  items: Iterable<WebhookItem>,
+  { space, name }: Source,
+  { attemptId }: WebhookRequest,
+  arrivedMs: number,
+) {
   const source = inSpace(space, name);
   let index = 0;
-  for (const { item, earlier, whole, lacksKey } of items) {
-    const token = requestToken({ source, attemptId: attemptId && (index === 0 ? attemptId : `${attemptId} ${index}`) });
-    yield { item, earlier, whole, lacksKey, token };
+  let numbered: ReturnType<typeof itemTokens> | undefined;
+  for (const { item, earlier, whole, lacksKey: lacksId, lacksVersion, eventId } of items) {
+    const lacksKey = lacksId || lacksVersion === true;
+    if (item.details.versionOf === undefined || item.original === undefined) {
+      const token = requestToken({
+        source,
+        attemptId: attemptId && (index === 0 ? attemptId : `${attemptId} ${index}`),
+      });
+      yield { item, earlier, whole, lacksKey, token };
+    } else {
+      // The tokens of a list say which of two versions came first in it, and `arrivedMs` says that of two webhooks.
+      const token = (numbered ??= itemTokens({ source, attemptId }))(index);
+      const version = { ...item, original: { ...item.original, arrivedMs } };
+      yield { item: version, earlier, lacksKey, token, eventToken: eventTokenOf(source, item, eventId) };
+    }
     index++;
   }
 }
@@ -207,7 +233,7 @@ function* withTokens(items: Iterable<WebhookItem>, { space, name }: Source, { at
 async function saveEvent(event: Saving['events'][number], index: number, saving: Saving): Promise<StoredOutcome> {
   const { request, deps } = saving;
   const { name, space } = saving.source;
-  const { lacksKey, token } = event;
+  const { lacksKey, token, eventToken } = event;
   if (index > 0) request.charge();
   if (lacksKey) deps.metrics.sourceKeysMissing.inc({ source: name });
   const source = inSpace(space, name);
@@ -215,7 +241,10 @@ async function saveEvent(event: Saving['events'][number], index: number, saving:
   const identity = identityOfEvent(item, source);
   const isWithdrawn = (): boolean => saving.isHeld;
   const instead = insteadOf(saving.source, item, event.item);
-  const outcome = await request.save({ identity, item, source, token, isWithdrawn, instead }, deps.saveDeadlineMs);
+  const outcome = await request.save(
+    { identity, item, source, token, eventToken, isWithdrawn, instead },
+    deps.saveDeadlineMs,
+  );
   if (lacksKey) request.recordMissingKey(outcome, identity.hex);
   if (!('item' in outcome)) throw new ServiceFailure('not-replicated', 'another instance is saving this item');
   return outcome;

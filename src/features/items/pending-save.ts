@@ -120,7 +120,13 @@ export class PendingSave {
   }
 
   /** No other request joins the save of a version. */
-  #versionOf({ upload, token, tokenKind, item, arrivedMs = item.original?.receivedMs }: SaveRequest): VersionRequest {
+  #versionOf(request: SaveRequest): VersionRequest {
+    const { upload, token, tokenKind, eventToken, item, arrivedMs = item.original?.receivedMs } = request;
+    if (eventToken !== undefined) {
+      // The proxy's retry and the held copy of a webhook are the same attempt, of which another instance may have saved one.
+      const delivery = { token: eventToken, attempt: token + (upload?.attempt ?? ''), line: 0, wantsOnlyId: false };
+      return { upload: delivery, tokenKind: 'event', mayBeSaved: true, arrivedMs, examined: this.#examined };
+    }
     this.#upload ??= upload ?? { token, attempt: newAttempt(), line: 0, wantsOnlyId: false };
     return { upload: this.#upload, tokenKind, mayBeSaved: this.#unknown !== null, arrivedMs, examined: this.#examined };
   }

@@ -3,7 +3,7 @@ import { oldFormsIn } from '../old-digests/forms.ts';
 import type { RejectedRecord } from './rejected-store.ts';
 import { setMark } from '../history/marks.ts';
 import { type LateWebhook, prepareLate } from '../../model/late-webhook.ts';
-import { requestToken } from '../../model/request-token.ts';
+import { eventTokenOf, itemTokens, requestToken } from '../../model/request-token.ts';
 import { inSpace } from '../../model/space.ts';
 import { yieldIfDue, inSlices, type Steps } from '../../lib/slices.ts';
 import { answerToCheck } from '../sources/echo.ts';
@@ -102,9 +102,13 @@ async function acceptOne(
 ): Promise<Outcome> {
   const source = inSpace(space, name);
   const late: LateWebhook['items'][number][] = [];
-  for (const { item, earlier, whole } of items(oldFormsIn(deps.store))) {
-    const { token } = requestToken({ source, attemptId: `${webhook.id} ${late.length}` });
-    late.push({ item, earlier, whole, token });
+  const numbered = itemTokens({ source, attemptId: webhook.id });
+  for (const { item, earlier, whole, eventId } of items(oldFormsIn(deps.store))) {
+    const { token } =
+      item.details.versionOf === undefined
+        ? requestToken({ source, attemptId: `${webhook.id} ${late.length}` })
+        : numbered(late.length);
+    late.push({ item, earlier, whole, token, eventToken: eventTokenOf(source, item, eventId) });
     await yieldIfDue();
   }
   const accepted = { source, receivedMs, request, items: late };

@@ -33,6 +33,8 @@ export function sourceWarnings(next: Source, before: Source | undefined, isNew: 
       `${had} another space. Duplicates of saved events are saved again, and the subscriptions of the former space get nothing more from it.`,
     differs(identityOf) &&
       `${had} another dedupKey, ignore or items. Duplicates of saved events are saved again, and a key that different events share loses all but the first.`,
+    differs(({ object }) => object?.key) &&
+      `${had} another versionOf, or none. New events are not compared with those that were saved under the former rule.`,
     !isNew &&
       next.asksFor !== 'nothing' &&
       differs(({ asksFor, signer }) => [asksFor, signer?.ways]) &&

@@ -30,13 +30,14 @@ export function* importedItem(
   const body = Body.ofText(bytes, content.kind === 'json' ? '' : 'text/plain');
   const webhook = { ...head, method: 'POST', urls: () => [], bytes, unpacked: bytes, body };
   const request = requestHeadOf(webhook, source, { way: IMPORTED });
-  const itemWith = (own: NewItem['details']): NewItem => ({
+  const itemWith = (own: NewItem['details'], dedupKey = own.dedupKey): NewItem => ({
     content,
     details: { ...own, ...shownHeaders(source, head) },
-    original: originalOf({ content, details: own }, request, source),
+    original: originalOf({ content, details: { dedupKey } }, request, source),
   });
-  if ((details.dedupKey ?? details.versionOf) !== undefined)
-    return { item: itemWith(details), lacksKey: false, earlier: [] };
+  const withGivenKey = (): WebhookItem => ({ item: itemWith(details), lacksKey: false, earlier: [] });
+  if (details.versionOf !== undefined || (details.dedupKey !== undefined && source.object === undefined))
+    return withGivenKey();
 
   // A single event has its envelope only if the items of the source keep it.
   const listed = source.keepsEnvelope ? yield* findListed(source, body) : [];
@@ -48,6 +49,12 @@ export function* importedItem(
   }
   const [present] = eventsOf(source, head, body, listed.length === 1 ? listed : []);
   if (present === undefined) throw new Error('a body has at least one event');
+  if (present.details.versionOf !== undefined) {
+    const eventId = details.dedupKey ?? present.eventId;
+    const lacksKey = present.lacksKey && details.dedupKey === undefined;
+    return { item: itemWith(present.details, eventId), lacksKey, earlier: [], eventId };
+  }
+  if (details.dedupKey !== undefined) return withGivenKey();
   // Some senders have a second rule, by which an event without the usual key is still no mistake.
   const [bySecondRule] = present.lacksKey && source.earlier !== null ? eventsOf(source.earlier, head, body, []) : [];
   const event = bySecondRule ?? present;
@@ -80,9 +87,14 @@ export function* importedList(
   const webhook = { id: '', headers, query: '', method: 'POST', urls: () => [], bytes, unpacked: bytes, body };
   // A given key is that of the request, and counts like one in a header.
   const withKey = (event: WebhookItem, index: number): WebhookItem => {
-    if (dedupKey === undefined || (!event.lacksKey && event.item.details.dedupKey !== undefined))
+    const isVersion = event.item.details.versionOf !== undefined;
+    if (
+      dedupKey === undefined ||
+      (!event.lacksKey && (isVersion ? event.eventId : event.item.details.dedupKey) !== undefined)
+    )
       return { ...event, item: withKeyOfRule(event.item) };
     const key = keyAt([{ place: 'delivery' }], { ...webhook, id: dedupKey }, body, index) ?? dedupKey;
+    if (isVersion) return { ...event, eventId: key, lacksKey: false };
     return { item: { ...event.item, details: { ...event.item.details, dedupKey: key } }, lacksKey: false, earlier: [] };
   };
   // One by one, because each can have the whole envelope.

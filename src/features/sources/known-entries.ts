@@ -36,7 +36,9 @@ export function withKnownEntry(given: unknown): unknown {
   const { dedupKey, ignore, ...rest } = known;
   // The key of such a sender is that of one event, and does not fit a whole list.
   const isWholeList = given['items'] === 'none' && (known['items'] ?? SENDERS[name]?.events) !== undefined;
-  const compares = given['dedupKey'] === undefined && given['ignore'] === undefined && !isWholeList;
+  // Versions need both: the id of an event to know a redelivery, and `ignore` to compare contents.
+  const comparesContents = given['ignore'] !== undefined && given['versionOf'] === undefined;
+  const compares = given['dedupKey'] === undefined && !comparesContents && !isWholeList;
   return {
     ...rest,
     ...(compares && { dedupKey, ignore }),

@@ -26,7 +26,7 @@ export function isAnotherEvent(source: Source, sent: NewItem, stored: NewItem | 
  * is saved as `present`, and then under a key that only this rule makes. A retry goes the same way, and finds it there.
  */
 export function insteadOf(source: Source | undefined, sent: NewItem, present: NewItem): SaveRequest['instead'] {
-  if (source === undefined || sent.original === undefined) return undefined;
+  if (source === undefined || sent.original === undefined || sent.details.versionOf !== undefined) return undefined;
   return ({ item: stored, contentDiffers }) => {
     const isPresent = sent.details.dedupKey === present.details.dedupKey;
     const mayDiffer = !isPresent || contentDiffers === true || mayDifferInHeaders(source, sent, stored);

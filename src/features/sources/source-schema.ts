@@ -1,15 +1,23 @@
 // What the sources file may contain.
+import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { ANONYMOUS, clientName } from '../auth/key-file.ts';
 import { durationMs, UNITS } from '../../lib/json-file/duration.ts';
 import { ipRange } from '../../lib/json-file/ip-range.ts';
 import { readBy, writtenAs } from '../../lib/json-file/json-file.ts';
 import { rateEntry } from '../../lib/json-file/rate-rule.ts';
-import { type FieldSelector, HEADER_NAME } from '../../model/field-selector.ts';
+import {
+  type FieldSelector,
+  HEADER_NAME,
+  type ItemSelector,
+  parseSelector,
+  SUB_PATH,
+} from '../../model/field-selector.ts';
 import { pathOf } from '../../model/json/json-pointer.ts';
 import { keyPart } from './dedup-key.ts';
 import { Preset, SENDER_NAMES, withKnownEntry } from './known-entries.ts';
 import { addressCheck, response } from './response-schema.ts';
+import { SENDER_KEYS } from './sender-keys.ts';
 import { selectorIn, templateOf } from './signing/template.ts';
 
 export const MAX_SOURCES = 200;
@@ -33,6 +41,14 @@ const tokenField = (text: string) => {
 };
 const itemsPath = (text: string) => (text === 'none' ? text : text.startsWith('body:') ? pathOf(text.slice(5)) : null);
 const selector = readBy(selectorIn, 'like header:x-signature or body:/signature');
+
+const A_FIELD = 'path, or like body:/sku, header:x-order-id or query:id';
+const fieldIn = (text: string): ItemSelector | null => (text === 'path' ? SUB_PATH : parseSelector(text));
+const oneOrMore = <Part extends z.ZodType<unknown, string>>(part: Part) =>
+  z
+    .union([z.string(), z.array(z.string())], 'must be a text or a list of texts')
+    .transform((given) => [given].flat())
+    .pipe(z.array(part).min(1).max(8) as z.ZodType<z.output<Part>[], string[]>);
 
 const SCHEME =
   'The name of a sender with a preset, see docs/reference/senders.md. For other senders: `hmac`, `public-key` (Ed25519, ECDSA or RSA), `token`, `basic` (Basic authentication, whose secret is `user:password`), or `none`.';
@@ -113,18 +129,20 @@ const writtenVerify = z.union([
 
 const source = z.strictObject({
   space: clientName.optional().describe('The space (tenant) of the items. Only clients of this space see them.'),
-  dedupKey: z
-    .union([z.string(), z.array(z.string())], 'must be a text or a list of texts')
-    .transform((given) => [given].flat())
-    .pipe(
-      z
-        .array(readBy(keyPart, 'delivery, body, path, or like body:/order/id, header:x-request-id or query:id'))
-        .min(1)
-        .max(8),
-    )
+  dedupKey: oneOrMore(readBy(keyPart, 'delivery, body, path, or like body:/order/id, header:x-request-id or query:id'))
     .optional()
     .describe(
       'The deduplication key: webhooks with the same value are duplicates. It is `body:/POINTER`, `header:NAME`, `query:NAME`, `path` (the URL path below the source), `body` (the whole body), or a list of up to 8 of these. With `delivery`, every webhook is new. Unset: the rule of the preset, or else the id in the headers of Standard Webhooks or CloudEvents, or else the path, query and body.',
+    ),
+  versionOf: oneOrMore(readBy(fieldIn, A_FIELD))
+    .optional()
+    .describe(
+      'The key of the object that an event is a version of: `body:/POINTER`, `header:NAME`, `query:NAME`, `path`, or a list of up to 8 of these. An event is then compared only with the newest version of its object. See docs/webhooks.md#versions-of-an-object.',
+    ),
+  version: readBy(fieldIn, A_FIELD)
+    .optional()
+    .describe(
+      "With `versionOf`: where an event has the sender's own version, which is a whole number or a time, such as `body:/updated_at`. An event with a lower one than its object has had is not saved.",
     ),
   ignore: z
     .array(readBy(pathOf, 'a JSON pointer like /sentAt'))
@@ -253,6 +271,11 @@ const source = z.strictObject({
 });
 export type SourceEntry = z.output<typeof source>;
 
+/** The rule of a preset can add to its key. */
+const isKeyOfObject = ({ dedupKey, versionOf = [], preset }: SourceEntry): boolean =>
+  dedupKey?.every((part) => versionOf.some((other) => isDeepStrictEqual(part, other))) === true &&
+  !(preset?.compares === true && preset.name in SENDER_KEYS);
+
 export const sourceFile = z.strictObject({
   sources: z
     .record(
@@ -260,10 +283,20 @@ export const sourceFile = z.strictObject({
       clientName.refine((name) => name !== ANONYMOUS, `must not be ${ANONYMOUS}`),
       z.preprocess(
         withKnownEntry,
-        source.refine((entry) => entry.clients === undefined || entry.verify === undefined, {
-          path: ['clients'],
-          error: 'cannot be used with verify, because such a source takes no API key; remove one of the two',
-        }),
+        source
+          .refine((entry) => entry.clients === undefined || entry.verify === undefined, {
+            path: ['clients'],
+            error: 'cannot be used with verify, because such a source takes no API key; remove one of the two',
+          })
+          .refine((entry) => entry.version === undefined || entry.versionOf !== undefined, {
+            path: ['version'],
+            error: 'needs versionOf, which names the object',
+          })
+          .refine((entry) => entry.versionOf === undefined || !isKeyOfObject(entry), {
+            path: ['dedupKey'],
+            error:
+              'must name the event and not its object, or each change would be a duplicate; remove it, or set it to "body"',
+          }),
       ),
     )
     .refine((sources) => Object.keys(sources).length <= MAX_SOURCES, `must be at most ${MAX_SOURCES}`),

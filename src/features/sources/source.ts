@@ -3,7 +3,7 @@ import { type RateRule, rateRuleOf } from '../../lib/json-file/rate-rule.ts';
 import { BlockList, isIPv6 } from 'node:net';
 import { FileError, type ReadFile, secretsIn } from '../../lib/json-file/json-file.ts';
 import { isCredentialName } from '../../model/credentials.ts';
-import { type FieldSelector, selectorText } from '../../model/field-selector.ts';
+import { type FieldSelector, type ItemSelector, selectorText } from '../../model/field-selector.ts';
 import type { AddressCheck } from './address-check.ts';
 import type { KeyPart } from './dedup-key.ts';
 import { mistakenSecrets } from './mistaken-secrets.ts';
@@ -38,6 +38,8 @@ export type Comparison = {
   readonly keyFor?: KeyFor | undefined;
   /** Fields of the body that are not compared. */
   readonly ignored: readonly (readonly string[])[];
+  /** Only if its events are versions: the parts of the key of their object, and where they have the sender's version. */
+  readonly object?: { readonly key: readonly ItemSelector[]; readonly version: ItemSelector | undefined };
 } & Pick<Sender, 'isNotice' | 'spareKey'>;
 
 export type Source = Comparison & {
@@ -163,7 +165,7 @@ function listOf(ranges: NonNullable<SourceEntry['allow']>): BlockList {
 export const mayPost = ({ allow }: Source, address: string): boolean =>
   allow?.check(address, familyOf(address)) ?? true;
 
-function comparisonOf({ items, dedupKey, ignore, preset }: SourceEntry): Comparison {
+function comparisonOf({ items, dedupKey, ignore, versionOf, version, preset }: SourceEntry): Comparison {
   const { events, isNotice, spareKey } = preset?.compares === true ? preset.sender : {};
   return {
     items: items === 'none' ? null : (items ?? events ?? null),
@@ -171,6 +173,7 @@ function comparisonOf({ items, dedupKey, ignore, preset }: SourceEntry): Compari
     key: dedupKey ?? null,
     keyFor: preset?.compares === true ? SENDER_KEYS[preset.name] : undefined,
     ignored: ignore ?? [],
+    ...(versionOf && { object: { key: versionOf, version } }),
     ...(isNotice && { isNotice }),
     ...(spareKey && { spareKey }),
   };
@@ -239,14 +242,16 @@ const spelt = (at: FieldSelector): string[] =>
 const fieldsOf = (way: AuthScheme): string[] => spelt(fieldOf(way));
 
 function usedFieldsOf(
-  { headers = [], parameters = [], dedupKey = [] }: SourceEntry,
+  { headers = [], parameters = [], dedupKey = [], versionOf = [], version }: SourceEntry,
   ways: readonly AuthScheme[],
 ): Set<string> {
   const signed = ways.filter(isSignature).flatMap((way) => [way.in, ...way.signs]);
   return new Set([
     ...headers.map((name) => `header:${name}`),
     ...parameters.map((name) => `query:${name}`),
-    ...dedupKey.flatMap((at) => (at.place === 'header' || at.place === 'query' ? selectorText(at) : [])),
+    ...[...dedupKey, ...versionOf, version].flatMap((at) =>
+      at?.place === 'header' || at?.place === 'query' ? selectorText(at) : [],
+    ),
     ...signed.flatMap((slot) => (slot.place === 'header' || slot.place === 'query' ? spelt(slot) : [])),
   ]);
 }
@@ -265,6 +270,10 @@ function warningsOf(entry: SourceEntry, signer: Verifier | null, headers: readon
     warnings.push('a dedupKey with * is found only in lists of one element; "items" makes an item of each element');
   if (entry.dedupKey?.some((at) => at.place === 'query' && isCredentialName(at.name)) === true)
     warnings.push('its dedupKey names a parameter that looks like a credential; everybody who reads items sees it');
+  if ([...(entry.versionOf ?? []), entry.version].some((at) => at?.place === 'query' && isCredentialName(at.name)))
+    warnings.push(
+      'its versionOf or version names a parameter that looks like a credential; everybody who reads items sees it',
+    );
   return warnings;
 }
 

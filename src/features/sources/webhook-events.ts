@@ -2,6 +2,7 @@
 import { isAscii } from 'node:buffer';
 import { Body } from '../../model/body/body.ts';
 import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type NewItem } from '../../model/content.ts';
+import { MAX_VERSION_LENGTH, sortableVersion } from '../../model/sender-version.ts';
 import { atOnce, type Steps } from '../../lib/slices.ts';
 import { comparedTree, hasAddress, type Head, keyAt, keyOfParts, keyOfBody, keyWithAddress } from './dedup-key.ts';
 import { type Element, elementsOf, elementsOfLines } from './elements.ts';
@@ -14,6 +15,10 @@ export type WebhookEvent = NewItem & {
   readonly element: Element | null;
   /** The key of the source is missing, so that the next rule compares the event. */
   readonly lacksKey: boolean;
+  /** The source names an object or a version, and the event has none that can be read. */
+  readonly lacksVersion: boolean;
+  /** Only of a version: the sender's id of the event, if it has one. */
+  readonly eventId?: string | undefined;
 };
 
 /** Each one has the whole envelope. The senders that need this send fewer; a longer list stays one item. */
@@ -59,11 +64,13 @@ export function* eachEventOf(
   elements = listedIn(rules, body),
 ): Generator<WebhookEvent> {
   const eventOf = (compared: Body, shown: Body, element: Element | null, index?: number): WebhookEvent => {
-    const { dedupKey, lacksKey } = keyOf(rules, head, compared, index);
+    const { lacksVersion, ...ofObject } = objectOf(rules, head, compared);
+    const keys = ofObject.versionOf === undefined ? keyOf : keysOfVersion;
+    const { dedupKey, ...ofKey } = keys(rules, head, compared, index);
     const content = contentOf(shown);
     const hasRawBytes = (element?.line ?? body).hasRawBytes && !isAscii(content.bytes);
-    const details = { ...(dedupKey !== null && { dedupKey }), ...(hasRawBytes && { hasRawBytes }) };
-    return { content, details, element, lacksKey };
+    const details = { ...(dedupKey !== null && { dedupKey }), ...ofObject, ...(hasRawBytes && { hasRawBytes }) };
+    return { content, details, element, ...ofKey, lacksVersion };
   };
   if (elements.length === 0) yield eventOf(body, body, null);
   for (const [index, element] of elements.entries()) {
@@ -75,22 +82,58 @@ export function* eachEventOf(
 
 /** The first rule that applies gives the key. Without one, the content is compared. */
 export function keyOf(rules: Comparison, head: Head, body: Body, index?: number) {
-  const { ignored, isNotice, spareKey, keyFor } = rules;
-  const key = keyFor === undefined ? rules.key : keyFor(rules.key, (at) => keyAt([at], head, body));
+  const { ownKey, lacksKey } = ownKeyOf(rules, head, body, index);
+  const dedupKey =
+    ownKey ??
+    keyWithoutIgnored(rules, head, body) ??
+    usualIdOf(rules, head, body, index) ??
+    keyOfRequest(head, body, index);
+  return { dedupKey, lacksKey };
+}
+
+/** The same rules, but the id of an event only tells a redelivery. The key of a version stands for its content. */
+function keysOfVersion(rules: Comparison, head: Head, body: Body, index?: number) {
+  const { ownKey, isId, lacksKey } = ownKeyOf(rules, head, body, index);
+  const eventId = (isId ? ownKey : null) ?? usualIdOf(rules, head, body, index) ?? undefined;
+  const dedupKey = (isId ? null : ownKey) ?? keyWithoutIgnored(rules, head, body) ?? keyOfRequest(head, body, index);
+  return { dedupKey, lacksKey, eventId };
+}
+
+function ownKeyOf({ key: usual, isNotice, keyFor }: Comparison, head: Head, body: Body, index?: number) {
+  const key = keyFor === undefined ? usual : keyFor(usual, (at) => keyAt([at], head, body));
   const tree = isNotice === undefined ? null : comparedTree(body);
   const keyParts = tree !== null && isNotice?.(tree, head) === true ? EACH : key;
   const ownKey = keyParts && keyAt(keyParts, head, body, index);
-  const dedupKey =
-    ownKey ??
-    (ignored.length === 0 ? null : keyWithAddress(head, keyOfBody(body, ignored))) ??
-    keyAt([{ place: 'header', name: `${webhookPrefix(head)}-id` }], head, body, index) ??
-    keyAt(CLOUD_EVENT, head, body, index) ??
-    (spareKey === undefined || index !== undefined ? null : keyAt(spareKey, head, body)) ??
-    keyWithAddress(head, keyOfParts(body)) ??
-    // Two webhooks without any content are two events.
-    (body.utf8.length === 0 ? keyAt(EACH, head, body, index) : null) ??
-    (hasAddress(head) ? keyWithAddress(head, keyAt(WHOLE, head, body)) : null);
-  return { dedupKey, lacksKey: key !== null && ownKey === null };
+  const isId = keyParts?.every(({ place }) => place !== 'whole' && place !== 'delivery') === true;
+  return { ownKey, isId, lacksKey: key !== null && ownKey === null };
+}
+
+const keyWithoutIgnored = ({ ignored }: Comparison, head: Head, body: Body): string | null =>
+  ignored.length === 0 ? null : keyWithAddress(head, keyOfBody(body, ignored));
+
+const usualIdOf = ({ spareKey }: Comparison, head: Head, body: Body, index?: number): string | null =>
+  keyAt([{ place: 'header', name: `${webhookPrefix(head)}-id` }], head, body, index) ??
+  keyAt(CLOUD_EVENT, head, body, index) ??
+  (spareKey === undefined || index !== undefined ? null : keyAt(spareKey, head, body));
+
+const keyOfRequest = (head: Head, body: Body, index?: number): string | null =>
+  keyWithAddress(head, keyOfParts(body)) ??
+  // Two webhooks without any content are two events.
+  (body.utf8.length === 0 ? keyAt(EACH, head, body, index) : null) ??
+  (hasAddress(head) ? keyWithAddress(head, keyAt(WHOLE, head, body)) : null);
+
+/** A webhook is never turned away. So one without its object is an ordinary event, and one without a readable version has none. */
+function objectOf(
+  { object }: Comparison,
+  head: Head,
+  body: Body,
+): { versionOf?: string; version?: string; lacksVersion: boolean } {
+  const versionOf = object && keyAt(object.key, head, body);
+  if (versionOf == null) return { lacksVersion: object !== undefined };
+  if (object?.version === undefined) return { versionOf, lacksVersion: false };
+  const version = keyAt([object.version], head, body) ?? '';
+  const isReadable = version.length <= MAX_VERSION_LENGTH && sortableVersion(version, Date.now()) !== null;
+  return isReadable ? { versionOf, version, lacksVersion: false } : { versionOf, lacksVersion: true };
 }
 
 export const isTooDeep = (body: Body): boolean =>

@@ -15,6 +15,9 @@ export type WebhookItem = {
   readonly item: NewItem;
   /** The key of the source is missing. */
   readonly lacksKey: boolean;
+  /** See `WebhookEvent`. */
+  readonly lacksVersion?: boolean | undefined;
+  readonly eventId?: string | undefined;
   /** The same event as old data can have it, with another identity. Only the form of 1.3.1 has the original request. */
   readonly earlier: readonly NewItem[];
   /** Only with the first event of JSON lines: the whole webhook, as old data can have it. */
@@ -63,9 +66,12 @@ export function* eachItemOf(
   const headers = shownHeaders(source, webhook);
   let index = 0;
   for (const event of eachEventOf(source, head, webhook.body, elements)) {
-    const { content, details, lacksKey } = event;
+    const { content, details, lacksKey, lacksVersion, eventId } = event;
     const item = withSecretSpans({ content, details: { ...details, ...headers }, original: originalOf(event) }, source);
-    yield { item, lacksKey, earlier: [], ...oldFormsOf?.(event, item, index++) };
+    // No earlier release has saved a version.
+    const old = details.versionOf === undefined ? oldFormsOf?.(event, item, index) : { eventId };
+    yield { item, lacksKey, ...(lacksVersion && { lacksVersion }), earlier: [], ...old };
+    index++;
   }
 }
 

@@ -107,7 +107,7 @@ export function createMetrics(labels: MetricLabels) {
     ),
     sourceKeysMissing: set.counter(
       'source_keys_missing_total',
-      'Webhook deliveries without their deduplication key. They were compared by content.',
+      'Webhook deliveries without their deduplication key, `versionOf` or `version`. They were saved without it.',
       { source: [] },
     ),
     // Their series come and go with the subscriptions in the file, see `openSubscriptions`.

@@ -100,7 +100,7 @@ test('a file that is cut off or changed anywhere is damaged', async () => {
 });
 
 test('a later format is not read', async () => {
-  const line = Buffer.from(lineOf(lateWebhook('one')).bytes.toString().replace('"format":1', '"format":2'));
+  const line = Buffer.from(lineOf(lateWebhook('one')).bytes.toString().replace('"format":1', '"format":3'));
   const { file, bytes } = newHeldFile([{ receivedMs: 1, bytes: line }], 'owner');
   expect(await webhooksIn(file, bytes)).toBe('newer');
 });

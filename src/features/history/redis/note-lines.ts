@@ -20,7 +20,7 @@ const FIELDS = {
     'isOfManySpaces',
   ],
   action: ['kind', 'subscription', 'atMs', 'action', 'by'],
-  repeat: ['kind', 'atMs', 'changes', 'hasMoreChanges'],
+  repeat: ['kind', 'atMs', 'changes', 'hasMoreChanges', 'isOutdated'],
 } as const satisfies { attempt: (keyof AttemptNote)[]; action: (keyof ActionNote)[]; repeat: (keyof RepeatNote)[] };
 
 /** Undefined fields at the end are left out. Others become null. */

@@ -37,6 +37,7 @@ const entry = z.discriminatedUnion('kind', [
     differs: z.boolean(),
     changes: z.array(change).max(MAX_CHANGES).nullable().meta({ description: 'Null if they were not kept.' }),
     hasMoreChanges: z.boolean(),
+    isOutdated: z.literal(true).optional().meta({ description: 'It was an older version of the object of this item.' }),
   }),
   z.strictObject({
     kind: z.literal('attempt'),

@@ -30,6 +30,7 @@ const eventResult = z.union([
   z.strictObject({
     status: z.literal(201),
     id: itemId.optional(),
+    versionNumber: z.int().min(1).optional().meta({ description: 'Only of a version of an object.' }),
     replayed: z.literal(true).optional(),
     contentDiffers,
     warnings,

@@ -15,7 +15,7 @@ import {
 import { ServiceFailure } from '../../../model/errors.ts';
 import type { Item } from '../../../model/item.ts';
 import { prepareOriginal, withPoster } from '../../../model/original.ts';
-import { itemTokens } from '../../../model/request-token.ts';
+import { eventTokenOf, itemTokens } from '../../../model/request-token.ts';
 import type { Upload, Waiter } from '../../../model/save.ts';
 import { inSpace } from '../../../model/space.ts';
 import type { SaveMetricOutcome } from '../../../lib/observability/metrics.ts';
@@ -79,6 +79,10 @@ const COUNTED_AS: Partial<Record<SaveMetricOutcome, 'saved' | 'replayed' | 'dupl
 
 /** Keeps the tokens of the events of a list apart from those of other lines. */
 const NUMBERS_PER_EVENT = 2 ** 32;
+
+/** The tokens of versions say which came first, so all events of a line are before the next line. */
+const inOrderOfArrival = (number: number): number =>
+  (number % NUMBERS_PER_EVENT) * MAX_WEBHOOK_ITEMS + Math.floor(number / NUMBERS_PER_EVENT);
 
 const LARGE_EVENT_LENGTH = 65_536;
 
@@ -260,7 +264,7 @@ export class BatchSave {
         { ...(caller === null ? item : withPoster(item, caller.client)), isEvent: true },
         number,
         waiter,
-        event.item,
+        event,
       );
     if (event.earlier.length === 0) return submit(event.item);
     formToSave(event, this.#source, this.#deps)
@@ -277,7 +281,7 @@ export class BatchSave {
   }
 
   /** `present` is the event of which `sent` is a form. */
-  #submit(sent: SentItem, number: number, respond: (outcome: Outcome) => void, present?: NewItem): void {
+  #submit(sent: SentItem, number: number, respond: (outcome: Outcome) => void, present?: WebhookItem): void {
     const { mode, form, importing, events } = this.#options;
     const { source = this.#source } = sent;
     const item = importing?.noDelivery === true ? withoutDelivery(sent) : sent;
@@ -294,19 +298,32 @@ export class BatchSave {
       if (importing === undefined || (outcome.kind !== 'saved' && outcome.kind !== 'replayed')) return respond(limited);
       inSlices(importing.reportOn(outcome.item)).then((report) => respond({ ...limited, report }), respond);
     };
-    const instead = present && insteadOf(events ?? undefined, item, present);
+    const instead = present && insteadOf(events ?? undefined, item, present.item);
     if (importing?.isDryRun === true)
       return void this.#lookUp(() => foreseen({ item, instead }, source, isEvent, this.#deps)).then(waiter, waiter);
     const identity = isEvent ? identityOfEvent(item, source) : identityOf(item, source);
     // In a stream, the token depends on the number of the line. In a batch, it depends on how often the item occurred
     // before, so a retry may change the order.
-    const byNumber = this.#tokenOf(number);
+    const byNumber = this.#tokenOf(present?.item.details.versionOf === undefined ? number : inOrderOfArrival(number));
     const token = mode === 'stream' ? byNumber : this.#tokenOf(this.#count(identity));
     const upload = identity.versionMark === undefined ? undefined : this.#uploadAt(number);
     const arrivedMs = exportedArrivalMs(item);
     const formerToken = mode === 'stream' || upload !== undefined ? undefined : byNumber.token;
+    const eventToken = eventTokenOf(source, item, present?.eventId);
     submitItem(
-      { identity, item, source, sender: this.#sender, token, formerToken, instead, upload, arrivedMs, mode },
+      {
+        identity,
+        item,
+        source,
+        sender: this.#sender,
+        token,
+        formerToken,
+        instead,
+        upload,
+        arrivedMs,
+        eventToken,
+        mode,
+      },
       this.#request,
       this.#deps,
       waiter,

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { type Content, EncodedContent, type ItemDetails, type NewItem, NO_DETAILS } from '../../../model/content.ts';
 import { charactersOf } from '../../../model/json/parse-in-steps.ts';
-import { sortableVersion } from '../../../model/sender-version.ts';
+import { MAX_VERSION_LENGTH, sortableVersion } from '../../../model/sender-version.ts';
 import type { Steps } from '../../../lib/slices.ts';
 import { MAX_BATCH_ITEMS } from '../../server/limits.ts';
 import { parseBody, pointerTo } from '../../server/request/validation.ts';
@@ -59,7 +59,6 @@ export const versionOf = keyFor(
 );
 
 const NO_VERSION = 'must be a whole number, or a time like 2027-01-31T10:00:00Z that is at most an hour ahead';
-const MAX_VERSION_LENGTH = 64;
 
 const version = z.union([z.string().max(MAX_VERSION_LENGTH, NO_VERSION), z.number()], NO_VERSION).meta({
   description:

@@ -80,6 +80,7 @@ type ItemToSave = Pick<
   | 'instead'
   | 'upload'
   | 'arrivedMs'
+  | 'eventToken'
   | 'trace'
 > & {
   readonly token: RequestToken;
@@ -107,7 +108,7 @@ export async function saveItem(toSave: ItemToSave, request: FastifyRequest, deps
 /** Gives an item to the save queue, and records its outcome in the metrics and the audit log. Batches and streams call this directly. */
 export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: SaveDeps, waiter: Waiter): void {
   const { identity, item, source, sender, formerToken, isWithdrawn, instead, upload, arrivedMs, trace } = toSave;
-  const { mode, client } = toSave;
+  const { eventToken, mode, client } = toSave;
   const { token, tokenKind } = toSave.token;
   const { submit, nowMs, metrics, auditLog } = deps;
   const startedMs = nowMs();
@@ -126,6 +127,7 @@ export function submitItem(toSave: ItemToSave, request: FastifyRequest, deps: Sa
       instead,
       upload,
       arrivedMs,
+      eventToken,
       trace,
     },
     (result) => {

@@ -53,13 +53,15 @@ export class ContestedVersions implements SaveStore {
       return sameContent(ownMark, identity.versionMark ?? '') ? duplicateOf(own) : { kind: 'key_reused' };
     }
     const arrivedMs = version?.arrivedMs;
-    const isNewestEarlier =
-      newest !== null &&
-      ((itemsBetween(newest.token, token) ?? 0) > 0 ||
-        (arrivedMs !== undefined && arrivalMsOf(newest.item) <= arrivedMs));
+    // Neither the arrival nor the line of a redelivery says anything about the age of its event.
+    const isRedelivery = isRetry && version?.tokenKind === 'event';
+    const isNewestEarlier = newest !== null && arrivedMs !== undefined && arrivalMsOf(newest.item) <= arrivedMs;
     // A request that has had no response yet is concurrent with the others, so it may come after them.
     const isStillFirst = !isRetry && arrivedMs === undefined && isComplete;
-    if (!isLower && (isNewestEarlier || isStillFirst)) return { kind: 'postponed', examined: idOf(position) };
+    // Within one request, only the order of its items counts.
+    const distance = newest && itemsBetween(newest.token, token);
+    const comesAfter = distance === null ? isNewestEarlier || isStillFirst : distance > 0;
+    if (!isLower && !isRedelivery && comesAfter) return { kind: 'postponed', examined: idOf(position) };
     return { ...duplicateOf(newest ?? { position, item: null, token: '' }), isOutdated: true };
   }
 

@@ -40,10 +40,14 @@ export const IDEMPOTENCY_KEY_TTL_SECONDS = 24 * 60 * 60;
 export const RETRY_WINDOW_SECONDS: Readonly<Record<TokenKind, number>> = {
   key: IDEMPOTENCY_KEY_TTL_SECONDS,
   batch: IDEMPOTENCY_KEY_TTL_SECONDS,
+  // Stripe, Paddle and others retry for three days.
+  event: 4 * 86_400,
   'random-key': 3_600,
   attempt: 300,
   random: 300,
 };
+/** Longer than a rejected webhook can be recovered. See `noteUnchanged` in save-version.lua. */
+const UNCHANGED_NOTE_SECONDS = 8 * 86_400;
 /** Of one item in the argument `batch`, with one requester. */
 const EXPECTED_BYTES = 256;
 
@@ -67,7 +71,7 @@ export function saveCall(commands: readonly LockedCommand[], { keyspace, isClust
   const partitions: number[] = [];
   const batch = new ByteWriter(commands.length * EXPECTED_BYTES);
   const texts: (string | Buffer)[] = [];
-  let attempt = '';
+  let last: VersionRequest['upload'] | undefined;
   for (const { command, packed, lockKey, lockValue } of commands) {
     const { identity, item, requesters, version } = command;
     const { partition, bucket } = placementOf(keyspace, identity);
@@ -85,10 +89,14 @@ export function saveCall(commands: readonly LockedCommand[], { keyspace, isClust
     batch.byte(requesters.length);
     batch.byte(Number(version !== undefined));
     if (version !== undefined) {
-      const isSameRecord = version.upload.attempt === attempt && !isCluster;
-      attempt = version.upload.attempt;
+      const isSameRecord =
+        version.upload.attempt === last?.attempt && version.upload.token === last.token && !isCluster;
+      last = version.upload;
       const record = isSameRecord ? '' : recordOf(version, { keyspace, isCluster }, partition);
       writeVersion(batch, identity.versionMark ?? '', version, record);
+      const arrivedMs = receivedMs ?? item.original?.arrivedMs;
+      const note = arrivedMs && firstSeenKey(keyspace, isCluster ? partition : 0, identity.hex);
+      batch.text(note ? `${arrivedMs} ${note} ${UNCHANGED_NOTE_SECONDS}` : '');
     }
     for (const { token, source, isIdempotencyKey } of requesters) {
       batch.shortText(token);

@@ -16,13 +16,15 @@ do
   --   4 flags      1: an earlier commit may have saved it. 2: of an unchanged object, only the id is wanted
   --   5 arrived    for a late one, the last id before its arrival; else empty
   --   6 examined   the versions up to this id are no reason against it; may be empty
-  local VERSION = '>Bc0 I4c0 I4 B Bc0 Bc0'
+  --   7 webhook    empty, or for a webhook: when it arrived, and the key and the TTL in seconds of `noteUnchanged`
+  local VERSION = '>Bc0 I4c0 I4 B Bc0 Bc0 I4c0'
   -- One table for all, because each item is decided before the next one is read.
   local version = {}
 
   function readVersion(batch, at)
     local request
-    version.mark, request, version.line, version.flags, version.arrived, version.examined, at = struct.unpack(VERSION, batch, at)
+    version.mark, request, version.line, version.flags, version.arrived, version.examined, version.webhook, at =
+      struct.unpack(VERSION, batch, at)
     if request ~= '' then version.request = request end
     return version, at
   end
@@ -73,6 +75,21 @@ do
     return since and version.examined ~= '' and isAfter(version.examined, since) and version.examined or since
   end
 
+  -- A webhook that changes nothing leaves no version, so its arrival is noted. Otherwise an earlier one that is still held would
+  -- replace the content that it has confirmed.
+  local function noteUnchanged(version, request)
+    local arrivedMs, key, ttlSeconds = version.webhook:match('(%d+) (%S+) (%d+)')
+    if tonumber(arrivedMs) <= tonumber(redis.call('GET', key) or 0) then return end
+    redis.call('SET', key, arrivedMs, 'EX', ttlSeconds)
+    if request.newRecords ~= '-' then redis.call('RPUSHX', request.newRecords, key) end
+  end
+
+  local function isBeforeUnchanged(version)
+    if version.arrived == '' or version.webhook == '' then return false end
+    local arrivedMs, key = version.webhook:match('(%d+) (%S+)')
+    return tonumber(arrivedMs) < tonumber(redis.call('GET', key) or 0)
+  end
+
   -- Returns the id of the newest version if the item is a duplicate of it; or false, and a result if it must not be saved either.
   function compareVersion(version, index, buckets, object, lastId, isFull)
     local request, head = requestOf(version.request, lastId), readHead(index, object)
@@ -84,6 +101,10 @@ do
     local order = named ~= '' and compare(named, highestOf(head)) or nil
     local since = contestedSince(version, request, isRetry)
     if head.mark == version.mark or head.mark:sub(1, CONTENT_BYTES) == version.mark:sub(1, CONTENT_BYTES) then
+      if version.webhook ~= '' and not isRetry and (order or 0) >= 0 then
+        if isFull then return false, { 'full' } end
+        noteUnchanged(version, request)
+      end
       -- Otherwise another content with a version in between would replace it.
       if not isFull and named ~= '' and (order or 1) > 0 then
         head.rest = named
@@ -92,7 +113,7 @@ do
       if version.flags >= 2 and not since then return false, { 'unchanged', id, head.number } end
       return id
     end
-    local isLower = order and order < 0
+    local isLower = order and order < 0 or (order or 0) == 0 and isBeforeUnchanged(version)
     if isLower or (order or 0) == 0 and since and isAfter(id, since) then
       return false, { 'contested', id, since or id, isRetry and 1 or 0, isLower and 1 or 0 }
     end
