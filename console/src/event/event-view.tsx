@@ -14,6 +14,7 @@ import { curlFor } from './curl.ts';
 import { DeliveriesCard } from './deliveries-card.tsx';
 import { loadEvent, requestOf, type StoredEvent } from './stored-event.ts';
 import { TimelineCard } from './timeline-card.tsx';
+import { VersionLinks } from './version-links.tsx';
 
 /** `seenAt` tells the service which state an action is meant for. */
 async function loadTimeline(client: ItemsClient, id: string, signal: AbortSignal) {
@@ -115,7 +116,8 @@ function copyAsCurl(event: StoredEvent, needsKey: boolean): Promise<Message> {
   return copy(curlFor(requestOf(event, needsKey)), `the request as a curl command${missing}`);
 }
 
-function EventFacts({ summary: { id, source, postedBy, createdAt, savedAt, dedupKey }, webhookSource }: StoredEvent) {
+function EventFacts({ summary, version, webhookSource }: StoredEvent) {
+  const { id, source, postedBy, createdAt, savedAt, dedupKey } = summary;
   const saved = (
     <>
       {dateAndTime(Date.parse(savedAt ?? createdAt))}{' '}
@@ -134,6 +136,8 @@ function EventFacts({ summary: { id, source, postedBy, createdAt, savedAt, dedup
           ['Saved', saved],
           ['Dated by a wrong clock', savedAt !== undefined && dateAndTime(Date.parse(createdAt))],
           ['Deduplication key', dedupKey !== null && <Copyable text={dedupKey} what="the key" />],
+          ['Object', version && <Copyable text={version.versionOf} what="the key of the object" />],
+          ['Version', version && <VersionLinks id={id} source={source} {...version} />],
           ['Id', <Copyable key="id" text={id} what="the id" />],
         ]}
       />

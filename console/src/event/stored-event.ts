@@ -1,15 +1,19 @@
 // Loads what never changes about an event: its content, and the request that it came with.
-import type { EventSummary, Original, SourceState } from '../../../client/index.ts';
+import type { EventSummary, Item, Original, SourceState } from '../../../client/index.ts';
 import { SERVICE_URL } from '../root.ts';
 import type { Session } from '../session.ts';
 import type { CurlRequest } from './curl.ts';
 import { childrenOf, wholeOf } from './json-text.ts';
+
+export type Version = Pick<Item, 'versionNumber' | 'previousId'> & { readonly versionOf: string };
 
 export type StoredEvent = {
   readonly summary: EventSummary;
   /** The content as JSON, exactly as it is stored. */
   readonly json: string;
   readonly original: Original;
+  /** Null unless it is a version of an object. */
+  readonly version: Version | null;
   /** It was imported as history. */
   readonly noDelivery: boolean;
   /** Null if it is from an API client. */
@@ -33,11 +37,17 @@ export async function loadEvent(
   const content = children.find(({ name }) => name === 'content');
   const noDelivery = children.some(({ name }) => name === 'noDelivery');
   const webhookSource = sources.find(({ name }) => name === summary.source) ?? null;
-  return { summary, json: item.slice(content?.start, content?.end), original, noDelivery, webhookSource };
+  const fields = children.filter(({ name }) => ['versionOf', 'versionNumber', 'previousId'].includes(String(name)));
+  const values = fields.map(({ name, start, end }) => [name, JSON.parse(item.slice(start, end)) as unknown]);
+  const version = values.length === 0 ? null : (Object.fromEntries(values) as Version);
+  return { summary, version, json: item.slice(content?.start, content?.end), original, noDelivery, webhookSource };
 }
 
 /** The request that would send the event to this service once more. */
-export function requestOf({ summary, json, original, webhookSource }: StoredEvent, needsKey: boolean): CurlRequest {
+export function requestOf(
+  { summary, json, original, version, webhookSource }: StoredEvent,
+  needsKey: boolean,
+): CurlRequest {
   if (webhookSource !== null) {
     const query = original.query === '' ? '' : `?${original.query}`;
     return {
@@ -47,11 +57,12 @@ export function requestOf({ summary, json, original, webhookSource }: StoredEven
     };
   }
   const key = summary.dedupKey === null ? '' : `,"dedupKey":${JSON.stringify(summary.dedupKey)}`;
+  const object = version === null ? '' : `,"versionOf":${JSON.stringify(version.versionOf)}`;
   return {
     method: 'POST',
     url: `${SERVICE_URL}/v1/items`,
     headers: { 'content-type': 'application/json' },
-    body: new TextEncoder().encode(`{"content":${json}${key}}`),
+    body: new TextEncoder().encode(`{"content":${json}${key}${object}}`),
     needsKey,
   };
 }

@@ -122,7 +122,7 @@ function attemptStep(entry: AttemptEntry): Step {
   };
 }
 
-function repeatStep({ count, differs, changes, hasMoreChanges }: RepeatedEntry): Step {
+function repeatStep({ count, differs, changes, hasMoreChanges, isOutdated }: RepeatedEntry): Step {
   const title = `Sent again by the sender${count === 1 ? '' : ` ${number(count)} times`}`;
   if (!differs) return { icon: 'repeat', tone: 'plain', title, note: 'with the same content, and not saved again' };
   const detail =
@@ -136,6 +136,14 @@ function repeatStep({ count, differs, changes, hasMoreChanges }: RepeatedEntry):
         {hasMoreChanges && <p class="muted">There were more differences.</p>}
       </div>
     );
+  if (isOutdated)
+    return {
+      icon: 'repeat',
+      tone: 'plain',
+      title: 'An older version arrived',
+      note: 'and was not saved, because this one is newer',
+      detail,
+    };
   return { icon: 'repeat', tone: 'warn', title, note: 'with other content, which was not saved', detail };
 }
 

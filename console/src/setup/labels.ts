@@ -13,6 +13,8 @@ export const LABELS = {
   clients: 'Accept only these clients',
   allow: 'Accept only these IP addresses',
   dedupKey: 'Recognise duplicates by',
+  versionOf: 'Keep versions of each object by',
+  version: 'Field with the sender’s version',
   expectEvery: 'Warn me after a silence of',
   forgetAfter: 'Erase events after',
   'rateLimit.perSecond': 'Most webhooks a second',

@@ -95,6 +95,25 @@ export const DedupKeyField = ({
   />
 );
 
+const VersionFields = (draft: DraftProps) => (
+  <>
+    <EntryField
+      {...draft}
+      path="versionOf"
+      read={(text) => oneOrListIn(listIn(text).map(keyPartOf).join())}
+      hint="The key of a product or an order, such as body:/sku. An event is then compared only with the newest version of its object."
+    />
+    {(draft.entry['versionOf'] ?? draft.entry['version']) !== undefined && (
+      <EntryField
+        {...draft}
+        path="version"
+        read={(text) => listIn(text).map(keyPartOf).join()}
+        hint="A number or a time, such as body:/updated_at. An older event is then not saved. If empty, the order of arrival decides."
+      />
+    )}
+  </>
+);
+
 function RateLimitFields({ entry, onChange }: DraftProps) {
   const change = (next: EntryDefinition): void =>
     onChange(textOf(next['rateLimit']) === '{}' ? withValue(next, 'rateLimit', undefined) : next);
@@ -121,6 +140,7 @@ export const SourceFields = ({ senders, ...draft }: Props) => (
       hint="Those that the sender publishes, such as 192.0.2.0/24, 2001:db8::/32. If empty, every address is accepted."
     />
     <DedupKeyField {...draft} />
+    <VersionFields {...draft} />
     <EntryField
       {...draft}
       path="expectEvery"

@@ -23,6 +23,8 @@ export function MissingKey({
   const paths = listIn(textOf(source.entry['dedupKey']));
   // Earlier ones can have been saved by another rule, and the whole body always gives a digest.
   const recent = events.filter((event) => isOfSender(event) && event.createdAt > (source.changedAt ?? ''));
+  // A version does not keep the id of its event.
+  if (source.entry['versionOf'] !== undefined) return null;
   if (paths.length === 0 || paths.includes('body') || recent.length === 0 || !recent.every(lacksId)) return null;
   return (
     <Notice tone="warn">

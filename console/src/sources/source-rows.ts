@@ -48,6 +48,8 @@ export function duplicatesText({ dedupKey, verify }: EntryDefinition): string {
 const OPTIONAL: Readonly<Record<string, (value: unknown) => Row>> = {
   space: (value) => ['Space', `Only clients of the space (tenant) ${textOf(value)} see its events.`],
   allow: (value) => ['IP addresses', `It accepts only ${textOf(value)}.`],
+  versionOf: (value) => ['Versions', `Each event is a version of the object in ${valuesText(value)}.`],
+  version: (value) => ['Older versions', `Not saved, if ${valuesText(value)} is lower than in an earlier event.`],
   ignore: (value) => ['Ignored fields', `${textOf(value)}, when bodies are compared.`],
   items: (value) => [
     'Batches',
