@@ -42,15 +42,15 @@ export type VersionRequest = {
   readonly examined: LogId | undefined;
 };
 
-/** A repeated or late version that differs from the newest, which was saved after `since`. Nothing was saved. */
+/** A repeated or late version whose object has got a new one after `since`. Nothing was saved. */
 export type Contested = {
   readonly kind: 'contested';
   readonly position: ItemPosition;
   readonly since: LogId;
   /** An earlier request had the same token. */
   readonly isRetry: boolean;
-  /** The sender's own version is lower than that of the object. */
-  readonly isLower: boolean;
+  /** Compared with the newest version. `lower`: another one, which is known to be older. */
+  readonly content: 'same' | 'other' | 'lower';
   /** The result that counts, once the newer versions are read. Never rejects. */
   readonly later?: Promise<SaveResult | Error>;
 };

@@ -127,6 +127,12 @@ describe('a retry', () => {
     },
   );
 
+  test('gets its own version although the object has returned to that content', async () => {
+    const first = await api.batch(rows('returned', 1, 2, 1), key('returned'));
+    const again = await other.batch(rows('returned', 1, 2, 1), key('returned'));
+    expect(again).toEqual(first.map((one) => ({ ...one, replayed: true })));
+  });
+
   test('of a stream that broke off saves its other lines, also after later posts', async () => {
     const upload = [...rows('broken', 1, 2, 3), ...rows('unseen', 1)];
     await api.stream(upload.slice(0, 1), key('broken'));

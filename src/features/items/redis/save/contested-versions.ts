@@ -44,7 +44,7 @@ export class ContestedVersions implements SaveStore {
   }
 
   async #decide({ identity, requesters, version }: SaveCommand, contested: Contested): Promise<SaveResult> {
-    const { position, since, isRetry, isLower } = contested;
+    const { position, since, isRetry, content } = contested;
     const token = requesters[0]?.token ?? '';
     const newest = await this.#read(position);
     const { own, isComplete } = await this.#findOwn(token, newest, since);
@@ -52,6 +52,8 @@ export class ContestedVersions implements SaveStore {
       const ownMark = identityOf(own.item, own.item.source).versionMark ?? '';
       return sameContent(ownMark, identity.versionMark ?? '') ? duplicateOf(own) : { kind: 'key_reused' };
     }
+    const duplicate = duplicateOf(newest ?? { position, item: null, token: '' });
+    if (content === 'same') return duplicate;
     const arrivedMs = version?.arrivedMs;
     // Neither the arrival nor the line of a redelivery says anything about the age of its event.
     const isRedelivery = isRetry && version?.tokenKind === 'event';
@@ -61,8 +63,8 @@ export class ContestedVersions implements SaveStore {
     // Within one request, only the order of its items counts.
     const distance = newest && itemsBetween(newest.token, token);
     const comesAfter = distance === null ? isNewestEarlier || isStillFirst : distance > 0;
-    if (!isLower && !isRedelivery && comesAfter) return { kind: 'postponed', examined: idOf(position) };
-    return { ...duplicateOf(newest ?? { position, item: null, token: '' }), isOutdated: true };
+    if (content !== 'lower' && !isRedelivery && comesAfter) return { kind: 'postponed', examined: idOf(position) };
+    return { ...duplicate, isOutdated: true };
   }
 
   /** The version that this request has saved after `since`. `isComplete`: it has certainly saved no other. */

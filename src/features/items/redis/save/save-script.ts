@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import type { ItemDetails, NewItem } from '../../../../model/content.ts';
 import { idBefore, positionOf } from '../../../../model/log-id.ts';
 import { storedOriginal } from '../../../../model/original.ts';
-import type { SaveCommand, SaveResult, VersionRequest } from '../../../../model/ports.ts';
+import type { Contested, SaveCommand, SaveResult, VersionRequest } from '../../../../model/ports.ts';
 import type { TokenKind } from '../../../../model/request-token.ts';
 import type { ScriptCall } from '../../../../redis/confirm/confirmed-script.ts';
 import { withObjects } from '../../../../redis/data/ids-in-lua.ts';
@@ -201,9 +201,15 @@ export function decisionIn(reply: SaveReply, command: SaveCommand, partition: nu
     case 'unchanged':
       return versionAt('duplicate', values[0], { versionNumber: values[1] as number }, command, partition);
     case 'contested': {
-      const [id, since, isRetry, isLower] = values;
+      const [id, since, isRetry, content] = values;
       const position = positionOf(String(id), partition);
-      return { kind, position, since: String(since), isRetry: isRetry === 1, isLower: isLower === 1 };
+      return {
+        kind,
+        position,
+        since: String(since),
+        isRetry: isRetry === 1,
+        content: String(content) as Contested['content'],
+      };
     }
     case 'unlocked':
     case 'key_reused':

@@ -1,8 +1,9 @@
 -- For save-items.lua: compares a version with the newest one of its object. features/items/README.md explains the rules.
 --
--- Its results; with both, nothing was saved:
+-- Its results; with each, nothing was saved:
+--   {'full'}                                    an unchanged webhook whose arrival a full Redis cannot note
 --   {'unchanged', id, number}                   a duplicate of the newest version, of which only the id is wanted
---   {'contested', id, since, isRetry, isLower}  a version that may be older than the newest, see `Contested` in ports.ts
+--   {'contested', id, since, isRetry, content}  a version that may be older than the newest, see `Contested` in ports.ts
 
 -- Exports:
 local readVersion, compareVersion, noteVersion, writeRequests
@@ -111,11 +112,13 @@ do
         writeHead(head)
       end
       if version.flags >= 2 and not since then return false, { 'unchanged', id, head.number } end
+      -- The object may have left the content that this request has saved, and returned to it.
+      if since and head.number > 1 and isAfter(id, since) then return false, { 'contested', id, since, isRetry and 1 or 0, 'same' } end
       return id
     end
     local isLower = order and order < 0 or (order or 0) == 0 and isBeforeUnchanged(version)
     if isLower or (order or 0) == 0 and since and isAfter(id, since) then
-      return false, { 'contested', id, since or id, isRetry and 1 or 0, isLower and 1 or 0 }
+      return false, { 'contested', id, since or id, isRetry and 1 or 0, isLower and 'lower' or 'other' }
     end
     return false
   end
