@@ -13,6 +13,7 @@ import {
   recordKey,
   repeatsKey,
 } from '../../src/redis/data/keys.ts';
+import type { OpenStore } from '../../src/model/ports.ts';
 import { RedisItemErasure } from '../../src/features/erasure/redis/item-erasure.ts';
 import { RedisRejectedStore } from '../../src/features/rejected/redis/rejected.ts';
 import { slotOf } from '../../src/redis/masters/cluster-nodes.ts';
@@ -27,6 +28,7 @@ import { atEnd } from '../support/ending.ts';
 import { numbered } from '../support/feed-reading.ts';
 import { command, expire, onlyShard, recordingObservers, sameData, saved } from '../support/open-store.ts';
 import { RedisServer } from '../support/redis-server.ts';
+import { headsIn, versionsIn } from '../support/version-store.ts';
 import { recordOf, storeRecords } from '../support/stored-records.ts';
 
 const keyspace = { prefix: 'own:', partitions: 1, buckets: 2 };
@@ -146,6 +148,24 @@ describe('the copy equals the source', () => {
       await node.hdel(COUNTS, 'erasedAgainMs');
     }
     await expectEqualData();
+  });
+
+  test('with objects that get, lose and name versions meanwhile, and with the records of their requests', async () => {
+    const store = { saves, erasure, reserveKey: null, checks: { savesForbiddenBy: null }, answerCounter: { add() {} } };
+    const { post, postAll, erase } = versionsIn(store as unknown as OpenStore);
+    const [, cut, gone] = await Promise.all(['stays', 'cut', 'gone', 'grows'].map((key) => postAll(key, 1, 2)));
+    await post('named', 'a', { version: 1 });
+    await copyWhile(async () => {
+      await erase(cut![1], ...gone!);
+      await Promise.all(['grows', 'new'].map((key) => post(key, 3)));
+      await post('named', 'a', { version: 2 });
+    });
+    for (const node of [source, target]) await node.hdel(COUNTS, 'erasedAgainMs');
+    await expectEqualData();
+    const heads = await headsIn(source, keyspace);
+    expect([heads.length, await headsIn(target, keyspace)]).toEqual([5, heads]);
+    await clearPartition(target, keyspace, 0);
+    expect(await target.keys('*')).toEqual([]);
   });
 
   test.each([

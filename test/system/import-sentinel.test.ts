@@ -6,6 +6,7 @@ import { UNOBSERVED } from '../../src/redis/connection/connect.ts';
 import type { StoreAccess } from '../../src/redis/connection/connection-options.ts';
 import {
   countsKey,
+  firstSeenKey,
   IN_CLUSTER,
   itemsKey,
   keysOfSubscription,
@@ -18,6 +19,7 @@ import {
   StoredKeyspace,
   subscriptionsKey,
 } from '../../src/redis/data/keys.ts';
+import { allPartitions } from '../../src/redis/data/shards.ts';
 import { watchMasters } from '../../src/redis/masters/master-watch.ts';
 import { VIEW_OF_INSTANCES } from '../../src/redis/masters/times.ts';
 import { openMigration } from '../../src/app/topology/open-migration.ts';
@@ -94,6 +96,13 @@ test('an item that is saved after the lock has expired arrives too, as do idempo
   expect(await idsAt(inCluster)).toEqual(await idsAt(inOrigin));
   expect.soft([...(await keysAt(inCluster)), ...(await keysAt(inOtherShard))]).toContain(recordKey(keyspace, token));
   expect([await inOrigin.get(LOCK), await inOrigin.exists(sentinelLockKey(keyspace))]).toEqual([IN_CLUSTER, 1]);
+});
+
+test('each partition knows when a request with versions was first seen', async () => {
+  await inOrigin.set(firstSeenKey(keyspace, 0, 'token'), '1-0 attempt 0 -1', 'EX', 3_600);
+  await importUntil('not moved');
+  const records = allPartitions(keyspace).map((partition) => firstSeenKey(keyspace, partition, 'token'));
+  expect([...(await keysAt(inCluster)), ...(await keysAt(inOtherShard))]).toEqual(expect.arrayContaining(records));
 });
 
 test('items that the cluster has from elsewhere are not overwritten, and the Sentinel deployment stays open', async () => {

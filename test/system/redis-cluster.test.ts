@@ -4,6 +4,7 @@ import { ItemsClient } from '../../client/items-client.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { expectStoredOnce, inParallel, listAll, post, postBatch, expectUnnoticed } from '../support/http-load.ts';
 import { openClusterStack } from '../support/open-stack.ts';
+import { contentsOf, expectChain, versionsAt } from '../support/versions.ts';
 
 const stack = await openClusterStack({
   downAfterMs: 3_000,
@@ -104,4 +105,25 @@ test('a killed master is replaced, and every acknowledged item is stored once', 
   await stack.redis.settled();
   await expectStoredOnce(stack.url, [...KEYED, ...BATCH, ...MEANWHILE]);
   expect(await stack.redis.refused()).toEqual([]);
+});
+
+test('objects of all shards have their chains, and a retry with an idempotency key undoes no newer version', async () => {
+  const api = versionsAt(stack.url);
+  const keys = contents('object', 24);
+  const upload = (content: string) => keys.map((versionOf) => ({ versionOf, content }));
+  const postEach = (content: string) =>
+    inParallel(keys.length, async (n) => (await api.post(keys[n]!, content, {}, keyOf(1_000 + n))).status);
+  const all = (status: number) => keys.map(() => status);
+  expect(await postEach('10')).toEqual(all(201));
+  await api.batch(upload('10'), keyOf(2_000));
+  const changed = await api.batch(upload('12'), keyOf(2_001));
+  await api.batch(upload('14'));
+  expect([await postEach('10'), await postEach('11')]).toEqual([all(201), all(422)]);
+  expect(await api.batch(upload('10'), keyOf(2_000))).toMatchObject(keys.map(() => ({ outdated: true })));
+  expect(await api.batch(upload('12'), keyOf(2_001))).toMatchObject(changed);
+  for (const history of await Promise.all(keys.map((key) => api.history(key)))) {
+    expectChain(history);
+    expect(contentsOf(history)).toEqual(['14', '12', '10']);
+  }
+  expect(contentsOf(await api.objects(5))).toEqual(keys.map(() => '14'));
 });

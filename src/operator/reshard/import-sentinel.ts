@@ -5,6 +5,7 @@ import type { Redis } from 'ioredis';
 import { LOCKS_MAX_AGE_MS } from '../../app/topology/open-migration.ts';
 import { isQueueOfObject } from '../../features/delivery/selection.ts';
 import {
+  firstSeenKey,
   IMPORTING,
   IN_CLUSTER,
   keysOfSubscription,
@@ -20,7 +21,7 @@ import { slotOf } from '../../redis/masters/cluster-nodes.ts';
 import type { WatchedShard } from '../../redis/masters/watched-shard.ts';
 import { until } from './cluster-members.ts';
 import { ask, connectToOne, keysLike, sendAll } from './node-connection.ts';
-import { clearPartition } from './partition-copy.ts';
+import { clearPartition, copyRecords } from './partition-copy.ts';
 import {
   begin,
   confirm,
@@ -145,6 +146,7 @@ async function importPartition(resharding: Resharding, partition: number, origin
   try {
     await begin(move);
     await clearPartition(target, keyspace, partition, lock);
+    await copyFirstSeen(move);
     return await copyAndHandOver(move, async (lockedAtMs) => {
       // In one step, because the lock could expire now.
       const isMarked = await source.eval(MARK_IF_LOCKED, 1, lock, mover, IN_CLUSTER);
@@ -156,6 +158,16 @@ async function importPartition(resharding: Resharding, partition: number, origin
     await unlock(move).catch(() => {});
     throw error;
   }
+}
+
+/**
+ * With Sentinel, a request with versions has one record, in partition 0. It does not say where its objects are, so each partition
+ * gets it. The copy then replaces those of which the partition has its own.
+ */
+async function copyFirstSeen({ keyspace, partition, source, target }: Move): Promise<void> {
+  const start = firstSeenKey(keyspace, 0, '');
+  const newName = (name: string): string => firstSeenKey(keyspace, partition, name.slice(start.length));
+  for await (const names of keysLike(source, `${start}*`)) await copyRecords(source, target, names, newName);
 }
 
 /** Throws if items wait for others with the same order key, which may be in another partition. */

@@ -10,7 +10,7 @@ import { waitAtMost } from '../../lib/timeout.ts';
 import { ensureLatestEpoch, hasLatestEpoch, NOT_LATEST } from './epochs.ts';
 import { AGREEMENT_MS, handOver, idOf, setSlot } from './hand-over.ts';
 import { ask, type Command, nodesAt, nodesSeenBy, sendAll } from './node-connection.ts';
-import { clearPartition } from './partition-copy.ts';
+import { clearPartition, PartitionCopy } from './partition-copy.ts';
 import { reopenPartition } from './pinned-lock.ts';
 import { begin, connectToMove, copyAndHandOver, type Move, openMove, type Resharding, unlock } from './transfer.ts';
 
@@ -34,8 +34,9 @@ export async function movePartition(resharding: Resharding, partition: number, t
     // Fails if the target has the slot. So nothing is deleted there.
     await sendAll(target, [setSlot(partition, 'IMPORTING', sourceId)]);
     await clearPartition(target, keyspace, partition);
-    const moved = await copyAndHandOver(move, (lockedAtMs) => handOver(move, targetId, lockedAtMs));
-    await removeCopy(source, keyspace, partition, targetId).catch(() => {});
+    const copy = new PartitionCopy(keyspace, partition, source, target);
+    const moved = await copyAndHandOver(move, (lockedAtMs) => handOver(move, targetId, lockedAtMs), copy);
+    await removeCopy(source, keyspace, partition, targetId, copy.headKeys).catch(() => {});
     return moved;
   } catch (error) {
     // Does nothing if the target has the slot, or if another process moves it.
@@ -72,9 +73,15 @@ async function learnOwner({ source, target, partition }: Move, ownerId: string):
 }
 
 /** Removes the partition from a master that does not have the slot. Throws if it has. */
-async function removeCopy(master: Redis, keyspace: Keyspace, partition: number, ownerId: string): Promise<void> {
+async function removeCopy(
+  master: Redis,
+  keyspace: Keyspace,
+  partition: number,
+  ownerId: string,
+  headKeys?: Iterable<string>,
+): Promise<void> {
   await sendAll(master, [setSlot(partition, 'IMPORTING', ownerId)]);
-  await clearPartition(master, keyspace, partition);
+  await clearPartition(master, keyspace, partition, undefined, headKeys);
   await sendAll(master, [setSlot(partition, 'STABLE')]);
 }
 

@@ -2,11 +2,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Redis } from 'ioredis';
 import { Identity, possibleDigests } from '../../model/content.ts';
+import { isVersionDigest, versionIn } from '../../model/object-digest.ts';
 import {
   archiveKeys,
   countsKey,
   expiredSourcesKey,
   feedMarkKey,
+  headsKey,
+  headsKeyStart,
   indexKey,
   isKeyOf,
   itemsKey,
@@ -44,6 +47,10 @@ const BUCKET_SIZES = `
 /** Fields of the counts, see erase-items.lua. */
 export const MOVING = 'moving';
 export const ERASED = 'erased ';
+/** In the list of new records, before the digest of an object, see save-version.lua. */
+const CHANGED_HEAD = 'head ';
+
+type Field = readonly [key: string, field: Buffer];
 
 export class PartitionCopy {
   readonly #keyspace: Keyspace;
@@ -57,6 +64,8 @@ export class PartitionCopy {
   #newRecords = 0;
   /** The keys of rejected webhooks that have been copied. */
   #rejected = new Set<string>();
+  /** The hashes with heads of objects that the source has had during the copy. */
+  readonly headKeys = new Set<string>();
   copied = 0;
 
   /** `target` must have the slot or be importing it. */
@@ -76,11 +85,15 @@ export class PartitionCopy {
       ['XADD', this.#items, '0-1', 'c', ''],
       ['XDEL', this.#items, '0-1'],
     ]);
-    const [last] = (await this.#source.xrevrange(this.#items, '+', '-', 'COUNT', 1)) as [string, string[]][];
+    const [[last], hasVersions] = (await sendAll(this.#source, [
+      ['XREVRANGE', this.#items, '+', '-', 'COUNT', 1],
+      ['HGET', this.#counts, 'versions'],
+    ])) as [[string, string[]][], string | null];
     await this.#copyWhole(indexKeys(this.#keyspace, this.#partition));
+    if (hasVersions !== null) await this.#copyHeads();
     // Redis 7.4 and later search only the slot of this pattern, others all keys.
     const records = `${recordKeyPrefix(this.#keyspace, this.#partition)}*`;
-    for await (const names of keysLike(this.#source, records)) await this.#copyRecords(names);
+    for await (const names of keysLike(this.#source, records)) await copyRecords(this.#source, this.#target, names);
     await this.#copyRejected();
     // The items that the copied index has; then newer ones, until few are left.
     while ((await this.#copyItems(last?.[0] ?? '0-0')) > 0);
@@ -153,19 +166,39 @@ export class PartitionCopy {
     return entries.length;
   }
 
+  async #copyHeads(): Promise<void> {
+    for await (const names of keysLike(this.#source, `${headsKeyStart(this.#keyspace, this.#partition)}*`)) {
+      for (const name of names) this.headKeys.add(name);
+      await this.#copyWhole(names);
+    }
+  }
+
   /** Makes the index of the target equal to that of the source for these identities, whether they were saved or erased. */
   async #copyIndexEntries(identities: readonly Identity[]): Promise<void> {
-    const entries = identities.map((identity) => {
+    const entries = identities.map((identity): Field => {
       const { bucket } = placementOf(this.#keyspace, identity);
-      return [indexKey(this.#keyspace, this.#partition, bucket), identity.digest] as const;
+      return [indexKey(this.#keyspace, this.#partition, bucket), identity.digest];
     });
-    const reads = entries.map((entry): Command => ['HGET', ...entry]);
-    const ids = (await sendAll(this.#source, reads)) as (string | null)[];
-    const writes = ids.map((id, i): Command => (id === null ? ['HDEL', ...entries[i]!] : ['HSET', ...entries[i]!, id]));
+    const versions = identities.filter(({ hex }) => isVersionDigest(hex));
+    await this.#copyFields([...entries, ...versions.map(({ hex }) => this.#headOf(versionIn(hex).object))]);
+  }
+
+  #headOf(object: string): Field {
+    const { key, field } = headsKey(this.#keyspace, object);
+    this.headKeys.add(key);
+    return [key, field];
+  }
+
+  async #copyFields(fields: readonly Field[]): Promise<void> {
+    const reads = fields.map((field): Command => ['HGET', ...field]);
+    const values = (await sendAll(this.#source, reads, 'callBuffer')) as (Buffer | null)[];
+    const writes = values.map((value, i): Command =>
+      value ? ['HSET', ...fields[i]!, value] : ['HDEL', ...fields[i]!],
+    );
     await sendImported(this.#target, writes);
   }
 
-  /** Copies the records of idempotency keys that were added since the copy began. */
+  /** Copies the records that were added since the copy began, and the heads that have changed without a new item. */
   async #copyNewRecords(): Promise<void> {
     for (;;) {
       const first = this.#newRecords;
@@ -173,21 +206,12 @@ export class PartitionCopy {
       const names = await this.#source.lrange(newRecordsKey(this.#keyspace, this.#partition), first, last);
       if (names.length === 0) return;
       this.#newRecords += names.length;
-      await this.#copyRecords(names.filter(Boolean));
+      const { heads = [], records = [] } = Object.groupBy(names.filter(Boolean), (name) =>
+        name.startsWith(CHANGED_HEAD) ? 'heads' : 'records',
+      );
+      await copyRecords(this.#source, this.#target, records);
+      if (heads.length > 0) await this.#copyFields(heads.map((name) => this.#headOf(name.slice(CHANGED_HEAD.length))));
     }
-  }
-
-  async #copyRecords(names: readonly string[]): Promise<void> {
-    const read = names.flatMap((name): Command[] => [
-      ['GET', name],
-      ['PEXPIRETIME', name],
-    ]);
-    const replies = await sendAll(this.#source, read, 'callBuffer');
-    const commands = names.flatMap((name, n): Command[] => {
-      const [digest, expiresAtMs] = [replies[2 * n] as Buffer | null, Number(replies[2 * n + 1])];
-      return digest === null || expiresAtMs <= 0 ? [] : [['SET', name, digest, 'PXAT', expiresAtMs]];
-    });
-    await sendImported(this.#target, commands);
   }
 
   /** Makes the rejected webhooks of the target equal to those of the source. Returns the keys that list them, see rejected.lua. */
@@ -199,7 +223,7 @@ export class PartitionCopy {
     const members = ((await sendAll(this.#source, reads)) as string[][]).flat();
     const names = new Set(members.map((member) => recordStart + member.split(' ', 1)[0]));
     const added = [...names].filter((name) => !this.#rejected.has(name));
-    for (const some of chunksOf(added, REJECTED_PER_READ)) await this.#copyRecords(some);
+    for (const some of chunksOf(added, REJECTED_PER_READ)) await copyRecords(this.#source, this.#target, some);
     const removals = [...this.#rejected].filter((name) => !names.has(name)).map((name): Command => ['DEL', name]);
     await sendImported(this.#target, removals);
     this.#rejected = names;
@@ -219,6 +243,25 @@ export class PartitionCopy {
   }
 }
 
+/** Copies strings with the times when they expire. */
+export async function copyRecords(
+  source: Redis,
+  target: Redis,
+  names: readonly string[],
+  newName = (name: string): string => name,
+): Promise<void> {
+  const read = names.flatMap((name): Command[] => [
+    ['GET', name],
+    ['PEXPIRETIME', name],
+  ]);
+  const replies = await sendAll(source, read, 'callBuffer');
+  const commands = names.flatMap((name, n): Command[] => {
+    const [value, expiresAtMs] = [replies[2 * n] as Buffer | null, Number(replies[2 * n + 1])];
+    return value === null || expiresAtMs <= 0 ? [] : [['SET', newName(name), value, 'PXAT', expiresAtMs]];
+  });
+  await sendImported(target, commands);
+}
+
 /** The copy had erased items until now, so a node that has rewritten its files meanwhile is not clean. See erasure-facts.ts. */
 export async function noteLateErasure(source: Redis, counts: string): Promise<void> {
   const [seconds] = await source.time();
@@ -226,14 +269,15 @@ export async function noteLateErasure(source: Redis, counts: string): Promise<vo
 }
 
 /**
- * Removes the partition from a master that does not serve it, and from its replicas. `kept` stays. Throws if the slot has
- * keys of another service.
+ * Removes the partition from a master that does not serve it, and from its replicas. `kept` stays. `headKeys` are those that
+ * it may have had. Throws if the slot has keys of another service.
  */
 export async function clearPartition(
   master: Redis,
   keyspace: Keyspace,
   partition: number,
   kept?: string,
+  headKeys: Iterable<string> = [],
 ): Promise<void> {
   const remove = async (names: readonly string[]): Promise<void> => {
     const commands = names.flatMap((name): Command[] => [
@@ -251,6 +295,7 @@ export async function clearPartition(
     newRecordsKey(keyspace, partition),
     ...smallKeys(keyspace, partition),
     ...indexKeys(keyspace, partition),
+    ...headKeys,
   ];
   // Replicas can have keys that their master lacks (redis#11084). The SET in `remove` makes the DEL reach them.
   const names = known.filter((name) => name !== kept);

@@ -137,9 +137,12 @@ export async function begin({ source, mover, keyspace, partition, lock, counts }
  * Copies everything, and locks the partition for the last part. `handOver` gets the time of the lock, and returns the time at
  * which the target got the partition; both are monotonic. Returns the line to print.
  */
-export async function copyAndHandOver(move: Move, handOver: (lockedAtMs: number) => Promise<number>): Promise<string> {
-  const { keyspace, partition, to, source, target, mover, lock, counts, say } = move;
-  const copy = new PartitionCopy(keyspace, partition, source, target);
+export async function copyAndHandOver(
+  move: Move,
+  handOver: (lockedAtMs: number) => Promise<number>,
+  copy = new PartitionCopy(move.keyspace, move.partition, move.source, move.target),
+): Promise<string> {
+  const { partition, to, source, target, mover, lock, counts, say } = move;
   const history = await historyOf(source);
   const report = (): void => say(`partition ${partition}: ${copy.copied} items copied so far`);
   const reports = setInterval(report, REPORT_EVERY_MS);

@@ -125,8 +125,8 @@ export const IMPORTING = 'importing';
 export const sentinelLockKey = ({ prefix }: Pick<Keyspace, 'prefix'>): string => `${prefix}lock:{set}`;
 
 /**
- * List: records of idempotency keys that are created while the partition is copied to another master. Scripts append only if
- * the list exists.
+ * List: records of idempotency keys that are created while the partition is copied to another master, and the objects
+ * whose heads change without a new item. Scripts append only if the list exists.
  */
 export const newRecordsKey = (keyspace: Keyspace, partition: number): string =>
   `${keyspace.prefix}new-keys:{${partition}}`;

@@ -110,6 +110,10 @@ do
       if not isFull and named ~= '' and (order or 1) > 0 then
         head.rest = named
         writeHead(head)
+        -- No new item tells the copy of a partition about it, see partition-copy.ts.
+        if request.newRecords ~= '-' then
+          redis.call('RPUSHX', request.newRecords, 'head ' .. ('%02x'):rep(#object):format(object:byte(1, -1)))
+        end
       end
       if version.flags >= 2 and not since then return false, { 'unchanged', id, head.number } end
       -- The object may have left the content that this request has saved, and returned to it.
