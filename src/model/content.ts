@@ -52,7 +52,7 @@ export type ItemDetails = {
   readonly hasRawBytes?: true;
   /** It was imported as history, so no subscription gets it. */
   readonly noDelivery?: true;
-  /** The store adds the true time, if that in the id is from a clock that was ahead. */
+  /** The store adds the true time, if that in the id is from a clock that was ahead. A recovered version has that of the old site. */
   readonly savedAt?: string;
 };
 

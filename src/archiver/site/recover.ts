@@ -10,8 +10,6 @@ import { Identity, identityOf, identityOfEvent, type NewItem, spareDigestOf } fr
 import { msOf, parseItemId, splitItemId } from '../../model/log-id.ts';
 import type { ItemErasure } from '../../model/ports.ts';
 import { saveConfirmed, type StoredOutcome, type Submit } from '../../model/save.ts';
-import { savedItem } from '../../redis/data/stream-entry.ts';
-import { entryOf } from '../../features/archive/redis/archived-entry.ts';
 import { isShared, type SharedUpTo, sharedUpTo } from '../../features/site/history.ts';
 import { dueRecoveries } from '../../features/site/recovery.ts';
 import {
@@ -27,6 +25,7 @@ import {
 } from '../../features/site/site-files.ts';
 import { untilHandedOver } from './hand-over.ts';
 import { lateItems } from './late-items.ts';
+import { itemToSave, type Late, LateVersions, withArrivals, withoutReusedTokens } from './late-versions.ts';
 import type { SiteStores } from './site-stores.ts';
 import { trueCuts } from './true-cuts.ts';
 
@@ -35,6 +34,7 @@ const BATCH_ITEMS = 1_000;
 const BATCH_CHARACTERS = 8_388_608;
 /** Longer than a failover. */
 const SAVE_DEADLINE_MS = 60_000;
+const MAX_EXAMPLES = 3;
 const WHEN_BACK = 'Run this again when it is back. If it is lost for good, add --accept-loss.';
 
 export type RecoverDeps = SiteStores & {
@@ -51,6 +51,7 @@ type Store = { readonly submit: Submit; readonly erasure: ItemErasure };
 
 const refusal = (text: string): FileError => new FileError('refused', text);
 const itemIdOf = ({ id, partition }: ArchivedItem): string => `${id}-${partition}`;
+const isOutdated = (outcome?: StoredOutcome): boolean => outcome?.kind === 'duplicate' && outcome.isOutdated === true;
 
 /** Returns the exit code: 0 only if the old site can have nothing more, or the rest is given up. */
 export async function recover(deps: RecoverDeps): Promise<number> {
@@ -124,7 +125,7 @@ async function bring(
   say(`Reading ${other.location}, as soon as the old site has stepped down and completed it.`);
   const isFinal = await untilHandedOver(other, from, claims, deps.handOverMs);
   const losses: string[] = [];
-  const ownIdsOf = await recoveredBefore(holding, cuts, from, into);
+  const { ownIdsOf, outdated } = await recoveredBefore(holding, cuts, from, into);
   const { erasedThere, unapplied } = await erasuresIn(other, own, losses);
   // After the cut, an id of the old site can name another item here.
   const toErase = new Set(unapplied.flatMap((id) => (isShared(cut, id) ? id : (ownIdsOf.get(id) ?? []))));
@@ -138,19 +139,29 @@ async function bring(
 
   // An earlier run can have taken an item for a duplicate of its former self, whose erasure it did not know yet.
   const isHere = (id: string): boolean => ownIdsOf.get(id)?.some((ownId) => !toErase.has(ownId)) === true;
-  const isWanted = (id: string): boolean => !erasedThere.has(splitItemId(id)) && !isHere(id);
+  const isWanted = (id: string): boolean => !erasedThere.has(splitItemId(id)) && !isHere(id) && !outdated.has(id);
   const isRepeated = (ownId: string): boolean => toErase.has(ownId) || erasedThere.has(splitItemId(ownId));
-  const late = lateItems(other, cut, (text) => losses.push(text));
+  const late = withArrivals(lateItems(other, cut, (text) => losses.push(text)));
   for await (const batch of batchesOf(late, isWanted)) {
-    const outcomes = await Promise.all(batch.map((item) => saveAgain(store, item, isRepeated)));
-    const ids = outcomes.map(({ item }, i) => [itemIdOf(batch[i] as ArchivedItem), item.id] as const);
-    await writeRecovered(holding, from, { into, ids });
-    for (const { kind } of outcomes) counts[kind === 'saved' ? 'saved' : 'known']++;
+    const versions = new LateVersions(cut);
+    const outcomes = await Promise.all(
+      batch.map((one) => versions.inTurn(one, (next) => saveAgain(store, next, isRepeated))),
+    );
+    const pairs = outcomes.map(({ item }, i) => [itemIdOf(batch[i] as Late), item.id] as const);
+    // The newer version does not stand for an outdated one, whose erasure would otherwise remove it.
+    const { ids = [], leftOut = [] } = Object.groupBy(pairs, (_, i) => (isOutdated(outcomes[i]) ? 'leftOut' : 'ids'));
+    await writeRecovered(holding, from, { into, ids, ...(leftOut.length > 0 && { outdated: leftOut }) });
+    for (const [id] of leftOut) outdated.add(id);
+    for (const one of outcomes) if (!isOutdated(one)) counts[one.kind === 'saved' ? 'saved' : 'known']++;
     counts.old += batch.filter(({ id }, i) => outcomes[i]?.kind === 'saved' && msOf(id) < rememberedSinceMs).length;
     if (batch.length === BATCH_ITEMS) say(`${counts.saved + counts.known} items so far`);
   }
 
   say(`Recovered items: ${counts.saved}. Already here: ${counts.known}. Repeated erasures: ${counts.erased}.`);
+  if (outdated.size > 0)
+    say(
+      `Versions that were left out, because their objects have newer ones here: ${outdated.size}. They are only in the old archive, such as ${[...outdated].slice(0, MAX_EXAMPLES).join(', ')}.`,
+    );
   if (counts.old > 0)
     say(
       `Recovered items that are older than FORGET_AFTER: ${counts.old}. If this site has already saved and forgotten the same events, consumers get them twice.`,
@@ -170,14 +181,15 @@ async function recoveredBefore(
   cuts: readonly Cut[],
   from: string,
   own: string,
-): Promise<Map<string, string[]>> {
-  const ownIdsOf = new Map<string, string[]>();
-  for await (const { into, ids } of readRecovered(holding, from)) {
+): Promise<{ ownIdsOf: Map<string, string[]>; outdated: Set<string> }> {
+  const [ownIdsOf, outdated] = [new Map<string, string[]>(), new Set<string>()];
+  for await (const { into, ids, outdated: leftOut = [] } of readRecovered(holding, from)) {
     const shared = sharedUpTo(cuts, own, into);
     for (const [oldId, ownId] of ids)
       if (shared !== null && isShared(shared, ownId)) ownIdsOf.set(oldId, [...(ownIdsOf.get(oldId) ?? []), ownId]);
+    for (const [oldId, newerId] of leftOut) if (shared !== null && isShared(shared, newerId)) outdated.add(oldId);
   }
-  return ownIdsOf;
+  return { ownIdsOf, outdated };
 }
 
 /**
@@ -202,11 +214,8 @@ async function erasuresIn(other: FileStore, own: FileStore, losses: string[]) {
   return { erasedThere, unapplied };
 }
 
-async function* batchesOf(
-  items: AsyncIterable<ArchivedItem>,
-  isWanted: (itemId: string) => boolean,
-): AsyncGenerator<ArchivedItem[]> {
-  let [batch, characters]: [ArchivedItem[], number] = [[], 0];
+async function* batchesOf(items: AsyncIterable<Late>, isWanted: (itemId: string) => boolean): AsyncGenerator<Late[]> {
+  let [batch, characters]: [Late[], number] = [[], 0];
   for await (const item of items) {
     if (!isWanted(itemIdOf(item))) continue;
     characters += item.content.length + (item.original?.length ?? 0);
@@ -218,30 +227,29 @@ async function* batchesOf(
 }
 
 /** A second commit can put an item behind later ones of its batch. `isRepeated`: whether an item was erased here only because the old site had erased it, before it saved this one. */
-async function saveAgain(
-  store: Store,
-  archived: ArchivedItem,
-  isRepeated: (id: string) => boolean,
-): Promise<StoredOutcome> {
-  const item = savedItem(entryOf(archived)[1]);
+async function saveAgain(store: Store, archived: Late, isRepeated: (id: string) => boolean): Promise<StoredOutcome> {
+  const item = itemToSave(archived);
   if (item.original === undefined) return save(store, archived, item);
   // With its time of arrival, a webhook does not return if somebody has erased it here since.
-  const { receivedMs = msOf(archived.id), ...original } = item.original;
+  const { receivedMs = item.original.arrivedMs ?? msOf(archived.id), ...original } = item.original;
   const outcome = await save(store, archived, { ...item, original: { ...original, receivedMs } });
   const isErased = outcome.kind === 'duplicate' && outcome.isErased === true;
   return isErased && isRepeated(outcome.item.id) ? save(store, archived, { ...item, original }) : outcome;
 }
 
-async function save({ submit }: Store, { source, token, digest }: ArchivedItem, item: NewItem): Promise<StoredOutcome> {
+async function save(
+  { submit }: Store,
+  { source, token, digest, arrivedMs }: Late,
+  item: NewItem,
+): Promise<StoredOutcome> {
   const asEvent = identityOfEvent(item, source);
   const isEvent = item.original !== undefined || asEvent.hex === digest;
   const usual = isEvent ? asEvent : identityOf(item, source);
   // This process does not know the sources, so it might take the event beside such an item for its original.
   const identity = spareDigestOf(usual.hex, source) === digest ? new Identity(digest) : usual;
   const deadlineMs = performance.now() + SAVE_DEADLINE_MS;
-  return saveConfirmed(submit, { identity, item, source, token, tokenKind: 'attempt', deadlineMs }).catch(
-    (cause: unknown) => {
-      throw new Error('An item was not saved. Run this again', { cause });
-    },
-  );
+  const request = { identity, item, source, token, tokenKind: 'attempt', deadlineMs, arrivedMs } as const;
+  return saveConfirmed(withoutReusedTokens(submit), request).catch((cause: unknown) => {
+    throw new Error('An item was not saved. Run this again', { cause });
+  });
 }

@@ -123,7 +123,12 @@ export async function readKeyIds(holding: FileStore, site: string): Promise<read
 }
 
 /** Pairs of item ids: that at the old site, and that in the archive `into`. */
-export type Recovered = { readonly into: string; readonly ids: readonly (readonly [old: string, own: string])[] };
+export type Recovered = {
+  readonly into: string;
+  readonly ids: readonly (readonly [old: string, own: string])[];
+  /** Versions of objects that were left out, each with the newer one. */
+  readonly outdated?: readonly (readonly [old: string, newer: string])[];
+};
 
 /** Outside of the folder that all processes list. */
 const recoveredFolder = (archive: string): string => `recovered/${archive}`;

@@ -37,7 +37,7 @@ export class ClockAhead {
     const nowMs = this.#nowMs;
     if (this.#newestMs <= nowMs + TOLERANCE_MS) return commands;
     const savedAt = new Date(nowMs).toISOString();
-    return commands.map((one) => ({ ...one, item: { ...one.item, details: { ...one.item.details, savedAt } } }));
+    return commands.map((one) => ({ ...one, item: { ...one.item, details: { savedAt, ...one.item.details } } }));
   }
 
   acknowledged(results: readonly SaveResult[]): void {

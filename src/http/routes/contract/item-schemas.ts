@@ -55,7 +55,7 @@ export const item = z
       .meta({ description: 'It was imported without delivery, so no subscription gets it.' }),
     savedAt: createdAt.optional().meta({
       description:
-        'The true time of the save. Only if `createdAt` is later, because the clock of Redis was once ahead.',
+        'The true time of the save. Only if `createdAt` is later, because the clock of Redis was once ahead, or because this version was recovered after a takeover.',
     }),
     createdAt,
   })
