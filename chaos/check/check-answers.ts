@@ -3,7 +3,7 @@ import type { Attempt } from '../journal/attempt.ts';
 import { type ContentFacts, type FactBook, identityOf } from './content-facts.ts';
 import type { FindingList, Totals } from './findings.ts';
 
-type Answers = Omit<Totals, 'stored' | 'contents' | 'comparedBodies'> & { readonly sentContents: number };
+type Answers = Omit<Totals, 'stored' | 'contents' | 'comparedBodies' | 'versions'> & { readonly sentContents: number };
 
 /** Collects all requests and responses, and finds contradicting 201s. */
 export function collectAnswers(attempts: Iterable<Attempt>, book: FactBook, found: FindingList): Answers {

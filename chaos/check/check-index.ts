@@ -1,9 +1,9 @@
 // Compares log, index and counts of each node.
 import { hash } from 'node:crypto';
-import { dedupKeyIn, isJson } from '../journal/content-form.ts';
+import { dedupKeyIn, isJson, objectIn } from '../journal/content-form.ts';
 import { isWebhook, sourceOf } from '../journal/webhooks.ts';
 import type { FactBook } from './content-facts.ts';
-import type { Copy } from './copy.ts';
+import type { Copy, Entry } from './copy.ts';
 import type { FindingList } from './findings.ts';
 
 const DIGEST_BYTES = 20;
@@ -19,18 +19,34 @@ export function digestOf(content: string, dedupKey = dedupKeyIn(content)): strin
   return hash('sha256', dedupKey === null ? text : `key\n${source}\n${dedupKey}`, 'hex').slice(0, DIGEST_BYTES * 2);
 }
 
+const hexOf = (text: string, bytes: number): string => hash('sha256', text, 'hex').slice(0, 2 * bytes);
+
+/** 12 bytes for the source and the key, and 4 each for the space and the source. */
+export const digestOfObject = (key: string): string =>
+  hexOf(`object\nanonymous\n${key}`, 12) + hexOf('space\n', 4) + hexOf('source\nanonymous', 4);
+
+/** That of a version has its object, its number added to the bytes 3 to 6 of that, and 10 bytes for its content. */
+function digestOfEntry({ content, dedupKey, version }: Entry): string {
+  if (version === undefined) return digestOf(content, dedupKey);
+  const object = digestOfObject(objectIn(content) ?? '');
+  const sum = (Number.parseInt(object.slice(4, 12), 16) + version.number) % 2 ** 32;
+  return object.slice(0, 4) + sum.toString(16).padStart(8, '0') + object.slice(4) + digestOf(content).slice(0, 20);
+}
+
+const hasOwnDigest = ({ dedupKey, version }: Entry): boolean => dedupKey !== undefined || version !== undefined;
+
 /** Finds entries without an index entry, index entries without an item, and wrong counts. */
 export function checkIndexes(copies: readonly Copy[], book: FactBook, found: FindingList): void {
   const fitting = copies.map(() => 0);
-  const keys = new Map(copies.flatMap(({ entries }) => entries.map(({ id, dedupKey }) => [id, dedupKey])));
+  const special = new Map(copies.flatMap(({ entries }) => entries.filter(hasOwnDigest).map((one) => [one.id, one])));
   for (const facts of book) {
     if (!facts.isStored) continue;
     const { content } = facts;
     const digest = digestOf(content);
     copies.forEach(({ node, index }, place) => {
       for (const id of facts.idsAt(place)) {
-        const key = keys.get(id);
-        const named = index.get(key === undefined ? digest : digestOf(content, key));
+        const entry = special.get(id);
+        const named = index.get(entry === undefined ? digest : digestOfEntry({ ...entry, content }));
         if (id === named) fitting[place] = (fitting[place] ?? 0) + 1;
         else {
           const what = `${node} has ${id} in the log and ${named ?? 'nothing'} in the index`;
@@ -62,13 +78,13 @@ function findMisleading({ node, index, entries, expired }: Copy, found: FindingL
   };
   const contents = new Map(entries.map((entry) => [entry.id, entry]));
   for (const [digest, id] of index) {
-    const { content, dedupKey } = contents.get(id) ?? {};
-    if (content === undefined && hasExpired(id)) left++;
-    else if (content === undefined) {
+    const entry = contents.get(id);
+    if (entry === undefined && hasExpired(id)) left++;
+    else if (entry === undefined) {
       found.add('indexFault', () => ({ what: `${node} leads from ${digest} to ${id}, which is not in the log` }));
-    } else if (digestOf(content, dedupKey) !== digest) {
+    } else if (digestOfEntry(entry) !== digest) {
       const what = `${node} leads from ${digest} to ${id}, which has another content`;
-      found.add('indexFault', () => ({ what, content }));
+      found.add('indexFault', () => ({ what, content: entry.content }));
     }
   }
   return left;

@@ -10,6 +10,7 @@ import { compareCopies, compareListing } from './check-copies.ts';
 import { checkDeliveries } from './check-deliveries.ts';
 import { checkHolding, type Holding } from './check-held.ts';
 import { checkIndexes } from './check-index.ts';
+import { checkObjects } from './check-objects.ts';
 import { checkVersions } from './check-versions.ts';
 import { FactBook } from './content-facts.ts';
 import type { Copy, Listing, NamedListing } from './copy.ts';
@@ -77,6 +78,7 @@ export function check(history: History): Findings {
   checkPresence(names, book, found);
   checkIndexes(copies, book, found);
   compareCopies(copies, found);
+  const versions = checkObjects(copies, attempts, found);
   const comparedBodies = checkBodies(places, found);
   if (first !== undefined) for (const listing of listings) compareListing(first, listing, found);
   if (deliveries !== undefined) {
@@ -92,7 +94,7 @@ export function check(history: History): Findings {
     counts: found.counts,
     examples: found.examples,
     attempts: pick(attempts, found.attemptNumbers()),
-    totals: { ...answers, contents: sentContents, comparedBodies, stored },
+    totals: { ...answers, contents: sentContents, comparedBodies, versions, stored },
   };
 }
 

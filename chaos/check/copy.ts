@@ -15,6 +15,8 @@ export type Entry = {
   readonly rest: string;
   readonly body?: string;
   readonly dedupKey?: string | undefined;
+  /** Only for a version of an object. */
+  readonly version?: { readonly number: number; readonly previousId: string | undefined };
 };
 
 /** All items and the whole index of one Redis node, or of one node of each shard. */
@@ -24,6 +26,8 @@ export type Copy = {
   readonly entries: readonly Entry[];
   /** Digest in hex → id of the item. */
   readonly index: ReadonlyMap<string, string>;
+  /** The field of each object in hex → the number of its newest version, a space, and how many it has. */
+  readonly heads?: ReadonlyMap<string, string>;
   /** Digests with several index entries; `index` has the last one. */
   readonly indexedTwice: readonly string[];
   /** `<partition>.<name>` → number, as the service counted: saved, duplicates, deleted … */
@@ -49,11 +53,12 @@ type StoredItem = Pick<Entry, 'id' | 'content' | 'rest'> & {
 type Original = { readonly body?: string; readonly around?: readonly [string, string] };
 
 export function entryOf({ id, isJson, content, details, original, rest }: StoredItem): Entry {
-  const keyed = JSON.parse(details ?? '{}') as Keyed;
-  const { dedupKey } = keyed;
+  const keyed = JSON.parse(details ?? '{}') as Keyed & { versionNumber?: number; previousId?: string };
+  const { dedupKey, versionNumber, previousId } = keyed;
   const written = itemWrittenDown(isJson && dedupKey === undefined ? JSON.parse(content) : content, keyOf(keyed));
   // A digest, because the fields of webhooks are long.
   const entry = { id, content: written, rest: hash('sha256', rest, 'base64') };
+  if (versionNumber !== undefined) return { ...entry, version: { number: versionNumber, previousId } };
   if (!isWebhook(written)) return entry;
   const { body, around: [before, after] = ['', ''] } = JSON.parse(original ?? '{}') as Original;
   const bytes = body === undefined ? Buffer.from(before + content + after) : Buffer.from(body, 'base64');
@@ -84,6 +89,7 @@ function joinNodes(nodes: readonly Copy[]): Copy {
     entries: nodes.flatMap(({ entries }) => entries),
     index,
     indexedTwice,
+    heads: new Map(nodes.flatMap(({ heads = [] }) => [...heads])),
     counts: new Map(nodes.flatMap(({ counts }) => [...counts])),
     expired: new Map(nodes.flatMap(({ expired }) => [...expired])),
   };

@@ -16,6 +16,7 @@ export const FINDING_KINDS = {
   stranded: 'a file of the holding place that remains although all faults have ended',
   unreadable: 'a listing that fails although all faults have ended',
   indexFault: 'log, index and counts of one node disagree',
+  brokenChain: 'the versions of an object have a gap, a fork or another order than their requests, or a wrong head',
   differingNodes: 'two nodes have different data',
   undelivered: 'acknowledged, and never finished by a subscription',
   redelivered: 'delivered again after its acknowledgement was confirmed',
@@ -48,6 +49,8 @@ export type Totals = {
   readonly unknown: Readonly<Record<string, number>>;
   /** Bodies of webhooks whose bytes were compared, in all places. */
   readonly comparedBodies: number;
+  /** Items with `versionOf`. */
+  readonly versions: number;
   /** Items by place: each node, and the listing. */
   readonly stored: Readonly<Record<string, number>>;
 };
@@ -92,7 +95,7 @@ export function renderFindings(findings: Findings, examples = 5): string {
   const lines = [
     `${totals.attempts} requests with ${totals.contents} contents: ${totals.saved} saved, ${totals.replayed} replayed, ` +
       `${totals.duplicates} duplicates, ${totals.held} held, refused: ${counter(totals.refused)}, unknown: ${counter(totals.unknown)}`,
-    `stored: ${counter(totals.stored)}; ${totals.comparedBodies} bodies of webhooks compared`,
+    `stored: ${counter(totals.stored)}; ${totals.comparedBodies} bodies of webhooks compared; ${totals.versions} versions of objects`,
     ...KINDS.flatMap((kind) => [
       `${kind}: ${counts[kind]}${counts[kind] === 0 ? '' : ` (${FINDING_KINDS[kind]})`}`,
       ...findings.examples[kind].slice(0, examples).flatMap((finding) => renderFinding(finding, findings.attempts)),

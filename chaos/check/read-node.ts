@@ -33,7 +33,7 @@ export async function readCopy({ node, prefix, pool = new StringPool() }: NodeTo
   redis.on('error', () => {});
   try {
     await redis.connect();
-    const { logs, indexes, counts } = await findKeys(redis, prefix);
+    const { logs, indexes, heads: headKeys, counts } = await findKeys(redis, prefix);
     const entries: Entry[] = [];
     for (const key of logs) await readLog(redis, key, entries, pool);
     const index = new Map<string, string>();
@@ -44,7 +44,17 @@ export async function readCopy({ node, prefix, pool = new StringPool() }: NodeTo
         index.set(digest, id);
       }
     }
-    return { node: `${node.host}:${node.port}`, entries, index, indexedTwice, ...(await readCounts(redis, counts)) };
+    const heads = new Map(
+      (await readIndexes(redis, headKeys, pool)).map(([field, head]) => [field, head.split(' ', 2).join(' ')]),
+    );
+    return {
+      node: `${node.host}:${node.port}`,
+      entries,
+      index,
+      heads,
+      indexedTwice,
+      ...(await readCounts(redis, counts)),
+    };
   } finally {
     redis.disconnect();
   }

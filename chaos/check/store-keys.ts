@@ -2,12 +2,14 @@
 import type { Redis } from 'ioredis';
 
 const KEYS_PER_SCAN = 10_000;
+const NAME = /^(items|index|counts):\{(\d+)\}(?::(objects\.[\da-f]{16}\.)?\d+)?$/;
 
 /** The name of a key and its partition. */
 export type StoreKey = { readonly name: string; readonly partition: string };
 type Keys = {
   readonly logs: readonly StoreKey[];
   readonly indexes: readonly StoreKey[];
+  readonly heads: readonly StoreKey[];
   readonly counts: readonly StoreKey[];
 };
 
@@ -22,11 +24,12 @@ export async function findKeys(redis: Redis, prefix: string): Promise<Keys> {
     cursor = next;
   }
   const keys = { items: [] as StoreKey[], index: [] as StoreKey[], counts: [] as StoreKey[] };
+  const heads: StoreKey[] = [];
   // In the same order on every node, so that only data can differ.
   for (const name of [...names].toSorted()) {
-    const [, kind, partition = ''] = /^(items|index|counts):\{(\d+)\}(?::\d+)?$/.exec(name.slice(prefix.length)) ?? [];
+    const [, kind, partition = '', ofObjects] = NAME.exec(name.slice(prefix.length)) ?? [];
     if (kind !== 'items' && kind !== 'index' && kind !== 'counts') throw new Error(`There should be no key ${name}.`);
-    keys[kind].push({ name, partition });
+    (ofObjects === undefined ? keys[kind] : heads).push({ name, partition });
   }
-  return { logs: keys.items, indexes: keys.index, counts: keys.counts };
+  return { logs: keys.items, indexes: keys.index, heads, counts: keys.counts };
 }

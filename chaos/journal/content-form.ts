@@ -30,6 +30,12 @@ export const asKeyed = (dedupKey: string): string => `${KEY_MARK}${dedupKey}`;
 export const dedupKeyIn = (content: string): string | null =>
   content.startsWith(KEY_MARK) ? content.slice(KEY_MARK.length) : null;
 
+/** A version of an object is a text that names it. */
+export const asVersion = (object: string, name: string): string => `version of ${object}: ${name}`;
+
+/** The key of its object, or null. */
+export const objectIn = (content: string): string | null => /^version of (\S+): /.exec(content)?.[1] ?? null;
+
 /**
  * The body of a request. JSON values have one of two notations, and deduplication keys one of two contents, which must
  * make no difference.
@@ -37,7 +43,7 @@ export const dedupKeyIn = (content: string): string | null =>
 export function bodyOf(content: string, otherwise: boolean): string {
   const dedupKey = dedupKeyIn(content);
   if (dedupKey !== null) return JSON.stringify({ dedupKey, content: otherwise ? 'one' : { another: 1 } });
-  if (!isJson(content)) return JSON.stringify({ content });
+  if (!isJson(content)) return JSON.stringify({ content, versionOf: objectIn(content) ?? undefined });
   const canonical = content.slice(JSON_MARK.length);
   if (!otherwise) return `{"content":${canonical}}`;
   const fields = Object.entries(JSON.parse(canonical) as object).toReversed();

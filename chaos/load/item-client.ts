@@ -8,6 +8,9 @@ import { isWebhook, sourceOf, type Webhook, webhookOf } from '../journal/webhook
 /** A content in the form of the journal, or a webhook that is complete. */
 type Sent = string | (Webhook & { readonly source: string });
 
+/** In the journal, the code for a version that was not saved, because its object has a newer one. */
+export const OUTDATED = 'outdated';
+
 export class ItemClient {
   readonly #agent: Agent;
   readonly #url: URL;
@@ -83,6 +86,7 @@ type Body = {
   readonly id?: unknown;
   readonly isDuplicate?: unknown;
   readonly code?: unknown;
+  readonly outdated?: unknown;
   readonly item?: { readonly id?: unknown };
 };
 
@@ -104,6 +108,7 @@ function read({ statusCode: status = 0, headers }: IncomingMessage, text: string
   // A webhook never gets a 409.
   if (status === 200 && body.isDuplicate === true && typeof body.id === 'string')
     return { kind: 'duplicate', id: body.id };
+  if (status === 409 && body.outdated === true) return { kind: 'refused', status, code: OUTDATED };
   if (status === 409 && body.code === 'duplicate-item') {
     if (typeof body.item?.id !== 'string') return { kind: 'unknown', why: '409 without the original' };
     return { kind: 'duplicate', id: body.item.id };

@@ -24,12 +24,14 @@ import { SMALL } from './small.ts';
 import { STORES } from './stores.ts';
 import { VERSIONS } from './versions.ts';
 
+const withVersions = (scenario: Scenario): Scenario => ({ ...scenario, postsVersions: true });
+
 export const SCENARIOS: readonly Scenario[] = [
-  ...INSTANCES,
+  ...INSTANCES.map(withVersions),
   ...ROLLING,
   PLANNED_STOPS,
   ...CUTS,
-  ...MASTERS,
+  ...MASTERS.map(withVersions),
   ...PROMOTIONS,
   ...POWER,
   ...REPLICAS,

@@ -38,6 +38,8 @@ export type Scenario = {
   readonly holds?: LocationKind;
   /** Versions of objects are saved in random order, and two further subscriptions with `outdated` copy them. */
   readonly shuffles?: boolean;
+  /** Clients also post items with `versionOf`. The run is void unless some were saved. */
+  readonly postsVersions?: boolean;
   /** No archiver runs. */
   readonly lacksArchive?: boolean;
   /** Additional clients connect to each instance directly, so that both sides of a network cut have some. */

@@ -22,6 +22,7 @@ import { finishPushes } from '../load/finish-pushes.ts';
 import { type Load, startLoad } from '../load/load.ts';
 import type { LoadStats } from '../load/load-stats.ts';
 import { Orders } from '../load/orders.ts';
+import { Prices } from '../load/prices.ts';
 import { Reader } from '../load/reader.ts';
 import { Sender, type SenderStats } from '../load/sender.ts';
 import { Versions } from '../load/versions.ts';
@@ -106,6 +107,7 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   const orders = new Orders(stack.url, journal, deliveries.orders, seed, rate);
   const consumers = new Consumers(stack.url, deliveries, seed, long && { pauseMs: LONG.pullEveryMs });
   const versions = scenario.shuffles === true ? new Versions(stack.url, journal, seed, rate) : null;
+  const prices = scenario.postsVersions === true ? new Prices(stack.url, journal, seed, rate) : null;
   const eraser = trims ? new Eraser(stack.url, journal, seed) : null;
   let reader: Reader | null = null;
   const stopSaying = sayProgress(scenario, load, say);
@@ -162,6 +164,7 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   await Promise.all([
     load.stop(),
     orders.stop(),
+    prices?.stop(),
     eraser?.stop(recoveryMs),
     reader?.stop(),
     sender?.stop(),
@@ -199,6 +202,10 @@ export async function runTrial(scenario: Scenario, options: TrialOptions): Promi
   // Only now, so that a removed source is away until all held webhooks are saved.
   if (holding !== null) writeSources(dir);
   if (findings !== null && !findings.clean) worse('red', describe(findings));
+  if (prices !== null && findings !== null) {
+    say(`${findings.totals.versions} versions of objects`);
+    if (findings.totals.versions === 0) worse('void', 'not seen: a version of an object');
+  }
   const stats = load.stats();
   const noticed = errorsOf(stats) + stats.unknown;
   if (scenario.unnoticed === true && noticed > 0) worse('red', `${noticed} requests failed, and none should have`);

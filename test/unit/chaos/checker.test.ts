@@ -101,6 +101,7 @@ test('a correct history has no findings, whatever outcomes are unknown', () => {
   expect(findings.clean).toBe(true);
   expect(findings.totals).toEqual({
     attempts: 8,
+    versions: 0,
     contents: 4,
     comparedBodies: 0,
     saved: 2,
