@@ -1,5 +1,5 @@
 // Brings an empty or older Redis up to date from the files. Only the index returns to Redis; contents stay in the archive.
-import type { ErasedDigest } from '../features/archive/format/digest-file.ts';
+import type { ErasedDigest, ErasedHead } from '../features/archive/format/digest-file.ts';
 import { FileError, unlessLost } from '../lib/object-store/errors.ts';
 import { openSegment } from '../features/archive/format/file-reader.ts';
 import { type Forgotten, forgottenAfter, furthest } from '../features/archive/format/forgotten.ts';
@@ -19,7 +19,8 @@ import { lostVersionsNote, rebuiltNote } from '../redis/data/data-loss.ts';
 import { FORGETTING_VERSION, OLD_DIGESTS } from '../redis/data/data-version.ts';
 import { isLastBefore, restoreVersions } from './confirmed-versions.ts';
 import { chunksOf, type Context } from './context.ts';
-import { readAllDigests, restoreDigests } from './erased-digests.ts';
+import { readAllNotes, restoreDigests } from './erased-digests.ts';
+import { restoreErasedHeads } from './erased-heads.ts';
 import { recount } from './losses.ts';
 import { keysOfSuspects, readErasures, type Suspect } from './missed-erasures.ts';
 import { findLargeSubscriptions, restoreSubscriptions, type Stamps, withTrueStates } from './restore-subscriptions.ts';
@@ -76,7 +77,7 @@ async function planAndRestore(
   const journal = await readJournal(files);
   for (const name of journal.unreadable) observer.noticed('warn', `${name} is damaged`);
   const { erased, suspects: allSuspects, losses } = await readErasures(context, states);
-  const allDigests = await readAllDigests(context);
+  const notes = await readAllNotes(context);
   const partitions: PartitionCatchUp[] = [];
   for (const state of states) {
     const journaled = journal.partitions.get(state.partition);
@@ -89,10 +90,10 @@ async function planAndRestore(
     if (named === null && journaled.newest.setup !== state.setup?.stamp) losses.push(LOST_SETUP);
     // Journal files of release 0.4.0 name none. Then, and if the named one is lost, it is the newest that can be read.
     const setup = state.partition === 0 ? (named ?? (await readSetup(files))) : null;
-    const digests = allDigests.get(state.partition) ?? [];
+    const [digests = [], heads = []] = [notes.digests.get(state.partition), notes.heads.get(state.partition)];
     const suspects = allSuspects.get(state.partition) ?? null;
     partitions.push(
-      new PartitionCatchUp(context, { state, journaled, plan, forgotten, erased, suspects, digests, setup }),
+      new PartitionCatchUp(context, { state, journaled, plan, forgotten, erased, suspects, digests, heads, setup }),
     );
   }
   if (losses.length > 0 && !acceptsLoss) throw lossRefused(losses);
@@ -150,6 +151,7 @@ type Found = {
   readonly erased: IdSet;
   readonly suspects: readonly Suspect[] | null;
   readonly digests: readonly ErasedDigest[];
+  readonly heads: readonly ErasedHead[];
   readonly setup: SavedSetup | null;
 };
 
@@ -179,7 +181,7 @@ class PartitionCatchUp {
 
   /** Returns how many items Redis lacked. */
   async restore(large: LargeSubscriptions): Promise<number> {
-    const { state, plan, forgotten, erased, suspects, digests, setup } = this.#found;
+    const { state, plan, forgotten, erased, suspects, digests, heads, setup } = this.#found;
     const { newest } = this.#found.journaled;
     // First, because a forgotten or erased item may have been saved again.
     if (forgotten.last !== NO_ID) await this.#forget();
@@ -196,6 +198,7 @@ class PartitionCatchUp {
     await this.#writeCatalog(chain);
     let added = 0;
     for (const segment of chain) if (isAfter(segment.last, known)) added += await this.#index(segment);
+    await restoreErasedHeads(this.#context, state, this.#round, heads);
     const part = { ...newest, subscriptions: withTrueStates(newest, large) };
     const counted = plan.lost.length > 0 ? await recount(this.#reader, part, forgotten) : null;
     this.#lost = counted?.lost ?? 0;

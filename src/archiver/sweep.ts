@@ -11,6 +11,7 @@ import { epochOf } from '../redis/data/epochs.ts';
 import type { Context } from './context.ts';
 import type { Damage } from './damage.ts';
 import { deleteExpiredDigests } from './erased-digests.ts';
+import { tidyErasedHeads } from './erased-heads.ts';
 import { Forgetter, isForgetting } from './forgetter.ts';
 import { type Catalogued, Gatherer } from './gatherer.ts';
 import type { Journal } from './journal.ts';
@@ -183,7 +184,7 @@ export class Sweeper {
       for (const { name } of needlessOf(states, journalFiles)) await files.remove(name);
     }
     for (const { name } of unfinished) await files.remove(name);
-    await deleteExpiredDigests(this.#context);
+    await tidyErasedHeads(this.#context, this.#deps, await deleteExpiredDigests(this.#context));
     await this.#gatherer.tidy(this.#catalogued(cleaned.map(({ state }) => state)));
     // A removal also succeeds in the empty folder of a disk that is not mounted, so the label must still be there.
     await requireLabel(files);

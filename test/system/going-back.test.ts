@@ -32,6 +32,12 @@ test('the previous release may have its data back, and the check removes no expi
   expect(await redis.xlen('items:{0}')).toBe(before);
 });
 
+test('data that has had a version of an object is named, with the fix', async () => {
+  const { redis, REDIS_URL } = await releasedData();
+  await redis.hset('counts:{1}', 'versions', 1);
+  expect(await check({ REDIS_URL })).toMatch(/^1 Do not roll back[^]*saved with versionOf.*restore a backup/);
+});
+
 test('an API key that the previous release cannot read is named, with the fix', async () => {
   const { REDIS_URL } = await releasedData();
   const cwd = temporaryFolder('keys');

@@ -1,9 +1,9 @@
-// Gives a script the functions of ids.lua and server-time.lua, and on request those of objects.lua.
+// Gives a script the functions of ids.lua and server-time.lua, and on request those of objects.lua and erased-heads.lua.
 import { readFileSync } from 'node:fs';
 
 const read = (name: string): string => readFileSync(new URL(name, import.meta.url), 'utf8');
 const SHARED = ['ids.lua', 'server-time.lua'].map(read).join('\n');
-const OBJECTS = read('objects.lua');
+const OBJECTS = ['objects.lua', 'erased-heads.lua'].map(read).join('\n');
 /** Its flags must stay in the first line. */
 const HEADER = /^(?:#!.*\n)?(?:--.*\n)*/;
 

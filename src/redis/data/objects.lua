@@ -70,7 +70,8 @@ local function afterIndexing(index, buckets, digest, id)
   local object, number, mark = versionIn(digest)
   local head = readHead(index, object)
   if isAfter(id, newestId(index, buckets, object, head) or erasedId(head)) then
-    head.number, head.mark, head.rest = number, mark, ''
+    local highest = number == head.number + 1 and namedIn(mark) == '' and highestOf(head) or ''
+    head.number, head.mark, head.rest = number, mark, highest
   end
   head.count = head.count + 1
   writeHead(head)

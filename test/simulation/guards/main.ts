@@ -32,6 +32,7 @@ const TESTS = [
   'test/unit/{archiver,redis/archiver-store}/*.test.ts',
   'test/integration/archive-writing.test.ts',
   'test/features/{archive-*,forgetting}.test.ts',
+  'test/features/versions/archive.test.ts',
   'test/system/{archive-rebuild,archive-setup,index-resize,journal-subscriptions}.test.ts',
 ];
 

@@ -123,6 +123,14 @@ export const SURVIVORS: Readonly<Record<string, readonly string[]>> = {
       "resize.lua resize.finishResize: call.resizes == countOf(keys, 'resizes')",
       "resize.lua resize.finishResize: countOf(keys, 'resizeAt') < countOf(keys, 'resizeEnd')",
     ],
+  'It matters only with `versionOf`, or for a rollback, which the plans of `archive` do not have': [
+    'catch-up.lua catchUp.index: afterIndexing(keys.index, call.buckets, digest, id)',
+    'erased-heads.ts headsIn: !isLost(error)',
+    'erased-heads.ts headsIn: isMissing(error)',
+    'erased-heads.ts stillErased: flags[i] === 1',
+    'erased-heads.ts tidyErasedHeads: replaced.length < 2 && !replaced.some(({ isStale }) => isStale)',
+    'erased-heads.ts tidyErasedHeads: valid.length < heads.length',
+  ],
   'Without it, a late step leaves a field in the counts that harms no item': [
     'resize.lua resize.moveEntries: not isResizing(keys)',
     "uploads.lua endUpload: not redis.call('HGET', keys.counts, 'archive')",

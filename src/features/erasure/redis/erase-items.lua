@@ -108,7 +108,7 @@ local function eraseItem(part, id, index, possibleDigests, noteText)
     return 'disagree'
   end
   redis.call('HDEL', index, digest)
-  afterUnindexing(part.index, digest, id)
+  afterErasing(part.index, digest, id, part.archive and part.unlisted)
   local wasInLog = redis.call('XDEL', part.log, id) == 1
   if part.archive then countForArchiver(part, id, wasInLog) end
   if noteText then leaveNote(part, digest, noteText) end

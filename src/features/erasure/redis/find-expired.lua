@@ -9,7 +9,7 @@
 --   2 first  the first bucket
 --   3 last   the last one
 --
--- Returns the id and the digest, 20 bytes, of each that it has found.
+-- Returns the id and the digest of each that it has found.
 
 local index = KEYS[1]
 local ids, first, last = ARGV[1], ARGV[2], ARGV[3]

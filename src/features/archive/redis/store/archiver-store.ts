@@ -51,6 +51,9 @@ export const indexEntryOf = (keyspace: Keyspace, { digest, id }: ItemKey): Index
   id,
 ];
 
+/** See erased-heads.lua. */
+type ErasedHeads = readonly (readonly [start: string, id: string])[];
+
 /** See uploads.lua. */
 type Upload = { readonly ticket: string; readonly readMs: number };
 
@@ -95,6 +98,7 @@ type CatchUpSteps = {
   subscription: { name: string; saved: SavedKeys; stamp: string };
   subscriptionKey: SavedKey & { name: string; kind: string; stamp: string };
   erasedNotes: { notes: readonly (readonly [digest: string, note: string, untilMs: string])[] };
+  erasedHeads: { heads: ErasedHeads };
   forgetVersions: { name: string; first?: string };
   versions: { name: string; versions: readonly SavedVersion[] };
   finish: {
@@ -203,6 +207,12 @@ export class ArchiverStore {
   async versionsAfter(state: PartitionState, name: string, after: number): Promise<SavedVersion[]> {
     const args = { name, after: String(after), round: state.round };
     return (await this.#runFor(state, 'versionsAfter', args)) as SavedVersion[];
+  }
+
+  /** For each, 1 if it is still the newest version of its object, and that has others. */
+  async areErasedHeads(state: PartitionState, heads: ErasedHeads): Promise<number[]> {
+    const args = { heads, round: state.round };
+    return (await this.#runFor(state, 'areErasedHeads', args)) as number[];
   }
 
   /** These subscriptions at one moment, for each of the states. Their partitions must be on one master. */

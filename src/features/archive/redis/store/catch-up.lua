@@ -38,6 +38,12 @@ function catchUp.erasedNotes(keys, call)
   return 1
 end
 
+-- Each is the start of the digest of an erased version, and its id.
+function catchUp.erasedHeads(keys, call)
+  for _, one in ipairs(call.heads) do restoreErasedHead(keys.index, call.buckets, bytesOf(one[1]), one[2]) end
+  return 1
+end
+
 -- Instances can still be running during a catch-up, and erase an item after it has read the lists of erased ids.
 local function withoutErased(keys, items)
   for _, set in ipairs({ keys.erased, keys.sweep }) do
@@ -70,7 +76,9 @@ function catchUp.index(keys, call)
       if isAfter(id, known) then
         -- The archiver may not use HSET on the index.
         redis.call('HDEL', index, digest)
+        afterUnindexing(keys.index, digest, known)
         redis.call('HSETNX', index, digest, id)
+        afterIndexing(keys.index, call.buckets, digest, id)
         redis.call('SADD', keys.erased, known)
         hasReplaced = true
       elseif known ~= id then

@@ -10,7 +10,8 @@
 --   catalog  sorted set  its segments, in the order of their ids; see catalog.ts
 --   erased   set         ids of erased items that the archive does not list yet
 --   sweep    set         ids of erased items that it lists, and whose bytes may still be in a file
---   digests  set         "DIGEST NOTE" of erased webhooks that the archive does not list yet, see erase-items.lua
+--   digests  set         "DIGEST NOTE" of erased webhooks that the archive does not list yet, see erase-items.lua and
+--                        erased-heads.lua
 --   setup                only in partition 0: the keys of the stored sources and subscriptions, see keys.ts
 -- The fields in its counts:
 --   archive      the id of the archive

@@ -168,6 +168,13 @@ function steps.listedDigests(keys, call)
   return 1
 end
 
+-- It only reads, like `versionsAfter`.
+function steps.areErasedHeads(keys, call)
+  local flags = {}
+  for i, one in ipairs(call.heads) do flags[i] = isErasedHead(keys.index, bytesOf(one[1]), one[2]) and 1 or 0 end
+  return flags
+end
+
 function steps.swept(keys, call)
   for _, id in ipairs(call.ids) do redis.call('SREM', keys.sweep, id) end
   advance(keys, 'cleared', call.cleared)
@@ -184,7 +191,7 @@ function steps.lose(keys, call)
     local index, digest, id = keys.index .. item[1], bytesOf(item[2]), item[3]
     if redis.call('HGET', index, digest) == id and isAfter(id, markOf(keys, 'expired')) then
       redis.call('HDEL', index, digest)
-      afterUnindexing(keys.index, digest, id)
+      afterErasing(keys.index, digest, id, keys.digests)
       redis.call('SADD', keys.erased, id)
       if isMoving then redis.call('HSET', keys.counts, 'erased ' .. id, digest) end
       ids[#ids + 1] = id
