@@ -24,13 +24,19 @@ const simulate = (...args: string[]): Promise<{ code: unknown; output: string }>
     );
   });
 
-test.concurrent.each(Object.entries({ archive: '8', saves: '20', sites: '5', moves: '5' }))(
-  'the first seeds of the simulation %s keep all invariants',
-  async (name, seeds) => {
-    const { code, output } = await simulate('--only', name, '--from', '1', '--seeds', seeds);
-    expect({ code, output }).toEqual({ code: 0, output: expect.stringContaining(`${name}: 0 of ${seeds} seeds`) });
-  },
-);
+test.concurrent.each(
+  Object.entries({
+    archive: '8',
+    saves: '20',
+    sites: '5',
+    moves: '5',
+    'saved-versions': '10',
+    'archived-versions': '3',
+  }),
+)('the first seeds of the simulation %s keep all invariants', async (name, seeds) => {
+  const { code, output } = await simulate('--only', name, '--from', '1', '--seeds', seeds);
+  expect({ code, output }).toEqual({ code: 0, output: expect.stringContaining(`${name}: 0 of ${seeds} seeds`) });
+});
 
 test.concurrent('the plans that have found defects keep all invariants', async () => {
   const { length } = JSON.parse(readFileSync(join(ROOT, DIRECTED), 'utf8'));

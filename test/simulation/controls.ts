@@ -132,6 +132,26 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     from: '.saved.add(index).size === file.webhooks)',
     to: '.saved.add(index).size === 1)',
   }),
+  'a-retry-is-a-new-version': {
+    simulation: 'saved-versions',
+    edits: [
+      {
+        file: 'src/features/items/redis/save/contested-versions.ts',
+        from: 'const isStillFirst = !isRetry && ',
+        to: 'const isStillFirst = ',
+      },
+    ],
+  },
+  'an-erased-newest-version-leaves-no-note': {
+    simulation: 'archived-versions',
+    edits: [
+      {
+        file: 'src/archiver/catch-up.ts',
+        from: 'await restoreErasedHeads(',
+        to: 'if (false) await restoreErasedHeads(',
+      },
+    ],
+  },
   'a-silent-target-wins': inMoves({
     file: 'src/operator/reshard/pinned-lock.ts',
     from: "OFFERED_TO + targetId, 'XX']",

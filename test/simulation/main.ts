@@ -6,17 +6,17 @@ import { readFileSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { ARCHIVE } from './archive/simulation.ts';
+import { ARCHIVE, ARCHIVED_VERSIONS } from './archive/simulation.ts';
 import { CONTROLS, copyWithout } from './controls.ts';
 import { MOVES } from './moves/simulation.ts';
 import { RedisServer } from './redis-server.ts';
-import { SAVES } from './saves/simulation.ts';
+import { SAVED_VERSIONS, SAVES } from './saves/simulation.ts';
 import { shrink } from './shrink.ts';
 import { type AnyPlan, JOB_FLAGS, type Simulation } from './simulation.ts';
 import { SITES } from './sites/simulation.ts';
 import type { Detail, Story } from './story.ts';
 
-const SIMULATIONS: readonly Simulation[] = [ARCHIVE, SAVES, SITES, MOVES];
+const SIMULATIONS: readonly Simulation[] = [ARCHIVE, SAVES, SITES, MOVES, SAVED_VERSIONS, ARCHIVED_VERSIONS];
 /** So many seeds of a simulation reach each of its rare paths. */
 const LONG_RUN = 1_000;
 /** A process takes a second to start. */

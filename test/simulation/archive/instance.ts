@@ -1,7 +1,8 @@
 // What an instance does with Redis and the archive, by the real scripts and readers. A script is atomic, so it needs no scheduling.
 import type { FileStore } from '../../../src/lib/object-store/file-store.ts';
-import { identityOf } from '../../../src/model/content.ts';
+import { identityOf, type ItemDetails } from '../../../src/model/content.ts';
 import { formatItemId, type ItemPosition, parseItemId } from '../../../src/model/log-id.ts';
+import type { VersionRequest } from '../../../src/model/ports.ts';
 import { DATA_VERSION, metaOf } from '../../../src/redis/data/data-version.ts';
 import { metaKey, partitionOf, type StoredKeyspace } from '../../../src/redis/data/keys.ts';
 import { allPartitions } from '../../../src/redis/data/shards.ts';
@@ -21,9 +22,13 @@ import { ConfirmedScript } from '../../../src/redis/confirm/confirmed-script.ts'
 import { RedisSetupStore } from '../../../src/features/setup/redis/setup-store.ts';
 import type { AttemptResult, Freshness, Subscription } from '../../../src/features/delivery/deliveries.ts';
 import { type Actor, UNOBSERVED } from '../actor.ts';
+import { objectIn } from './object-names.ts';
 import { versionOf } from './versions.ts';
 
-export type Saved = { readonly kind: string; readonly id: string | null };
+export type Saved = { readonly kind: string; readonly id: string | null } & Pick<
+  ItemDetails,
+  'versionNumber' | 'previousId'
+>;
 export type Delivered = { readonly id: string; readonly freshness?: Freshness | undefined };
 
 /** So that most listings have several. */
@@ -35,6 +40,14 @@ const WITH_VERSIONS: Subscription = {
   whenParked: 'continue',
   // oxlint-disable-next-line unicorn/no-thenable -- `await` calls only a function of this name
   outdated: { version: ['header:x-version'], then: 'mark' },
+};
+/** The same attempt each time, so no save counts as a retry. */
+const FIRST_ATTEMPT: VersionRequest = {
+  upload: { token: 'token', attempt: 'first', line: 0, wantsOnlyId: false },
+  tokenKind: 'key',
+  mayBeSaved: false,
+  arrivedMs: undefined,
+  examined: undefined,
 };
 export const LEASE_MS = 1_500;
 const RESULTS: Readonly<Record<'done' | 'park' | 'retry', AttemptResult>> = {
@@ -69,9 +82,15 @@ export class Instance {
     const { redis, shards } = this.actor;
     const { object, version } = versionOf(text);
     const headers = { 'x-object': String(object), 'x-version': String(version) };
-    const item = { content: { kind: 'string', text }, details: { headers } } as const;
+    const item = { content: { kind: 'string', text }, details: { headers, versionOf: objectIn(text) } } as const;
     const identity = identityOf(item, 'shop');
-    const command = { identity, item, requesters: [{ token: 'token', isIdempotencyKey: false, source: 'shop' }] };
+    const requesters = [{ token: 'token', isIdempotencyKey: false, source: 'shop' }];
+    const command = {
+      identity,
+      item,
+      requesters,
+      ...(identity.versionMark !== undefined && { version: FIRST_ATTEMPT }),
+    };
     const call = saveCall([{ command, packed: text, lockKey: 'lock', lockValue: 'ours' }], shards);
     const [, result] = await Promise.all([
       redis.set('lock', 'ours'),
@@ -80,7 +99,8 @@ export class Instance {
     if (result.kind !== 'confirmed') return { kind: result.reason, id: null };
     const [reply] = result.reply as [SaveReply];
     const decision = decisionIn(reply, command, partitionOf(shards.keyspace, identity));
-    return { kind: decision.kind, id: 'position' in decision ? formatItemId(decision.position) : null };
+    const added = 'item' in decision ? decision.item?.details : {};
+    return { ...added, kind: decision.kind, id: 'position' in decision ? formatItemId(decision.position) : null };
   }
 
   erase(id: string): Promise<string> {

@@ -6,6 +6,7 @@ import { UNOBSERVED } from '../actor.ts';
 import { copyOf, rankOf, type SegmentName, segmentNamed } from './disk.ts';
 import { type Instance, LEASE_MS } from './instance.ts';
 import type { Item, ItemState } from './ledger.ts';
+import { Objects } from './objects.ts';
 import type { Deployment } from './deployment.ts';
 
 type StateOf = (item: Item) => ItemState | undefined;
@@ -15,10 +16,12 @@ const TRIAL = 'trial:';
 const MAX_PULLS = 100;
 
 export class Invariants {
+  readonly objects: Objects;
   readonly #at: Deployment;
 
   constructor(deployment: Deployment) {
     this.#at = deployment;
+    this.objects = new Objects(deployment.ledger, deployment.story);
   }
 
   /** Every acknowledged item is readable, once, and no erased one is. */
@@ -40,6 +43,7 @@ export class Invariants {
       story.violate(`${prefix}duplicate`, `${where} has a content twice`);
     for (const { id } of ledger.items.filter((item) => stateOf(item) === 'erased'))
       if (found.some(([one]) => one === id)) story.violate(`${prefix}erased-returns`, `${where} has the erased ${id}`);
+    if (this.#at.plan.hasObjects === true) await scheduler.atOnce(() => this.objects.check(instance, prefix, stateOf));
   }
 
   /** The catalog is a chain of existing files, which ends at `sealed`. */
@@ -219,7 +223,7 @@ export class Invariants {
 
   async #checkDuplicates(instance: Instance, prefix: string, stateOf: StateOf): Promise<void> {
     const { scheduler, ledger, story } = this.#at;
-    const items = ledger.remembered.filter((item) => stateOf(item) === 'live');
+    const items = ledger.remembered.filter((item) => stateOf(item) === 'live' && !this.objects.isOvertaken(item));
     const results = await scheduler.atOnce(() => Promise.all(items.map(({ text }) => instance.save(text))));
     for (const [i, { kind, id }] of results.entries())
       if (kind !== 'duplicate' || id !== items[i]?.id)

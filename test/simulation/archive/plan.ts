@@ -101,6 +101,8 @@ export type Plan = {
   readonly blindMs?: number;
   /** Whether it has an order key and `outdated`. */
   readonly hasVersions?: boolean;
+  /** Whether most items have `versionOf`, see objects.ts. */
+  readonly hasObjects?: boolean;
   /** The segment threads of each archiver. Their role is `T`. */
   readonly threads?: number;
   /** The usual time of a call. */

@@ -32,3 +32,16 @@ export const ARCHIVE: Simulation<Plan> = {
     'a late upload keeps a receipt pending',
   ],
 };
+
+export const ARCHIVED_VERSIONS: Simulation<Plan> = {
+  ...ARCHIVE,
+  name: 'archived-versions',
+  share: 0.25,
+  planOf: (seed) => ({ ...ARCHIVE.planOf(seed), hasObjects: true }),
+  rarePaths: [
+    'step:erasedHeads',
+    'step:areErasedHeads',
+    'a version follows an erased one',
+    'an erased newest version is checked',
+  ],
+};

@@ -17,6 +17,7 @@ import { Invariants } from './invariants.ts';
 import { LastCopies } from './last-copies.ts';
 import type { Item, Known } from './ledger.ts';
 import type { Action, Command, Plan, PlanEvent, TornWrite } from './plan.ts';
+import { asVersion } from './object-names.ts';
 import { Rules } from './rules.ts';
 import { visit } from './visit.ts';
 
@@ -230,8 +231,10 @@ export class World {
     const withFiles = this.#backups.filter(({ disk }) => disk !== null);
     switch (action.do) {
       case 'save':
-        for (let i = 0; i < action.count; i++)
-          await this.#send(`item ${action.name}.${i}`.padEnd(action.isLarge === true ? LARGE_BYTES : 0));
+        for (let i = 0; i < action.count; i++) {
+          const text = `item ${action.name}.${i}`.padEnd(action.isLarge === true ? LARGE_BYTES : 0);
+          await this.#send(this.#at.plan.hasObjects === true ? asVersion(text) : text);
+        }
         return;
       case 'send again':
         return this.#send(picked(ledger.items, action.pick)?.text);
@@ -306,9 +309,13 @@ export class World {
   async #send(text: string | undefined): Promise<void> {
     const { scheduler, instance, ledger, story } = this.#at;
     if (!this.#isUsable || text === undefined) return;
+    // The ledger tells items apart by their texts.
+    const earlier = ledger.items.findLast((item) => item.text === text);
+    if (earlier !== undefined && this.#invariants.objects.isOvertaken(earlier)) return;
     const result = await scheduler.atOnce(() => instance.save(text));
     story.note(`client   ${text.trimEnd()}: ${result.kind} ${result.id}`);
     if (result.kind === 'moved' && (await this.#meetsResize())) return story.count('a resize refuses a save');
+    this.#invariants.objects.sent(text, result);
     ledger.sent(text, result);
   }
 

@@ -6,6 +6,8 @@ import { countRule } from '../../../src/redis/confirm/acknowledgement.ts';
 import type { Keyspace } from '../../../src/redis/data/keys.ts';
 import { allPartitions, type Shard, type Shards } from '../../../src/redis/data/shards.ts';
 import { MemoryWait } from '../../../src/features/archive/redis/memory-wait.ts';
+import { redisLogs } from '../../../src/features/items/redis/read/read-log.ts';
+import { ContestedVersions } from '../../../src/features/items/redis/save/contested-versions.ts';
 import { RedisSaveStore } from '../../../src/features/items/redis/save/save-store.ts';
 import { Actor, type Surroundings, UNOBSERVED } from '../actor.ts';
 import { Random } from '../random.ts';
@@ -21,6 +23,7 @@ const TURN_MS = 0.05;
 export type InstanceSurroundings = Surroundings & {
   readonly master: Master;
   readonly keyspace: Keyspace;
+  readonly hasVersions: boolean;
   isReplicaLate(): boolean;
   /** The instance has asked how much memory is free, while it had no commit. */
   looked(instance: Instance): void;
@@ -82,7 +85,8 @@ export class Instance {
     const [around, shards] = [this.#around, this.shards];
     const data = { isCheckedAt: () => true, problemAt: async () => null };
     const observer = { acknowledged() {}, unconfirmed() {}, lockAttempted() {}, lockLost: () => around.lockLost() };
-    const store = new MemoryWait(new RedisSaveStore({ shards, data, observer }), shards);
+    const saves = new MemoryWait(new RedisSaveStore({ shards, data, observer }), shards);
+    const store = around.hasVersions ? new ContestedVersions(saves, shards, redisLogs(shards.keyspace)) : saves;
     return {
       shardOf: (identity) => store.shardOf(identity),
       commit: async (batch, overtaking) => {
@@ -122,7 +126,9 @@ export class Instance {
       evalsha: evaluate('evalsha'),
       eval: evaluate('eval'),
       callBuffer: (...args: unknown[]) => call('save', '', () => master.save(args)),
-      ...Object.fromEntries(['script', 'hget', 'hgetall', 'hmget', 'mget'].map((method) => [method, plain(method)])),
+      ...Object.fromEntries(
+        ['script', 'hget', 'hgetall', 'hmget', 'mget', 'xrangeBuffer'].map((method) => [method, plain(method)]),
+      ),
       call: (command: string) =>
         command === 'WAIT'
           ? call('confirm', '', () => (around.isReplicaLate() ? 0 : 1))

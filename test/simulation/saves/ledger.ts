@@ -129,6 +129,8 @@ export class Ledger {
     const sent = new Set([...this.#entries.map(({ text }) => text), ...others]);
     for (const partition of allPartitions(keyspace)) {
       for (const [streamId, fields] of await redis.xrangeBuffer(itemsKey(keyspace, partition), '-', '+')) {
+        // See version-ledger.ts.
+        if (fields[5]?.includes('"versionOf"') === true) continue;
         const text = decompressed(fields[1] as Buffer).toString();
         const [id, name] = [`${streamId.toString()}-${partition}`, nameIn(text)];
         if (stored.has(name)) this.#story.violate('saved twice', `${name} is ${stored.get(name)?.id} and ${id}`);

@@ -20,6 +20,14 @@ export type Post = {
 /** `count` webhooks, each with `events` events. nginx repeats one at the next instance if its own is killed. */
 export type Webhooks = Omit<Post, 'type' | 'hasKey'> & { readonly type: 'webhooks'; readonly events: number };
 
+/** `count` versions of an object, with few contents. Each has an idempotency key, and is sent again after each of `retriesMs`. */
+export type Versions = Pick<Post, 'instance' | 'series' | 'count' | 'everyMs'> & {
+  readonly type: 'versions';
+  readonly object: string;
+  readonly contents: number;
+  readonly retriesMs: readonly number[];
+};
+
 export const FILE_CALLS = ['write:held', 'read:held', 'remove:held', 'list:held'] as const;
 export const CALL_KINDS = ['lock', 'save', 'confirm', 'unlock', 'look'] as const;
 export type CallKind = (typeof CALL_KINDS)[number];
@@ -42,6 +50,7 @@ export const OUTAGES = ['redis-away', 'replica-late', 'archiver-away', 'failover
 export type PlanEvent = { readonly atMs: number } & (
   | Post
   | Webhooks
+  | Versions
   | Fault
   | { readonly type: (typeof OUTAGES)[number]; readonly forMs: number }
   /** Something else takes all memory, and so much beyond the limit. A negative amount stays free. */
@@ -72,6 +81,27 @@ export function planOf(seed: number): SavesPlan {
     seed,
     random,
   );
+}
+
+/** Senders race for two objects at all instances, and retry whether or not they had a response. */
+export function versionsPlanOf(seed: number): SavesPlan {
+  const random = new Random(seed, 'plan of versions');
+  const mixed = mixedPlan(seed, random);
+  const events = mixed.events.filter(({ type }) => type !== 'post' || random.chance(0.2));
+  for (let series = random.one([1, 2, 4]); series >= 0; series--) {
+    events.push({
+      atMs: random.between(1, SPAN_MS),
+      type: 'versions',
+      instance: Math.floor(random.next() * mixed.instances),
+      series,
+      object: random.one(['apple', 'apple', 'pear']),
+      count: random.between(2, 12),
+      everyMs: random.one([0, 2, 50, 400]),
+      contents: random.one([2, 3, 100]),
+      retriesMs: Array.from({ length: random.one([0, 1, 1, 2]) }, () => random.between(1, 8_000)),
+    });
+  }
+  return { ...mixed, events: events.toSorted((a, b) => a.atMs - b.atMs) };
 }
 
 /** Webhooks arrive while Redis is down, full or unconfirmed, and the held ones are saved through further faults. */
@@ -237,6 +267,8 @@ export function simpler(plan: SavesPlan): SavesPlan[] {
   if (plan.instances > 1) plans.push({ ...plan, instances: plan.instances - 1 });
   if (plan.partitions > 1) plans.push({ ...plan, partitions: 1 });
   for (const [i, event] of plan.events.entries()) {
+    if (event.type === 'versions' && event.count > 1)
+      plans.push({ ...plan, events: plan.events.with(i, { ...event, count: Math.floor(event.count / 2) }) });
     if (event.type !== 'post' && event.type !== 'webhooks') continue;
     const add = (change: Partial<Omit<Post, 'type'> & Omit<Webhooks, 'type'>>): number =>
       plans.push({ ...plan, events: plan.events.with(i, { ...event, ...change }) });

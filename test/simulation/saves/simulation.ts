@@ -1,6 +1,6 @@
 // The way of a post or a held webhook, with a Redis that is full, slow or down: each item once, in its sender's order, and none starves.
 import type { Simulation } from '../simulation.ts';
-import { OUTAGES, planOf, type SavesPlan, simpler } from './plan.ts';
+import { OUTAGES, planOf, type SavesPlan, simpler, versionsPlanOf } from './plan.ts';
 import { World } from './world.ts';
 
 export const SAVES: Simulation<SavesPlan> = {
@@ -23,5 +23,17 @@ export const SAVES: Simulation<SavesPlan> = {
     ...['saved', 'held', 'failed', 'passed on'].map((kind) => `webhook ${kind}`),
     'a held event is tried again',
     'the order of held events is checked',
+  ],
+};
+
+export const SAVED_VERSIONS: Simulation<SavesPlan> = {
+  ...SAVES,
+  name: 'saved-versions',
+  share: 0.25,
+  planOf: versionsPlanOf,
+  rarePaths: [
+    ...['saved', 'replayed', 'duplicate', 'outdated', 'failed'].map((kind) => `version ${kind}`),
+    ...['contested', 'unknown', 'busy'].map((kind) => `result ${kind}`),
+    'failover',
   ],
 };

@@ -17,7 +17,16 @@ import { beginVirtualTime } from '../virtual-time.ts';
 import { ACK_TIMEOUT_MS, Instance } from './instance.ts';
 import { Ledger, nameIn } from './ledger.ts';
 import { Master } from './master.ts';
-import { type Fault, type PlanEvent, type Post, type SavesPlan, SENDERS, type Webhooks } from './plan.ts';
+import {
+  type Fault,
+  type PlanEvent,
+  type Post,
+  type SavesPlan,
+  SENDERS,
+  type Versions,
+  type Webhooks,
+} from './plan.ts';
+import { PARTNER, VersionLedger } from './version-ledger.ts';
 import { type IntakeSurroundings, WebhookIntake } from './webhook-intake.ts';
 import { WebhookLedger } from './webhook-ledger.ts';
 
@@ -47,10 +56,12 @@ export class World implements IntakeSurroundings {
   readonly master: Master;
   readonly keyspace: Keyspace;
   readonly heldFiles: Disk = new Map();
+  readonly hasVersions: boolean;
   readonly #plan: SavesPlan;
   readonly #story: Story;
   readonly #ledger: Ledger;
   readonly #webhookLedger: WebhookLedger;
+  readonly #versionLedger: VersionLedger;
   readonly #instances: Instance[] = [];
   readonly #intakes: WebhookIntake[] = [];
   /** What nginx does with each unanswered webhook if its instance is killed. */
@@ -74,11 +85,17 @@ export class World implements IntakeSurroundings {
     this.#story = new Story(this.scheduler, detail);
     this.#ledger = new Ledger(this.#story);
     this.#webhookLedger = new WebhookLedger(this.#story, this.scheduler);
+    this.#versionLedger = new VersionLedger(this.#story);
+    this.hasVersions = plan.events.some(({ type }) => type === 'versions');
     for (let slot = 0; slot < plan.instances; slot++) this.#start(slot);
   }
 
   async play(): Promise<Story> {
-    const isDone = (): boolean => this.#due === 0 && this.#ledger.isAllAnswered && this.#openWebhooks.size === 0;
+    const isDone = (): boolean =>
+      this.#due === 0 &&
+      this.#ledger.isAllAnswered &&
+      this.#versionLedger.isAllAnswered &&
+      this.#openWebhooks.size === 0;
     await this.#archive();
     if (this.#plan.holding !== undefined) await this.scheduler.run(START_MS);
     for (const event of this.#plan.events) this.#after(event.atMs, () => this.#begin(event));
@@ -102,6 +119,7 @@ export class World implements IntakeSurroundings {
     await this.scheduler.run(MAX_RUN_MS, isDone);
     const stored = await this.#ledger.check(this.server.client, this.keyspace, this.#webhookLedger.texts);
     this.#webhookLedger.check(stored, this.#story.counts.has('read:held fails'));
+    await this.#versionLedger.check(this.server.client, this.keyspace);
     return this.#story;
   }
 
@@ -234,6 +252,12 @@ export class World implements IntakeSurroundings {
       case 'webhooks':
         for (let i = 0; i < event.count; i++) this.#after(i * event.everyMs, () => this.#sendWebhook(event, i));
         return;
+      case 'versions':
+        for (let i = 0; i < event.count; i++) {
+          for (const [attempt, ms] of [0, ...event.retriesMs].entries())
+            this.#after(i * event.everyMs + ms, () => this.#sendVersion(event, i, attempt));
+        }
+        return;
       case 'failover':
         return this.#failOver(event.forMs);
       case 'fault':
@@ -313,6 +337,17 @@ export class World implements IntakeSurroundings {
         this.#story.violate('refused', `${name} got ${kind} while the archiver was making room`);
       if (post.repeats) this.#after(200, () => this.#send({ ...post, instance: post.instance + 1, repeats: false }, i));
     });
+  }
+
+  #sendVersion({ object, series, contents, instance: slot }: Versions, i: number, attempt: number): void {
+    const instance = this.#instances[(slot + attempt) % this.#plan.instances] as Instance;
+    const text = `price-${(series + i) % contents} `;
+    const item: NewItem = { content: { kind: 'string', text }, details: { versionOf: object } };
+    const token = requestToken({ source: PARTNER, idempotencyKey: `${series}.${i}` });
+    const answered = this.#versionLedger.asked({ instance, object, text, token: token.token });
+    const deadlineMs = this.scheduler.nowMs + this.#plan.deadlineMs;
+    const request = { identity: identityOf(item, PARTNER), item, source: PARTNER, sender: PARTNER, deadlineMs };
+    instance.queue.submit({ ...request, ...token }, (result) => instance.isDead || answered(result));
   }
 
   #hasArchiverWorked(): boolean {
