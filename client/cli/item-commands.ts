@@ -32,11 +32,12 @@ export const post: Command = {
     const { client, output, signal, values } = context;
     const key = textOf(values, 'key');
     const call = { signal, ...(key === undefined ? {} : { idempotencyKey: key }) };
-    const { kind, item, contentDiffers, outdated } = await client.saveBody(await bodyOf(context), call);
-    await output.json(output.isJson ? { outcome: kind, contentDiffers, outdated, item } : item);
+    const { kind, item, contentDiffers, outdated, warnings } = await client.saveBody(await bodyOf(context), call);
+    await output.json(output.isJson ? { outcome: kind, contentDiffers, outdated, warnings, item } : item);
     const remark = item.contentExpired ? ', and its content has expired' : '';
     const doubt = outdated ? 'outdated: this newer version is saved' : `${kind}, with another content`;
     if (!output.isJson) output.say(contentDiffers === true ? doubt : `${kind}${remark}`);
+    if (!output.isJson) for (const { pointer, detail } of warnings ?? []) output.say(`Warning: ${pointer} ${detail}`);
     return EXIT.ok;
   },
 };

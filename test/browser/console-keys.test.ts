@@ -43,8 +43,10 @@ const keys = {
   operator: keyFor('operator', '', 'items:read,subscriptions:manage'),
   shop: keyFor('shop', '', 'items:write'),
   partner: keyFor('partner', 'acme', 'items:write,items:read-own'),
+  supplier: keyFor('supplier', 'north', 'items:write,items:read'),
   stranger: keyFor('stranger', 'other', 'items:read,subscriptions:manage'),
 };
+keyCommand('rules', '--client', 'supplier', '--schema', '{"required":["price"]}', '--schema-mode', 'report');
 writeFileSync(files.SUBSCRIPTIONS_FILE, '{"subscriptions":{"billing":{"space":"acme","from":"beginning"}}}');
 const redis = await RedisServer.started();
 const url = await new ServiceProcess({ REDIS_URL: redis.url, ...files }).ready();
@@ -211,6 +213,16 @@ test('the overview names a program that keeps being rejected, and leads to its r
   expect(await flawsOf(page)).toEqual([]);
   await main.getByRole('link', { name: 'Sources' }).click();
   await expectText(cardOf(page, 'API clients'), 'program');
+});
+
+test('the row and the page of a client show what its schema has reported', async () => {
+  await new ItemsClient({ baseUrl: url, apiKey: keys.supplier }).save({ prize: 1 });
+
+  const { page, main } = await signedIn(keys.supplier, '/console/sources');
+  await expectText(cardOf(page, 'API clients'), /supplier\s+Its schema only reports\s+1 violation in a day/);
+  expect(await flawsOf(page)).toEqual([]);
+  await main.getByRole('link', { name: 'supplier' }).click();
+  await expectText(main, '1 saved event violated its schema. For example: /content/price is missing.');
 });
 
 test("the posts that the service could not take are apart from a program's invalid ones", async () => {

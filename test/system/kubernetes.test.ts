@@ -4,6 +4,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { clientEntriesIn } from '../../src/features/auth/client-file.ts';
+import { parseKeyFile } from '../../src/features/auth/key-file.ts';
 import { setupKeysIn } from '../../src/features/auth/setup-key.ts';
 import { hasHelm, type Manifest, manifestsOf } from '../support/helm.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -257,6 +259,16 @@ test.skipIf(!hasHelm())('the client "first" is there only if the values name no 
   expect(clientsOf({})).toEqual(['first']);
   expect(clientsOf({ clients: { shop: {} } })).toEqual(['shop']);
   expect(clientsOf({ clients: { first: null, shop: {} } })).toEqual(['shop']);
+});
+
+test.skipIf(!hasHelm())('the rules of a client are in a file beside its API key (needs helm)', () => {
+  const rules = { schema: { required: ['price'], additionalProperties: false }, rateLimit: { perSecond: 0.5 } };
+  const manifests = manifestsOf({ clients: { acme: { space: 'north', ...rules }, bolt: rules, shop: {} } });
+  const secret = manifests.find(({ metadata }) => metadata.name === 'items-api-keys');
+  const fileOf = (name: string) =>
+    (secret as { readonly stringData?: Record<string, string> }).stringData?.[name] ?? '';
+  expect(Object.fromEntries(clientEntriesIn(fileOf('clients.json')))).toEqual({ 'north/acme': rules, bolt: rules });
+  expect(parseKeyFile(fileOf('api-keys.json'), 0).keys).toHaveLength(3);
 });
 
 test.skipIf(!hasHelm())('the Redis nodes get REDIS_REWRITE=off, which YAML reads as false (needs helm)', () => {

@@ -1,12 +1,15 @@
 // The JSON Schema, the rate limit and the rotated API key of a partner, from the command to a running instance.
+import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
+import { isDeepStrictEqual, promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { type ClientState, ItemsClient } from '../../../client/index.ts';
 import { ALL_SCOPES, readKeyFile } from '../../../src/features/auth/key-file.ts';
 import { checkFiles } from '../../../src/operator/check/check-files.ts';
 import { runKeyCommand } from '../../../src/operator/keys/key-command.ts';
+import { ROOT } from '../../../stack/root.ts';
+import { COMPILE_CACHE } from '../../support/compile-cache.ts';
 import { assertContract } from '../../support/contract.ts';
 import { historyService } from '../../support/history-service.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
@@ -135,6 +138,21 @@ test('a schema that only reports tells the client and the operator of each new i
   expect((await ask(adminKey, '/v1/clients')).status).toBe(200);
   const metrics = await fetch(`${url}/metrics`, { headers: { authorization: `Bearer ${adminKey}` } });
   expect(await metrics.text()).toContain('client_warned_items_total{client="acme"} 4\n');
+});
+
+test('the command line shows warnings, and an import names their rows', async () => {
+  const { cwd, acme, url } = await marketplace(({ key }) =>
+    key('rules', 'acme', '--schema', JSON.stringify(OFFER), '--schema-mode', 'report'),
+  );
+  const env = { ...COMPILE_CACHE, ITEMS_URL: url, ITEMS_API_KEY: acme };
+  const items = (...args: string[]) =>
+    promisify(execFile)(process.execPath, [join(ROOT, 'client/cli/main.ts'), ...args], { cwd, env });
+  writeFileSync(join(cwd, 'offers.ndjson'), '{"price":1}\n{"prize":2}\n');
+
+  expect((await items('import', 'offers.ndjson')).stderr).toContain('saved 2  duplicates 0  warned 1  failed 0');
+  const listed: unknown = JSON.parse(readFileSync(join(cwd, 'offers.ndjson.failed.ndjson'), 'utf8'));
+  expect(listed).toMatchObject({ line: 2, code: 'saved-with-warnings', errors: [MISSING] });
+  expect((await items('post', '--json-content', '{}')).stderr).toContain('Warning: /content/price is missing');
 });
 
 test('a rate limit counts the items of one client, and of no other', async () => {

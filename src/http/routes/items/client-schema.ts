@@ -23,6 +23,8 @@ export function checkedBySchema(
     .map(({ path, detail }) => ({ pointer: `${at}/content${pointerTo(path)}`, detail }));
   if (errors.length === 0) return item;
   if (schema.mode === 'report') return { ...item, warnings: errors };
-  const detail = 'the content does not match the JSON Schema of this client';
+  // JSON that was encoded twice looks like an object to its sender.
+  const what = item.content.kind === 'string' ? 'the content is a string, and' : 'the content';
+  const detail = `${what} does not match the JSON Schema of this client`;
   return { ...item, problem: new ProblemError('validation-failed', detail, { errors }) };
 }
