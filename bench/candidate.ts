@@ -27,7 +27,7 @@ export type Candidate = {
 };
 
 /** A rewrite of the append-only file takes seconds, and would run during the turns of other candidates. */
-const NO_REWRITES = ['--auto-aof-rewrite-percentage', '0'];
+export const NO_REWRITES = ['--auto-aof-rewrite-percentage', '0'];
 
 /** The service as started by `npm run up`, with one instance by default. */
 export async function startOurs(
@@ -76,7 +76,7 @@ export function instanceOf(stack: Stack, name = 'ours'): Candidate {
 }
 
 /** A program of bench/peers that listens on PORT. */
-async function startPeer(
+export async function startPeer(
   workshop: Workshop,
   program: string,
   { name = program, env = {} }: { readonly name?: string; readonly env?: Readonly<Record<string, string>> } = {},
@@ -138,7 +138,7 @@ async function startOnRedis(
 export const startRelay = (workshop: Workshop, handlerUrl: string): Promise<Candidate> =>
   startOnRedis(workshop, 'relay', 2, 'relay', { HANDLER_URL: handlerUrl });
 
-async function startOnPostgres(workshop: Workshop, name: string, standbys: number): Promise<Candidate> {
+export async function startOnPostgres(workshop: Workshop, name: string, standbys: number): Promise<Candidate> {
   const database = await startPostgres(workshop, name, standbys);
   const peer = await startPeer(workshop, 'postgres', { name, env: { POSTGRES_URL: database.url } });
   return { ...peer, pids: { ...peer.pids, database: database.pids } };

@@ -34,6 +34,21 @@ export async function memoryWithoutLogs(node: RedisNode): Promise<number> {
   }
 }
 
+/** The number of keys, and of the items whose content is in a log. */
+export async function countsOf(node: RedisNode): Promise<{ keys: number; contents: number }> {
+  const redis = new Redis({ ...clientOptions(node), maxRetriesPerRequest: 0 });
+  try {
+    let contents = 0;
+    for await (const logs of redis.scanStream({ match: 'items:*', type: 'stream', count: 1_000 }) as AsyncIterable<
+      string[]
+    >)
+      for (const log of logs) contents += await redis.xlen(log);
+    return { keys: await redis.dbsize(), contents };
+  } finally {
+    redis.disconnect();
+  }
+}
+
 export async function appendOnlyBytes(node: RedisNode): Promise<number> {
   const redis = new Redis({ ...clientOptions(node), maxRetriesPerRequest: 0 });
   try {

@@ -23,6 +23,7 @@ import { sizes } from './scenarios/sizes.ts';
 import { small } from './scenarios/small.ts';
 import { stored } from './scenarios/stored.ts';
 import { takeover } from './scenarios/takeover.ts';
+import { versions } from './scenarios/versions.ts';
 import { whole } from './scenarios/whole.ts';
 import { Workshop } from './workshop.ts';
 
@@ -38,6 +39,7 @@ const SCENARIOS: readonly Scenario[] = [
   sizes,
   stored,
   archive,
+  versions,
   rebuild,
   forget,
   rewrite,
@@ -50,10 +52,11 @@ const SCENARIOS: readonly Scenario[] = [
 const HELP = `npm run bench -- [options]
 
   --only NAME     one scenario; without it, ordinary, whole, ratios and footprint
-  --list          all scenarios
+  --list          all scenarios, and their parts
+  --parts A,B     only these parts of the scenario
   --rounds N      1 to 100 (15)
   --milliseconds  of each sample, 100 to 10000 (300)
-  --items N       the most items in "stored", "archive" and "takeover", 10000 to 100000000 (10000000, which takes 7 GB of memory)
+  --items N       the most items in "stored", "archive", "versions" and "takeover", 10000 to 100000000 (10000000, which takes 7 GB of memory)
 
 For "scaling", which takes about 75 minutes:
   --loads A,B     (${LOADS.join()})
@@ -69,6 +72,7 @@ const { values } = parseArgs({
     help: { type: 'boolean', short: 'h', default: false },
     list: { type: 'boolean', default: false },
     only: { type: 'string' },
+    parts: { type: 'string' },
     rounds: { type: 'string', default: '15' },
     milliseconds: { type: 'string', default: '300' },
     items: { type: 'string', default: '10000000' },
@@ -81,7 +85,9 @@ const { values } = parseArgs({
   },
 });
 if (values.help) console.log(HELP);
-else if (values.list) for (const { name, title } of SCENARIOS) console.log(`${name.padEnd(10)}${title}`);
+else if (values.list)
+  for (const { name, title, parts } of SCENARIOS)
+    console.log(`${name.padEnd(10)}${title}${parts ? `: ${parts.join()}` : ''}`);
 else if (process.platform !== 'linux') throw new Error('CPU times are read from /proc: this needs Linux.');
 else if (values.only === undefined) for (const scenario of [ordinary, whole, ratios, footprint]) await run(scenario);
 else await run(SCENARIOS.find(({ name }) => name === values.only));
@@ -93,8 +99,12 @@ async function run(scenario: Scenario | undefined): Promise<void> {
     durationMs: wholeNumber('--milliseconds', values.milliseconds, 100, 10_000),
   };
   const items = wholeNumber('--items', values.items, 10_000, 100_000_000);
+  const parts = values.parts?.split(',');
+  const unknown = parts?.find((part) => !scenario.parts?.includes(part));
+  if (unknown !== undefined) throw new Error(`"${scenario.name}" has no part "${unknown}". --list shows all.`);
+  const wants = (part: string): boolean => parts?.includes(part) ?? true;
   await using workshop = await Workshop.open();
-  const figures = await scenario.run({ workshop, times, items, scalingOptions, say });
+  const figures = await scenario.run({ workshop, times, items, wants, scalingOptions, say });
   console.log(`\n${tableOf(figures)}\n\n${conditions()}`);
 }
 

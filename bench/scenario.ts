@@ -9,6 +9,8 @@ export type ScenarioContext = {
   readonly times: Times;
   /** The maximum number of stored items. */
   readonly items: number;
+  /** Whether this part of the scenario is to run. */
+  readonly wants: (part: string) => boolean;
   /** Throws if one is wrong. Other scenarios ignore them. */
   readonly scalingOptions: () => ScalingOptions;
   readonly say: (line: string) => void;
@@ -17,5 +19,7 @@ export type ScenarioContext = {
 export type Scenario = {
   readonly name: string;
   readonly title: string;
+  /** What `--parts` can choose. */
+  readonly parts?: readonly string[];
   readonly run: (context: ScenarioContext) => Promise<readonly Figure[]>;
 };

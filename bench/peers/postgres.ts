@@ -1,13 +1,15 @@
 // The same service with PostgreSQL: a UNIQUE constraint and one INSERT for each request, flushed to disk before the
 // response.
 import { hash } from 'node:crypto';
+import type { Readable } from 'node:stream';
 import fastify from 'fastify';
 import pg from 'pg';
 import { addPostRoute, itemText } from './post-route.ts';
+import { saveVersions, VERSION_TABLES } from './version-tables.ts';
 import { addWebhookRoute } from './webhook-route.ts';
 
-// More connections than cores, so that commits share a flush.
-const pool = new pg.Pool({ connectionString: process.env['POSTGRES_URL'], max: 32 });
+// More connections than cores, so that commits share a flush. They stay open, or the CPU time of their processes would be lost.
+const pool = new pg.Pool({ connectionString: process.env['POSTGRES_URL'], max: 32, idleTimeoutMillis: 0 });
 
 type Row = { id: string; created_at: Date; content?: string };
 
@@ -47,4 +49,9 @@ addPostRoute(app, async (content) => {
   if (row === undefined) throw new Error('neither inserted nor found');
   return { isNew: row === inserted, id: row.id, item: itemText(row.id, row.content ?? content, row.created_at) };
 });
+
+await pool.query(VERSION_TABLES);
+app.addContentTypeParser('application/x-ndjson', (_request, body, done) => done(null, body));
+app.post<{ Body: Readable }>('/v1/items/batch', ({ body }) => saveVersions(pool, body));
+
 await app.listen({ host: '127.0.0.1', port: Number(process.env['PORT']) });
