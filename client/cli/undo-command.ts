@@ -30,7 +30,7 @@ export const undoImport: Command = {
     const { savedElsewhere } = state;
     if (savedElsewhere !== undefined)
       output.say(
-        `Items that were saved in other spaces stay: ${savedElsewhere}. Only an API key of their space can erase them.`,
+        `Items that were saved in other spaces stay: ${savedElsewhere}. Erase them in their spaces, with "items erase" or "items delete".`,
       );
     if (values['yes'] !== true) throw new UsageError(`This erases ${ids.length} items for good. Add --yes.`);
     const { erased, absent } = await client.deleteAll(ids, { signal });

@@ -1,4 +1,5 @@
 // Signs in, and chooses the view for the address.
+import { Fragment } from 'preact';
 import { useErrorBoundary, useState } from 'preact/hooks';
 import { ProblemError } from '../../client/index.ts';
 import { Bar } from './bar.tsx';
@@ -25,6 +26,7 @@ import {
 import { ConnectView, useFirstVisit } from './setup/connect-view.tsx';
 import { SetupView } from './setup/setup-view.tsx';
 import { SignIn } from './sign-in.tsx';
+import { SpaceOfPage } from './spaces.tsx';
 import { ClientView } from './sources/client-view.tsx';
 import { SourcesView, SourceView } from './sources/sources-view.tsx';
 import { SubscriptionView } from './subscriptions/subscription-view.tsx';
@@ -75,7 +77,10 @@ export function App() {
     session === null ? (
       <SignIn wasRejected={wasRejected} onSession={(opened) => setChanged({ session: opened, wasRejected: false })} />
     ) : (
-      <View key={`${route.section}/${route.name}`} route={route} />
+      <Fragment key={`${route.section}/${route.name}`}>
+        <SpaceOfPage route={route} />
+        <View route={route} />
+      </Fragment>
     );
   return (
     <SessionContext.Provider value={session}>

@@ -3,6 +3,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { rooted } from './root.ts';
 import { eventsPath, MAX_IN_ADDRESS, pathTo, type Route, search } from './router.ts';
 import type { Session } from './session.ts';
+import { SpaceChoice } from './spaces.tsx';
 import { Icon } from './ui/icon.tsx';
 import { useWindowEvent } from './use-window-event.ts';
 
@@ -35,10 +36,11 @@ export function Bar({ route, session, onSignOut }: Props) {
           <a href={rooted('/manual')}>Manual</a>
         </nav>
         {access?.may.read && <SearchBox searched={route.searched} />}
+        {access && <SpaceChoice access={access} route={route} />}
         {access?.needsKey && (
           <div class="account">
             <span title={`Scopes: ${access.scopes.join(', ')}`}>
-              {access.space !== null && <span class="muted">{access.space} / </span>}
+              {access.space !== null && !access.spaces && <span class="muted">{access.space} / </span>}
               {access.client}
             </span>
             <button class="button" onClick={onSignOut}>

@@ -17,5 +17,15 @@ export const ownSegments = (): string[] => location.pathname.slice(ROOT.length).
 /** Where this browser reaches the service. */
 export const SERVICE_URL = location.origin + ROOT;
 
+/** The space that a URL names, or null. */
+export const spaceAt = (url: string): string | null => new URL(url, location.href).searchParams.get('space') || null;
+
+/** It lasts as long as the page. */
+export const SPACE = spaceAt(location.href);
+
+/** Where a program posts to the space of this page. */
+export const itemsUrlOf = ({ space, spaces }: Access): string =>
+  `${SERVICE_URL}/v1/items${spaces && space !== null ? `?space=${space}` : ''}`;
+
 /** Where senders reach it. */
 export const publicUrlOf = ({ publicUrl }: Access): string => publicUrl ?? SERVICE_URL;

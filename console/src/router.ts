@@ -1,12 +1,13 @@
 // The address of the view. Filters are in the query. Searched text is in the fragment, which browsers send to no server.
 import { useState } from 'preact/hooks';
-import { ownSegments, rooted } from './root.ts';
+import { ownSegments, rooted, SPACE, spaceAt } from './root.ts';
 import { useWindowEvent } from './use-window-event.ts';
 
 export type Route = {
   readonly section: string;
   /** The event, subscription or source. */
   readonly name: string | null;
+  /** Without the space. */
   readonly query: URLSearchParams;
   readonly searched: string;
   /** `/status` shows the overview without the API, so it also works while Redis is away. */
@@ -19,12 +20,17 @@ export const SEARCH_AGAIN = 'search-again';
 /** An address has limited room. Of a longer text it has the beginning, and the history of the tab has all. */
 export const MAX_IN_ADDRESS = 2_000;
 
+/** It stays in the space of the page, unless it has `space` itself. */
+export function queryOf(query: Query): string {
+  const pairs = Object.entries({ space: SPACE, ...query }).filter((pair): pair is [string, string] => Boolean(pair[1]));
+  return pairs.length === 0 ? '' : `?${new URLSearchParams(pairs).toString()}`;
+}
+
 export function pathTo(section: string, name?: string | null, query: Query = {}, searched = ''): string {
-  const pairs = Object.entries(query).filter((pair): pair is [string, string] => Boolean(pair[1]));
   return [
     rooted(`/console/${section}`),
     name ? `/${encodeURIComponent(name)}` : '',
-    pairs.length === 0 ? '' : `?${new URLSearchParams(pairs).toString()}`,
+    queryOf(query),
     searched === '' ? '' : `#${new URLSearchParams({ q: searched.slice(0, MAX_IN_ADDRESS) }).toString()}`,
   ].join('');
 }
@@ -35,16 +41,19 @@ const searchedIn = (hash: string): string => new URLSearchParams(hash.slice(1)).
 
 function currentRoute(): Route {
   const [first, section = 'events', name] = ownSegments();
+  const query = new URLSearchParams(location.search);
+  query.delete('space');
   return {
     section: first === 'status' ? 'overview' : section,
     name: name === undefined ? null : decodeURIComponent(name),
-    query: new URLSearchParams(location.search),
+    query,
     searched: (history.state as string | null) ?? searchedIn(location.hash),
     isStatusPage: first === 'status',
   };
 }
 
 export function go(path: string, how: 'push' | 'replace' = 'push', searched = currentRoute().searched): void {
+  if (spaceAt(path) !== SPACE) return location[how === 'push' ? 'assign' : 'replace'](path);
   const { pathname, hash } = new URL(path, location.href);
   const isOtherPage = pathname !== location.pathname;
   const isCut = searched.length > MAX_IN_ADDRESS && hash !== '';

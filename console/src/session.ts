@@ -5,7 +5,7 @@ import { useContext } from 'preact/hooks';
 import { type Access, ItemsClient, ProblemError, UnreachableError } from '../../client/index.ts';
 import { randomKey } from '../../client/send.ts';
 import { sentence } from './format.ts';
-import { ROOT, SERVICE_URL } from './root.ts';
+import { ROOT, SERVICE_URL, SPACE } from './root.ts';
 
 export type Session = {
   readonly client: ItemsClient;
@@ -69,10 +69,21 @@ export const isUnauthorized = (error: unknown): boolean =>
 export const isOutcomeUnknown = (error: unknown): boolean =>
   error instanceof UnreachableError || (error instanceof ProblemError && error.status >= 500);
 
+/** In the space of the URL, or else in that of the API key. */
 export async function openSession(apiKey: string | null): Promise<Session> {
+  try {
+    return await openIn(SPACE ?? undefined, apiKey);
+  } catch (error) {
+    if (SPACE === null || !(error instanceof ProblemError) || ![403, 422].includes(error.status)) throw error;
+    return await openIn(undefined, apiKey);
+  }
+}
+
+async function openIn(space: string | undefined, apiKey: string | null): Promise<Session> {
   // Views ask again by themselves, and a person decides whether to repeat an action.
   const options = {
     baseUrl: SERVICE_URL,
+    space,
     retry: false,
     // A proxy with a password of its own needs Authorization.
     apiKeyHeader: 'x-api-key',

@@ -227,7 +227,8 @@ test('an API key for some subscriptions is not told that nobody gets an event', 
 test('the sources of other spaces are named', async () => {
   const page = await pageAt('sources', keys.owner);
   await cardOf(page, 'In other spaces').getByRole('link', { name: 'partner' }).click();
-  await expectText(page.getByRole('main'), 'This source is in another space');
+  await page.waitForURL(`${url}/console/sources/partner?space=acme`);
+  await expectText(page.getByRole('main'), 'Accepts everybody');
 });
 
 test('the count of a replay follows new events, and its message says that a paused subscription waits', async () => {

@@ -129,6 +129,17 @@ test('an admin sees the spaces, and the clients of all until it names one', asyn
   expect((await ask('operator', '/v1/clients/acme%2Fshop/rejections')).status).toBe(404);
 });
 
+const namesInTraffic = async (name: Name, space?: string) => {
+  const { sources, subscriptions } = await as(name, space).traffic('hour');
+  return [...sources, ...subscriptions].map((one) => one.name);
+};
+
+test('the traffic of an admin includes all spaces until it names one', async () => {
+  expect(await namesInTraffic('admin')).toEqual(['hooks', 'theirs']);
+  expect(await namesInTraffic('admin', 'acme')).toEqual(['theirs']);
+  expect(await namesInTraffic('operator')).toEqual([]);
+});
+
 test('an import with --space is undone only there, and a mistyped space is named', async () => {
   const file = join(folder, 'offers.ndjson');
   writeFileSync(file, '{"content":"imported"}\n');

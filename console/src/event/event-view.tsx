@@ -1,5 +1,5 @@
 // One event on one page.
-import type { ItemsClient } from '../../../client/index.ts';
+import type { Access, ItemsClient } from '../../../client/index.ts';
 import { dateAndTime } from '../format.ts';
 import { titleOf } from '../events/event-table.tsx';
 import { eventsPath, pathTo, type Route } from '../router.ts';
@@ -60,7 +60,7 @@ export function EventView({ id, route: { query, searched } }: { readonly id: str
           Copy link
         </Action>
         {event && (
-          <Action icon="terminal" run={() => copyAsCurl(event, session.access.needsKey)}>
+          <Action icon="terminal" run={() => copyAsCurl(event, session.access)}>
             Copy as curl
           </Action>
         )}
@@ -110,10 +110,10 @@ export function EventView({ id, route: { query, searched } }: { readonly id: str
   );
 }
 
-function copyAsCurl(event: StoredEvent, needsKey: boolean): Promise<Message> {
+function copyAsCurl(event: StoredEvent, access: Access): Promise<Message> {
   const { withheld } = event.original;
   const missing = withheld.length === 0 ? '' : `. It lacks what was not stored: ${withheld.join(', ')}`;
-  return copy(curlFor(requestOf(event, needsKey)), `the request as a curl command${missing}`);
+  return copy(curlFor(requestOf(event, access)), `the request as a curl command${missing}`);
 }
 
 function EventFacts({ summary, version, webhookSource }: StoredEvent) {

@@ -1,6 +1,6 @@
 // Loads what never changes about an event: its content, and the request that it came with.
-import type { EventSummary, Item, Original, SourceState } from '../../../client/index.ts';
-import { SERVICE_URL } from '../root.ts';
+import type { Access, EventSummary, Item, Original, SourceState } from '../../../client/index.ts';
+import { itemsUrlOf, SERVICE_URL } from '../root.ts';
 import type { Session } from '../session.ts';
 import type { CurlRequest } from './curl.ts';
 import { childrenOf, wholeOf } from './json-text.ts';
@@ -46,8 +46,9 @@ export async function loadEvent(
 /** The request that would send the event to this service once more. */
 export function requestOf(
   { summary, json, original, version, webhookSource }: StoredEvent,
-  needsKey: boolean,
+  access: Access,
 ): CurlRequest {
+  const { needsKey } = access;
   if (webhookSource !== null) {
     const query = original.query === '' ? '' : `?${original.query}`;
     return {
@@ -60,7 +61,7 @@ export function requestOf(
   const object = version === null ? '' : `,"versionOf":${JSON.stringify(version.versionOf)}`;
   return {
     method: 'POST',
-    url: `${SERVICE_URL}/v1/items`,
+    url: itemsUrlOf(access),
     headers: { 'content-type': 'application/json' },
     body: new TextEncoder().encode(`{"content":${json}${key}${object}}`),
     needsKey,

@@ -8,7 +8,7 @@ import { useStatus } from '../overview/use-status.ts';
 import { eventsPath, type Route, SEARCH_AGAIN } from '../router.ts';
 import { useSession } from '../session.ts';
 import { connectPath, isOwn } from '../setup/use-setup.tsx';
-import { namesOf, useClients } from '../sources/use-clients.ts';
+import { namesOf, splitName, useClients } from '../sources/use-clients.ts';
 import { Heading } from '../ui/parts.tsx';
 import { SLOW_MS, useData } from '../use-data.ts';
 import { useWindowEvent } from '../use-window-event.ts';
@@ -48,6 +48,7 @@ export function EventsView({ route: { query, searched } }: { readonly route: Rou
   const filter = filterIn(query);
   const cursor = query.get('cursor') ?? undefined;
   const key = `${round} ${query.toString()} ${searched}`;
+  const ownClients = namesOf(clients).filter((name) => splitName(name).space === undefined);
   const isSearch = searched !== '';
   const quoted = searched.length > MAX_QUOTED ? `${searched.slice(0, MAX_QUOTED)}…` : searched;
   return (
@@ -59,7 +60,7 @@ export function EventsView({ route: { query, searched } }: { readonly route: Rou
       ) : (
         <Heading title="Events">
           <ReceiptsButton />
-          {access.may.setup && knownSources?.some(isOwn) === false && (
+          {access.may.setup && access.space === null && knownSources?.some(isOwn) === false && (
             <a class="button primary" href={connectPath()}>
               Connect a sender
             </a>
@@ -91,7 +92,7 @@ export function EventsView({ route: { query, searched } }: { readonly route: Rou
       <Filters
         filter={filter}
         searched={searched}
-        sources={[...sources.map(({ name }) => name), ...namesOf(clients), ...seenSources]}
+        sources={[...sources.map(({ name }) => name), ...ownClients, ...seenSources]}
         subscriptions={subscriptions.map(({ name }) => name)}
         types={seenTypes}
       />

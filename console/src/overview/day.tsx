@@ -14,7 +14,7 @@ import { counted, minuteText, sentence } from '../format.ts';
 import { eventsPath, pathTo } from '../router.ts';
 import { messageOf, useSession } from '../session.ts';
 import { reasonText } from '../sources/source-texts.ts';
-import { clientTitle } from '../sources/use-clients.ts';
+import { clientPath, clientTitle } from '../sources/use-clients.ts';
 import { FailureRow, FailuresCard, sizeOf } from '../subscriptions/failures.tsx';
 import { Badge, Card, Empty, Loading } from '../ui/parts.tsx';
 import { type Curve, Plot } from '../ui/plot.tsx';
@@ -130,7 +130,11 @@ function failuresIn(traffic: ServiceTraffic, states: Pick<Props, 'sources' | 'cl
       const kind = label === 'Rejected' ? 'sources' : 'clients';
       const last = states[kind].find((one) => one.name === name)?.lastRejection;
       return (
-        <a key={`${label} ${name}`} class="entry failure" href={pathTo(kind, name, { range })}>
+        <a
+          key={`${label} ${name}`}
+          class="entry failure"
+          href={kind === 'clients' ? clientPath(name, { range }) : pathTo(kind, name, { range })}
+        >
           <div class="row">
             <b>{clientTitle(name)}</b>
             <Badge tone={label === 'Failed' ? 'bad' : 'warn'}>{label}</Badge>

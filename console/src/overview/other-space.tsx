@@ -1,5 +1,6 @@
 // The page of something that the API key cannot open. An operator's status has its problems if it is in another space.
 import { sectionFor } from '../../../src/features/status/manual-links.ts';
+import { useSession } from '../session.ts';
 import { backlogsElsewhere, BacklogTable } from '../subscriptions/backlog.tsx';
 import { HasLinks, Help } from '../ui/help.tsx';
 import { Loaded } from '../ui/loaded.tsx';
@@ -26,8 +27,9 @@ type Props = {
 export function OtherSpace({ kind, name, definition }: Props) {
   const status = useStatus();
   const space = definition?.['space'] as string | undefined;
-  // It is new, or has an error that its page shows.
-  if (definition !== undefined && space === undefined) return null;
+  const isAdmin = Boolean(useSession().access.spaces);
+  // It is new, or has an error that its page shows; or an admin is on the way into its space.
+  if (definition !== undefined && (space === undefined || isAdmin)) return null;
   const { section, otherwise } = KINDS[kind];
   const path = `/console/${section}/${encodeURIComponent(name)}`;
   return (
@@ -61,7 +63,7 @@ export function OtherSpace({ kind, name, definition }: Props) {
             <div class="card padded stack tight">
               <p>
                 This {kind} is in another space than your API key. To see its events and act on them, sign in with an
-                API key of that space:
+                admin API key, or with one of that space:
               </p>
               <pre class="command">
                 ./items key create NAME --space {space ?? 'SPACE'} --scopes items:read,subscriptions:manage

@@ -8,6 +8,7 @@ import { ownSegments, rooted } from '../root.ts';
 import { eventsPath, go } from '../router.ts';
 import { useSession } from '../session.ts';
 import { senderName } from '../sources/source-texts.ts';
+import { choicesOf } from '../spaces.tsx';
 import { Loaded } from '../ui/loaded.tsx';
 import { Empty, Heading, Notice } from '../ui/parts.tsx';
 import { useData } from '../use-data.ts';
@@ -34,7 +35,7 @@ const STATUS_EVERY_MS = 10_000;
 export function useFirstVisit(): void {
   const { client, access } = useSession();
   async function isEmpty(signal: AbortSignal): Promise<boolean> {
-    if (ownSegments().length > 0 || !access.may.setup) return false;
+    if (ownSegments().length > 0 || !access.may.setup || choicesOf(access).length > 0) return false;
     if ((await client.sources({ signal })).some(isOwn)) return false;
     return (await client.events({ limit: 1, signal })).events.length === 0;
   }

@@ -27,14 +27,16 @@ const VIEWS = [
 
 export function EntryFormView({ kind, query }: { readonly kind: SetupKind; readonly query: URLSearchParams }) {
   const [name, source] = [query.get('name'), query.get('source')];
-  const fresh =
+  const { space } = useSession().access;
+  const fields =
     kind === 'sources'
       ? { verify: { scheme: 'stripe' } }
       : { ...(source !== null && { sources: [source] }), push: { as: source === null ? 'item' : 'original' } };
+  const fresh = { ...(space !== null && { space }), ...fields };
   return (
     <>
       <Heading
-        title={name === null ? `New ${NOUNS[kind]}` : `Change ${name}`}
+        title={name === null ? `New ${NOUNS[kind]}${space === null ? '' : ` in ${space}`}` : `Change ${name}`}
         help={kind === 'sources' ? 'docs/reference/fields.md#source' : 'docs/reference/fields.md#subscription'}
         parent={[name ?? (kind === 'sources' ? 'Sources' : 'Subscriptions'), pathTo(kind, name)]}
       />

@@ -124,11 +124,11 @@ export function Conditions({
 
 export type Trial = { readonly matches?: FilterMatches; readonly error?: unknown; readonly isIncomplete?: true };
 
-/** Null for a subscription in a space, whose events this key cannot read. */
+/** Null for a subscription of another space than the page shows. */
 export function useTrial(entry: EntryDefinition, isWanted: boolean, secretOrigin: string | null): Trial | null {
-  const { client } = useSession();
+  const { client, access } = useSession();
   const { sources, where, orderKey, space, spaces } = entry;
-  const isReadable = space === undefined || space === '_service';
+  const isReadable = space === '_service' || spaces !== undefined || (space ?? null) === access.space;
   const { as, method, url, headers, body, type, defaults } = isObject(entry['push'])
     ? entry['push']
     : ({} as EntryDefinition);
@@ -143,7 +143,7 @@ export function useTrial(entry: EntryDefinition, isWanted: boolean, secretOrigin
   const tried = { url: shown, headers, body, type, ...(known.length > 0 && { defaults: Object.fromEntries(known) }) };
   const isTried = body !== undefined || headers !== undefined || hasPlaceholders;
   const push = isTried ? { ...(body !== undefined && { as }), method, ...tried } : undefined;
-  const typed = JSON.stringify({ space, spaces, sources, where, orderKey, push });
+  const typed = JSON.stringify({ ...(space === '_service' && { space }), spaces, sources, where, orderKey, push });
   const [result, setResult] = useState<Trial & { readonly typed?: string }>({});
   useEffect(() => {
     if (!isReadable || !isWanted) return;
@@ -158,13 +158,13 @@ export function useTrial(entry: EntryDefinition, isWanted: boolean, secretOrigin
       clearTimeout(timer);
       stop.abort();
     };
-  }, [typed]);
+  }, [typed, isReadable]);
   if (!isReadable) return null;
   return result.typed === typed ? result : {};
 }
 
 export function FilterPreview({ trial }: { readonly trial: Trial | null }) {
-  if (trial === null) return <p class="padded muted">A filter cannot be tried on the events of a space.</p>;
+  if (trial === null) return <p class="padded muted">To try the filter, choose the space of this subscription.</p>;
   const { matches, error, isIncomplete } = trial;
   if (isIncomplete) return <p class="padded muted">A field is incomplete, so nothing is tried.</p>;
   if (error !== undefined) return <Notice tone="warn">{errorsOf(error).join(' ') || messageOf(error)}</Notice>;

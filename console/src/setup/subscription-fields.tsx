@@ -1,7 +1,8 @@
 // The common fields of a subscription.
 import { useId, useState } from 'preact/hooks';
 import type { SetupEntry } from '../../../client/index.ts';
-import { namesOf, useClients } from '../sources/use-clients.ts';
+import { useSession } from '../session.ts';
+import { namesOf, splitName, useClients } from '../sources/use-clients.ts';
 import { SLOW_MS } from '../use-data.ts';
 import { Checkbox, type Options, SelectField, Tiles } from '../ui/fields.tsx';
 import { Notice } from '../ui/parts.tsx';
@@ -161,10 +162,10 @@ function Sources({ entry, onChange, names }: DraftProps & { readonly names: read
   // One that no longer exists must stay in the list when it is unticked.
   const [first] = useState(chosen);
   const clients = useClients(SLOW_MS).value;
-  // A client of another space is listed as SPACE/NAME.
+  const { access } = useSession();
   const clientNames = namesOf(clients).flatMap((listed) => {
-    const [name = '', space] = listed.split('/').toReversed();
-    return takesSpace(entry, space) ? name : [];
+    const { source, space = access.space ?? undefined } = splitName(listed);
+    return takesSpace(entry, space) ? source : [];
   });
   function choose(name: string, isChosen: boolean): void {
     const next = isChosen ? [...chosen, name] : chosen.filter((one) => one !== name);

@@ -62,8 +62,8 @@ export function TestSubscriptionButton({
     );
   }
   const sources = namesOf(list.sources.filter((source) => takes(subscription, source)));
-  // This API key cannot open an event of a space.
-  const onSent = (subscription.entry['space'] ?? subscription.entry['spaces']) === undefined ? showEvent : () => {};
+  // The event can be of another space than this page.
+  const onSent = subscription.entry['spaces'] === undefined ? showEvent : () => {};
   return sources.length === 0 ? null : <TestEventButton sources={sources} onSent={onSent} />;
 }
 

@@ -17,11 +17,12 @@ export const OtherKeyCommands = () => (
   <Help section="docs/reference/commands.md#create-an-api-key">Without Docker Compose</Help>
 );
 
-export const connectPath = (source?: string): string => pathTo('connect', source);
+/** The guide makes a source in the default space. */
+export const connectPath = (source?: string): string => pathTo('connect', source, { space: null });
 /** Without a name, the form makes a new entry. */
 export const formPath = (kind: SetupKind, name?: string): string => pathTo('setup', kind, { name });
 export const HISTORY_PATH = pathTo('setup');
-export const NOTICES_PATH = pathTo('setup', 'notices');
+export const NOTICES_PATH = pathTo('setup', 'notices', { space: null });
 
 /** `npm run up` brings a source and a subscription as examples. */
 export const isOwn = ({ name }: { readonly name: string }): boolean => name !== 'demo';

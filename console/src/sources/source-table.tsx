@@ -10,13 +10,13 @@ import { Badge, Table } from '../ui/parts.tsx';
 import { Ago } from '../ui/time.tsx';
 import { minuteAgo } from '../events/filters.tsx';
 import { checkText, isQuiet, retentionOf, rulesOf, type SenderState, unsavedOf } from './source-texts.ts';
-import { clientTitle } from './use-clients.ts';
+import { clientPath, clientTitle, splitName } from './use-clients.ts';
 
 export const addressOf = ({ path, tokenParameter }: SourceState, access: Access): string =>
   `${publicUrlOf(access)}${path}${tokenParameter === undefined ? '' : `?${tokenParameter}=SECRET`}`;
 
 export const lastHourPath = ({ name }: SenderState): string =>
-  eventsPath({ source: name, since: minuteAgo(3_600_000) });
+  eventsPath({ ...splitName(name), since: minuteAgo(3_600_000) });
 
 const count = (value: number, href: string, isBad = false) => (
   <a class={value === 0 ? 'zero' : 'count'} href={href}>
@@ -30,7 +30,7 @@ function figuresOf(source: SenderState, page: string) {
   const { name, lastEventAt, lastHour, savedPerMinute } = source;
   const last = lastEventAt === null ? 'None recorded' : <Ago at={lastEventAt} />;
   return [
-    <a key="last" class={lastEventAt === null ? 'zero' : 'count'} href={eventsPath({ source: name })}>
+    <a key="last" class={lastEventAt === null ? 'zero' : 'count'} href={eventsPath(splitName(name))}>
       {isQuiet(source) ? <Badge tone="warn">{last}</Badge> : last}
     </a>,
     <a key="rate" class={savedPerMinute.now === 0 ? 'zero' : 'count'} href={page}>
@@ -44,7 +44,7 @@ function figuresOf(source: SenderState, page: string) {
 
 export function ClientTable({ clients }: { readonly clients: readonly ClientState[] }) {
   const rows = clients.map((client) => {
-    const page = pathTo('clients', client.name);
+    const page = clientPath(client.name);
     const { warnedLastDay = 0 } = client;
     const link = (
       <>

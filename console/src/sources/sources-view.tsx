@@ -11,7 +11,7 @@ import { useSession } from '../session.ts';
 import { EntryCard, EntryProblem } from '../setup/entry-card.tsx';
 import { takesSpace } from '../setup/spaces-field.tsx';
 import { showEvent, TestEventButton } from '../setup/test-event.tsx';
-import { connectPath, entryIn, formPath, HISTORY_PATH, isOwn, useSetup } from '../setup/use-setup.tsx';
+import { connectPath, entryIn, HISTORY_PATH, isOwn, useSetup } from '../setup/use-setup.tsx';
 import { Copyable } from '../ui/actions.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Loaded } from '../ui/loaded.tsx';
@@ -50,7 +50,7 @@ export function SourcesView() {
   const list = useClients().value;
   const clients = list?.clients.filter(isInUse) ?? [];
   // Undefined if the API key may not read the configuration.
-  const elsewhere = useSetup().value?.sources.filter(({ entry }) => entry['space'] !== undefined);
+  const elsewhere = useSetup().value?.sources.filter(({ entry }) => (entry['space'] ?? null) !== access.space);
   return (
     <>
       <Heading
@@ -84,7 +84,7 @@ export function SourcesView() {
               </div>
             )}
             {elsewhere !== undefined && elsewhere.length > 0 && (
-              <Card title="In other spaces" note="only an API key of their space shows their events">
+              <Card title="In other spaces">
                 <ul class="padded">
                   {elsewhere.map(({ name }) => (
                     <li key={name}>
@@ -169,7 +169,7 @@ export function SourceView({ name, route }: { readonly name: string; readonly ro
           <TestEventButton sources={[name]} onSent={showEvent} />
         )}
         {source && list?.available && (
-          <a class="button" href={`${formPath('subscriptions')}?source=${name}`}>
+          <a class="button" href={pathTo('setup', 'subscriptions', { source: name })}>
             <Icon name="plus" />
             Add a subscription
           </a>

@@ -1,5 +1,6 @@
 // The API clients, which are the sources of the events that they post.
 import type { ClientList, ClientState } from '../../../client/index.ts';
+import { pathTo, type Query } from '../router.ts';
 import { useSession } from '../session.ts';
 import { type Data, LIVE_MS, useData } from '../use-data.ts';
 
@@ -7,6 +8,17 @@ import { type Data, LIVE_MS, useData } from '../use-data.ts';
 export const UNKNOWN_CLIENT = '_unknown';
 
 export const clientTitle = (name: string): string => (name === UNKNOWN_CLIENT ? 'Unknown API key' : name);
+
+/** An admin's list has the clients of other spaces as `SPACE/NAME`. This is the query of their events. */
+export function splitName(name: string): { readonly space?: string; readonly source: string } {
+  const at = name.indexOf('/');
+  return at < 0 ? { source: name } : { space: name.slice(0, at), source: name.slice(at + 1) };
+}
+
+export function clientPath(name: string, query: Query = {}): string {
+  const { source, ...space } = splitName(name);
+  return pathTo('clients', source, { ...query, ...space });
+}
 
 export function useClients(everyMs = 2 * LIVE_MS): Data<ClientList> {
   const { client } = useSession();

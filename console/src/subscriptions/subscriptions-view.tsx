@@ -28,7 +28,7 @@ export function SubscriptionsView() {
         help="docs/subscriptions.md"
         about="Each one delivers events to one of your systems, and remembers which are done."
       >
-        {access.space === null && (
+        {(access.space === null || access.may.setup) && (
           <>
             <a class="button" href={HISTORY_PATH}>
               History
@@ -54,8 +54,11 @@ export function SubscriptionsView() {
               )}
             </div>
             {elsewhere.length > 0 && (
-              <Card title="In other spaces" note="only an API key of their space opens them">
-                <HasLinks.Provider value={false}>
+              <Card
+                title="In other spaces"
+                note={access.spaces ? '' : 'only an admin API key, or one of their space, opens them'}
+              >
+                <HasLinks.Provider value={Boolean(access.spaces)}>
                   <BacklogTable backlogs={elsewhere} />
                 </HasLinks.Provider>
               </Card>

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import type { Traffic, TrafficRange } from '../../../client/index.ts';
 import { duration, minuteText } from '../format.ts';
-import { go } from '../router.ts';
+import { go, queryOf } from '../router.ts';
 import { type Data, SLOW_MS, useData } from '../use-data.ts';
 import { Choice } from './actions.tsx';
 import { fitRange } from './fit-range.ts';
@@ -22,7 +22,7 @@ const STEPS_OF_HOUR = 4;
 type ChoiceProps = { readonly value: TrafficRange; readonly onChange: (range: TrafficRange) => void };
 export const RangeChoice = (props: ChoiceProps) => <Choice label="Range" options={RANGES} {...props} />;
 
-const choose = (range: TrafficRange): void => go(`${location.pathname}?range=${range}`, 'replace');
+const choose = (range: TrafficRange): void => go(location.pathname + queryOf({ range }), 'replace');
 
 /** Whether the hour shows all that this day has. */
 const fitsInHour = <Point,>(day: readonly Point[], isEmpty: (point: Point) => boolean): boolean =>

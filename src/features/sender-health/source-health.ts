@@ -86,6 +86,7 @@ export class SourceHealth {
     const readDay = async () => day ?? store.read(series, 'day', nowMs);
     const facts: SourceFacts = {
       name,
+      space: source.space,
       lastEventMs,
       expected: everyMs === null ? null : { everyMs, sinceMs: await this.#quietSinceMs(source, lastEventMs) },
       rejections: judged,

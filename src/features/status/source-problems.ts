@@ -26,6 +26,7 @@ type Rejected = {
 /** Times are in ms since 1970. */
 export type SourceFacts = {
   readonly name: string;
+  readonly space?: string | undefined;
   readonly lastEventMs: number | null;
   /** Since when events are expected, and how often. Null without `expectEvery`. */
   readonly expected: { readonly sinceMs: number; readonly everyMs: number } | null;
@@ -84,7 +85,8 @@ export function problemsOfSource(facts: SourceFacts, nowMs: number): Problem[] {
       differingLastDay === 1
         ? 'It was not saved, and may be another event.'
         : 'They were not saved, and may be other events.';
-    problems.push(problem('source-repeats', name, `/console/events?source=${name}&repeat=differs`, summary, doubt));
+    const path = `/console/events?source=${name}&repeat=differs${facts.space === undefined ? '' : `&space=${facts.space}`}`;
+    problems.push(problem('source-repeats', name, path, summary, doubt));
   }
   return problems;
 }

@@ -43,7 +43,7 @@ test('finds the values of the item and of its request', () => {
     '5-0-0',
     'shop',
     '1970-01-01T00:00:00.005Z',
-    'https://items.example/console/events/5-0-0',
+    'https://items.example/console/events/5-0-0?space=acme',
     7,
     'paid',
     'a b',

@@ -32,7 +32,7 @@ test.each([
   const body = bodyOf({ as, body: { parts: times(20, { text: A }), url: '{link}' } }, { a: '"€'.repeat(3_000) });
   expect(Buffer.byteLength(body)).toBeLessThanOrEqual(max);
   expect(Buffer.byteLength(body)).toBeGreaterThan(0.9 * max);
-  expect(body).toContain('"https://items.example/console/events/5-0-0"');
+  expect(body).toContain('"https://items.example/console/events/5-0-0?space=acme"');
 });
 
 test.each(['', ' \r\n', '\u00a0\u200b'])('the value %j gets its default in a chat, and nowhere else', (a) => {

@@ -171,6 +171,8 @@ function valueAt(at: Placeholder, { item, link, nowMs }: Filling): Value | null 
 
 /** Only the path while the URL of the console is unknown. A notice has a page of its own, and may never be saved. */
 export function linkTo(item: Item, consoleOrigin: string | null): string {
-  const own = spaceOf(item.source) === SERVICE_SPACE ? jsonAt(['url'], item)[0]?.scalar : undefined;
-  return own ?? `${consoleOrigin ?? ''}/console/events/${item.id}`;
+  const space = spaceOf(item.source);
+  const query = space === '' || space === SERVICE_SPACE ? '' : `?space=${space}`;
+  const own = space === SERVICE_SPACE ? jsonAt(['url'], item)[0]?.scalar : undefined;
+  return own ?? `${consoleOrigin ?? ''}/console/events/${item.id}${query}`;
 }

@@ -29,10 +29,12 @@ import type { HistoryRouteDeps } from './deps.ts';
 const isVisible = (request: FastifyRequest, source?: Source): source is Source =>
   source !== undefined && (source.space ?? '') === spaceIn(request) && onlyClientOf(request) === undefined;
 
-export function visibleSources(request: FastifyRequest, deps: HistoryRouteDeps): Source[] {
-  const names = [...new Set(deps.senders().map(nameIn))].toSorted();
-  return names.map((name) => deps.sources.get(name)).filter((source) => isVisible(request, source));
-}
+/** Of all spaces, ordered by name. */
+export const allSources = ({ senders, sources }: HistoryRouteDeps): Source[] =>
+  [...new Set(senders().map(nameIn))].toSorted().flatMap((name) => sources.get(name) ?? []);
+
+export const visibleSources = (request: FastifyRequest, deps: HistoryRouteDeps): Source[] =>
+  allSources(deps).filter((source) => isVisible(request, source));
 
 export function sourceRoutes(app: FastifyInstance, deps: HistoryRouteDeps): void {
   const { store } = deps.history;
