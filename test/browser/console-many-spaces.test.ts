@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { ItemsClient } from '../../client/index.ts';
 import { ALL_SCOPES } from '../../src/features/auth/key-file.ts';
-import { buttonOf, cardOf, expectText, hasBrowser, openPage } from '../support/browser.ts';
+import { buttonOf, cardOf, expectText, hasBrowser, openPage, rowsOf } from '../support/browser.ts';
 import { historyService } from '../support/history-service.ts';
 import { keyFileOf, keyOf } from '../support/key-file.ts';
 
@@ -20,7 +20,7 @@ const { url } = await historyService({
 });
 const as = (name: string) => new ItemsClient({ baseUrl: url, apiKey: keyOf(name) });
 
-test('an admin chooses spaces, and tries the filter on them', async () => {
+test('an admin chooses spaces, tries the filter on them, and opens a parked event of one', async () => {
   for (const name of ['shop', 'store']) await as(name).save({ offer: `of the ${name}` });
   const { page } = await openPage(`${url}/console/subscriptions`);
   await page.getByLabel('API key').fill(keyOf('admin'));
@@ -41,4 +41,14 @@ test('an admin chooses spaces, and tries the filter on them', async () => {
     sources: ['store'],
     setup: { spaces: ['bolt'] },
   });
+
+  await as('store').save({ offer: 'too cheap' });
+  for await (const delivery of as('admin').subscription('offers')) {
+    delivery.park('the price is wrong');
+    break;
+  }
+  await page.goto(`${url}/console/events?subscription=offers&state=parked`);
+  await expectText(rowsOf(page), 'bolt/store');
+  await rowsOf(page).getByRole('link').first().click();
+  await expectText(main, /too cheap[^]*the price is wrong|the price is wrong[^]*too cheap/);
 });

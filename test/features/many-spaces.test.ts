@@ -126,6 +126,9 @@ test('items of any space are listed, parked, dropped, resent, replayed and erase
   expect((await read('events?subscription=acted&state=parked&source=bolt')).events).toMatchObject([
     { id: ofBolt, space: 'bolt' },
   ]);
+  expect((await read(`items/${ofBolt}/timeline?space=bolt`)).deliveries).toContainEqual(
+    expect.objectContaining({ subscription: 'acted', state: 'parked', actions: ['resend', 'drop'] }),
+  );
   expect((await act('acted/drop', { ids: [ofBolt] })).results).toMatchObject([{ outcome: 'dropped' }]);
   expect(await act('acted/resend', { ids: [ofAcme, ofBolt] })).toMatchObject({ resent: 2 });
   await act('acted/settle', { done: (await pull('acted')).map(({ receipt }) => receipt) });

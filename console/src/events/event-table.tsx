@@ -44,6 +44,9 @@ type Props = {
 
 export function EventTable({ events, query = {}, searched = '' }: Props) {
   useEffect(returnToRow, [events.length]);
+  // The list of a subscription can have events of other spaces than that of the page.
+  const isInSpace = useSession().access.space !== null;
+  const queryFor = ({ space }: EventSummary): Query => (isInSpace || space === undefined ? query : { ...query, space });
   return (
     <table class="events">
       <thead>
@@ -60,10 +63,10 @@ export function EventTable({ events, query = {}, searched = '' }: Props) {
             <td class="muted">
               <Clock at={event.savedAt ?? event.createdAt} />
             </td>
-            <td>{event.source}</td>
+            <td>{event.space === undefined || isInSpace ? event.source : `${event.space}/${event.source}`}</td>
             <td>
               <div class="title">
-                <a href={pathTo('events', event.id, query, searched)} onClick={rememberRow}>
+                <a href={pathTo('events', event.id, queryFor(event), searched)} onClick={rememberRow}>
                   {titleOf(event)}
                 </a>
                 {event.hasDifferingRepeat && (
