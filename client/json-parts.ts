@@ -13,6 +13,10 @@ export function nameIn(json: string): string | null {
   }
 }
 
+/** The text of a valid JSON string. */
+export const stringIn = (json: string): string =>
+  json.includes('\\') ? (JSON.parse(json) as string) : json.slice(1, -1);
+
 /** The text with 0 for each word, such as NaN, and without commas before a bracket. */
 export function withoutSlips(json: string): string {
   const pieces: string[] = [];
@@ -27,23 +31,27 @@ export function withoutSlips(json: string): string {
 }
 
 const BRACKET = /["[\]{}]/g;
-const WORD = /[^\s"[\]{},:]+/g;
+const WORD = /[^\s"[\]{},:]*/y;
 
 /** The end of the value that begins at `start`. The JSON must be valid. Iterative, so nesting has no limit. */
 export function endOfValue(text: string, start: number): number {
-  let depth = 0;
-  BRACKET.lastIndex = start;
-  if (!/["[{]/.test(text[start] ?? '')) {
-    WORD.lastIndex = start;
-    return start + (WORD.exec(text)?.[0].length ?? 0);
-  }
-  for (let match = BRACKET.exec(text); match !== null; match = BRACKET.exec(text)) {
-    const [bracket] = match;
-    if (bracket === '"') BRACKET.lastIndex = endOfString(text, match.index);
-    else depth += bracket === '{' || bracket === '[' ? 1 : -1;
-    if (depth === 0) return BRACKET.lastIndex;
+  const first = text[start];
+  if (first === '"') return endOfString(text, start);
+  if (first !== '{' && first !== '[') return endOf(WORD, text, start);
+  // Not a regular expression, which takes longer to report a match than this loop takes to reach it.
+  for (let at = start, depth = 0; at < text.length;) {
+    const char = text[at];
+    at = char === '"' ? endOfString(text, at) : at + 1;
+    if (char === '{' || char === '[') depth++;
+    else if ((char === '}' || char === ']') && --depth === 0) return at;
   }
   return text.length;
+}
+
+/** For a sticky pattern. */
+function endOf(pattern: RegExp, text: string, start: number): number {
+  pattern.lastIndex = start;
+  return pattern.test(text) ? pattern.lastIndex : start;
 }
 
 /** Also for text that is no valid JSON. */
@@ -58,8 +66,8 @@ export function hasMoreLevelsThan(text: string, levels: number): boolean {
   return depth > levels;
 }
 
-const NAME = /["}]/g;
-const VALUE = /[^\s:]/g;
+const BEFORE_NAME = /[^"}]*/y;
+const BEFORE_VALUE = /[\s:]*/y;
 
 /** The fields by name. The text must be a valid JSON object. */
 export const partsOf = (text: string): JsonParts => new Map(fieldsOf(text));
@@ -67,14 +75,11 @@ export const partsOf = (text: string): JsonParts => new Map(fieldsOf(text));
 /** Also those whose name is repeated. The text must be a valid JSON object. */
 export function fieldsOf(text: string): [name: string, value: string][] {
   const fields: [string, string][] = [];
-  NAME.lastIndex = 0;
-  for (let match = NAME.exec(text); match !== null && match[0] === '"'; match = NAME.exec(text)) {
-    const afterName = endOfString(text, match.index);
-    VALUE.lastIndex = afterName;
-    const start = VALUE.exec(text)?.index ?? 0;
-    const end = endOfValue(text, start);
-    fields.push([JSON.parse(text.slice(match.index, afterName)) as string, text.slice(start, end)]);
-    NAME.lastIndex = end;
+  for (let at = endOf(BEFORE_NAME, text, 0); text[at] === '"'; at = endOf(BEFORE_NAME, text, at)) {
+    const name = stringIn(text.slice(at, (at = endOfString(text, at))));
+    const start = endOf(BEFORE_VALUE, text, at);
+    at = endOfValue(text, start);
+    fields.push([name, text.slice(start, at)]);
   }
   return fields;
 }

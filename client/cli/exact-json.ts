@@ -11,30 +11,29 @@ class JsonText {
   }
 }
 
-/** Strings in the order of the text, and what `"content":` begins. */
-const STRING = /"/g;
-const CONTENT = /"content"\s*:\s*/y;
+/** After a backslash, the quote would be a part of a longer name. */
+const CONTENT = /(?<!\\)"content"\s*:\s*/g;
 
 /** Like `JSON.parse`, for responses of the service. */
 export function parseExactly(response: string): unknown {
   const contents: JsonText[] = [];
   let outer = '';
   let from = 0;
-  STRING.lastIndex = 0;
-  for (let match = STRING.exec(response); match !== null; match = STRING.exec(response)) {
-    CONTENT.lastIndex = match.index;
-    if (CONTENT.test(response)) {
-      const end = endOfValue(response, CONTENT.lastIndex);
-      outer += `${response.slice(from, CONTENT.lastIndex)}${contents.length}`;
-      contents.push(new JsonText(response.slice(CONTENT.lastIndex, end)));
-      from = end;
-      STRING.lastIndex = end;
-    } else {
-      STRING.lastIndex = endOfValue(response, match.index);
-    }
+  for (CONTENT.lastIndex = 0; CONTENT.test(response); CONTENT.lastIndex = from) {
+    outer += `${response.slice(from, CONTENT.lastIndex)}${contents.length}`;
+    from = endOfValue(response, CONTENT.lastIndex);
+    contents.push(new JsonText(response.slice(CONTENT.lastIndex, from)));
   }
-  const reviver = (name: string, value: unknown): unknown => (name === 'content' ? contents[value as number] : value);
-  return JSON.parse(outer + response.slice(from), reviver);
+  const parsed: unknown = JSON.parse(outer + response.slice(from));
+  putBack(contents, parsed);
+  return parsed;
+}
+
+/** Replaces each number of a content with its text. A reviver would make parsing several times as slow. */
+function putBack(contents: readonly JsonText[], value: unknown): void {
+  if (typeof value !== 'object' || value === null) return;
+  for (const part of Object.values(value)) putBack(contents, part);
+  if ('content' in value) value.content = contents[value.content as number];
 }
 
 /** Like `JSON.stringify`, on one line. */
@@ -43,6 +42,8 @@ export function stringifyExactly(value: unknown): string {
   if (value instanceof JsonText) return value.text.replaceAll(/[\r\n]\s*/g, '');
   if (Array.isArray(value)) return `[${value.map(stringifyExactly).join()}]`;
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
-  const fields = Object.entries(value).filter(([, field]) => field !== undefined);
-  return `{${fields.map(([name, field]) => `${JSON.stringify(name)}:${stringifyExactly(field)}`).join()}}`;
+  let fields = '';
+  for (const [name, field] of Object.entries(value))
+    if (field !== undefined) fields += `${fields && ','}${JSON.stringify(name)}:${stringifyExactly(field)}`;
+  return `{${fields}}`;
 }
