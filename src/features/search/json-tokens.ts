@@ -1,8 +1,11 @@
 // Reads JSON in steps. `JSON.parse` and `checkJson` cannot pause, and take up to a second for a large text.
-import { STEP_LENGTH, type Work } from './work.ts';
+import { NATIVE_STEP_LENGTH, STEP_LENGTH, type Work } from './work.ts';
 
-/** `start` and `end` are its offset in the text; those of a name or string include the quotes. */
-export type TokenSink = (token: 'open' | 'close' | 'name' | 'scalar', start: number, end: number) => void;
+/**
+ * `start` and `end` are its offset in the text; those of a name or string include the quotes. It returns true if it needs no
+ * further token before the end of the innermost open list or object.
+ */
+export type TokenSink = (token: 'open' | 'close' | 'name' | 'scalar', start: number, end: number) => boolean | void;
 
 // Each has a limit, so that it ends soon.
 const SPACES = /[ \t\r\n]{0,4096}/y;
@@ -17,8 +20,11 @@ function endOf(pattern: RegExp, text: string, start: number): number {
   return pattern.lastIndex;
 }
 
-/** Returns whether `JSON.parse` accepts the text. If not, the sink may have got the tokens of its beginning. */
-export function* readJson(text: string, sink: TokenSink): Work<boolean> {
+/**
+ * Returns whether `JSON.parse` accepts the text. If not, the sink may have got the tokens of its beginning. `isValid`: that is
+ * known, so tokens that the sink does not need are left out.
+ */
+export function* readJson(text: string, sink: TokenSink, isValid = false): Work<boolean> {
   const closers = new Uint8Array(text.length);
   let depth = 0;
   let expected: 'value' | 'name' | ':' | ',' = 'value';
@@ -31,12 +37,13 @@ export function* readJson(text: string, sink: TokenSink): Work<boolean> {
     }
     const start = at++;
     const char = text.charAt(start);
+    let hasEnough: boolean | void = false;
     if (char <= ' ') {
       at = endOf(SPACES, text, start);
       if (at === start) return false;
     } else if (char === ']' || char === '}') {
       if (!mayClose || closers[--depth] !== char.charCodeAt(0)) return false;
-      sink('close', start, at);
+      hasEnough = sink('close', start, at);
       expected = ',';
     } else if (expected === ':' || expected === ',') {
       if (char !== expected || depth === 0) return false;
@@ -44,19 +51,44 @@ export function* readJson(text: string, sink: TokenSink): Work<boolean> {
       mayClose = false;
     } else if (expected === 'value' && (char === '[' || char === '{')) {
       closers[depth++] = (char === '[' ? ']' : '}').charCodeAt(0);
-      sink('open', start, at);
+      hasEnough = sink('open', start, at);
       expected = char === '[' ? 'value' : 'name';
       mayClose = true;
     } else {
       const isName: boolean = expected === 'name';
       at = char === '"' ? yield* afterString(text, start) : isName ? -1 : yield* afterWord(text, start);
       if (at === -1) return false;
-      sink(isName ? 'name' : 'scalar', start, at);
+      hasEnough = sink(isName ? 'name' : 'scalar', start, at);
       expected = isName ? ':' : ',';
       mayClose = !isName;
     }
+    if (isValid && hasEnough === true && depth > 0) {
+      at = yield* closerAfter(text, at);
+      mayClose = true;
+    }
   }
   return depth === 0 && expected === ',';
+}
+
+/** Where the list or object closes that is open at `start`, in valid JSON. */
+function* closerAfter(text: string, start: number): Work<number> {
+  const scan = { at: start, depth: 1, isInString: false };
+  while (scan.at < text.length && !findCloser(text, scan)) yield;
+  return scan.at;
+}
+
+/** One step of it. */
+function findCloser(text: string, scan: { at: number; depth: number; isInString: boolean }): boolean {
+  let { at, depth, isInString } = scan;
+  for (const end = Math.min(text.length, at + NATIVE_STEP_LENGTH); at < end; at++) {
+    const char = text[at];
+    if (char === '"') isInString = !isInString;
+    else if (isInString) at += char === '\\' ? 1 : 0;
+    else if (char === '[' || char === '{') depth++;
+    else if ((char === ']' || char === '}') && --depth === 0) break;
+  }
+  Object.assign(scan, { at, depth, isInString });
+  return depth === 0;
 }
 
 /** -1 if it is invalid. */

@@ -2,7 +2,7 @@
 import { Body } from '../../model/body/body.ts';
 import { JsonValue } from '../../model/body/json-value.ts';
 import type { NewItem } from '../../model/content.ts';
-import { readJson } from './json-tokens.ts';
+import { readJson, type TokenSink } from './json-tokens.ts';
 import { NATIVE_STEP_LENGTH, type Work } from './work.ts';
 
 /** Of a content that is read at once. */
@@ -22,7 +22,7 @@ const LAST_ESCAPED_CHARACTER = /(?:%[c-f][\da-f](?:%[89ab][\da-f]){0,3})?(?:%[\d
 export function* treeOf(item: NewItem): Work<JsonValue | null> {
   const { kind, text } = item.content;
   const start = Body.ofItem({ ...item, content: { kind, text: text.slice(0, MAX_LENGTH) } });
-  const json = text.length <= MAX_LENGTH ? start.json : yield* shortJson(text);
+  const json = text.length <= MAX_LENGTH ? start.json : yield* shortJson(text, kind === 'json');
   const tree = json?.isContainer === true ? json : yield* shortForm(text, start);
   yield;
   const isHuge = tree !== null && !tree.isList && tree.outline.partCount > MAX_FIELDS;
@@ -30,7 +30,7 @@ export function* treeOf(item: NewItem): Work<JsonValue | null> {
 }
 
 /** The first fields of each level, the first element of each list, and the beginning of each string. */
-function* shortJson(text: string): Work<JsonValue | null> {
+function* shortJson(text: string, isValid: boolean): Work<JsonValue | null> {
   let short = '';
   const open: { readonly isList: boolean; readonly level: number; isEmpty: boolean }[] = [];
   const usedLengths: number[] = [];
@@ -41,15 +41,22 @@ function* shortJson(text: string): Work<JsonValue | null> {
     if (text[start] === '"') return `${START_OF_STRING.exec(written)?.[0]}"`;
     return written.length > MAX_NUMBER_LENGTH ? 'null' : written;
   };
-  const isJson = yield* readJson(text, (token, start, end) => {
-    if (skippedDepth > 0) skippedDepth += token === 'open' ? 1 : token === 'close' ? -1 : 0;
-    else if (token === 'name') [nameStart, nameEnd] = [start, end];
+  // After a value that is left out, so are all later ones of its list or object.
+  const sink: TokenSink = (token, start, end) => {
+    if (skippedDepth > 0) {
+      skippedDepth += token === 'open' ? 1 : token === 'close' ? -1 : 0;
+      return true;
+    }
+    if (token === 'name') [nameStart, nameEnd] = [start, end];
     else if (token === 'close') short += open.pop()?.isList === true ? ']' : '}';
     else {
       const { isList = true, level = 0, isEmpty = true } = open.at(-1) ?? {};
       const used = usedLengths[level] ?? 0;
       const isKept = isList ? isEmpty && open.length <= 2 * MAX_LEVELS : level <= MAX_LEVELS && used < MAX_LEVEL_LENGTH;
-      if (!isKept) return void (skippedDepth = token === 'open' ? 1 : 0);
+      if (!isKept) {
+        skippedDepth = token === 'open' ? 1 : 0;
+        return true;
+      }
       const added = `${isEmpty ? '' : ','}${isList ? '' : `${cut(nameStart, nameEnd)}:`}${cut(start, end)}`;
       short += added;
       usedLengths[level] = used + added.length;
@@ -58,8 +65,9 @@ function* shortJson(text: string): Work<JsonValue | null> {
       const opensList = text[start] === '[';
       if (token === 'open') open.push({ isList: opensList, level: opensList ? level : level + 1, isEmpty: true });
     }
-  });
-  return isJson ? JsonValue.in(Buffer.from(short)) : null;
+    return false;
+  };
+  return (yield* readJson(text, sink, isValid)) ? JsonValue.in(Buffer.from(short)) : null;
 }
 
 /** The beginning of each of the first fields. `start` is the beginning of the text. */

@@ -1,4 +1,5 @@
 // What a row of the list shows of an event.
+import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { JsonValue } from '../../../src/model/body/json-value.ts';
 import type { NewItem } from '../../../src/model/content.ts';
@@ -125,6 +126,20 @@ test('an event has the same row if it is too large to be read at once', () => {
     const { body, headers } = event(n);
     expect(rowOf(body + ' '.repeat(40_000), headers)).toEqual(rowOf(body, headers));
   }
+});
+
+test('a large content has the same fields whether or not it is known to be JSON', () => {
+  const tricky = fc.constantFrom('"]}', '\\', '\\"[', '{'.repeat(70_000), '\\'.repeat(40_000));
+  const part = fc.oneof(fc.jsonValue(), tricky, fc.array(fc.oneof(fc.jsonValue(), tricky)));
+  fc.assert(
+    fc.property(fc.array(part, { maxLength: 4 }), part, fc.nat(2), (list, last, indent) => {
+      const deep = { a: { b: { c: { d: { list, last } } }, last } };
+      const text = JSON.stringify({ list, deep, filler: 'x'.repeat(33_000), last }, null, indent);
+      const textAs = (kind: 'json' | 'string') => atOnce(treeOf({ content: { kind, text }, details: {} }))?.text;
+      expect(textAs('json')).toBe(textAs('string') ?? 'a tree');
+    }),
+    { numRuns: 50 },
+  );
 });
 
 test('the preview of a huge object opens only its first fields', () => {
