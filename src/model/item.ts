@@ -59,8 +59,28 @@ export function itemPieces(item: Item | ExpiredItem): (string | Buffer)[] {
   return kind === 'json' && bytes !== undefined ? [beforeContent(item), bytes, afterContent(item)] : [itemJson(item)];
 }
 
+const SHORT_PIECE_LENGTH = 1_024;
+const JOINED_LENGTH = 16_384;
+
+/** The same text in fewer pieces. To encode or hash a short one, the call takes longer than the work. */
+export function fewerPieces(pieces: readonly (string | Buffer)[]): (string | Buffer)[] {
+  const fewer: (string | Buffer)[] = [];
+  let joined = '';
+  for (const piece of pieces) {
+    const isShort = typeof piece === 'string' && piece.length <= SHORT_PIECE_LENGTH;
+    if (isShort) joined += piece;
+    if (isShort && joined.length < JOINED_LENGTH) continue;
+    if (joined !== '') fewer.push(joined);
+    if (!isShort) fewer.push(piece);
+    joined = '';
+  }
+  if (joined !== '') fewer.push(joined);
+  return fewer;
+}
+
 /** The pieces in UTF-8. */
-export function joinPieces(pieces: readonly (string | Buffer)[]): Buffer {
+export function joinPieces(all: readonly (string | Buffer)[]): Buffer {
+  const pieces = fewerPieces(all);
   const bytes = Buffer.allocUnsafe(pieces.reduce((sum, piece) => sum + Buffer.byteLength(piece), 0));
   let at = 0;
   for (const piece of pieces) at += typeof piece === 'string' ? bytes.write(piece, at) : piece.copy(bytes, at);

@@ -78,7 +78,12 @@ export function savedItem(fields: RawFields): NewItem {
 /** Whether save-items.lua returned these fields because the content has expired. */
 export const hasExpired = (fields: RawFields): boolean => fields[3] === 'x  ';
 
-export const sourceIn = (fields: RawFields): string => (fields[3] ?? '').toString().split(' ', 2)[1] ?? '';
+/** The kind has one letter. */
+export function sourceIn(fields: RawFields): string {
+  const meta = (fields[3] ?? '').toString();
+  const end = meta.indexOf(' ', 2);
+  return meta.slice(2, end === -1 ? undefined : end);
+}
 
 export const tokenIn = (fields: RawFields): string => (fields[3] ?? '').toString().split(' ', 3)[2] ?? '';
 

@@ -99,3 +99,12 @@ test.each([{}, { dedupKey: 'order 17' }])('without its origin, an item has only 
   const item = itemAt(AT, { ...newItem('paid'), details: { ...kept, headers }, original }, 'shop');
   expect(withoutOrigin(item)).toEqual(itemAt(AT, { ...newItem('paid'), details: kept }, '*'));
 });
+
+test('`createdAt` is the time of the id, whichever item was made before', () => {
+  fc.assert(
+    fc.property(position, fc.array(fc.nat(2_000)), (at, offsets) => {
+      for (const ms of offsets.map((offset) => at.ms + offset))
+        expect(itemAt({ ...at, ms }, newItem('a'), 'shop').createdAt).toBe(new Date(ms).toISOString());
+    }),
+  );
+});

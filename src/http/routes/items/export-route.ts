@@ -60,7 +60,7 @@ export function exportRoute(app: FastifyInstance, deps: ItemRouteDeps): void {
     const client = onlyClientOf(request);
     const withOtherSpaces = viewOf(request) === '' && (source === undefined || refusal === null);
     const page = await deps.store.list(from, limit, { space, withOtherSpaces, client, untilMs, isWanted });
-    const isInTime = ({ createdAt }: Item): boolean => Date.parse(createdAt) < untilMs;
+    const isInTime = ({ createdAt }: Item): boolean => until === undefined || Date.parse(createdAt) < untilMs;
     const selected = page.items
       .filter(isInTime)
       .filter((item) => source === undefined || nameIn(item.source) === source);

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
-import { type ExpiredItem, type Item, itemPieces, joinPieces } from '../../../model/item.ts';
+import { type ExpiredItem, fewerPieces, type Item, itemPieces, joinPieces } from '../../../model/item.ts';
 import { inJsonString } from '../../../model/long-text.ts';
 import { yieldIfDue, type Steps } from '../../../lib/slices.ts';
 import { RESPONSE_TIMEOUT_MS } from '../limits.ts';
@@ -42,15 +42,18 @@ export function jsonPieces(item: Item | ExpiredItem): Piece[] {
   return [before, ...(item.content.kind === 'json' ? [text] : stringPieces(text)), after];
 }
 
-export const separated = (elements: readonly (readonly Piece[])[]): Piece[] =>
-  elements.flatMap((pieces, index) => (index === 0 ? pieces : [',', ...pieces]));
+export function separated(elements: readonly (readonly Piece[])[]): Piece[] {
+  const all: Piece[] = [];
+  for (const pieces of elements) all.push(',', ...pieces);
+  return all.slice(1);
+}
 
 export const escapedAtOnce = (piece: Piece): Text => (isPlain(piece) ? piece : piece.escape(piece.text.toString()));
 
 /** A strong ETag, for which nothing has to be escaped. */
 export function etagOfPieces(pieces: readonly Piece[]): string {
   const digest = createHash('sha256');
-  for (const piece of pieces) digest.update(textIn(piece));
+  for (const text of fewerPieces(pieces.map(textIn))) digest.update(text);
   // Otherwise a content could pass for the end of its item.
   digest.update(pieces.map((piece) => textIn(piece).length).join());
   return `"${digest.digest('base64url').slice(0, 22)}"`;

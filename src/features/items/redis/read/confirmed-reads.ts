@@ -76,7 +76,7 @@ export class ConfirmedItems implements ItemStore {
     // The page is read again after the proof, because all waiting pages together would take too much memory.
     let page: ItemPage | undefined = await read();
     const { untilMs = Infinity, isWanted } = options;
-    const isCut = page.items.some(({ createdAt }) => Date.parse(createdAt) >= untilMs);
+    const isCut = untilMs < Infinity && page.items.some(({ createdAt }) => Date.parse(createdAt) >= untilMs);
     if ((page.next !== null && !isCut) || isWanted?.() === false) return page;
     const needsProof = isCut || page.items.length === 0;
     page = undefined;
