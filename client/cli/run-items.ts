@@ -132,7 +132,9 @@ async function checkSpace({ client, space = '', output, signal }: Context): Prom
   const access = await client.access({ signal });
   if (access.space !== space) throw new UsageError('The service ignores --space, and needs an update.');
   if (access.spaces?.includes(space) === false)
-    output.say(`No API key, source or subscription has the space ${space}. Check its spelling.`);
+    output.say(
+      `No API key, source or subscription has the space ${space}. Unless you have removed them, check its spelling.`,
+    );
 }
 
 function deadlineOf(text: string | undefined, byDefault: number): number {

@@ -304,7 +304,7 @@ export const historyOperations: ZodOpenApiPathsObject = {
       operationId: 'discardKeptWebhooks',
       tags: ['sources'],
       summary: 'Delete the rejected webhooks that are kept',
-      description: 'Also the valid ones, and the counts of those that were not kept.',
+      description: 'Also the valid ones, and the counts of those that were not kept. The source may have been removed.',
       requestParams: inSource,
       responses: {
         200: ok('They are deleted.', discarded, { discarded: 2 }),

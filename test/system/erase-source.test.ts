@@ -1,6 +1,6 @@
 // `items erase --source` at a real service: all of a client goes, nothing of others, and the receipt says what is left.
 import { hash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
 import type { Receipt } from '../../client/erase-person.ts';
@@ -17,6 +17,7 @@ const KEYS = {
   bolt: WRITER,
   cleo: WRITER,
   dora: WRITER,
+  emil: WRITER,
   namesake: { scopes: ['items:write', 'items:read'], client: 'acme', space: 'north' },
 };
 type Name = keyof typeof KEYS;
@@ -29,10 +30,16 @@ const keys = Object.entries(KEYS).map(([client, rights]) => ({
   expiresAt: null,
   ...rights,
 }));
-const { url, redis, folder } = await historyService({
-  sources: {},
+const { url, redis, folder, send } = await historyService({
+  sources: { shop: { verify: { scheme: 'github', secretFile: 'secret' } } },
   subscriptions: { crm: { sources: ['acme', 'bolt'], from: 'beginning' } },
-  files: { keys: JSON.stringify({ version: 1, keys }) },
+  files: {
+    keys: JSON.stringify({ version: 1, keys }),
+    secret: 'not the secret of the sender',
+    'clients.json': JSON.stringify({
+      clients: { emil: { schema: { additionalProperties: false }, schemaMode: 'report' } },
+    }),
+  },
   settings: (at) => ({ API_KEYS_FILE: join(at, 'keys'), LOG_LEVEL: 'info' }),
 });
 
@@ -142,4 +149,32 @@ test('an item that the client saves meanwhile stays, and keeps the receipt incom
   expect((await items('eraser', '--status', 'dora.json')).code).toBe(2);
   await admin.delete(late);
   expect((await items('admin', '--status', 'dora.json')).code).toBe(0);
+});
+
+test('the warnings of a schema go, too, because they name fields of the contents', async () => {
+  await as('emil').save({ jo_vogel: 1 });
+  await expect.poll(() => historyTextIn(redis)).toContain('jo_vogel');
+  expect((await items('admin', '--source', 'emil', '--yes', '--receipt', 'emil.json')).code).toBe(0);
+  expect(await historyTextIn(redis)).not.toContain('jo_vogel');
+});
+
+// The last test, because no later receipt would be complete.
+test('the rejected webhooks of a source go, also if the source was removed first', async () => {
+  const headers = {
+    'x-hub-signature-256': `sha256=${'0'.repeat(64)}`,
+    'x-github-event': 'push',
+    'x-github-delivery': '1',
+  };
+  await send({ source: 'shop', headers, body: '{"n":1}' });
+  const kept = async () => (await admin.erasureStatus()).locations.flatMap(({ sources = [] }) => sources);
+  await expect.poll(kept).toEqual([{ name: 'shop', count: 1 }]);
+  writeFileSync(join(folder, 'sources'), '{"sources":{}}');
+  await expect.poll(() => admin.sources()).toEqual([]);
+
+  const inNorth = new ItemsClient({ baseUrl: url, apiKey: keyOf('admin'), space: 'north' });
+  await expect(inNorth.source('shop').discardKept()).rejects.toMatchObject({ status: 404 });
+  const { stderr } = await items('admin', '--source', 'shop', '--yes', '--receipt', 'shop.json');
+  expect(stderr).toContain('The receipt is shop.json');
+  expect(await kept()).toEqual([]);
+  await expect(admin.source('shop').discardKept()).rejects.toMatchObject({ status: 404 });
 });

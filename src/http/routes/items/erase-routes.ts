@@ -3,7 +3,12 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import pLimit from 'p-limit';
 import { z } from 'zod';
 import { clientName } from '../../../features/auth/key-file.ts';
-import { LATELY_LOSING, LATELY_REJECTED, seriesOfClient } from '../../../features/sender-health/known-clients.ts';
+import {
+  LATELY_LOSING,
+  LATELY_REJECTED,
+  seriesOfClient,
+  warningsOfClient,
+} from '../../../features/sender-health/known-clients.ts';
 import { ServiceFailure } from '../../../model/errors.ts';
 import { formatItemId, type ItemPosition, parseItemId } from '../../../model/log-id.ts';
 import type { EraseOutcome } from '../../../model/ports.ts';
@@ -69,7 +74,7 @@ export function eraseRoutes(app: FastifyInstance, deps: ItemRouteDeps): void {
     const source = inSpace(spaceIn(request), name);
     if (!hasScope(request, 'items:read')) throw forbidden('This API key also needs the scope items:read.');
     audit(deps.auditLog, request, { event: 'erase', outcome: 'history', source });
-    const series = [source, seriesOfClient(source).name];
+    const series = [source, seriesOfClient(source).name, warningsOfClient(source)];
     await deps.history.store.eraseSeries(series, { lists: [LATELY_REJECTED, LATELY_LOSING], reason: source });
     return reply.code(204).send();
   });

@@ -8,7 +8,8 @@ import type * as schemas from '../contract/traffic-schemas.ts';
 import { sendFresh } from '../common/responses.ts';
 import { ProblemError } from '../../server/response/problems.ts';
 import { type AcceptDeps, acceptRejected } from '../../../features/rejected/accept-rejected.ts';
-import { visibleSource } from '../../admission/access/source-access.ts';
+import { spaceIn } from '../../admission/access/authentication.ts';
+import { sourceNameIn, visibleSource } from '../../admission/access/source-access.ts';
 import { readBody } from '../../server/request/json-body.ts';
 import type { CorsOrigins } from '../../admission/access/cors.ts';
 
@@ -48,12 +49,19 @@ export function rejectedRoutes(app: FastifyInstance, deps: RejectedRouteDeps): v
   const discarding = { config: { scope: ['subscriptions:manage', 'items:delete'] }, preHandler } as const;
   app.delete('/v1/sources/:source/kept', discarding, async (request, reply) => {
     if (request.caller?.scopes.has('items:delete') !== true) rejectLimitedKey(request);
-    const { space, name } = visibleSource(request, deps);
+    const { space, name } = await sourceToClear(request, deps);
     audit(deps.auditLog, request, { event: 'source', outcome: 'discard', source: name });
     return sendFresh<typeof schemas.discarded>(reply, {
       discarded: await deps.rejected.store.removeAll(inSpace(space, name)),
     });
   });
+}
+
+/** Also one that was removed and has left rejected webhooks, because no erasure is complete while they are kept. */
+async function sourceToClear(request: FastifyRequest, deps: RejectedRouteDeps) {
+  const [space, name] = [spaceIn(request), sourceNameIn(request)];
+  const { sources } = await deps.rejected.store.remains(space, Date.now());
+  return sources.some((one) => one.name === name) ? { space, name } : visibleSource(request, deps);
 }
 
 /** The webhooks of a source concern all subscriptions of its space. */
