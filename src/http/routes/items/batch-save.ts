@@ -155,12 +155,13 @@ export class BatchSave {
         results[number - first] = result;
         finish();
       };
-      const begin = (): void => this.#inOrder(() => this.#begin(one, read, number, answer));
+      const begin = (): Promise<void> => this.#begin(one, read, number, answer);
       const waitMs = rateLimit?.charge(this.#request) ?? 0;
       // Slow down streams. A batch is charged afterwards.
       this.isDelayed = waitMs > 0 && this.#options.mode === 'stream';
-      if (this.isDelayed) void rateLimit?.pause(waitMs).then(begin);
-      else begin();
+      const pause = this.isDelayed ? rateLimit?.pause(waitMs) : undefined;
+      // Timers can end out of order, and the versions of an object must not.
+      this.#inOrder(pause === undefined ? begin : () => pause.then(begin));
     }
     finish();
     return promise;

@@ -123,6 +123,19 @@ test('each line of a stream waits as long as its client is over the limit', asyn
   expect(pause.mock.calls).toEqual([[500], [1_000]]);
 });
 
+test('a line whose pause ends early does not overtake the lines before it', async () => {
+  const first = Promise.withResolvers<void>();
+  vi.spyOn(await limit(2, 1), 'pause')
+    .mockReturnValueOnce(first.promise)
+    .mockImplementation(async () => void setImmediate(first.resolve));
+  await service.post(
+    '{"content":"a"}\n{"content":"b"}\n',
+    { 'content-type': 'application/x-ndjson' },
+    '/v1/items/batch',
+  );
+  expect(service.items.saves.map(({ item }) => item.content.text)).toEqual(['a', 'b']);
+});
+
 test('a pause lasts its time, unless a shutdown ends it', async () => {
   const rateLimit = await limit(1, 1);
   useFakeTime();
