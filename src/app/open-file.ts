@@ -1,5 +1,6 @@
 // Loads files that operators can change while the service runs.
 import { existsSync } from 'node:fs';
+import { CLIENTS_FILE, clientsPathFor } from '../features/auth/client-rules.ts';
 import { doubtsAbout, findingText, locate, type ReadFiles } from '../lib/json-file/file-findings.ts';
 import { AccessDenied, FileError, type ReadFile, readTextFile } from '../lib/json-file/json-file.ts';
 import type { OpenStore } from '../model/ports.ts';
@@ -12,7 +13,7 @@ import { type FileVersion, haveChanged, versionOf } from './file-version.ts';
 /** Polling also notices files that are replaced, mounted or linked. */
 const POLL_INTERVAL_MS = 1_000;
 
-type Setting = 'API_KEYS_FILE' | 'SOURCES_FILE' | 'SUBSCRIPTIONS_FILE' | 'SETUP_KEY_FILE' | 'clients.json';
+type Setting = 'API_KEYS_FILE' | 'SOURCES_FILE' | 'SUBSCRIPTIONS_FILE' | 'SETUP_KEY_FILE' | typeof CLIENTS_FILE;
 export type FileReporting = {
   readonly metrics: Pick<Metrics, 'fileInvalid'>;
   readonly logger: Logger;
@@ -133,6 +134,7 @@ export function openEntries<T>(
 const IF_LOST = [
   ['SOURCES_FILE', 'all webhooks are rejected'],
   ['SUBSCRIPTIONS_FILE', 'nothing is delivered'],
+  [CLIENTS_FILE, 'no client has its JSON Schema or its own rate limit'],
 ] as const;
 
 /**
@@ -140,8 +142,9 @@ const IF_LOST = [
  * why the service must not start. Logs the others. Throws if the store does not respond.
  */
 export async function findLostFile(config: Config, { usedFiles }: OpenStore, logger: Logger): Promise<string | null> {
-  async function isLost(file: Exclude<Setting, 'SETUP_KEY_FILE' | 'clients.json'>): Promise<boolean> {
-    const path = config[file];
+  const paths = { ...config, [CLIENTS_FILE]: config.API_KEYS_FILE && clientsPathFor(config.API_KEYS_FILE) };
+  async function isLost(file: Exclude<Setting, 'SETUP_KEY_FILE'>): Promise<boolean> {
+    const path = paths[file];
     if (path === undefined || !existsSync(path)) return usedFiles.wasUsed(file);
     // A full Redis rejects this. The next start tries again.
     await usedFiles.remember(file).catch(() => {});
@@ -154,7 +157,7 @@ export async function findLostFile(config: Config, { usedFiles }: OpenStore, log
   }
   for (const [file, effect] of IF_LOST) {
     if (await isLost(file))
-      logger.error({ file, path: config[file] }, `this file was in use and is missing: ${effect} until it is restored`);
+      logger.error({ file, path: paths[file] }, `this file was in use and is missing: ${effect} until it is restored`);
   }
   return null;
 }

@@ -6,6 +6,7 @@ import { createKey, EMPTY_KEY_FILE } from '../../../src/features/auth/key-file.t
 import { isPushKey, PUSH_CALLER } from '../../../src/features/auth/keyring.ts';
 import type { OpenStore } from '../../../src/model/ports.ts';
 import { findLostFile } from '../../../src/app/open-file.ts';
+import { clientsPathFor } from '../../../src/features/auth/client-rules.ts';
 import { openKeys } from '../../../src/app/open-keys.ts';
 import { atEnd } from '../../support/ending.ts';
 import { type Env, load, SENTINELS } from '../../support/load-config.ts';
@@ -144,4 +145,12 @@ test('a key file that was in use and is lost prevents the start, except with AUT
 
 test.each(['SOURCES_FILE', 'SUBSCRIPTIONS_FILE'])('a lost %s is an error in the log', async (name) => {
   expect(await findLost({ [name]: path }, new Set([name]))).toEqual({ refusal: null, errors: [name] });
+});
+
+test('a lost clients.json is an error in the log, because no schema is checked without it', async () => {
+  const [used, rules] = [new Set<string>(), clientsPathFor(path)];
+  for (const one of [path, rules]) writeFileSync(one, '');
+  expect((await findLost({ API_KEYS_FILE: path }, used)).errors).toEqual([]);
+  rmSync(rules);
+  expect(await findLost({ API_KEYS_FILE: path }, used)).toEqual({ refusal: null, errors: ['clients.json'] });
 });
