@@ -68,10 +68,11 @@ export const parked: Command = {
     for await (const page of subscription.parked({ signal })) {
       for (const one of page.parked) {
         const { id, parkedAt, attempts, error, answer, item } = one;
+        const space = item?.space ? `  space ${item.space}` : '';
         if (output.isJson) await output.json(one);
         else
           await output.line(
-            `${id}  ${parkedAt}  ${attempts} attempts  ${error}${answerText(answer)}\n  ${stringifyExactly(item?.content)}`,
+            `${id}${space}  ${parkedAt}  ${attempts} attempts  ${error}${answerText(answer)}\n  ${stringifyExactly(item?.content)}`,
           );
       }
     }

@@ -6,6 +6,7 @@ import type { Item } from '../../client/index.ts';
 import { ALL_SCOPES, SCOPES } from '../../src/features/auth/key-file.ts';
 import type { Endpoint } from '../../src/features/push-request/read-endpoints.ts';
 import { historyService } from '../support/history-service.ts';
+import { startInProcess } from '../support/items-in-process.ts';
 import { keyFileOf, keyOf } from '../support/key-file.ts';
 import { endpointsIn, PUSH_KEY, SECRET, startEndpoint, startWorker } from '../support/push.ts';
 
@@ -123,6 +124,9 @@ test('items of any space are listed, parked, dropped, resent, replayed and erase
   const [ofAcme, ofBolt] = [await save('acme', { test: 'acted' }), await save('bolt', { test: 'acted' })];
   await act('acted/settle', { park: (await pull('acted')).map(({ receipt }) => ({ receipt, error: 'no' })) });
   expect(spacesIn((await read('subscriptions/acted/parked')).parked)).toEqual(['acme', 'bolt']);
+  const listing = startInProcess(url, ['parked', 'acted'], undefined, { ITEMS_API_KEY: keyOf('admin') });
+  expect(await listing.ended).toBe(0);
+  expect(listing.written.stdout).toContain(`${ofBolt}  space bolt  `);
   expect((await read('events?subscription=acted&state=parked&source=bolt')).events).toMatchObject([
     { id: ofBolt, space: 'bolt' },
   ]);
