@@ -3,8 +3,9 @@
 -- Each version has its own entry in the index, see model/object-digest.ts. The head of an object only says which one is the
 -- newest, so the digests are enough to rebuild it. The heads of a source are in 256 hashes of each partition:
 --   field  the first 12 bytes of the digest of the object
---   value  "NUMBER COUNT ", then the mark of the newest version after its length in one byte, then the highest version that the
---          sender has named, if the mark has another one. COUNT is the number of versions in the index.
+--   value  "NUMBER/COUNT ", then the mark of the newest version after its length in one byte, then the highest version that the
+--          sender has named, if the mark has another one. COUNT is the number of versions in the index, and is left out
+--          while none is missing.
 -- If the newest version is erased, its mark is empty, and its id follows. Without any version, there is no head.
 --
 -- `index` is the start of the keys of a partition's index. The includer defines SET_FIELD, the command that its user may write with.
@@ -37,16 +38,18 @@ end
 -- An object without a head has the number 0.
 local function readHead(index, object)
   local key, field = headsKey(index, object:sub(13), object:byte(3)), object:sub(1, 12)
-  local value = redis.call('HGET', key, field) or '0 0 \0'
-  local number, count, at = value:match('^(%d+) (%d+) ()')
+  local value = redis.call('HGET', key, field) or '0 \0'
+  local number, count, at = value:match('^(%d+)/?(%d*) ()')
   local mark, restAt = struct.unpack('Bc0', value, at)
-  return { key = key, field = field, number = tonumber(number), count = tonumber(count), mark = mark, rest = value:sub(restAt) }
+  number = tonumber(number)
+  return { key = key, field = field, number = number, count = tonumber(count) or number, mark = mark, rest = value:sub(restAt) }
 end
 
 local function writeHead(head)
   if head.count <= 0 or SET_FIELD == 'HSETNX' then redis.call('HDEL', head.key, head.field) end
   if head.count <= 0 then return end
-  local value = string.format('%d %d ', head.number, head.count) .. string.char(#head.mark) .. head.mark .. head.rest
+  local numbers = string.format(head.count == head.number and '%d ' or '%d/%d ', head.number, head.count)
+  local value = numbers .. string.char(#head.mark) .. head.mark .. head.rest
   redis.call(SET_FIELD, head.key, head.field, value)
 end
 

@@ -51,8 +51,8 @@ export class VersionLedger {
       const chain = await this.#readChain(redis, keyspace, object);
       for (const attempts of Map.groupBy(entries, ({ token }) => token).values()) this.#checkRequest(attempts, chain);
       const { key, field } = headsKey(keyspace, objectDigest(PARTNER, object));
-      const head = (await redis.hget(key, field)) ?? '0 0 ';
-      if (!head.startsWith(`${chain.length} ${chain.length} `))
+      const head = (await redis.hget(key, field)) ?? '0 ';
+      if (!head.startsWith(`${chain.length} `))
         this.#story.violate(
           'head wrong',
           `${object} has ${chain.length} versions, and its head ${head.split(' ', 1)[0]}`,

@@ -134,7 +134,8 @@ test('a partition that the Sentinel deployment has given up does not count as im
 });
 
 test('a subscription without order queues does not hold up the import', async () => {
-  const { said, start } = importing((command) => (command.startsWith('SMEMBERS') ? ['billing'] : undefined));
+  const replies: Record<string, string[]> = { SMEMBERS: ['billing'], ZRANGE: [] };
+  const { said, start } = importing((command) => replies[command.split(' ', 1)[0]!]);
   await outcomeOf(start());
   expect(said.at(-1)).toContain(DONE);
 });

@@ -52,7 +52,9 @@ test('before the lock, items are copied until fewer than 50 are new, and so are 
   expect([copy.copied, script.entries]).toEqual([103, [1]]);
   expect(sent).toContain(`${TARGET} SET new key digest PXAT 1`);
   // The index has come whole, so only newer items need their entries.
-  expect(sent.filter((line) => line.startsWith(`${SOURCE} HGET`))).toHaveLength(100 * DIGESTS_OF_EVENT);
+  expect(sent.filter((line) => line.startsWith(`${SOURCE} HGET `) && line.includes('index:'))).toHaveLength(
+    100 * DIGESTS_OF_EVENT,
+  );
 });
 
 test.each(['copy', 'clearing'])('a %s fails if any one of its commands does', async (kind) => {

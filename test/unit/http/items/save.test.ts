@@ -184,5 +184,5 @@ test('each request is counted once, and only a mistake of its client as invalid'
 test('only a duplicate with another content is compared for the timeline of its item', async () => {
   using repeated = vi.spyOn(Recorder.prototype, 'repeated').mockReturnValue();
   for (const content of ['a', 'a', 'b']) await service.post(JSON.stringify({ content, dedupKey: 'k' }));
-  expect(repeated.mock.calls).toMatchObject([[{ content: { text: 'a' } }, { content: { text: 'b' } }]]);
+  expect(repeated.mock.calls).toMatchObject([[{ content: { text: 'a' } }, { content: { text: 'b' } }, false]]);
 });
