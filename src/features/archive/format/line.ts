@@ -122,7 +122,8 @@ export function splitLines(block: Buffer): Line[] {
   const lines: Line[] = [];
   for (let at = 0, end = 0; (end = block.indexOf(LINE_FEED, at) + 1) > 0; at = end) {
     const itemId = block.toString('latin1', at + ID_AT, block.indexOf(QUOTE, at + ID_AT));
-    lines.push({ ...splitItemId(itemId), bytes: block.subarray(at, end) });
+    const { id, partition } = splitItemId(itemId);
+    lines.push({ id, partition, bytes: block.subarray(at, end) });
   }
   return lines;
 }

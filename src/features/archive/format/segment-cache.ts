@@ -4,10 +4,10 @@ import pLimit, { type LimitFunction } from 'p-limit';
 import { inTime, TooLate } from '../../../lib/object-store/in-time.ts';
 import { type FileReader, openSegment } from './file-reader.ts';
 import type { FileStore } from '../../../lib/object-store/file-store.ts';
-import { type IdRange, isAfter, isIn } from '../../../model/log-id.ts';
+import { type IdRange, isAfter, type LogId } from '../../../model/log-id.ts';
 import type { ItemKey, Line } from './line.ts';
 import type { Segment } from './names.ts';
-import type { AboutSegment } from './table.ts';
+import type { AboutSegment, Block } from './table.ts';
 
 /** Two blocks for each of 64 partitions. */
 const CACHE_BYTES = 32 * 1024 * 1024;
@@ -36,6 +36,17 @@ const loadingCache = <T extends object>(maxSize: number, sizeOf: (value: T) => n
     ignoreFetchAbort: true,
   });
 
+/** How many elements of a list come before the first for which `isReached` is true, as it is for all later ones. */
+function countBefore<T>(sorted: readonly T[], isReached: (element: T) => boolean): number {
+  let low = 0;
+  for (let high = sorted.length; low < high;) {
+    const middle = (low + high) >> 1;
+    if (isReached(sorted[middle] as T)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
+
 export class SegmentCache {
   readonly #files: FileStore;
   readonly #limited = pLimit(READS_AT_ONCE);
@@ -58,16 +69,30 @@ export class SegmentCache {
       ({ last }, i, all) => isAfter(last, range.after) && isAfter(range.last, all[i - 1]?.last ?? segment.after),
     );
     for (const block of order === 'asc' ? blocks : blocks.toReversed()) {
-      const limited = this.#turnsFor(block.size);
-      const all = await this.#cached(this.#blocks, `${segment.name} ${block.at}`, () => reader.lines(block), limited);
-      const lines = all.filter(({ id }) => isIn(id, range));
+      const all = await this.#linesOf(segment, reader, block);
+      const countUpTo = (last: LogId): number => countBefore(all, ({ id }) => isAfter(id, last));
+      const lines = all.slice(countUpTo(range.after), countUpTo(range.last));
       yield order === 'asc' ? lines : lines.toReversed();
     }
+  }
+
+  /** Null if the segment has no line with this id. */
+  async line(segment: Segment, id: LogId): Promise<Line | null> {
+    const reader = await this.#open(segment);
+    const { blocks } = reader.table;
+    const block = blocks[countBefore(blocks, ({ last }) => !isAfter(id, last))];
+    const lines = block === undefined ? [] : await this.#linesOf(segment, reader, block);
+    const line = lines[countBefore(lines, (one) => !isAfter(id, one.id))];
+    return line?.id === id ? line : null;
   }
 
   async keys(segment: Segment): Promise<readonly ItemKey[]> {
     const reader = await this.#open(segment);
     return this.#cached(this.#keys, segment.name, () => reader.keys());
+  }
+
+  #linesOf({ name }: Segment, reader: FileReader, block: Block): Promise<Line[]> {
+    return this.#cached(this.#blocks, `${name} ${block.at}`, () => reader.lines(block), this.#turnsFor(block.size));
   }
 
   #turnsFor(blockBytes: number): LimitFunction {

@@ -1,17 +1,7 @@
 // Reads the items that have left Redis. The index decides whether they exist, so an erasure acts at once, despite any cache.
 import type { Redis } from 'ioredis';
 import { FileError, isMissing } from '../../../lib/object-store/errors.ts';
-import {
-  earliest,
-  idBefore,
-  type IdRange,
-  isAfter,
-  isEmpty,
-  isIn,
-  latest,
-  type LogId,
-  only,
-} from '../../../model/log-id.ts';
+import { earliest, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, type LogId } from '../../../model/log-id.ts';
 import { type ArchivedItem, digestIn, itemIn, type ItemKey, itemWith, type Line } from '../format/line.ts';
 import type { Segment } from '../format/names.ts';
 import type { SegmentCache } from '../format/segment-cache.ts';
@@ -24,6 +14,7 @@ import type { LogEntry } from '../../../redis/data/log-reader.ts';
 import { entryOf } from './archived-entry.ts';
 import { Catalog } from './catalog.ts';
 import { existing } from './index-entries.ts';
+import { jointRead } from './joint-read.ts';
 
 export type ArchiveObserver = { archiveFailed(error: FileError): void };
 
@@ -39,6 +30,9 @@ export type ArchiveRead = {
 
 /** Parsing hundreds of these, as the duplicates of one batch need, would keep others waiting. */
 const LARGE_LINE_BYTES = 32_768;
+
+const pauseFor = (lines: readonly Line[]): Promise<void> | undefined =>
+  lines.some(({ bytes }) => bytes.length > LARGE_LINE_BYTES) ? yieldIfDue() : undefined;
 
 /** Parsing a longer line at once would stall the instance, and take several times its size. */
 export const HUGE_LINE_BYTES = 2_097_152;
@@ -57,6 +51,16 @@ function parsed(line: Line): ArchivedItem | Promise<ArchivedItem> {
   return item;
 }
 
+type OmittedItem = ItemKey & { readonly omittedBytes: number };
+
+const omitted = (line: Line): OmittedItem => ({
+  partition: line.partition,
+  id: line.id,
+  digest: digestIn(line),
+  source: '',
+  omittedBytes: line.bytes.length,
+});
+
 const NOT_SET = 'items are in the archive, and ARCHIVE_URL is not set';
 
 /** All methods throw the errors of ioredis, or `ArchiveFailure` if the archive cannot be read. None returns "absent" for that. */
@@ -64,6 +68,13 @@ export class ArchivedItems {
   readonly #keyspace: Keyspace;
   readonly #cache: SegmentCache | null;
   readonly #observer: ArchiveObserver;
+  readonly #segmentOf = jointRead<LogId, Segment>((redis, partition, ids) =>
+    new Catalog(redis, this.#keyspace, partition).having(ids),
+  );
+  readonly #exists = jointRead<ItemKey, boolean>(async (redis, _, keys) => {
+    const found = new Set(await existing(redis, this.#keyspace, keys));
+    return keys.map((key) => found.has(key));
+  });
 
   constructor(keyspace: Keyspace, cache: SegmentCache | null, observer: ArchiveObserver) {
     this.#keyspace = keyspace;
@@ -71,37 +82,27 @@ export class ArchivedItems {
     this.#observer = observer;
   }
 
-  /** The first items in a range. It may stop early, but returns none only if the range has none. */
-  read(redis: Redis, read: ArchiveRead): Promise<ArchivedItem[]> {
-    return this.#first(redis, read, parsed);
-  }
-
-  /** The same as log entries. A line over `entryBytes` is not parsed, and its fields are omitted. */
-  async entries(redis: Redis, read: ArchiveRead, entryBytes: number): Promise<LogEntry[]> {
-    const found = await this.#first<ArchivedItem | (ItemKey & { omittedBytes: number })>(redis, read, (line) => {
-      const { partition, id, bytes } = line;
-      if (bytes.length <= entryBytes) return parsed(line);
-      return { partition, id, digest: digestIn(line), source: '', omittedBytes: bytes.length };
-    });
-    return found.map((one) => ('omittedBytes' in one ? [one.id, [], one.omittedBytes] : entryOf(one)));
-  }
-
-  #first<T extends ItemKey>(redis: Redis, read: ArchiveRead, parse: (line: Line) => T | Promise<T>): Promise<T[]> {
+  /**
+   * The first items in a range, as log entries. It may stop early, but returns none only if the range has none. A line over
+   * `entryBytes` is not parsed, and its fields are omitted.
+   */
+  entries(redis: Redis, read: ArchiveRead, entryBytes: number): Promise<LogEntry[]> {
     const { partition, range, order, count, maxBytes } = read;
     return this.#reading(async (cache) => {
       for await (const segment of this.#segments(redis, partition, range, order)) {
         for await (const lines of cache.lines(segment, range, order)) {
           while (lines.length > 0) {
             const next = lines.splice(0, countWithin(lines, count, maxBytes));
-            const pause = next.some(({ bytes }) => bytes.length > LARGE_LINE_BYTES) ? yieldIfDue() : undefined;
+            const pause = pauseFor(next);
             if (pause !== undefined) await pause;
-            const all: T[] = [];
+            const all: (ArchivedItem | OmittedItem)[] = [];
             for (const line of next) {
-              const one = parse(line);
+              const one = line.bytes.length <= entryBytes ? parsed(line) : omitted(line);
               all.push(one instanceof Promise ? await one : one);
             }
             const items = await existing(redis, this.#keyspace, all);
-            if (items.length > 0) return items;
+            if (items.length > 0)
+              return items.map((one) => ('omittedBytes' in one ? [one.id, [], one.omittedBytes] : entryOf(one)));
           }
         }
       }
@@ -109,11 +110,16 @@ export class ArchivedItems {
     });
   }
 
-  /** Null if it is erased, or never existed. */
-  async item(redis: Redis, partition: number, id: string): Promise<ArchivedItem | null> {
-    const range = only(id);
-    const [item = null] = await this.read(redis, { partition, range, order: 'asc', count: 1, maxBytes: 0 });
-    return item;
+  /** Null if it is erased, or never existed. Calls at the same moment share their reads of Redis. */
+  item(redis: Redis, partition: number, id: string): Promise<ArchivedItem | null> {
+    return this.#reading(async (cache) => {
+      const line = await cache.line(await this.#segmentOf(redis, partition, id), id);
+      if (line === null) return null;
+      const pause = pauseFor([line]);
+      if (pause !== undefined) await pause;
+      const item = await parsed(line);
+      return (await this.#exists(redis, partition, item)) ? item : null;
+    });
   }
 
   /** The first keys in a range. It may stop early, but returns none only if the range has none. */

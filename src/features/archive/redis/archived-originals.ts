@@ -1,7 +1,7 @@
 // Completes the results for duplicates whose original has left Redis. The archive is read after the commit, so no other
 // save waits for it.
 import type { Redis } from 'ioredis';
-import { idOf, isEmpty, only } from '../../../model/log-id.ts';
+import { idOf, isAfter, only } from '../../../model/log-id.ts';
 import { TooLate } from '../../../lib/object-store/in-time.ts';
 import type { Identity } from '../../../model/content.ts';
 import { ServiceFailure } from '../../../model/errors.ts';
@@ -11,7 +11,7 @@ import type { Shards } from '../../../redis/data/shards.ts';
 import { savedItem } from '../../../redis/data/stream-entry.ts';
 import { entryOf } from './archived-entry.ts';
 import type { ArchivedItems } from './archived-items.ts';
-import { divide, readWatermarks } from './watermarks.ts';
+import { jointWatermarks } from './watermarks.ts';
 
 const ERASED = 'TRYAGAIN the item was erased meanwhile';
 
@@ -29,11 +29,13 @@ export class ArchivedOriginals implements SaveStore {
   readonly #saves: SaveStore;
   readonly #shards: Shards;
   readonly #archive: ArchivedItems;
+  readonly #marksOf: ReturnType<typeof jointWatermarks>;
 
   constructor(saves: SaveStore, shards: Shards, archive: ArchivedItems) {
     this.#saves = saves;
     this.#shards = shards;
     this.#archive = archive;
+    this.#marksOf = jointWatermarks(shards);
   }
 
   shardOf(identity: Identity): string {
@@ -55,8 +57,8 @@ export class ArchivedOriginals implements SaveStore {
     const { partition } = result.position;
     const id = idOf(result.position);
     const redis = this.#shards.shardOf(partition).commands;
-    const marks = await readWatermarks(redis, this.#shards.keyspace, partition);
-    if (!isEmpty(divide(only(id), marks).expired)) return result;
+    const marks = await this.#marksOf(redis, partition);
+    if (!isAfter(id, marks.expired)) return result;
     const later = this.#withOriginal(redis, result, id).catch((error: Error) => withoutArchive(error, command, result));
     return { ...result, later };
   }

@@ -23,17 +23,17 @@ import { itemsKey } from '../../../redis/data/keys.ts';
 import { allPartitions, type Shards } from '../../../redis/data/shards.ts';
 import { itemOf, rawEntry, readExpired, type StoredEntry } from '../../../redis/data/stream-entry.ts';
 import { retryRead } from '../../delivery/redis/retry-read.ts';
-import { type Logs, readStored, redisLogs } from '../../items/redis/read/read-log.ts';
+import { type Logs, MAX_ENTRIES_PER_READ, readStored, redisLogs } from '../../items/redis/read/read-log.ts';
 import { entryOf } from './archived-entry.ts';
 import type { ArchiveObserver } from './archived-items.ts';
-import { Catalog } from './catalog.ts';
+import { Catalog, ifOfFiles } from './catalog.ts';
 import { GatheredFiles, GatheredScan } from './gathered-scan.ts';
 import { existing } from './index-entries.ts';
 import { scanSegment } from './segment-scan.ts';
 import { divide, readWatermarks, type Watermarks } from './watermarks.ts';
 
-/** A page of a list needs few entries of each partition. More than the last would keep Redis from saves. */
-const ENTRIES_PER_READ = { first: 4, most: 16 };
+/** A page of a list needs few entries of each partition. */
+const FIRST_ENTRIES_PER_READ = 4;
 const BYTES_PER_READ = 256 * 1024;
 /** After a fault of the archive, items that Redis still has are read there for so long. */
 const DISTRUST_MS = 60_000;
@@ -93,7 +93,7 @@ export class RedisEventLog implements EventLog {
     const readCatalog = (id: string, most: number): Promise<Segment[]> =>
       this.#inCatalog(partition, (catalog) => catalog.after(id, most));
     const gathered = hasTerms && this.#gathered ? new GatheredScan(this.#gathered, readCatalog, options) : null;
-    let count = ENTRIES_PER_READ.first;
+    let count = FIRST_ENTRIES_PER_READ;
     for (let last = idBefore(idOf(before)); isAfter(last, idOf(after));) {
       const { expired, trimmed, sealed } = await this.#marks(partition);
       // Filters spare Redis the reading of what is in segments, long before it is trimmed.
@@ -108,7 +108,7 @@ export class RedisEventLog implements EventLog {
         last = rest;
         // Redis copies all entries that are asked for, also if only few of them fit into the reply.
         count =
-          slice.covered < count ? Math.max(1, Math.floor(slice.covered)) : Math.min(ENTRIES_PER_READ.most, 2 * count);
+          slice.covered < count ? Math.max(1, Math.floor(slice.covered)) : Math.min(MAX_ENTRIES_PER_READ, 2 * count);
         // The id before one with the sequence 0 has a number that no cursor holds.
         const { ms, seq } = positionOf(last, partition);
         const archiveBytes = slice.archiveBytes + (gathered?.takeBytes() ?? 0);
@@ -202,9 +202,7 @@ export class RedisEventLog implements EventLog {
   async #inCatalog<T>(partition: number, read: (catalog: Catalog) => Promise<T>): Promise<T> {
     const { keyspace } = this.#deps.shards;
     const found = await this.#read(partition, (redis) =>
-      read(new Catalog(redis, keyspace, partition)).catch((error: Error) =>
-        error instanceof FileError ? error : Promise.reject(error),
-      ),
+      read(new Catalog(redis, keyspace, partition)).catch(ifOfFiles),
     );
     if (found instanceof FileError) throw found;
     return found;

@@ -5,12 +5,17 @@ import type { ItemKey } from '../format/line.ts';
 import { Identity } from '../../../model/content.ts';
 import { holdWrites } from '../../../redis/connection/connect.ts';
 import { checkBuckets } from '../../../redis/data/kept-counts.ts';
-import { indexKey, type Keyspace, placementOf } from '../../../redis/data/keys.ts';
+import { indexKey, type Keyspace, packedDigests, placementOf } from '../../../redis/data/keys.ts';
 
 const READ_BUCKETS = readFileSync(new URL('read-buckets.lua', import.meta.url), 'utf8');
+const INDEXED_IDS = readFileSync(new URL('indexed-ids.lua', import.meta.url), 'utf8');
 /** Reading them blocks Redis for 3 ms if each has 500 entries. */
 const BUCKETS_PER_READ = 16;
 const KEYS_PER_READ = 1_000;
+/** A script takes less than a millisecond for them, also if their buckets are full. */
+const KEYS_PER_SCRIPT = 128;
+/** So few commands cost less than a script. */
+const MAX_SINGLE_READS = 2;
 
 export const bucketOf = (keyspace: Keyspace, digest: string): number =>
   placementOf(keyspace, new Identity(digest)).bucket;
@@ -29,18 +34,54 @@ async function isInBucket(redis: Redis, keyspace: Keyspace, key: Omit<ItemKey, '
   return (await redis.hget(index, Buffer.from(key.digest, 'hex'))) === key.id;
 }
 
-/** Those that are not erased. */
+/** The ids that the index has for a few digests of a partition, with one script. Those of unknown digests are empty. */
+export async function indexedIds(
+  redis: Redis,
+  keyspace: Keyspace,
+  partition: number,
+  digests: readonly string[],
+): Promise<string[]> {
+  const keys = digests.map((digest) => indexKey(keyspace, partition, bucketOf(keyspace, digest)));
+  return String(await redis.eval(INDEXED_IDS, keys.length, ...keys, packedDigests(digests))).split(' ');
+}
+
+/** Those of some keys of one partition that are not erased. */
+async function existingIn<T extends ItemKey>(redis: Redis, keyspace: Keyspace, partition: number, keys: readonly T[]) {
+  holdWrites(redis);
+  const read = async (some: readonly T[]): Promise<T[]> => {
+    if (some.length <= MAX_SINGLE_READS) {
+      const exists = await Promise.all(some.map((key) => isInBucket(redis, keyspace, key)));
+      return some.filter((_, i) => exists[i]);
+    }
+    const digests = some.map(({ digest }) => digest);
+    const ids = await indexedIds(redis, keyspace, partition, digests);
+    return some.filter(({ id }, i) => id === ids[i]);
+  };
+  const [found] = await Promise.all([
+    Promise.all(partsOf(keys, KEYS_PER_SCRIPT).map(read)),
+    checkBuckets(redis, keyspace, partition, keyspace.buckets),
+  ]);
+  return ([] as T[]).concat(...found);
+}
+
+const partsOf = <T>(all: readonly T[], size: number): T[][] =>
+  Array.from({ length: Math.ceil(all.length / size) }, (_, i) => all.slice(i * size, (i + 1) * size));
+
+/** Those that are not erased, in their order. */
 export async function existing<T extends ItemKey>(redis: Redis, keyspace: Keyspace, keys: readonly T[]): Promise<T[]> {
   const found: T[] = [];
-  for (let first = 0; first < keys.length; first += KEYS_PER_READ) {
-    const some = keys.slice(first, first + KEYS_PER_READ);
-    const [exists] = await Promise.all([
-      Promise.all(some.map((key) => isInBucket(redis, keyspace, key))),
-      ...[...new Set(some.map(({ partition }) => partition))].map((one) =>
-        checkBuckets(redis, keyspace, one, keyspace.buckets),
+  for (const some of partsOf(keys, KEYS_PER_READ)) {
+    const partitions = [...new Set(some.map(({ partition }) => partition))];
+    const ofEach = partitions.map((one) =>
+      existingIn(
+        redis,
+        keyspace,
+        one,
+        some.filter(({ partition }) => partition === one),
       ),
-    ]);
-    found.push(...some.filter((_, i) => exists[i]));
+    );
+    const kept = new Set(([] as T[]).concat(...(await Promise.all(ofEach))));
+    found.push(...some.filter((key) => kept.has(key)));
   }
   return found;
 }

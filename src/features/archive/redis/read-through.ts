@@ -21,7 +21,7 @@ import type { StreamEntry } from '../../../redis/data/stream-entry.ts';
 import type { LogPart, LogRange, Logs, ReadEntry } from '../../items/redis/read/read-log.ts';
 import { entryOf } from './archived-entry.ts';
 import { type ArchivedItems, HUGE_LINE_BYTES } from './archived-items.ts';
-import { divide, readAllWatermarks, readWatermarks, type Watermarks } from './watermarks.ts';
+import { divide, jointWatermarks, readAllWatermarks, readWatermarks, type Watermarks } from './watermarks.ts';
 
 /** Of the entries for subscriptions that one partition gives at a time. */
 const PAGE_BYTES = 1024 * 1024;
@@ -35,15 +35,19 @@ function idsOf({ order, first, last }: LogRange): IdRange {
   return { after, last: high === '+' ? MAX_ID : high.startsWith('(') ? idBefore(high.slice(1)) : high };
 }
 
+const archivedBy = (marks: Watermarks): IdRange => divide({ after: NO_ID, last: MAX_ID }, marks).archived;
+
 export class ReadThrough {
   readonly #shards: Pick<Shards, 'keyspace' | 'isCluster'>;
   readonly #archive: ArchivedItems;
+  readonly #marksOf: ReturnType<typeof jointWatermarks>;
   /** The last `trimmed` that was seen for each partition. Before it, reading the log first would be wasted. */
   readonly #trimmed = new Map<number, string>();
 
   constructor(shards: Pick<Shards, 'keyspace' | 'isCluster'>, archive: ArchivedItems) {
     this.#shards = shards;
     this.#archive = archive;
+    this.#marksOf = jointWatermarks(shards);
   }
 
   /** For single items, pages and the feed. */
@@ -73,7 +77,7 @@ export class ReadThrough {
 
   /** An entry that is only in the archive, or null. */
   async entry(redis: Redis, { partition, id }: LogPosition): Promise<StreamEntry | null> {
-    if (isEmpty(await this.#archivedIn(redis, partition, only(id)))) return null;
+    if (!isIn(id, archivedBy(await this.#marksOf(redis, partition)))) return null;
     const item = await this.#archive.item(redis, partition, id);
     return item && entryOf(item);
   }
@@ -86,7 +90,7 @@ export class ReadThrough {
 
   /** See `TrimmedKeysAt`. */
   async keysAt(redis: Redis, partition: number, ids: readonly LogId[]): Promise<ItemKey[]> {
-    const archived = await this.#archivedIn(redis, partition, { after: NO_ID, last: MAX_ID });
+    const archived = archivedBy(await this.#marks(redis, partition));
     const wanted = ids.filter((id) => isIn(id, archived));
     return wanted.length === 0 ? [] : this.#archive.keysAt(redis, partition, wanted);
   }

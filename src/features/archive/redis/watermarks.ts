@@ -2,9 +2,11 @@
 import { readFileSync } from 'node:fs';
 import type { Redis } from 'ioredis';
 import { earliest, type IdRange, latest, type LogId, NO_ID } from '../../../model/log-id.ts';
+import { holdWrites } from '../../../redis/connection/connect.ts';
 import { notAccepted } from '../../../redis/connection/gated-redis.ts';
 import { readKeptCounts } from '../../../redis/data/kept-counts.ts';
 import { countsKey, type Keyspace } from '../../../redis/data/keys.ts';
+import { jointRead } from './joint-read.ts';
 
 const MARKS_SCRIPT = readFileSync(new URL('read-marks.lua', import.meta.url), 'utf8');
 
@@ -16,6 +18,14 @@ export async function readWatermarks(redis: Redis, keyspace: Keyspace, partition
   const [expired, trimmed, sealed] = await readKeptCounts(redis, keyspace, partition, 'expired', 'trimmed', 'sealed');
   return { expired: expired ?? NO_ID, trimmed: trimmed ?? NO_ID, sealed: sealed ?? NO_ID };
 }
+
+/** The same for callers that ask at the same moment, with one command. */
+export const jointWatermarks = (shards: { readonly keyspace: Keyspace }) =>
+  jointRead<void, Watermarks>(async (redis, partition, callers) => {
+    holdWrites(redis);
+    const marks = await readWatermarks(redis, shards.keyspace, partition);
+    return callers.map(() => marks);
+  });
 
 /** The same for several partitions, in one command. Not for a Redis Cluster, where their keys are in different slots. */
 export async function readAllWatermarks(

@@ -72,12 +72,14 @@ async function partition(itemOf = itemNumber) {
       .map((n) => entryOf(itemNumber(n)))
       .filter(([id]) => isWithin(id, low, 1) && isWithin(id, high, -1))
       .map(([id, fields]) => [Buffer.from(id), fields.map((field) => Buffer.from(field))]);
+  const indexedId = (digest: string) => (erased.has(Number(digest)) ? null : `${Number(digest)}-0`);
   const redis = {
     hmget: async (_key: string, ...names: string[]) => names.map((name) => marks[name] ?? null),
-    hget: async (_key: string, digest: Buffer) => {
-      const n = Number(digest.toString('hex'));
-      return erased.has(n) ? null : `${n}-0`;
-    },
+    hget: async (_key: string, digest: Buffer) => indexedId(digest.toString('hex')),
+    eval: async (...args: unknown[]) =>
+      Array.from((args.at(-1) as Buffer).toString('hex').matchAll(/14(.{40})/g), ([, hex]) => indexedId(hex!)).join(
+        ' ',
+      ),
     zrangebylex: async (...[, min, , , , count]: [string, string, string, string, number, number]) =>
       segments
         .map(memberOf)
@@ -138,6 +140,34 @@ async function partition(itemOf = itemNumber) {
   const stored = { files, segments, marks, erased, redis, beforeLogRead, replaceWhenRead };
   return { ...stored, observer, archive, through, logs, reader, events, part, page, slicesOf, scan };
 }
+
+test('items that are asked for together share their reads of Redis, and each has its own result', async () => {
+  const { archive, redis, erased, files, segments } = await partition();
+  erased.add(2);
+  files.bytes.delete(segments[1]!.name);
+  const catalogReads = vi.spyOn(redis, 'zrangebylex');
+  const read = (id: string) => archive.item(redis, 0, id).catch(() => 'unreadable');
+  const found = await Promise.all(['12-0', '3-0', '13-0', '2-0', '5-0', '1-1', '1-0', '9-0', '4-0'].map(read));
+  const [twelfth, third, first, ninth, fourth] = [12, 3, 1, 9, 4].map(itemNumber);
+  expect(found).toEqual([twelfth, third, 'unreadable', null, 'unreadable', null, first, ninth, fourth]);
+  // Three segments, the hole, and once more for the missing file.
+  expect(catalogReads).toHaveBeenCalledTimes(5);
+});
+
+test('an item that is asked for after its erasure gets no result of an earlier read', async () => {
+  const { archive, redis, erased } = await partition();
+  const [sent, reply] = [Promise.withResolvers<void>(), Promise.withResolvers<string>()];
+  vi.spyOn(redis, 'hget').mockImplementationOnce(() => {
+    sent.resolve();
+    return reply.promise;
+  });
+  const earlier = archive.item(redis, 0, '3-0');
+  await sent.promise;
+  erased.add(3);
+  expect(await archive.item(redis, 0, '3-0')).toBeNull();
+  reply.resolve('3-0');
+  expect(await earlier).toEqual(itemNumber(3));
+});
 
 test('of an archived entry over the limit, subscriptions get only the size, and nothing once it is erased', async () => {
   const { reader, redis, erased } = await partition();
@@ -206,7 +236,9 @@ describe('a page', () => {
     segments[0] = await storeSegment(files, writer, { ...segments[0]!, expired: NO_ID }, 1);
     const range = { after: NO_ID, last: '4-0' };
     const read = async (count: number, maxBytes: number) =>
-      numbersIn(await archive.read(redis, { partition: 0, range, order: 'asc', count, maxBytes }));
+      (await archive.entries(redis, { partition: 0, range, order: 'asc', count, maxBytes }, Infinity)).map(([id]) =>
+        msOf(id),
+      );
     expect(await read(3, 10_000)).toEqual([1, 2, 3]);
     expect(await read(100, writer.lineBytes / 2)).toEqual([1, 2]);
     erased.add(1);
@@ -391,20 +423,23 @@ describe('a list of events', () => {
     ]);
   });
 
-  test('asks Redis for more entries each time, up to 16, and for fewer after a reply that was cut', async () => {
+  test('asks Redis for more entries each time, up to 128, and for fewer after a reply that was cut', async () => {
     const { redis, marks, slicesOf } = await partition();
     marks['trimmed'] = NO_ID;
     const counts: number[] = [];
-    let ms = 99;
+    let seq = 999;
     redis.callBuffer = async (...args: unknown[]) => {
       counts.push(Number(args[7]));
       const [, fields] = entryOf(itemNumber(1));
-      const length = counts.length === 4 ? 3 : Number(args[7]);
-      const entries = Array.from({ length }, () => [Buffer.from(`${--ms}-0`), fields.map((text) => Buffer.from(text))]);
-      return [counts.length === 6 ? 1 : 0, ...entries];
+      const length = counts.length === 7 ? 3 : Number(args[7]);
+      const entries = Array.from({ length }, () => [
+        Buffer.from(`50-${--seq}`),
+        fields.map((text) => Buffer.from(text)),
+      ]);
+      return [counts.length === 9 ? 1 : 0, ...entries];
     };
     await slicesOf();
-    expect(counts).toEqual([4, 8, 16, 16, 3, 6]);
+    expect(counts).toEqual([4, 8, 16, 32, 64, 128, 128, 3, 6]);
   });
 
   test.each([

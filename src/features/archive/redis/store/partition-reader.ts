@@ -1,27 +1,17 @@
 // Reads a partition for the archiver, on the connection that confirmed its state. So nothing is archived that a failover removes.
-import { readFileSync } from 'node:fs';
 import type { Redis } from 'ioredis';
 import { compareIds, type IdRange, isAfter, isIn, latest } from '../../../../model/log-id.ts';
 import type { ItemKey, ItemToWrite } from '../../format/line.ts';
 import { possibleDigests } from '../../../../model/content.ts';
 import { digestHintIn, plainBytes, withDecompressed } from '../../../../redis/data/compression.ts';
-import {
-  archiveKeys,
-  countsKey,
-  indexKey,
-  itemsKey,
-  type Keyspace,
-  packedDigests,
-} from '../../../../redis/data/keys.ts';
+import { archiveKeys, countsKey, itemsKey, type Keyspace } from '../../../../redis/data/keys.ts';
 import { rawEntry, savedItem, sourceIn, type StoredEntry } from '../../../../redis/data/stream-entry.ts';
 import { archivedItemOf } from '../archived-entry.ts';
 import { Catalog } from '../catalog.ts';
-import { bucketOf, existing, indexEntries, isIndexed } from '../index-entries.ts';
+import { existing, indexedIds, indexEntries, isIndexed } from '../index-entries.ts';
 import { readWatermarks } from '../watermarks.ts';
 import { checkConnection } from './archiver-store.ts';
 import type { PartitionState } from './partition-state.ts';
-
-const INDEXED_IDS = readFileSync(new URL('indexed-ids.lua', import.meta.url), 'utf8');
 
 /** Replies count as memory of Redis, so they stay small. */
 const BYTES_PER_READ = 512 * 1024;
@@ -146,9 +136,7 @@ export class PartitionReader {
       itemWith(entry, partition, digestHintIn(contentOf(entry)) ?? digestsOf(entry)[0]),
     );
     const digests = likely.map(({ digest }) => digest);
-    const keys = digests.map((digest) => indexKey(this.#keyspace, partition, bucketOf(this.#keyspace, digest)));
-    const reply = await this.#redis.eval(INDEXED_IDS, keys.length, ...keys, packedDigests(digests));
-    const ids = String(reply).split(' ');
+    const ids = await indexedIds(this.#redis, this.#keyspace, partition, digests);
     if (likely.every(({ id }, i) => id === ids[i])) return likely;
     return Promise.all(
       likely.map(async (item, i) => (item.id === ids[i] ? item : this.#find(entries[i] as StoredEntry))),

@@ -9,13 +9,15 @@ import { withIds } from '../../../../redis/data/ids-in-lua.ts';
 import { countsKey, feedMarkKey, itemsKey } from '../../../../redis/data/keys.ts';
 import { allPartitions, type Shard, type Shards } from '../../../../redis/data/shards.ts';
 import { readExpired, readExpiredOf, type StreamEntry } from '../../../../redis/data/stream-entry.ts';
-import { type Logs, redisLogs, wholeEntry } from './read-log.ts';
+import { type Logs, MAX_ENTRIES_PER_READ, redisLogs, wholeEntry } from './read-log.ts';
 
 const TAIL_SCRIPT = withIds(readFileSync(new URL('feed-tail.lua', import.meta.url), 'utf8'));
 // Without metrics: this runs 20 times a second and would hide failed commits.
 const UNOBSERVED = { acknowledged: () => {}, unconfirmed: () => {} };
 const POLL_INTERVAL_MS = 50;
-const ENTRIES_PER_READ = 16;
+const MIN_ENTRIES_PER_READ = 16;
+/** Small entries are read in greater numbers, up to about this size. A slow consumer keeps them in memory. */
+const USUAL_LENGTH_PER_READ = 65_536;
 /** Bytes of content per read; a single item may exceed it. */
 const BYTES_PER_READ = 1_048_576;
 /** Keeps the output buffer in Redis far below its limit of 256 MB. */
@@ -35,6 +37,13 @@ type FeedPart = {
  */
 type Known = { readonly saved: string; readonly tail: StreamPosition; readonly connection: object };
 
+function entriesPerReadAfter(entries: readonly StreamEntry[]): number {
+  let length = 0;
+  for (const [, fields] of entries) for (const field of fields) length += field.length;
+  const fitting = Math.floor((USUAL_LENGTH_PER_READ * entries.length) / length);
+  return Math.max(MIN_ENTRIES_PER_READ, Math.min(fitting, MAX_ENTRIES_PER_READ));
+}
+
 /** Confirms new items like a save, and reads them on the same connection. */
 export class FeedTails {
   readonly #shards: Shards;
@@ -47,6 +56,7 @@ export class FeedTails {
   readonly #polledAtMs = new WeakMap<Shard, number>();
   readonly #polling = new Set<Shard>();
   readonly #waiting = new Set<() => void>();
+  #entriesPerRead = MIN_ENTRIES_PER_READ;
   #users = 0;
   #polls: PollLoop | undefined;
   #isClosed = false;
@@ -156,7 +166,8 @@ export class FeedTails {
   async #range(partition: number, first: string, known: Known): Promise<FeedPart | null> {
     const { tail } = known;
     const last = idOf(tail);
-    const range = { partition, order: 'asc', first, last, count: ENTRIES_PER_READ, maxBytes: BYTES_PER_READ } as const;
+    const count = this.#entriesPerRead;
+    const range = { partition, order: 'asc', first, last, count, maxBytes: BYTES_PER_READ } as const;
     try {
       const { keyspace } = this.#shards;
       const { redis } = this.#shards.shardOf(partition).feeds;
@@ -166,9 +177,10 @@ export class FeedTails {
       const expired = await readExpiredOf(redis, keyspace, partition);
       const entries: StreamEntry[] = [];
       for (const read of part.entries) {
-        const entry = await wholeEntry(this.#logs, redis, partition, read);
+        const entry = read.length === 2 ? read : await wholeEntry(this.#logs, redis, partition, read);
         if (entry !== null) entries.push(entry);
       }
+      if (entries.length > 0) this.#entriesPerRead = entriesPerReadAfter(entries);
       return redis.stream === known.connection ? { entries, isLast: part.isLast, tail, expired } : null;
     } catch {
       return null;

@@ -13,11 +13,10 @@ import type { ItemPage, ListCursor, ListOptions, ListOrder } from '../../../../m
 import { SERVICE_SPACE, spaceOf } from '../../../../model/space.ts';
 import { itemOf, sourceIn, readExpired } from '../../../../redis/data/stream-entry.ts';
 import { allPartitions, readEach, type Shards } from '../../../../redis/data/shards.ts';
-import { type Logs, type ReadEntry, wholeEntry } from './read-log.ts';
+import { type Logs, MAX_ENTRIES_PER_READ, type ReadEntry, wholeEntry } from './read-log.ts';
 
 // Read a little more than an even share of each partition, to avoid a second round trip.
-const MIN_CHUNK = 4;
-const MAX_CHUNK = 8;
+const EXTRA_ENTRIES = 4;
 /** The size at which a page ends, and the limit for reading ahead. */
 export const PAGE_BYTES = 8 * 1024 * 1024;
 /** How much to search for the items of one source, client or space before the page ends. */
@@ -28,7 +27,7 @@ const MAX_SKIPPED_BYTES = 8 * PAGE_BYTES;
 type PartitionLog = {
   readonly partition: number;
   /** Read, but not on the page yet. */
-  readonly entries: ReadEntry[];
+  readonly entries: { readonly at: ItemPosition; readonly read: ReadEntry }[];
   /** The last entry on the page, or the start position. */
   taken: StreamPosition | null;
   /** The last entry that was read. */
@@ -55,9 +54,7 @@ export async function listItems(
     const position = positions[partition] ?? (bound && positionAfter(bound, partition));
     return { partition, entries: [], taken: position, read: position, exhausted: false };
   });
-  const expected = Math.min(limit, Math.max(MIN_CHUNK, Math.ceil((limit / keyspace.partitions) * 1.5)));
   const seesAll = space === '' && client === undefined;
-  const chunk = source === undefined && seesAll ? Math.min(MAX_CHUNK, expected) : MAX_CHUNK;
   const isListed = (other: string): boolean => other === space || (withOtherSpaces && other !== SERVICE_SPACE);
   const items: Item[] = [];
   let [bytes, skippedBytes] = [0, 0];
@@ -65,22 +62,26 @@ export async function listItems(
   for (let entries = 0; entries < MAX_READ && skippedBytes < MAX_SKIPPED_BYTES; entries++) {
     // A full page reads on only to find out whether there is a next one.
     const isFull = items.length >= limit || bytes >= PAGE_BYTES;
-    await refill(shards, reader, logs, order, isFull ? 1 : chunk);
+    if (logs.some(isDrained)) {
+      // The more entries a filter has left out, the more it is likely to need.
+      const wanted = Math.max(isFull ? 0 : limit - items.length, entries - items.length);
+      await refill(shards, reader, logs, order, shareOf(wanted, keyspace.partitions));
+    }
     const log = logWithNextEntry(logs, order);
     hasMore = log !== null;
     if (log === null) break;
     const { partition } = log;
-    const [read] = log.entries as [ReadEntry];
+    const { at, read } = log.entries[0] as PartitionLog['entries'][number];
     // A large entry counts as visible: reading it only for its space would cost too much.
     if (isFull && read.length === 1 && seesAll) break;
-    const entry = await wholeEntry(reader, shards.shardOf(partition).pages, partition, read);
+    const entry = read.length === 2 ? read : await wholeEntry(reader, shards.shardOf(partition).pages, partition, read);
     const isVisible =
       entry !== null &&
       isListed(spaceOf(sourceIn(entry[1]))) &&
       (client === undefined || isSavedBy(itemOf(entry, partition), client));
     if (isFull && isVisible) break;
     log.entries.shift();
-    log.taken = positionOf(read[0], partition);
+    log.taken = at;
     if (!isVisible) {
       skippedBytes += entry?.[1].reduce((sum, field) => sum + field.length, 0) ?? 0;
       continue;
@@ -126,7 +127,7 @@ const positionAfter = ({ ms, seq, partition: ofBound }: ItemPosition, partition:
 /** Downwards, that is just above the next entry: a master whose clock is behind gives new items ids below the page. */
 function positionIn({ partition, entries: [next], taken, exhausted }: PartitionLog, order: ListOrder) {
   if (order === 'asc' || (next === undefined && !exhausted)) return taken;
-  return positionAfter(positionOf(next?.[0] ?? NO_ID, partition), partition);
+  return positionAfter(next?.at ?? positionOf(NO_ID, partition), partition);
 }
 
 /** When the newest of the expired items after these positions was saved; undefined if there are none. */
@@ -136,6 +137,11 @@ async function findGap(shards: Shards, positions: ListCursor['positions']): Prom
   return missed.length === 0 ? undefined : Math.max(...missed.map((newest) => newest?.ms ?? 0));
 }
 
+const isDrained = ({ entries, exhausted }: PartitionLog): boolean => entries.length === 0 && !exhausted;
+
+const shareOf = (wanted: number, partitions: number): number =>
+  Math.min(wanted + 1, Math.ceil(wanted / partitions) + EXTRA_ENTRIES, MAX_ENTRIES_PER_READ);
+
 /** Reads more of each log that has no entries left. The merge needs the next entry of every log. */
 async function refill(
   shards: Shards,
@@ -144,30 +150,26 @@ async function refill(
   order: ListOrder,
   count: number,
 ): Promise<void> {
-  const empty = logs.filter(({ entries, exhausted }) => entries.length === 0 && !exhausted);
-  if (empty.length === 0) return;
   const [start, end] = order === 'asc' ? ['-', '+'] : ['+', '-'];
   const maxBytes = Math.floor(PAGE_BYTES / shards.keyspace.partitions);
-  const partitions = empty.map(({ partition }) => partition);
+  const partitions = logs.filter(isDrained).map(({ partition }) => partition);
   await readEach(shards, 'pages', partitions, async (redis, partition) => {
     const log = logs[partition] as PartitionLog;
     const first = log.read === null ? start : `(${idOf(log.read)}`;
     const part = await reader.part(redis, { partition, order, first, last: end, count, maxBytes });
-    log.entries.push(...part.entries);
+    for (const read of part.entries) log.entries.push({ at: positionOf(read[0], partition), read });
     log.exhausted = part.isLast;
-    const last = part.entries.at(-1);
-    if (last !== undefined) log.read = positionOf(last[0], partition);
+    log.read = log.entries.at(-1)?.at ?? log.read;
   });
 }
 
 function logWithNextEntry(logs: readonly PartitionLog[], order: ListOrder): PartitionLog | null {
   const sign = order === 'asc' ? 1 : -1;
-  let best: { readonly log: PartitionLog; readonly at: ItemPosition } | null = null;
+  let best: PartitionLog | null = null;
   for (const log of logs) {
-    const [first] = log.entries;
-    if (first === undefined) continue;
-    const at = positionOf(first[0], log.partition);
-    if (best === null || sign * comparePositions(at, best.at) < 0) best = { log, at };
+    const at = log.entries[0]?.at;
+    const bestAt = best?.entries[0]?.at;
+    if (at !== undefined && (bestAt === undefined || sign * comparePositions(at, bestAt) < 0)) best = log;
   }
-  return best?.log ?? null;
+  return best;
 }

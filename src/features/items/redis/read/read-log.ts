@@ -3,10 +3,14 @@ import { readFileSync } from 'node:fs';
 import type { Redis } from 'ioredis';
 import type { LogPosition } from '../../../../model/log-id.ts';
 import type { ListOrder } from '../../../../model/ports.ts';
+import { holdWrites } from '../../../../redis/connection/connect.ts';
 import { itemsKey, type Keyspace } from '../../../../redis/data/keys.ts';
 import { readEntry, type StoredEntry, type StreamEntry, textEntry } from '../../../../redis/data/stream-entry.ts';
 
 const SCRIPT = readFileSync(new URL('read-log.lua', import.meta.url), 'utf8');
+
+/** So many small entries take the script less time than one large entry. `maxBytes` limits the others. */
+export const MAX_ENTRIES_PER_READ = 128;
 
 export type LogRange = {
   readonly partition: number;
@@ -37,10 +41,15 @@ export type Logs = {
 /** Reads what is in Redis. */
 export const redisLogs = (keyspace: Keyspace): Logs => ({
   async part(redis, range) {
+    // The marks of the archive are read next.
+    holdWrites(redis);
     const { entries, isLast } = await readStored(redis, keyspace, range);
     return { entries: entries.map((entry) => (entry.length === 2 ? textEntry(entry) : [entry[0].toString()])), isLast };
   },
-  at: (redis, { partition, id }) => readEntry(redis, itemsKey(keyspace, partition), id),
+  at(redis, { partition, id }) {
+    holdWrites(redis);
+    return readEntry(redis, itemsKey(keyspace, partition), id);
+  },
 });
 
 /** A `LogPart` as Redis has it. Throws the errors of ioredis. */
