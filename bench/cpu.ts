@@ -11,6 +11,13 @@ export function cpuSeconds(pid: number): number {
   return childrenOf(pid).reduce((sum, child) => sum + ifAlive(() => cpuSeconds(child)), own);
 }
 
+/** The CPU time of the children that have ended, and of theirs. Linux counts it in hundredths of a second. */
+export function endedChildrenSeconds(pid: number): number {
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+  const [user, system] = stat.slice(stat.lastIndexOf(')')).split(' ').slice(14, 16);
+  return (Number(user) + Number(system)) / 100;
+}
+
 const nanoseconds = (task: string): number => Number(readFileSync(`${task}/schedstat`, 'utf8').split(' ', 1)[0]);
 
 function childrenOf(pid: number): number[] {

@@ -7,13 +7,20 @@ import { pidsOf, type Workshop } from './workshop.ts';
 
 export type Database = { readonly url: string; readonly pids: readonly number[] };
 
+type Tuning = { readonly settings?: Readonly<Record<string, string | number>>; readonly locale?: string };
+
 const loginAt = (port: number): string[] => ['-h', '127.0.0.1', '-p', `${port}`, '-U', 'bench'];
 
 /**
  * PostgreSQL with default settings, which flush every commit to disk, and 256 MB of shared buffers. A commit also waits
  * until each standby has flushed it.
  */
-export async function startPostgres(workshop: Workshop, name = 'postgres', standbys = 0): Promise<Database> {
+export async function startPostgres(
+  workshop: Workshop,
+  name = 'postgres',
+  standbys = 0,
+  tuning: Tuning = {},
+): Promise<Database> {
   const bin = postgresPrograms();
   const dir = join(workshop.dir, `${name}-servers`);
   mkdirSync(dir);
@@ -32,6 +39,7 @@ export async function startPostgres(workshop: Workshop, name = 'postgres', stand
       unix_socket_directories: dir,
       shared_buffers: '256MB',
       synchronous_commit: 'on',
+      ...tuning.settings,
       ...more,
     };
     const args = Object.entries(settings).flatMap(([setting, value]) => ['-c', `${setting}=${value}`]);
@@ -40,7 +48,8 @@ export async function startPostgres(workshop: Workshop, name = 'postgres', stand
     return { port, part: await workshop.start(`${name}-${server}`, argv, isReady, { dir }) };
   };
 
-  run('initdb', '-D', join(dir, 'primary'), '-U', 'bench', '-A', 'trust', '-E', 'UTF8', '--no-sync');
+  const locale = tuning.locale === undefined ? [] : ['--locale', tuning.locale];
+  run('initdb', '-D', join(dir, 'primary'), '-U', 'bench', '-A', 'trust', '-E', 'UTF8', '--no-sync', ...locale);
   const primary = await start('primary', standbys === 0 ? {} : { synchronous_standby_names: `ANY ${standbys} (*)` });
   const parts = [primary.part];
   for (let i = 1; i <= standbys; i++) {
@@ -51,7 +60,7 @@ export async function startPostgres(workshop: Workshop, name = 'postgres', stand
 }
 
 /** On Debian, its programs are in no PATH. */
-function postgresPrograms(): string {
+export function postgresPrograms(): string {
   const dirs = [...globSync('/usr/lib/postgresql/*/bin'), '/opt/homebrew/bin', '/usr/local/bin', '/usr/bin'];
   const dir = dirs.find((candidate) =>
     ['postgres', 'initdb', 'pg_isready', 'pg_basebackup'].every((name) => existsSync(join(candidate, name))),

@@ -67,7 +67,7 @@ export function compared(what: string, values: readonly number[], name: string, 
 export const comparedRows = (what: string, row: Row, other: Row, metric: Metric): Figure =>
   compared(what, row.samples.map(metric), other.candidate, other.samples.map(metric));
 
-const readable = (value: number): string =>
+export const readable = (value: number): string =>
   value >= 100 ? Math.round(value).toLocaleString('en') : String(Number(value.toPrecision(3)));
 
 /** A table in Markdown. */
@@ -79,6 +79,9 @@ export function tableOf(figures: readonly Figure[]): string {
       ? ['', '']
       : [`${beside.what}: ${readable(beside.value)}`, Number.isFinite(beside.ratio) ? beside.ratio.toFixed(2) : '']),
   ]);
-  const head = ['', 'this service', 'compared with', 'ratio'];
+  return markdownOf(['', 'this service', 'compared with', 'ratio'], lines);
+}
+
+export function markdownOf(head: readonly string[], lines: readonly (readonly string[])[]): string {
   return [head, head.map(() => '---'), ...lines].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
 }

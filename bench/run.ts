@@ -25,6 +25,7 @@ import { stored } from './scenarios/stored.ts';
 import { takeover } from './scenarios/takeover.ts';
 import { versions } from './scenarios/versions.ts';
 import { whole } from './scenarios/whole.ts';
+import { wide } from './scenarios/wide.ts';
 import { Workshop } from './workshop.ts';
 
 const SCENARIOS: readonly Scenario[] = [
@@ -40,6 +41,7 @@ const SCENARIOS: readonly Scenario[] = [
   stored,
   archive,
   versions,
+  wide,
   rebuild,
   forget,
   rewrite,
@@ -57,6 +59,10 @@ const HELP = `npm run bench -- [options]
   --rounds N      1 to 100 (15)
   --milliseconds  of each sample, 100 to 10000 (300)
   --items N       the most items in "stored", "archive", "versions" and "takeover", 10000 to 100000000 (10000000, which takes 7 GB of memory)
+
+For "wide", which takes about 10 minutes:
+  --rows PATTERN  only the rows whose name matches this regular expression
+  --percent N     of the usual sizes, 1 to 300 (100). With few items, fixed costs decide, and contents stay in Redis
 
 For "scaling", which takes about 75 minutes:
   --loads A,B     (${LOADS.join()})
@@ -76,6 +82,8 @@ const { values } = parseArgs({
     rounds: { type: 'string', default: '15' },
     milliseconds: { type: 'string', default: '300' },
     items: { type: 'string', default: '10000000' },
+    rows: { type: 'string', default: '' },
+    percent: { type: 'string', default: '100' },
     loads: { type: 'string' },
     instances: { type: 'string', default: '2,4' },
     minutes: { type: 'string' },
@@ -103,8 +111,9 @@ async function run(scenario: Scenario | undefined): Promise<void> {
   const unknown = parts?.find((part) => !scenario.parts?.includes(part));
   if (unknown !== undefined) throw new Error(`"${scenario.name}" has no part "${unknown}". --list shows all.`);
   const wants = (part: string): boolean => parts?.includes(part) ?? true;
+  const [rowPattern, percent] = [new RegExp(values.rows, 'i'), wholeNumber('--percent', values.percent, 1, 300)];
   await using workshop = await Workshop.open();
-  const figures = await scenario.run({ workshop, times, items, wants, scalingOptions, say });
+  const figures = await scenario.run({ workshop, times, items, wants, rowPattern, percent, scalingOptions, say });
   console.log(`\n${tableOf(figures)}\n\n${conditions()}`);
 }
 

@@ -11,6 +11,9 @@ export type ScenarioContext = {
   readonly items: number;
   /** Whether this part of the scenario is to run. */
   readonly wants: (part: string) => boolean;
+  /** The rows of `wide` to measure, and the share of their usual sizes. */
+  readonly rowPattern: RegExp;
+  readonly percent: number;
   /** Throws if one is wrong. Other scenarios ignore them. */
   readonly scalingOptions: () => ScalingOptions;
   readonly say: (line: string) => void;

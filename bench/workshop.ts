@@ -45,11 +45,15 @@ export class Workshop implements AsyncDisposable {
     name: string,
     argv: readonly [string, ...string[]],
     isReady: () => Promise<boolean>,
-    options: { readonly env?: Readonly<Record<string, string>>; readonly dir?: string } = {},
+    options: {
+      readonly env?: Readonly<Record<string, string>>;
+      readonly dir?: string;
+      readonly stopGraceMs?: number;
+    } = {},
   ): Promise<Part> {
-    const { env = {}, dir = join(this.dir, name) } = options;
+    const { env = {}, dir = join(this.dir, name), stopGraceMs = 10_000 } = options;
     const part = this.use(
-      new Part({ launcher: this.launcher, command: { name, argv, env, dir }, isReady, stopGraceMs: 10_000 }),
+      new Part({ launcher: this.launcher, command: { name, argv, env, dir }, isReady, stopGraceMs }),
     );
     await part.start();
     await part.ready();
