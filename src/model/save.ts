@@ -46,6 +46,8 @@ export type Upload = {
   readonly attempt: string;
   /** The number of the line in a stream; 0 in a batch, whose retry may have another order. */
   readonly line: number;
+  /** The stream is a whole file. So a retry has no line that is newer than the first attempt, wherever that broke off. */
+  readonly isWhole?: boolean;
   /** Of an unchanged object, only the id is wanted, so nothing is read from the log or the archive. */
   readonly wantsOnlyId: boolean;
 };

@@ -133,15 +133,29 @@ describe('a retry', () => {
     expect(again).toEqual(first.map((one) => ({ ...one, replayed: true })));
   });
 
-  test('of a stream that broke off saves its other lines, also after later posts', async () => {
-    const upload = [...rows('broken', 1, 2, 3), ...rows('unseen', 1)];
+  test('of a file that broke off saves its other lines, but none over a later post', async () => {
+    await api.batch([...rows('live', 5), ...rows('quiet', 5)]);
+    const upload = [...rows('broken', 1, 2, 3), ...rows('live', 1), ...rows('quiet', 1)];
     await api.stream(upload.slice(0, 1), key('broken'));
-    await api.post('unseen', 0);
-    expect(statuses(await other.stream(upload, key('broken')))).toEqual([201, 201, 201, 201]);
-    expect([await pricesOf('broken'), await pricesOf('unseen')]).toEqual([
+    await api.post('live', 0);
+    const again = await other.stream(upload, key('broken'));
+    expect([statuses(again), again[3]!.outdated]).toEqual([[201, 201, 201, 409, 201], true]);
+    expect(await Promise.all(['broken', 'live', 'quiet'].map(pricesOf))).toEqual([
       [1, 2, 3],
-      [0, 1],
+      [5, 0],
+      [5, 1],
     ]);
+  });
+
+  test('of a stream that is sent in parts saves its new lines, also after later posts', async () => {
+    await api.stream(rows('part', 1), key('parts'));
+    await api.post('unseen', 0);
+    const lines = [...rows('part', 1), ...rows('unseen', 1)].map((row) => JSON.stringify(row)).join('\n');
+    await other.ask('POST', '/v1/items/batch?first=1', lines, {
+      'content-type': 'application/x-ndjson',
+      ...key('parts'),
+    });
+    expect([await pricesOf('part'), await pricesOf('unseen')]).toEqual([[1], [0, 1]]);
   });
 
   test('of a batch saves a row that had failed, behind the earlier row of its object', async () => {

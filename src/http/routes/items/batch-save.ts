@@ -333,7 +333,12 @@ export class BatchSave {
 
   #uploadAt(number: number): Upload {
     const { mode, form } = this.#options;
-    this.#upload ??= { token: this.#tokenOf(0).token, attempt: newAttempt(), wantsOnlyId: form.minimal };
+    this.#upload ??= {
+      token: this.#tokenOf(0).token,
+      attempt: newAttempt(),
+      wantsOnlyId: form.minimal,
+      isWhole: isWholeFile(this.#request),
+    };
     return { ...this.#upload, line: mode === 'stream' ? number % NUMBERS_PER_EVENT : 0 };
   }
 
@@ -365,6 +370,10 @@ export class BatchSave {
 
 const ofKeyed = (result: Outcome): Outcome =>
   'item' in result && 'contentExpired' in result.item ? { ...result, uncompared: true } : result;
+
+/** In chunks, or in parts with `first`, a program can send lines that it has made after its first attempt. */
+const isWholeFile = ({ headers, query }: FastifyRequest): boolean =>
+  headers['content-length'] !== undefined && !Object.hasOwn(query as object, 'first');
 
 const withoutDelivery = (item: NewItem): NewItem => ({ ...item, details: { ...item.details, noDelivery: true } });
 

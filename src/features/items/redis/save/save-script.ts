@@ -135,7 +135,7 @@ function writeVersion(batch: ByteWriter, mark: string, version: VersionRequest, 
   batch.hex(mark);
   batch.text(record);
   batch.number(upload.line);
-  batch.byte(Number(mayBeSaved) + 2 * Number(upload.wantsOnlyId));
+  batch.byte(Number(mayBeSaved) + 2 * Number(upload.wantsOnlyId) + 4 * Number(upload.isWhole === true));
   batch.shortText(arrivedMs === undefined ? '' : idBefore(`${Math.floor(arrivedMs)}-0`));
   batch.shortText(examined);
 }

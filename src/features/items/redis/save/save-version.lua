@@ -14,7 +14,8 @@ do
   --   2 request    the key of its record, the TTL in seconds, the attempt, and the list of new records (see keys.ts).
   --                Empty if it is that of the version before
   --   3 line       its number in the request
-  --   4 flags      1: an earlier commit may have saved it. 2: of an unchanged object, only the id is wanted
+  --   4 flags      1: an earlier commit may have saved it. 2: of an unchanged object, only the id is wanted.
+  --                4: all lines of the request are as old as its first attempt
   --   5 arrived    for a late one, the last id before its arrival; else empty
   --   6 examined   the versions up to this id are no reason against it; may be empty
   --   7 webhook    empty, or for a webhook: when it arrived, and the key and the TTL in seconds of `noteUnchanged`
@@ -95,7 +96,7 @@ do
   function compareVersion(version, index, buckets, object, lastId, isFull)
     local request, head = requestOf(version.request, lastId), readHead(index, object)
     local line = version.line
-    local isRetry, id = line <= request.before, newestId(index, buckets, object, head)
+    local isRetry, id = (version.flags >= 4 and 0 or line) <= request.before, newestId(index, buckets, object, head)
     request.line, version.head, version.previous = math.max(request.line, line), head, id or erasedId(head)
     if not id then return false end
     local named = namedIn(version.mark)
@@ -115,7 +116,7 @@ do
           redis.call('RPUSHX', request.newRecords, 'head ' .. ('%02x'):rep(#object):format(object:byte(1, -1)))
         end
       end
-      if version.flags >= 2 and not since then return false, { 'unchanged', id, head.number } end
+      if version.flags % 4 >= 2 and not since then return false, { 'unchanged', id, head.number } end
       -- The object may have left the content that this request has saved, and returned to it.
       if since and head.number > 1 and isAfter(id, since) then return false, { 'contested', id, since, isRetry and 1 or 0, 'same' } end
       return id
