@@ -20,7 +20,8 @@ export const undoImport: Command = {
     const state = await readState(statePath);
     if (state === null) throw new UsageError(`There is no import of ${path} to undo: ${statePath} is missing.`);
     if (state.url !== url) throw new UsageError(`The import used the service at ${state.url}. Use --url ${state.url}.`);
-    if (state.space !== context.space)
+    // Without --space, the import ran in the space of its API key, which an admin must name.
+    if (state.space !== undefined && state.space !== context.space)
       throw new UsageError(`The import ran ${withSpace(state)}. Undo it the same way.`);
     const idsPath = savedIdsPath(statePath);
     // The file can be longer, if the import was killed while it wrote.
@@ -35,10 +36,17 @@ export const undoImport: Command = {
     if (values['yes'] !== true) throw new UsageError(`This erases ${ids.length} items for good. Add --yes.`);
     const { erased, absent } = await client.deleteAll(ids, { signal });
     const counts = { erased: erased.length, absent: absent.length };
+    if (output.isJson) await output.json(counts);
+    // The items of another space are absent too, and only these files have their ids.
+    if (counts.erased === 0 && counts.absent > 0) {
+      output.say(
+        `None of the ${counts.absent} items was found. They are gone, or this API key cannot reach them. An admin names their space with --space.`,
+      );
+      return EXIT.notFound;
+    }
     await rm(idsPath, { force: true });
     await rm(statePath, { force: true });
-    if (output.isJson) await output.json(counts);
-    else
+    if (!output.isJson)
       output.say(`${counts.erased} items erased${counts.absent === 0 ? '' : `, ${counts.absent} were gone before`}.`);
     return EXIT.ok;
   },

@@ -41,9 +41,10 @@ async function ask(name: Name, path: string, body?: object, more = {}) {
   return { status: response.status, headers: response.headers, json };
 }
 
-const items = (...args: string[]) =>
+const items = (...args: string[]) => itemsAs('admin', ...args);
+const itemsAs = (name: Name, ...args: string[]) =>
   new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) => {
-    const env = { ITEMS_URL: url, ITEMS_API_KEY: keyOf('admin') };
+    const env = { ITEMS_URL: url, ITEMS_API_KEY: keyOf(name) };
     execFile(process.execPath, ['client/cli/main.ts', ...args], { env }, (error, stdout, stderr) =>
       resolve({ code: error?.code ?? 0, stdout, stderr }),
     );
@@ -149,6 +150,15 @@ test('an import with --space is undone only there, and a mistyped space is named
   expect(await items('undo', file, '--yes')).toMatchObject(refusal);
   expect((await items('undo', file, '--yes', '--space', 'acme')).stderr).toContain('1 items erased');
   expect((await items('export', '--space', 'amce')).stderr).toContain('has the space amce');
+});
+
+test("an admin undoes a partner's import with --space, also after trying it without", async () => {
+  const file = join(folder, 'partner.ndjson');
+  writeFileSync(file, '{"content":"of a partner"}\n');
+  expect(await itemsAs('shop', 'import', file)).toMatchObject({ code: 0 });
+  expect(await items('undo', file, '--yes')).toMatchObject({ code: 4, stderr: expect.stringContaining('--space') });
+  expect(await items('undo', file, '--yes', '--space', 'acme')).toMatchObject({ code: 0, stderr: '1 items erased.\n' });
+  expect(await as('shop').save('of a partner')).toMatchObject({ kind: 'saved' });
 });
 
 test('without API keys, whoever may change the configuration may name a space', async () => {
