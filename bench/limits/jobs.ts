@@ -25,7 +25,9 @@ function readRoutes(id: string): string[] {
       const path = route
         .replace(/sources\/\{\w+\}/, 'sources/source-0')
         .replace('{client}', 'client-1')
-        .replace('{id}', id);
+        .replace('{id}', id)
+        .replace(/objects\/\w+$/, '$&?versionOf=0')
+        .replace(/objects$/, '$&?limit=1000');
       return path.includes('{name}') ? FULL.map((name) => path.replace('{name}', name)) : [path];
     });
 }
@@ -79,6 +81,9 @@ export async function jobsOf({ redis, ask, start, stop, archiveCommand }: Instal
     ['the start of an instance', () => start('src/main.ts')],
     ['the status with quiet clients', () => until('no client was quiet', isQuiet)],
     ['the start of the archiver, and a journal file', () => start('src/archiver/main.ts').then(journal)],
+    ...[1, 2].map((content) =>
+      request('POST', '/v1/items/batch', { items: ids.map((_, n) => ({ content, versionOf: String(n) })) }),
+    ),
     ...[...readRoutes(ids[0] ?? ''), '/metrics'].map((path) => request('GET', path)),
     ...states.map((state) => request('GET', `/v1/events?state=${state}`)),
     request('GET', '/v1/subscriptions/parked/parked?limit=1000'),

@@ -5,6 +5,7 @@ import { openSegment } from '../features/archive/format/file-reader.ts';
 import { type Forgotten, forgottenAfter, furthest } from '../features/archive/format/forgotten.ts';
 import type { IdSet } from '../features/archive/format/id-set.ts';
 import { isAfter, isIn, latest, NO_ID } from '../model/log-id.ts';
+import { isVersionDigest } from '../model/object-digest.ts';
 import { describeRange, type Journaled, readJournal } from '../features/archive/format/inventory.ts';
 import type { ItemKey } from '../features/archive/format/line.ts';
 import type { Segment } from '../features/archive/format/names.ts';
@@ -30,6 +31,8 @@ import { countUnlisted } from './unlisted-erasures.ts';
 import { ChainPlan } from './whole-chain.ts';
 
 const KEYS_PER_STEP = 1_000;
+/** A version also changes the head of its object. */
+const VERSIONS_PER_STEP = 250;
 
 const lossRefused = (losses: readonly string[]): FileError =>
   new FileError(
@@ -295,7 +298,7 @@ class PartitionCatchUp {
     let added = 0;
     for (const some of chunksOf(
       keys.filter((key) => !this.#isErased(key)),
-      KEYS_PER_STEP,
+      keys.some(({ digest }) => isVersionDigest(digest)) ? VERSIONS_PER_STEP : KEYS_PER_STEP,
     )) {
       added += await store.catchUp(state, this.#round, 'index', {
         items: some.map(this.#entryOf),

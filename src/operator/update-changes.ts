@@ -115,7 +115,7 @@ export const CHANGES: readonly Change[] = [
   {
     since: '2.0.0',
     toCheck:
-      'A batch or stream in which every item is rejected now gets 422. If a proxy redirects your programs, give them the final URL: our client no longer follows a redirect that would drop a body or pass on an API key.',
+      'A batch or stream in which every item is rejected now gets 422. If a proxy redirects your programs, give them the final URL: our client no longer follows a redirect that would drop a body or pass on an API key. items undo exits with 4 if it finds none of the items.',
   },
   {
     since: '2.0.0',
