@@ -1,5 +1,6 @@
 // The feed with a real Redis deployment: every acknowledged item once and in order.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { MAX_ENTRIES_PER_READ } from '../../src/features/items/redis/read/read-log.ts';
 import { type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
 import type { FeedEvent, ListCursor } from '../../src/model/ports.ts';
 import { decodeCursor, encodeCursor } from '../../src/model/list-cursor.ts';
@@ -72,9 +73,10 @@ test('every item arrives once, in the order of its partition, while two instance
 
 test('partitions take turns, so that a busy one holds up no other', async () => {
   await using own = await openTestStore();
-  await saveAll(own, ...numbered('turn', 200));
+  const round = MAX_ENTRIES_PER_READ * PARTITIONS;
+  await saveAll(own, ...numbered('turn', 2 * round));
   // Opening a reader at `latest` waits until the feed knows the newest item of each partition.
-  const events = await withReader(own, 'latest', () => withReader(own, 'beginning', (reader) => read(reader, 64)));
+  const events = await withReader(own, 'latest', () => withReader(own, 'beginning', (reader) => read(reader, round)));
   expect(new Set(events.map(({ item }) => parseItemId(item.id)?.partition)).size).toBe(PARTITIONS);
 });
 
