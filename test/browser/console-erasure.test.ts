@@ -154,20 +154,20 @@ test('a receipt that the browser cannot store is downloaded at Esc', async () =>
 });
 
 test.each([['Try again'], ['Search again', 'Get the receipt'], ['Stop', 'Erasure receipts', 'Open']])(
-  'after a double click and lost responses, no number is claimed, and %s leads to a receipt with all events',
+  'after a double click and a lost response, no number is claimed, and %s leads to a receipt with all events',
   async (...buttons) => {
     const mail = `${crypto.randomUUID()}@example.com`;
     const ids = await saveAll(Array.from({ length: 12 }, (_, n) => ({ n, mail })));
     const { page, dialog } = await review(mail);
     let requests = 0;
-    await page.route('**/v1/items/*', async (route) => {
-      const isLost = ++requests > 8;
-      const response = await route.fetch();
-      await (isLost ? route.abort() : route.fulfill({ response }));
+    await page.route('**/v1/items/erase', async (route) => {
+      requests++;
+      await route.fetch();
+      await route.abort();
     });
     await buttonOf(dialog, 'Erase 12 events').dblclick();
     await expectText(dialog, 'It is not known how much of 12 events is erased');
-    expect(requests).toBe(12);
+    expect(requests).toBe(1);
     await page.unrouteAll({ behavior: 'wait' });
     for (const name of buttons) await buttonOf(page, name).click();
     await expectText(dialog, 'Erased 12 events');
