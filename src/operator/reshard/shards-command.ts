@@ -19,7 +19,7 @@ import { movePartition, removeCopies } from './move-partition.ts';
 import { ask, connectToOne, keysLike, nodesSeenBy } from './node-connection.ts';
 import { stopOrphanedImports } from './orphaned-imports.ts';
 import { reopenPartition } from './pinned-lock.ts';
-import { hasReplicas, moveWithRetries, nodesOf, type Resharding } from './transfer.ts';
+import { hasKnownReplicas, moveWithRetries, nodesOf, type Resharding } from './transfer.ts';
 
 export const SHARDS_HELP = `${commandName('shards')} [COMMAND]
 
@@ -156,7 +156,7 @@ async function add(nodes: readonly string[], member: string, resharding: Reshard
   });
   await until('the new master has no level: check that a keeper runs', () => Boolean(shardOfThem()?.fresh()));
   say(`${nodes[0]} has joined with ${nodes.length - 1} replicas.`);
-  await level(watch.shards.filter(hasReplicas), resharding);
+  await level(watch.shards.filter(hasKnownReplicas), resharding);
 }
 
 /**
@@ -179,7 +179,7 @@ async function remove(node: string, resharding: Resharding): Promise<void> {
   if (leaving !== undefined) {
     const isNeeded = others.length < MIN_MASTERS;
     if (isNeeded) await giveOneSlot(await latestMasterOf(leaving, access), resharding);
-    await level(others.filter(hasReplicas), resharding);
+    await level(others.filter(hasKnownReplicas), resharding);
     if (isNeeded) {
       say(
         `${leaving.master} stays without data: with fewer than ${MIN_MASTERS} masters, a failed one is not replaced.`,

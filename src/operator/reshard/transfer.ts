@@ -43,9 +43,11 @@ export type Move = Resharding & {
 };
 
 export const nodesOf = ({ lastPoll }: WatchedShard): ReadonlySet<string> => lastPoll?.known ?? new Set();
-/** Replicas that are down count, too, and so do members of its level of which the other masters have not heard. */
+/** Replicas that are down count, too. Members of its level do not: a former master still names those that have left it. */
+export const hasKnownReplicas = (shard: WatchedShard): boolean => nodesOf(shard).size > 1;
+/** Also counts members of its level of which the other masters have not heard. */
 export const hasReplicas = (shard: WatchedShard): boolean =>
-  nodesOf(shard).size > 1 || (shard.fresh()?.required.size ?? 0) > 0;
+  hasKnownReplicas(shard) || (shard.fresh()?.required.size ?? 0) > 0;
 
 /** Retries until a move succeeds: it fails while a master or replica is down. `move` returns the line to print, if any. */
 export async function moveWithRetries(
