@@ -28,7 +28,7 @@ export function checkObjects(copies: readonly Copy[], attempts: Iterable<Attempt
       lastSentMs = Math.max(lastSentMs, sentMs);
     }
   }
-  const wanted = new Map([...chains].map(([key, { length }]) => [fieldOf(key), `${length} ${length}`]));
+  const wanted = new Map([...chains].map(([key, { length }]) => [fieldOf(key), String(length)]));
   for (const { node, heads = new Map<string, string>() } of copies) {
     for (const field of new Set([...wanted.keys(), ...heads.keys()])) {
       const [head, right] = [heads.get(field), wanted.get(field)];

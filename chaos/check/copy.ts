@@ -26,7 +26,7 @@ export type Copy = {
   readonly entries: readonly Entry[];
   /** Digest in hex → id of the item. */
   readonly index: ReadonlyMap<string, string>;
-  /** The field of each object in hex → the number of its newest version, a space, and how many it has. */
+  /** The field of each object in hex → the number of its newest version, and after a slash how many it has, if some are missing. */
   readonly heads?: ReadonlyMap<string, string>;
   /** Digests with several index entries; `index` has the last one. */
   readonly indexedTwice: readonly string[];

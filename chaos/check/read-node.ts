@@ -45,7 +45,7 @@ export async function readCopy({ node, prefix, pool = new StringPool() }: NodeTo
       }
     }
     const heads = new Map(
-      (await readIndexes(redis, headKeys, pool)).map(([field, head]) => [field, head.split(' ', 2).join(' ')]),
+      (await readIndexes(redis, headKeys, pool)).map(([field, head]) => [field, head.slice(0, head.indexOf(' '))]),
     );
     return {
       node: `${node.host}:${node.port}`,

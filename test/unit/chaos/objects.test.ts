@@ -9,7 +9,7 @@ import { objectDigest } from '../../../src/model/object-digest.ts';
 
 const IDS = ['9-9-0', '9-10-0', '10-0-0'];
 
-function findingsIn({ numbers = [1, 2, 3], previous = [-1, 0, 1], sentMs = [0, 10, 20], head = '3 3' }): number {
+function findingsIn({ numbers = [1, 2, 3], previous = [-1, 0, 1], sentMs = [0, 10, 20], head = '3' }): number {
   const entries = IDS.map((id, i) => {
     const version = { number: numbers[i]!, previousId: IDS[previous[i]!] };
     return { id, content: asVersion('price', id), rest: '', version };
@@ -30,5 +30,5 @@ test.each([
   ['a gap', { numbers: [1, 2, 4] }, 1],
   ['a fork', { previous: [-1, 0, 0] }, 1],
   ['an acknowledged version behind a later one', { sentMs: [0, 20, 10] }, 1],
-  ['a head that has stayed behind', { head: '2 3' }, 1],
+  ['a head that has stayed behind', { head: '2/3' }, 1],
 ])('%s', (_, history, count) => expect(findingsIn(history)).toBe(count));
