@@ -60,7 +60,7 @@ local function newestId(index, buckets, object, head)
   return redis.call('HGET', bucketKeyOf(index, buckets, digest), digest)
 end
 
--- The sender's own version in a mark, and the highest that it has named for an object. Empty if there is none.
+-- The `version` that the sender gave one item, and the highest `version` that it has sent for the object. Empty without one.
 local function namedIn(mark) return mark:sub(CONTENT_BYTES + 1) end
 local function highestOf(head) return head.mark ~= '' and (head.rest ~= '' and head.rest or namedIn(head.mark)) or '' end
 

@@ -111,7 +111,10 @@ export const exportedItem = z
       source: clientName.meta({ description: 'The webhook source or API client.' }),
       dedupKey: itemFields.dedupKey,
       ...versionFields,
-      versionNumber: z.int().optional().meta({ description: 'As in `Item`. An import counts anew.' }),
+      versionNumber: z
+        .int()
+        .optional()
+        .meta({ description: 'As in `Item`. An import ignores it, and numbers the versions itself.' }),
       previousId: z.string().max(100).optional().meta({ description: 'As in `Item`. An import does not keep it.' }),
       firstSavedAt: time.optional().meta({
         description:

@@ -70,7 +70,7 @@ do
     return 0
   end
 
-  -- The id after which newer versions speak against this one, or nil.
+  -- For a retry or a late item: the last id before it first arrived. A version with a later id may be newer. Otherwise nil.
   local function contestedSince(version, request, isRetry)
     local since = (isRetry or version.flags % 2 == 1) and request.since or nil
     if version.arrived ~= '' and (not since or isAfter(since, version.arrived)) then since = version.arrived end
