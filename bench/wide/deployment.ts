@@ -72,7 +72,11 @@ export async function startDeployment({ workshop, commands }: Tools, options: De
     replicas: kind === 'small' ? [] : REDIS_NODES.filter((node) => node !== master).map(pidOf),
     nginx: [pidOf('nginx')],
   };
-  if (kind === 'sentinel') process.kill(pidOf('archiver-1'), 'SIGSTOP');
+  if (kind === 'sentinel') {
+    // "up" would replace an archiver that does not respond.
+    up.pause();
+    process.kill(pidOf('archiver-1'), 'SIGSTOP');
+  }
   const { ports } = JSON.parse(readFileSync(join(data, 'ports.json'), 'utf8')) as { ports: Record<string, number> };
   return {
     url,
