@@ -9,6 +9,7 @@ import { addSetupKey } from '../../src/features/auth/setup-key.ts';
 import { HELD } from '../../src/features/holding/held-file.ts';
 import { engineProgram } from '../../stack/engine.ts';
 import type { Command } from '../../stack/launcher.ts';
+import { NODE_IMAGE } from '../../stack/node-image.ts';
 import { COLLECTOR_FLAGS, ROOT } from '../../stack/root.ts';
 import { Hopeless, waitFor } from '../../stack/wait.ts';
 import { Workshop } from '../workshop.ts';
@@ -19,7 +20,6 @@ export const MEMORY_MB = 512;
 const KEY_ID = '0'.repeat(12);
 const API_KEY = `items_${KEY_ID}_${'k'.repeat(43)}`;
 export const CREDENTIALS = { authorization: `Bearer ${API_KEY}` };
-const NODE_IMAGE = `node:${/NODE_VERSION=(\S+)/.exec(readFileSync(join(ROOT, 'Dockerfile'), 'utf8'))?.[1]}-slim`;
 
 export type Instance = Service &
   AsyncDisposable & {

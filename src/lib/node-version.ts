@@ -1,5 +1,4 @@
 // What the Node that runs the service can be trusted with.
-import { existsSync, readFileSync } from 'node:fs';
 
 export type Runtime = {
   readonly node: string;
@@ -12,8 +11,15 @@ export type Runtime = {
 const FIXED_BROTLI = { '1.0.': '1.0.10', '1.1.': '1.1.1', '': '1.2.1' };
 const FIXED_NODE = { '22.': '22.23.4', '24.': '24.22.1', '': '26.12.1' };
 
-/** The lines before 26 that are missing here are out of support already. */
-const SUPPORTED_UNTIL: Readonly<Record<string, string>> = { 22: '2027-04-30', 24: '2028-04-30', 26: '2029-04-30' };
+/**
+ * `patched` is the last security release of a line: a higher line can lack the fixes of a lower one. The lines before 26 that
+ * are missing here are out of support.
+ */
+const LINES: Readonly<Record<string, { readonly patched: string; readonly supportedUntil: string }>> = {
+  22: { patched: '22.24.0', supportedUntil: '2027-04-30' },
+  24: { patched: '24.24.0', supportedUntil: '2028-04-30' },
+  26: { patched: '26.15.1', supportedUntil: '2029-04-30' },
+};
 
 export const isOlder = (version: string, other: string): boolean =>
   (version
@@ -36,21 +42,16 @@ export function whyNoBrotli({ node, brotli, sharesBrotli } = thisRuntime()): str
   return "Brotli (br) is turned off, because the service's Node lacks the fix for CVE-2026-111497";
 }
 
-/** Null in the images themselves, which have no Dockerfile. */
-export function nodeOfImage(): string | null {
-  const file = new URL('../../Dockerfile', import.meta.url);
-  return existsSync(file) ? (/^ARG NODE_VERSION=(\S+)/m.exec(readFileSync(file, 'utf8'))?.[1] ?? null) : null;
-}
-
 /** What the start and `doctor` say about a Node that lacks security fixes, or null. */
-export function nodeWarning(nowMs: number, runtime = thisRuntime(), ofImage = nodeOfImage()): string | null {
+export function nodeWarning(nowMs: number, runtime = thisRuntime()): string | null {
   const { node } = runtime;
-  const until = SUPPORTED_UNTIL[Number.parseInt(node, 10)];
-  const isUnsupported = until === undefined ? isOlder(node, '26.0.0') : nowMs > Date.parse(`${until}T23:59Z`);
+  const line = LINES[Number.parseInt(node, 10)];
+  const isUnsupported =
+    line === undefined ? isOlder(node, '26.0.0') : nowMs > Date.parse(`${line.supportedUntil}T23:59Z`);
   const findings = [];
   if (isUnsupported) findings.push(`Node ${node} is out of support, and gets no security fixes`);
-  else if (ofImage !== null && isOlder(node, ofImage))
-    findings.push(`Node ${node} is older than the ${ofImage} of our images, and may lack security fixes`);
+  else if (line !== undefined && isOlder(node, line.patched))
+    findings.push(`Node ${node} lacks the security fixes of ${line.patched}`);
   const noBrotli = whyNoBrotli(runtime);
   if (noBrotli !== null) findings.push(noBrotli);
   return findings.length === 0 ? null : `${findings.join('. ')}. Update Node, see SECURITY.md#node.`;

@@ -4,6 +4,7 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
+import { NODE_IMAGE } from '../../stack/node-image.ts';
 import { Ports } from '../../stack/ports.ts';
 import { Relay } from '../../stack/relay.ts';
 import { ROOT } from '../../stack/root.ts';
@@ -48,13 +49,12 @@ const removeImages = `docker image ls --format '{{.Repository}}:{{.Tag}}' ${repo
 whenWeHaveEnded(removeImages);
 beforeAll(async () => {
   if (!dockerAnswers()) return;
-  const base = `node:${/^ARG NODE_VERSION=(.+)$/m.exec(readFileSync(join(ROOT, 'Dockerfile'), 'utf8'))?.[1]}-slim`;
   const later = `FROM ${repository}:${version}
 USER root
 RUN sed -i 's/"version": "${version}"/"version": "${LATER}"/' /app/package.json /deployment/package.json && rm /deployment/ops/unpacked \\
   && echo later >/deployment/ops/later && mv /deployment /from && node /app/src/operator/image/pack.ts /from /deployment
 USER node`;
-  const handler = `FROM ${base}\nCMD ${JSON.stringify(['node', '-e', HANDLER])}\nSTOPSIGNAL SIGKILL`;
+  const handler = `FROM ${NODE_IMAGE}\nCMD ${JSON.stringify(['node', '-e', HANDLER])}\nSTOPSIGNAL SIGKILL`;
   const builds = `docker build --quiet --tag ${repository}:${version} .
 echo "$LATER" | docker build --quiet --tag ${repository}:${LATER} -
 printf '%s\\n' "$HANDLER" | docker build --quiet --tag ${handlerImage} -`;

@@ -6,13 +6,13 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { nodeOfImage } from '../../src/lib/node-version.ts';
+import { NODE_VERSION } from '../../stack/node-image.ts';
 import { ROOT } from '../../stack/root.ts';
 import { COMPILE_CACHE } from '../support/compile-cache.ts';
 import { NEWEST_8_6, REDIS_IMAGE } from '../support/redis-versions.ts';
 
 const IMAGES = [
-  `node:${nodeOfImage()}`,
+  `node:${NODE_VERSION}`,
   REDIS_IMAGE,
   NEWEST_8_6,
   ...new Set(readFileSync(join(ROOT, 'docker-compose.yml'), 'utf8').match(/(?<=image: )[a-z]\S+/g)),

@@ -4,7 +4,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { nodeOfImage } from '../../src/lib/node-version.ts';
+import { NODE_IMAGE } from '../../stack/node-image.ts';
 import { runWith } from '../support/fake-programs.ts';
 import { NEWEST_8_6, REDIS_IMAGE } from '../support/redis-versions.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -57,7 +57,7 @@ test('a release first pulls every image of Compose, the chart and the Dockerfile
   const files = [...COMPOSE, 'ops/kubernetes/values.yaml'];
   const named = files.flatMap((file) => read(file).match(/\b[a-z][\w./-]+:v?\d+\.\d+\.\d+(?![\d.])[\w.-]*/g) ?? []);
   const { status, stdout } = pull('');
-  expect(new Set(stdout.trim().split('\n'))).toEqual(new Set([`node:${nodeOfImage()}-slim`, ...named]));
+  expect(new Set(stdout.trim().split('\n'))).toEqual(new Set([NODE_IMAGE, ...named]));
   expect(status).toBe(0);
   expect(pull(REDIS_IMAGE).status).not.toBe(0);
 });

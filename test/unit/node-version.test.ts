@@ -1,6 +1,7 @@
 // Which runtimes may decode Brotli, and which get a warning.
 import { expect, test } from 'vitest';
-import { nodeOfImage, nodeWarning, whyNoBrotli } from '../../src/lib/node-version.ts';
+import { nodeWarning, whyNoBrotli } from '../../src/lib/node-version.ts';
+import { NODE_VERSION } from '../../stack/node-image.ts';
 
 const decodes = (node: string, brotli: string, sharesBrotli = false) =>
   whyNoBrotli({ node, brotli, sharesBrotli }) === null;
@@ -19,22 +20,25 @@ test("the fix in Node does not count if Node loads the system's Brotli", () => {
   expect([decodes('24.24.0', '1.2.0', true), decodes('24.16.0', '1.2.1', true)]).toEqual([false, true]);
 });
 
-test('the images have the fix', () => {
-  expect(decodes(nodeOfImage() ?? '0', '1.2.0')).toBe(true);
+test('the images have every fix that we know of', () => {
+  expect(
+    nodeWarning(Date.parse('2027-01-09'), { node: NODE_VERSION, brotli: '1.2.0', sharesBrotli: false }),
+  ).toBeNull();
 });
 
 test.each([
   ['20.20.2', '2027-01-02', /^Node 20.20.2 is out of support.*CVE-2026-111497/],
   ['25.9.0', '2027-01-02', /out of support/],
-  ['22.23.4', '2027-04-30', /^Node 22.23.4 is older than the 24.24.0 of our images[^.]*\. Update Node/],
+  ['22.23.4', '2027-04-30', /^Node 22.23.4 lacks the security fixes of 22.24.0\. Update Node/],
+  ['22.24.0', '2027-04-30', /^$/],
   ['22.23.4', '2027-05-01', /out of support/],
-  ['24.22.3', '2027-01-02', /older than/],
+  ['24.22.3', '2027-01-02', /lacks the security fixes of 24.24.0/],
   ['24.24.0', '2027-01-02', /^$/],
   ['24.24.0', '2028-05-01', /out of support/],
-  ['26.1.0', '2027-01-02', /^Brotli \(br\) is turned off/],
+  ['26.1.0', '2027-01-02', /fixes of 26.15.1. Brotli \(br\) is turned off/],
+  ['26.15.0', '2027-01-02', /lacks the security fixes of 26.15.1/],
+  ['26.15.1', '2027-01-02', /^$/],
   ['27.0.0', '2027-06-01', /^$/],
 ])('the warning about Node %s on %s is %s', (node, day, warning) => {
-  expect(nodeWarning(Date.parse(day), { node, brotli: '1.2.0', sharesBrotli: false }, '24.24.0') ?? '').toMatch(
-    warning,
-  );
+  expect(nodeWarning(Date.parse(day), { node, brotli: '1.2.0', sharesBrotli: false }) ?? '').toMatch(warning);
 });
