@@ -93,7 +93,7 @@ x-site: &site
 
 x-redis: &redis
   <<: [*service, *data-hosts, *cpu-first]
-  image: &redis-image ${REDIS_IMAGE:-redis:8.2.11}
+  image: &redis-image ${REDIS_IMAGE:-redis:8.2.13}
   user: redis
   command: [sh, /ops/redis/start-redis.sh]
   tmpfs: [/tmp]
@@ -476,7 +476,7 @@ services:
   # The images of the exporters have no program for a healthcheck; Prometheus watches them.
   redis-exporter:
     <<: [*service, *data-hosts]
-    image: oliver006/redis_exporter:v1.86.0
+    image: oliver006/redis_exporter:v1.101.1
     user: '59000:59000'
     command:
       # Prometheus sends the node with each request.
@@ -487,6 +487,8 @@ services:
       - --config-command=-
       # Shorter than the timeout of Prometheus.
       - --connection-timeout=3s
+    # Its user may not ask for the command log, and each attempt would add to ACL LOG.
+    environment: { REDIS_EXPORTER_EXCLUDE_COMMANDLOG_METRICS: 'true' }
     networks: [data, metrics]
     volumes: ['secret-exporter:/run/secrets:ro']
     depends_on: *has-secrets
@@ -497,7 +499,7 @@ services:
 
   nginx-exporter:
     <<: *service
-    image: nginx/nginx-prometheus-exporter:1.5.3
+    image: nginx/nginx-prometheus-exporter:1.5.5
     user: '1001:1001'
     command: ['--nginx.scrape-uri=http://nginx:8081/nginx_status', '--nginx.timeout=3s']
     networks: [nginx-status, metrics]
@@ -508,7 +510,7 @@ services:
 
   prometheus:
     <<: *service
-    image: prom/prometheus:v3.13.5
+    image: prom/prometheus:v3.13.7
     user: '65534:65534'
     entrypoint: [sh, /etc/prometheus/start.sh]
     environment: { INSTANCES: '${INSTANCES:-2}', PROFILES: '${COMPOSE_PROFILES:-}' }

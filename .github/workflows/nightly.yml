@@ -81,8 +81,8 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { image: 'redis:8.2.11', server: redis-server }
-          - { image: 'redis:8.6.8', server: redis-server }
+          - { image: 'redis:8.2.13', server: redis-server }
+          - { image: 'redis:8.6.10', server: redis-server }
           - { image: 'redis:8', server: redis-server, moves: true }
           - { image: 'valkey/valkey:8.0', server: valkey-server, moves: true }
           - { image: 'valkey/valkey:9', server: valkey-server, moves: true }

@@ -7,7 +7,7 @@
 set -eu
 
 # For data of Redis 8.6. Its earlier patches lack security fixes.
-NEWEST_8_6=redis:8.6.8
+NEWEST_8_6=redis:8.6.10
 MARK=' # An older Redis cannot read the data, see docs/operations.md'
 IMAGE_SETTING="REDIS_IMAGE=\(.*\)${MARK}[[:space:]]*"
 # A rollback to 1.0.0 or earlier has left this file, which pins the image of Redis. REDIS_IMAGE takes its place.

@@ -5,11 +5,11 @@ images:
   # Empty: item-integration with the version of the chart.
   service: ''
   nginx: nginx:1.30.9
-  # Empty: redis:8.2.11, or redis:8.6.8 for a release that has run 8.6, whose data 8.2 cannot read. If your tool renders the
+  # Empty: redis:8.2.13, or redis:8.6.10 for a release that has run 8.6, whose data 8.2 cannot read. If your tool renders the
   # chart without access to the cluster, as Argo CD does, or if you restore a backup, see docs/operations.md#redis-versions.
   redis: ''
-  redisExporter: oliver006/redis_exporter:v1.86.0
-  nginxExporter: nginx/nginx-prometheus-exporter:1.5.3
+  redisExporter: oliver006/redis_exporter:v1.101.1
+  nginxExporter: nginx/nginx-prometheus-exporter:1.5.5
 
 # API clients, each with a key in the Secret items-clients. Options: scopes, subscriptions, space, expiresAt and expectEvery as for
 # "npm run key". "keys: [1, 2]" adds a second key for a change without an interruption, "keys: [2]" removes the first.

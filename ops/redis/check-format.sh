@@ -6,9 +6,9 @@ set -eu
 
 for base in "$1"/appendonlydir/*.base.rdb; do
   case $(head -c 9 "$base" 2>/dev/null) in
-    REDIS0011) needed='Redis 7.2' image=redis:8.2.11 too_old='7\.0' ;;
-    REDIS0012) needed='Redis 7.4' image=redis:8.2.11 too_old='7\.[02]' ;;
-    REDIS0013) needed='Redis 8.6' image=redis:8.6.8 too_old='(7|8\.[0-4])' ;;
+    REDIS0011) needed='Redis 7.2' image=redis:8.2.13 too_old='7\.0' ;;
+    REDIS0012) needed='Redis 7.4' image=redis:8.2.13 too_old='7\.[02]' ;;
+    REDIS0013) needed='Redis 8.6' image=redis:8.6.10 too_old='(7|8\.[0-4])' ;;
     REDIS001[4-9]) needed='a Redis after 8.6' image=redis:VERSION too_old='(7|8\.[0-4])' ;;
     *) continue ;;
   esac

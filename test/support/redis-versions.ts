@@ -3,9 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const REDIS_IMAGE = 'redis:8.2.11';
+export const REDIS_IMAGE = 'redis:8.2.13';
 /** For data that Redis 8.6 has written. */
-export const NEWEST_8_6 = 'redis:8.6.8';
+export const NEWEST_8_6 = 'redis:8.6.10';
 
 const RDB_FORMATS = { '8.2.9': '0012', '8.6.3': '0013' };
 

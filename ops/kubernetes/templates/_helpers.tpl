@@ -118,8 +118,8 @@ spec:
 
 {{/* Unless the values name one: our image, but none with a lower minor version than the one that has written the volumes. */}}
 {{- define "redis-image" }}
-{{- $image := "redis:8.2.11" }}
-{{- $newest86 := "redis:8.6.8" }}
+{{- $image := "redis:8.2.13" }}
+{{- $newest86 := "redis:8.6.10" }}
 {{- $nodes := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "name" (list . "redis")) }}
 {{- $left := lookup "v1" "Service" .Release.Namespace (include "name" (list . "redis-0")) }}
 {{- $former := "" }}

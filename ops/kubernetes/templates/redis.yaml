@@ -139,7 +139,9 @@ spec:
         - name: exporter
           image: {{ $.Values.images.redisExporter }}
           args: ['--redis.addr=redis://127.0.0.1:{{ $port }}', --redis.user=exporter, --config-command=-, --connection-timeout=3s]
-          env: [{ name: REDIS_PASSWORD, valueFrom: { secretKeyRef: { name: {{ $.Release.Name }}-redis-exporter, key: password } } }]
+          env:
+            - { name: REDIS_PASSWORD, valueFrom: { secretKeyRef: { name: {{ $.Release.Name }}-redis-exporter, key: password } } }
+            - { name: REDIS_EXPORTER_EXCLUDE_COMMANDLOG_METRICS, value: 'true' }
           ports: [{ name: metrics, containerPort: 9121 }]
           {{- include "container" (list $ "exporter") | nindent 10 }}
         {{- end }}
