@@ -1,8 +1,9 @@
 // `./items --data DIR` while the service is stopped, and the commands of the image that need no container.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { previousRelease } from '../../src/app/previous-release.ts';
 import { needNumber, quoted } from '../../src/operator/local/output.ts';
 import { ROOT } from '../../stack/root.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
@@ -60,14 +61,32 @@ test('pack lists each file with the checksum that "./items update" computes', ()
   expect(statSync(join(to, 'items')).mode & 0o777).toBe(0o755);
 });
 
-test('the script of update-check refuses an old instance without loading its packages', () => {
+/** Runs the script of update-check in an instance that has only these packages. */
+function checkUpdateIn(version: string, packages: readonly string[]) {
   const instance = temporaryFolder('instance');
-  writeFileSync(join(instance, 'package.json'), '{ "version": "0.0.1" }');
+  writeFileSync(join(instance, 'package.json'), JSON.stringify({ version }));
+  mkdirSync(join(instance, 'node_modules'));
+  for (const name of packages) symlinkSync(join(ROOT, 'node_modules', name), join(instance, 'node_modules', name));
   const options = { cwd: ROOT, encoding: 'utf8', maxBuffer: Infinity } as const;
   const script = execFileSync(process.execPath, ['src/operator/image/update-check.ts'], options);
-  const here = script.replaceAll(' /app', ` '${instance}'`).replace(/^node /m, `'${process.execPath}' `);
-  expect(run('sh', [], here)).toEqual({
+  // The check does not connect to Redis.
+  const node = `REDIS_URL=redis://127.0.0.1:1 '${process.execPath}' `;
+  return run('sh', [], script.replaceAll(' /app', ` '${instance}'`).replace(/^node /m, node));
+}
+
+test('the script of update-check refuses an old instance without loading its packages', () => {
+  expect(checkUpdateIn('0.0.1', [])).toEqual({
     status: 1,
     output: expect.stringMatching(/^The version that runs is older than/) as string,
+  });
+});
+
+test('the script of update-check runs with the packages of the previous release', () => {
+  // Add a package here only if the image of that release has it.
+  const packages =
+    'ajv ajv-formats close-with-grace ioredis ipaddr.js jsonc-parser lru-cache p-limit pino prom-client redlock zod';
+  expect(checkUpdateIn(previousRelease(), packages.split(' '))).toEqual({
+    status: 0,
+    output: expect.stringContaining('Check yourself: ') as string,
   });
 });

@@ -7,8 +7,11 @@ import { execFileSync } from 'node:child_process';
 import { globSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
+/** The check loads them, and the image of the previous release lacks them. The instance provides all others. */
+const NEW_PACKAGES = ['node_modules/@exodus/bytes', 'node_modules/re2js'];
+
 const cwd = fileURLToPath(new URL('../../..', import.meta.url));
-const paths = ['package.json', 'src', ...globSync('client/*.ts', { cwd })];
+const paths = ['package.json', 'src', ...globSync('client/*.ts', { cwd }), ...NEW_PACKAGES];
 const code = execFileSync('tar', ['-cz', ...paths], { cwd, maxBuffer: Infinity });
 
 console.log(`set -eu
@@ -16,6 +19,8 @@ dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 cd "$dir"
 ln -s /app/node_modules .
+mkdir new
+cd new
 base64 -d <<'CODE' | tar -xz
 ${code.toString('base64').replaceAll(/.{76}(?!$)/g, '$&\n')}
 CODE
