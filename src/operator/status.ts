@@ -1,9 +1,9 @@
 // `./items status`: one snapshot of the status page as text.
 import { EventSourceParserStream } from 'eventsource-parser/stream';
-import { counted, durationText, SILENT_AFTER_MS } from '../features/status/problems.ts';
+import { counted, durationText, REPLACED_KEY_CURE, SILENT_AFTER_MS } from '../features/status/problems.ts';
 import { missingText, roleTitle } from '../features/status/processes.ts';
 import type { ShardReport } from '../redis/masters/shard-report.ts';
-import type { BackupReport, Snapshot } from '../features/status/report.ts';
+import type { BackupReport, Problem, Snapshot } from '../features/status/report.ts';
 import { sizeText, type Step } from './step.ts';
 
 /** By then every instance has sent its figures, and Redis has counted the items. */
@@ -55,8 +55,8 @@ export const printStatus: Step = async ([url = '', format], { say }) => {
 };
 
 /** With these, the service works and needs nobody yet, so they must not fail a script that checks the exit code. */
-const REMARKS: Readonly<Record<string, string>> = { 'at-limit': 'Limit', 'items-failing': 'Note' };
-const isRemark = ({ kind }: { readonly kind: string }): boolean => kind in REMARKS;
+const isRemark = ({ kind, text }: Problem): boolean =>
+  kind === 'at-limit' || kind === 'items-failing' || (kind === 'expiry' && text.endsWith(REPLACED_KEY_CURE));
 
 /** No problem is known, but only because the checks in Redis have failed. A managed Redis has no `backup`, and may refuse them. */
 const isUnchecked = ({ openProblems, storage, backup, instances }: Snapshot): boolean =>
@@ -113,7 +113,7 @@ export function statusLines(snapshot: Snapshot): string[] {
   return [
     ...rows.map(([name, value]) => `${name.padEnd(14)}${value}`),
     '',
-    ...openProblems.filter(isRemark).map(({ kind, text }) => `${REMARKS[kind]}: ${text}`),
+    ...openProblems.filter(isRemark).map(({ kind, text }) => `${kind === 'at-limit' ? 'Limit' : 'Note'}: ${text}`),
     ...problems.map((text) => `Problem: ${text}`),
     problems.length === 0
       ? 'The service runs, and reports no problem.'

@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fullNameOf, isLiveAt, type KeyRecord } from '../auth/key-file.ts';
+import { REPLACED_KEY_CURE } from '../status/problems.ts';
 import type { Finding } from '../status/report.ts';
 
 const DAY_MS = 86_400_000;
@@ -85,9 +86,9 @@ export function expiriesOfKeys(keys: readonly KeyRecord[], nowMs: number): Expir
     if (atMs <= nowMs && (newest.has(fullNameOf(key)) || nowMs - atMs > WARN_BEFORE_MS)) return [];
     const cure =
       (newest.get(fullNameOf(key)) ?? key) === key
-        ? 'give that a new API key, and revoke this one'
-        : 'when that uses its newer API key, revoke this one';
-    const advice = `From then on, its requests get 401. "./items key list" names its client: ${cure}.`;
+        ? 'give that a new API key, and revoke this one.'
+        : REPLACED_KEY_CURE;
+    const advice = `From then on, its requests get 401. "./items key list" names its client: ${cure}`;
     return { name: `api-key/${key.id}`, what: `The API key ${key.id}`, atMs, advice };
   });
 }

@@ -19,6 +19,9 @@ export const OVERVIEW = '/console/overview';
 export const REDIS = `${OVERVIEW}/redis`;
 export const INSTANCES = `${OVERVIEW}/instances`;
 
+/** Ends the text about an API key that expires, and that a newer one has replaced. */
+export const REPLACED_KEY_CURE = 'when that uses its newer API key, revoke this one.';
+
 export const problem = (kind: ProblemKind, name: string | null, path: string, summary: string, cure = ''): Problem => ({
   kind,
   name,

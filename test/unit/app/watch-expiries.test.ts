@@ -14,6 +14,7 @@ import { subscriptionOf } from '../../../src/features/setup/definition.ts';
 import type { OpenEntry } from '../../../src/features/setup/open-entry.ts';
 import { NO_SECRETS } from '../../../src/features/setup/stored-entry.ts';
 import { readSubscriptions } from '../../../src/features/delivery/subscription-file.ts';
+import { problemsOf, statusLines } from '../../../src/operator/status.ts';
 import { certifyIn } from '../../support/certificates.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
@@ -76,4 +77,12 @@ test('an expired API key is reported for two weeks, unless its client has anothe
     'The API key locked expired on 2027-02-28 at 08:00 UTC',
     'The API key near expires on 2027-03-15 at 08:00 UTC',
   ]);
+});
+
+test('the overlap of a rotation is a note in "./items status", and no problem', () => {
+  const keys = [keyOf('old', 'acme', DAY_MS), keyOf('new', 'acme', null), keyOf('only', 'globex', DAY_MS)];
+  const openProblems = expiryFindings(expiriesOfKeys(keys, 0), 0);
+  const snapshot = { openProblems, instances: [], processes: [], sets: [], subscriptions: [] } as never;
+  expect(problemsOf(snapshot)).toEqual([expect.stringMatching(/^The API key only expires/)]);
+  expect(statusLines(snapshot)).toContainEqual(expect.stringMatching(/^Note: The API key old expires/));
 });
