@@ -39,10 +39,15 @@ export function rowsOf(where: unknown): Row[] {
   });
 }
 
+/** The words that name a value outside the body. */
+const WORDS: ReadonlySet<string> = new Set(['path', 'versionOf', 'versionNumber']);
+
+export const fieldPathOf = (typed: string): string => (WORDS.has(typed.trim()) ? typed.trim() : pointerOf(typed));
+
 /** People write `type`, `data.object.amount` or `$.lines[0].sku` for a JSON pointer. Any other text stays as it is. */
-export function fieldPathOf(typed: string): string {
+function pointerOf(typed: string): string {
   const text = typed.trim();
-  if (text === '' || text === 'path' || /[/:]/.test(text)) return text;
+  if (text === '' || /[/:]/.test(text)) return text;
   const steps = text
     .replace(/^\$(?=[.[])/, '')
     .replaceAll(/\[(\d+|\*)\]/g, '.$1')
@@ -57,7 +62,7 @@ const LIKE_HEADER = /^(?:[xX](?:-\w+)+|[A-Z]\w*(?:-\w+)+)$/;
 /** The same for a part of `dedupKey`. */
 export function keyPartOf(typed: string): string {
   if (LIKE_HEADER.test(typed)) return `header:${typed.toLowerCase()}`;
-  const fieldPath = ['body', 'delivery'].includes(typed) ? typed : fieldPathOf(typed);
+  const fieldPath = ['body', 'delivery', 'path'].includes(typed) ? typed : pointerOf(typed);
   return fieldPath.startsWith('/') ? `body:${fieldPath}` : fieldPath;
 }
 

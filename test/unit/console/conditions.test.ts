@@ -47,6 +47,12 @@ test('a filter takes the same events after it has been in the form', () => {
   );
 });
 
+test('a condition on the object of a version stays the only one about it when another is added', () => {
+  const before = { versionOf: { prefix: 'eu-' }, versionNumber: { gt: 1 } };
+  const rows: Row[] = [...rowsOf(before), { fieldPath: 'type', test: 'is', text: 'price' }];
+  expect(whereOf(rows, before).where).toEqual({ ...before, '/type': 'price' });
+});
+
 test('two rows about one field path are joined, or else the second is a mistake', () => {
   const rows: Row[] = [
     { fieldPath: '/total', test: 'gte', text: '100' },
@@ -80,6 +86,8 @@ test.each([
   ['X-Event-Id', '/X-Event-Id', 'header:x-event-id'],
   ['event-id', '/event-id', 'body:/event-id'],
   ['path', 'path', 'path'],
+  ['versionOf', 'versionOf', 'body:/versionOf'],
+  ['versionNumber', 'versionNumber', 'body:/versionNumber'],
   ['delivery', '/delivery', 'delivery'],
 ])('%s is the field path %s, and %s in a deduplication key', (typed, fieldPath, keyPart) => {
   expect([fieldPathOf(typed), keyPartOf(typed)]).toEqual([fieldPath, keyPart]);
