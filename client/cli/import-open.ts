@@ -151,14 +151,17 @@ async function openChecked(
 
 /** The items of an export get new ids, so not even a handler that skips known ids would notice the repetition. */
 async function needNoSubscription({ client, signal }: Context): Promise<void> {
-  const found = await client.subscriptions({ signal }).catch((error: unknown) => {
-    // The API key may not see them.
-    if (error instanceof ProblemError && error.status === 403) return null;
-    throw error;
-  });
-  if (found?.length === 0) return;
+  // For an admin, only the traffic lists the subscriptions of all spaces.
+  const [access, traffic] = await Promise.all([client.access({ signal }), client.traffic('hour', { signal })]).catch(
+    (error: unknown) => {
+      // The API key may not see them.
+      if (error instanceof ProblemError && error.status === 403) return [];
+      throw error;
+    },
+  );
+  if (access?.subscriptions === null && traffic?.subscriptions.length === 0) return;
   throw new UsageError(
-    'Subscriptions would get the items of this export as new ones. Add --no-delivery if your handlers have had them, or else --deliver.',
+    'Subscriptions could get the items of this export as new ones. Add --no-delivery if your handlers have had them, or else --deliver.',
   );
 }
 

@@ -15,7 +15,7 @@ import { ScriptedService } from '../../support/scripted-service.ts';
 import { sign } from '../../support/source-app.ts';
 import { sourcesIn } from '../../support/sources.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
-import { type Headers, sharedTestApp, type TestApp } from '../../support/test-app.ts';
+import { createTestApp, type Headers, keysFor, sharedTestApp, type TestApp } from '../../support/test-app.ts';
 
 const sources = sourcesIn(
   JSON.stringify({
@@ -145,6 +145,24 @@ describe('a complete export', () => {
     expect(await itemsOf(to)).toEqual([]);
     expect(await run(to, 'import', path, '--no-delivery')).toMatchObject({ code: 0 });
     expect(await run(from, 'import', path, '--restart')).toMatchObject({ code: 0 });
+  });
+
+  test.each([
+    ['is in another space', { space: 'north' }, undefined],
+    ['is hidden from the API key', {}, new Set(['other'])],
+  ])('needs that choice also if the only subscription %s', async (_, entry, named) => {
+    await hook(from, 'north', 'delivered long ago');
+    const hidden = readSubscriptions(JSON.stringify({ subscriptions: { hidden: entry } }));
+    const keys = keysFor({ admin: ['setup', 'items:read', 'items:write', 'items:delete'] });
+    await using service = await createTestApp({
+      sources,
+      subscriptions: { ...subscriptions, subscriptionConfigs: () => hidden },
+      keys: { ...keys, callerOf: () => ({ ...keys.callerOf('admin')!, subscriptions: named }) },
+    });
+    await service.app.listen({ host: '127.0.0.1', port: 0 });
+    const refused = await run(service, 'import', await exportAll());
+    expect(refused).toMatchObject({ code: 2, stderr: saying('--no-delivery') });
+    expect(await itemsOf(service)).toEqual([]);
   });
 
   test('keeps the time of arrival, and the exact text after a tool has rewritten its lines', async () => {
