@@ -84,6 +84,7 @@ function readingOf({ sample, isWhole }: TextSample, separator: string | null, { 
       number: at + 1,
       cells: trimmed(record),
       hasSpaces: hasSpacesIn(record, raw, separator),
+      isQuoted: raw.includes(`"${separator} "`),
     }))
     .filter(({ number, cells }) => !isEmptyRow(cells) && (typeof header !== 'number' || number >= header));
   const given = header === 'none' || rows[0] === undefined ? null : { row: rows[0], isNames: true, doubt: null };
@@ -116,7 +117,7 @@ function isTable(reading: Reading): boolean {
   const { found, separator, rows } = reading;
   if (found === null || !isDivided(found.row) || below(reading).length === 0) return false;
   if (!found.isNames && found.row.cells.some((cell) => isValue(cell) && !MAY_BE_NAME.test(cell))) return false;
-  const isProse = found.row.hasSpaces === true && separator !== '|';
+  const isProse = found.row.hasSpaces === true && found.row.isQuoted !== true && separator !== '|';
   return !isProse && found.row.cells.every(({ length }) => length <= 64) && rows.length <= reading.divided * 2;
 }
 

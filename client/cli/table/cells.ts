@@ -6,6 +6,8 @@ export type Row = {
   readonly cells: readonly string[];
   /** Each separator is followed by a space, as in a sentence. */
   readonly hasSpaces?: boolean;
+  /** Such a space stands between two cells in quotes, which no sentence has. */
+  readonly isQuoted?: boolean;
 };
 
 /** `other`: a UUID, a mail address, a URL or a truth value. `code`: any other text with a digit. */

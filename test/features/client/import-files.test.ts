@@ -65,6 +65,7 @@ test.each<[string, Uint8Array | string, RegExp, string[], Options?]>([
   ['lines of text', ' order 1\r\n\r\n{order 2}\n[info] 3', /^text/, contents(' order 1', '{order 2}', '[info] 3')],
   ['ids', '1001\n1002\n', /^text/, contents('1001', '1002')],
   ['prose', 'Hello, world\nYes, sir\n', /^text/, contents('Hello, world', 'Yes, sir')],
+  ['quoted names with spaces between them', '"a", "b"\n"x", 2\n', /^CSV/, contents({ a: 'x', b: '2' })],
   ['lines of an old Mac', 'a\rb\r', /^text/, contents('a', 'b')],
   ['nothing', '', /^text/, []],
   ['JSON as text', '{"a":1}', /^text/, contents('{"a":1}'), { format: 'text' }],
