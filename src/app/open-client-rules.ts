@@ -9,7 +9,7 @@ import { type FileReporting, openEntries } from './open-file.ts';
 export async function openClientRules(
   { API_KEYS_FILE }: Config,
   reporting: FileReporting,
-): Promise<{ readonly of: RulesOfClient; readonly stop: () => void }> {
+): Promise<{ readonly of: RulesOfClient; readonly areAny: () => boolean; readonly stop: () => void }> {
   const path = API_KEYS_FILE === undefined ? undefined : clientsPathFor(API_KEYS_FILE);
   let rulesIn: ((text: string) => ReadonlyMap<string, ClientRules>) | undefined;
   // Without the file, no instance spends time and memory on the libraries for schemas.
@@ -23,5 +23,5 @@ export async function openClientRules(
     return rulesIn(text);
   };
   const { entries, stop } = openEntries(CLIENTS_FILE, path, read, () => {}, { ...reporting, beforeReload });
-  return { of: (client) => entries().get(client), stop };
+  return { of: (client) => entries().get(client), areAny: () => entries().size > 0, stop };
 }

@@ -134,18 +134,24 @@ export function openEntries<T>(
 const IF_LOST = [
   ['SOURCES_FILE', 'all webhooks are rejected'],
   ['SUBSCRIPTIONS_FILE', 'nothing is delivered'],
-  [CLIENTS_FILE, 'no client has its JSON Schema or its own rate limit'],
 ] as const;
 
 /**
- * Records in the store which files are in use, and finds those that were in use and are missing now. For the key file, returns
- * why the service must not start. Logs the others. Throws if the store does not respond.
+ * Records in the store which files are in use, and finds those that were in use and are missing now. For the files of keys
+ * and clients, returns why the service must not start. Logs the others. Throws if the store does not respond.
  */
-export async function findLostFile(config: Config, { usedFiles }: OpenStore, logger: Logger): Promise<string | null> {
+export async function findLostFile(
+  config: Config,
+  { usedFiles }: OpenStore,
+  logger: Logger,
+  hasClientRules = false,
+): Promise<string | null> {
   const paths = { ...config, [CLIENTS_FILE]: config.API_KEYS_FILE && clientsPathFor(config.API_KEYS_FILE) };
   async function isLost(file: Exclude<Setting, 'SETUP_KEY_FILE'>): Promise<boolean> {
     const path = paths[file];
     if (path === undefined || !existsSync(path)) return usedFiles.wasUsed(file);
+    // The Helm chart writes this file also without any rules.
+    if (file === CLIENTS_FILE && !hasClientRules) return false;
     // A full Redis rejects this. The next start tries again.
     await usedFiles.remember(file).catch(() => {});
     return false;
@@ -155,6 +161,9 @@ export async function findLostFile(config: Config, { usedFiles }: OpenStore, log
     const lost = path === undefined ? 'API_KEYS_FILE is not set' : `API_KEYS_FILE (${path}) does not exist`;
     return `${lost}, but the service had API keys: restore it, or set AUTH=off to let everybody read and save`;
   }
+  // Without API keys, there are no clients.
+  if (existsSync(config.API_KEYS_FILE ?? '') && (await isLost(CLIENTS_FILE)))
+    return `${paths[CLIENTS_FILE]} does not exist, but clients had a JSON Schema or a rate limit: restore it, or write {"clients":{}} into it to do without them`;
   for (const [file, effect] of IF_LOST) {
     if (await isLost(file))
       logger.error({ file, path: paths[file] }, `this file was in use and is missing: ${effect} until it is restored`);

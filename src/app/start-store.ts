@@ -74,7 +74,7 @@ export async function startStore(start: Start, files: StartedFiles, version: str
 
   const changes = new EventEmitter();
   const checkFiles = async (): Promise<string | null> => {
-    const lost = await findLostFile(config, store, logger);
+    const lost = await findLostFile(config, store, logger, files.clientRules.areAny());
     const shared = sourceNames().filter((name) => keys.clients().has(name));
     if (shared.length > 0) logger.error({ names: shared.join(', ') }, SHARED_NAME);
     return lost;

@@ -120,13 +120,18 @@ test.each([
 });
 
 /** Looks for lost files in a store that remembers `used`. */
-async function findLost(env: Env, used: Set<string>, isFull = false) {
+async function findLost(env: Env, used: Set<string>, isFull = false, hasClientRules = false) {
   const { logger, lines } = recordedReporting();
   const usedFiles = {
     wasUsed: async (name: string) => used.has(name),
     remember: async (name: string) => (isFull ? Promise.reject(new Error('OOM')) : void used.add(name)),
   };
-  const refusal = await findLostFile(load({ ...SENTINELS, ...env }), { usedFiles } as unknown as OpenStore, logger);
+  const refusal = await findLostFile(
+    load({ ...SENTINELS, ...env }),
+    { usedFiles } as unknown as OpenStore,
+    logger,
+    hasClientRules,
+  );
   return { refusal, errors: lines.map((line) => line['file']) };
 }
 
@@ -147,10 +152,22 @@ test.each(['SOURCES_FILE', 'SUBSCRIPTIONS_FILE'])('a lost %s is an error in the 
   expect(await findLost({ [name]: path }, new Set([name]))).toEqual({ refusal: null, errors: [name] });
 });
 
-test('a lost clients.json is an error in the log, because no schema is checked without it', async () => {
-  const [used, rules] = [new Set<string>(), clientsPathFor(path)];
-  for (const one of [path, rules]) writeFileSync(one, '');
-  expect((await findLost({ API_KEYS_FILE: path }, used)).errors).toEqual([]);
+test('a lost clients.json that had rules prevents the start, because invalid items would be saved', async () => {
+  const [used, rules, settings] = [new Set<string>(), clientsPathFor(path), { API_KEYS_FILE: path }];
+  const refusal = async (env: Env = settings) => (await findLost(env, used)).refusal;
+  writeFileSync(path, '');
+  // The Helm chart always writes one.
+  writeFileSync(rules, '{"clients":{}}');
+  expect(await refusal()).toBeNull();
   rmSync(rules);
-  expect(await findLost({ API_KEYS_FILE: path }, used)).toEqual({ refusal: null, errors: ['clients.json'] });
+  expect(await refusal()).toBeNull();
+
+  writeFileSync(rules, '{"clients":{"acme":{"schema":{}}}}');
+  expect((await findLost(settings, used, false, true)).refusal).toBeNull();
+  rmSync(rules);
+  expect(await refusal()).toContain(`${rules} does not exist, but clients had`);
+  expect(await refusal({ ...settings, AUTH: 'off' })).toContain(rules);
+  expect(await refusal({ AUTH: 'off' })).toBeNull();
+  writeFileSync(rules, '{"clients":{}}');
+  expect(await refusal()).toBeNull();
 });
