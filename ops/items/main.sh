@@ -101,7 +101,7 @@ verb_key() {
 make_admin_key() {
   admin_key=
   [ ! -e "$keys_dir/api-keys.json" ] || return 0
-  admin_key=$(run_key create --client admin --scopes setup,items:read,items:write,items:delete,items:deliver,subscriptions:manage)
+  admin_key=$(run_key create --client admin --scopes setup,items:read,items:write,items:delete,items:deliver,subscriptions:manage,spaces:delete)
   admin_key=$(say "$admin_key" | head -n 1)
 }
 # need_api_key FILE AUTH: "install" makes the first API key, or says why not.

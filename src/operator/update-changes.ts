@@ -63,7 +63,7 @@ export const CHANGES: readonly Change[] = [
         ? keys
             .filter(({ scopes }) => scopes.includes('setup') && scopes.includes('items:read'))
             .map(({ id, client }) => ({
-              text: `The API key ${id} of ${client} now uses all its scopes in any space. If it must not, replace it by one without the scope setup.`,
+              text: `The API key ${id} of ${client} now uses all its scopes in any space, but erases there only with the new scope spaces:delete. To keep it out, replace it by one without the scope setup.`,
               isLoss: false,
             }))
         : [],
@@ -137,6 +137,16 @@ export const CHANGES: readonly Change[] = [
         .filter(({ keyFor }) => keyFor !== undefined)
         .map(({ name }) => ({
           text: `New events of the source ${name} can have a longer dedupKey, so that different ones are no longer merged. Read the sender's id from the content, and import events without --dedup-key.`,
+          isLoss: false,
+        })),
+  },
+  {
+    since: '2.0.0',
+    find: ({ sources }) =>
+      sources
+        .filter(({ senderName, isNotice }) => senderName === 'microsoft-graph' && isNotice !== undefined)
+        .map(({ name }) => ({
+          text: `The source ${name} now saves each notification about a member that has no version, also a retry. Let its handlers expect that.`,
           isLoss: false,
         })),
   },

@@ -10,6 +10,7 @@ import { historyService } from '../support/history-service.ts';
 
 const KEYS = {
   admin: { scopes: ALL_SCOPES },
+  former: { scopes: ['setup', 'items:read', 'items:write', 'items:delete', 'items:deliver', 'subscriptions:manage'] },
   viewer: { scopes: ['setup', 'items:read'] },
   configurer: { scopes: ['setup', 'items:read-own'] },
   operator: { scopes: ALL_SCOPES.filter((scope) => scope !== 'setup') },
@@ -62,6 +63,29 @@ test('an admin reads, pulls and erases the item of a partner only when it names 
   await expect
     .poll(audited)
     .toContainEqual(expect.objectContaining({ event: 'erase', client: 'admin', space: 'acme' }));
+});
+
+test('an admin API key of 1.3.1 erases nothing in another space, as before the update', async () => {
+  const { id } = (await ask('shop', '/v1/items', { content: 'kept offer' })).json;
+  const headers = { authorization: `Bearer ${keyOf('former')}` };
+  for (const path of [`items/${id}`, `items/${id}/timeline`, 'clients/shop/history', 'sources/hooks/kept']) {
+    const space = path.startsWith('sources') ? 'initech' : 'acme';
+    expect
+      .soft((await fetch(`${url}/v1/${path}?space=${space}`, { method: 'DELETE', headers })).status, path)
+      .toBe(403);
+  }
+  expect(await ask('former', '/v1/items/erase?space=acme', { ids: [id] })).toMatchObject({
+    status: 403,
+    json: { detail: expect.stringContaining('spaces:delete') as string },
+  });
+  expect(await as('former', 'acme').get(id)).toMatchObject({ content: 'kept offer' });
+
+  const access = await Promise.all(
+    [as('former', 'acme'), as('former'), as('admin', 'acme')].map((one) => one.access()),
+  );
+  expect(access.map(({ may }) => may.erase)).toEqual([false, true, true]);
+  expect(await as('former').delete((await as('former').save('its own')).item.id)).toBe(true);
+  expect(await as('admin', 'acme').delete(id)).toBe(true);
 });
 
 test('a save of an admin belongs to the space, also with its idempotency key, and counts for the admin', async () => {
@@ -124,7 +148,7 @@ test('what concerns all spaces rejects the parameter, and a webhook keeps it', a
 test('an admin sees the spaces, and the clients of all until it names one', async () => {
   const namesIn = async (space?: string) => (await as('admin', space).clients()).clients.map(({ name }) => name);
   expect((await as('admin').access()).spaces).toEqual(['acme', 'globex', 'initech']);
-  expect(await namesIn()).toEqual(['acme/shop', 'admin', 'globex/admin', 'operator']);
+  expect(await namesIn()).toEqual(['acme/shop', 'admin', 'former', 'globex/admin', 'operator']);
   expect(await namesIn('acme')).toEqual(['shop']);
   expect((await ask('admin', '/v1/clients/acme%2Fshop/rejections')).status).toBe(200);
   expect((await ask('operator', '/v1/clients/acme%2Fshop/rejections')).status).toBe(404);

@@ -43,8 +43,9 @@ test('an API key that the previous release cannot read is named, with the fix', 
   const cwd = temporaryFolder('keys');
   const env = { API_KEYS_FILE: join(cwd, 'api-keys.json') };
   runKeyCommand(['create', '--client', 'acme'], new Date(), { cwd, env });
+  runKeyCommand(['create', '--client', 'admin', '--scopes', 'setup,spaces:delete'], new Date(), { cwd, env });
   expect(await check({ REDIS_URL, ...env })).toMatch(
-    /^1 Do not roll back[^]*items:read-own.*\(acme\)\. Remove the scope/,
+    /^1 Do not roll back[^]*items:read-own.*\(acme\)\. Remove the scope.*\n.*spaces:delete.*\(admin\)\. Remove/,
   );
 });
 

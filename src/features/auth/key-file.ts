@@ -11,8 +11,10 @@ import { FileError, parseFile, type ReadFile, readTextFile } from '../../lib/jso
 export const SCOPES = ['items:write', 'items:read', 'items:delete', 'items:deliver', 'subscriptions:manage'] as const;
 /** Creates and changes sources and subscriptions of all spaces. A push can send any item elsewhere. */
 export const SETUP_SCOPE = 'setup' as const;
+/** Lets an admin use `items:delete` in other spaces. Without a scope of its own, the update to 2.0 would give keys that right. */
+export const ERASE_ANYWHERE_SCOPE = 'spaces:delete' as const;
 /** Together, they allow everything. */
-export const ALL_SCOPES = [...SCOPES, SETUP_SCOPE] as const;
+export const ALL_SCOPES = [...SCOPES, SETUP_SCOPE, ERASE_ANYWHERE_SCOPE] as const;
 /** Reads only what the key's client has saved. It adds nothing to `items:read`. */
 export const OWN_SCOPE = 'items:read-own' as const;
 export const KNOWN_SCOPES = [OWN_SCOPE, ...ALL_SCOPES] as const;

@@ -2,7 +2,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { commandName } from '../../../features/auth/command-name.ts';
-import { clientName, SETUP_SCOPE } from '../../../features/auth/key-file.ts';
+import { clientName, ERASE_ANYWHERE_SCOPE, SETUP_SCOPE } from '../../../features/auth/key-file.ts';
 import type { SubscriptionDeps } from '../../../features/delivery/ports.ts';
 import { MANY_SPACES, SERVICE_SPACE, spaceOf } from '../../../model/space.ts';
 import type { Check } from '../../server/checks.ts';
@@ -32,6 +32,10 @@ export const takesSpace = (path: string): boolean => checksQuery(path) && !path.
 /** Whether the request may act in any space. These are the rights that export all spaces. */
 export const isAdmin = (request: FastifyRequest, deps: SetupAccessDeps): boolean =>
   hasScope(request, 'items:read') && whyNotSetup(request, deps) === null;
+
+/** Whether the request may erase in the space that it acts in. */
+export const mayErase = (request: FastifyRequest): boolean =>
+  hasScope(request, 'items:delete') && (request.chosenSpace === undefined || hasScope(request, ERASE_ANYWHERE_SCOPE));
 
 /** Whether overviews include all spaces: for an admin who names none. */
 export const seesAllSpaces = (request: FastifyRequest, deps: SetupAccessDeps): boolean =>
@@ -66,6 +70,13 @@ export function chooseSpace(app: FastifyInstance, deps: SpaceDeps & Pick<Authent
       throw forbidden(`To act in another space, an API key needs the scopes ${SETUP_SCOPE} and items:read.${why}`);
     }
     request.chosenSpace = space;
+    const erases = [config.scope].flat().includes('items:delete') && !['GET', 'HEAD'].includes(request.method);
+    if (erases && !mayErase(request)) {
+      audit(deps.auditLog, request, { event: 'authentication', outcome: 'forbidden' });
+      throw forbidden(
+        `To erase in another space, an API key needs the scopes items:delete and ${ERASE_ANYWHERE_SCOPE}.`,
+      );
+    }
     // Only saves, because the items of a removed partner must still be read and erased.
     if (config.scope === 'items:write') checkSave(request, deps);
   };

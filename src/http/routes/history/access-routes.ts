@@ -4,7 +4,7 @@ import { KNOWN_SCOPES, OWN_SCOPE, type Scope, SCOPES } from '../../../features/a
 import { nameIn } from '../../../model/space.ts';
 import { originAt } from '../../../features/notices/console-origin.ts';
 import { hasScope, isOperator, rejectUnlessOperator, spaceIn } from '../../admission/access/authentication.ts';
-import { isAdmin, knownSpaces } from '../../admission/access/chosen-space.ts';
+import { isAdmin, knownSpaces, mayErase } from '../../admission/access/chosen-space.ts';
 import { type ProxyDeps, reachedAt } from '../../admission/access/forwarded.ts';
 import type * as schemas from '../contract/service-schemas.ts';
 import { ProblemError } from '../../server/response/problems.ts';
@@ -49,7 +49,7 @@ export function accessRoutes(app: FastifyInstance, deps: HistoryRouteDeps): void
       may: {
         save: has('items:write'),
         read: has('items:read') || has(OWN_SCOPE),
-        erase: has('items:delete'),
+        erase: mayErase(request),
         deliver: has('items:deliver'),
         manage: has('subscriptions:manage'),
         watch: isOperator(request),
