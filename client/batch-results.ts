@@ -19,6 +19,8 @@ type Wire = {
   readonly errors?: unknown;
 };
 
+const decoder = new TextDecoder();
+
 export const isItemId = (id: unknown): id is string => typeof id === 'string' && /^\d+-\d+-\d+$/.test(id);
 
 /** The results of a request that got an error because nothing was saved. Null after a 503, which is about the service. */
@@ -92,7 +94,7 @@ export function readResultLine(
 ): ReportedResult {
   let wire: unknown;
   try {
-    wire = parse(new TextDecoder().decode(bytes));
+    wire = parse(decoder.decode(bytes));
   } catch {
     throw new UnreachableError('invalid response: a result line is not JSON');
   }

@@ -1,4 +1,5 @@
 // Where the service is, and how the client talks to it.
+import type { Fetch } from './reply.ts';
 import { DEFAULT_RETRY, type RetryOptions } from './retry.ts';
 import { parseKeepingDigits } from './whole-numbers.ts';
 
@@ -12,7 +13,7 @@ export type ItemsClientOptions = {
   readonly space?: string | undefined;
   /** Changes some of the defaults; `false` sends every request once. */
   readonly retry?: Partial<RetryOptions> | false;
-  readonly fetch?: typeof globalThis.fetch;
+  readonly fetch?: Fetch | undefined;
   /** Reads JSON. By default, a whole number that `JSON.parse` would round becomes a string. */
   readonly parse?: (text: string) => unknown;
 };
@@ -21,7 +22,7 @@ export type Connection = {
   /** Without a slash at the end. */
   readonly baseUrl: string;
   readonly space: string | undefined;
-  readonly fetch: typeof globalThis.fetch;
+  readonly fetch: Fetch;
   /** The credentials. */
   readonly headers: Readonly<Record<string, string>>;
   readonly parse: (text: string) => unknown;

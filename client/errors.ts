@@ -1,5 +1,6 @@
 // The errors of the client: a problem response, or no response.
 import type { ProblemDetail } from './contract.ts';
+import type { Reply } from './reply.ts';
 import { readRetryAfterMs } from './retry-after.ts';
 
 /** The service rejected the request with an RFC 9457 problem. */
@@ -16,7 +17,7 @@ export class ProblemError extends Error {
   /** All fields of the problem. */
   readonly body: Readonly<Record<string, unknown>>;
 
-  constructor(status: number, headers: Headers, body: Readonly<Record<string, unknown>>) {
+  constructor(status: number, headers: Reply['headers'], body: Readonly<Record<string, unknown>>) {
     const code = typeof body['code'] === 'string' ? body['code'] : `http-${status}`;
     super(typeof body['detail'] === 'string' ? body['detail'] : `the service responded with ${status}`);
     this.status = status;
@@ -44,7 +45,7 @@ export function unreachable(error: unknown): UnreachableError | ProblemError {
 }
 
 /** For the response of a proxy, a captive portal or another server. The target of a redirect can have a token in its query. */
-export function foreignResponse({ status, headers }: Response): UnreachableError {
+export function foreignResponse({ status, headers }: Reply): UnreachableError {
   const what = headers.get('location')?.split('?', 1)[0] ?? headers.get('content-type') ?? 'no type';
   return new UnreachableError(
     `invalid response (${status}, ${what}): it is not what the service sends; check the URL, and any proxy in between`,
@@ -52,7 +53,7 @@ export function foreignResponse({ status, headers }: Response): UnreachableError
 }
 
 /** Reads an error response of the service, or of a proxy without problem details. */
-export function problemFrom(status: number, headers: Headers, text: string): ProblemError {
+export function problemFrom(status: number, headers: Reply['headers'], text: string): ProblemError {
   let body: unknown;
   try {
     body = JSON.parse(text);

@@ -1,6 +1,7 @@
 // Sends a request, with retries, and accepts only a response of the service to this request.
 import type { Connection } from './connection.ts';
 import { foreignResponse, problemFrom, unreachable, UnreachableError } from './errors.ts';
+import type { Reply } from './reply.ts';
 import { withRetry } from './retry.ts';
 import { type Request, send } from './send.ts';
 
@@ -24,11 +25,13 @@ export type Exchange = {
   readonly expected: readonly number[];
   /** Tells the JSON of the service from that of a proxy. With null, the body is returned as bytes. */
   readonly isAnswer: Test | null;
+  /** In place of the parser of the connection. */
+  readonly parse?: ((bytes: Uint8Array) => unknown) | undefined;
   /** Whether a 503 has a part of the answer. It is then returned, and the caller asks for the rest. */
   readonly isPartial?: Test;
 };
 
-export type Answer = { readonly status: number; readonly headers: Headers; readonly body: unknown };
+export type Answer = { readonly status: number; readonly headers: Reply['headers']; readonly body: unknown };
 
 /**
  * Sends a request, with retries, and reads the response. Throws a `ProblemError`, an `UnreachableError`, or the
@@ -47,7 +50,10 @@ export async function exchange(connection: Connection, asked: Exchange, signal?:
     }
     if (!expected.includes(status)) throw foreignResponse(response);
     // Without JSON, only this header shows that the request has reached the service.
-    const answer = isAnswer === null ? headers.has('x-request-id') && bytes : parsed(connection, bytes, isAnswer);
+    const answer =
+      isAnswer === null
+        ? headers.get('x-request-id') !== null && bytes
+        : parsed(connection, bytes, isAnswer, asked.parse);
     if (answer === false) throw foreignResponse(response);
     return { status, headers, body: answer };
   });
@@ -64,7 +70,7 @@ async function attempt(
   timeoutMs: number,
   path: string,
   request: Request,
-): Promise<{ response: Response; bytes: Uint8Array }> {
+): Promise<{ response: Reply; bytes: Uint8Array }> {
   signal?.throwIfAborted();
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(new UnreachableError(`no response within ${timeoutMs} ms`)), timeoutMs);
@@ -83,10 +89,10 @@ async function attempt(
 }
 
 /** False if the body is incomplete, or not the answer. */
-function parsed({ parse }: Connection, bytes: Uint8Array, isAnswer: Test): unknown {
-  const text = new TextDecoder().decode(bytes);
+function parsed({ parse }: Connection, bytes: Uint8Array, isAnswer: Test, parseBytes: Exchange['parse']): unknown {
+  const text = parseBytes === undefined ? new TextDecoder().decode(bytes) : '';
   try {
-    const body = parse(text);
+    const body = parseBytes === undefined ? parse(text) : parseBytes(bytes);
     // A parser can leave the text as it is.
     return isAnswer((body === text ? JSON.parse(text) : body) as Fields) && body;
   } catch {

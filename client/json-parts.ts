@@ -30,7 +30,7 @@ export function withoutSlips(json: string): string {
   return pieces.join('');
 }
 
-const BRACKET = /["[\]{}]/g;
+const [QUOTE, OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT] = [0x22, 0x5b, 0x5d, 0x7b, 0x7d];
 const WORD = /[^\s"[\]{},:]*/y;
 
 /** The end of the value that begins at `start`. The JSON must be valid. Iterative, so nesting has no limit. */
@@ -38,14 +38,19 @@ export function endOfValue(text: string, start: number): number {
   const first = text[start];
   if (first === '"') return endOfString(text, start);
   if (first !== '{' && first !== '[') return endOf(WORD, text, start);
+  return afterDepth(text, start, 0) ?? text.length;
+}
+
+/** Where a bracket first brings the depth to `wanted`, counted from `start`. */
+function afterDepth(text: string, start: number, wanted: number): number | null {
   // Not a regular expression, which takes longer to report a match than this loop takes to reach it.
   for (let at = start, depth = 0; at < text.length;) {
-    const char = text[at];
-    at = char === '"' ? endOfString(text, at) : at + 1;
-    if (char === '{' || char === '[') depth++;
-    else if ((char === '}' || char === ']') && --depth === 0) return at;
+    const code = text.charCodeAt(at);
+    at = code === QUOTE ? endOfString(text, at) : at + 1;
+    if ((code === OPEN_OBJECT || code === OPEN_LIST) && ++depth === wanted) return at;
+    if ((code === CLOSE_OBJECT || code === CLOSE_LIST) && --depth === wanted) return at;
   }
-  return text.length;
+  return null;
 }
 
 /** For a sticky pattern. */
@@ -55,16 +60,8 @@ function endOf(pattern: RegExp, text: string, start: number): number {
 }
 
 /** Also for text that is no valid JSON. */
-export function hasMoreLevelsThan(text: string, levels: number): boolean {
-  if (text.length <= levels) return false;
-  let depth = 0;
-  BRACKET.lastIndex = 0;
-  for (let match = BRACKET.exec(text); match !== null && depth <= levels; match = BRACKET.exec(text)) {
-    if (match[0] === '"') BRACKET.lastIndex = endOfString(text, match.index);
-    else depth += match[0] === '{' || match[0] === '[' ? 1 : -1;
-  }
-  return depth > levels;
-}
+export const hasMoreLevelsThan = (text: string, levels: number): boolean =>
+  text.length > levels && afterDepth(text, 0, levels + 1) !== null;
 
 const BEFORE_NAME = /[^"}]*/y;
 const BEFORE_VALUE = /[\s:]*/y;
@@ -84,18 +81,25 @@ export function fieldsOf(text: string): [name: string, value: string][] {
   return fields;
 }
 
-const ELEMENT = /[^\s,]/g;
+const BEFORE_ELEMENT = /[\s,]*/y;
 
 /** The text must be a valid JSON array. */
-export function elementsOf(text: string): string[] {
+export const elementsOf = (text: string): string[] => listAt(text, text.indexOf('[')).elements;
+
+/** The array that begins at `start`. For one that is not valid, it ends at the first character that begins no value. */
+export function listAt(text: string, start: number): { readonly elements: string[]; readonly end: number } {
   const elements: string[] = [];
-  ELEMENT.lastIndex = text.indexOf('[') + 1;
-  for (let match = ELEMENT.exec(text); match !== null && match[0] !== ']'; match = ELEMENT.exec(text)) {
-    ELEMENT.lastIndex = endOfValue(text, match.index);
-    elements.push(text.slice(match.index, ELEMENT.lastIndex));
+  for (let end = start + 1; ;) {
+    const at = endOf(BEFORE_ELEMENT, text, end);
+    end = endOfValue(text, at);
+    if (end === at) return { elements, end: at + 1 };
+    elements.push(text.slice(at, end));
   }
-  return elements;
 }
+
+/** Valid JSON has line breaks only between values. Few texts have one, and the pattern is slow to find that out. */
+export const onOneLine = (json: string): string =>
+  json.includes('\n') || json.includes('\r') ? json.replaceAll(/[\r\n]\s*/g, '') : json;
 
 /** The names in a JSON pointer (RFC 6901). */
 export const stepsOf = (pointer: string): string[] =>

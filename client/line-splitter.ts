@@ -25,7 +25,8 @@ export class LineParts {
 
   add(part: Uint8Array): void {
     this.#sizeBytes += part.length;
-    const kept = part.subarray(0, Math.max(0, this.#maxBytes - this.#keptBytes));
+    const roomBytes = this.#maxBytes - this.#keptBytes;
+    const kept = part.length <= roomBytes ? part : part.subarray(0, roomBytes);
     this.#keptBytes += kept.length;
     if (kept.length > 0) this.#parts.push(kept);
   }

@@ -1,6 +1,6 @@
 // The requests with which the command line exports and imports items.
 import type { Page } from './contract.ts';
-import { type Connection, has, read } from './exchange.ts';
+import { type Connection, exchange, has } from './exchange.ts';
 
 export type ExportCall = {
   /** With the space and the request of each item. */
@@ -11,6 +11,8 @@ export type ExportCall = {
   readonly since?: string | undefined;
   readonly until?: string | undefined;
   readonly cursor?: string | undefined;
+  /** Reads a page. */
+  readonly parse: (response: Uint8Array) => unknown;
   readonly signal?: AbortSignal | undefined;
 };
 
@@ -21,7 +23,9 @@ export type Undelivered = {
   readonly unread: number | null;
 };
 
-export type ExportPage = Page & {
+export type ExportPage = Omit<Page, 'items'> & {
+  /** As `parse` returns them. */
+  readonly items: readonly string[];
   readonly lacksSpaces?: boolean;
   readonly lacksRequests?: boolean;
   /** On the last page. Null if it is not known. */
@@ -53,16 +57,13 @@ export const queryOf = (parameters: Readonly<Record<string, string | number | tr
 
 export async function* exportPages(
   connection: Connection,
-  { cursor: first, signal, ...selection }: ExportCall,
+  { cursor: first, parse, signal, ...selection }: ExportCall,
 ): AsyncGenerator<ExportPage, void, undefined> {
   for (let cursor: string | null | undefined = first; cursor !== null;) {
     const query = queryOf({ limit: 1_000, ...selection, cursor });
-    const page: ExportPage = await read<ExportPage>(
-      connection,
-      `/v1/items/export?${query}`,
-      has('items', 'nextCursor'),
-      signal,
-    );
+    const [path, isAnswer] = [`/v1/items/export?${query}`, has('items', 'nextCursor')];
+    const { body } = await exchange(connection, { method: 'GET', path, expected: [200], isAnswer, parse }, signal);
+    const page = body as ExportPage;
     yield page;
     cursor = page.nextCursor;
   }

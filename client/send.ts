@@ -1,6 +1,7 @@
 // Sends one request. fetch would follow a redirect with a GET and without the body, and hand the API key to any origin.
 import type { Connection } from './connection.ts';
 import { foreignResponse, ProblemError, unreachable, UnreachableError } from './errors.ts';
+import type { Reply } from './reply.ts';
 
 /** As in the Fetch standard. */
 const MAX_REDIRECTS = 20;
@@ -19,7 +20,7 @@ export function randomKey(): string {
  * Follows a redirect only if the request stays the same, and its credentials stay with their origin. Throws a `ProblemError`
  * if the service has another URL, and otherwise an `UnreachableError`.
  */
-export async function send(connection: Connection, route: string, request: Request): Promise<Response> {
+export async function send(connection: Connection, route: string, request: Request): Promise<Reply> {
   const path = withSpace(route, connection);
   const { fetch, baseUrl, headers: login } = connection;
   const isRead = (request.method ?? 'GET') === 'GET';

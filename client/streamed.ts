@@ -37,10 +37,11 @@ export async function* streamed(
     const { status, headers } = response;
     if (status >= 300) throw problemFrom(status, headers, await limit(response.text()));
     if (status !== 200 || !STREAM_TYPES.test(headers.get('content-type') ?? '')) throw foreignResponse(response);
-    const reader = (response.body ?? new ReadableStream<Uint8Array>()).getReader();
+    if (response.body === null) return;
+    const reader = response.body.getReader();
     for (;;) {
       const { done, value } = await limit(reader.read());
-      if (done) return;
+      if (done === true) return;
       yield value;
     }
   } finally {

@@ -5,6 +5,7 @@ const MANY_DIGITS = /\d{16}/;
 /** The quote that begins a string, or a number. */
 const TOKEN = /"|-?\d[\d.eE+-]*/g;
 const LONG_WHOLE_NUMBER = /^-?[1-9]\d{15,}$/;
+const BACKSLASH = 0x5c;
 
 /** Like `JSON.parse`, but a whole number whose digits that would change becomes a string. */
 export function parseKeepingDigits(json: string): unknown {
@@ -26,7 +27,7 @@ export function parseKeepingDigits(json: string): unknown {
 export function endOfString(text: string, start: number): number {
   for (let end = text.indexOf('"', start + 1); end > 0; end = text.indexOf('"', end + 1)) {
     let backslashes = 0;
-    while (text[end - 1 - backslashes] === '\\') backslashes++;
+    while (text.charCodeAt(end - 1 - backslashes) === BACKSLASH) backslashes++;
     if (backslashes % 2 === 0) return end + 1;
   }
   return text.length;

@@ -104,7 +104,11 @@ const writeLicences = (path, packages) =>
 
 async function buildClient() {
   rmSync(join(CLIENT, 'dist'), { recursive: true, force: true });
-  const packages = await bundle('client/cli/main.ts', { file: 'client/dist/cli.js', codeSplitting: false });
+  const packages = await bundle('client/cli/main.ts', {
+    dir: 'client/dist',
+    entryFileNames: 'cli.js',
+    chunkFileNames: 'cli-[name].js',
+  });
   chmodSync(join(CLIENT, 'dist/cli.js'), 0o755);
   writeLicences(join(CLIENT, 'LICENSE'), packages);
   if (isCommandOnly) return;

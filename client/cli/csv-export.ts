@@ -3,11 +3,12 @@ import type { CsvTable } from '../csv-table.ts';
 import { LineSplitter } from '../line-splitter.ts';
 import { bytesIn, spooled } from './table/spool.ts';
 
-export async function* csvPieces(pages: AsyncIterable<readonly string[]>, table: CsvTable): AsyncGenerator<string> {
+/** Each page has whole lines. */
+export async function* csvPieces(pages: AsyncIterable<Buffer>, table: CsvTable): AsyncGenerator<string> {
   async function* chunks(): AsyncGenerator<Uint8Array> {
-    for await (const lines of pages) {
-      for (const line of lines) table.addColumnsOf(line);
-      yield Buffer.from(lines.map((line) => `${line}\n`).join(''));
+    for await (const page of pages) {
+      for (const line of page.toString().split('\n').slice(0, -1)) table.addColumnsOf(line);
+      yield page;
     }
   }
   await using spool = await spooled(chunks(), 'An export as CSV', 'export NDJSON');

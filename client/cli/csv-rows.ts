@@ -33,6 +33,9 @@ type Parsed = { readonly record: string[]; readonly raw: string };
 /** As many as a sheet of Excel has. */
 export const MAX_CSV_COLUMNS = 16_384;
 
+/** To wait for each row would take longer than to check it. */
+export const ROWS_AT_A_TIME = 100;
+
 const optionsFor = ({ separator, hasSpaces, quotes }: CsvSyntax): Options => ({
   // No text has a zero byte.
   delimiter: separator ?? '\0',
@@ -47,12 +50,15 @@ const optionsFor = ({ separator, hasSpaces, quotes }: CsvSyntax): Options => ({
   ignore_last_delimiters: MAX_CSV_COLUMNS + 1,
 });
 
-/** All rows, also empty ones. `width`: how many cells most of them have. Throws a `UsageError` for a text that is not CSV. */
+/**
+ * All rows, also empty ones, several at a time. `width`: how many cells most of them have. Throws a `UsageError` for a text
+ * that is not CSV.
+ */
 export async function* csvRows(
   chunks: AsyncIterable<Uint8Array>,
   syntax: CsvSyntax,
   width: number,
-): AsyncGenerator<CsvRow> {
+): AsyncGenerator<CsvRow[]> {
   let isTerminated = true;
   async function* terminated(): AsyncGenerator<Uint8Array> {
     // The library is slow for each row whose width is not that of the first, which may be a title. So it skips this one first.
@@ -69,16 +75,22 @@ export async function* csvRows(
   let cells: string[] | undefined;
   let number = 0;
   try {
-    for await (const parsed of parser as AsyncIterable<string[] | Parsed>) {
-      if (cells !== undefined) yield { cells };
-      number++;
-      cells = Array.isArray(parsed) ? parsed : withBackslashes(parsed, number);
-      if (cells.length > MAX_CSV_COLUMNS) throw new UsageError(`Row ${number} has more than ${MAX_CSV_COLUMNS} cells.`);
+    for await (const first of parser) {
+      const rows: CsvRow[] = [];
+      for (let parsed = first as string[] | Parsed | null; parsed !== null; parsed = parser.read() as typeof parsed) {
+        if (cells !== undefined) rows.push({ cells });
+        number++;
+        cells = Array.isArray(parsed) ? parsed : withBackslashes(parsed, number);
+        if (cells.length > MAX_CSV_COLUMNS)
+          throw new UsageError(`Row ${number} has more than ${MAX_CSV_COLUMNS} cells.`);
+        if (rows.length === ROWS_AT_A_TIME) break;
+      }
+      yield rows;
     }
   } catch (error) {
     throw error instanceof CsvError ? explained(error, Number(error['records'])) : error;
   }
-  if (cells !== undefined) yield { cells, isUnterminated: !isTerminated };
+  if (cells !== undefined) yield [{ cells, isUnterminated: !isTerminated }];
 }
 
 /** The library removes every backslash in a quoted cell, also those of `"C:\temp"`. */

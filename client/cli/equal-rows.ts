@@ -1,5 +1,6 @@
 // Finds the rows of one file that equal an earlier one, such as two equal payments on one day.
-import { createHash } from 'node:crypto';
+import { hash as digest } from 'node:crypto';
+import { bytesOf, type ByteText } from './byte-text.ts';
 import { UsageError } from './command.ts';
 
 /** More than a sheet of Excel has. Each takes about 70 bytes of memory. */
@@ -7,7 +8,7 @@ const MAX_COMPARED = 2_000_000;
 const MAX_COMPARED_TO_KEEP = 16_000_000;
 const HASH_BYTES = 16;
 
-const hashOf = (request: string): Buffer => createHash('sha256').update(request).digest().subarray(0, HASH_BYTES);
+const hashOf = (request: string): ByteText => digest('sha256', request, 'buffer').toString('latin1', 0, HASH_BYTES);
 
 export type EqualRow = { readonly line: number; readonly earlier: number };
 
@@ -36,16 +37,16 @@ export class EqualRows {
    */
   requestFor(request: string, line: number): string {
     const hash = hashOf(request);
-    const earlier = this.#firstLines.get(hash.toString('latin1'));
+    const earlier = this.#firstLines.get(hash);
     if (earlier === undefined) {
-      this.#remember(hash.toString('latin1'), line);
+      this.#remember(hash, line);
       return request;
     }
     if (++this.count <= this.#maxNamed) this.#named.push({ line, earlier });
     if (!this.#areKept) return request;
     const times = (this.#times.get(earlier) ?? 1) + 1;
     this.#times.set(earlier, times);
-    return `${request.slice(0, -1)},"dedupKey":"equal-row-${times}-${hash.toString('hex')}"}`;
+    return `${request.slice(0, -1)},"dedupKey":"equal-row-${times}-${bytesOf(hash).toString('hex')}"}`;
   }
 
   /** The first rows that equal an earlier one. */
@@ -55,7 +56,7 @@ export class EqualRows {
 
   /** Whether the row would be a duplicate of an earlier one. */
   wouldMerge(request: string): boolean {
-    return !this.#areKept && this.#firstLines.has(hashOf(request).toString('latin1'));
+    return !this.#areKept && this.#firstLines.has(hashOf(request));
   }
 
   #remember(hash: string, line: number): void {

@@ -1,6 +1,6 @@
 // Reads and writes responses with each content as the service sent it. Parsing would lose digits and repeated fields, and
 // `JSON.stringify` fails for thousands of levels.
-import { endOfValue } from '../json-parts.ts';
+import { endOfValue, onOneLine } from '../json-parts.ts';
 
 /** The text of a content. Everything else in a response is parsed. */
 class JsonText {
@@ -38,8 +38,7 @@ function putBack(contents: readonly JsonText[], value: unknown): void {
 
 /** Like `JSON.stringify`, on one line. */
 export function stringifyExactly(value: unknown): string {
-  // Line breaks only occur between the values of a JSON text.
-  if (value instanceof JsonText) return value.text.replaceAll(/[\r\n]\s*/g, '');
+  if (value instanceof JsonText) return onOneLine(value.text);
   if (Array.isArray(value)) return `[${value.map(stringifyExactly).join()}]`;
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
   let fields = '';

@@ -2,13 +2,16 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import type { Item } from '../contract.ts';
 import { CsvTable, cutCellsText } from '../csv-table.ts';
+import { partsOf } from '../json-parts.ts';
 import { MAX_EXPORTED_LINE_BYTES } from '../limits.ts';
 import type { ExportCall, ExportPage, Undelivered } from '../moving.ts';
+import { bytesOf } from './byte-text.ts';
 import { type Command, type Context, EXIT, textOf, UsageError } from './command.ts';
 import { csvPieces } from './csv-export.ts';
-import { stringifyExactly } from './exact-json.ts';
-import { postedFieldsOf } from './import-form.ts';
+import { parseExactly } from './exact-json.ts';
+import { parsePage } from './export-page.ts';
 import { withZone } from './local-time.ts';
+import { asPosted } from './posted-fields.ts';
 
 const OWNER_ONLY = 0o600;
 const SOURCES_DEADLINE_MS = 20_000;
@@ -54,17 +57,18 @@ export const exportItems: Command = {
       await file?.chmod(OWNER_ONLY).catch(() => output.say(`Warning: other users may be able to read ${path}.`));
     const gaps = new Gaps();
     let count = 0;
-    async function* pages(): AsyncGenerator<string[]> {
-      for await (const page of client.exportPages({ ...selection, cursor, signal })) {
-        const lines = page.items.map((item) => stringifyExactly(isContentOnly ? asPosted(item) : item));
-        if (lines.length > 0) yield lines;
+    async function* pages(): AsyncGenerator<Buffer> {
+      for await (const page of client.exportPages({ ...selection, cursor, parse: parsePage, signal })) {
+        const lines = isContentOnly ? page.items.map((item) => asPosted(partsOf(item))) : page.items;
+        if (lines.length > 0) yield bytesOf([...lines, ''].join('\n'));
         count += lines.length;
-        gaps.add(isContentOnly ? { ...page, lacksRequests: false } : page, lines);
+        gaps.add(isContentOnly ? { ...page, lacksRequests: false } : page);
+        if (selection.all ?? selection.requests) for (const line of lines) gaps.addRequestOf(bytesOf(line));
         cursor = page.nextCursor ?? cursor;
       }
     }
     try {
-      if (table === null) for await (const lines of pages()) await write(context, file, `${lines.join('\n')}\n`);
+      if (table === null) for await (const page of pages()) await write(context, file, page);
       else for await (const piece of csvPieces(pages(), table)) await write(context, file, piece);
     } catch (error) {
       for (const note of gaps.notes()) output.say(note);
@@ -102,7 +106,7 @@ async function nameRejected({ client, output, signal }: Context): Promise<void> 
       );
 }
 
-function selectionOf(context: Context): ExportCall {
+function selectionOf(context: Context): Omit<ExportCall, 'parse'> {
   const { values } = context;
   const [all, requests] = [values['all'] === true || undefined, values['requests'] === true || undefined];
   if (values['content-only'] === true && (all ?? requests))
@@ -131,26 +135,25 @@ class Gaps {
   readonly #credentials = new Set<string>();
   readonly #tooLong: string[] = [];
 
-  add(
-    { items, expiredUntil = '', lacksSpaces = false, lacksRequests = false, undelivered = [] }: ExportPage,
-    lines: readonly string[],
-  ): void {
+  add({ expiredUntil = '', lacksSpaces = false, lacksRequests = false, undelivered = [] }: ExportPage): void {
     // ISO 8601 sorts by time.
     if (expiredUntil > this.#expiredUntil) this.#expiredUntil = expiredUntil;
     this.#undelivered = undelivered;
     this.#lacksSpaces ||= lacksSpaces;
     this.#lacksRequests ||= lacksRequests;
+  }
+
+  /** For a line of a complete export. */
+  addRequestOf(line: Buffer): void {
     const counts = this.#counts;
-    for (const [at, { id, request }] of (items as readonly Exported[]).entries()) {
-      if (request === null) counts.withoutRequest++;
-      if (request?.isPartial === true) counts.partial++;
-      if (request?.withheld !== undefined) counts.withheld++;
-      // Senders choose these names, and a terminal shows them.
-      for (const name of request?.withheld ?? [])
-        if (this.#credentials.size < MAX_NAMED) this.#credentials.add(name.slice(0, 50).replaceAll(/[^!-~]/g, '?'));
-      const isTooLong = request !== undefined && Buffer.byteLength(lines[at] ?? '') > MAX_EXPORTED_LINE_BYTES;
-      if (isTooLong && ++counts.tooLong <= MAX_NAMED) this.#tooLong.push(id);
-    }
+    const { id, request } = parseExactly(line.toString()) as Exported;
+    if (request === null) counts.withoutRequest++;
+    if (request?.isPartial === true) counts.partial++;
+    if (request?.withheld !== undefined) counts.withheld++;
+    // Senders choose these names, and a terminal shows them.
+    for (const name of request?.withheld ?? [])
+      if (this.#credentials.size < MAX_NAMED) this.#credentials.add(name.slice(0, 50).replaceAll(/[^!-~]/g, '?'));
+    if (line.length > MAX_EXPORTED_LINE_BYTES && ++counts.tooLong <= MAX_NAMED) this.#tooLong.push(id);
   }
 
   notes(): string[] {
@@ -183,10 +186,7 @@ function undeliveredText({ subscription, parked, waiting, unread }: Undelivered)
   return `Undelivered events of ${subscription}: ${counts.join(', ')}. An import with --no-delivery will not deliver them.${how}`;
 }
 
-const asPosted = (item: Item): object =>
-  Object.fromEntries(postedFieldsOf(item.versionOf !== undefined).map((name) => [name, item[name]]));
-
-async function write({ output }: Context, file: FileHandle | null, text: string): Promise<void> {
+async function write({ output }: Context, file: FileHandle | null, text: string | Buffer): Promise<void> {
   if (file === null) return await output.write(text);
   const { size } = await file.stat();
   try {

@@ -29,8 +29,8 @@ import {
 import { changesIn } from './import-versions.ts';
 
 const SAVE_EVERY_MS = 1_000;
-/** Larger ones would make the progress of a small file jump. */
-const CHUNK_BYTES = 16_384;
+/** A hundredth of the file, so that its progress does not jump, but within these limits. */
+const CHUNK_BYTES = { min: 16_384, max: 65_536 } as const;
 
 export const importItems: Command = {
   summary:
@@ -146,8 +146,9 @@ async function abandon(statePath: string, state: ImportState): Promise<void> {
 /** Throws at the end if the file has changed, because the import is then incomplete. */
 async function* bytesOf(file: FileHandle, mark: FileMark, position: FilePosition): AsyncGenerator<Uint8Array> {
   position.bytes = 0;
+  const chunkBytes = Math.min(CHUNK_BYTES.max, Math.max(CHUNK_BYTES.min, Math.ceil(mark.sizeBytes / 100)));
   while (position.bytes < mark.sizeBytes) {
-    const length = Math.min(CHUNK_BYTES, mark.sizeBytes - position.bytes);
+    const length = Math.min(chunkBytes, mark.sizeBytes - position.bytes);
     const { bytesRead, buffer } = await file.read(Buffer.allocUnsafeSlow(length), 0, length, position.bytes);
     if (bytesRead === 0) break;
     position.bytes += bytesRead;

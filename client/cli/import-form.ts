@@ -7,6 +7,7 @@ import { type ItemsPath, itemsPathOf } from './items-path.ts';
 import { refuseTwoReadings } from './json-readings.ts';
 import { JsonSplitter } from './json-splitter.ts';
 import { isObject, parse, refuseAnswer, refuseOther } from './not-items.ts';
+import { postedFieldsOf } from './posted-fields.ts';
 
 export const FORMATS = ['items', 'json', 'csv', 'text'] as const;
 export type Format = (typeof FORMATS)[number];
@@ -184,10 +185,6 @@ function isItem(value: unknown): boolean {
   const fields: readonly string[] = 'versionOf' in value ? POSTED_FIELDS : postedFieldsOf(false);
   return isExported(value) || Object.keys(value).every((name) => fields.includes(name));
 }
-
-/** The fields of a post. An event of a source can have both kinds of key, and a post only one. */
-export const postedFieldsOf = (isVersion: boolean) =>
-  POSTED_FIELDS.filter((name) => name === 'content' || (name === 'dedupKey') !== isVersion);
 
 /** Whether these are the fields of an item that was read from a service. */
 export const isExported = (item: object): boolean =>

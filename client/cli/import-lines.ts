@@ -4,12 +4,13 @@ import { MAX_EXPORTED_LINE_BYTES, MAX_JSON_LEVELS, MAX_MESSAGE_BYTES } from '../
 import { UsageError } from './command.ts';
 import type { CsvForm } from './csv-form.ts';
 import type { EqualRows } from './equal-rows.ts';
-import { type Form, isExported, postedFieldsOf } from './import-form.ts';
+import { type Form, isExported } from './import-form.ts';
 import type { Bytes } from './import-source.ts';
 import type { RepeatedKeys } from './import-versions.ts';
 import { opened } from './items-path.ts';
-import { hasMoreLevelsThan, partAt, partsOf, withoutSlips } from '../json-parts.ts';
+import { hasMoreLevelsThan, onOneLine, partAt, partsOf, withoutSlips } from '../json-parts.ts';
 import { type JsonRecord as Read, jsonRecords } from './json-records.ts';
+import { asPosted } from './posted-fields.ts';
 import { contentOf, type KeyAs, keyIn } from './table/contents.ts';
 import { recordsIn } from './table/records.ts';
 
@@ -103,14 +104,15 @@ const BLANK = { bytes: new Uint8Array(), isTooLong: false };
 /** A row that is left out, such as the header, is blank, so that each row keeps its number. */
 async function* rowsOf(chunks: Bytes, form: CsvForm): AsyncGenerator<Read> {
   let count = 0;
-  for await (const { number, cells, fault, code = 'malformed-csv' } of recordsIn(chunks, form)) {
-    while (++count < number) yield BLANK;
-    if (cells.length === 0) yield BLANK;
-    else if (fault === undefined) {
-      const bytes = Buffer.from(contentOf(cells, form));
-      yield { bytes, isTooLong: bytes.length > MAX_MESSAGE_BYTES };
-    } else yield { bytes: Buffer.from(JSON.stringify(cells)), isTooLong: false, content: { code, detail: fault } };
-  }
+  for await (const records of recordsIn(chunks, form))
+    for (const { number, cells, fault, code = 'malformed-csv' } of records) {
+      while (++count < number) yield BLANK;
+      if (cells.length === 0) yield BLANK;
+      else if (fault === undefined) {
+        const bytes = Buffer.from(contentOf(cells, form));
+        yield { bytes, isTooLong: bytes.length > MAX_MESSAGE_BYTES };
+      } else yield { bytes: Buffer.from(JSON.stringify(cells)), isTooLong: false, content: { code, detail: fault } };
+    }
 }
 
 /** The request line of a record; null for a blank one. */
@@ -155,10 +157,7 @@ function itemBody(text: string, keys: Keys): string | LocalFailure {
     };
   if (keys.pointers.length > 0) return keyedBody(content, keys);
   if (!isExported(JSON.parse(text) as object)) return onOneLine(text);
-  const posted = postedFieldsOf(parts.has('versionOf'))
-    .filter((name) => parts.has(name))
-    .map((name) => `"${name}":${parts.get(name)}`);
-  return onOneLine(`{${posted.join()}}`);
+  return onOneLine(asPosted(parts));
 }
 
 /** The request body for a content. `pointers`: the field paths of its key, joined as those of a source. */
@@ -233,9 +232,6 @@ function withHead(body: string, { envelopes = [] }: Read, { type, headers }: Lin
 
 /** 17 for 17.0 and 1.7e1. Keeps all digits of others, because a long id could be rounded to another one. */
 const plainNumber = (json: string): string => (/^-?\d[\d.]{0,14}(e\+?\d)?$/i.test(json) ? String(Number(json)) : json);
-
-/** Valid JSON has line feeds only between values. */
-const onOneLine = (json: string): string => json.replaceAll(/[\r\n]\s*/g, '');
 
 /** `withoutSlips` needs about 50 bytes for each character. */
 const MAX_MENDED_LENGTH = 2_097_152;

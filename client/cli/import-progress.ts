@@ -95,7 +95,8 @@ export function countsText(counts: ImportState['counts']): string {
   return `${kept}${rare('outdated', changes?.outdated)}${doubts}  failed ${grouped(failed)}`;
 }
 
-const grouped = (value: number): string => Math.round(value).toLocaleString('en-US');
+/** The first call of `toLocaleString` takes as long as the import of a small file. */
+const grouped = (value: number): string => String(Math.round(value)).replaceAll(/\B(?=(?:\d{3})+$)/g, ',');
 
 function size(bytes: number): string {
   const unit = ['B', 'kB', 'MB', 'GB', 'TB'];

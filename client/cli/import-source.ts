@@ -1,4 +1,5 @@
 // The bytes of an import as UTF-8 text: decompressed, decoded, without a byte order mark.
+import { bytesOf, byteTextOf } from './byte-text.ts';
 import { UsageError } from './command.ts';
 import type { CsvRow } from './csv-rows.ts';
 import { decode, encodingOf, type TextSample } from './text-encoding.ts';
@@ -58,15 +59,15 @@ export async function openText(
   const { head, isWhole, all } = await peek(unpack(packed.all, packing), SAMPLE_BYTES, isLive);
   const unreadable = UNREADABLE.find(([magic]) => head.toString('hex', 0, 4).startsWith(magic));
   if (unreadable !== undefined) throw new UsageError(`This is ${unreadable[1]}.`);
-  const name = encodingOf(head, encoding);
+  const name = await encodingOf(head, encoding);
   if (name === 'utf-8' && encoding === undefined && head.includes(0)) {
     throw new UsageError(
       'This is not text, because it has zero bytes. If it is, name its encoding, such as --encoding utf-16le.',
     );
   }
   let sample = '';
-  for await (const text of withoutMarks(decode([head], name, isWhole))) sample += text;
-  const utf8 = asUtf8(withoutMarks(decode(all, name)));
+  for await (const chunk of withoutMarks(decode([head], name, isWhole))) sample += chunk.toString();
+  const utf8 = withoutMarks(decode(all, name));
   // Lines can end with a carriage return only, as on old Macs. Line feeds are then within cells.
   const hasReturns = isMostly('\r', sample.match(/\r+\n?|\n/g) ?? []);
   return {
@@ -92,20 +93,16 @@ async function* csvChunks(rows: readonly CsvRow[]): AsyncGenerator<Uint8Array, v
 }
 
 /** Joined CSV files can each have a byte order mark, which is invalid before a quote. No quoted cell contains such a quote. */
-async function* withoutMarks(texts: AsyncIterable<string>): AsyncGenerator<string, void, undefined> {
+async function* withoutMarks(chunks: Bytes): AsyncGenerator<Buffer, void, undefined> {
   let [before, held] = ['', ''];
-  for await (const next of texts) {
-    const text = `${before}${held}${next}`.replaceAll(/\n\uFEFF(?="[^",;\t|\r\n])/g, '\n');
-    held = /\uFEFF"?$/.exec(text.slice(-2))?.[0] ?? '';
+  for await (const chunk of chunks) {
+    const text = `${before}${held}${byteTextOf(chunk)}`.replaceAll(/\n\xEF\xBB\xBF(?="[^",;\t|\r\n])/g, '\n');
+    held = /\xEF\xBB\xBF"?$/.exec(text.slice(-4))?.[0] ?? '';
     const ready = text.slice(0, text.length - held.length);
-    yield ready.slice(before.length);
+    if (ready.length > before.length) yield bytesOf(ready.slice(before.length));
     before = ready.slice(-1);
   }
-  yield held;
-}
-
-async function* asUtf8(texts: AsyncIterable<string>): AsyncGenerator<Uint8Array, void, undefined> {
-  for await (const text of texts) yield Buffer.from(text);
+  yield bytesOf(held);
 }
 
 async function* withLineFeeds(chunks: Bytes): AsyncGenerator<Uint8Array, void, undefined> {

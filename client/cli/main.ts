@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 // The items command as a process: its streams, signals and exit code.
 import { EXIT, Interrupted } from './command.ts';
+import { httpFetch } from './http-fetch.ts';
 import { runItems } from './run-items.ts';
 
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
@@ -16,7 +17,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     stop.abort(new Interrupted('interrupted'));
   });
 }
-process.exitCode = await runItems(process.argv.slice(2), { env: process.env, signal: stop.signal });
+process.exitCode = await runItems(process.argv.slice(2), { env: process.env, signal: stop.signal, fetch: httpFetch });
 // Waiting input and idle connections must not keep the process alive.
 process.stdin.destroy();
 if (stop.signal.aborted) process.exit();

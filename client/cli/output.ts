@@ -10,7 +10,7 @@ export class Output {
   }
 
   /** Writes data. Waits for a slow reader. */
-  async write(text: string): Promise<void> {
+  async write(text: string | Uint8Array): Promise<void> {
     if (!process.stdout.write(text)) await once(process.stdout, 'drain');
   }
 

@@ -2,55 +2,45 @@
 import { readFile } from 'node:fs/promises';
 import { ProblemError, UnreachableError } from '../errors.ts';
 import { ItemsClient } from '../items-client.ts';
-import { accept } from './accept-command.ts';
+import type { Fetch } from '../reply.ts';
 import { type Command, type Context, EXIT, helpOf, Interrupted, readArguments, textOf, UsageError } from './command.ts';
-import { erasePerson } from './erase-command.ts';
 import { parseExactly } from './exact-json.ts';
-import { exportItems } from './export-command.ts';
-import { importItems } from './import-command.ts';
-import { erase, find, get, post, stats } from './item-commands.ts';
-import { listen } from './listen-command.ts';
-import { notices } from './notices-command.ts';
-import { objects } from './objects-command.ts';
 import { Output } from './output.ts';
-import { search } from './search-command.ts';
-import { setup } from './setup-command.ts';
-import { deliveries, parked, pause, resend, resume, seek, subscriptions } from './subscription-commands.ts';
-import { tail } from './tail-command.ts';
-import { undoImport } from './undo-command.ts';
 
-const COMMANDS: Readonly<Record<string, Command>> = {
-  import: importItems,
-  undo: undoImport,
-  export: exportItems,
-  post,
-  get,
-  find,
-  objects,
-  search,
-  delete: erase,
-  erase: erasePerson,
-  tail,
-  stats,
-  subscriptions,
-  parked,
-  resend,
-  deliveries,
-  seek,
-  pause,
-  resume,
-  listen,
-  accept,
-  notices,
-  setup,
+/** Each is loaded when it is used, because some bring large libraries. */
+const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
+  import: async () => (await import('./import-command.ts')).importItems,
+  undo: async () => (await import('./undo-command.ts')).undoImport,
+  export: async () => (await import('./export-command.ts')).exportItems,
+  post: async () => (await import('./item-commands.ts')).post,
+  get: async () => (await import('./item-commands.ts')).get,
+  find: async () => (await import('./item-commands.ts')).find,
+  objects: async () => (await import('./objects-command.ts')).objects,
+  search: async () => (await import('./search-command.ts')).search,
+  delete: async () => (await import('./item-commands.ts')).erase,
+  erase: async () => (await import('./erase-command.ts')).erasePerson,
+  tail: async () => (await import('./tail-command.ts')).tail,
+  stats: async () => (await import('./item-commands.ts')).stats,
+  subscriptions: async () => (await import('./subscription-commands.ts')).subscriptions,
+  parked: async () => (await import('./subscription-commands.ts')).parked,
+  resend: async () => (await import('./subscription-commands.ts')).resend,
+  deliveries: async () => (await import('./subscription-commands.ts')).deliveries,
+  seek: async () => (await import('./subscription-commands.ts')).seek,
+  pause: async () => (await import('./subscription-commands.ts')).pause,
+  resume: async () => (await import('./subscription-commands.ts')).resume,
+  listen: async () => (await import('./listen-command.ts')).listen,
+  accept: async () => (await import('./accept-command.ts')).accept,
+  notices: async () => (await import('./notices-command.ts')).notices,
+  setup: async () => (await import('./setup-command.ts')).setup,
 };
 const MAX_DEADLINE_SECONDS = 86_400;
 
-export const HELP = `items COMMAND [options]
+const summaries = (): Promise<string[]> =>
+  Promise.all(Object.entries(COMMANDS).map(async ([name, load]) => `  ${name.padEnd(13)} ${(await load()).summary}`));
 
-${Object.entries(COMMANDS)
-  .map(([name, { summary }]) => `  ${name.padEnd(13)} ${summary}`)
-  .join('\n')}
+export const help = async (): Promise<string> => `items COMMAND [options]
+
+${(await summaries()).join('\n')}
 
 "items COMMAND --help" lists its options. ITEMS_URL is the service (http://localhost:8080), ITEMS_API_KEY an API key.
 
@@ -63,13 +53,14 @@ export type Surroundings = {
   /** With ITEMS_URL and ITEMS_API_KEY. */
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly signal: AbortSignal;
+  readonly fetch?: Fetch;
 };
 
 /** Prints the result or the error, and returns the exit code. */
 export async function runItems([name, ...args]: readonly string[], around: Surroundings): Promise<number> {
   try {
     if (name === undefined || name === '--help' || name === '-h' || name === 'help') {
-      await new Output(false).line(HELP);
+      await new Output(false).line(await help());
       return name === undefined ? EXIT.usage : EXIT.ok;
     }
     if (name === '--version') {
@@ -77,7 +68,7 @@ export async function runItems([name, ...args]: readonly string[], around: Surro
       await new Output(false).line(version);
       return EXIT.ok;
     }
-    const command = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined;
+    const command = Object.hasOwn(COMMANDS, name) ? await COMMANDS[name]?.() : undefined;
     if (command === undefined) throw new UsageError(`There is no command "${name}"; "items --help" shows them.`);
     return await run(name, command, args, around);
   } catch (error) {
@@ -89,7 +80,7 @@ async function run(
   name: string,
   command: Command,
   args: readonly string[],
-  { env, signal }: Surroundings,
+  { env, signal, fetch }: Surroundings,
 ): Promise<number> {
   const { values, positionals } = readArguments(command, args);
   const output = new Output(values['json'] === true);
@@ -102,11 +93,12 @@ async function run(
   if (!/^https?:\/\//.test(url) || !URL.canParse(url)) throw new UsageError(`--url is not an http URL: "${url}".`);
   const apiKey = env['ITEMS_API_KEY'];
   const space = textOf(values, 'space');
-  if (space !== undefined && command === setup)
+  if (space !== undefined && name === 'setup')
     throw new UsageError('items setup takes no --space: each source and subscription names its own.');
   const client = new ItemsClient({
     baseUrl: url,
     space,
+    fetch,
     parse: parseExactly,
     ...(apiKey === undefined ? {} : { apiKey }),
     retry: { deadlineMs: deadlineOf(textOf(values, 'deadline'), command.deadlineSeconds) * 1_000 },

@@ -1,7 +1,6 @@
 // Decodes the text of an import. Bytes that are not valid in its encoding are an error, and are never replaced.
 import { isAscii, isUtf8 } from 'node:buffer';
 import { getBOMEncoding, normalizeEncoding } from '@exodus/bytes/encoding-lite.js';
-import iconv from 'iconv-lite';
 import { UsageError } from './command.ts';
 
 export type TextSample = {
@@ -16,11 +15,15 @@ const NOT_FOR_TEXT = ['base64', 'hex'];
 /** In these, a few characters can be valid UTF-8 by chance. */
 const EAST_ASIAN = /^(gb|big5|euc|shift)/;
 
+/** It has large tables, and most files are UTF-8. */
+const loadIconv = async () => (await import('iconv-lite')).default;
+
 /** That of the byte order mark, or else the given one, or else UTF-8. Throws a `UsageError` if it cannot be right. */
-export function encodingOf(head: Buffer, given = 'utf-8'): string {
+export async function encodingOf(head: Buffer, given = 'utf-8'): Promise<string> {
   // As in browsers, and in the programs that write such files, latin1 means windows-1252.
   const name = getBOMEncoding(head) ?? normalizeEncoding(given) ?? given.toLowerCase();
-  if (NOT_FOR_TEXT.includes(name) || !iconv.encodingExists(name)) {
+  if (name === 'utf-8') return name;
+  if (NOT_FOR_TEXT.includes(name) || !(await loadIconv()).encodingExists(name)) {
     throw new UsageError(
       `--encoding does not know "${given}". Examples: utf-8, utf-16le, windows-1252, cp850, shift_jis.`,
     );
@@ -35,16 +38,22 @@ export function encodingOf(head: Buffer, given = 'utf-8'): string {
 const EXCEL_ENCODINGS =
   'Excel writes windows-1252, cp850 or cp437 for "CSV (MS-DOS)", and macintosh for "CSV (Macintosh)".';
 
+async function decoderFor(name: string): Promise<{ write(bytes: Uint8Array): string; end(): string | undefined }> {
+  if (name !== 'utf-8') return (await loadIconv()).getDecoder(name, { fatal: true });
+  const decoder = new TextDecoder(name, { fatal: true });
+  return { write: (bytes) => decoder.decode(bytes, { stream: true }), end: () => decoder.decode() };
+}
+
 /**
- * Yields the text without its byte order mark. At a line that is not in this encoding, it yields the text before that line,
- * and then throws a `UsageError`.
+ * Yields the text as UTF-8, in whole characters and without its byte order mark. At a line that is not in this encoding, it
+ * yields the text before that line, and then throws a `UsageError`.
  */
 export async function* decode(
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   name: string,
   isWhole = true,
-): AsyncGenerator<string, void, undefined> {
-  const decoder = iconv.getDecoder(name, { fatal: true });
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const decoder = await decoderFor(name);
   // In a code page, only a wrong choice leaves these.
   // oxlint-disable-next-line no-control-regex
   const controls = name.startsWith('utf') ? null : /[\0\u0080-\u009f]/;
@@ -67,17 +76,29 @@ export async function* decode(
       `The text is not ${name.toUpperCase()}: line ${line - Number(text.endsWith('\n'))} would have the control character U+${code}. Name another encoding. ${EXCEL_ENCODINGS}`,
     );
   };
-  for await (const chunk of chunks) {
+  function* decoded(bytes: Uint8Array): Generator<Uint8Array> {
     let text = '';
     try {
       // The decoder does not say where it has failed, so it gets one line at a time.
-      for (let start = 0, end = 0; start < chunk.length; start = end) {
-        end = chunk.indexOf(10, start) + 1 || chunk.length;
-        text += textOf(chunk.subarray(start, end));
+      for (let start = 0, end = 0; start < bytes.length; start = end) {
+        end = bytes.indexOf(10, start) + 1 || bytes.length;
+        text += textOf(bytes.subarray(start, end));
       }
     } finally {
-      yield text;
+      yield Buffer.from(text);
     }
   }
-  if (isWhole) yield textOf(null);
+  for await (const chunk of chunks) {
+    // Whole lines of UTF-8 need no decoder. The first and the last one can have a part of a character.
+    const [start, end] = [chunk.indexOf(10) + 1, chunk.lastIndexOf(10) + 1];
+    const lines = chunk.subarray(start, end);
+    if (name !== 'utf-8' || !isUtf8(lines)) yield* decoded(chunk);
+    else {
+      yield* decoded(chunk.subarray(0, start));
+      yield lines;
+      for (let at = lines.indexOf(10); at !== -1; at = lines.indexOf(10, at + 1)) line++;
+      yield* decoded(chunk.subarray(end));
+    }
+  }
+  if (isWhole) yield Buffer.from(textOf(null));
 }

@@ -1,7 +1,9 @@
 // Generates docs/reference/commands.md from the help texts.
-import { HELP as CLIENT_HELP } from '../../client/cli/run-items.ts';
+import { help as clientHelp } from '../../client/cli/run-items.ts';
 import { ARCHIVE_HELP } from '../../src/archiver/archive-command.ts';
 import { block, page, readProjectFile, table } from './markdown.ts';
+
+const CLIENT_HELP = await clientHelp();
 
 const HOW_TO_RUN = `| Commands | Docker Compose | A checkout, without Docker | The installed package | Kubernetes |
 |---|---|---|---|---|

@@ -56,19 +56,21 @@ export async function checkTable(
     return { name, at, withPoint: '', areWhole: true };
   });
   const warnings: string[] = [];
-  for await (const { number, cells, fault } of recordsIn(chunks, form)) {
+  for await (const records of recordsIn(chunks, form)) {
     signal?.throwIfAborted();
-    if (fault !== undefined) continue;
-    for (const key of keys) {
-      const cell = cells[key.at] ?? '';
-      if (WITH_POINT.test(cell)) key.withPoint ||= cell;
-      else if (!/^-?\d*$/.test(cell)) key.areWhole = false;
+    for (const { number, cells, fault } of records) {
+      if (fault !== undefined) continue;
+      for (const key of keys) {
+        const cell = cells[key.at] ?? '';
+        if (WITH_POINT.test(cell)) key.withPoint ||= cell;
+        else if (!/^-?\d*$/.test(cell)) key.areWhole = false;
+      }
+      const rounded = warnings.length === 0 && form.rows === undefined && cells.find((cell) => ROUNDED.test(cell));
+      if (rounded)
+        warnings.push(
+          `Row ${number} has ${rounded}. If that is an id, a spreadsheet has rounded it: export it again as text.`,
+        );
     }
-    const rounded = warnings.length === 0 && form.rows === undefined && cells.find((cell) => ROUNDED.test(cell));
-    if (rounded)
-      warnings.push(
-        `Row ${number} has ${rounded}. If that is an id, a spreadsheet has rounded it: export it again as text.`,
-      );
   }
   const key = keys.find(({ withPoint, areWhole }) => withPoint !== '' && areWhole);
   if (key === undefined) return warnings;

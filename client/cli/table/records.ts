@@ -1,7 +1,7 @@
 // Decides for each row below the header whether it is a record, fails, or stops the import.
 import { UsageError } from '../command.ts';
 import type { CsvForm } from '../csv-form.ts';
-import { type CsvRow, csvRows } from '../csv-rows.ts';
+import { type CsvRow, csvRows, ROWS_AT_A_TIME } from '../csv-rows.ts';
 import { extentOf, isData, isEmptyRow, type Row, trimmed } from './cells.ts';
 import { quoted, SAMPLE_ROWS } from './header.ts';
 import { type Place, RowDoubts } from './row-doubts.ts';
@@ -15,21 +15,32 @@ export const MAX_FOOTER_ROWS = 1_000;
 /** A row with its trimmed cells. */
 type Line = Row & { readonly row: CsvRow };
 
-/** The last one has no cells if the last row is left out. Throws a `UsageError` at a row that puts other rows in doubt. */
-export async function* recordsIn(chunks: AsyncIterable<Uint8Array>, form: CsvForm): AsyncGenerator<TableRecord> {
+/**
+ * Several at a time. The last one has no cells if the last row is left out. Throws a `UsageError` at a row that puts other
+ * rows in doubt.
+ */
+export async function* recordsIn(chunks: AsyncIterable<Uint8Array>, form: CsvForm): AsyncGenerator<TableRecord[]> {
   const reader = new RecordReader(form);
   const footer: Line[] = [];
   let number = 0;
-  let last: TableRecord | undefined;
-  for await (const row of form.rows ?? csvRows(chunks, form, form.columns.length)) {
-    if (++number <= form.headerRow) continue;
-    const cells = trimmed(row.cells);
-    if (row.fault === undefined && (form.allRows === true ? !cells.some(Boolean) : isEmptyRow(cells))) continue;
-    if (footer.push({ number, cells, row }) <= (form.footer ?? 0)) continue;
-    for (last of reader.push(footer.shift()!)) yield last;
+  let lastNumber = 0;
+  for await (const rows of form.rows === undefined ? csvRows(chunks, form, form.columns.length) : slicesOf(form.rows)) {
+    const records: TableRecord[] = [];
+    for (const row of rows) {
+      if (++number <= form.headerRow) continue;
+      const cells = trimmed(row.cells);
+      if (row.fault === undefined && (form.allRows === true ? !cells.some(Boolean) : isEmptyRow(cells))) continue;
+      if (footer.push({ number, cells, row }) > (form.footer ?? 0)) records.push(...reader.push(footer.shift()!));
+    }
+    lastNumber = records.at(-1)?.number ?? lastNumber;
+    yield records;
   }
-  for (last of reader.end()) yield last;
-  if (number > (last?.number ?? 0)) yield { number, cells: [] };
+  const rest = reader.end();
+  yield number > (rest.at(-1)?.number ?? lastNumber) ? [...rest, { number, cells: [] }] : rest;
+}
+
+function* slicesOf(rows: readonly CsvRow[]): Generator<readonly CsvRow[]> {
+  for (let at = 0; at < rows.length; at += ROWS_AT_A_TIME) yield rows.slice(at, at + ROWS_AT_A_TIME);
 }
 
 class RecordReader {
@@ -86,6 +97,7 @@ class RecordReader {
   }
 
   #decide(where: 'at-record' | 'at-header' | 'at-end'): TableRecord[] {
+    if (this.#waiting.length === 0) return [];
     const waiting = this.#waiting.splice(0);
     const footerCount =
       waiting.length - waiting.findIndex(({ place }) => place !== 'before-header') + (this.#form.footer ?? 0);
