@@ -120,7 +120,7 @@ export function onOneLine(json: string): string {
 let lastSecond = { startMs: 0, text: '1970-01-01T00:00:00.' };
 
 /** The items of a commit or page are mostly of one second, and `toISOString` is slow. */
-function timeText(ms: number): string {
+export function timeText(ms: number): string {
   const startMs = ms - (ms % 1_000);
   if (startMs !== lastSecond.startMs) lastSecond = { startMs, text: new Date(startMs).toISOString().slice(0, -4) };
   return `${lastSecond.text}${String(ms - startMs).padStart(3, '0')}Z`;

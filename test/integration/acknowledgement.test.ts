@@ -2,6 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import type { ItemPosition } from '../../src/model/log-id.ts';
 import { BEGINNING, justAfter } from '../../src/features/search/event-log.ts';
+import { keepsAll } from '../support/memory-event-log.ts';
 import { accessTo, command, confirmed, openTestStore, saved, unconfirmed } from '../support/open-store.ts';
 import { ownDeploymentWithoutKeeper, pauseAll, resumeAll } from '../support/own-redis.ts';
 
@@ -28,7 +29,7 @@ test('with a silent replica, items are found, but nothing is called absent or co
   await pauseAll(replica);
   const { items, eventLog } = hasty;
   const range = { partition: 0, after: BEGINNING, before: justAfter(position) };
-  const options = { terms: [[]], keeps: async () => true, pace: async () => {} };
+  const options = { terms: [[]], keeps: keepsAll, pace: async () => {} };
   const page = await items.list('asc', 10);
   const doubtful = await Promise.allSettled([
     items.find({ ...position, seq: 99 }),

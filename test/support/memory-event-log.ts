@@ -2,8 +2,14 @@
 import type { Item } from '../../src/model/item.ts';
 import { type ItemPosition, parseItemId } from '../../src/model/log-id.ts';
 import { BEGINNING, compareInPartition, type EventLog, justAfter } from '../../src/features/search/event-log.ts';
+import { paced, type Work } from '../../src/features/search/work.ts';
 
 const positionOf = ({ id }: Item): ItemPosition => parseItemId(id) as ItemPosition;
+
+export function* keepsAll(): Work<boolean> {
+  yield;
+  return true;
+}
 
 /** `all` returns the items, oldest first. */
 export function memoryEventLog(partitions: number, all: () => Promise<readonly Item[]>): EventLog {
@@ -17,11 +23,11 @@ export function memoryEventLog(partitions: number, all: () => Promise<readonly I
         }),
       ),
     expiredUntilMs: async () => null,
-    async *scan({ partition, after, before }, { keeps }) {
+    async *scan({ partition, after, before }, { keeps, pace }) {
       for (const item of (await itemsIn(partition)).toReversed()) {
         const at = positionOf(item);
         if (compareInPartition(at, after) <= 0 || compareInPartition(at, before) >= 0) continue;
-        yield { items: (await keeps(item)) ? [item] : [], before: at, covered: 1, archiveBytes: 0 };
+        yield { items: (await paced(keeps(item), pace)) ? [item] : [], before: at, covered: 1, archiveBytes: 0 };
       }
     },
   };

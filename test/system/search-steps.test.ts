@@ -10,7 +10,7 @@ import { fieldIn } from '../../src/features/search/form-field.ts';
 import { readJson, stringsIn } from '../../src/features/search/json-tokens.ts';
 import { Query } from '../../src/features/search/query.ts';
 import { atOnce, bytesIn, textOf, trimmed } from '../../src/features/search/work.ts';
-import { memoryEventLog } from '../support/memory-event-log.ts';
+import { keepsAll, memoryEventLog } from '../support/memory-event-log.ts';
 import { MemoryFiles } from '../support/memory-files.ts';
 
 const steps = { sincePause: 0, most: 0 };
@@ -176,7 +176,7 @@ test.each(['a', '\n', 'ж😀'])('a large item of %j in the archive is read whol
   const segment = await storeSegment(files, writer, { partition: 0, ...range, expired: NO_ID }, 0);
   const kept: unknown[] = [];
   const most = await mostStepsIn(async () => {
-    for await (const step of scanSegment(files, segment, range, { terms: [[]], pace }, async () => true))
+    for await (const step of scanSegment(files, segment, range, { terms: [[]], pace }, keepsAll))
       kept.push(...step.kept);
   });
   expect(kept).toEqual([item]);

@@ -223,30 +223,26 @@ export class EventFinder {
     } = filter;
     const snippets = new Map<string, Snippet>();
     let isAbandoned = false;
-    // A long text in a large item can take a minute, and other searches wait for this turn.
-    function* whileWanted(work: Work<Snippet | null>): Work<Snippet | null> {
-      for (let step = work.next(); ; step = work.next()) {
-        if (step.done === true) return step.value;
+    function* finds(id: string, work: Work<Snippet | null>): Work<boolean> {
+      let step = work.next();
+      for (; step.done !== true; step = work.next()) {
         yield;
+        // A long text in a large item can take a minute, and other searches wait for this turn.
         isAbandoned ||= !isWanted();
-        if (isAbandoned) return null;
+        if (isAbandoned) return false;
       }
+      if (step.value !== null) snippets.set(id, step.value);
+      return step.value !== null;
     }
-    const finds = async (id: string, work: Work<Snippet | null>): Promise<boolean> => {
-      const snippet = await this.run(whileWanted(work));
-      if (snippet !== null) snippets.set(id, snippet);
-      return snippet !== null;
-    };
-    const keeps = async (stored: Item): Promise<boolean> => {
-      await this.#pace();
+    function* keeps(stored: Item): Work<boolean> {
       if (!takesSource(reach, stored.source)) return false;
       const item = shown(stored);
       if (client !== undefined && !isSavedBy(item, client)) return false;
       if (repeat !== undefined && !showsRepeats(item, client)) return false;
       if (ids?.has(item.id) === false) return false;
-      if (type !== undefined && !isOfType(eventTypeOf(item, await this.run(treeOf(item))), type)) return false;
-      return query === undefined || history !== undefined || finds(item.id, query.findIn(item));
-    };
+      if (type !== undefined && !isOfType(eventTypeOf(item, yield* treeOf(item)), type)) return false;
+      return query === undefined || history !== undefined || (yield* finds(item.id, query.findIn(item)));
+    }
     const origin = originTermsOf(filter);
     const terms = (query?.terms ?? [[]]).map((list) => [...list, ...origin]);
     const options = { terms, originTerms: [origin], keeps, pace: this.#pace };
@@ -257,7 +253,7 @@ export class EventFinder {
     }));
     const scan =
       query && history
-        ? scanHistory(this.#store, history, (id, text) => finds(id, query.findInHistory(text)))
+        ? scanHistory(this.#store, history, (id, text) => this.run(finds(id, query.findInHistory(text))))
         : this.#scanFor(filter, visible);
     const startedMs = performance.now();
     const { emptyMs, startedMs: withItemsMs } = this.#times;

@@ -3,6 +3,7 @@ import type { Item } from '../../model/item.ts';
 import type { StreamPosition } from '../../model/log-id.ts';
 import type { YieldToEventLoop } from './pace.ts';
 import type { TermLists } from './query.ts';
+import type { Work } from './work.ts';
 
 /** The items of one partition between two positions, without these. */
 export type ScanRange = { readonly partition: number; readonly after: StreamPosition; readonly before: StreamPosition };
@@ -13,7 +14,7 @@ export type ScanOptions = {
   /** Instead of `terms`, for a filter of an earlier version: only those of the source or space. */
   readonly originTerms?: TermLists | undefined;
   /** It can also be asked about erased items. */
-  readonly keeps: (item: Item) => Promise<boolean>;
+  readonly keeps: (item: Item) => Work<boolean>;
   readonly pace: YieldToEventLoop;
 };
 

@@ -5,8 +5,9 @@ import type { ItemStore } from '../../model/ports.ts';
 import type { Deliveries, Subscription } from '../delivery/deliveries.ts';
 import type { ItemState, Trouble } from '../delivery/item-delivery.ts';
 import { decideSoon } from '../delivery/selection.ts';
-import { compareInPartition, type Scan, type Slice } from './event-log.ts';
+import { compareInPartition, type Scan, type ScanOptions, type Slice } from './event-log.ts';
 import { hasStatus, type LastAttempts, lastAttemptsOf } from './last-attempts.ts';
+import { paced } from './work.ts';
 
 export const EVENT_STATES = [
   'failing',
@@ -90,7 +91,7 @@ export const scanTroubled = (
   states: readonly Trouble['state'][],
   status?: string,
 ): Scan =>
-  async function* ({ partition, after, before: start }, { keeps }) {
+  async function* ({ partition, after, before: start }, options) {
     const most = status === undefined ? IDS_PER_READ : STATUSES_PER_READ;
     const read = async (name: string, state: Trouble['state'], before: StreamPosition) => {
       const troubles = await deliveries.newestIn(name, state, partition, before, most);
@@ -107,7 +108,7 @@ export const scanTroubled = (
         .slice(0, most);
       const wanted = positions.filter((position) => meeting.has(idOf(position)));
       for (let at = 0; at < wanted.length; at += IDS_PER_READ)
-        yield await sliceAt(store, wanted.slice(at, at + IDS_PER_READ), keeps);
+        yield await sliceAt(store, wanted.slice(at, at + IDS_PER_READ), options);
       before = positions.at(most - 1);
       // So that the page can end in time although no item has the status.
       if (before !== undefined && before !== wanted.at(-1)) yield { items: [], before, covered: 0, archiveBytes: 0 };
@@ -118,11 +119,11 @@ export const scanTroubled = (
 export async function sliceAt(
   store: Pick<ItemStore, 'find'>,
   positions: readonly ItemPosition[],
-  keeps: (item: Item) => Promise<boolean>,
+  { keeps, pace }: ScanOptions,
 ): Promise<Slice> {
   const items: Item[] = [];
   for (const found of await Promise.all(positions.map((position) => store.find(position)))) {
-    if (found !== null && !('contentExpired' in found) && (await keeps(found))) items.push(found);
+    if (found !== null && !('contentExpired' in found) && (await paced(keeps(found), pace))) items.push(found);
   }
   return { items, before: positions.at(-1)!, covered: positions.length, archiveBytes: 0 };
 }
@@ -132,10 +133,10 @@ export const scanAt = (
   store: Pick<ItemStore, 'find'>,
   positionsIn: (partition: number) => Promise<readonly ItemPosition[]>,
 ): Scan =>
-  async function* ({ partition, after, before }, { keeps }) {
+  async function* ({ partition, after, before }, options) {
     const positions = (await positionsIn(partition))
       .filter((position) => compareInPartition(position, after) > 0 && compareInPartition(position, before) < 0)
       .toSorted((a, b) => compareInPartition(b, a));
     for (let from = 0; from < positions.length; from += IDS_PER_READ)
-      yield await sliceAt(store, positions.slice(from, from + IDS_PER_READ), keeps);
+      yield await sliceAt(store, positions.slice(from, from + IDS_PER_READ), options);
   };

@@ -19,7 +19,7 @@ export const scanHistory = (
   history: History,
   hasText: (id: string, text: string) => Promise<boolean>,
 ): Scan =>
-  async function* ({ partition, after, before }, { keeps }) {
+  async function* ({ partition, after, before }, options) {
     const { positions: all, textsOf } = await history(partition);
     const positions = all
       .filter((position) => compareInPartition(position, after) > 0 && compareInPartition(position, before) < 0)
@@ -33,7 +33,7 @@ export const scanHistory = (
       if (text && (await hasText(formatItemId(position), text))) found.push(position);
       covered++;
       if (found.length < IDS_PER_READ && covered < TEXTS_PER_SLICE && i < positions.length - 1) continue;
-      const items = found.length === 0 ? [] : (await sliceAt(store, found, keeps)).items;
+      const items = found.length === 0 ? [] : (await sliceAt(store, found, options)).items;
       yield { items, before: position, covered, archiveBytes: 0 };
       [found, covered] = [[], 0];
     }

@@ -1,8 +1,8 @@
 // Lists and searches share the event loop with saves, so they work in short slices and rest in between.
 import { setImmediate, setTimeout } from 'node:timers/promises';
 
-/** Await it before each piece of work. */
-export type YieldToEventLoop = () => Promise<void>;
+/** Await it before each piece of work. It returns undefined while the slice lasts. */
+export type YieldToEventLoop = () => Promise<void> | undefined;
 
 const SLICE_MS = 2;
 const REST_MS = 1;
@@ -20,11 +20,12 @@ export function createPace(isSaving: () => boolean): YieldToEventLoop {
     rest = null;
   };
   const isSliceOver = (): boolean => performance.now() >= (sliceEndMs ??= performance.now() + SLICE_MS);
-  return async () => {
-    while (isSliceOver()) {
+  const pause = async (): Promise<void> => {
+    do {
       await (rest ??= takeRest());
       // One after the other, so that each sees how much of the slice is left.
       await setImmediate();
-    }
+    } while (isSliceOver());
   };
+  return () => (isSliceOver() ? pause() : undefined);
 }

@@ -12,7 +12,8 @@ export const NATIVE_STEP_LENGTH = 65_536;
 
 export async function paced<Result>(work: Work<Result>, pace: YieldToEventLoop): Promise<Result> {
   for (;;) {
-    await pace();
+    const pause = pace();
+    if (pause !== undefined) await pause;
     const step = work.next();
     if (step.done === true) return step.value;
   }

@@ -4,7 +4,7 @@ import { compressFast, decompress, release, skippableHeader } from '../../lib/zs
 
 /**
  * A compressed content is this byte, which UTF-8 never has, then its size in four bytes, big-endian, then a zstd frame.
- * read-log.lua, read-pages.lua and save-items.lua read the size, to limit their replies.
+ * log-entries.lua and save-items.lua read the size, to limit their replies.
  */
 const MARK = 0xff;
 const HEAD_BYTES = 5;

@@ -4,11 +4,12 @@ import type { Redis } from 'ioredis';
 import { type LogPosition, positionOf } from '../../model/log-id.ts';
 import { holdWrites } from '../connection/connect.ts';
 import { plainBytes } from './compression.ts';
+import { withLogEntries } from './ids-in-lua.ts';
 import { itemsKey } from './keys.ts';
 import type { Shards } from './shards.ts';
-import { rawEntry, type RawEntry, type StoredEntry } from './stream-entry.ts';
+import { entriesIn, rawEntry, type RawEntry, type StoredEntry } from './stream-entry.ts';
 
-const SCRIPT = readFileSync(new URL('read-pages.lua', import.meta.url), 'utf8');
+const SCRIPT = withLogEntries(readFileSync(new URL('read-pages.lua', import.meta.url), 'utf8'));
 
 /** Of all pages of one read, without the last entry of each. */
 export const READ_BYTES = 4_194_304;
@@ -43,7 +44,8 @@ export type LogReader = {
 };
 
 type Streams = [key: Buffer, entries: StoredEntry[]][] | null;
-type ScriptPage = [isEnd: number, ...(readonly [...StoredEntry, omittedBytes?: number])[]];
+type ScriptEntry = readonly [...StoredEntry, omittedBytes?: number];
+type ScriptPage = [isEnd: number, ...(ScriptEntry | Buffer)[]];
 
 /** Up to this number, entries are counted exactly. */
 const COUNTED = 16;
@@ -57,7 +59,7 @@ export function redisLogReader(shards: Pick<Shards, 'keyspace' | 'isCluster'>): 
     const reply = await redis.callBuffer('EVAL', SCRIPT, positions.length, ...positions.map(keyOf), ...args);
     return (reply as ScriptPage[]).map(([isEnd, ...entries], i): LogPage => ({
       partition: positions[i]!.partition,
-      entries: entries.map(([id, fields, size]) =>
+      entries: entriesIn(entries, ([id, fields, size]: ScriptEntry): LogEntry =>
         size === undefined ? rawEntry([id, fields]) : [id.toString(), [], size],
       ),
       isEnd: isEnd === 1,

@@ -10,31 +10,28 @@
 --   4 last        where to end, as for XRANGE
 --   then where to begin in each log, as for XRANGE
 --
--- Returns an array for each log: 1 if it has no further entry, else 0; then the entries like XRANGE.
+-- Returns an array for each log: 1 if it has no further entry, else 0; then the entries, see log-entries.lua.
 
 local count, pageBytes, entryBytes, last = tonumber(ARGV[1]), tonumber(ARGV[2]), tonumber(ARGV[3]), ARGV[4]
 
--- The bytes that content and request have for a reader, see compression.ts.
-local function sizeOf(fields)
-  local content = fields[2]
-  return (content:byte(1) == 255 and struct.unpack('>I4', content, 2) or #content) + #(fields[8] or '')
-end
-
 local function pageOf(log, first)
-  local page, bytes = { 0 }, 0
-  while #page <= count and bytes < pageBytes do
+  local page, entries, bytes = { 0 }, 0, 0
+  while entries < count and bytes < pageBytes do
     -- One at a time, because each is copied into the memory of the script.
     local entry = redis.call('XRANGE', log, first, last, 'COUNT', '1')[1]
     if not entry then
       page[1] = 1
       break
     end
-    local size = sizeOf(entry[2])
-    page[#page + 1] = size > entryBytes and { entry[1], {}, size } or entry
-    if size > entryBytes then break end
-    first, bytes = '(' .. entry[1], bytes + size
+    local size, isShort = sizeOf(entry[2])
+    if size > entryBytes then
+      append(page, { entry[1], {}, size })
+      break
+    end
+    append(page, entry, isShort)
+    first, entries, bytes = '(' .. entry[1], entries + 1, bytes + size
   end
-  return page
+  return completed(page)
 end
 
 local pages = {}

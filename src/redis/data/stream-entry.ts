@@ -2,10 +2,11 @@
 import type { Redis } from 'ioredis';
 import { type Content, EncodedContent, type ItemDetails, type NewItem, NO_DETAILS } from '../../model/content.ts';
 import { type Item, itemAt } from '../../model/item.ts';
-import { positionOf, type StreamPosition } from '../../model/log-id.ts';
+import { NO_ID, positionOf, type StreamPosition } from '../../model/log-id.ts';
 import { originalIn } from '../../model/original.ts';
 import { yieldIfDue } from '../../lib/slices.ts';
 import { decompressed, plainBytes } from './compression.ts';
+import { MAX_SINGLE_READS, readMarks } from './kept-counts.ts';
 import { countsKey, type Keyspace } from './keys.ts';
 import { allPartitions, readEach, type Shards } from './shards.ts';
 
@@ -32,6 +33,19 @@ export const lazyFields = (stored: StoredEntry[1]): RawFields =>
   plainFields(stored).map((field) => (field.length > MAX_DECODED_BYTES ? field : field.toString()));
 export const textEntry = ([id, fields]: StoredEntry): StreamEntry => [id.toString(), textFields(fields)];
 export const rawEntry = ([id, fields]: StoredEntry): RawEntry => [id.toString(), plainFields(fields)];
+
+/** The entries in a reply of log-entries.lua. Small ones are text already, and `read` gets each of the others. */
+export function entriesIn<Element, Entry>(
+  elements: readonly (Element | Buffer)[],
+  read: (element: Element) => Entry,
+): (StreamEntry | Entry)[] {
+  const entries: (StreamEntry | Entry)[] = [];
+  for (const element of elements) {
+    if (Buffer.isBuffer(element)) entries.push(...(JSON.parse(element.toString()) as StreamEntry[]));
+    else entries.push(read(element));
+  }
+  return entries;
+}
 
 /** Up to `count` entries between the bounds of XRANGE. Throws the errors of ioredis. */
 export async function readEntries(
@@ -101,7 +115,11 @@ export async function readExpiredOf(
 }
 
 /** The same of all partitions. */
-export const readExpired = (shards: Shards): Promise<(StreamPosition | null)[]> =>
-  readEach(shards, 'pages', allPartitions(shards.keyspace), (redis, partition) =>
-    readExpiredOf(redis, shards.keyspace, partition),
-  );
+export async function readExpired(shards: Shards): Promise<(StreamPosition | null)[]> {
+  const { keyspace, isCluster } = shards;
+  const all = allPartitions(keyspace);
+  if (isCluster || all.length <= MAX_SINGLE_READS)
+    return readEach(shards, 'pages', all, (redis, partition) => readExpiredOf(redis, keyspace, partition));
+  const marks = await readMarks(shards.shardOf(0).pages, keyspace, all);
+  return marks.map(([id = NO_ID], partition) => (id === NO_ID ? null : positionOf(id, partition)));
+}

@@ -5,6 +5,7 @@ import { itemAt } from '../../../src/model/item.ts';
 import { EventFinder, type PageRequest } from '../../../src/features/search/event-finder.ts';
 import type { EventLog } from '../../../src/features/search/event-log.ts';
 import { createPace } from '../../../src/features/search/pace.ts';
+import { paced } from '../../../src/features/search/work.ts';
 import { useFakeTime } from '../../support/fake-time.ts';
 import { memoryEventLog } from '../../support/memory-event-log.ts';
 import { queryOf } from '../../support/query.ts';
@@ -22,12 +23,12 @@ const NEVER = { emptyMs: Infinity, startedMs: Infinity };
 
 /** Its log has no end, and responds without leaving the event loop unless `beforeRead` does. */
 function finderOf(times: typeof NEVER, beforeRead = async (): Promise<void> => {}): EventFinder {
-  const scan: EventLog['scan'] = async function* ({ partition, before }, { keeps }) {
+  const scan: EventLog['scan'] = async function* ({ partition, before }, { keeps, pace }) {
     for (let ms = before.ms - 1; ; ms--) {
       await beforeRead();
       const at = { ms, seq: 0, partition };
       const item = itemAt(at, { content: { kind: 'string', text: 'other' }, details: NO_DETAILS }, 'shop');
-      yield { items: (await keeps(item)) ? [item] : [], before: at, covered: 1, archiveBytes: 0 };
+      yield { items: (await paced(keeps(item), pace)) ? [item] : [], before: at, covered: 1, archiveBytes: 0 };
     }
   };
   const log = { scan, ends: async () => [END], expiredUntilMs: async () => null };
@@ -56,10 +57,10 @@ test('work goes on for 2 ms, and rests after each such slice', async () => {
   const rests = [];
   for (const workMs of [0, 1, 1, 1, 1]) {
     vi.advanceTimersByTime(workMs);
-    const paced = pace();
+    const pause = pace();
     rests.push(vi.getTimerCount());
     await vi.runAllTimersAsync();
-    await paced;
+    await pause;
   }
   expect(rests).toEqual([1, 0, 1, 0, 1]);
 });

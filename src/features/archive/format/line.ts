@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { free } from './free.ts';
 import { escapeInto, maxEscapedBytes } from './json-escapes.ts';
-import { msOf, splitItemId } from '../../../model/log-id.ts';
+import { type IdRange, isAfter, type LogId, msOf, splitItemId } from '../../../model/log-id.ts';
 
 /** What the index needs of an item. `source` is empty if the content expired before the item was archived. */
 export type ItemKey = {
@@ -126,6 +126,23 @@ export function splitLines(block: Buffer): Line[] {
     lines.push({ id, partition, bytes: block.subarray(at, end) });
   }
   return lines;
+}
+
+/** How many elements of a list come before the first for which `isReached` is true, as it is for all later ones. */
+export function countBefore<T>(sorted: readonly T[], isReached: (element: T) => boolean): number {
+  let low = 0;
+  for (let high = sorted.length; low < high;) {
+    const middle = (low + high) >> 1;
+    if (isReached(sorted[middle] as T)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
+
+/** Those of the lines of a segment's block that are in a range. */
+export function linesIn(lines: readonly Line[], { after, last }: IdRange): Line[] {
+  const countUpTo = (end: LogId): number => countBefore(lines, ({ id }) => isAfter(id, end));
+  return lines.slice(countUpTo(after), countUpTo(last));
 }
 
 /** Names of sources contain no space. */

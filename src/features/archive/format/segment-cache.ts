@@ -5,7 +5,7 @@ import { inTime, TooLate } from '../../../lib/object-store/in-time.ts';
 import { type FileReader, openSegment } from './file-reader.ts';
 import type { FileStore } from '../../../lib/object-store/file-store.ts';
 import { type IdRange, isAfter, type LogId } from '../../../model/log-id.ts';
-import type { ItemKey, Line } from './line.ts';
+import { countBefore, type ItemKey, type Line, linesIn } from './line.ts';
 import type { Segment } from './names.ts';
 import type { AboutSegment, Block } from './table.ts';
 
@@ -36,17 +36,6 @@ const loadingCache = <T extends object>(maxSize: number, sizeOf: (value: T) => n
     ignoreFetchAbort: true,
   });
 
-/** How many elements of a list come before the first for which `isReached` is true, as it is for all later ones. */
-function countBefore<T>(sorted: readonly T[], isReached: (element: T) => boolean): number {
-  let low = 0;
-  for (let high = sorted.length; low < high;) {
-    const middle = (low + high) >> 1;
-    if (isReached(sorted[middle] as T)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
-}
-
 export class SegmentCache {
   readonly #files: FileStore;
   readonly #limited = pLimit(READS_AT_ONCE);
@@ -69,9 +58,7 @@ export class SegmentCache {
       ({ last }, i, all) => isAfter(last, range.after) && isAfter(range.last, all[i - 1]?.last ?? segment.after),
     );
     for (const block of order === 'asc' ? blocks : blocks.toReversed()) {
-      const all = await this.#linesOf(segment, reader, block);
-      const countUpTo = (last: LogId): number => countBefore(all, ({ id }) => isAfter(id, last));
-      const lines = all.slice(countUpTo(range.after), countUpTo(range.last));
+      const lines = linesIn(await this.#linesOf(segment, reader, block), range);
       yield order === 'asc' ? lines : lines.toReversed();
     }
   }

@@ -21,16 +21,16 @@ import { type EventLog, justAfter, type ScanOptions, type ScanRange, type Slice 
 import { paced, textOf, type Work } from '../../search/work.ts';
 import { itemsKey } from '../../../redis/data/keys.ts';
 import { allPartitions, type Shards } from '../../../redis/data/shards.ts';
-import { itemOf, rawEntry, readExpired, type StoredEntry } from '../../../redis/data/stream-entry.ts';
+import { itemOf, rawEntry, readExpired, type StoredEntry, type StreamEntry } from '../../../redis/data/stream-entry.ts';
 import { retryRead } from '../../delivery/redis/retry-read.ts';
-import { type Logs, MAX_ENTRIES_PER_READ, readStored, redisLogs } from '../../items/redis/read/read-log.ts';
+import { type Logs, MAX_ENTRIES_PER_READ, readPart, redisLogs } from '../../items/redis/read/read-log.ts';
 import { entryOf } from './archived-entry.ts';
 import type { ArchiveObserver } from './archived-items.ts';
 import { Catalog, ifOfFiles } from './catalog.ts';
 import { GatheredFiles, GatheredScan } from './gathered-scan.ts';
 import { existing } from './index-entries.ts';
 import { scanSegment } from './segment-scan.ts';
-import { divide, readWatermarks, type Watermarks } from './watermarks.ts';
+import { divide, jointWatermarks, type Watermarks } from './watermarks.ts';
 
 /** A page of a list needs few entries of each partition. */
 const FIRST_ENTRIES_PER_READ = 4;
@@ -51,22 +51,41 @@ type Step = Omit<Slice, 'before'> & { readonly last: string };
 
 const NOTHING = { items: [], covered: 0, archiveBytes: 0 };
 
-function* itemInSteps(stored: StoredEntry, partition: number): Work<Item> {
+/** An entry that is not small stays as Redis has it, so that it is unpacked between two pauses. It is null if it was erased. */
+type Found = StreamEntry | { readonly id: string; readonly stored: StoredEntry | null };
+
+const idIn = (found: Found): string => ('id' in found ? found.id : found[0]);
+
+function* textEntryOf(stored: StoredEntry): Work<StreamEntry> {
   const [id, fields] = rawEntry(stored);
   const texts: string[] = [];
   for (const field of fields) texts.push(typeof field === 'string' ? field : yield* textOf(field));
-  return itemOf([id, texts], partition);
+  yield;
+  return [id, texts];
+}
+
+function* keptOf(entries: readonly Found[], partition: number, keeps: ScanOptions['keeps']): Work<Item[]> {
+  const kept: Item[] = [];
+  for (const found of entries) {
+    const entry = 'id' in found ? found.stored && (yield* textEntryOf(found.stored)) : found;
+    const item = entry && itemOf(entry, partition);
+    if (item !== null && (yield* keeps(item))) kept.push(item);
+    yield;
+  }
+  return kept;
 }
 
 export class RedisEventLog implements EventLog {
   readonly #deps: Deps;
   readonly #inRedis: Logs;
   readonly #gathered: GatheredFiles | null;
+  readonly #marksOf: ReturnType<typeof jointWatermarks>;
   #distrustedUntilMs = 0;
 
   constructor(deps: Deps) {
     this.#deps = deps;
     this.#inRedis = redisLogs(deps.shards.keyspace);
+    this.#marksOf = jointWatermarks(deps.shards);
     this.#gathered = deps.files && new GatheredFiles(deps.files);
   }
 
@@ -93,7 +112,6 @@ export class RedisEventLog implements EventLog {
     const readCatalog = (id: string, most: number): Promise<Segment[]> =>
       this.#inCatalog(partition, (catalog) => catalog.after(id, most));
     const gathered = hasTerms && this.#gathered ? new GatheredScan(this.#gathered, readCatalog, options) : null;
-    let count = FIRST_ENTRIES_PER_READ;
     for (let last = idBefore(idOf(before)); isAfter(last, idOf(after));) {
       const { expired, trimmed, sealed } = await this.#marks(partition);
       // Filters spare Redis the reading of what is in segments, long before it is trimmed.
@@ -103,12 +121,9 @@ export class RedisEventLog implements EventLog {
       if (isEmpty(archived) && isEmpty(inRedis)) return;
       const steps = isEmpty(inRedis)
         ? this.#stepsInArchive(partition, archived, trimmed, options, gathered)
-        : [await this.#stepInLog(partition, inRedis, count, options)];
+        : this.#stepsInLog(partition, inRedis, options);
       for await (const { last: rest, ...slice } of steps) {
         last = rest;
-        // Redis copies all entries that are asked for, also if only few of them fit into the reply.
-        count =
-          slice.covered < count ? Math.max(1, Math.floor(slice.covered)) : Math.min(MAX_ENTRIES_PER_READ, 2 * count);
         // The id before one with the sequence 0 has a number that no cursor holds.
         const { ms, seq } = positionOf(last, partition);
         const archiveBytes = slice.archiveBytes + (gathered?.takeBytes() ?? 0);
@@ -121,6 +136,18 @@ export class RedisEventLog implements EventLog {
     }
   }
 
+  /** The steps through a range of the log. They end early if it is trimmed meanwhile. */
+  async *#stepsInLog(partition: number, { after, last }: IdRange, options: ScanOptions): AsyncGenerator<Step> {
+    for (let count = FIRST_ENTRIES_PER_READ; isAfter(last, after);) {
+      const step = await this.#stepInLog(partition, { after, last }, count, options);
+      yield step;
+      if (step.last === last) return;
+      last = step.last;
+      // Redis also copies the first entry that does not fit into the reply.
+      count = step.covered < count ? Math.max(1, step.covered) : Math.min(MAX_ENTRIES_PER_READ, 2 * count);
+    }
+  }
+
   async #stepInLog(partition: number, range: IdRange, count: number, { keeps, pace }: ScanOptions): Promise<Step> {
     await pace();
     const { keyspace } = this.#deps.shards;
@@ -128,23 +155,23 @@ export class RedisEventLog implements EventLog {
       (await redis.xrangeBuffer(itemsKey(keyspace, partition), id, id, 'COUNT', 1))[0] ?? null;
     const wanted = { partition, first: range.last, last: `(${range.after}`, count, maxBytes: BYTES_PER_READ };
     const { entries, isLast, isOvertaken } = await this.#read(partition, async (redis) => {
-      const part = await readStored(redis, keyspace, { ...wanted, order: 'desc' });
-      const whole = await Promise.all(
-        part.entries.map(async (entry) => (entry.length === 2 ? entry : readLarge(redis, entry[0].toString()))),
-      );
-      const found = part.entries.map(([id], i) => ({ id: id.toString(), entry: whole[i] ?? null }));
+      const part = await readPart(redis, keyspace, { ...wanted, order: 'desc' }, (entry) => ({
+        id: entry[0].toString(),
+        stored: entry.length === 2 ? entry : null,
+      }));
+      // Only the first can be too large for the reply.
+      const [first] = part.entries;
+      const large = first !== undefined && 'id' in first && first.stored === null ? first : null;
+      if (large !== null) large.stored = await readLarge(redis, large.id);
       // Entries that are missing may have been trimmed since the marks were read.
-      const mayLack = part.isLast || whole.includes(null);
-      const trimmed = mayLack ? (await readWatermarks(redis, keyspace, partition)).trimmed : NO_ID;
-      return { entries: found, isLast: part.isLast, isOvertaken: isAfter(trimmed, range.after) };
+      const mayLack = part.isLast || large?.stored === null;
+      const trimmed = mayLack ? (await this.#marksOf(redis, partition)).trimmed : NO_ID;
+      return { ...part, isOvertaken: isAfter(trimmed, range.after) };
     });
     if (isOvertaken) return { ...NOTHING, last: range.last };
-    const items: Item[] = [];
-    for (const { entry } of entries) {
-      const item = entry && (await paced(itemInSteps(entry, partition), pace));
-      if (item !== null && (await keeps(item))) items.push(item);
-    }
-    const last = isLast ? range.after : idBefore(entries.at(-1)?.id ?? range.last);
+    const items = await paced(keptOf(entries, partition, keeps), pace);
+    const oldest = entries.at(-1);
+    const last = isLast ? range.after : idBefore(oldest === undefined ? range.last : idIn(oldest));
     return { ...NOTHING, items, covered: entries.length, last };
   }
 
@@ -173,19 +200,14 @@ export class RedisEventLog implements EventLog {
       segment = await this.#segmentWith(partition, last);
       const skip = await gathered?.skip(segment, range);
       if (skip) return yield { ...NOTHING, ...skip };
-      const items = new Map<string, Item>();
-      const keeps = (line: ArchivedItem): Promise<boolean> => {
-        const item = itemOf(entryOf(line), partition);
-        items.set(line.id, item);
-        return options.keeps(item);
-      };
+      const itemIn = (line: ArchivedItem): Item => itemOf(entryOf(line), partition);
+      const keeps = (line: ArchivedItem): Work<boolean> => options.keeps(itemIn(line));
       for await (const step of scanSegment(files, segment, range, options, keeps)) {
         const { kept, damage, covered, archiveBytes } = step;
         if (damage !== undefined) return yield unreadable(damage, step.last);
         const found = await this.#read(partition, (redis) => existing(redis, shards.keyspace, kept));
         last = step.last;
-        yield { items: found.map((line) => items.get(line.id) as Item), covered, archiveBytes, last };
-        items.clear();
+        yield { items: found.map(itemIn), covered, archiveBytes, last };
       }
     } catch (error) {
       if (!(error instanceof FileError)) throw error;
@@ -209,7 +231,7 @@ export class RedisEventLog implements EventLog {
   }
 
   #marks(partition: number): Promise<Watermarks> {
-    return this.#read(partition, (redis) => readWatermarks(redis, this.#deps.shards.keyspace, partition));
+    return this.#read(partition, (redis) => this.#marksOf(redis, partition));
   }
 
   #read<T>(partition: number, read: (redis: Redis) => Promise<T>): Promise<T> {

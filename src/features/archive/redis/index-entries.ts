@@ -4,7 +4,7 @@ import type { Redis } from 'ioredis';
 import type { ItemKey } from '../format/line.ts';
 import { Identity } from '../../../model/content.ts';
 import { holdWrites } from '../../../redis/connection/connect.ts';
-import { checkBuckets } from '../../../redis/data/kept-counts.ts';
+import { checkBuckets, MAX_SINGLE_READS } from '../../../redis/data/kept-counts.ts';
 import { indexKey, type Keyspace, packedDigests, placementOf } from '../../../redis/data/keys.ts';
 
 const READ_BUCKETS = readFileSync(new URL('read-buckets.lua', import.meta.url), 'utf8');
@@ -14,8 +14,6 @@ const BUCKETS_PER_READ = 16;
 const KEYS_PER_READ = 1_000;
 /** A script takes less than a millisecond for them, also if their buckets are full. */
 const KEYS_PER_SCRIPT = 128;
-/** So few commands cost less than a script. */
-const MAX_SINGLE_READS = 2;
 
 export const bucketOf = (keyspace: Keyspace, digest: string): number =>
   placementOf(keyspace, new Identity(digest)).bucket;

@@ -21,12 +21,10 @@ import type { StreamEntry } from '../../../redis/data/stream-entry.ts';
 import type { LogPart, LogRange, Logs, ReadEntry } from '../../items/redis/read/read-log.ts';
 import { entryOf } from './archived-entry.ts';
 import { type ArchivedItems, HUGE_LINE_BYTES } from './archived-items.ts';
-import { divide, jointWatermarks, readAllWatermarks, readWatermarks, type Watermarks } from './watermarks.ts';
+import { divide, jointWatermarks, type Watermarks } from './watermarks.ts';
 
 /** Of the entries for subscriptions that one partition gives at a time. */
 const PAGE_BYTES = 1024 * 1024;
-/** So few commands cost less than a script. */
-const MAX_SINGLE_READS = 2;
 
 /** The ids between the bounds of XRANGE or XREVRANGE. */
 function idsOf({ order, first, last }: LogRange): IdRange {
@@ -38,14 +36,12 @@ function idsOf({ order, first, last }: LogRange): IdRange {
 const archivedBy = (marks: Watermarks): IdRange => divide({ after: NO_ID, last: MAX_ID }, marks).archived;
 
 export class ReadThrough {
-  readonly #shards: Pick<Shards, 'keyspace' | 'isCluster'>;
   readonly #archive: ArchivedItems;
   readonly #marksOf: ReturnType<typeof jointWatermarks>;
   /** The last `trimmed` that was seen for each partition. Before it, reading the log first would be wasted. */
   readonly #trimmed = new Map<number, string>();
 
   constructor(shards: Pick<Shards, 'keyspace' | 'isCluster'>, archive: ArchivedItems) {
-    this.#shards = shards;
     this.#archive = archive;
     this.#marksOf = jointWatermarks(shards);
   }
@@ -150,10 +146,7 @@ export class ReadThrough {
     const waitMs = recent.length === positions.length ? blockMs : undefined;
     const [stored, marks] = await Promise.all([
       recent.length === 0 ? [] : inRedis.after(redis, recent, count, waitMs),
-      this.#allMarks(
-        redis,
-        positions.map(({ partition }) => partition),
-      ),
+      Promise.all(positions.map(({ partition }) => this.#marks(redis, partition))),
     ]);
     const isInRedis = ({ id }: LogPosition, i: number): boolean => !isAfter((marks[i] as Watermarks).trimmed, id);
     if (recent.length === positions.length && positions.every(isInRedis)) return stored;
@@ -183,17 +176,8 @@ export class ReadThrough {
     return divide(range, await this.#marks(redis, partition)).archived;
   }
 
-  async #allMarks(redis: Redis, partitions: readonly number[]): Promise<Watermarks[]> {
-    const { keyspace, isCluster } = this.#shards;
-    if (isCluster || partitions.length <= MAX_SINGLE_READS)
-      return Promise.all(partitions.map((one) => this.#marks(redis, one)));
-    const all = await readAllWatermarks(redis, keyspace, partitions);
-    for (const [i, { trimmed }] of all.entries()) this.#trimmed.set(partitions[i] as number, trimmed);
-    return all;
-  }
-
   async #marks(redis: Redis, partition: number): Promise<Watermarks> {
-    const marks = await readWatermarks(redis, this.#shards.keyspace, partition);
+    const marks = await this.#marksOf(redis, partition);
     this.#trimmed.set(partition, marks.trimmed);
     return marks;
   }

@@ -3,7 +3,7 @@ import { FileError } from '../../../lib/object-store/errors.ts';
 import { openSegment } from '../format/file-reader.ts';
 import type { FileStore } from '../../../lib/object-store/file-store.ts';
 import { type IdRange, isAfter, isIn, latest, splitItemId } from '../../../model/log-id.ts';
-import { type ArchivedItem, itemIn, itemWith, type Line } from '../format/line.ts';
+import { type ArchivedItem, itemIn, itemWith, type Line, linesIn } from '../format/line.ts';
 import type { Segment } from '../format/names.ts';
 import { inTime } from '../../../lib/object-store/in-time.ts';
 import type { Block } from '../format/table.ts';
@@ -28,7 +28,7 @@ export async function* scanSegment(
   segment: Segment,
   range: IdRange,
   { terms, originTerms, pace }: Omit<ScanOptions, 'keeps'>,
-  keeps: (item: ArchivedItem) => Promise<boolean>,
+  keeps: (item: ArchivedItem) => Work<boolean>,
 ): AsyncGenerator<SegmentStep, void> {
   let readBytes = 0;
   const read: FileStore['read'] = async (name, at, length) => {
@@ -68,19 +68,21 @@ export async function* scanSegment(
     const before = lastIn(blocks[blocks.indexOf(block) - 1]);
     const lines: Line[] | FileError = await reader.lines(block).catch(whenDamaged);
     if (lines instanceof FileError) return yield { ...stepTo(before), damage: lines };
-    const kept: ArchivedItem[] = [];
-    for (const line of lines.toReversed()) {
-      const item = isIn(line.id, range) ? await paced(itemInSteps(line), pace) : null;
-      if (item !== null && (await keeps(item))) kept.push(item);
-    }
-    yield stepTo(before, kept);
+    yield stepTo(before, await paced(keptOf(linesIn(lines, range).toReversed(), keeps), pace));
   }
   if (isAfter(last, latest(segment.after, range.after))) yield stepTo(segment.after);
 }
 
-function* itemInSteps(line: Line): Work<ArchivedItem> {
-  if (line.bytes.length <= NATIVE_STEP_LENGTH) return itemIn(line);
-  return itemWith(line, yield* stringsIn(yield* textOf(line.bytes)));
+function* keptOf(lines: readonly Line[], keeps: (item: ArchivedItem) => Work<boolean>): Work<ArchivedItem[]> {
+  const kept: ArchivedItem[] = [];
+  for (const line of lines) {
+    const isLong = line.bytes.length > NATIVE_STEP_LENGTH;
+    const item = isLong ? itemWith(line, yield* stringsIn(yield* textOf(line.bytes))) : itemIn(line);
+    if (isLong) yield;
+    if (yield* keeps(item)) kept.push(item);
+    yield;
+  }
+  return kept;
 }
 
 function whenDamaged(error: unknown): FileError {

@@ -4,7 +4,7 @@ import type { z } from 'zod';
 import { PUSH_CALLER } from '../../../features/auth/keyring.ts';
 import { countAttempts, noteAttempts } from '../../../features/history/attempts.ts';
 import { ServiceFailure } from '../../../model/errors.ts';
-import { joinPieces } from '../../../model/item.ts';
+import { joinPieces, timeText } from '../../../model/item.ts';
 import type { LocalPull, PulledOriginal } from '../../../features/push-request/pulled-items.ts';
 import { DEFERS_HEADER, isDeferred } from '../../../features/delivery/deferred-content.ts';
 import { isLongPoll } from '../../../features/delivery/deliveries.ts';
@@ -260,7 +260,7 @@ function deliveryJson(
   isFirst: boolean,
 ): Piece[] {
   const { receipt, attemptNumber, leasedUntilMs, isRetry, freshness, outdatedBy } = delivery;
-  const leasedUntil = new Date(leasedUntilMs).toISOString();
+  const leasedUntil = timeText(Math.floor(leasedUntilMs));
   const redelivered = isRetry ? '"redelivered":true,' : '';
   const compared = freshness === undefined ? '' : `${JSON.stringify({ freshness, outdatedBy }).slice(1, -1)},`;
   const start = `{"receipt":"${receipt}","attempt":${attemptNumber},"leasedUntil":"${leasedUntil}",${redelivered}${compared}"item":`;

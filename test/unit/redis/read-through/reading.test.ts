@@ -14,13 +14,14 @@ import { Catalog, memberOf } from '../../../../src/features/archive/redis/catalo
 import { RedisEventLog } from '../../../../src/features/archive/redis/event-log.ts';
 import { existing, indexEntries } from '../../../../src/features/archive/redis/index-entries.ts';
 import { ReadThrough } from '../../../../src/features/archive/redis/read-through.ts';
-import { countsKey, indexKey } from '../../../../src/redis/data/keys.ts';
+import { indexKey } from '../../../../src/redis/data/keys.ts';
 import { type LogReader, redisLogReader } from '../../../../src/redis/data/log-reader.ts';
 import type { Shard } from '../../../../src/redis/data/shards.ts';
 import { type LogRange, redisLogs } from '../../../../src/features/items/redis/read/read-log.ts';
 import { BEGINNING, type ScanOptions } from '../../../../src/features/search/event-log.ts';
 import type { TermLists } from '../../../../src/features/search/query.ts';
 import { useFakeTime } from '../../../support/fake-time.ts';
+import { keepsAll } from '../../../support/memory-event-log.ts';
 import { MemoryFiles } from '../../../support/memory-files.ts';
 import { singleShard } from '../../../support/open-store.ts';
 import { queryOf } from '../../../support/query.ts';
@@ -125,9 +126,7 @@ async function partition(itemOf = itemNumber) {
   };
   const slicesOf = (options: Partial<ScanOptions> = {}) => {
     const range = { partition: 0, after: BEGINNING, before: { ms: 99, seq: 0 } };
-    return Array.fromAsync(
-      events.scan(range, { terms: [[]], keeps: async () => true, pace: async () => {}, ...options }),
-    );
+    return Array.fromAsync(events.scan(range, { terms: [[]], keeps: keepsAll, pace: async () => {}, ...options }));
   };
   const scan = async (terms: TermLists = [[]]) => {
     const slices = await slicesOf({ terms });
@@ -317,9 +316,9 @@ describe('a list of events', () => {
 
   test('goes on in the new file if a sweep replaces the segment between two blocks', async () => {
     const { replaceWhenRead, slicesOf } = await partition();
-    const keeps: ScanOptions['keeps'] = async ({ id }) => {
+    const keeps: ScanOptions['keeps'] = ({ id }) => {
       if (msOf(id) === 7) replaceWhenRead(1);
-      return true;
+      return keepsAll();
     };
     expect(numbersIn((await slicesOf({ keeps })).flatMap(({ items }) => items))).toEqual(from(14, 1));
   });
@@ -330,7 +329,7 @@ describe('a list of events', () => {
     for (const n of from(1, 4)) writer.add(itemNumber(n));
     segments[0] = await storeSegment(files, writer, { ...segments[0]!, expired: NO_ID }, 1);
     const range = { partition: 0, after: { ms: 1, seq: 0 }, before: { ms: 4, seq: 0 } };
-    const slices = events.scan(range, { terms: [[]], keeps: async () => true, pace: async () => {} });
+    const slices = events.scan(range, { terms: [[]], keeps: keepsAll, pace: async () => {} });
     expect(numbersIn((await Array.fromAsync(slices)).flatMap(({ items }) => items))).toEqual([3, 2]);
   });
 
@@ -385,7 +384,7 @@ describe('a list of events', () => {
     const shards = singleShard({ pages: redis } as Shard, KEYSPACE);
     const events = new RedisEventLog({ shards, files: null, observer, deadlineMs: 0 });
     const range = { partition: 0, after: BEGINNING, before: { ms: 99, seq: 0 } };
-    const options = { terms: queryOf('4711', 'whole').terms, keeps: async () => true, pace: async () => {} };
+    const options = { terms: queryOf('4711', 'whole').terms, keeps: keepsAll, pace: async () => {} };
     const slices = await Array.fromAsync(events.scan(range, options));
 
     expect(numbersIn(slices.flatMap(({ items }) => items))).toEqual(from(14, 9));
@@ -398,7 +397,7 @@ describe('a list of events', () => {
     [[null, null, null], null],
   ])('knows of the latest expiry in any partition: %j', async (marks, untilMs) => {
     const keyspace = { ...KEYSPACE, partitions: 3 };
-    const pages = { hget: async (key: string) => marks.find((_, n) => key === countsKey(keyspace, n)) };
+    const pages = { eval: async () => marks.map((id) => `${id ?? NO_ID} 0-0 0-0 0`).join('\n') };
     const shards = singleShard({ pages } as unknown as Shard, keyspace);
     const events = new RedisEventLog({ shards, files: null, observer: { archiveFailed() {} }, deadlineMs: 0 });
     expect(await events.expiredUntilMs()).toBe(untilMs);

@@ -16,11 +16,13 @@ import { countsKey, indexKey, itemsKey, ownItemsKey, partitionOf, placementOf } 
 import { spaceOf } from '../../../../model/space.ts';
 import { allPartitions, readEach, type Shards } from '../../../../redis/data/shards.ts';
 import { listItems } from './item-list.ts';
-import type { Logs } from './read-log.ts';
+import { type Logs, readSome } from './read-log.ts';
 
 /** A page takes up to 16 MiB while it is read. */
 const MAX_LISTINGS = 4;
 export const MAX_WAITING_LISTINGS = 200;
+/** Each can have the size of the largest content. */
+const SINGLE_READS_AT_ONCE = 16;
 
 export class RedisItemStore implements ItemStore {
   readonly hasOldDigests: () => boolean;
@@ -46,6 +48,17 @@ export class RedisItemStore implements ItemStore {
     // Also for items of other spaces, so that both take the same time.
     const expired = await this.#readIn(partition, (redis) => readExpiredOf(redis, this.#shards.keyspace, partition));
     return isBefore(expired, position) ? null : expiredItemAt(position);
+  }
+
+  /** Like `find` for the first of these positions of a partition: for at least one, and for as many as take little memory. */
+  async findSome(partition: number, positions: readonly ItemPosition[]): Promise<(Item | ExpiredItem | null)[]> {
+    const log = itemsKey(this.#shards.keyspace, partition);
+    const entries = await this.#readIn(partition, (redis) =>
+      readSome(redis, log, positions.map(idOf), SINGLE_READS_AT_ONCE),
+    );
+    return Promise.all(
+      entries.map(async (entry, i) => (entry ? itemOf(entry, partition) : this.find(positions[i] as ItemPosition))),
+    );
   }
 
   async lookup(identity: Identity): Promise<Item | ExpiredItem | null> {

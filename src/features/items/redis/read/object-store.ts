@@ -4,6 +4,7 @@ import { lengthOf } from '../../../../model/content.ts';
 import { type ItemPosition, parseItemId, positionOf } from '../../../../model/log-id.ts';
 import { objectDigest, ownerOf } from '../../../../model/object-digest.ts';
 import type { ObjectCursor, ObjectStore, Version, VersionPage } from '../../../../model/ports.ts';
+import { holdWrites } from '../../../../redis/connection/connect.ts';
 import { withObjects } from '../../../../redis/data/ids-in-lua.ts';
 import { checkBuckets } from '../../../../redis/data/kept-counts.ts';
 import { HEAD_BUCKETS, partitionKeys, partitionOf } from '../../../../redis/data/keys.ts';
@@ -11,10 +12,11 @@ import { allPartitions, type Shards } from '../../../../redis/data/shards.ts';
 import { type ProofDeps, proven } from './confirmed-reads.ts';
 import { PAGE_BYTES } from './item-list.ts';
 import type { RedisItemStore } from './item-store.ts';
+import { MAX_ENTRIES_PER_READ } from './read-log.ts';
 
 const SCRIPT = withObjects(readFileSync(new URL('read-objects.lua', import.meta.url), 'utf8'));
-/** Of a page. Each can have the size of the largest content. */
-const ITEMS_AT_ONCE = 16;
+/** What stands for an object in the heads, in hexadecimal. */
+const FIELD = /.{24}/g;
 /** A page ends after so many erased versions, or objects without a newest one. */
 const MAX_SKIPPED = 5_000;
 
@@ -88,8 +90,10 @@ export class RedisObjectStore implements ObjectStore {
     let [bytes, skipped] = [0, 0];
     for await (const steps of parts) {
       while (steps.length > 0) {
-        const some = steps.splice(0, Math.min(ITEMS_AT_ONCE, limit - versions.length));
-        const read = await Promise.all(some.map(async ({ entry }) => entry && this.#versionAt(entry)));
+        const read = await this.#firstVersionsOf(
+          steps.slice(0, Math.min(MAX_ENTRIES_PER_READ, limit - versions.length)),
+        );
+        const some = steps.splice(0, read.length);
         for (const [i, version] of read.entries()) {
           if (version === null) skipped++;
           else versions.push(version);
@@ -100,6 +104,20 @@ export class RedisObjectStore implements ObjectStore {
       }
     }
     return { versions, next: null };
+  }
+
+  /** Those of the first steps, at least one. All are of one partition. A version is null if it is erased. */
+  async #firstVersionsOf(steps: readonly Step<unknown>[]): Promise<(Version | null)[]> {
+    const positions = steps.map(({ entry }) => entry?.position).filter((position) => position !== undefined);
+    const items = positions[0] === undefined ? [] : await this.#items.findSome(positions[0].partition, positions);
+    const versions: (Version | null)[] = [];
+    let next = 0;
+    for (const { entry } of steps) {
+      const item = entry && items[next++];
+      if (item === undefined) break;
+      versions.push(entry && item && { item, versionNumber: entry.versionNumber });
+    }
+    return versions;
   }
 
   async *#versionsOf(
@@ -120,15 +138,12 @@ export class RedisObjectStore implements ObjectStore {
     let last = after?.object ?? '';
     for (let partition = after?.partition ?? 0; partition < this.#shards.keyspace.partitions; partition++, last = '') {
       for (let bucket = last === '' ? 0 : bucketOf(last); bucket < HEAD_BUCKETS;) {
-        const [next, ...fields] = await this.#run(partition, 'objects', Buffer.from(owner, 'hex'), bucket, count);
-        const all = fields.map((field) => (field as Buffer).toString('hex'));
-        const objects = all.filter((one) => last === '' || inOrder(one, last) > 0).toSorted(inOrder);
+        const [next, fields] = await this.#run(partition, 'objects', Buffer.from(owner, 'hex'), bucket, count);
+        const all = ((fields as Buffer).toString('hex').match(FIELD) ?? []).map(sortKeyOf).toSorted();
+        const objects = all.filter((key) => last === '' || key > sortKeyOf(last)).map((key) => key.slice(2));
         while (objects.length > 0) {
-          const some = objects.splice(0, count);
-          const entries = await this.#newestOf(
-            partition,
-            some.map((one) => one + owner),
-          );
+          const some = objects.splice(0, Math.min(count, MAX_ENTRIES_PER_READ));
+          const entries = await this.#newestOf(partition, some.join(owner) + owner);
           yield some.map((object, i) => ({ entry: entries[i] ?? null, next: { partition, object } }));
         }
         bucket = Number(next);
@@ -136,9 +151,10 @@ export class RedisObjectStore implements ObjectStore {
     }
   }
 
-  async #newestOf(partition: number, objects: readonly string[]): Promise<(Entry | null)[]> {
-    const digests = objects.map((object) => Buffer.from(object, 'hex'));
-    return entriesIn(await this.#run(partition, 'newest', ...digests), partition);
+  /** `objects` are their digests, one after the other. */
+  async #newestOf(partition: number, objects: string): Promise<(Entry | null)[]> {
+    const [found] = await this.#run(partition, 'newest', Buffer.from(objects, 'hex'));
+    return entriesIn(String(found).split(' '), partition);
   }
 
   /** Null if it was erased meanwhile. */
@@ -152,6 +168,7 @@ export class RedisObjectStore implements ObjectStore {
       const { keyspace } = this.#shards;
       const { pages } = this.#shards.shardOf(partition);
       const [, , index = ''] = partitionKeys(keyspace, partition);
+      holdWrites(pages);
       const [reply] = await Promise.all([
         pages.callBuffer('EVAL', SCRIPT, 1, index, keyspace.buckets, ...args),
         checkBuckets(pages, keyspace, partition, keyspace.buckets),
@@ -166,7 +183,7 @@ export class RedisObjectStore implements ObjectStore {
   }
 }
 
-const entriesIn = (reply: readonly (Buffer | number)[], partition: number): (Entry | null)[] =>
+const entriesIn = (reply: readonly (Buffer | number | string)[], partition: number): (Entry | null)[] =>
   Array.from({ length: reply.length / 2 }, (_, i) => {
     const id = String(reply[2 * i]);
     return id === '' ? null : { position: positionOf(id, partition), versionNumber: Number(reply[2 * i + 1]) };
@@ -174,4 +191,5 @@ const entriesIn = (reply: readonly (Buffer | number)[], partition: number): (Ent
 
 /** Its third byte. */
 const bucketOf = (object: string): number => Number.parseInt(object.slice(4, 6), 16);
-const inOrder = (a: string, b: string): number => bucketOf(a) - bucketOf(b) || Number(a > b) - Number(a < b);
+/** Objects are listed by their bucket first. */
+const sortKeyOf = (object: string): string => object.slice(4, 6) + object;

@@ -7,10 +7,11 @@
 -- ARGV:
 --   1 buckets  of the index
 --   2 what     one of these, with its further arguments:
---     head     the digest of an object. Returns as `newest`, and the mark of the content with the highest version of its sender
---     newest   the digests of objects. Returns the id and number of the newest version of each; an empty id if there is none
---     objects  the end of the digests of a source, the first bucket of heads, and a count. Returns the next bucket, and then
---              the fields of whole buckets, at least so many unless they end
+--     head     the digest of an object. Returns the id and number of its newest version, and the mark of the content with the
+--              highest version of its sender. The id is empty if there is none
+--     newest   the digests of objects in one text. Returns one text with such an id and number for each, and spaces between them
+--     objects  the end of the digests of a source, the first bucket of heads, and a count. Returns the next bucket, and one text
+--              with the fields of whole buckets, at least so many unless they end
 --     history  the digest of an object, the highest number or 0, and a count. Returns the next number or 0, and then the id
 --              and number of each version, newest first; an empty id if it is gone
 
@@ -24,11 +25,12 @@ if what == 'head' then
   local head = readHead(index, ARGV[3])
   return { newestId(index, buckets, ARGV[3], head) or '', head.number, head.mark:sub(1, CONTENT_BYTES) .. highestOf(head) }
 elseif what == 'newest' then
-  for i = 3, #ARGV do
-    local head = readHead(index, ARGV[i])
-    found[#found + 1] = newestId(index, buckets, ARGV[i], head) or ''
-    found[#found + 1] = head.number
+  for at = 1, #ARGV[3], OBJECT_BYTES do
+    local object = ARGV[3]:sub(at, at + OBJECT_BYTES - 1)
+    local head = readHead(index, object)
+    found[#found + 1] = string.format('%s %.0f', newestId(index, buckets, object, head) or '', head.number)
   end
+  return { table.concat(found, ' ') }
 elseif what == 'objects' then
   local owner, count = ARGV[3], tonumber(ARGV[5])
   found[1] = tonumber(ARGV[4])
@@ -36,6 +38,7 @@ elseif what == 'objects' then
     for _, field in ipairs(redis.call('HKEYS', headsKey(index, owner, found[1]))) do found[#found + 1] = field end
     found[1] = found[1] + 1
   end
+  return { found[1], table.concat(found, '', 2) }
 else
   local object, from, count, spent = ARGV[3], tonumber(ARGV[4]), tonumber(ARGV[5]), 0
   local newest = readHead(index, object).number
