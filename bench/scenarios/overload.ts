@@ -22,14 +22,24 @@ const SHORT_BURST = { webhooks: 1_800, giveUpMs: 10_000 };
 const FACTORS = [1, 2, 4];
 const QUIET_PER_SECOND = 2;
 const NORMAL_MS = 250;
+const DEPLOYMENTS = ['Sentinel', 'small'] as const;
+
+type Name = (typeof DEPLOYMENTS)[number];
+const partOf = (name: Name, load: number | 'burst'): string => `${name.toLowerCase()}-${load}`;
+const partsOf = (name: Name): string[] => ['burst' as const, ...FACTORS].map((load) => partOf(name, load));
 
 export const overload: Scenario = {
   name: 'overload',
   title: 'One source sends a short burst, and then 1, 2 and 4 times the capacity, beside a quiet one',
-  run: async (context) => [...(await measure('Sentinel', context)), ...(await measure('small', context))],
+  parts: DEPLOYMENTS.flatMap(partsOf),
+  async run(context) {
+    const figures: Figure[] = [];
+    for (const name of DEPLOYMENTS) if (partsOf(name).some(context.wants)) figures.push(...(await measure(name, context)));
+    return figures;
+  },
 };
 
-async function measure(name: 'Sentinel' | 'small', { workshop, say }: ScenarioContext): Promise<Figure[]> {
+async function measure(name: Name, { workshop, wants, say }: ScenarioContext): Promise<Figure[]> {
   const file = join(workshop.dir, 'sources.json');
   const source = { verify: { scheme: 'github', secretFile: 'sender.secret' } };
   writeFileSync(join(workshop.dir, 'sender.secret'), SECRET);
@@ -47,17 +57,18 @@ async function measure(name: 'Sentinel' | 'small', { workshop, say }: ScenarioCo
   const port = Number(portText);
   const loud = webhooksTo(host, 'loud');
   const [pid = 0] = pidsOf(stack.parts.filter((part) => /^(?:service|instance)/.test(part.name)));
+  const burstIfWanted = async (when: string): Promise<Figure[]> =>
+    wants(partOf(name, 'burst')) ? shortBurst(`${name}, ${when}`, port, loud) : [];
 
-  say(`${name}: a short burst`);
-  const figures = await shortBurst(`${name}, just started`, port, loud);
+  const figures = await burstIfWanted('just started');
   say(`${name}: the capacity`);
   await capacityOf(port, loud, SENDERS, WARM_UP_MS);
   const capacity = await capacityOf(port, loud, SENDERS, CAPACITY_MS);
-  figures.push(...(await shortBurst(`${name}, warm`, port, loud)), {
+  figures.push(...(await burstIfWanted('warm')), {
     what: `${name}: capacity, webhooks per second`,
     value: capacity,
   });
-  for (const factor of FACTORS) {
+  for (const factor of FACTORS.filter((one) => wants(partOf(name, one)))) {
     const idleMs = performance.now();
     await waitFor(() => hasArchived(archiverUrl, performance.now() - idleMs), {
       timeoutMs: 300_000,
