@@ -30,6 +30,8 @@ export type WorkerOptions = LeaseOptions & {
    * more of them. While a pull waits, another one begins only to carry results.
    */
   readonly lingerMs?: number;
+  /** While a pull is open: how much longer the next request should wait for more free slots. */
+  readonly spacingMs?: (load: Load) => number;
 };
 
 type Timer = ReturnType<typeof setTimeout>;
@@ -50,6 +52,7 @@ export class Worker<I> {
   /** Set while the latest request is young. */
   #gathering: Timer | null = null;
   readonly #lingerMs: number;
+  readonly #spacingMs: WorkerOptions['spacingMs'];
   /** Set from when the next request could begin; `over` once it has waited long enough. */
   #lingering: Timer | 'over' | undefined;
   #wakeTimer: Timer | undefined;
@@ -64,6 +67,7 @@ export class Worker<I> {
     this.#capacity = this.#concurrency * Math.floor(batch);
     this.#pace = pace;
     this.#lingerMs = options.lingerMs ?? 0;
+    this.#spacingMs = options.spacingMs;
     this.#signal = options.signal;
     this.#leases = new Leases(channel, { ...options, signal: this.#end.signal });
   }
@@ -116,6 +120,8 @@ export class Worker<I> {
   /** Pulls if a handler is idle. Results travel with the pull, or alone if there is none. */
   #startRequest(): void {
     if (this.#gathering !== null || this.#running.length === this.#concurrency || this.#lingers()) return;
+    const spacingMs = this.#pulls.size === 0 ? 0 : (this.#spacingMs?.(this.#load()) ?? 0);
+    if (spacingMs > 0) return this.#wakeAfter(spacingMs);
     const wanted = this.#wanted();
     if (wanted !== null) void this.#request(() => this.#pull(wanted));
     else if (this.#leases.hasUnsent) void this.#request(() => this.#leases.report());
@@ -142,9 +148,13 @@ export class Worker<I> {
     // The open pull brings the next item, be it fresh or a retry. The pull after it asks for all free slots.
     const isSpare = this.#lingerMs > 0 && load.askedRetries > 0 && !this.#leases.hasUnsent;
     if (typeof wanted !== 'number') return isSpare ? null : wanted;
-    clearTimeout(this.#wakeTimer);
-    this.#wakeTimer = setTimeout(() => this.#wake(), wanted);
+    this.#wakeAfter(wanted);
     return null;
+  }
+
+  #wakeAfter(ms: number): void {
+    clearTimeout(this.#wakeTimer);
+    this.#wakeTimer = setTimeout(() => this.#wake(), ms);
   }
 
   #load(): Load {

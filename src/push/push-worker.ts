@@ -161,7 +161,8 @@ export class PushWorker {
     const { concurrency, timeoutSeconds } = this.#endpoint;
     const { signal } = this.#stop;
     const fields = this.#writer.needsOriginal ? { original: true } : {};
-    const channel = channels.of(this.#name, fields, requestDigestOf(this.#endpoint), new Spread(this.#endpoint));
+    const spread = new Spread(this.#endpoint);
+    const channel = channels.of(this.#name, fields, requestDigestOf(this.#endpoint), spread);
     const pace = (load: Load) => this.#health.pace(load);
     // After a 401, it fetches a token and sends the request for the second time.
     const longestSeconds = this.#tokens ? 2 * (timeoutSeconds + TOKEN_TIMEOUT_SECONDS) : timeoutSeconds;
@@ -170,6 +171,7 @@ export class PushWorker {
       signal,
       pace,
       lingerMs: LINGER_MS,
+      spacingMs: (load: Load) => spread.spacingMs(load),
       leaseSeconds: longestSeconds + LEASE_MARGIN_SECONDS,
     };
     const push = (delivery: Pushed): Promise<void> =>

@@ -87,11 +87,14 @@ export class ServiceChannels {
         action === 'pull' && signal !== undefined ? this.#localPull?.(name, body, signal, requestDigest) : null;
       if (local) return local.then(readPulled, (error: unknown) => Promise.reject(unreachable(error)));
       const post = async (target: Target, share?: Share): Promise<unknown> => {
-        const text = JSON.stringify(share ? { ...body, ...spread?.limit(request as Wanted, share.count) } : body);
+        const limited = share && spread?.limit(request as Wanted, share.count);
+        const text = JSON.stringify({ ...body, ...limited });
         const all = share ? { ...headers, [SHARE_HEADER]: shareText(share) } : headers;
         try {
           const path = `/v1/subscriptions/${name}/${action}`;
-          return bodyOf(await this.#sendTo(target, 'POST', path, text, { ...call, headers: all }));
+          const given = bodyOf(await this.#sendTo(target, 'POST', path, text, { ...call, headers: all }));
+          if (limited && deliveriesIn(given).length < limited.max) spread?.noteShortPull();
+          return given;
         } catch (error) {
           if (signal?.aborted !== true) this.#instances.noteFailure(name, target);
           if (share) spread?.noteFailure();

@@ -1,5 +1,6 @@
 // Decides when the pulls of one subscription go to several instances in turn. Without a backlog, one instance costs less.
 import type { Wanted } from '../../client/leases.ts';
+import type { Load } from '../../client/worker.ts';
 import type { PulledItem } from '../features/push-request/pulled-items.ts';
 import type { Endpoint } from '../features/push-request/read-endpoints.ts';
 import type { Turn } from './instances.ts';
@@ -12,6 +13,10 @@ const MIN_SLOTS_OF_INSTANCE = 25;
 const AFTER_FAILURE_MS = 5_000;
 /** When the backlog is over, a pull that still waits makes its instance read every new item. */
 const WAIT_SECONDS = 1;
+/** A pull that takes longer is waiting for items, and perhaps for the results that the next request would bring. */
+const MAX_SPACING_MS = 250;
+/** After a pull that got less than it asked for, the backlog or `concurrency` is the limit, and not the cost of pulls. */
+const AFTER_SHORT_PULL_MS = 1_000;
 
 export class Spread {
   readonly #concurrency: number;
@@ -20,6 +25,8 @@ export class Spread {
   #turns = Math.floor(Math.random() * 1_000);
   #fromMs = 0;
   #untilMs = 0;
+  #spacedFromMs = 0;
+  #spacedUntilMs = 0;
 
   constructor({ concurrency, perSecond, needsOrder }: Pick<Endpoint, 'concurrency' | 'perSecond' | 'needsOrder'>) {
     this.#concurrency = concurrency;
@@ -37,10 +44,25 @@ export class Spread {
 
   /** What a pull asks of one of several instances. If it took all free slots, only one of them would work at a time. */
   limit({ max, waitSeconds = 0 }: Wanted, instances: number): Wanted {
+    const nowMs = performance.now();
+    if (nowMs >= this.#spacedFromMs) this.#spacedUntilMs = nowMs + MAX_SPACING_MS;
     return {
       max: Math.min(max, Math.ceil(this.#concurrency / instances)),
       waitSeconds: Math.min(waitSeconds, WAIT_SECONDS),
     };
+  }
+
+  /**
+   * See `WorkerOptions`. One instance responds to all open pulls together, so their slots get free together. Several do not, and
+   * without this wait the pulls would get smaller and smaller.
+   */
+  spacingMs({ free }: Pick<Load, 'free'>): number {
+    return free < MIN_SLOTS_OF_INSTANCE ? Math.max(0, this.#spacedUntilMs - performance.now()) : 0;
+  }
+
+  /** One of several instances has given fewer items than it was asked for. */
+  noteShortPull(): void {
+    [this.#spacedFromMs, this.#spacedUntilMs] = [performance.now() + AFTER_SHORT_PULL_MS, 0];
   }
 
   /** Large items do not count: the usual instance serves their contents, so two would read each. */

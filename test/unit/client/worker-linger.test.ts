@@ -73,3 +73,39 @@ test('an idle worker goes back to one pull for all its slots', async () => {
   end.abort();
   await Promise.all([openAfter(), running]);
 });
+
+test('while a pull is open, the next one waits for enough free slots, but no longer than `spacingMs` says', async () => {
+  useFakeTime();
+  const pulls: { max: number; respond: () => void }[] = [];
+  let receipts = 0;
+  const send: Channel['send'] = (action, body, { signal }) =>
+    new Promise((resolve) => {
+      if (action === 'settle') return resolve({ results: [] });
+      const { max } = body as { max: number };
+      const deliveries = Array.from({ length: max }, () => ({ receipt: `${receipts++}`, attempt: 1, item: {} }));
+      pulls.push({ max, respond: () => resolve({ deliveries, leaseSeconds: 600 }) });
+      signal?.addEventListener('abort', () => resolve({ deliveries: [], leaseSeconds: 600 }));
+    });
+  const handlers: (() => void)[] = [];
+  const end = new AbortController();
+  const untilMs = Date.now() + 250;
+  const spacingMs = ({ free }: { free: number }) => (free < 3 ? untilMs - Date.now() : 0);
+  const handle = () => new Promise<void>((resolve) => handlers.push(resolve));
+  const options = { concurrency: 8, spacingMs, signal: end.signal };
+  const running = new Worker({ name: 'shop', retry: DEFAULT_RETRY, send }, handle, options).run();
+  const askedAfter = async (finished: number, thenMs = 20): Promise<number[]> => {
+    for (const resolve of handlers.splice(0, finished)) resolve();
+    await vi.advanceTimersByTimeAsync(thenMs);
+    return pulls.map(({ max }) => max);
+  };
+  await askedAfter(0);
+  pulls.shift()?.respond();
+  await askedAfter(0);
+  expect(await askedAfter(1)).toEqual([1]);
+  expect(await askedAfter(2)).toEqual([1]);
+  expect(await askedAfter(1)).toEqual([1, 3]);
+  expect(await askedAfter(1)).toEqual([1, 3]);
+  expect(await askedAfter(0, 250)).toEqual([1, 3, 1]);
+  end.abort();
+  await Promise.all([askedAfter(8), running]);
+});

@@ -31,19 +31,15 @@ async function fourInstances(endpoint: object = {}, given: { items?: number; ite
     vi.useRealTimers();
     clock.mockRestore();
   });
-  const channel = channels.of(
-    'shop',
-    {},
-    undefined,
-    new Spread({ concurrency: 100, perSecond: undefined, ...endpoint }),
-  );
+  const spread = new Spread({ concurrency: 100, perSecond: undefined, ...endpoint });
+  const channel = channels.of('shop', {}, undefined, spread);
   const pulls = async (count = 4): Promise<string[]> => {
     seen.clear();
     for (let n = 0; n < count; n++) await channel.send('pull', { max: 100, waitSeconds: 20 }, {}).catch(() => {});
     return [...seen].toSorted();
   };
   expect(await pulls(1)).toEqual(AT_ONE);
-  return { state, pulls };
+  return { state, pulls, spread };
 }
 
 test('during a backlog, each instance gets its share of partitions and slots, and afterwards one gets all', async () => {
@@ -76,4 +72,21 @@ test('after a failure, pulls stay at one instance for a moment, and then the nex
   expect(await pulls()).toEqual(['c: all, 100 items, 20 s']);
   state.nowMs = 5_000;
   expect(await pulls()).toEqual(AT_FOUR.with(1, 'c: 1/4, 25 items, 1 s'));
+});
+
+test('a pull for few slots waits only while several instances give all that is asked for', async () => {
+  const { state, pulls, spread } = await fourInstances({}, { items: 25 });
+  const waitsMs = () => [24, 25].map((free) => spread.spacingMs({ free }));
+  expect(waitsMs()).toEqual([0, 0]);
+  await pulls(1);
+  state.nowMs = 100;
+  expect(waitsMs()).toEqual([150, 0]);
+  state.items = 24;
+  await pulls(1);
+  state.items = 25;
+  await pulls(1);
+  expect(waitsMs()).toEqual([0, 0]);
+  state.nowMs = 1_100;
+  await pulls(1);
+  expect(waitsMs()).toEqual([250, 0]);
 });
