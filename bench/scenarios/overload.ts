@@ -2,9 +2,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startSmallStack } from '../../stack/small-stack.ts';
-import { startStack } from '../../stack/stack.ts';
+import { type Stack, startStack } from '../../stack/stack.ts';
 import { waitFor } from '../../stack/wait.ts';
 import { capacityOf, isAcknowledged, offer, offerAside, send, type Sent, webhooksTo } from '../burst.ts';
+import { cpuSeconds } from '../cpu.ts';
 import { familyMegabytes } from '../footprint.ts';
 import type { Figure } from '../report.ts';
 import type { Scenario, ScenarioContext } from '../scenario.ts';
@@ -34,7 +35,8 @@ export const overload: Scenario = {
   parts: DEPLOYMENTS.flatMap(partsOf),
   async run(context) {
     const figures: Figure[] = [];
-    for (const name of DEPLOYMENTS) if (partsOf(name).some(context.wants)) figures.push(...(await measure(name, context)));
+    for (const name of DEPLOYMENTS)
+      if (partsOf(name).some(context.wants)) figures.push(...(await measure(name, context)));
     return figures;
   },
 };
@@ -63,11 +65,10 @@ async function measure(name: Name, { workshop, wants, say }: ScenarioContext): P
   const figures = await burstIfWanted('just started');
   say(`${name}: the capacity`);
   await capacityOf(port, loud, SENDERS, WARM_UP_MS);
+  const cpuAtCapacity = startCpuCount(stack);
   const capacity = await capacityOf(port, loud, SENDERS, CAPACITY_MS);
-  figures.push(...(await burstIfWanted('warm')), {
-    what: `${name}: capacity, webhooks per second`,
-    value: capacity,
-  });
+  figures.push({ what: `${name}: capacity, webhooks per second`, value: capacity }, ...cpuAtCapacity());
+  figures.push(...(await burstIfWanted('warm')));
   for (const factor of FACTORS.filter((one) => wants(partOf(name, one)))) {
     const idleMs = performance.now();
     await waitFor(() => hasArchived(archiverUrl, performance.now() - idleMs), {
@@ -78,8 +79,10 @@ async function measure(name: Name, { workshop, wants, say }: ScenarioContext): P
     say(`${name}: ${factor} times the capacity`);
     const quiet = await offerAside({ host, port, source: 'quiet', perSecond: QUIET_PER_SECOND, durationMs: BURST_MS });
     const endMs = performance.now() + BURST_MS;
+    const cpuInBurst = startCpuCount(stack);
     const [ofLoud, ofQuiet] = await Promise.all([offer(port, loud, factor * capacity, BURST_MS), quiet.sent]);
     const seconds = (performance.now() - endMs + BURST_MS) / 1_000;
+    const cpu = cpuInBurst();
     const isNormal = (sent: Sent): boolean => isAcknowledged(sent) && sent.tookMs < NORMAL_MS;
     await waitFor(async () => isNormal(await send(port, loud())), { timeoutMs: 60_000, what: 'it did not recover' });
     const acknowledged = ofLoud.filter(isAcknowledged).length;
@@ -93,9 +96,26 @@ async function measure(name: Name, { workshop, wants, say }: ScenarioContext): P
       { what: '… p99 of the quiet source, ms', value: p99Of(ofQuiet) },
       { what: '… seconds until it is normal again', value: (performance.now() - endMs) / 1_000 },
       { what: '… memory of an instance at the end, MB', value: familyMegabytes(pid) },
+      ...cpu,
     );
   }
   return figures;
+}
+
+const secondsOf = (pids: number[]): number => pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
+
+/** The load and nginx need more of the cores as the offer grows, and the service has only the rest. */
+function startCpuCount({ nginx, instances }: Pick<Stack, 'nginx' | 'instances'>): () => Figure[] {
+  const read = (): Record<string, number> => {
+    const { user, system } = process.cpuUsage();
+    return { load: (user + system) / 1e6, nginx: secondsOf(pidsOf([nginx])), instances: secondsOf(pidsOf(instances)) };
+  };
+  const [before, startedMs] = [read(), performance.now()];
+  return () =>
+    Object.entries(read()).map(([role, seconds]) => ({
+      what: `… CPU, % of a core: ${role}`,
+      value: (100_000 * (seconds - (before[role] ?? 0))) / (performance.now() - startedMs),
+    }));
 }
 
 async function shortBurst(name: string, port: number, next: () => Buffer): Promise<Figure[]> {
