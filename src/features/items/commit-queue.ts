@@ -82,6 +82,10 @@ export class CommitQueue {
     return this.#isFailing;
   }
 
+  get waitsForMemory(): boolean {
+    return !this.#withoutMemory.isEmpty;
+  }
+
   /** The expected wait of this sender's next save: the number of full batches before it, times their average duration. */
   waitMsOf(sender: string): number {
     const { size, lanes } = this.#saves;

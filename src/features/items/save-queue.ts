@@ -102,7 +102,9 @@ export class SaveQueue {
    * which webhooks must go on to be held.
    */
   isBehind(sender: string): boolean {
-    const isFreeingMemory = this.#lacksMemory && this.#deps.clock.nowMs() - this.#savedMs < MAX_MEMORY_WAIT_MS;
+    // Also after a success: further saves then join those that still wait, and no reply of the store shows that.
+    const lacksMemory = this.#lacksMemory || this.#queues.values().some((queue) => queue.waitsForMemory);
+    const isFreeingMemory = lacksMemory && this.#deps.clock.nowMs() - this.#savedMs < MAX_MEMORY_WAIT_MS;
     if (isFreeingMemory && (this.#pendingOf.get(sender) ?? 0) >= ENOUGH_WITHOUT_MEMORY) return true;
     return this.#queues.values().some((queue) => queue.isBehind(sender));
   }

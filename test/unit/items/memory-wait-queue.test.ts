@@ -160,3 +160,15 @@ test('however memory comes and goes, all items are saved, and those of each send
   });
   await fc.assert(property, { numRuns: 60 });
 });
+
+test('a sender is still behind when the freed memory was enough for only some of its saves', async () => {
+  const { queue, save, state, clock } = fullStore();
+  const saves = Array.from({ length: 60 }, (_, i) => save(`${i}`, 5_000));
+  await clock.advance(50);
+  state.freeBytes = 50_000;
+  await clock.advance(100);
+  expect([state.saved.length > 0, queue.isBehind('shop'), queue.isBehind('bank')]).toEqual([true, true, false]);
+  state.freeBytes = 1_000_000;
+  await clock.advance(300);
+  expect([new Set(await Promise.all(saves)), queue.isBehind('shop')]).toEqual([new Set(['saved']), false]);
+});
