@@ -11,6 +11,7 @@ import {
   indexKey,
   itemsKey,
   keysOfSubscription,
+  partitionLockKey,
   placementOf,
 } from '../../src/redis/data/keys.ts';
 import { RedisItemErasure } from '../../src/features/erasure/redis/item-erasure.ts';
@@ -357,6 +358,33 @@ describe('many items at once', () => {
     expect(String(failure)).toMatch(/index does not name/);
     expect(await own.items.counts()).toMatchObject({ deleted: 490, stored: 2 });
     expect(new Set(await own.erasure.eraseAll(positions, ''))).toEqual(new Set(['absent']));
+  });
+
+  test('calls that wait share a step, and each keeps its own space and outcome', async () => {
+    const ofAcme = () => save(command(randomUUID(), { source: 'acme/shop' }));
+    const [ours, theirs, guarded] = [await save(command(randomUUID())), await ofAcme(), await ofAcme()];
+    let steps = 0;
+    const erasure = doubting([], () => void steps++);
+    const outcomes = await Promise.all([
+      erasure.erase(theirs, 'acme'),
+      erasure.erase(guarded, ''),
+      erasure.erase(ours, ''),
+      erasure.erase({ ms: 1, seq: 0, partition: 0 }, 'acme'),
+    ]);
+    expect({ outcomes, steps }).toEqual({ outcomes: ['erased', 'foreign', 'erased', 'absent'], steps: 1 });
+    expect(await store.items.find(guarded, 'acme')).not.toBeNull();
+  });
+
+  test('a call that always fails does not keep those that shared its step from their outcomes', async () => {
+    const keyspace = { prefix: `test-${randomUUID()}:`, partitions: 2, buckets: 1 };
+    await redis.set(partitionLockKey(keyspace, 1), 'moving');
+    const deps = { shards: onlyShard(redis, keyspace), observer: recordingObservers([]), deadlineMs: 600_000 };
+    const erasure = new RedisItemErasure({ ...deps, trimmedKeysAt: async () => [] });
+    const eraseIn = (partition: number) => erasure.erase({ ms: 1, seq: 0, partition });
+    const [first, moving, last] = [eraseIn(0), eraseIn(1), erasure.erase({ ms: 2, seq: 0, partition: 0 })];
+    expect(await Promise.all([first, last])).toEqual(['absent', 'absent']);
+    await redis.del(partitionLockKey(keyspace, 1));
+    expect(await moving).toBe('absent');
   });
 
   test('expired items are found among others, and only those of the space', async () => {

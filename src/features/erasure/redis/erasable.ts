@@ -91,8 +91,10 @@ async function findTrimmed({ keyspace, trimmedKeysAt }: Deps, redis: Redis, part
     // An erasure also works while the archive is unavailable.
     return { removed, unknown: ids };
   }
+  const missing = ids.filter((id) => !removed.has(id));
+  if (missing.length === 0) return { removed, unknown: missing };
   const { expired } = await readWatermarks(redis, keyspace, partition);
-  return { removed, unknown: ids.filter((id) => !removed.has(id) && !isAfter(id, expired)) };
+  return { removed, unknown: missing.filter((id) => !isAfter(id, expired)) };
 }
 
 /** Reads up to the whole index of the partition. */

@@ -60,6 +60,9 @@ type Scope = { readonly space: string | null; readonly wantedBy?: readonly strin
 /** The erasure of one item. `mayBeErased`: an attempt got no confirmation, but may have erased it. */
 type Task = LogPosition & {
   readonly position: ItemPosition;
+  readonly scope: Scope;
+  readonly deadlineMs: number;
+  wasInStep: boolean;
   mayBeErased: boolean;
   disagreements: number;
   result?: Outcome | Error;
@@ -71,6 +74,8 @@ export class RedisItemErasure {
   readonly #script: ConfirmedScript;
   /** One step at a time, because commits on the same connection wait for them. */
   readonly #queue = pLimit(1);
+  /** The tasks in the queue that an earlier step may take along. */
+  readonly #joinable = new Set<Task>();
   #waiting = 0;
 
   constructor(deps: ItemErasureDeps) {
@@ -86,23 +91,31 @@ export class RedisItemErasure {
   async eraseAll(positions: readonly ItemPosition[], scope: Scope): Promise<(Outcome | Error)[]> {
     const { partitions } = this.#deps.shards.keyspace;
     if (this.#waiting >= MAX_WAITING) throw new ServiceFailure('overloaded', 'too many erasures wait');
+    const deadlineMs = performance.now() + this.#deps.deadlineMs;
     const tasks = positions.map((position): Task => {
       const { partition } = position;
-      const task = { partition, id: idOf(position), position, mayBeErased: false, disagreements: 0 };
+      const progress = { wasInStep: false, mayBeErased: false, disagreements: 0 };
+      const task = { partition, id: idOf(position), position, scope, deadlineMs, ...progress };
       return partition < partitions ? task : { ...task, result: 'absent' };
     });
-    const sorted = tasks.toSorted((a, b) => a.partition - b.partition || comparePositions(a.position, b.position));
-    const deadlineMs = performance.now() + this.#deps.deadlineMs;
+    const sorted = tasks.toSorted(inOrder);
     let failure: Error = notErased('timeout');
-    const step = (some: readonly Task[]): Promise<number> => {
+    const step = async (some: readonly Task[]): Promise<void> => {
+      for (const task of some) this.#joinable.delete(task);
+      const open = some.filter(isOpen);
+      if (open.length === 0) return;
       // It may have waited for its turn until now.
       if (performance.now() >= deadlineMs) throw failure;
-      return this.#step(some, scope);
+      await this.#step(this.#withJoined(open), scope);
     };
     const attempt = async (): Promise<void> => {
-      for (const open of Map.groupBy(sorted.filter(isOpen), (task) => this.#shardOrNull(task)).values()) {
+      for (const all of Map.groupBy(sorted.filter(isOpen), (task) => this.#shardOrNull(task)).values()) {
         try {
-          while (open.length > 0) open.splice(0, await this.#queue(step, open.slice(0, ITEMS_PER_STEP)));
+          for (let open = all; open.length > 0; open = open.filter(isOpen)) {
+            const some = open.slice(0, ITEMS_PER_STEP);
+            for (const task of some.filter(mayShareStep)) this.#joinable.add(task);
+            await this.#queue(step, some);
+          }
         } catch (error) {
           if (!(error instanceof ServiceFailure)) throw error;
           // The other masters may work.
@@ -119,6 +132,23 @@ export class RedisItemErasure {
     return tasks.map(({ result }) => result ?? failure);
   }
 
+  /** Adds the tasks of other calls for the same master, because a step costs about the same for one item as for ten. */
+  #withJoined(own: readonly Task[]): readonly Task[] {
+    if (!own.every(mayShareStep)) return own;
+    const shard = this.#shardOrNull(own[0] as Task);
+    const all = [...own];
+    const ids = new Set(own.map(({ position }) => formatItemId(position)));
+    for (const task of this.#joinable) {
+      if (all.length >= ITEMS_PER_STEP) break;
+      const id = formatItemId(task.position);
+      if (ids.has(id) || this.#shardOrNull(task) !== shard || performance.now() >= task.deadlineMs) continue;
+      this.#joinable.delete(task);
+      ids.add(id);
+      all.push(task);
+    }
+    return all.toSorted(inOrder);
+  }
+
   #shardOrNull({ partition }: Task): Shard | null {
     try {
       return this.#deps.shards.shardOf(partition);
@@ -128,12 +158,13 @@ export class RedisItemErasure {
     }
   }
 
-  /** Returns how many of the first tasks it has tried. Throws `ServiceFailure` if another attempt can succeed. */
-  async #step(tasks: readonly Task[], scope: Scope): Promise<number> {
+  /** Ends at least the first task, or throws `ServiceFailure` if another attempt can succeed. */
+  async #step(tasks: readonly Task[], { wantedBy }: Scope): Promise<void> {
+    for (const task of tasks) task.wasInStep = true;
     const { keyspace } = this.#deps.shards;
     const { buckets } = keyspace;
-    const { at, found } = await this.#read(tasks, scope).catch(failed);
-    const result = await this.#script.run(at, eraseCall(keyspace, found, scope));
+    const { at, found } = await this.#read(tasks).catch(failed);
+    const result = await this.#script.run(at, eraseCall(keyspace, found, wantedBy));
     if (result.kind !== 'confirmed') {
       for (const { task, erasable } of found) task.mayBeErased ||= result.mayHaveRun && erasable !== null;
       throw notErased(result.reason);
@@ -149,17 +180,16 @@ export class RedisItemErasure {
         task.result = new Error(`the index does not name the item ${formatItemId(task.position)} that the log has`);
     }
     if (found.some(({ task }) => isOpen(task))) throw notErased('other_master');
-    return found.length;
   }
 
   /** Reads on the connection of the script, because another one may lead to a former master with another item under an id. */
-  async #read(tasks: readonly Task[], scope: Scope) {
+  async #read(tasks: readonly Task[]) {
     const { shards, trimmedKeysAt } = this.#deps;
     const at = shards.shardOf((tasks[0] as Task).partition).commits;
     const all = await findErasable({ keyspace: shards.keyspace, trimmedKeysAt }, at.redis, tasks);
     const found = all.map((erasable, i): Found => {
       const task = tasks[i] as Task;
-      const isForeign = erasable !== null && !isWithin(scope, erasable);
+      const isForeign = erasable !== null && !isWithin(task.scope, erasable);
       const id = isForeign ? NO_ID : task.id;
       return { partition: task.partition, id, task, erasable: isForeign ? null : erasable, isForeign };
     });
@@ -175,12 +205,17 @@ export function onlyOutcome<T extends string>([result]: readonly (T | Error)[]):
 
 const isOpen = ({ result }: Task): boolean => result === undefined;
 
+const inOrder = (a: Task, b: Task): number => a.partition - b.partition || comparePositions(a.position, b.position);
+
+/** Only once, so that an item that fails cannot keep those of other calls from being erased. */
+const mayShareStep = ({ wasInStep, scope }: Task): boolean => !wasInStep && scope.wantedBy === undefined;
+
 /** If only the index knows an item, its digest tells its space. */
 function isWithin({ space }: Scope, { source, digests }: Erasable): boolean {
   return space === null || (source === null ? isMarkedFor(digests[0], space) : spaceOf(source) === space);
 }
 
-function eraseCall(keyspace: Keyspace, found: readonly Found[], { wantedBy }: Scope): ScriptCall {
+function eraseCall(keyspace: Keyspace, found: readonly Found[], wantedBy: Scope['wantedBy']): ScriptCall {
   const nowMs = Date.now();
   const itemOf = ({ id, erasable }: Found): (string | number)[] => {
     if (erasable === null) return [id, 0, 0];
