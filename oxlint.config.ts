@@ -129,7 +129,7 @@ export default defineConfig({
     ...REDIS_PARTS.map((part) => forbid(`redis/${part}`, ...bansOf('redis'), ...after(REDIS_PARTS, part))),
     {
       files: ['src/**'],
-      excludeFiles: ['src/app/entry.ts', 'src/operator/{keys,check,local}/main.ts'],
+      excludeFiles: ['src/app/{entry,environment}.ts', 'src/operator/{keys,check,local}/main.ts'],
       rules: {
         'node/no-process-env': 'error',
         'unicorn/no-process-exit': 'error',

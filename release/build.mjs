@@ -83,7 +83,7 @@ async function bundle(input, output, options = {}) {
 const ownUrl = {
   name: 'own-url',
   transform: (code, id) =>
-    id.endsWith('.ts') && code.includes('import.meta.url')
+    /(\.ts|compile-cache\.mjs)$/.test(id) && code.includes('import.meta.url')
       ? code.replaceAll(
           'import.meta.url',
           `new URL('${relative(ROOT, id).replace('.ts', '.js')}', import.meta.resolve('#package')).href`,

@@ -2,7 +2,7 @@
 # because Node can neither lock a file, nor hand the lock on to the program that replaces it.
 # shellcheck shell=sh disable=SC2034,SC2154
 
-is_container=yes programs=$home extension=ts
+is_container=yes programs=$home extension=ts cache=''
 # The root file system can be read-only, and a drill needs space for a copy of the archive.
 export TMPDIR="$data/tmp" KEYS_DIR="${KEYS_DIR:-$data/keys}"
 export API_KEYS_FILE="${API_KEYS_FILE:-$KEYS_DIR/api-keys.json}"

@@ -263,9 +263,7 @@ drill() {
 # Sets $items.
 prove_in_drill() {
   say 'Verifying Redis and the archive.'
-  drill_step archiver catch-up
-  drill_step service check-secrets || [ -n "$lacks_key" ]
-  items=$(drill_step archiver count)
+  run_proofs
 }
 
 # add_missing FROM TO: copies the files that TO lacks, with their modes. A file that is there stays.

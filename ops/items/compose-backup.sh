@@ -237,4 +237,11 @@ drill_step() {
     --env "REDIS_KEY_PREFIX=$(value_in "$facts" keyPrefix)" "$@" </dev/null
 }
 
+# Three containers, because each gets only the secrets of its role. src/operator/local/restore.ts runs these steps in one process.
+run_proofs() {
+  drill_step archiver catch-up
+  drill_step service check-secrets || [ -n "$lacks_key" ]
+  items=$(drill_step archiver count)
+}
+
 is_same_installation() { is_running && [ "$(step_in api archive-id 2>/dev/null)" = "$archive_id" ]; }

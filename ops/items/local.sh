@@ -7,15 +7,15 @@ LOCAL_STEPS=src/operator/local/main
 is_container=
 
 # find_programs ARGUMENT…: sets $programs and $extension. They name the sources if Node is new enough for stack/up.mjs to run them,
-# else the built programs.
+# else the built programs. $cache is an option of Node for the sources.
 find_programs() {
-  programs=$home extension=js
+  programs=$home extension=js cache=''
   [ -f "$home/stack/up.mjs" ] || return 0
   # Not beside a running service, whose packages it could replace.
   if ! is_running && { [ ! -d "$home/node_modules" ] || ! runs_typescript; }; then
     sh "$home/stack/bootstrap.sh" --or-build && hash -r || exit
   fi
-  if runs_typescript; then extension=ts && return; fi
+  if runs_typescript; then extension=ts cache=--require=$home/src/lib/compile-cache.mjs && return; fi
   programs=$home/dist
   # The build writes this file last.
   built=$programs/package.json
@@ -39,7 +39,7 @@ is_running() { up_pid=$(setting PID) && is_process "${up_pid:-0}" 'stack/up\.'; 
 
 # local_step STEP ARGUMENT…
 local_step() {
-  node "$programs/$LOCAL_STEPS.$extension" "$home" "$data" "${keys_dir:-}" "$verb" "$(! is_running || say yes)" "$is_container" "$@"
+  node ${cache:+"$cache"} "$programs/$LOCAL_STEPS.$extension" "$home" "$data" "${keys_dir:-}" "$verb" "$(! is_running || say yes)" "$is_container" "$@"
 }
 
 open_data() {
@@ -52,6 +52,8 @@ open_data() {
 }
 open_deployment() {
   open_data "$@"
+  # These need no description, which takes a start of Node.
+  case $verb in status | key | logs | restore) return ;; esac
   description=$(local_step describe)
   deployment=$(described deployment) shards=$(described shards)
 }
@@ -61,20 +63,20 @@ as_typed_here() { local_step as-typed-here; }
 need_running() { is_running || local_step need-running || exit; }
 need_status() { is_running || local_step need-status; }
 
-run_key() { KEYS_DIR=$keys_dir API_KEYS_FILE=${API_KEYS_FILE:-$(setting API_KEYS_FILE)} node "$(program key)" "$@"; }
+run_key() { KEYS_DIR=$keys_dir API_KEYS_FILE=${API_KEYS_FILE:-$(setting API_KEYS_FILE)} node ${cache:+"$cache"} "$(program key)" "$@"; }
 # status_step STEP [OPTION]: it reads the status page.
-status_step() { node "$steps" "$1" "$(setting STATUS_URL)" ${2:+"$2"}; }
-plain_step() { shift && node "$steps" "$@"; }
-instance_step() { node "$steps" --data "$data" instance "$@"; }
+status_step() { node ${cache:+"$cache"} "$steps" "$1" "$(setting STATUS_URL)" ${2:+"$2"}; }
+plain_step() { shift && node ${cache:+"$cache"} "$steps" "$@"; }
+instance_step() { node ${cache:+"$cache"} "$steps" --data "$data" instance "$@"; }
 backup_step() { instance_step "$@"; }
-sweep_archive() { node "$(program archive)" sweep --data "$data"; }
+sweep_archive() { node ${cache:+"$cache"} "$(program archive)" sweep --data "$data"; }
 
 pass_on() {
   open_data "$@"
   case $verb in
-    archive) exec node "$(program archive)" "$@" --data "$data" ;;
-    check-files) KEYS_DIR=$keys_dir exec node "$(program check-files)" "$@" ;;
-    shards) exec node "$(program shards)" "$@" ;;
+    archive) exec node ${cache:+"$cache"} "$(program archive)" "$@" --data "$data" ;;
+    check-files) KEYS_DIR=$keys_dir exec node ${cache:+"$cache"} "$(program check-files)" "$@" ;;
+    shards) exec node ${cache:+"$cache"} "$(program shards)" "$@" ;;
   esac
   [ -n "$wants_help" ] || is_running || local_step need-data
   ITEMS_URL=$(setting URL) && export ITEMS_URL
@@ -146,7 +148,10 @@ at_node() {
 
 # restore_step STEP ARGUMENT…: one of restore.ts, which loads $backup into the folder $next.
 restore_step() { step=$1 && shift && local_step "$step" "$backup" "$next" "$@"; }
-drill_step() { restore_step prove "$drill_port" "$key_file" "$@"; }
+run_proofs() {
+  restore_step prove "$drill_port" "$redis_pid" "$scratch" "$key_file" "$lacks_key"
+  items=$(cat "$scratch/count")
+}
 start_redis() {
   drill_port=$(restore_step prepare-redis)
   REDIS_DIR=$next/redis/redis-1 REDIS_PORT=$drill_port REDIS_BIND=127.0.0.1 ANNOUNCE=127.0.0.1 REDIS_MAXMEMORY=1000gb REDIS_REWRITE=off \
@@ -154,7 +159,6 @@ start_redis() {
     sh "$home/ops/redis/start-small.sh" >"$scratch/redis.log" 2>&1 &
   redis_pid=$!
   at_exit stop_redis
-  restore_step await-redis "$drill_port" "$redis_pid" "$scratch/redis.log"
 }
 stop_redis() {
   [ -z "$redis_pid" ] || { kill "$redis_pid" && wait "$redis_pid"; } 2>/dev/null || true
@@ -179,7 +183,6 @@ restore() {
   prove_in_drill
   restore_step note-backup
   stop_redis
-  restore_step mark-restored
   add_missing "$scratch/keys" "$keys_dir"
   restore_step finish-restore
   remember_backup

@@ -1,8 +1,8 @@
-// Runs a program as a process. Only this file reads the environment, handles signals and exits.
+// Runs a program as a process. Only this file handles signals and exits.
 import { readFileSync } from 'node:fs';
 import closeWithGrace from 'close-with-grace';
-import { decodeText } from '../lib/json-file/decode-text.ts';
 import { ConfigError, type Environment } from './config.ts';
+import * as environment from './environment.ts';
 import { nodeWarning } from '../lib/node-version.ts';
 import { createLogger, type Logger } from '../lib/observability/logger.ts';
 
@@ -71,7 +71,7 @@ export async function runAsProcess<C extends ProcessSettings>(
 /** Reads the settings of this process. An invalid one ends it with one line. */
 export function readProcessConfig<C>(readConfig: (env: Environment, readFile: (path: string) => string) => C): C {
   try {
-    return readConfig(process.env, (path) => decodeText(readFileSync(path)));
+    return readConfig(environment.env, environment.readFile);
   } catch (error) {
     return exitWithError(error as Error);
   }

@@ -1,9 +1,11 @@
 // Process entry of `npm run archive`.
-import { explain } from '../lib/object-store/errors.ts';
-import { readProcessConfig } from '../app/entry.ts';
-import { runArchiveCommand } from './archive-command.ts';
+// oxlint-disable-next-line import/no-unassigned-import -- it works on the imports below
+import '../lib/compile-cache.mjs';
 
-const { env, readFile } = readProcessConfig((given, read) => ({ env: given, readFile: read }));
+const { explain } = await import('../lib/object-store/errors.ts');
+const { env, readFile } = await import('../app/environment.ts');
+const { runArchiveCommand } = await import('./archive-command.ts');
+
 try {
   process.exitCode = await runArchiveCommand(process.argv.slice(2), {
     env,

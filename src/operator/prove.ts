@@ -1,6 +1,4 @@
 // Checks what a restore or a drill has started.
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readLabel } from '../features/archive/format/label.ts';
 import { JOURNAL, listOurs, timeOfJournal } from '../features/archive/format/names.ts';
@@ -165,13 +163,4 @@ export const awaitHeld: Step = async (_args, { env, readFile, say }) => {
       return 1;
     }
   }
-};
-
-/** For the Redis of a drill without Docker. */
-export const printFreePort: Step = async (_args, { say }) => {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  say(`${(server.address() as AddressInfo).port}`);
-  server.close();
-  return 0;
 };

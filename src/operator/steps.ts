@@ -25,7 +25,6 @@ const STEPS: Readonly<Record<string, () => Promise<Step>>> = {
   'check-endpoints': async () => (await import('./doctor.ts')).checkEndpoints,
   'check-update': async () => (await import('./check-update.ts')).checkUpdate,
   'take-admin-key': async () => (await import('./admin-key.ts')).takeAdminKey,
-  'free-port': async () => (await import('./prove.ts')).printFreePort,
 };
 
 /** `[--data DIR ROLE] STEP ARGUMENT…`. With `--data`, it takes the settings that `up --keep DIR` has saved for the role. */

@@ -415,6 +415,7 @@ test('after a failed drill, no file of that backup is older than its manifest', 
 });
 
 const nodeOf = (version: string): string => `#!/bin/sh
+case $1 in --require=*) shift ;; esac
 case $1 in --version) echo v${version} ;; */build.mjs) mkdir -p dist && : >dist/package.json ;; *) echo "${version} $1" ;; esac`;
 
 test('with --data, it takes the Node of "npm run up", and never a missing or outdated build', () => {

@@ -1,7 +1,10 @@
 // Process entry of `npm run check-files`.
 import { lookup } from 'node:dns';
-import { FileError } from '../../lib/json-file/json-file.ts';
-import { runWithLookups } from './check-command.ts';
+// oxlint-disable-next-line import/no-unassigned-import -- it works on the imports below
+import '../../lib/compile-cache.mjs';
+
+const { FileError } = await import('../../lib/json-file/json-file.ts');
+const { runWithLookups } = await import('./check-command.ts');
 
 try {
   const shell = { cwd: process.cwd(), env: process.env };

@@ -1,7 +1,10 @@
 // Process entry of `npm run key`.
-import { FileError } from '../../lib/json-file/json-file.ts';
-import { KEY_HELP, runKeyCommand } from './key-command.ts';
-import { KeyUsageError } from './key-errors.ts';
+// oxlint-disable-next-line import/no-unassigned-import -- it works on the imports below
+import '../../lib/compile-cache.mjs';
+
+const { FileError } = await import('../../lib/json-file/json-file.ts');
+const { KEY_HELP, runKeyCommand } = await import('./key-command.ts');
+const { KeyUsageError } = await import('./key-errors.ts');
 
 const args = process.argv.slice(2);
 try {

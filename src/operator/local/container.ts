@@ -5,7 +5,7 @@ import { versionAt } from '../../lib/version.ts';
 import { type Local, type LocalStep, type LocalSteps, mayAccess, namesIn, ownCommand, textOf } from './local.ts';
 import { needNumber, quoted, say, warn } from './output.ts';
 import { run, runSharedStep } from './programs.ts';
-import { makeEmpty } from './restore.ts';
+import { makeEmpty, markRestored } from './restore.ts';
 import { needAccess, needDisk, needKnownData, needOwnVolume, ofMount, refuseFolder } from './volume.ts';
 
 const NEVER_OVERWRITES = 'and a restore never overwrites data. Use a new volume. To test the backup, add --drill.';
@@ -95,7 +95,8 @@ const beginRestore: LocalStep = (local) => {
   say(makeEmpty(`${temporaryFolder(local)}/restored`));
 };
 
-const finishRestore: LocalStep = (local, [, folder = '']) => {
+const finishRestore: LocalStep = (local, [backup = '', folder = '']) => {
+  markRestored(local, backup, folder);
   // Like a start, so that an earlier version refuses this volume.
   appendFileSync(`${folder}/up.txt`, `VERSION=${versionAt(local.home)}\n`);
   run('mv', [...pathsIn(folder, /^[^.]/), `${local.data}/`]);

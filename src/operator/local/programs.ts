@@ -26,8 +26,12 @@ export function runRedisScript(
 }
 
 /** In this process, because a small server has no memory for a second one. */
-export async function runSharedStep(args: readonly string[], settings: Environment = {}): Promise<void> {
+export async function runSharedStep(
+  args: readonly string[],
+  settings: Environment = {},
+  say?: (line: string) => void,
+): Promise<void> {
   const { runInProcess } = await import('../run-in-process.ts');
-  const exitCode = await runInProcess(args, settings);
+  const exitCode = await runInProcess(args, settings, say);
   if (exitCode !== 0) throw new Exit(exitCode);
 }

@@ -1,18 +1,21 @@
 // The steps of a restore and of a drill that differ from Compose. Both load the backup into a folder, and prove it in a Redis
 // that only this command knows. Each step begins with `BACKUP FOLDER`.
 import { spawnSync } from 'node:child_process';
-import { closeSync, mkdirSync, openSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { closeSync, mkdirSync, openSync, readFileSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Environment } from '../../app/config.ts';
-import type { Manifest } from '../backup-folder.ts';
+import type { MANIFEST, Manifest } from '../backup-folder.ts';
 import { isFolder, type Local, type LocalStep, type LocalSteps, namesIn, startCommand } from './local.ts';
 import { quoted, say } from './output.ts';
 import { run, runRedisScript, runSharedStep } from './programs.ts';
 
 const PING_INTERVAL_MS = 100;
 
-const manifestOf = async (backup: string): Promise<Manifest> =>
-  (await import('../backup-folder.ts')).readBackup(backup).manifest;
+/** The step "open-backup" has checked it. Loading its schema would take longer than most of these steps. */
+const manifestOf = (backup: string): Manifest =>
+  JSON.parse(readFileSync(`${backup}/${'backup.json' satisfies typeof MANIFEST}`, 'utf8')) as Manifest;
 
 const nodeIn = (folder: string): string => `${folder}/redis/redis-1`;
 const secretsIn = (folder: string, role: string): string => `${folder}/redis/secrets/${role}`;
@@ -43,7 +46,7 @@ export function makeEmpty(folder: string): string {
 }
 
 const restoreArchive: LocalStep = async (local, [backup = '', folder = '']) => {
-  const manifest = await manifestOf(backup);
+  const manifest = manifestOf(backup);
   const { id = '', bucket } = manifest.archive ?? {};
   const url = restoredBucket(local, manifest);
   if (url === null) run('cp', ['-R', `${backup}/archive`, `${folder}/archive`]);
@@ -55,7 +58,7 @@ const restoreArchive: LocalStep = async (local, [backup = '', folder = '']) => {
 
 /** A drill must not write to the bucket. */
 const copyArchive: LocalStep = async (local, [backup = '', folder = '']) => {
-  const manifest = await manifestOf(backup);
+  const manifest = manifestOf(backup);
   const url = manifest.archive?.bucket?.url;
   if (url === undefined) return run('cp', ['-R', `${backup}/archive`, `${folder}/archive`]);
   say(`Copying the archive from ${url}.`);
@@ -63,26 +66,28 @@ const copyArchive: LocalStep = async (local, [backup = '', folder = '']) => {
 };
 
 /** Prints a free port for that Redis. */
-const prepareRedis: LocalStep = (local, [backup = '', folder = '']) => {
+const prepareRedis: LocalStep = async (local, [backup = '', folder = '']) => {
   const file = openSync(`${backup}/redis-all.tar`, 'r');
   runRedisScript(local, ['restore.sh'], { REDIS_DIR: nodeIn(folder) }, file);
   closeSync(file);
   runRedisScript(local, ['make-secrets.sh', `${folder}/redis/secrets`]);
-  return runSharedStep(['free-port']);
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  say(`${(server.address() as AddressInfo).port}`);
+  server.close();
 };
 
-/** `… PORT PID LOG` */
-const awaitRedis: LocalStep = async ({ home, env }, [, folder = '', port, pid, log = '']) => {
+async function awaitRedis({ home, env }: Local, folder: string, port: string, pid: number, log: string): Promise<void> {
   const ping = [`${home}/ops/redis/cli.sh`, `127.0.0.1:${port}`, 'ping'];
   const options = { env: { ...env, SECRETS: secretsIn(folder, 'operator') }, encoding: 'utf8' } as const;
   while (spawnSync('sh', ping, options).stdout.trim() !== 'PONG') {
-    if (!isAlive(Number(pid))) {
+    if (!isAlive(pid)) {
       run('tail', ['-n', '5', log], { stdio: ['ignore', 2, 2] });
       throw new Error('Redis cannot load the backup.');
     }
     await sleep(PING_INTERVAL_MS);
   }
-};
+}
 
 function isAlive(pid: number): boolean {
   try {
@@ -92,11 +97,15 @@ function isAlive(pid: number): boolean {
   }
 }
 
-/** `… PORT KEY_FILE ROLE STEP`: a step of prove.ts, with that Redis. */
-const prove: LocalStep = async (local, [backup = '', folder = '', port, keyFile = '', role = '', step = '']) => {
-  const manifest = await manifestOf(backup);
+/**
+ * `… PORT PID SCRATCH KEY_FILE LACKS_KEY`: the steps of prove.ts, with that Redis. In one process, because loading them takes
+ * longer than proving a small backup. The phrase with the number of items goes into SCRATCH/count.
+ */
+const prove: LocalStep = async (local, [backup = '', folder = '', port = '', pid, scratch, keyFile = '', lacksKey]) => {
+  await awaitRedis(local, folder, port, Number(pid), `${scratch}/redis.log`);
+  const manifest = manifestOf(backup);
   const copy = `${folder}/archive`;
-  await runSharedStep([step], {
+  const settingsOf = (role: string): Environment => ({
     ...archiveSettings(local, manifest, isFolder(copy) ? copy : (restoredBucket(local, manifest) ?? copy)),
     REDIS_URL: `redis://127.0.0.1:${port}`,
     REDIS_USERNAME: role,
@@ -107,11 +116,16 @@ const prove: LocalStep = async (local, [backup = '', folder = '', port, keyFile 
     SITE: '',
     STANDBY_OF: '',
   });
+  await runSharedStep(['catch-up'], settingsOf('archiver'));
+  await runSharedStep(['check-secrets'], settingsOf('service')).catch((error: unknown) => {
+    if (!lacksKey) throw error;
+  });
+  await runSharedStep(['count'], settingsOf('archiver'), (line) => writeFileSync(`${scratch}/count`, line));
 };
 
 /** Tells that Redis of the backup, for the status of the restored service. */
-const noteBackup: LocalStep = async (local, [backup = '', folder = '']) => {
-  const { beganAt, keyPrefix } = await manifestOf(backup);
+const noteBackup: LocalStep = (local, [backup = '', folder = '']) => {
+  const { beganAt, keyPrefix } = manifestOf(backup);
   const settings = {
     REDIS_DIR: nodeIn(folder),
     SECRETS: secretsIn(folder, 'replication'),
@@ -121,20 +135,22 @@ const noteBackup: LocalStep = async (local, [backup = '', folder = '']) => {
 };
 
 /** After Redis has stopped. */
-const markRestored: LocalStep = async ({ keysDir }, [backup = '', folder = '']) => {
+export function markRestored({ keysDir }: Local, backup: string, folder: string): void {
   // Without the mark of the small deployment, this node becomes the first master of a Sentinel deployment.
-  if ((await manifestOf(backup)).deployment !== 'small') writeFileSync(`${nodeIn(folder)}/start-as-master`, '');
+  if (manifestOf(backup).deployment !== 'small') writeFileSync(`${nodeIn(folder)}/start-as-master`, '');
   writeFileSync(`${folder}/up.txt`, `KEYS_DIR=${keysDir}\n`);
-};
+}
 
-const finishRestore: LocalStep = ({ data }, [, folder = '']) => {
+const finishRestore: LocalStep = (local, [backup = '', folder = '']) => {
+  const { data } = local;
+  markRestored(local, backup, folder);
   if (isFolder(data)) rmdirSync(data);
   renameSync(folder, data);
 };
 
 /** `… ITEMS` */
-const sayRestored: LocalStep = async (local, [backup = '', , items]) => {
-  const manifest = await manifestOf(backup);
+const sayRestored: LocalStep = (local, [backup = '', , items]) => {
+  const manifest = manifestOf(backup);
   const { beganAt, heldWebhooks, keyPrefix } = manifest;
   const bucket = restoredBucket(local, manifest);
   if (bucket === null) say(`What was acknowledged after ${beganAt} may be missing, unless your senders repeat it.`);
@@ -158,10 +174,8 @@ export const RESTORE_STEPS: LocalSteps = {
   'restore-archive': restoreArchive,
   'copy-archive': copyArchive,
   'prepare-redis': prepareRedis,
-  'await-redis': awaitRedis,
   prove,
   'note-backup': noteBackup,
-  'mark-restored': markRestored,
   'finish-restore': finishRestore,
   'say-restored': sayRestored,
 };

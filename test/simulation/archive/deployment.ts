@@ -1,7 +1,10 @@
 // The parts of a simulated installation: Redis, the files, an instance, and the archivers and commands that run.
 import type { Worker } from 'node:worker_threads';
 import { readNewestParts } from '../../../src/features/archive/format/journal-file.ts';
-import { type CommandDeps, runArchiveCommand } from '../../../src/archiver/archive-command.ts';
+import { commandIn } from '../../../src/archiver/archive-command.ts';
+import type { CommandDeps } from '../../../src/archiver/command-types.ts';
+import { runOnFiles } from '../../../src/archiver/file-commands.ts';
+import { runInRedis } from '../../../src/archiver/redis-commands.ts';
 import { Archiver } from '../../../src/archiver/archiver.ts';
 import { type ArchiverObserver, type Context, LIMITS, type Limits } from '../../../src/archiver/context.ts';
 import type { Damage } from '../../../src/archiver/damage.ts';
@@ -286,7 +289,10 @@ export class Deployment implements Surroundings {
       }),
       limits: this.limits,
     };
-    const code = await inNewTask(() => runArchiveCommand(args, deps)).catch((error: Error) => {
+    // Not runArchiveCommand, whose imports take real time.
+    const command = commandIn(args);
+    const run = command.needsRedis ? runInRedis : runOnFiles;
+    const code = await inNewTask(() => run(command, deps)).catch((error: Error) => {
       say(error.message);
       return 1;
     });

@@ -3,7 +3,8 @@
 /** By the reason. Each entry is the beginning of the names of guards: a file, a function in it, or one guard. */
 export const NO_GUARDS: Readonly<Record<string, readonly string[]>> = {
   'It starts, configures or reports, and changes neither Redis nor a file': [
-    'archive-command.ts',
+    'file-commands.ts',
+    'redis-commands.ts',
     'connect-archiver.ts',
     'open-archiver-store.ts',
     'steps.lua report',

@@ -1,6 +1,6 @@
 // One site: its Redis, its archive, an instance, an archiver, and the commands that an operator runs there.
 import { readNewestParts } from '../../../src/features/archive/format/journal-file.ts';
-import { stepsInRedis } from '../../../src/archiver/archive-command.ts';
+import { stepsInRedis } from '../../../src/archiver/redis-commands.ts';
 import { Archiver } from '../../../src/archiver/archiver.ts';
 import type { Limits } from '../../../src/archiver/context.ts';
 import { HAND_OVER_MS } from '../../../src/archiver/site/hand-over.ts';
