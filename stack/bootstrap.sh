@@ -6,6 +6,7 @@
 #   --short      of the npm packages, only those of the service and the examples
 #   --core       of the npm packages, only those of the service and of npm test
 #   --or-build   as --short, and goes on with an older Node if there is no other: npm run up then runs the built package
+#   --missing    only adds the npm packages that a new version needs, so the service may be running
 #   --programs   only the others, for the installed package
 #   --cuts       also the tools with which the chaos suite cuts networks
 #   --browser    also Chromium, for tests of pages
@@ -78,7 +79,9 @@ run_npm() {
 
 # npm writes this list of the packages last, so a broken installation has none.
 installed=node_modules/.package-lock.json
-is_current() { [ -e $installed ] && { [ -z "$(find package-lock.json -newer $installed)" ] || matches_lock; }; }
+# It goes with the next npm ci, which also builds what a new version needs.
+outdated=node_modules/.outdated
+is_current() { [ -e $installed ] && [ ! -e $outdated ] && { [ -z "$(find package-lock.json -newer $installed)" ] || matches_lock; }; }
 
 # A checkout or a rebase can make the lock file newer, although it names what is installed.
 matches_lock() {
@@ -139,6 +142,21 @@ provide_developer_install() {
     [ -e console/dist/console.js ] || quietly node console/build.mjs || fail 'The console could not be built, see above.'
   fi
 }
+
+lacks_package() {
+  sed -n '/"dependencies"/,/}/s/^ *"\(.*\)": ".*/\1/p' src/package.json |
+    while read -r name; do [ -d "node_modules/$name" ] || echo "$name"; done | grep -q .
+}
+
+if [ "${1:-}" = --missing ]; then
+  lacks_package || exit 0
+  say 'Installing the npm packages of the new version (once).'
+  wanted=''
+  : >$outdated
+  keep_redlock
+  install_needed install --no-save --ignore-scripts
+  exit
+fi
 
 # provide_node: where the machine's Node is older than 24.12, which runs TypeScript, installs one for the scripts of npm.
 provide_node() {

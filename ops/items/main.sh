@@ -152,6 +152,10 @@ main() {
   [ ! -f "$home/stack/up.mjs" ] || PATH=$home/node_modules/.bin:$PATH
   # The installed package has no Compose files.
   [ -f "$home/docker-compose.yml" ] || data=${data:-items-data}
+  # After "git pull", backups and the check of the update must work before the service restarts.
+  if [ -n "$data" ] && [ -n "$(find "$home/package-lock.json" -newer "$home/node_modules/.package-lock.json" 2>/dev/null)" ]; then
+    sh "$home/stack/bootstrap.sh" --missing
+  fi
   if [ -n "$data" ]; then parts='backup doctor erase local'; else parts='backup doctor erase compose compose-change compose-backup compose-update compose-doctor'; fi
   # shellcheck source=/dev/null
   for part in $parts $further_parts; do . "$home/ops/items/$part.sh"; done

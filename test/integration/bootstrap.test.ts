@@ -42,6 +42,7 @@ test('with --packages needs neither Redis nor nginx, and prints nothing', () => 
 /** They note their calls, and leave the files by which the script knows what is installed. */
 const INSTALLERS = {
   npm: `echo "$*" | sed 's/ --include=.*//' >>calls
+[ "$1" != ci ] || rm -f node_modules/.outdated
 mkdir -p node_modules client/dist
 case $* in
   run*) touch client/dist/index.js ;;
@@ -102,6 +103,24 @@ test('the tests add their packages without deleting those of a running service, 
   expect([stepsOf('check'), stepsOf('up')]).toEqual([[], []]);
   outdate();
   expect(stepsOf('up')).toEqual(['ci']);
+});
+
+test('./items adds the packages of a new version beside a running service, and the next start installs all again', () => {
+  const { stepsOf, outdate, dir } = freshClone();
+  stepsOf('up');
+  for (const name of ['src', 'node_modules/@old/one']) mkdirSync(join(dir, name), { recursive: true });
+  const stepsWith = (...names: string[]): string => {
+    const dependencies = Object.fromEntries(names.map((name) => [name, '1.0.0']));
+    const manifest = { name: 'service', dependencies, devDependencies: { tool: '1.0.0' } };
+    writeFileSync(join(dir, 'src/package.json'), JSON.stringify(manifest, null, 2));
+    writeFileSync(join(dir, 'calls'), '');
+    outdate();
+    expect(bootstrap(['--missing'], INSTALLERS, {}, dir).status).toBe(0);
+    return readFileSync(join(dir, 'calls'), 'utf8');
+  };
+  expect(stepsWith('@old/one')).toBe('');
+  expect(stepsWith('@new/one', '@old/one')).toBe(`${ADD} ${SERVICE} -w examples\n`);
+  expect([stepsOf('up'), stepsOf('up')]).toEqual([SHORT_INSTALL, []]);
 });
 
 test('npm test installs neither the examples nor the packages of other tests, and the other scripts add them', () => {

@@ -418,6 +418,17 @@ const nodeOf = (version: string): string => `#!/bin/sh
 case $1 in --require=*) shift ;; esac
 case $1 in --version) echo v${version} ;; */build.mjs) mkdir -p dist && : >dist/package.json ;; *) echo "${version} $1" ;; esac`;
 
+test('with --data, it adds the packages of a version that "git pull" has brought', () => {
+  const { items, write, dir } = deployment();
+  write('node', nodeOf('24.16.0'));
+  write('stack/bootstrap.sh', 'echo "bootstrap $*"');
+  for (const path of ['stack/up.mjs', 'package-lock.json', 'node_modules/.package-lock.json']) write(path);
+  const run = (): string => items(['archive', 'verify', '--data', 'data']).output;
+  expect(run()).not.toContain('bootstrap');
+  utimesSync(join(dir, 'node_modules/.package-lock.json'), 0, 0);
+  expect(run()).toMatch(/^bootstrap --missing\n24.*command.ts\n$/);
+});
+
 test('with --data, it takes the Node of "npm run up", and never a missing or outdated build', () => {
   const { items, write, dir } = deployment();
   for (const path of ['stack/up.mjs', 'stack/bootstrap.sh', 'src/main.ts', 'client/cli/main.ts']) write(path);
