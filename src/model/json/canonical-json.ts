@@ -1,7 +1,8 @@
-// Creates the canonical form of JSON (RFC 8785), to compare values. It works on UTF-8 and decodes only the rare tokens that
+// Creates the canonical form of JSON (RFC 8785), to compare values. It works on UTF-8 and decodes only the rare numbers that
 // change, because decoding a whole event and encoding it again took longer than all the rest.
 import { atOnce, type Steps } from '../../lib/slices.ts';
 import { canonicalNumber } from './canonical-number.ts';
+import { writeCanonicalString } from './canonical-string.ts';
 import {
   END,
   FLAGS,
@@ -20,12 +21,13 @@ import {
 } from './sorted-values.ts';
 
 const COMMA = ','.charCodeAt(0);
+const QUOTE = '"'.charCodeAt(0);
 const COLON = ':'.charCodeAt(0);
 /** From `[` to `]`, and from `{` to `}`. */
 const TO_CLOSING = 2;
 /** Bytes are copied in fours, so a copy can write this far beyond its end. */
 const SLACK_BYTES = 3;
-/** In a step, a token that must be decoded counts as so many values. */
+/** In a step, a token that may change counts as so many values. */
 const COST_OF_CHANGE = 8;
 
 const viewOf = (bytes: Buffer): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -75,12 +77,6 @@ function writeValues(output: Output, rows: Int32Array, first: number): number | 
   return row;
 }
 
-function canonicalScalar(written: string): string | null {
-  if (!written.startsWith('"')) return canonicalNumber(written);
-  const decoded = JSON.parse(written) as string;
-  return decoded.isWellFormed() ? JSON.stringify(decoded) : null;
-}
-
 /** The canonical form so far. It always has room for the rest of the JSON as it is written. */
 class Output {
   readonly #json: Buffer;
@@ -127,8 +123,8 @@ class Output {
   }
 
   #token(start: number, end: number, mayChange: number): boolean {
-    if (mayChange !== 0) return this.#changed(start, end);
     const json = this.#json;
+    if (mayChange !== 0) return json[start] === QUOTE ? this.#string(start, end) : this.#number(start, end);
     const from = this.#from;
     const into = this.#into;
     const shift = this.#length - start;
@@ -142,11 +138,16 @@ class Output {
     return true;
   }
 
-  #changed(start: number, end: number): boolean {
-    const canonical = canonicalScalar(this.#json.toString('utf8', start, end));
+  #string(start: number, end: number): boolean {
+    this.#length = writeCanonicalString(this.#json, start, end, this.#bytes, this.#length);
+    return this.#length !== -1;
+  }
+
+  #number(start: number, end: number): boolean {
+    const canonical = canonicalNumber(this.#json.toString('latin1', start, end));
     if (canonical === null) return false;
     // A number can get longer, as 1e20 does.
-    this.#spare -= Buffer.byteLength(canonical) - (end - start);
+    this.#spare -= canonical.length - (end - start);
     if (this.#spare < 0) this.#grow(this.#bytes.length - this.#spare);
     this.#length += this.#bytes.write(canonical, this.#length);
     return true;

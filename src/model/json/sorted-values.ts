@@ -98,7 +98,7 @@ class RowReader {
         continue;
       }
       if (byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) {
-        const order = isInObject ? sortFewFields(json, rows, parent) : 'sorted';
+        const order = isInObject ? sortFields(json, view, rows, parent) : 'sorted';
         previous = parent;
         parent = rows[parent + PARENT] as number;
         isInObject = isObject(json, rows, parent);
@@ -223,33 +223,43 @@ function afterWord(json: Buffer, rows: Int32Array, row: number, start: number): 
   return at;
 }
 
-/** Up to here, inserting each field is faster than `sort`, which calls a function for each comparison. */
+/** Sorting more fields is a step of its own. */
 const FEW_FIELDS = 128;
-const few = new Int32Array(FEW_FIELDS);
+/** A loop moves so many faster than a call of `copyWithin`. */
+const FEW_MOVES = 32;
+/** Inserting each field is faster than `sort`, which calls a function for each comparison. */
+const inOrder = new Int32Array(STEP_VALUES);
 
-/** Sorts by the UTF-16 code units of the names (RFC 8785, section 3.2.3). It leaves many names, and those with escapes. */
-function sortFewFields(json: Buffer, rows: Int32Array, object: number): 'sorted' | 'unsorted' | 'repeated' {
+/** Sorts by the UTF-16 code units of the names (RFC 8785, section 3.2.3). It leaves very many names, and those with escapes. */
+function sortFields(
+  json: Buffer,
+  view: DataView,
+  rows: Int32Array,
+  object: number,
+): 'sorted' | 'step' | 'unsorted' | 'repeated' {
   let count = 0;
   for (let row = rows[object + END] as number; row !== 0; row = rows[row + NEXT] as number) {
     const prefix = rows[row + PREFIX] as number;
-    if (count === FEW_FIELDS || ((rows[row + FLAGS] as number) & NAME_HAS_ESCAPE) !== 0) return 'unsorted';
+    if (count === STEP_VALUES || ((rows[row + FLAGS] as number) & NAME_HAS_ESCAPE) !== 0) return 'unsorted';
     // By halving, because names with a long common beginning make each comparison slow.
     let low = 0;
     for (let high = count; low < high;) {
       const middle = (low + high) >> 1;
-      const other = few[middle] as number;
+      const other = inOrder[middle] as number;
       const ofOther = rows[other + PREFIX] as number;
       const order =
-        ofOther === prefix || (ofOther | prefix) < 0 ? compareBytes(json, rows, other, row) : ofOther - prefix;
+        ofOther === prefix || (ofOther | prefix) < 0 ? compareBytes(json, view, rows, other, row) : ofOther - prefix;
       if (order === 0) return 'repeated';
       if (order < 0) low = middle + 1;
       else high = middle;
     }
-    for (let at = count++; at > low; at--) few[at] = few[at - 1] as number;
-    few[low] = row;
+    if (count - low > FEW_MOVES) inOrder.copyWithin(low + 1, low, count);
+    else for (let at = count; at > low; at--) inOrder[at] = inOrder[at - 1] as number;
+    inOrder[low] = row;
+    count++;
   }
-  link(rows, object, few, count);
-  return 'sorted';
+  link(rows, object, inOrder, count);
+  return count > FEW_FIELDS ? 'step' : 'sorted';
 }
 
 type Field = { readonly row: number; readonly name: string };
@@ -300,14 +310,16 @@ function link(rows: Int32Array, object: number, fields: Int32Array, count: numbe
 const rankOf = (byte: number): number => (byte === 0xee || byte === 0xef ? byte + 0x10 : byte);
 
 /** For names without escapes. */
-function compareBytes(json: Buffer, rows: Int32Array, a: number, b: number): number {
+function compareBytes(json: Buffer, view: DataView, rows: Int32Array, a: number, b: number): number {
   const startOfA = rows[a + NAME] as number;
   const startOfB = rows[b + NAME] as number;
   const lengthOfA = (rows[a + NAME_END] as number) - startOfA;
   const lengthOfB = (rows[b + NAME_END] as number) - startOfB;
   // Without the quotes.
   const length = Math.min(lengthOfA, lengthOfB) - 1;
-  for (let i = 1; i < length; i++) {
+  let i = 1;
+  while (i + 4 <= length && view.getInt32(startOfA + i, true) === view.getInt32(startOfB + i, true)) i += 4;
+  for (; i < length; i++) {
     const ofA = json[startOfA + i] as number;
     const ofB = json[startOfB + i] as number;
     if (ofA !== ofB) return rankOf(ofA) - rankOf(ofB);

@@ -91,7 +91,7 @@ test('so has any spelling of any value', () => {
   );
 });
 
-// Objects with over 128 fields are sorted in another way.
+// Sorting over 128 fields is a step of its own.
 test.each([2, 30, 127, 128, 129, 300])('so has an object with %i names, also if one comes twice', (count) => {
   const names = fc.uniqueArray(plainName, { minLength: count, maxLength: count });
   fc.assert(
@@ -101,6 +101,11 @@ test.each([2, 30, 127, 128, 129, 300])('so has an object with %i names, also if 
     }),
     fuzzRuns(20),
   );
+});
+
+test.each([STEP_VALUES, STEP_VALUES + 1])('so has an object with %i names, where another sort begins', (count) => {
+  const fields = Array.from({ length: count }, (_, i) => [`"field_${(i * 7_919) % 10_007}é"`, `${i}`]);
+  for (const list of [fields, fields.with(count - 1, fields[7]!)]) expectReferenceForm(objectOf(list));
 });
 
 // A text with over 4,096 values gets more memory while it is read.
