@@ -9,8 +9,8 @@ const TYPE_NAME =
   /^(?:System\.(?:Collections\.|Object\b|Management\.)\S*|\[object \w+\](?:,\[object \w+\])*|<[\w.]+ object at 0x\w+>|[\w.$]+\.[A-Z][\w$]*@[\da-f]{6,8})$/;
 /** No value, or a variable that nobody has replaced. */
 const EMPTY_TEXT = /^(?:|null|nil|none|undefined|nan|n\/a|false|array|[$%]\{?\w+[}%]?|\{\{.*\}\})$/i;
-const FIELD_NAME = /"[^"]*"\s*:/g;
-const ONLY_EMPTY_VALUES = /^(?:[\s{}[\],"0.]|null|false)*$/;
+/** Any names of fields. It stops at the first other value, because it examines every duplicate. */
+const ONLY_EMPTY_VALUES = /^(?:"[^"]*"\s*:|[\s{}[\],"0.]|null|false)*$/;
 
 const isShort = (content: Content): boolean => (content.bytes ?? content.text).length <= MAX_BYTES;
 
@@ -20,5 +20,4 @@ export const isTypeName = (content: Content): boolean =>
 /** Such as `false`, `"undefined"` and `{"id":0,"name":null}`. */
 export const isEmptyValue = (content: Content): boolean =>
   isShort(content) &&
-  ((content.kind === 'string' && EMPTY_TEXT.test(content.text)) ||
-    ONLY_EMPTY_VALUES.test(content.text.replaceAll(FIELD_NAME, '')));
+  ((content.kind === 'string' && EMPTY_TEXT.test(content.text)) || ONLY_EMPTY_VALUES.test(content.text));

@@ -30,6 +30,23 @@ test('under a flood of duplicates, all are counted, and a hundred items are note
   expect(writes).toEqual([{ duplicates: 300, notes: Array.from({ length: 100 }, (_, n) => `${n}-0 2 0`) }]);
 });
 
+test('while a flood lasts, few equal repeats are noted, but those that differ are, and all again after it', async () => {
+  const { counter, writes, repeat } = counterWith();
+  const send = (count: number): void => void Array.from({ length: count }, (_, n) => repeat(n));
+  send(150);
+  await vi.advanceTimersByTimeAsync(300);
+  send(150);
+  counter.add(identityOfContent('other'), 'duplicates', { id: '777-0-0', contentDiffers: true });
+  await vi.advanceTimersByTimeAsync(1_000);
+  send(50);
+  await vi.advanceTimersByTimeAsync(300);
+  expect(writes.map(({ duplicates, notes }) => [duplicates, notes.length, notes.at(-1)])).toEqual([
+    [150, 100, '99-0 1 0'],
+    [151, 11, '777-0 1 1'],
+    [50, 50, '49-0 1 0'],
+  ]);
+});
+
 test('after a failed write, the next one has its duplicates and replays, and the new ones', async () => {
   const { counter, commands } = counterWith();
   const write = vi.spyOn(commands, 'eval').mockRejectedValueOnce(new Error('Connection is closed.'));

@@ -10,16 +10,25 @@ const SCRIPT = readFileSync(new URL('add-answers.lua', import.meta.url), 'utf8')
 const WRITE_INTERVAL_MS = 300;
 /** Items of a partition in one write. Under a flood of duplicates, the others are only counted. */
 const MAX_NOTED = 100;
+/** The same while a flood lasts. More would only push out the notes of other items, and cost as much as saving them. */
+const MAX_NOTED_IN_FLOOD = 10;
 /** Notes of a partition, about 40 bytes each. */
 const MAX_KEPT = 10_000;
 
-type Answers = Record<CountedAnswer, number> & { readonly repeats: Map<string, { all: number; differing: number }> };
+type Answers = Record<CountedAnswer, number> & {
+  readonly repeats: Map<string, { all: number; differing: number }>;
+  readonly maxNoted: number;
+  /** Of the repeats. */
+  unnoted: number;
+};
 
 /** Writes in the background. A lost reply can count requests twice, and a killed process loses its last counts. */
 export class RedisAnswerCounter implements AnswerCounter {
   readonly #shards: Shards;
   /** By partition. */
   #unwritten = new Map<number, Answers>();
+  /** By partition: until when its next write counts as part of a flood. */
+  readonly #floodEndsMs = new Map<number, number>();
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
 
@@ -33,7 +42,9 @@ export class RedisAnswerCounter implements AnswerCounter {
     if (repeat === undefined) return;
     const { repeats } = answers;
     const noted = repeats.get(repeat.id) ?? { all: 0, differing: 0 };
-    if (noted.all === 0 && repeats.size < MAX_NOTED) repeats.set(repeat.id, noted);
+    if (noted.all === 0 && repeats.size >= (repeat.contentDiffers ? MAX_NOTED : answers.maxNoted))
+      return void answers.unnoted++;
+    if (noted.all === 0) repeats.set(repeat.id, noted);
     noted.all++;
     if (repeat.contentDiffers) noted.differing++;
   }
@@ -47,7 +58,9 @@ export class RedisAnswerCounter implements AnswerCounter {
   #answersIn(partition: number): Answers {
     let answers = this.#unwritten.get(partition);
     if (answers === undefined) {
-      answers = { duplicates: 0, replayed: 0, repeats: new Map() };
+      const isFlood = performance.now() < (this.#floodEndsMs.get(partition) ?? 0);
+      const maxNoted = isFlood ? MAX_NOTED_IN_FLOOD : MAX_NOTED;
+      answers = { duplicates: 0, replayed: 0, repeats: new Map(), maxNoted, unnoted: 0 };
       this.#unwritten.set(partition, answers);
       if (!this.#isClosed) this.#timer ??= setTimeout(() => this.#write(), WRITE_INTERVAL_MS).unref();
     }
@@ -60,7 +73,11 @@ export class RedisAnswerCounter implements AnswerCounter {
     this.#timer = undefined;
     const unwritten = this.#unwritten;
     this.#unwritten = new Map();
-    for (const [partition, answers] of unwritten) void this.#writeAt(partition, answers);
+    for (const [partition, answers] of unwritten) {
+      if (answers.repeats.size + answers.unnoted > MAX_NOTED)
+        this.#floodEndsMs.set(partition, performance.now() + WRITE_INTERVAL_MS);
+      void this.#writeAt(partition, answers);
+    }
   }
 
   async #writeAt(partition: number, { duplicates, replayed, repeats }: Answers): Promise<void> {

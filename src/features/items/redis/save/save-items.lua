@@ -50,11 +50,13 @@
 --               Empty if the token comes from none
 --
 -- Returns for each item its id if it was saved and no key was reused, or an array:
---   {'saved', id, source, token, reused}  saved now, for the first valid requester
---   {'duplicate', id, source, token, reused, unrecorded, fields}
---                                         saved earlier, by the request with this source and token. unrecorded: tokens
---                                         whose key could not be recorded because of isFull. fields: those of the log
---                                         entry, absent if they equal the request, EXPIRED if the content has expired
+--   {'saved ID SOURCE TOKEN', false, reused}
+--                                         saved now, for the first valid requester
+--   {'duplicate ID SOURCE TOKEN', fields, reused, unrecorded}
+--                                         saved earlier, by the request with this source and token. fields: those of the log
+--                                         entry, false if they equal the request, EXPIRED if the content has expired.
+--                                         unrecorded: tokens whose key could not be recorded because of isFull. Empty lists
+--                                         are false, and most replies end after their text, because each value takes time
 --   {'version', id, number, previous}     a version, saved now. previous: the id of the one before, if there is one
 --   {'key_reused'}                        every requester's key was used for another item; nothing was saved
 --   {'erased', id}                        a late webhook whose item was erased after its arrival; nothing was saved
@@ -173,6 +175,13 @@ local function erasedSince(late, digest)
   if token == requesterToken or tonumber(erasedMs) >= tonumber(receivedMs) then return id end
 end
 
+-- The list, which may be false, with a further value.
+local function with(list, value)
+  list = list or {}
+  list[#list + 1] = value
+  return list
+end
+
 -- New items for each hash of counts, so that each is written once.
 local saved = {}
 -- The counts of a partition that is here.
@@ -235,21 +244,24 @@ local function decideNext(content, request)
     return undecided(requesters, 'unlocked')
   end
 
-  local reused, unrecorded = {}, {}
+  local reused, unrecorded = false, false
   for _ = 1, requesters do
     local token, requesterSource, record = nextRequester()
     local usedElsewhere = record ~= '' and isReused(record, recorded)
     if usedElsewhere == nil then
-      unrecorded[#unrecorded + 1] = token
+      unrecorded = with(unrecorded, token)
     elseif usedElsewhere then
-      reused[#reused + 1] = token
+      reused = with(reused, token)
     else
       -- The first valid requester saves a new item.
       if not creator then creator, source = token, requesterSource end
     end
   end
-  if #reused == requesters then return { 'key_reused' } end
-  if id then return { 'duplicate', id, source, creator, reused, unrecorded, original } end
+  if (reused and #reused or 0) == requesters then return { 'key_reused' } end
+  if id then
+    local found = 'duplicate ' .. id .. ' ' .. source .. ' ' .. creator
+    return (original or reused or unrecorded) and { found, original or false, reused, unrecorded } or { found }
+  end
   local meta = kind .. ' ' .. source .. ' ' .. creator
   if version then
     indexed, result = noteVersion(version, digest, items)
@@ -265,8 +277,8 @@ local function decideNext(content, request)
   redis.call('HSET', index, indexed, id)
   saved[counts] = (saved[counts] or 0) + 1
   if version then return { 'version', id, version.head.number, version.previous or nil } end
-  if #reused == 0 then return id end
-  return { 'saved', id, source, creator, reused }
+  if not reused then return id end
+  return { 'saved ' .. id .. ' ' .. source .. ' ' .. creator, false, reused }
 end
 
 local results = {}

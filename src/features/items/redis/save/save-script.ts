@@ -1,6 +1,6 @@
 // The arguments and replies of save-items.lua. Only this file knows them.
 import { readFileSync } from 'node:fs';
-import type { ItemDetails, NewItem } from '../../../../model/content.ts';
+import type { ItemDetails, NewItem, Original } from '../../../../model/content.ts';
 import { idBefore, positionOf } from '../../../../model/log-id.ts';
 import { storedOriginal } from '../../../../model/original.ts';
 import type { Contested, SaveCommand, SaveResult, VersionRequest } from '../../../../model/ports.ts';
@@ -59,11 +59,14 @@ export type LockedCommand = PackedCommand & { readonly lockKey: string; readonly
 /** What the script decided about an item, or why it could not. */
 export type Decision = SaveResult | { readonly kind: 'unlocked' } | { readonly kind: 'moved'; readonly error: Error };
 
-/** The reply for one item: the id of a new one, or else a kind and its values. */
+/** The reply for one item: the id of a new one, or else a list that begins with a kind. */
 export type SaveReply = Buffer | [kind: Buffer, ...values: unknown[]];
 
-/** The values of the kinds `saved` and `duplicate`. */
-type Found = [id: Buffer, source: Buffer, token: Buffer, reused: Buffer[], unrecorded?: Buffer[], fields?: Buffer[]];
+/** The reply for the kinds `saved` and `duplicate`. */
+type Found = [head: Buffer, fields?: Buffer[] | null, reused?: Buffer[] | null, unrecorded?: Buffer[] | null];
+
+const FOUND = /^(saved|duplicate) (\S+) ([^ ]*) (.*)$/s;
+const NONE: readonly string[] = [];
 
 type Where = Pick<Shards, 'keyspace' | 'isCluster'>;
 
@@ -71,6 +74,7 @@ export function saveCall(commands: readonly LockedCommand[], { keyspace, isClust
   const partitions: number[] = [];
   const batch = new ByteWriter(commands.length * EXPECTED_BYTES);
   const texts: (string | Buffer)[] = [];
+  let request: { readonly original?: Original | undefined; readonly text: string | Buffer } = { text: '' };
   let last: VersionRequest['upload'] | undefined;
   for (const { command, packed, lockKey, lockValue } of commands) {
     const { identity, item, requesters, version } = command;
@@ -104,7 +108,9 @@ export function saveCall(commands: readonly LockedCommand[], { keyspace, isClust
       // In a cluster, another script has checked the idempotency keys.
       batch.shortText(isIdempotencyKey && !isCluster ? sentinelRecordKey(keyspace, token) : '');
     }
-    texts.push(packed, storedOriginal(item.original));
+    // The events of a list share theirs.
+    if (item.original !== request.original) request = { original: item.original, text: storedOriginal(item.original) };
+    texts.push(packed, request.text);
   }
   const keysOf = (partition: number): string =>
     keyLine([
@@ -160,8 +166,8 @@ function versionAt(
     item: withDetails(item, Object.assign({}, item.details, added)),
     source: first?.source ?? '',
     token: kind === 'saved' ? (first?.token ?? '') : '',
-    reused: [],
-    unrecorded: [],
+    reused: NONE,
+    unrecorded: NONE,
   };
 }
 
@@ -172,24 +178,24 @@ export function decisionIn(reply: SaveReply, command: SaveCommand, partition: nu
     if (first === undefined) throw new Error('an item was saved without a claim');
     const { source, token } = first;
     const position = positionOf(reply.toString(), partition);
-    return { kind: 'saved', position, item, source, token, reused: [], unrecorded: [] };
+    return { kind: 'saved', position, item, source, token, reused: NONE, unrecorded: NONE };
   }
-  const [name, ...values] = reply;
-  const kind = name.toString();
+  const kind = reply[0].toString();
+  const found = FOUND.exec(kind);
+  if (found !== null) {
+    const [, fields, reused, unrecorded] = reply as Found;
+    return {
+      kind: found[1] === 'saved' ? 'saved' : 'duplicate',
+      position: positionOf(found[2] as string, partition),
+      item: fields == null ? item : itemIn(lazyFields(fields)),
+      source: found[3] as string,
+      token: found[4] as string,
+      reused: reused?.map(String) ?? NONE,
+      unrecorded: unrecorded?.map(String) ?? NONE,
+    };
+  }
+  const values = reply.slice(1);
   switch (kind) {
-    case 'saved':
-    case 'duplicate': {
-      const [id, source, token, reused, unrecorded = [], fields] = values as Found;
-      return {
-        kind,
-        position: positionOf(id.toString(), partition),
-        item: fields === undefined ? item : itemIn(lazyFields(fields)),
-        source: source.toString(),
-        token: token.toString(),
-        reused: reused.map(String),
-        unrecorded: unrecorded.map(String),
-      };
-    }
     case 'version': {
       const [id, versionNumber, previous] = values as [Buffer, number, Buffer?];
       const added =
