@@ -237,7 +237,7 @@ async function saveEvent(event: Saving['events'][number], index: number, saving:
   if (index > 0) request.charge();
   if (lacksKey) deps.metrics.sourceKeysMissing.inc({ source: name });
   const source = inSpace(space, name);
-  const item = await formToSave(event, source, deps);
+  const item = event.earlier.length === 0 ? event.item : await formToSave(event, source, deps);
   const identity = identityOfEvent(item, source);
   const isWithdrawn = (): boolean => saving.isHeld;
   const instead = insteadOf(saving.source, item, event.item);

@@ -199,9 +199,10 @@ function withBodyOf(head: Original, body: Buffer, inBody: (bytes: Buffer) => Buf
 /** The item notes where its body has a secret, so that it is still withheld after a rotation. */
 export function withSecretSpans<Sent extends NewItem>(item: Sent, source: Source): Sent {
   const { original } = item;
-  const texts = [textOf(item), ...(original?.around ?? [])];
+  if (original === undefined || !source.signer) return item;
+  const texts = [textOf(item), ...(original.around ?? [])];
   const found = texts.flatMap((text) => probedIn(text, presentRules(source)));
-  if (original === undefined || found.length === 0) return item;
+  if (found.length === 0) return item;
   const rules = presentRules(source).filter((rule) => found.includes(rule));
   const body = inBytes(plainBodyOf(item));
   const bySpelling = new Map(rules.flatMap(({ pattern }) => [...body.matchAll(pattern)].map((one) => [one[0], one])));

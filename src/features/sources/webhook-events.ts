@@ -1,7 +1,13 @@
 // Divides a webhook into its events, each with its content and its deduplication key.
 import { isAscii } from 'node:buffer';
 import { Body } from '../../model/body/body.ts';
-import { type Content, EncodedContent, MAX_CONTENT_LEVELS, type NewItem } from '../../model/content.ts';
+import {
+  type Content,
+  EncodedContent,
+  type ItemDetails,
+  MAX_CONTENT_LEVELS,
+  type NewItem,
+} from '../../model/content.ts';
 import { MAX_VERSION_LENGTH, sortableVersion } from '../../model/sender-version.ts';
 import { atOnce, type Steps } from '../../lib/slices.ts';
 import { comparedTree, hasAddress, type Head, keyAt, keyOfParts, keyOfBody, keyWithAddress } from './dedup-key.ts';
@@ -26,6 +32,10 @@ export const MAX_EVENTS_IN_ENVELOPES = 100;
 /** Each webhook is another event. */
 const EACH = [{ place: 'delivery' }] as const;
 const WHOLE = [{ place: 'whole' }] as const;
+const WEBHOOK_IDS = {
+  webhook: [{ place: 'header', name: 'webhook-id' }],
+  svix: [{ place: 'header', name: 'svix-id' }],
+} as const;
 /** Identifies an event whose data is the body (https://github.com/cloudevents/spec, HTTP binding, binary mode). */
 const CLOUD_EVENT = [
   { place: 'header', name: 'ce-source' },
@@ -64,13 +74,20 @@ export function* eachEventOf(
   elements = listedIn(rules, body),
 ): Generator<WebhookEvent> {
   const eventOf = (compared: Body, shown: Body, element: Element | null, index?: number): WebhookEvent => {
-    const { lacksVersion, ...ofObject } = objectOf(rules, head, compared);
-    const keys = ofObject.versionOf === undefined ? keyOf : keysOfVersion;
-    const { dedupKey, ...ofKey } = keys(rules, head, compared, index);
+    const { versionOf, version, lacksVersion } = objectOf(rules, head, compared);
+    const { dedupKey, lacksKey, eventId } = (versionOf === undefined ? keyOf : keysOfVersion)(
+      rules,
+      head,
+      compared,
+      index,
+    );
     const content = contentOf(shown);
-    const hasRawBytes = (element?.line ?? body).hasRawBytes && !isAscii(content.bytes);
-    const details = { ...(dedupKey !== null && { dedupKey }), ...ofObject, ...(hasRawBytes && { hasRawBytes }) };
-    return { content, details, element, ...ofKey, lacksVersion };
+    const details: { -readonly [Name in keyof ItemDetails]: ItemDetails[Name] } = {};
+    if (dedupKey !== null) details.dedupKey = dedupKey;
+    if (versionOf !== undefined) details.versionOf = versionOf;
+    if (version !== undefined) details.version = version;
+    if ((element?.line ?? body).hasRawBytes && !isAscii(content.bytes)) details.hasRawBytes = true;
+    return { content, details, element, lacksKey, lacksVersion, eventId };
   };
   if (elements.length === 0) yield eventOf(body, body, null);
   for (const [index, element] of elements.entries()) {
@@ -80,8 +97,10 @@ export function* eachEventOf(
   }
 }
 
+type Keys = Pick<WebhookEvent, 'lacksKey' | 'eventId'> & { readonly dedupKey: string | null };
+
 /** The first rule that applies gives the key. Without one, the content is compared. */
-export function keyOf(rules: Comparison, head: Head, body: Body, index?: number) {
+export function keyOf(rules: Comparison, head: Head, body: Body, index?: number): Keys {
   const { ownKey, lacksKey } = ownKeyOf(rules, head, body, index);
   const dedupKey =
     ownKey ??
@@ -92,7 +111,7 @@ export function keyOf(rules: Comparison, head: Head, body: Body, index?: number)
 }
 
 /** The same rules, but the id of an event only tells a redelivery. The key of a version stands for its content. */
-function keysOfVersion(rules: Comparison, head: Head, body: Body, index?: number) {
+function keysOfVersion(rules: Comparison, head: Head, body: Body, index?: number): Keys {
   const { ownKey, isId, lacksKey } = ownKeyOf(rules, head, body, index);
   const eventId = (isId ? ownKey : null) ?? usualIdOf(rules, head, body, index) ?? undefined;
   const dedupKey = (isId ? null : ownKey) ?? keyWithoutIgnored(rules, head, body) ?? keyOfRequest(head, body, index);
@@ -112,7 +131,7 @@ const keyWithoutIgnored = ({ ignored }: Comparison, head: Head, body: Body): str
   ignored.length === 0 ? null : keyWithAddress(head, keyOfBody(body, ignored));
 
 const usualIdOf = ({ spareKey }: Comparison, head: Head, body: Body, index?: number): string | null =>
-  keyAt([{ place: 'header', name: `${webhookPrefix(head)}-id` }], head, body, index) ??
+  keyAt(WEBHOOK_IDS[webhookPrefix(head)], head, body, index) ??
   keyAt(CLOUD_EVENT, head, body, index) ??
   (spareKey === undefined || index !== undefined ? null : keyAt(spareKey, head, body));
 

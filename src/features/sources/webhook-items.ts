@@ -91,11 +91,15 @@ function originalsOf(count: number, request: Original, { bytes, body }: Webhook)
   // The text of a multipart form with files does not have their bytes.
   let leftBytes = body.kind === 'multipart' && body.hasRawBytes ? 0 : MAX_REPEATED_BYTES;
   let leftEnvelopeBytes = maxEnvelopesBytes(body);
+  let last: Original | undefined;
   return ({ content, element }) => {
     if (leftBytes <= 0 || leftEnvelopeBytes <= 0 || element === null) return headOfPartial(request);
-    const alone = Buffer.from(element.alone());
-    leftBytes -= headBytes + alone.length - element.bytes.length;
-    leftEnvelopeBytes -= alone.length - element.bytes.length;
-    return atOnce(withBody(head, alone, content.bytes)) ?? headOfPartial(request);
+    const alone = element.alone();
+    const envelopeBytes = Buffer.byteLength(alone) - element.bytes.length;
+    leftBytes -= headBytes + envelopeBytes;
+    leftEnvelopeBytes -= envelopeBytes;
+    // Most elements have the envelope of the one before.
+    if (last?.around !== undefined && alone === last.around.join(content.bytes.toString())) return last;
+    return (last = atOnce(withBody(head, Buffer.from(alone), content.bytes)) ?? headOfPartial(request));
   };
 }

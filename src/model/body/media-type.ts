@@ -5,7 +5,8 @@ export type BodyKind = 'json' | 'form' | 'multipart' | 'text';
 
 /** Many senders of JSON name no type. */
 export function kindOf(type: string): BodyKind {
-  const essence = (type.split(';', 1)[0] ?? '').trim().toLowerCase();
+  const end = type.indexOf(';');
+  const essence = (end === -1 ? type : type.slice(0, end)).trim().toLowerCase();
   if (essence === '' || essence === 'application/json' || essence === 'text/json') return 'json';
   if (essence.endsWith('+json')) return 'json';
   if (essence === 'application/x-www-form-urlencoded') return 'form';

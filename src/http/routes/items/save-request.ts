@@ -92,15 +92,13 @@ type ItemToSave = Pick<
 /** Saves the item of a request, and records its outcome. Throws `ServiceFailure`. */
 export async function saveItem(toSave: ItemToSave, request: FastifyRequest, deps: SaveDeps): Promise<SaveOutcome> {
   const { promise, resolve } = Promise.withResolvers<SaveOutcome | Error>();
-  submitItem({ ...toSave, trace: saveTraceOf(request) }, request, deps, resolve);
+  const trace = saveTraceOf(request);
+  submitItem(trace === undefined ? toSave : { ...toSave, trace }, request, deps, resolve);
   const result = await promise;
   request.trace?.saved();
   const { identity, client } = toSave;
-  request.saveLog = {
-    outcome: outcomeOf(result),
-    digest: identity.hex,
-    ...(client !== undefined && { source: client }),
-  };
+  const [outcome, digest] = [outcomeOf(result), identity.hex];
+  request.saveLog = client === undefined ? { outcome, digest } : { outcome, digest, source: client };
   if (result instanceof Error) throw result;
   return result;
 }
