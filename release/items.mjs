@@ -22,6 +22,8 @@ if (isOwn || args.some((arg) => /^--data($|=)/.test(arg))) {
   for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal));
   child.on('exit', (code) => (process.exitCode = code ?? 1));
 } else {
-  await import(existsSync(source) && process.features.typescript ? source.href : '../client/dist/cli.js');
+  const runsSource = existsSync(source) && process.features.typescript;
+  if (runsSource) await import('../src/lib/compile-cache.mjs');
+  await import(runsSource ? source.href : '../client/dist/cli.js');
   if (['--help', '-h', 'help'].includes(name)) console.log(`\nTo operate the service: ${own.join(', ')}, archive.`);
 }
