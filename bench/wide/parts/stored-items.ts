@@ -12,6 +12,7 @@ import { CONNECTIONS, reads } from './reads.ts';
 const RESTORE = 'restore (baseline: pg_restore)';
 const REBUILD = 'rebuild, less a start without data (baseline: pg_restore)';
 const SWEEP = 'archive sweep after that, for each item of the archive (baseline: VACUUM FULL)';
+const START_VARIATION = 0.05;
 const OVERVIEW = ['/v1/status', '/v1/subscriptions', '/v1/sources', '/v1/traffic?range=day'];
 
 export async function storedItems(tools: Tools, shape: Shape, count: number): Promise<void> {
@@ -69,9 +70,11 @@ export async function storedItems(tools: Tools, shape: Shape, count: number): Pr
   rmSync(join(data, 'redis'), { recursive: true });
   await using second = await start();
   if (sheet.wants(REBUILD)) {
-    // A start varies by more than the rebuild of few items takes.
-    const seconds = { all: Math.max(0.001, second.startSeconds - first.startSeconds) };
-    sheet.add(REBUILD, { count, seconds, baselineSeconds: await baselineSeconds(tools, restoreDump) });
+    const seconds = second.startSeconds - first.startSeconds;
+    // A start can vary by more than the rebuild takes, and such a ratio would flatter the mean.
+    const isMeasured = seconds > START_VARIATION * first.startSeconds;
+    const other = isMeasured ? await baselineSeconds(tools, restoreDump) : undefined;
+    sheet.add(REBUILD, { count, seconds: { all: Math.max(0, seconds) }, baselineSeconds: other });
   }
   const inArchive = await measureIn(tools, second);
   const stored = storedIn(second);
