@@ -32,7 +32,7 @@ export const SCENARIOS: readonly Scenario[] = [
   PLANNED_STOPS,
   ...CUTS,
   ...MASTERS.map(withVersions),
-  ...PROMOTIONS,
+  ...PROMOTIONS.map(withVersions),
   ...POWER,
   ...REPLICAS,
   ...SENTINELS,

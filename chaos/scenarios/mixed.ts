@@ -1,4 +1,4 @@
-// The long run: all kinds of traffic with a small Redis, a backup, a failover, scaling, and at the end a rebuild.
+// The long run: all kinds of traffic with a small Redis, a backup, failovers, scaling, and at the end a rebuild.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { familyCpuSeconds } from '../../bench/footprint.ts';
 import { event } from '../../stack/events.ts';
@@ -8,20 +8,23 @@ import { metricOf, segmentsWith } from '../faults/archive.ts';
 import { backUp } from '../faults/backup.ts';
 import type { Chaos } from '../faults/chaos.ts';
 import { type MemorySample, renderMemory, sampleMemory } from '../faults/memory.ts';
-import { writtenDown } from '../journal/content-form.ts';
+import { objectIn, writtenDown } from '../journal/content-form.ts';
 import { asWebhook } from '../journal/webhooks.ts';
 import { erase } from '../load/eraser.ts';
 import { ItemClient } from '../load/item-client.ts';
 import { Lists } from '../load/lists.ts';
 import { saveOnce } from '../load/orders.ts';
+import { Prices } from '../load/prices.ts';
 import { EMPTY, loseRedis, startService } from './archive-and-redis.ts';
-import { fact, failover, type Scenario } from './scenario.ts';
+import { promoteAtRandom } from './promotions.ts';
+import { fact, type Scenario, twoFailovers } from './scenario.ts';
 
 export const MIXED = 'mixed';
 export const MIXED_MINUTES = 60;
 
 /** Fractions of the length. All come early, so that the second half shows the memory of processes that keep running. */
-const AT = { backup: 0.1, failover: 0.2, scaleDown: 0.3, scaleUp: 0.35 };
+const AT = { backup: 0.1, failover: 0.15, promotions: 0.2, scaleDown: 0.3, scaleUp: 0.35 };
+const PROMOTIONS = 5;
 /** The checker keeps about ten copies of each posted event, but only the key of a webhook. */
 const EVERY_MS = { post: 2_000, list: 6_000, erasure: 10_000, sample: 6_000 };
 const MAX_SAMPLES = 120;
@@ -34,6 +37,7 @@ const FIRST_EVENT = 20_000_000;
 const SEEN = {
   posts: 'posts of real events',
   lists: 'batches and streams of real events',
+  versions: 'versions of objects',
   trims: 'contents that left Redis in each quarter of the run',
   rejections: 'pushes that the handler rejected',
   erasure: 'an erased item that had left Redis',
@@ -46,16 +50,16 @@ export function mixed(minutes: number, rate: number): Scenario {
   const oldest: string[] = [];
   return {
     name: MIXED,
-    what: `${minutes} min of all traffic with a small Redis, a backup, a failover and scaling; then Redis is lost`,
+    what: `${minutes} min of all traffic with a small Redis, a backup, failovers and scaling; then Redis is lost`,
     needs: ['sentinels'],
     trims: true,
     long: {
       redisBytes: REDIS_BYTES.empty + REDIS_BYTES.perRequest * rate * 60 * minutes,
       warmUp: (chaos) => fillRedis(chaos, oldest),
     },
-    mustSee: [...Object.values(SEEN).map(fact), failover, fact(EMPTY)],
+    mustSee: [...Object.values(SEEN).map(fact), twoFailovers, fact(EMPTY)],
     async run(chaos) {
-      await new MixedRun(chaos, 60_000 * minutes, oldest).run();
+      await new MixedRun(chaos, 60_000 * minutes, oldest).run(rate);
       await loseRedis(chaos);
       await startService(chaos);
     },
@@ -103,12 +107,14 @@ class MixedRun {
     this.#oldest = oldest;
   }
 
-  async run(): Promise<void> {
+  async run(rate: number): Promise<void> {
     const chaos = this.#chaos;
     const { url } = chaos.stack;
     chaos.endpoint.rejectsEvery = 10;
     const to = new ItemClient(url, 1);
     const lists = new Lists(url, chaos.journal, MIXED, { pauseMs: EVERY_MS.list, dataOf: () => this.#newEvent() });
+    // They end before Redis is lost, because a rebuild forgets which requests have made a version.
+    const prices = new Prices(url, chaos.journal, 0, rate);
     const work = [
       this.#every(EVERY_MS.post, () => this.#post(to)),
       this.#every(EVERY_MS.erasure, (n) => this.#eraseOld(n)),
@@ -118,13 +124,19 @@ class MixedRun {
       await this.#causeFaults();
     } finally {
       this.#stop.abort();
-      await Promise.all([...work, lists.stop()]);
+      await Promise.all([...work, lists.stop(), prices.stop()]);
       to.close();
       for (const line of renderMemory(this.#memory)) chaos.say(line);
       const { items, misbehaved } = chaos.endpoint;
       chaos.say(`${items.size} items pushed, ${misbehaved} pushes rejected`);
     }
     if (lists.savedFormats.size === 2) chaos.fact(SEEN.lists);
+    if (
+      Iterator.from(chaos.journal).some(
+        ({ content, outcome }) => objectIn(content) !== null && outcome.kind === 'saved',
+      )
+    )
+      chaos.fact(SEEN.versions);
     if (chaos.endpoint.misbehaved > 0) chaos.fact(SEEN.rejections);
     if ([0, 1, 2, 3].every((quarter) => this.#quartersWithTrims.has(quarter))) chaos.fact(SEEN.trims);
   }
@@ -149,6 +161,10 @@ class MixedRun {
     await chaos.kill(master);
     await chaos.failedOver(master);
     await chaos.start(master);
+    await chaos.settled();
+
+    await until(AT.promotions);
+    for (let round = 0; round < PROMOTIONS; round++) await promoteAtRandom(chaos);
     await chaos.settled();
 
     await until(AT.scaleDown);

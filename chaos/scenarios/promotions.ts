@@ -83,27 +83,29 @@ export const PROMOTIONS: readonly Scenario[] = [
     what: `${RANDOM_ROUNDS} times, a random node is promoted at a random moment, often after it has missed saves`,
     mustSee: [twoFailovers],
     async run(chaos) {
-      for (let round = 0; round < RANDOM_ROUNDS; round++) {
-        const { master, replicas } = await chaos.roles();
-        const [node] = replicas;
-        const kind = chaos.dice.pick(['in sync', 'behind', 'restarted']);
-        if (kind === 'behind') await leaveBehind(chaos, node, master).catch(() => {});
-        if (kind === 'restarted') await chaos.kill(node);
-        await chaos.rest(chaos.dice.between(0, 3_000));
-        // A running keeper would forbid the promotion before Sentinel has read that it is allowed.
-        const paused = [...chaos.keepers, ...(kind === 'in sync' ? [] : [master])];
-        chaos.pause(...paused);
-        await (node.running ? chaos.resume(node) : chaos.start(node));
-        // Another promotion may be under way.
-        await untilMaster(chaos, node, () => promoteByHand(chaos, node), 5_000).catch(() => {});
-        await chaos.rest(chaos.dice.between(0, 1_000));
-        chaos.resume(...paused);
-        if (chaos.dice.pick([true, false])) await chaos.savedMore(20, PROMOTION_TIMEOUT_MS, chaos.shard);
-        else await chaos.rest(chaos.dice.between(0, 1_500));
-      }
+      for (let round = 0; round < RANDOM_ROUNDS; round++) await promoteAtRandom(chaos);
     },
   },
 ];
+
+export async function promoteAtRandom(chaos: Chaos): Promise<void> {
+  const { master, replicas } = await chaos.roles();
+  const [node] = replicas;
+  const kind = chaos.dice.pick(['in sync', 'behind', 'restarted']);
+  if (kind === 'behind') await leaveBehind(chaos, node, master).catch(() => {});
+  if (kind === 'restarted') await chaos.kill(node);
+  await chaos.rest(chaos.dice.between(0, 3_000));
+  // A running keeper would forbid the promotion before Sentinel has read that it is allowed.
+  const paused = [...chaos.keepers, ...(kind === 'in sync' ? [] : [master])];
+  chaos.pause(...paused);
+  await (node.running ? chaos.resume(node) : chaos.start(node));
+  // Another promotion may be under way.
+  await untilMaster(chaos, node, () => promoteByHand(chaos, node), 5_000).catch(() => {});
+  await chaos.rest(chaos.dice.between(0, 1_000));
+  chaos.resume(...paused);
+  if (chaos.dice.pick([true, false])) await chaos.savedMore(20, PROMOTION_TIMEOUT_MS, chaos.shard);
+  else await chaos.rest(chaos.dice.between(0, 1_500));
+}
 
 const othersOf = (chaos: Chaos, node: RedisNode): RedisNode[] =>
   (shardsOf(chaos.stack.redis)[chaos.shard] ?? []).filter((other) => other !== node);
