@@ -54,9 +54,8 @@ export class Objects {
       const read = async (what: string, ...args: number[]): Promise<string[]> => {
         const index = partitionKeys(keyspace, partition)[2] ?? '';
         const reply = await actor.redis.eval(READ, 1, index, keyspace.buckets, what, Buffer.from(hex, 'hex'), ...args);
-        return (reply as unknown[]).map((one) =>
-          String(one).includes('-') ? `${String(one)}-${partition}` : String(one),
-        );
+        const values = (reply as unknown[]).join(' ').split(' ');
+        return values.map((one) => (one.includes('-') ? `${one}-${partition}` : one));
       };
       const violate = (kind: string, text: string): void => this.#story.violate(prefix + kind, `${object} ${text}`);
       const [newest, number] = await read('newest');
