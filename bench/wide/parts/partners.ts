@@ -22,7 +22,7 @@ async function createKeys({ commands }: Tools, folder: string) {
     return key;
   };
   const keys = {
-    admin: await create('admin', '--scopes', 'setup,items:read,items:delete,subscriptions:manage'),
+    admin: await create('admin', '--scopes', 'setup,items:read,items:delete,spaces:delete,subscriptions:manage'),
     worker: await create('worker', '--scopes', 'items:deliver', '--subscriptions', 'all'),
     acme: await create('acme', '--space', 'acme'),
     bolt: await create('bolt', '--space', 'bolt'),
