@@ -26,11 +26,11 @@ const OTHER_COMMANDS = table(
   [
     [
       '`check-files`',
-      '[Lists every error](../setup.md#check-the-files) in the files of API keys, sources and subscriptions',
+      '[Lists every error](../setup.md#check-the-files) in the files of API keys, clients, sources and subscriptions',
     ],
     ['`shards`', 'Lists, adds and removes the masters of a Redis Cluster, and moves a Sentinel deployment into one'],
     ['`npm run up`', 'Starts the whole system as local processes'],
-    ['`npm run key`', 'Creates, lists and revokes API keys without Docker, and adds an encryption key'],
+    ['`npm run key`', 'Manages API keys and the rules of clients without Docker, and adds an encryption key'],
     [
       '`item-integration`',
       'Runs `up`, `key`, `check-files`, `archive` and `shards` from the installed package. `start` starts one instance',

@@ -36,7 +36,7 @@ const RARE_COMPOSE_SETTINGS = {
 /** Compose gives them another meaning than the service. */
 const REDEFINED = ['PORT', 'PUBLISH', 'REDIS_URL', 'TLS'];
 
-const INTRODUCTION = `All settings are environment variables. A process reads them once, when it starts. If a value is invalid, the process does not start, and names the setting. A setting without a default is off. Only the files of API keys, sources and subscriptions can change while the service runs.
+const INTRODUCTION = `All settings are environment variables. A process reads them once, when it starts. If a value is invalid, the process does not start, and names the setting. A setting without a default is off. Only the files of API keys, clients, sources and subscriptions, their secret files and the encryption key can change while the service runs.
 
 | With | Set them |
 |---|---|
@@ -118,7 +118,7 @@ export function settingsPage(): string {
     '### Keeper',
     `The keeper lets only a Redis master save that has every acknowledged item. Start it with \`node src/keeper/main.ts\`. It reads ${sharedBy(keeperSchema)}.`,
     '### Archiver',
-    'Start it with `node src/archiver/main.ts`. It reads the settings of an instance, and requires `ARCHIVE_URL`. See [archive.md](../backup.md).',
+    'Start it with `node src/archiver/main.ts`. It reads the settings of an instance, and requires `ARCHIVE_URL`. See [backup.md](../backup.md#the-archive).',
     '### The small deployment',
     '`node src/small/main.ts` runs an instance, the push workers and the archiver in one process. It reads the settings of all three, requires `REDIS_URL`, and also reads:',
     table(

@@ -52,7 +52,7 @@ export const posts: LimitGroup = {
       beyond: INVALID,
       body: { kind: 'nesting', operationIds },
     },
-    { what: 'Characters of a deduplication key', value: count(MAX_KEY_LENGTH), beyond: INVALID },
+    { what: 'Characters of a deduplication key, or of `versionOf`', value: count(MAX_KEY_LENGTH), beyond: INVALID },
     {
       what: 'Fields beside `content` or `items`',
       value: count(MAX_FIELDS),
@@ -132,7 +132,7 @@ export const posts: LimitGroup = {
     {
       what: 'Results of a stream, without `respond=while-sending`',
       value: bytes(MAX_HELD_RESULTS_BYTES),
-      beyond: `Only failed, differing, uncompared and warned lines are listed, up to ${bytes(MAX_LISTED_BYTES)} of each kind`,
+      beyond: `Only failed, outdated, differing, uncompared and warned lines are listed, up to ${bytes(MAX_LISTED_BYTES)} of each kind`,
     },
   ],
 };
