@@ -139,10 +139,18 @@ export function countBefore<T>(sorted: readonly T[], isReached: (element: T) => 
   return low;
 }
 
-/** Those of the lines of a segment's block that are in a range. */
-export function linesIn(lines: readonly Line[], { after, last }: IdRange): Line[] {
-  const countUpTo = (end: LogId): number => countBefore(lines, ({ id }) => isAfter(id, end));
-  return lines.slice(countUpTo(after), countUpTo(last));
+type WithId = { readonly id: LogId };
+
+/** Those of the lines or keys of a segment that are in a range. */
+export function partIn<T extends WithId>(sorted: readonly T[], { after, last }: IdRange): T[] {
+  const countUpTo = (end: LogId): number => countBefore(sorted, ({ id }) => isAfter(id, end));
+  return sorted.slice(countUpTo(after), countUpTo(last));
+}
+
+/** That of the lines or keys of a segment which has this id, or null. */
+export function oneAt<T extends WithId>(sorted: readonly T[], id: LogId): T | null {
+  const found = sorted[countBefore(sorted, (one) => !isAfter(id, one.id))];
+  return found?.id === id ? found : null;
 }
 
 /** Names of sources contain no space. */

@@ -5,7 +5,7 @@ import { inTime, TooLate } from '../../../lib/object-store/in-time.ts';
 import { type FileReader, openSegment } from './file-reader.ts';
 import type { FileStore } from '../../../lib/object-store/file-store.ts';
 import { type IdRange, isAfter, type LogId } from '../../../model/log-id.ts';
-import { countBefore, type ItemKey, type Line, linesIn } from './line.ts';
+import { countBefore, type ItemKey, type Line, oneAt, partIn } from './line.ts';
 import type { Segment } from './names.ts';
 import type { AboutSegment, Block } from './table.ts';
 
@@ -58,7 +58,7 @@ export class SegmentCache {
       ({ last }, i, all) => isAfter(last, range.after) && isAfter(range.last, all[i - 1]?.last ?? segment.after),
     );
     for (const block of order === 'asc' ? blocks : blocks.toReversed()) {
-      const lines = linesIn(await this.#linesOf(segment, reader, block), range);
+      const lines = partIn(await this.#linesOf(segment, reader, block), range);
       yield order === 'asc' ? lines : lines.toReversed();
     }
   }
@@ -68,9 +68,7 @@ export class SegmentCache {
     const reader = await this.#open(segment);
     const { blocks } = reader.table;
     const block = blocks[countBefore(blocks, ({ last }) => !isAfter(id, last))];
-    const lines = block === undefined ? [] : await this.#linesOf(segment, reader, block);
-    const line = lines[countBefore(lines, (one) => !isAfter(id, one.id))];
-    return line?.id === id ? line : null;
+    return block === undefined ? null : oneAt(await this.#linesOf(segment, reader, block), id);
   }
 
   async keys(segment: Segment): Promise<readonly ItemKey[]> {

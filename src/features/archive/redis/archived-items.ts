@@ -1,8 +1,17 @@
 // Reads the items that have left Redis. The index decides whether they exist, so an erasure acts at once, despite any cache.
 import type { Redis } from 'ioredis';
 import { FileError, isMissing } from '../../../lib/object-store/errors.ts';
-import { earliest, idBefore, type IdRange, isAfter, isEmpty, isIn, latest, type LogId } from '../../../model/log-id.ts';
-import { type ArchivedItem, digestIn, itemIn, type ItemKey, itemWith, type Line } from '../format/line.ts';
+import { earliest, idBefore, type IdRange, isAfter, isEmpty, latest, type LogId } from '../../../model/log-id.ts';
+import {
+  type ArchivedItem,
+  digestIn,
+  itemIn,
+  type ItemKey,
+  itemWith,
+  type Line,
+  oneAt,
+  partIn,
+} from '../format/line.ts';
 import type { Segment } from '../format/names.ts';
 import type { SegmentCache } from '../format/segment-cache.ts';
 import { ArchiveFailure } from '../../../model/errors.ts';
@@ -126,7 +135,7 @@ export class ArchivedItems {
   keys(redis: Redis, partition: number, range: IdRange, count: number): Promise<ItemKey[]> {
     return this.#reading(async (cache) => {
       for await (const segment of this.#segments(redis, partition, range, 'asc')) {
-        const keys = (await cache.keys(segment)).filter(({ id }) => isIn(id, range));
+        const keys = partIn(await cache.keys(segment), range);
         while (keys.length > 0) {
           const found = await existing(redis, this.#keyspace, keys.splice(0, count));
           if (found.length > 0) return found;
@@ -143,8 +152,8 @@ export class ArchivedItems {
       const found: ItemKey[] = [];
       for (let left = ids; left[0] !== undefined;) {
         const segment = await catalog.continuing(idBefore(left[0]));
-        const wanted = new Set(left);
-        found.push(...(await cache.keys(segment)).filter(({ id }) => wanted.has(id)));
+        const keys = await cache.keys(segment);
+        found.push(...left.flatMap((id) => oneAt(keys, id) ?? []));
         left = left.filter((id) => isAfter(id, segment.last));
       }
       return existing(redis, this.#keyspace, found);
@@ -158,7 +167,7 @@ export class ArchivedItems {
       for await (const segment of new Catalog(redis, this.#keyspace, partition).allAfter(range.after)) {
         if (isAfter(segment.last, range.last)) break;
         const isWhole = !isAfter(range.after, segment.after);
-        count += isWhole ? segment.items : (await cache.keys(segment)).filter(({ id }) => isIn(id, range)).length;
+        count += isWhole ? segment.items : partIn(await cache.keys(segment), range).length;
       }
       return count;
     });

@@ -3,7 +3,7 @@ import { FileError } from '../../../lib/object-store/errors.ts';
 import { openSegment } from '../format/file-reader.ts';
 import type { FileStore } from '../../../lib/object-store/file-store.ts';
 import { type IdRange, isAfter, isIn, latest, splitItemId } from '../../../model/log-id.ts';
-import { type ArchivedItem, itemIn, itemWith, type Line, linesIn } from '../format/line.ts';
+import { type ArchivedItem, itemIn, itemWith, type Line, partIn } from '../format/line.ts';
 import type { Segment } from '../format/names.ts';
 import { inTime } from '../../../lib/object-store/in-time.ts';
 import type { Block } from '../format/table.ts';
@@ -68,7 +68,7 @@ export async function* scanSegment(
     const before = lastIn(blocks[blocks.indexOf(block) - 1]);
     const lines: Line[] | FileError = await reader.lines(block).catch(whenDamaged);
     if (lines instanceof FileError) return yield { ...stepTo(before), damage: lines };
-    yield stepTo(before, await paced(keptOf(linesIn(lines, range).toReversed(), keeps), pace));
+    yield stepTo(before, await paced(keptOf(partIn(lines, range).toReversed(), keeps), pace));
   }
   if (isAfter(last, latest(segment.after, range.after))) yield stepTo(segment.after);
 }
