@@ -151,7 +151,7 @@ async function openChecked(
 
 /** The items of an export get new ids, so not even a handler that skips known ids would notice the repetition. */
 async function needNoSubscription({ client, signal }: Context): Promise<void> {
-  // For an admin, only the traffic lists the subscriptions of all spaces.
+  // Only an admin sees the subscriptions of all spaces, and only in the traffic.
   const [access, traffic] = await Promise.all([client.access({ signal }), client.traffic('hour', { signal })]).catch(
     (error: unknown) => {
       // The API key may not see them.
@@ -159,7 +159,7 @@ async function needNoSubscription({ client, signal }: Context): Promise<void> {
       throw error;
     },
   );
-  if (access?.subscriptions === null && traffic?.subscriptions.length === 0) return;
+  if (Array.isArray(access?.spaces) && access.subscriptions === null && traffic?.subscriptions.length === 0) return;
   throw new UsageError(
     'Subscriptions could get the items of this export as new ones. Add --no-delivery if your handlers have had them, or else --deliver.',
   );

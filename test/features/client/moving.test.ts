@@ -148,12 +148,13 @@ describe('a complete export', () => {
   });
 
   test.each([
-    ['is in another space', { space: 'north' }, undefined],
-    ['is hidden from the API key', {}, new Set(['other'])],
-  ])('needs that choice also if the only subscription %s', async (_, entry, named) => {
+    ['is in another space', { space: 'north' }, undefined, ['setup']],
+    ['is hidden from the API key', {}, new Set(['other']), ['setup']],
+    ['takes all spaces, and the API key is no admin', { spaces: 'all' }, undefined, []],
+  ] as const)('needs that choice also if the only subscription %s', async (_, entry, named, scopes) => {
     await hook(from, 'north', 'delivered long ago');
     const hidden = readSubscriptions(JSON.stringify({ subscriptions: { hidden: entry } }));
-    const keys = keysFor({ admin: ['setup', 'items:read', 'items:write', 'items:delete'] });
+    const keys = keysFor({ admin: [...scopes, 'items:read', 'items:write', 'items:delete'] });
     await using service = await createTestApp({
       sources,
       subscriptions: { ...subscriptions, subscriptionConfigs: () => hidden },
