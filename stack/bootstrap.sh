@@ -155,6 +155,9 @@ if [ "${1:-}" = --missing ]; then
   : >$outdated
   keep_redlock
   install_needed install --no-save --ignore-scripts
+  # After a backup by root's cron job, the owner must still be able to replace the packages.
+  # shellcheck disable=SC2012 # stat has other options on macOS
+  [ "$(id -u)" != 0 ] || chown -Rh "$(ls -nd node_modules/. | awk '{ print $3 ":" $4 }')" node_modules/.
   exit
 fi
 

@@ -1,6 +1,16 @@
 // What the first command on a fresh clone runs.
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT } from '../../stack/root.ts';
@@ -121,6 +131,17 @@ test('./items adds the packages of a new version beside a running service, and t
   expect(stepsWith('@old/one')).toBe('');
   expect(stepsWith('@new/one', '@old/one')).toBe(`${ADD} ${SERVICE} -w examples\n`);
   expect([stepsOf('up'), stepsOf('up')]).toEqual([SHORT_INSTALL, []]);
+});
+
+test('root leaves the packages that it adds to the owner of the others', () => {
+  const { stepsOf, dir } = freshClone();
+  stepsOf('up');
+  mkdirSync(join(dir, 'src'));
+  writeFileSync(join(dir, 'src/package.json'), JSON.stringify({ dependencies: { lacking: '1.0.0' } }, null, 2));
+  const asRoot = { ...INSTALLERS, id: 'echo 0', chown: 'echo "$*" >owner' };
+  expect(bootstrap(['--missing'], asRoot, {}, dir).status).toBe(0);
+  const { uid, gid } = statSync(join(dir, 'node_modules'));
+  expect(readFileSync(join(dir, 'owner'), 'utf8')).toBe(`-Rh ${uid}:${gid} node_modules/.\n`);
 });
 
 test('npm test installs neither the examples nor the packages of other tests, and the other scripts add them', () => {
