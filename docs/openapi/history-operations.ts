@@ -290,7 +290,7 @@ export const historyOperations: ZodOpenApiPathsObject = {
       tags: ['sources'],
       summary: 'Save the rejected webhooks that are valid now',
       description:
-        'Verifies each rejected webhook that can be recovered with the present secrets as of its arrival, and saves the valid ones, oldest first. A request works for about two seconds; repeat it with `after` until `next` is null. Sending it again saves nothing twice. The API key must not be limited to some subscriptions.',
+        'Verifies each rejected webhook that can be recovered with the present secrets as of its arrival, and saves the valid ones, oldest first. A request works for about two seconds; repeat it with `cursor` until `nextCursor` is null. Sending it again saves nothing twice. The API key must not be limited to some subscriptions.',
       requestParams: inSource,
       requestBody: { required: true, content: jsonOf(acceptBody, { accept: {}, count: { dryRun: true } }) },
       responses: {

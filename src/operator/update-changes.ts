@@ -63,7 +63,7 @@ export const CHANGES: readonly Change[] = [
         ? keys
             .filter(({ scopes }) => scopes.includes('setup') && scopes.includes('items:read'))
             .map(({ id, client }) => ({
-              text: `The API key ${id} of ${client} now uses all its scopes in any space, but erases there only with the new scope spaces:delete. To keep it out, replace it by one without the scope setup.`,
+              text: `The API key ${id} of ${client} now uses all its scopes in any space, but needs the new scope spaces:delete to erase items there. To keep it out, replace it by one without the scope setup.`,
               isLoss: false,
             }))
         : [],

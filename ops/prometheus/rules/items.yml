@@ -400,7 +400,7 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: No replica can replace the Redis master. Saves continue.
+          summary: No replica can replace the Redis master. Saves continue only while a replica confirms them.
           description: Start the replicas, and wait until they are in sync. **Do not restart the master.**
           runbook_url: docs/runbook.md#nopromotablereplica
       - alert: KeeperRefused

@@ -44,7 +44,7 @@ groups:
         for: 1m
         labels: { severity: ticket }
         annotations:
-          summary: A Redis node does not respond. Saves continue.
+          summary: A Redis node does not respond. Saves continue while most nodes run.
           description: Start it.
           runbook_url: docs/runbook.md#redisnodedown
       # The number of nodes without the masters.
@@ -56,7 +56,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: A Redis node does not follow the master.
-          description: Its log says whether it copies everything or cannot reach the master. If the copy starts again and again, raise `client-output-buffer-limit` in `ops/redis/redis.conf`.
+          description: Its log says whether it copies everything or cannot reach the master. If the copy starts again and again, the buffer for the replica is too small.
           runbook_url: docs/runbook.md#replicamissing
       # More often than restarts and upgrades of the deployment cause.
       - alert: RedisMasterChangesOften
