@@ -57,7 +57,8 @@ const SIDE_BY_SIDE = {
 };
 
 /** Small files that take long. Vitest starts the largest first, so these would run last, beside an idle core. */
-const SMALL_BUT_LONG = /\/test\/system\/(released-|up-|delivery-examples|event-cost|local-stack|parser-growth)/;
+const SMALL_BUT_LONG =
+  /\/test\/system\/(released-|up-|delivery-examples|event-cost|local-stack|parser-growth|simulations)/;
 const rankOf = ({ moduleId }: TestSpecification): number => (SMALL_BUT_LONG.test(moduleId) ? 0 : 1);
 
 class LongFirst extends BaseSequencer {
