@@ -159,6 +159,15 @@ describe('beside 1.3.1', () => {
     ).toEqual([0, 1, 2, 1, 2]);
   });
 
+  test('a retry with another query is a duplicate once the source compares only the body, as the update advises', async () => {
+    const { send, sendToLastRelease, change } = await open('old', OPEN);
+    const SENT = { status: 'sent' };
+    expect([await sendToLastRelease('attempt=1'), await send('attempt=1', SENT)]).toEqual([0, 1]);
+    change({ ...OPEN, dedupKey: 'body' });
+    expect([await send('attempt=2'), await send(''), await send('attempt=2', SENT)]).toEqual([0, 0, 1]);
+    expect(await inTurn(['attempt=1', 'attempt=2'], (query) => send(query, { status: 'new' }))).toEqual([2, 2]);
+  });
+
   test('it finds the retry of an event that we have saved', async () => {
     const { send, sendToLastRelease } = await open('old', OPEN);
     expect([await send('shop=a'), await sendToLastRelease('shop=a')]).toEqual([0, 0]);

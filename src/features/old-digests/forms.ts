@@ -2,7 +2,7 @@
 import { Body } from '../../model/body/body.ts';
 import { EncodedContent, type ItemDetails, type NewItem } from '../../model/content.ts';
 import type { ItemStore } from '../../model/ports.ts';
-import { comparedTree, type Head, keyOfRest, withoutPaths } from '../sources/dedup-key.ts';
+import { comparedTree, type Head, isDigest, keyOfRest, withoutPaths } from '../sources/dedup-key.ts';
 import type { Comparison, Source } from '../sources/source.ts';
 import {
   contentOf,
@@ -21,7 +21,11 @@ export const OLD_FORMS: OldForms = {
     const earlierOf = isLines ? () => [] : formsOf(Math.max(1, elements.length), rules, head, body);
     return (event, item, index) => {
       const last = rules === source && comparedQuery === '' ? event : withKeyOf(rules, head, body, event, index);
-      const earlier = [...lastForm(item, last), ...earlierOf(last, index)];
+      const earlier = [
+        ...lastForm(item, last),
+        ...withoutRule(source, head, body, event, index),
+        ...earlierOf(last, index),
+      ];
       return { earlier, ...(isLines && index === 0 && { whole: wholeOf(rules, head, body) }) };
     };
   },
@@ -32,6 +36,7 @@ export const OLD_FORMS: OldForms = {
     const [before] = rules === null ? [] : eventsOf(rules, head, body, []);
     return [
       ...lastForm(item, last),
+      ...withoutRule(source, head, body, event, 0),
       ...otherForms(last, [
         before,
         before && rules && asSavedBySecondRelease(before, rules, head, body),
@@ -54,6 +59,18 @@ function rulesOfLastRelease(source: Source): Source {
     },
   };
 }
+
+/** `"dedupKey": "body"` keeps what 1.3.1 did without a key, so it must find what was saved that way. */
+function withoutRule(source: Source, head: Head, body: Body, event: WebhookEvent, index: number): NewItem[] {
+  if (source.key?.length !== 1 || source.key[0]?.place !== 'whole') return [];
+  const form = withKeyOf({ ...source, key: null, ignored: [] }, head, body, event, index);
+  // An item with the same id in a header can have another body.
+  return isOfContent(form) ? otherForms(event, [form]) : [];
+}
+
+/** Such an identity is the same for all events of a sender that always sends the same body. */
+export const isOfContent = ({ details: { dedupKey } }: NewItem): boolean =>
+  dedupKey === undefined || isDigest(dedupKey);
 
 function withKeyOf(rules: Comparison, head: Head, body: Body, event: WebhookEvent, index: number): WebhookEvent {
   const { element } = event;

@@ -6,10 +6,10 @@ import type { ItemStore } from '../../model/ports.ts';
 import { retryUntil } from '../../model/retry.ts';
 import { sourceCalled } from '../../model/space.ts';
 import { isProof } from '../sources/compared-query.ts';
-import { isDigest } from '../sources/dedup-key.ts';
 import { isAnotherEvent, withKeyOf } from '../sources/same-event.ts';
 import type { Source, SourceLookup } from '../sources/source.ts';
 import type { WebhookItem } from '../sources/webhook-items.ts';
+import { isOfContent } from './forms.ts';
 
 export type LookupDeps = {
   readonly saveDeadlineMs: number;
@@ -39,6 +39,7 @@ export async function formToSave(
   for (const form of earlier) {
     const stored = await storedAs(form);
     if (stored === null) continue;
+    // In doubt, an event that only has the same body is new.
     if (form !== last || rules === undefined || !(isAnotherEvent(rules, form, stored) ?? isOfContent(form)))
       return form;
     isLastFree = false;
@@ -46,9 +47,6 @@ export async function formToSave(
   // 1.3.1 can run beside this instance, or after it, and finds a retry only under its own identity.
   return last !== undefined && isLastFree && staysComparable(last, rules, deps) ? withKeyOf(last, item) : item;
 }
-
-/** Such an identity is the same for all events of a sender that always sends the same body. In doubt, they are new. */
-const isOfContent = ({ details: { dedupKey } }: NewItem): boolean => dedupKey === undefined || isDigest(dedupKey);
 
 /** Whether the item will keep all that tells it from a later event with the same identity. */
 function staysComparable({ original }: NewItem, rules: Source | undefined, { retention }: LookupDeps): boolean {
