@@ -65,7 +65,7 @@ update_checkout() {
   if [ -n "$wanted" ]; then
     git merge --ff-only "$commit" || fail 'git could not bring the new version. Nothing was changed.'
   elif git rev-parse --quiet --verify '@{upstream}' >/dev/null 2>&1; then
-    git pull --ff-only || fail 'git could not bring the new version. Nothing was changed.'
+    git pull --ff-only --no-stat || fail 'git could not bring the new version. Nothing was changed.'
   fi
   sh ops/compose/update.sh
   say "The service runs version $(version_in <package.json)."

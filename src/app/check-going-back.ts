@@ -1,6 +1,7 @@
 // Process entry: `node src/app/check-going-back.ts [VERSION]`, with the settings of an instance. Exits with code 1, and says
 // why, if that release is older than the previous one, or would expose or misread the stored data. `update.sh --back` runs it.
 import { existsSync, readFileSync } from 'node:fs';
+import { basename } from 'node:path';
 import { ERASE_ANYWHERE_SCOPE, OWN_SCOPE, readKeyFile } from '../features/auth/key-file.ts';
 import { jsonIn } from '../lib/json-file/json-file.ts';
 import { isBefore } from '../lib/version.ts';
@@ -54,10 +55,13 @@ function unknownScopes({ API_KEYS_FILE: path }: Config): string[] {
   const { keys = [] } = path !== undefined && existsSync(path) ? readKeyFile(path) : {};
   return [OWN_SCOPE, ERASE_ANYWHERE_SCOPE].flatMap((scope) => {
     const names = keys.filter(({ scopes }) => scopes.includes(scope)).map(({ id, client }) => `${id} (${client})`);
-    const effect = scope === OWN_SCOPE ? ' The keys then still save items, but read none.' : '';
+    const effect =
+      scope === OWN_SCOPE
+        ? ' Such a key then reads nothing, or with items:read in its place, the items of all clients of its space.'
+        : '';
     return names.length === 0
       ? []
-      : `That release does not start with the scope ${scope}, which these API keys have: ${names.join(', ')}. Remove the scope in ${path}.${effect}`;
+      : `That release does not start with the scope ${scope}, which these API keys have: ${names.join(', ')}. Remove the scope in ${basename(path ?? '')}.${effect}`;
   });
 }
 

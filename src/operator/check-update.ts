@@ -53,7 +53,8 @@ export const checkUpdate: Step = async ([from = '', hostChanges], { env, readFil
       ? `No change since ${from} affects the settings and files here.`
       : `${counted(lines.length, 'change affects', 'changes affect')} this installation.`,
   );
-  for (const { toCheck } of changes) if (toCheck !== undefined) say(`Check yourself: ${toCheck}`);
+  for (const { toCheck, mayApply } of changes)
+    if (toCheck !== undefined && mayApply?.(installation) !== false) say(`Check yourself: ${toCheck}`);
   if (hostChanges === undefined)
     say('Not checked: the version of Redis. If it gets a later minor version, a rollback cannot undo that.');
   say(

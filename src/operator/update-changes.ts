@@ -26,8 +26,10 @@ type Change = {
   /** The first release that has it. Delete the entry when that is the previous release. */
   readonly since: string;
   readonly find?: (installation: Installation) => Effect[];
-  /** For what no program can detect from here. Every update prints it. */
+  /** For what no program can detect from here. Every update that it may apply to prints it. */
   readonly toCheck?: string;
+  /** False if `toCheck` certainly does not apply. */
+  readonly mayApply?: (installation: Installation) => boolean;
 };
 
 /** ops/compose/check-running.sh and check-update.sh look for those that only the host can see. */
@@ -95,17 +97,19 @@ export const CHANGES: readonly Change[] = [
   {
     since: '2.0.0',
     toCheck:
-      'Without a dedupKey, webhooks with the same body and another query are now different events. If the retries of a sender have another query, give its source "dedupKey": "body".',
+      'Without a dedupKey, webhooks with the same body and another query are now different events. If the retries of a sender have another query, give its source "dedupKey": "body" right after the update.',
   },
   {
     since: '2.0.0',
     toCheck:
       'Without DURABILITY, saves now wait for the disks, which is slower. At REDIS_URL, set appendfsync always if Redis has an append-only file. DURABILITY=memory keeps the former behaviour, in which a power cut loses the last second.',
+    mayApply: ({ env }) => !env['DURABILITY'],
   },
   {
     since: '2.0.0',
     toCheck:
       'If a managed Redis has replicas and refuses WAIT, nothing is saved until you set ACKS=0. Saves also wait for a missing replica until it is back or replaced, unless you set REPLICA_GRACE_MS. With either setting, a failover can lose items.',
+    mayApply: ({ config }) => config.REDIS_URL !== undefined,
   },
   {
     since: '2.0.0',
@@ -124,7 +128,7 @@ export const CHANGES: readonly Change[] = [
         .filter(isLiveAt(Date.now()))
         .filter(({ scopes }) => scopes.includes('items:write') && scopes.includes('items:read'))
         .map((key) => `${fullNameOf(key)} (${key.id})`);
-      const text = `A new API key reads only what its client has saved. These keys still save and read the items of all clients of their space: ${names.join(', ')}. For each that belongs to a partner, replace items:read by ${OWN_SCOPE} in api-keys.json after the update.`;
+      const text = `A new API key reads only what its client has saved. These keys still save and read the items of all clients of their space: ${names.join(', ')}. For each that belongs to a partner, replace items:read by ${OWN_SCOPE} in api-keys.json after the update. Undo that before a rollback.`;
       return names.length === 0 ? [] : [{ text, isLoss: false }];
     },
     toCheck:
@@ -139,6 +143,8 @@ export const CHANGES: readonly Change[] = [
           text: `New events of the source ${name} can have a longer dedupKey, so that different ones are no longer merged. Read the sender's id from the content, and import events without --dedup-key.`,
           isLoss: false,
         })),
+    toCheck:
+      'Sources in the console with the presets adyen, gitlab, google, jira, mailgun, pubsub, sns, telegram, twilio or woocommerce can give new events a longer dedupKey. Read the id of such an event from its content.',
   },
   {
     since: '2.0.0',
@@ -158,12 +164,13 @@ export const CHANGES: readonly Change[] = [
   {
     since: '2.0.0',
     toCheck:
-      'A query parameter that only another route takes, such as "after" in GET /v1/items, now gets 422. Correct or remove it. The alert ClientLosesItems replaces DuplicatesJump.',
+      'A query parameter that only another route takes, such as "after" in GET /v1/items, now gets 422, and ?space= with a space that the API key may not use gets 403. Correct or remove it. The alert ClientLosesItems replaces DuplicatesJump.',
   },
   {
     since: '2.0.0',
     toCheck:
       'On Kubernetes, set settings.ARCHIVE_URL and settings.HOLD_URL to a location or to none, or the upgrade stops.',
+    mayApply: ({ env }) => env['KUBERNETES_SERVICE_HOST'] !== undefined,
   },
   { since: '2.0.0', toCheck: 'Finish interrupted imports before you update the "items" command.' },
   {
@@ -174,6 +181,7 @@ export const CHANGES: readonly Change[] = [
     since: '2.0.0',
     toCheck:
       'If you have no API keys, requests other than webhooks now get 401 through a proxy or tunnel. Create API keys, or set AUTH=off.',
+    mayApply: ({ keys }) => keys.length === 0,
   },
   { since: '2.0.0', toCheck: 'A subscription with "push" can no longer be pulled. Give your worker one of its own.' },
   {

@@ -44,6 +44,15 @@ test('it names the API keys that save and read everything, and no subscription t
   expect(text).not.toMatch(/writer|billing/);
 });
 
+test.each([
+  ['Without DURABILITY', { DURABILITY: '' }, { DURABILITY: 'disk' }],
+  ['managed Redis', {}, { REDIS_URL: undefined, REDIS_SENTINELS: '127.0.0.1:1' }],
+  ['On Kubernetes', { KUBERNETES_SERVICE_HOST: '127.0.0.1' }, {}],
+])('it says "%s" only where that can apply', async (text, applying, other) => {
+  expect(await check([PREVIOUS], applying)).toContain(text);
+  expect(await check([PREVIOUS], other)).not.toContain(text);
+});
+
 test('a version before the previous release is refused with both ways', async () => {
   await expect(check(['0.0.1'])).rejects.toThrow(`update to ${PREVIOUS} first, or stop all processes`);
 });
