@@ -137,8 +137,8 @@ export class Damage {
     if (tried !== undefined && sources.every(({ name }) => tried.has(name))) return false;
     const lines = await salvageLines(this.#context.files, sources, segment).catch(ignoreCold);
     // Asking the index means reading all of it, which is too much for each of thousands of missing files.
-    const isWhole =
-      lines !== null && lines.size > 0 && (await keysWithoutLine(this.#context, state, segment, lines)).length === 0;
+    const hasHope = lines !== null && (lines.size > 0 || sources.some(({ name }) => name !== segment.name));
+    const isWhole = hasHope && (await keysWithoutLine(this.#context, state, segment, lines)).length === 0;
     if (isWhole) await this.#replace(state, segment, lines);
     else this.#tried.set(segment, new Set(sources.map(({ name }) => name)));
     return isWhole;

@@ -92,12 +92,13 @@ export class SegmentCleaner {
     // The fence refuses uploads that were prepared before the erasures. It must come before the listings that decide what is
     // deleted. It comes after the rewrites, so that it only stops uploads that would be deleted anyway.
     if (inventory.hasErased) await this.#context.store.step(state, 'fence', { ms: readMs });
-    const comparison = await this.#compare(work, inventory);
+    const swept = sealedIds.filter((id) => !lost.some((segment) => isIn(id, segment)));
+    const comparison = await this.#compare(work, inventory, work.erased.difference(new Set(swept)));
     const isSealed = sealedIds.length === erased.length && !isAfter(earliest(state.expired, state.tail), state.sealed);
     return {
       ...comparison,
       state: inventory.hasErased ? { ...state, fenceMs: Math.max(state.fenceMs, readMs) } : state,
-      erased: sealedIds.filter((id) => !lost.some((segment) => isIn(id, segment))),
+      erased: swept,
       cleared: latest(
         state.cleared,
         lost.reduce((id, { after }) => earliest(id, after), expired),
@@ -107,12 +108,19 @@ export class SegmentCleaner {
     };
   }
 
-  /** A late file that a step could still put into the catalog must not be deleted, so the catalog first moves past it. */
-  async #compare(work: Work, { states }: Inventory): Promise<Comparison & Pick<Cleaned, 'keepsLateFile'>> {
-    const { state, erased, written } = work;
+  /**
+   * A late file that a step could still put into the catalog must not be deleted, so the catalog first moves past it.
+   * `pending` are the erasures that this sweep does not complete.
+   */
+  async #compare(
+    work: Work,
+    { states }: Inventory,
+    pending: ReadonlySet<string>,
+  ): Promise<Comparison & Pick<Cleaned, 'keepsLateFile'>> {
+    const { state, written } = work;
     for (let outruns = 0; ; outruns++) {
       const comparison = await compareWithCatalog(this.#context, this.#deps.damage, state, written);
-      const late = await this.#deps.lateFiles.among(comparison.spared, state, states, erased);
+      const late = await this.#deps.lateFiles.among(comparison.spared, state, states, pending);
       if (late.length === 0) return { ...comparison, keepsLateFile: false };
       const now = await this.#context.store.confirm(state);
       const free = late.filter((file) => !comparison.unreadable.some((one) => overlaps(one, file)));

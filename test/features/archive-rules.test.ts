@@ -395,6 +395,17 @@ describe('a journal file that has missed a catch-up, and ends with an item that 
   });
 });
 
+test('a lost segment whose items are all erased is written again when another version of it is there', async () => {
+  const { archiver, files, writeSegments, leaveLog, erase, addFile, catalog } = await installation();
+  await writeSegments(1);
+  await leaveLog('trimmed', 1);
+  await erase(1);
+  await files.remove((await catalog())[0]!.name);
+  await addFile(0, 1, 2, []);
+  await archiver.sweeper.sweep();
+  expect([archiver.damage.lost.size, files.bytes.has((await catalog())[0]!.name)]).toEqual([0, true]);
+});
+
 describe('a file that arrives after the sweep of an erasure is found by the next sweep', () => {
   test('a journal file of a time that a restore of Redis has undone, although no catch-up came between', async () => {
     const { archiver, files, save, erase, snapshot, copy, beforeStep, newProcess, contentsIn } = await installation();
@@ -426,6 +437,17 @@ describe('a file that arrives after the sweep of an erasure is found by the next
     await addFile(...file);
     await archiver.sweeper.sweep();
     expect(await contentsIn(SEGMENTS)).toEqual(contents);
+  });
+
+  test('and by the sweep of the erasure itself, if a repair has left it nothing to write', async () => {
+    const { archiver, files, writeSegments, leaveLog, erase, addFile, catalog, contentsIn } = await installation();
+    await writeSegments(2);
+    await leaveLog('trimmed', 2);
+    await erase(1);
+    await files.remove((await catalog())[0]!.name);
+    await addFile(0, 2, 2);
+    await archiver.sweeper.sweep();
+    expect(await contentsIn(SEGMENTS)).toEqual([[2]]);
   });
 
   test('a segment with other items than Redis has in its range', async () => {
