@@ -68,6 +68,8 @@ export class Deployment implements Surroundings {
   /** Whether the instance has ever noted that it can read the archive. */
   isReadByInstance = false;
   /** When Redis was last lost, or its master replaced. */
+  /** Also those that are back. */
+  readonly everVanished = new Set<string>();
   wentBackMs = -Infinity;
   /** The number that a process finds at its start. */
   buckets = BUCKETS;

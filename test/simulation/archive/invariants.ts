@@ -46,8 +46,16 @@ export class Invariants {
     if (this.#at.plan.hasObjects === true) await scheduler.atOnce(() => this.objects.check(instance, prefix, stateOf));
   }
 
+  /** An older Redis keeps a deleted segment in its catalog if the successor is lost, until an archiver repairs it. */
+  #hasLostSuccessor({ name, after, last }: SegmentName): boolean {
+    const { everVanished, wentBackMs } = this.#at;
+    const folder = name.slice(0, name.lastIndexOf('/'));
+    const others = [...everVanished].filter((one) => one !== name && one.startsWith(folder)).map(segmentNamed);
+    return wentBackMs > -Infinity && others.some((one) => one.after < last && after < one.last);
+  }
+
   /** The catalog is a chain of existing files, which ends at `sealed`. */
-  async checkCatalog(): Promise<void> {
+  async checkCatalog(isRepaired = false): Promise<void> {
     const { partitions, disk, story, vanished } = this.#at;
     for (const partition of partitions) {
       const [catalog, [sealed, trimmed, catchingUp, cataloguing]] = await Promise.all([
@@ -57,9 +65,10 @@ export class Invariants {
       // A catch-up is replacing it in several steps.
       if (cataloguing !== null) continue;
       let last = 0n;
-      for (const { name, after, last: end } of catalog) {
+      for (const segment of catalog) {
+        const { name, after, last: end } = segment;
         if (after !== last) story.violate('catalog-no-chain', `${name} does not follow the segment before it`);
-        if (!disk.has(name) && !vanished.has(name))
+        if (!disk.has(name) && !vanished.has(name) && (isRepaired || !this.#hasLostSuccessor(segment)))
           story.violate('catalog-file-missing', `the catalog names ${name}, which is deleted`);
         last = end;
       }
@@ -159,7 +168,7 @@ export class Invariants {
     const { scheduler, instance, ledger, story, plan } = this.#at;
     ledger.configuration.compare(await scheduler.atOnce(() => instance.configuration()), false, story);
     await this.checkList(instance, 'a list', 'end-');
-    await this.checkCatalog();
+    await this.checkCatalog(true);
     for (const item of ledger.live)
       if (this.#at.fileWith(item) === undefined) story.violate('end-in-no-file', `no file has ${item.id}`);
     for (const partition of this.#at.partitions) {

@@ -41,7 +41,11 @@ export type Sweep = {
 class Seen {
   /** Those that it has read. */
   readonly files = new Set<string>();
+  /** Those that it had read when it last listed the segments. A plan cannot know of later ones. */
+  filesOfPlan: readonly string[] = [];
   lastWritten = '';
+  /** Since its last listing. It can write the segments of several partitions at once. */
+  readonly justWritten = new Set<string>();
   /** The one that it has last read or written. */
   segment: string | undefined;
   /** These three are from its last state. */
@@ -129,7 +133,8 @@ export class Witness {
 
   /** A process takes back a file that it has just written if that has come back changed, or lies beside no label. */
   takesBack(call: Call): boolean {
-    return call.kind.startsWith('remove:') && call.name === this.seenBy(call).lastWritten;
+    const { lastWritten, justWritten } = this.seenBy(call);
+    return call.kind.startsWith('remove:') && (call.name === lastWritten || justWritten.has(call.name));
   }
 
   /** Whether only a new connection would tell this process that Redis is empty. No round protects it at the moment. */
@@ -150,6 +155,9 @@ export class Witness {
     const seen = this.seenBy(call);
     seen.segment = this.segmentOf(call);
     if (kind.startsWith('read:') && outcome.status === 'fulfilled') seen.files.add(name);
+    if (kind === 'list:items') seen.filesOfPlan = [...seen.files];
+    if (kind.startsWith('list:')) seen.justWritten.clear();
+    if (kind === 'write:items') seen.justWritten.add(name);
     if (kind.startsWith('write:')) {
       seen.lastWritten = name;
       this.#unguardedOf(actor).delete(task);

@@ -11,7 +11,7 @@ import type { RedisServer, Snapshot } from '../redis-server.ts';
 import type { Detail, Story } from '../story.ts';
 import { wallMs } from '../virtual-time.ts';
 import { Deployment, PREFIX } from './deployment.ts';
-import { copyOf, type Disk, filesOf, isInRange, lateWinnersIn, segmentNamed, spoiled } from './disk.ts';
+import { copyOf, type Disk, filesOf, isInRange, lateWinnersIn, rankOf, segmentNamed, spoiled } from './disk.ts';
 import { Faults } from './faults.ts';
 import { Invariants } from './invariants.ts';
 import { LastCopies } from './last-copies.ts';
@@ -465,6 +465,7 @@ export class World {
     if (isSpoiled) disk.set(name, spoiled(file, false));
     else disk.delete(name);
     vanished.set(name, { sinceMs: scheduler.nowMs, ids: file.ids });
+    this.#at.everVanished.add(name);
     this.#hasDamage = true;
     this.#faults.lastFor(forMs);
     scheduler.after(forMs, () => {
@@ -586,6 +587,24 @@ export class World {
     await scheduler.atOnce(() => instance.erase(item.id));
   }
 
+  /** A late journal file can name a segment whose items Redis has lost, after a sweep has deleted that. The refusal is then true. */
+  async #lacksLostItems(): Promise<boolean> {
+    const { processes, ledger } = this.#at;
+    const problems = [...processes].flatMap(({ archiver }) => archiver?.problems ?? []).join();
+    const ranges = [...problems.matchAll(/the items of partition (\d+) after (\S+) up to (\d+-\d+)/g)];
+    for (const [, partition, after = '', last = ''] of ranges) {
+      const items = ledger.items.filter(
+        (one) =>
+          one.partition === Number(partition) && rankOf(after) < rankOf(one.id) && rankOf(one.id) <= rankOf(last),
+      );
+      if (!items.some(({ state }) => state === 'unsure')) return false;
+      for (const item of items)
+        if (item.state === 'live' || this.#at.fileWith(item) !== undefined || (await this.#at.isInLog(item)))
+          return false;
+    }
+    return ranges.length > 0;
+  }
+
   /** No new fault begins. An operator does what the manual says, and each archiver sweeps twice. False if that fails. */
   async #calmDown(): Promise<boolean> {
     const { scheduler, story, processes, limits } = this.#at;
@@ -601,7 +620,8 @@ export class World {
       return false;
     };
     if (!(await scheduler.run(3 * limits.sweepMs, isQuiet))) {
-      this.#operate(['rebuild']);
+      if (await this.#lacksLostItems()) void this.#at.command(['rebuild', '--accept-loss']);
+      else this.#operate(['rebuild']);
       if (!(await scheduler.run(10 * limits.sweepMs, isQuiet))) return fail('end-closed', 'the instance still waits');
     }
     for (let round = 0; round < 2; round++) {
