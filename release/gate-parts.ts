@@ -54,11 +54,12 @@ export const TESTS: readonly Part[] = [
 ];
 
 export const GATE: readonly Part[] = [
+  // New seeds for each commit. First, because they can find a fault that no earlier run has met.
+  script('npm run simulate -- --seeds 5000'),
   ...TESTS,
   testFiles(['slow-alone'], ['test/slow/same-traffic.test.ts', 'test/slow/packages.test.ts']),
   script('npm run fuzz'),
-  // New seeds for each commit. The control has fixed ones, so that it cannot miss by chance.
-  script('npm run simulate -- --seeds 5000'),
+  // The controls have fixed seeds, so that they cannot miss by chance.
   script('npm run simulate -- --control only-the-journal-is-a-source --from 1'),
   script('npm run simulate -- --control a-site-needs-no-lease --from 1'),
   script('npm run simulate -- --control a-silent-target-wins --from 1'),
