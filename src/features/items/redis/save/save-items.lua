@@ -286,6 +286,6 @@ for i = 5, #ARGV - 1, 2 do results[#results + 1] = decideNext(ARGV[i], ARGV[i + 
 if clockMs then redis.call('HSET', clock, 'clock', string.format('%d-%d', clockMs, clockSeq)) end
 for counts, n in pairs(saved) do redis.call('HINCRBY', counts, 'saved', n) end
 for counts in pairs(versioned) do redis.call('HSET', counts, 'versions', 1) end
-if not isFull then writeRequests() end
+writeRequests(isFull)
 if written and next(saved) == nil then redis.call('HINCRBY', written, 'commits', 1) end
 return results

@@ -47,16 +47,21 @@ do
     return requests[text]
   end
 
-  function writeRequests()
+  local function writeRequest(one)
+    local record = string.format('%s %s %.0f %.0f', one.since, one.attempt, one.line, one.before)
+    -- Only the first attempt sets the time, or a key that is used each night would never expire.
+    if one.before < 0 then
+      redis.call('SET', one.key, record, 'EX', one.ttlSeconds)
+    else
+      redis.call('SET', one.key, record, 'KEEPTTL')
+    end
+    if record ~= one.stored and one.newRecords ~= '-' then redis.call('RPUSHX', one.newRecords, one.key) end
+  end
+
+  -- A full Redis gets no new record. But it notes a retry, or an earlier attempt that still waits could contradict its response.
+  function writeRequests(isFull)
     for _, one in pairs(requests) do
-      local record = string.format('%s %s %.0f %.0f', one.since, one.attempt, one.line, one.before)
-      -- Only the first attempt sets the time, or a key that is used each night would never expire.
-      if one.before < 0 then
-        redis.call('SET', one.key, record, 'EX', one.ttlSeconds)
-      else
-        redis.call('SET', one.key, record, 'KEEPTTL')
-      end
-      if record ~= one.stored and one.newRecords ~= '-' then redis.call('RPUSHX', one.newRecords, one.key) end
+      if one.isRetried or not isFull then writeRequest(one) end
     end
   end
 
@@ -99,6 +104,7 @@ do
     local isRetry, id = (version.flags >= 4 and 0 or line) <= request.before, newestId(index, buckets, object, head)
     request.line, version.head, version.previous = math.max(request.line, line), head, id or erasedId(head)
     if not id then return false end
+    request.isRetried = request.isRetried or isRetry
     local named = namedIn(version.mark)
     local order = named ~= '' and compare(named, highestOf(head)) or nil
     local since = contestedSince(version, request, isRetry)
