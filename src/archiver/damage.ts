@@ -3,7 +3,7 @@ import { ColdFile, unlessLost } from '../lib/object-store/errors.ts';
 import type { StoredFile } from '../lib/object-store/file-store.ts';
 import { readWhole } from '../features/archive/format/file-reader.ts';
 import { type JournalInventory, readJournal } from '../features/archive/format/inventory.ts';
-import { idBefore, isAfter, isEmpty, NO_ID, overlaps } from '../model/log-id.ts';
+import { earliest, idBefore, type IdRange, isAfter, isEmpty, NO_ID, overlaps } from '../model/log-id.ts';
 import { listSegments, type Segment } from '../features/archive/format/names.ts';
 import { type Lines, salvageLines } from '../features/archive/format/salvage.ts';
 import { memberOf } from '../features/archive/redis/catalog.ts';
@@ -77,6 +77,15 @@ export class Damage {
       // One at a time is enough to keep the alert, and there may be many.
       if (state !== undefined && !(await this.check(state, segment)) && this.lost.has(segment.name)) return;
     }
+  }
+
+  /** Reads the segments that have items of these ranges. */
+  async checkRanges(state: PartitionState, ranges: readonly IdRange[]): Promise<void> {
+    if (ranges.length === 0) return;
+    const { catalog } = new PartitionReader(this.#context.store.keyspace, state);
+    const segments = await Array.fromAsync(catalog.allAfter(earliest(...ranges.map(({ after }) => after))));
+    for (const segment of segments.filter((one) => ranges.some((range) => overlaps(range, one))))
+      await this.unlessCold(segment, () => this.check(state, segment));
   }
 
   async checkSome(state: PartitionState): Promise<void> {

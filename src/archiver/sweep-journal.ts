@@ -5,6 +5,7 @@ import { unlessLost } from '../lib/object-store/errors.ts';
 import type { FileStore, StoredFile } from '../lib/object-store/file-store.ts';
 import { earliest, gapsIn, isAfter, isEmpty, overlaps } from '../model/log-id.ts';
 import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
+import { epochOf } from '../redis/data/epochs.ts';
 import { isForgetting } from './forgetter.ts';
 import { isEarlier, type JournalRange } from './late-files.ts';
 import type { Inventory } from './sweep-inventory.ts';
@@ -53,6 +54,12 @@ export class JournalRanges {
 
   get allRanges(): JournalRange[] {
     return [...this.#ranges.values()].flat();
+  }
+
+  fromBeforeCatchUp({ partition, round }: PartitionState): JournalRange[] {
+    return this.allRanges.filter(
+      (one) => one.partition === partition && !isEmpty(one) && epochOf(one.round) < epochOf(round),
+    );
   }
 
   /** Whether all files are readable, and have all items that are in no segment. */

@@ -144,6 +144,8 @@ export class Sweeper {
     const cleaned: Cleaned[] = [];
     for (const state of await this.#deps.reconciler.allStates()) {
       await this.#deps.damage.checkSome(state);
+      // A catch-up has read only the keys of most segments, and can have taken one that was never read back.
+      await this.#deps.damage.checkRanges(state, this.#journalRanges.fromBeforeCatchUp(state));
       cleaned.push(await this.#cleaner.clean(state, inventory));
     }
     return cleaned;

@@ -406,6 +406,21 @@ test('a lost segment whose items are all erased is written again when another ve
   expect([archiver.damage.lost.size, files.bytes.has((await catalog())[0]!.name)]).toEqual([0, true]);
 });
 
+test('after a rebuild, a journal file stays until the segment with its items has been read whole', async () => {
+  const { archiver, files, save, writeSegments, emptyRedis, rebuild, catalog, contentsIn } = await installation();
+  await writeSegments(1, 1);
+  await save(2);
+  await archiver.journal.write();
+  await archiver.sweeper.writeAllSegments();
+  await archiver.journal.write();
+  // A rebuild reads only the keys, as it does of a torn upload whose rival is lost.
+  files.bytes.get((await catalog()).at(-1)!.name)!.fill(0, 20, 30);
+  await emptyRedis();
+  await rebuild();
+  await archiver.sweeper.sweep();
+  expect((await contentsIn(SEGMENTS)).flat()).toEqual([1, 2, 3, 4]);
+});
+
 describe('a file that arrives after the sweep of an erasure is found by the next sweep', () => {
   test('a journal file of a time that a restore of Redis has undone, although no catch-up came between', async () => {
     const { archiver, files, save, erase, snapshot, copy, beforeStep, newProcess, contentsIn } = await installation();

@@ -56,7 +56,8 @@ function fileOf(name: string, bytes: Buffer, writer: string): DiskFile {
 /** Without its second half, or with a wrong byte in its first block. It counts as having nothing. */
 export function spoiled(file: DiskFile, isCut: boolean): DiskFile {
   const bytes = Buffer.from(file.bytes.subarray(0, isCut ? file.bytes.length >> 1 : undefined));
-  if (!isCut) bytes.writeUInt8(bytes.readUInt8(FRAME_HEADER_BYTES) ^ 1, FRAME_HEADER_BYTES);
+  // A second wrong byte must not make it right again.
+  if (!isCut) bytes.writeUInt8((bytes.readUInt8(FRAME_HEADER_BYTES) + 1) % 256, FRAME_HEADER_BYTES);
   return { ...file, bytes, ids: new Set(), parts: [] };
 }
 

@@ -63,6 +63,7 @@ export const NO_GUARDS: Readonly<Record<string, readonly string[]>> = {
     'late-files.ts areInJournal: some(isOfLostTime)',
     'late-files.ts areInJournal: this.#hasEverRemoved',
     'late-files.ts among',
+    'sweep-journal.ts fromBeforeCatchUp',
     'late-files.ts #hasRemoved: !pending',
     'late-files.ts #hasRemoved: !isAfter(oldest',
     'sweep.ts #markForgotten',
