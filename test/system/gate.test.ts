@@ -126,7 +126,9 @@ test('a release needs every part of the gate, and no failure of any other run', 
   results.record(...others.map((name) => ({ name, verdict: 'green' as const, seconds: 1, detail: '' })));
   expect(run('release/release.ts', 'minor')).toEqual({
     status: 2,
-    output: expect.stringMatching(/not passed "npm run gate":\n- npm run lint: no verdict[^\n]*\n$/) as string,
+    output: expect.stringMatching(
+      /not passed "npm run gate":\n- npm run simulate -- --seeds 5000: no verdict[^\n]*\n$/,
+    ) as string,
   });
   add(results, first, 'green');
   expect(run('release/gate.ts', '--check')).toMatchObject({ status: 0 });
