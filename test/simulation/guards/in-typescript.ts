@@ -4,7 +4,7 @@ import type { Site } from './guard.ts';
 
 const EXITS = new Set(['ThrowStatement', 'ReturnStatement', 'ContinueStatement', 'BreakStatement']);
 /** A call whose only effect is to throw. A step that moves a mark to `NO_ID` is one. */
-const CHECK = /^(await )?[\w.#]*\b(check(?!Some|Lost|point)|require|confirm)\w*\(|\.step\(.*last: NO_ID/;
+const CHECK = /^(await )?[\w.#]*\b(check(?!Some|Lost|Ranges|point)|require|confirm)\w*\(|\.step\(.*last: NO_ID/;
 /** These only tell types or partitions apart, or skip work for an empty list or range. */
 const TRIVIAL = [
   /^(?!this\.)[\w.?#[\]]+ [!=]== (null|undefined)$/,

@@ -87,9 +87,6 @@ export const SURVIVORS: Readonly<Record<string, readonly string[]>> = {
       'sweep-segments.ts #compare: !isAfter(last, now.sealed)',
       'sweep-segments.ts #compare: isAfter(last, now.tail)',
     ],
-  'It needs a torn segment whose rival is lost during a rebuild, which one of thousands of seeds has': [
-    'sweep.ts #rewriteSegments: await this.#deps.damage.checkRanges(state, this.#journalRanges.fromBeforeCatchUp(state));',
-  ],
   'The simulation reads only the contents in the files, and not the keys that forgetting removes': [
     'sweep-segments.ts #rewrite: isAfter(id, forgotten.last)',
     'sweep.ts #takeInventory: states.some((state) => this.#journalRanges.hasForgotten(state))',
