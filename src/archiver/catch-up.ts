@@ -87,7 +87,7 @@ async function planAndRestore(
     if (journaled === undefined)
       throw new FileError('refused', `no journal file describes partition ${state.partition}`);
     checkLayout(context, state, journaled);
-    const { plan, forgotten } = await planFor(context, state, journaled, journal.condemned);
+    const { plan, forgotten } = await planFor(context, state, journaled, journal.condemned, erased);
     losses.push(...plan.lost.map((range) => describeRange(state.partition, range)));
     const named = state.partition === 0 ? await readNamedSetup(files, journal) : undefined;
     if (named === null && journaled.newest.setup !== state.setup?.stamp) losses.push(LOST_SETUP);
@@ -121,11 +121,17 @@ async function planAndRestore(
 }
 
 /** Forgotten items count as expired from the start, so that no plan misses them. */
-async function planFor(context: Context, state: PartitionState, journaled: Journaled, condemned: ReadonlySet<string>) {
+async function planFor(
+  context: Context,
+  state: PartitionState,
+  journaled: Journaled,
+  condemned: ReadonlySet<string>,
+  erased: IdSet,
+) {
   const { newest } = journaled;
   const planWith = (forgotten: Forgotten): Promise<ChainPlan> => {
     const marks = { expired: latest(state.expired, forgotten.last), left: latest(state.left, forgotten.last) };
-    return ChainPlan.make(context, { ...state, ...marks, forgotten }, journaled, condemned);
+    return ChainPlan.make(context, { ...state, ...marks, forgotten }, journaled, condemned, erased);
   };
   // An erasure lowers the count without moving the mark, so of two equal marks the newer one counts.
   const known = isOlder(state, newest)

@@ -421,6 +421,23 @@ test('after a rebuild, a journal file stays until the segment with its items has
   expect((await contentsIn(SEGMENTS)).flat()).toEqual([1, 2, 3, 4]);
 });
 
+test('a catch-up keeps a trimmed segment although a late file reaches further, if that lacks one of its items', async () => {
+  const { archiver, save, writeSegments, leaveLog, addFile, snapshot, rebuild, catalog } = await installation();
+  const [first] = await writeSegments(2);
+  await leaveLog('trimmed', 2);
+  const restore = await snapshot();
+  await save(1);
+  await archiver.journal.write();
+  // Of a former history, in which the item 2 was erased.
+  await addFile(0, 3, 0, [itemOf(1), itemOf(3)]);
+  await restore();
+  await rebuild();
+  expect((await catalog()).map(({ name, items }) => [name, items])).toEqual([
+    [first!.name, 2],
+    [expect.any(String), 1],
+  ]);
+});
+
 describe('a file that arrives after the sweep of an erasure is found by the next sweep', () => {
   test('a journal file of a time that a restore of Redis has undone, although no catch-up came between', async () => {
     const { archiver, files, save, erase, snapshot, copy, beforeStep, newProcess, contentsIn } = await installation();
