@@ -13,9 +13,10 @@ const WAITED = 'saves that waited for the dead replica';
 async function killAwaited(chaos: Chaos, replica: RedisNode): Promise<void> {
   await chaos.kill(replica);
   // Responses are still on their way.
-  await chaos.rest(500);
+  await chaos.rest(200);
   const before = chaos.saved(chaos.shard);
-  await chaos.rest(1_000);
+  // Saves go on after about a second.
+  await chaos.rest(500);
   if (chaos.saved(chaos.shard) === before) chaos.fact(WAITED);
 }
 
