@@ -1,4 +1,5 @@
 // Brings an empty or older Redis up to date from the files. Only the index returns to Redis; contents stay in the archive.
+import { hash } from 'node:crypto';
 import type { ErasedDigest, ErasedHead } from '../features/archive/format/digest-file.ts';
 import { FileError, unlessLost } from '../lib/object-store/errors.ts';
 import { openSegment } from '../features/archive/format/file-reader.ts';
@@ -178,6 +179,8 @@ class PartitionCatchUp {
   /** Whether Redis has all confirmed versions that it had at the newest journal file. */
   #hasVersions = false;
   #stamps: Stamps = {};
+  /** Without the names, because catch-ups that run at once write equal segments of their own. */
+  #planDigest = '';
 
   constructor(context: Context, found: Found) {
     const { state, journaled } = found;
@@ -202,6 +205,7 @@ class PartitionCatchUp {
     if (lostButIndexed.length > 0) await this.#unindex(({ id }) => lostButIndexed.some((range) => isIn(id, range)));
     const chain = await plan.complete(() => countUnlisted(this.#context, state, newest.counts.deleted, erased));
     this.last = chain.at(-1)?.last ?? NO_ID;
+    this.#planDigest = hash('sha1', chain.map(({ last, items }) => `${last} ${items}`).join());
     const known = latest(state.sealed, forgotten.last);
     if (!erased.isEmpty) await this.#eraseInNewcomers(chain.filter(({ last }) => !isAfter(last, known)));
     await this.#writeCatalog(chain);
@@ -241,6 +245,7 @@ class PartitionCatchUp {
     const args = { archive, last: this.last, clock, expired: this.#expired, counts, unnoted, currentMs, meta: allMeta };
     await this.#context.store.catchUp(state, this.#round, 'finish', {
       ...args,
+      plan: this.#planDigest,
       stamps: this.#stamps,
       ...forgottenAfter(NO_ID, forgotten),
     });
@@ -289,6 +294,7 @@ class PartitionCatchUp {
         last: chunks[i + 1]?.[0]?.after,
         members: segments.map(memberOf),
         planEnd: this.last,
+        plan: this.#planDigest,
         ticket,
       });
     }

@@ -1,18 +1,20 @@
 // Finds the files that a catch-up must not take in the place of segments whose items have left Redis.
 import { openSegment } from '../features/archive/format/file-reader.ts';
 import type { IdSet } from '../features/archive/format/id-set.ts';
+import type { ItemKey } from '../features/archive/format/line.ts';
 import type { Segment } from '../features/archive/format/names.ts';
 import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
 import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import { unlessLost } from '../lib/object-store/errors.ts';
-import { earliest, type IdRange, isIn, NO_ID, overlaps } from '../model/log-id.ts';
+import type { FileStore } from '../lib/object-store/file-store.ts';
+import { earliest, type IdRange, isIn, latest, NO_ID, overlaps } from '../model/log-id.ts';
 import type { Context } from './context.ts';
 
 export const rangeText = ({ after, last }: IdRange): string => `${after} ${last}`;
 
 /**
- * Those of the files with a range that the catalog does not have, which lack a trimmed item of the index. A late file of a former
- * history lacks an item whose erasure Redis has lost, and that item exists again.
+ * Those of the files that lack a trimmed item of the index. A repair or a late file of a former history lacks an item whose
+ * erasure Redis has lost, and that item exists again.
  */
 export async function incompleteRivals(
   { files, store }: Context,
@@ -22,17 +24,30 @@ export async function incompleteRivals(
 ): Promise<Set<Segment>> {
   const reader = new PartitionReader(store.keyspace, state);
   const trimmed = { after: state.forgotten.last, last: earliest(state.left, state.sealed) };
-  const ranges = new Set(await Array.fromAsync(reader.catalog.allAfter(NO_ID), rangeText));
-  const rivals = new Map<Segment, ReadonlySet<string>>();
-  for (const file of listed.filter((one) => overlaps(one, trimmed) && !ranges.has(rangeText(one)))) {
-    const keys = await unlessLost(openSegment(files, file, 'parts').then((opened) => opened.keys()));
-    if (keys !== null) rivals.set(file, new Set(keys.map(({ id }) => id)));
+  const itemsIn = new Map(
+    await Array.fromAsync(reader.catalog.allAfter(NO_ID), (one) => [rangeText(one), one.items] as const),
+  );
+  // Saves wait while the index is read, so a file with all items of the catalog's segment is no reason for that.
+  const mayLack = (file: Segment): boolean =>
+    overlaps(file, trimmed) && file.items < (itemsIn.get(rangeText(file)) ?? Infinity);
+  const rivals = new Map<Segment, (key: ItemKey) => boolean>();
+  for (const file of listed.filter(mayLack)) {
+    const lacks = await unlessLost(readLacking(files, file));
+    if (lacks !== null) rivals.set(file, lacks);
   }
   const incomplete = new Set<Segment>();
   if (rivals.size === 0) return incomplete;
   for await (const keys of reader.index()) {
     const kept = keys.filter((key) => isIn(key.id, trimmed) && !erased.has(key));
-    for (const [file, ids] of rivals) if (kept.some(({ id }) => isIn(id, file) && !ids.has(id))) incomplete.add(file);
+    for (const [file, lacks] of rivals) if (kept.some(lacks)) incomplete.add(file);
   }
   return incomplete;
+}
+
+/** A copy of an archive can have a file without forgotten items, and no journal file that says so. */
+async function readLacking(files: FileStore, file: Segment): Promise<(key: ItemKey) => boolean> {
+  const opened = await openSegment(files, file, 'parts');
+  const ids = new Set((await opened.keys()).map(({ id }) => id));
+  const range = { after: latest(file.after, opened.table.about.forgotten?.last ?? NO_ID), last: file.last };
+  return ({ id }) => isIn(id, range) && !ids.has(id);
 }

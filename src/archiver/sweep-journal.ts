@@ -1,5 +1,5 @@
 // What a sweep knows about the journal files: which items each has, and whether segments have replaced it.
-import { readJournalParts } from '../features/archive/format/journal-file.ts';
+import { readAboutJournal } from '../features/archive/format/journal-file.ts';
 import { JOURNAL, listOurs, type Segment } from '../features/archive/format/names.ts';
 import { unlessLost } from '../lib/object-store/errors.ts';
 import type { FileStore, StoredFile } from '../lib/object-store/file-store.ts';
@@ -22,6 +22,8 @@ export class JournalRanges {
   readonly #files: FileStore;
   /** By the name of the journal file. */
   #ranges = new Map<string, readonly JournalRange[]>();
+  /** The same for what checkpoints have condemned. */
+  readonly #condemned = new Map<string, readonly string[]>();
 
   constructor(files: FileStore) {
     this.#files = files;
@@ -33,7 +35,9 @@ export class JournalRanges {
     const listed = await listOurs(files, JOURNAL);
     const known = new Map<string, readonly JournalRange[]>();
     for (const file of listed) {
-      const parts = this.#ranges.get(file.name) ?? (await unlessLost(readJournalParts(files, file)));
+      const about = this.#ranges.has(file.name) ? null : await unlessLost(readAboutJournal(files, file));
+      if (about?.condemned) this.#condemned.set(file.name, about.condemned);
+      const parts = this.#ranges.get(file.name) ?? about?.parts;
       const ranges = parts?.map(({ partition, round, currentMs = 0, after, last }) => ({
         partition,
         round,
@@ -49,7 +53,12 @@ export class JournalRanges {
         );
     }
     this.#ranges = known;
+    for (const name of new Set(this.#condemned.keys()).difference(known)) this.#condemned.delete(name);
     return listed;
+  }
+
+  get condemned(): Set<string> {
+    return new Set([...this.#condemned.values()].flat());
   }
 
   get allRanges(): JournalRange[] {

@@ -178,7 +178,7 @@ export class Sweeper {
       ).length > 0
     ) {
       // A power cut can take the last steps from Redis. It then counts as older, and gets its catalog from the files.
-      const { states } = await this.#deps.journal.checkpoint(condemned.map(({ name }) => name));
+      const { states } = await this.#deps.journal.checkpoint(this.#namesForCheckpoint(condemned, cleaned));
       // This step changes nothing. It fails unless Redis still has the catalog that has condemned the files, so every catch-up
       // that could take one of them comes later, and finds the checkpoint.
       await Promise.all(cleaned.map(({ state }) => store.step(state, 'journaled', { last: NO_ID })));
@@ -190,6 +190,12 @@ export class Sweeper {
     await this.#gatherer.tidy(this.#catalogued(cleaned.map(({ state }) => state)));
     // A removal also succeeds in the empty folder of a disk that is not mounted, so the label must still be there.
     await requireLabel(files);
+  }
+
+  /** It takes the place of earlier checkpoints, and a deletion after one of those can still be under way. */
+  #namesForCheckpoint(condemned: readonly StoredFile[], cleaned: readonly Cleaned[]): string[] {
+    const outside = new Set(cleaned.flatMap((one) => [...one.outside]));
+    return [...new Set(condemned.map(({ name }) => name)).union(outside.intersection(this.#journalRanges.condemned))];
   }
 
   async #recordProgress({ states }: Inventory, cleaned: readonly Cleaned[]): Promise<void> {

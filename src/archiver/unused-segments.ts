@@ -11,6 +11,8 @@ export type Comparison = {
   readonly needless: readonly Segment[];
   /** The other files outside the catalog: a step may still put them there, or they lie beside a lost segment. */
   readonly spared: readonly Segment[];
+  /** The names of all files outside the catalog. */
+  readonly outside: ReadonlySet<string>;
   /** The segments of the catalog that are lost. Any other file with their range may be the last copy of some items. */
   readonly unreadable: readonly Segment[];
 };
@@ -41,7 +43,7 @@ export async function compareWithCatalog(
   const needless = unused.filter((file) => !unreadable.some((one) => overlaps(one, file)));
   const decided = new Set([...current, ...needless].map(({ name }) => name));
   const spared = listed.filter((file) => !decided.has(file.name) && file.items > 0);
-  return { needless, spared, unreadable };
+  return { needless, spared, outside: names.difference(new Set(current.map(({ name }) => name))), unreadable };
 }
 
 /** The files that are not in the catalog, and that no step can put there. The listing must be older than the catalog. */

@@ -290,14 +290,14 @@ test('no catch-up goes on with a catalog that another has begun to replace', asy
   const { run, store, steps, state, addJournal } = await behind();
   await addJournal(0, 2);
   const before = await state();
-  const part = { after: NO_ID, last: '1-0', members: [], planEnd: '2-0' };
+  const part = { after: NO_ID, last: '1-0', members: [], planEnd: '2-0', plan: '' };
   const write = (more = {}) =>
     ArchiverStore.prototype.catchUp.call(store, before, NEXT_EPOCH, 'catalog', { ...part, ...more });
   const [replaced, ticket] = [await write(), await write()];
   await expect(write({ ticket: replaced })).rejects.toThrow('refused');
   expect(await write({ ticket })).toBe(ticket);
   steps.mockImplementation(async (...args) => {
-    if (args[2] === 'finish') await write();
+    if (args[2] === 'finish') await write({ plan: (args[3] as { plan: string }).plan });
     return ArchiverStore.prototype.catchUp.apply(store, args);
   });
   await expect(run()).rejects.toBeInstanceOf(Interrupted);

@@ -15,6 +15,7 @@ import { msOf, NO_ID } from '../../src/model/log-id.ts';
 import { Interrupted } from '../../src/features/archive/redis/store/archiver-store.ts';
 import { StoredKeyspace } from '../../src/redis/data/keys.ts';
 import { ArchiveComparison } from '../../src/features/archive/redis/archive-comparison.ts';
+import { memberOf } from '../../src/features/archive/redis/catalog.ts';
 import { itemOf, numberedPartition, shortName } from '../support/numbered-partition.ts';
 import { redisAtMaster } from '../support/open-store.ts';
 
@@ -438,6 +439,36 @@ test('a catch-up keeps a trimmed segment although a late file reaches further, i
   ]);
 });
 
+test('a catch-up takes no repaired segment that lacks an item whose erasure Redis has lost', async () => {
+  const { archiver, save, writeSegments, leaveLog, addFile, snapshot, rebuild, catalog } = await installation();
+  const [first] = await writeSegments(2);
+  await leaveLog('trimmed', 2);
+  const restore = await snapshot();
+  await save(1);
+  await archiver.journal.write();
+  await addFile(0, 2, 1, [itemOf(1)]);
+  await restore();
+  await rebuild();
+  expect((await catalog())[0]?.name).toBe(first!.name);
+});
+
+test('a catch-up does not finish with the catalog of another plan, whose files it has not read', async () => {
+  const { archiver, context, writeSegments, addFile, emptyRedis, rebuild } = await installation();
+  await writeSegments(2);
+  await archiver.journal.write();
+  await emptyRedis();
+  const { store } = context;
+  const step = store.catchUp.bind(store);
+  store.catchUp = async (state, round, name, args) => {
+    if (name === 'finish') {
+      const members = [await addFile(0, 1), await addFile(1, 2)].map(memberOf);
+      await step(state, round, 'catalog', { after: NO_ID, last: undefined, members, planEnd: '2-0', plan: 'other' });
+    }
+    return step(state, round, name, args);
+  };
+  await expect(rebuild()).rejects.toBeInstanceOf(Interrupted);
+});
+
 describe('a file that arrives after the sweep of an erasure is found by the next sweep', () => {
   test('a journal file of a time that a restore of Redis has undone, although no catch-up came between', async () => {
     const { archiver, files, save, erase, snapshot, copy, beforeStep, newProcess, contentsIn } = await installation();
@@ -736,7 +767,7 @@ describe('rounds never repeat', () => {
     await save(1);
     await archiver.journal.write();
     const before = await state();
-    const emptied = { after: NO_ID, last: undefined, members: [], planEnd: NO_ID };
+    const emptied = { after: NO_ID, last: undefined, members: [], planEnd: NO_ID, plan: '' };
     await store.catchUp(before, 1_000_000_000, 'catalog', emptied);
     await expect(archiver.segmentWriter.writeAll(before)).rejects.toBeInstanceOf(Interrupted);
     expect(await catalog()).toEqual([]);
@@ -763,6 +794,17 @@ describe('no catch-up takes a file that a sweep may delete', () => {
     };
     await new Archiver({ ...context, probe }, { rebuilds: false }).sweeper.sweep().catch(() => {});
     expect([(await catalog()).map(shortName), await segments()]).toEqual([['0-2 v0'], ['0-2 v0']]);
+  });
+
+  test('also if a later sweep spares that file, and deletes the first checkpoint', async () => {
+    const { archiver, addFile, emptyRedis, rebuild, catalog } = await withRival();
+    // A step could still put this version into the catalog.
+    const { name } = await addFile(0, 2, 1);
+    await archiver.journal.checkpoint([name]);
+    await archiver.sweeper.sweep();
+    await emptyRedis();
+    await rebuild();
+    expect((await catalog()).map(shortName)).toEqual(['0-2 v0']);
   });
 
   test('a sweep deletes nothing if Redis was rebuilt before its checkpoint arrived', async () => {

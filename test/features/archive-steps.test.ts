@@ -107,7 +107,7 @@ test('a step is refused by a Redis that has become older since its state was rea
 
 test('catching up is refused after another archiver has finished it', async () => {
   const { archiverStore, look, state } = await sealed();
-  const call = { after: NO_ID, last: undefined, members: [], planEnd: NO_ID };
+  const call = { after: NO_ID, last: undefined, members: [], planEnd: NO_ID, plan: '' };
   const late = archiverStore.catchUp(state, state.round, 'catalog', call);
   await expect(late).rejects.toThrow('refused');
   expect((await look()).untrimmed).toEqual(state.untrimmed);

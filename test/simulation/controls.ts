@@ -49,7 +49,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   }),
   'nothing-is-condemned': inArchive({
     file: 'src/archiver/sweep.ts',
-    from: 'checkpoint(condemned.map(({ name }) => name))',
+    from: 'checkpoint(this.#namesForCheckpoint(condemned, cleaned))',
     to: 'checkpoint([])',
   }),
   'receipts-ignore-uploads': inArchive({

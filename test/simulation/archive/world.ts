@@ -403,6 +403,8 @@ export class World {
     const { scheduler, server, story, keyspace } = this.#at;
     // A rebuild needs a journal file that describes each partition.
     if (!this.#isUsable || !this.#at.hasJournal) return;
+    // Only a Redis Cluster moves partitions, and it has no order keys.
+    if (this.#at.plan.hasVersions === true && this.#at.plan.scene === undefined) return;
     story.note(`== partition ${partition} is locked`);
     await server.client.set(partitionLockKey(keyspace, partition), 'mover');
     this.#isLocked = true;

@@ -89,6 +89,7 @@ type CatchUpSteps = {
     last: string | undefined;
     members: readonly string[];
     planEnd: string;
+    plan: string;
     ticket?: number | undefined;
   };
   expire: { last: string };
@@ -103,6 +104,7 @@ type CatchUpSteps = {
   versions: { name: string; versions: readonly SavedVersion[] };
   finish: {
     archive: string;
+    plan: string;
     last: string;
     clock: string;
     expired: string;

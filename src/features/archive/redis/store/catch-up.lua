@@ -10,6 +10,7 @@ function catchUp.catalog(keys, call)
   if call.ticket and call.ticket ~= countOf(keys, 'cataloguing') then return REFUSED end
   local ticket = call.ticket or countOf(keys, 'catchingUp')
   if call.last then setCount(keys, 'cataloguing', ticket) else redis.call('HDEL', keys.counts, 'cataloguing') end
+  redis.call('HSET', keys.counts, 'plan', call.plan)
   local first, last = '[' .. sortable(call.after) .. '~', call.last and '(' .. sortable(call.last) .. '~' or '+'
   for _, member in ipairs(redis.call('ZRANGEBYLEX', keys.catalog, first, last)) do redis.call('ZREM', keys.catalog, member) end
   for _, member in ipairs(call.members) do redis.call('ZADD', keys.catalog, 0, member) end
@@ -125,8 +126,8 @@ local function finishCounts(keys, counts)
 end
 
 function catchUp.finish(keys, call)
-  -- Another catch-up can be replacing the catalog, or have written one with another end.
-  local isCatalogWhole = countOf(keys, 'cataloguing') == 0 and catalogEndsAt(keys, call.last)
+  -- Another catch-up can be replacing the catalog, or have written one with other segments.
+  local isCatalogWhole = countOf(keys, 'cataloguing') == 0 and redis.call('HGET', keys.counts, 'plan') == call.plan
   if not isCatalogWhole or not endRestoring(keys, call.stamps) then return REFUSED end
   -- New ids must come after all that the archive has.
   if isAfter(call.last, tailOf(keys)) then
@@ -141,7 +142,7 @@ function catchUp.finish(keys, call)
   redis.call('HSET', keys.counts, 'archive', call.archive)
   setCount(keys, 'noted', math.max(0, countOf(keys, 'deleted') - call.unnoted))
   redis.call('HSET', keys.counts, 'sealed', call.last, 'journaled', call.last, 'cleared', NO_ID)
-  redis.call('HDEL', keys.counts, 'catchingUp')
+  redis.call('HDEL', keys.counts, 'catchingUp', 'plan')
   setCount(keys, 'round', call.round)
   noteCurrent(keys, call.currentMs)
   redis.call('HINCRBY', keys.counts, 'catchUps', 1)
