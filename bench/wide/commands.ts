@@ -21,7 +21,8 @@ export class Commands {
     [program = '', ...args]: readonly string[],
     settings: Readonly<Record<string, string>> = {},
   ): Promise<string> {
-    const env = { PATH: dirname(process.execPath) + delimiter + process.env['PATH'], HOME: this.#dir, ...settings };
+    const { PATH, REDIS_SERVER } = process.env;
+    const env = { PATH: dirname(process.execPath) + delimiter + PATH, REDIS_SERVER, HOME: this.#dir, ...settings };
     const options = { cwd: this.#dir, env, timeout: TIMEOUT_MS, maxBuffer: 2 ** 28 };
     return (await promisify(execFile)(program, args, options)).stdout;
   }
