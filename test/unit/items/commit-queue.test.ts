@@ -48,24 +48,24 @@ function openQueue() {
   return { queue, clock, sizes, durationsMs, expired, add, finish };
 }
 
-test('a second commit leaves early if 32 saves wait, and a third one never', async () => {
+test('a second commit leaves early if twelve saves wait, and a third one never', async () => {
   const { add, finish, sizes } = openQueue();
   await add(1);
-  await add(31);
+  await add(11);
   expect(sizes).toEqual([1]);
   await add(1);
   await add(50);
-  expect(sizes).toEqual([1, 32]);
+  expect(sizes).toEqual([1, 12]);
   await finish();
-  expect(sizes).toEqual([1, 32, 50]);
+  expect(sizes).toEqual([1, 12, 50]);
 });
 
-test('a second commit also leaves early if 256 KB wait', async () => {
+test('a second commit also leaves early if 64 KB wait', async () => {
   const { add, sizes } = openQueue();
   await add(1);
-  await add(7, 'x'.repeat(32_768));
+  await add(7, 'x'.repeat(8_192));
   expect(sizes).toEqual([1]);
-  await add(1, 'x'.repeat(32_768));
+  await add(1, 'x'.repeat(8_192));
   expect(sizes).toEqual([1, 8]);
 });
 
@@ -77,8 +77,8 @@ test('after a slow commit, they leave one at a time, until one is quick again', 
   await add(50);
   expect(sizes).toEqual([1, 1]);
   await finish(10);
-  await add(32);
-  expect(sizes).toEqual([1, 1, 50, 32]);
+  await add(12);
+  expect(sizes).toEqual([1, 1, 50, 12]);
 });
 
 test('a content that is larger than a commit leaves alone', async () => {
@@ -119,7 +119,7 @@ test('a commit that decides nothing, as in a failover, is measured but predicts 
 test('the time that a commit waited behind another does not count as its duration', async () => {
   const { queue, add, finish } = openQueue();
   await add(1);
-  await add(32);
+  await add(12);
   await finish(100);
   await finish(100);
   await add(2, 'x'.repeat(MEBIBYTE));
