@@ -23,6 +23,7 @@ import { isLastBefore, restoreVersions } from './confirmed-versions.ts';
 import { chunksOf, type Context } from './context.ts';
 import { readAllNotes, restoreDigests } from './erased-digests.ts';
 import { restoreErasedHeads } from './erased-heads.ts';
+import type { ListedErasures } from './incomplete-rivals.ts';
 import { recount } from './losses.ts';
 import { keysOfSuspects, readErasures, type Suspect } from './missed-erasures.ts';
 import { findLargeSubscriptions, restoreSubscriptions, type Stamps, withTrueStates } from './restore-subscriptions.ts';
@@ -88,14 +89,14 @@ async function planAndRestore(
     if (journaled === undefined)
       throw new FileError('refused', `no journal file describes partition ${state.partition}`);
     checkLayout(context, state, journaled);
-    const { plan, forgotten } = await planFor(context, state, journaled, journal.condemned, erased);
+    const suspects = allSuspects.get(state.partition) ?? null;
+    const { plan, forgotten } = await planFor(context, state, journaled, journal.condemned, { erased, suspects });
     losses.push(...plan.lost.map((range) => describeRange(state.partition, range)));
     const named = state.partition === 0 ? await readNamedSetup(files, journal) : undefined;
     if (named === null && journaled.newest.setup !== state.setup?.stamp) losses.push(LOST_SETUP);
     // Journal files of release 0.4.0 name none. Then, and if the named one is lost, it is the newest that can be read.
     const setup = state.partition === 0 ? (named ?? (await readSetup(files))) : null;
     const [digests = [], heads = []] = [notes.digests.get(state.partition), notes.heads.get(state.partition)];
-    const suspects = allSuspects.get(state.partition) ?? null;
     partitions.push(
       new PartitionCatchUp(context, { state, journaled, plan, forgotten, erased, suspects, digests, heads, setup }),
     );
@@ -127,12 +128,12 @@ async function planFor(
   state: PartitionState,
   journaled: Journaled,
   condemned: ReadonlySet<string>,
-  erased: IdSet,
+  erasures: ListedErasures,
 ) {
   const { newest } = journaled;
   const planWith = (forgotten: Forgotten): Promise<ChainPlan> => {
     const marks = { expired: latest(state.expired, forgotten.last), left: latest(state.left, forgotten.last) };
-    return ChainPlan.make(context, { ...state, ...marks, forgotten }, journaled, condemned, erased);
+    return ChainPlan.make(context, { ...state, ...marks, forgotten }, journaled, condemned, erasures);
   };
   // An erasure lowers the count without moving the mark, so of two equal marks the newer one counts.
   const known = isOlder(state, newest)

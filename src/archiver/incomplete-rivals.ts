@@ -1,7 +1,6 @@
 // Finds the files that a catch-up must not take in the place of segments whose items have left Redis.
 import { openSegment } from '../features/archive/format/file-reader.ts';
 import type { IdSet } from '../features/archive/format/id-set.ts';
-import type { ItemKey } from '../features/archive/format/line.ts';
 import type { Segment } from '../features/archive/format/names.ts';
 import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
 import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
@@ -9,8 +8,12 @@ import { unlessLost } from '../lib/object-store/errors.ts';
 import type { FileStore } from '../lib/object-store/file-store.ts';
 import { earliest, type IdRange, isIn, latest, NO_ID, overlaps } from '../model/log-id.ts';
 import type { Context } from './context.ts';
+import type { Suspect } from './missed-erasures.ts';
 
 export const rangeText = ({ after, last }: IdRange): string => `${after} ${last}`;
+
+/** The erasures that the archive lists, and those of them that Redis may lack. */
+export type ListedErasures = { readonly erased: IdSet; readonly suspects: readonly Suspect[] | null };
 
 /**
  * Those of the files that lack a trimmed item of the index. A repair or a late file of a former history lacks an item whose
@@ -20,20 +23,22 @@ export async function incompleteRivals(
   { files, store }: Context,
   state: PartitionState,
   listed: readonly Segment[],
-  erased: IdSet,
+  { erased, suspects }: ListedErasures,
 ): Promise<Set<Segment>> {
   const reader = new PartitionReader(store.keyspace, state);
   const trimmed = { after: state.forgotten.last, last: earliest(state.left, state.sealed) };
   const itemsIn = new Map(
     await Array.fromAsync(reader.catalog.allAfter(NO_ID), (one) => [rangeText(one), one.items] as const),
   );
-  // Saves wait while the index is read, so a file with all items of the catalog's segment is no reason for that.
-  const mayLack = (file: Segment): boolean =>
-    overlaps(file, trimmed) && file.items < (itemsIn.get(rangeText(file)) ?? Infinity);
-  const rivals = new Map<Segment, (key: ItemKey) => boolean>();
-  for (const file of listed.filter(mayLack)) {
-    const lacks = await unlessLost(readLacking(files, file));
-    if (lacks !== null) rivals.set(file, lacks);
+  const rivals = new Map<Segment, Lacks>();
+  for (const file of listed.filter((one) => overlaps(one, trimmed))) {
+    // Saves wait while the index is read, so that is left out for a file that lacks only the items of listed erasures.
+    const fewer = (itemsIn.get(rangeText(file)) ?? Infinity) - file.items;
+    const lacks = fewer > 0 ? await unlessLost(readLacking(files, file)) : null;
+    if (lacks === null) continue;
+    // The catalog's segment may already lack the items of the erasures that wait in Redis.
+    const explained = new Set(suspects?.filter(lacks).map(({ id }) => id)).size - state.erasures;
+    if (explained < fewer) rivals.set(file, lacks);
   }
   const incomplete = new Set<Segment>();
   if (rivals.size === 0) return incomplete;
@@ -44,8 +49,10 @@ export async function incompleteRivals(
   return incomplete;
 }
 
+type Lacks = (item: { readonly id: string }) => boolean;
+
 /** A copy of an archive can have a file without forgotten items, and no journal file that says so. */
-async function readLacking(files: FileStore, file: Segment): Promise<(key: ItemKey) => boolean> {
+async function readLacking(files: FileStore, file: Segment): Promise<Lacks> {
   const opened = await openSegment(files, file, 'parts');
   const ids = new Set((await opened.keys()).map(({ id }) => id));
   const range = { after: latest(file.after, opened.table.about.forgotten?.last ?? NO_ID), last: file.last };

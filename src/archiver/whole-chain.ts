@@ -17,7 +17,6 @@ import {
   overlaps,
 } from '../model/log-id.ts';
 import { chainOf, type Journaled, type JournalRange } from '../features/archive/format/inventory.ts';
-import type { IdSet } from '../features/archive/format/id-set.ts';
 import { type ItemKey, lineOf } from '../features/archive/format/line.ts';
 import { listSegments, type Segment } from '../features/archive/format/names.ts';
 import { salvageLines } from '../features/archive/format/salvage.ts';
@@ -26,7 +25,7 @@ import { PartitionReader } from '../features/archive/redis/store/partition-reade
 import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import type { Context } from './context.ts';
 import { copyFromRedis, Overtaken } from './build-segment.ts';
-import { incompleteRivals, rangeText } from './incomplete-rivals.ts';
+import { incompleteRivals, type ListedErasures, rangeText } from './incomplete-rivals.ts';
 
 const differentHistories = ({ id, partition }: ItemKey, { name }: Segment): FileError =>
   new FileError(
@@ -69,7 +68,7 @@ export class ChainPlan {
     state: PartitionState,
     journaled: Journaled,
     condemned: ReadonlySet<string>,
-    erased: IdSet,
+    erasures: ListedErasures,
   ): Promise<ChainPlan> {
     const listed = await Array.fromAsync(listSegments(context.files, state.partition));
     const doomed = new Set(listed.map(({ name }) => name)).intersection(condemned);
@@ -79,7 +78,7 @@ export class ChainPlan {
       journaled,
       listed.filter(({ name }) => !doomed.has(name)),
     );
-    const incomplete = await incompleteRivals(context, state, [...usable, ...damaged], erased);
+    const incomplete = await incompleteRivals(context, state, [...usable, ...damaged], erasures);
     const planWith = (more: readonly Segment[]): Promise<ChainPlan> =>
       ChainPlan.#of(context, state, journaled, {
         listed,
