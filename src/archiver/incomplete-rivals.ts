@@ -1,4 +1,4 @@
-// Finds the files that a catch-up must not take in the place of segments whose items have left Redis.
+// Finds the files that a catch-up must not put into the catalog, because an item would then be in the index and in no file.
 import { openSegment } from '../features/archive/format/file-reader.ts';
 import type { IdSet } from '../features/archive/format/id-set.ts';
 import type { Segment } from '../features/archive/format/names.ts';
@@ -16,8 +16,8 @@ export const rangeText = ({ after, last }: IdRange): string => `${after} ${last}
 export type ListedErasures = { readonly erased: IdSet; readonly suspects: readonly Suspect[] | null };
 
 /**
- * Those of the files that lack a trimmed item of the index. A repair or a late file of a former history lacks an item whose
- * erasure Redis has lost, and that item exists again.
+ * Returns the files that lack an item whose content has left Redis. Such a file was written after the item was erased. Redis
+ * has since lost that erasure, so the item exists again.
  */
 export async function incompleteRivals(
   { files, store }: Context,

@@ -58,7 +58,8 @@ do
     if record ~= one.stored and one.newRecords ~= '-' then redis.call('RPUSHX', one.newRecords, one.key) end
   end
 
-  -- A full Redis gets no new record. But it notes a retry, or an earlier attempt that still waits could contradict its response.
+  -- A full Redis gets no new record, but that of a retry is updated. Otherwise an attempt that still waits for memory could save
+  -- a version that the retry was told is outdated.
   function writeRequests(isFull)
     for _, one in pairs(requests) do
       if one.isRetried or not isFull then writeRequest(one) end
