@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { CONFIGURED_RELEASES, readConfiguredLedger, sharedRelease } from '../support/released/archive.ts';
 import { expectAllDelivered, itemsIn } from '../support/released/checking-consumer.ts';
 import { itemsOfWebhooks, type SavedItem, type SavedSubscription } from '../support/released/ledger.ts';
+import { RecordedWorker } from '../support/released/recorded-worker.ts';
 import { sendWebhook } from '../support/released/sample-webhooks.ts';
 
 type Result = { readonly status: number; readonly item?: SavedItem };
@@ -11,13 +12,14 @@ type History = { readonly deliveries: readonly { subscription: string; state: st
 type Parked = { readonly parked: readonly { id: string; attempts: number; error: string; item: SavedItem }[] };
 
 const idsOf = (items: readonly SavedItem[]): string[] => items.map(({ id }) => id);
+const byObject = (items: readonly SavedItem[]) => Map.groupBy(items, ({ versionOf }) => versionOf);
 
 test('there is such a release', () => {
   expect(CONFIGURED_RELEASES).toContain('b8304e4');
 });
 
 describe.each(CONFIGURED_RELEASES)('the data of %s', (release) => {
-  const { subscriptions, webhooks, spaces, items: outside } = readConfiguredLedger(release);
+  const { subscriptions, webhooks, spaces, objects, items: outside } = readConfiguredLedger(release);
   // The tests of subscriptions come first, because the others save new items.
   const served = sharedRelease(release);
 
@@ -88,6 +90,44 @@ describe.each(CONFIGURED_RELEASES)('the data of %s', (release) => {
         ...items.map(({ id }) => ({ status: 409, item: { id } })),
         ...erased.map(() => ({ status: 201 })),
       ]);
+    }
+  });
+
+  if (objects === undefined) return;
+
+  test('delivers the remaining versions of each object in their order', async () => {
+    const worker = new RecordedWorker('catalogue', 'catalogue', served().callerOf('catalogue'));
+    const remaining = Object.values(objects.versions).flatMap((versions) => versions.slice(1));
+    worker.expect(remaining);
+    const delivered: SavedItem[] = [];
+    while (delivered.length < remaining.length) {
+      const taken = await worker.take(1);
+      delivered.push(...taken.map(({ item }) => item));
+      await worker.done(taken);
+    }
+    for (const [versionOf, items] of byObject(remaining))
+      expect(idsOf(byObject(delivered).get(versionOf) ?? []), versionOf).toEqual(idsOf(items));
+  });
+
+  test('has the history of each object, and continues it', async () => {
+    const partner = served().callerOf('initech');
+    const post = async (item: object) => {
+      const response = await partner.send('POST', '/v1/items', item);
+      return [response.status, await response.json()];
+    };
+    const outdated = { versionOf: 'numbered', content: 'late', version: 6 };
+    expect(await post(outdated)).toMatchObject([409, { outdated: true }]);
+    for (const [versionOf, versions] of Object.entries(objects.versions)) {
+      const history = await partner.get(`/v1/objects/history?${new URLSearchParams({ versionOf }).toString()}`);
+      expect(history).toMatchObject({ items: versions.toReversed() });
+      const { id, content } = versions.at(-1) as SavedItem;
+      expect(await post({ versionOf, content })).toMatchObject([409, { item: { id } }]);
+      const next = { versionNumber: versions.length + 1, previousId: id };
+      expect(await post({ versionOf, content: 'changed' })).toMatchObject([201, next]);
+    }
+    for (const { id, versionOf, content } of objects.erased) {
+      expect((await partner.send('GET', `/v1/items/${id}`)).status).toBe(404);
+      expect(await post({ versionOf, content })).toMatchObject([201, {}]);
     }
   });
 });

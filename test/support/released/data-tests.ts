@@ -2,6 +2,7 @@
 // data format needs a migration, or these tests fail.
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { isOlder } from '../../../src/lib/node-version.ts';
 import { EventStream } from '../event-stream.ts';
 import { readLedger, settingsOf, startReleasedRedis } from './archive.ts';
 import { Caller, type Headers } from './caller.ts';
@@ -49,8 +50,9 @@ export function testDataOf(release: string): void {
     onTestFinished(() => client.disconnect());
     const partitions = Number(await client.hget('meta:{0}', 'partitions'));
     expect(partitions).toBeGreaterThan(0);
+    const digests = release.includes('.') && !isOlder(release, '2.0.0') ? 'new' : 'old';
     for (let partition = 0; partition < partitions; partition++) {
-      expect(await client.hmget(`meta:{${partition}}`, 'version', 'digests')).toEqual(['7', 'old']);
+      expect(await client.hmget(`meta:{${partition}}`, 'version', 'digests')).toEqual(['7', digests]);
       expect(await client.hget(`counts:{${partition}}`, 'migrated')).toMatch(/^4 /);
     }
     for (const key of await client.keys('sub:*:state')) {
@@ -67,8 +69,9 @@ export function testDataOf(release: string): void {
     // These count the items of all spaces.
     const spaces = Object.entries(ledger.spaces ?? {});
     const inSpaces = spaces.flatMap(([name, { items }]) => [...items, ...itemsOfWebhooks(ledger.webhooks ?? [], name)]);
-    const erased = [...ledger.erased, ...spaces.flatMap(([, space]) => space.erased)];
-    expect([deleted, stored]).toEqual([erased.length, listed.size + inSpaces.length]);
+    const versions = Object.values(ledger.objects?.versions ?? {}).flat();
+    const erased = [ledger, ledger.objects, ...spaces.map(([, space]) => space)].flatMap((one) => one?.erased ?? []);
+    expect([deleted, stored]).toEqual([erased.length, listed.size + inSpaces.length + versions.length]);
   });
 
   test('finds items by id', async () => {

@@ -34,6 +34,7 @@ const SUBSCRIPTIONS = {
   billing: { ...ALWAYS, sources: ['payments'] },
   pushes: { ...ALWAYS, where: { 'header:x-github-event': 'push' } },
   'acme-all': { ...ALWAYS, space: 'acme' },
+  catalogue: { ...ALWAYS, spaces: ['initech'] },
 };
 
 export const settingsFor = (dir: string) => ({
@@ -57,6 +58,8 @@ export function writeKeysFolder(dir: string): Record<string, string> {
   return {
     main: create('--client', 'main', ...everything),
     worker: create('--client', 'worker', '--scopes', 'items:deliver', '--subscriptions', 'work'),
+    initech: create('--client', 'erp', '--space', 'initech', ...everything),
+    catalogue: create('--client', 'catalogue', '--scopes', 'items:deliver', '--subscriptions', 'catalogue'),
     ...Object.fromEntries(SPACES.map((space) => [space, create('--client', 'app', '--space', space, ...everything)])),
   };
 }

@@ -9,6 +9,7 @@ export type SavedItem = {
   readonly source: string;
   readonly createdAt: string;
   readonly dedupKey?: string;
+  readonly versionOf?: string;
   readonly headers?: Readonly<Record<string, string>>;
   /** The content as it was sent, if parsing it loses something. */
   readonly raw?: string;
@@ -27,6 +28,13 @@ export type Webhook = {
 export type SavedWebhook = Webhook & { readonly items: readonly SavedItem[] };
 
 export type SavedSpace = { readonly items: readonly SavedItem[]; readonly erased: readonly SavedItem[] };
+
+/** Of the caller `initech`. The subscription `catalogue` has finished the first version of each object. */
+export type SavedObjects = {
+  /** By `versionOf`, oldest first. */
+  readonly versions: Readonly<Record<string, readonly SavedItem[]>>;
+  readonly erased: readonly SavedItem[];
+};
 
 /** Where an item stands in a subscription. An item that is `due` comes at once, unless it waits in an order queue. */
 export type Progress =
@@ -75,6 +83,8 @@ export type Ledger = Partial<Configured> & {
   readonly cursor: { readonly cursor: string; readonly seen: readonly string[] };
   /** The last event of a consumer of the feed, and all items that it got. */
   readonly feed: { readonly last: string; readonly ids: readonly string[] };
+  /** Since 2.0.0. */
+  readonly objects?: SavedObjects;
 };
 
 /** The items that webhooks brought into a space, or by default outside of all spaces. */

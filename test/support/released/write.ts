@@ -12,6 +12,7 @@ import { settingsFor, SPACES, writeKeysFolder } from './keys-folder.ts';
 import { FILES, itemsOfWebhooks, type Ledger, type SavedSpace } from './ledger.ts';
 import { readFlags, readLists, seriesIn } from './lists.ts';
 import { recordResponses, responsesText } from './responses/record.ts';
+import { saveObjects } from './sample-objects.ts';
 import { workSubscriptions } from './sample-subscriptions.ts';
 import { sendWebhooks } from './sample-webhooks.ts';
 import { saveInSpace, saveSamples } from './samples.ts';
@@ -76,6 +77,7 @@ async function fill(url: string, apiKeys: Readonly<Record<string, string>>): Pro
   const spaces: Record<string, SavedSpace> = {};
   for (const space of SPACES) spaces[space] = await saveInSpace(callerOf(space), space);
   const webhooks = await sendWebhooks(url, callerOf);
+  const objects = await saveObjects(callerOf('initech'), callerOf('catalogue'));
   const { subscriptions, saved, erased } = await workSubscriptions(callerOf, { ...samples, spaces, webhooks });
   return {
     ...samples,
@@ -84,6 +86,7 @@ async function fill(url: string, apiKeys: Readonly<Record<string, string>>): Pro
     extra: itemsOfWebhooks(webhooks).map(({ id }) => ({ id })),
     apiKeys,
     spaces,
+    objects,
     webhooks,
     subscriptions,
     writtenAt: new Date().toISOString(),
