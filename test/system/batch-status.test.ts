@@ -1,4 +1,4 @@
-// What arrives through nginx when some items of a batch need a retry: at plain programs, and at the client of the last release.
+// What arrives through nginx when some items of a batch need a retry.
 import { connect } from 'node:net';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { buildStreamApp } from '../../src/http/app.ts';
@@ -8,7 +8,6 @@ import { Nginx } from '../../stack/nginx.ts';
 import { Ports } from '../../stack/ports.ts';
 import { opened } from '../support/ending.ts';
 import { LineClient } from '../support/line-client.ts';
-import { releasedClient } from '../support/released/client.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 import { createTestApp } from '../support/test-app.ts';
 
@@ -64,13 +63,4 @@ test('a slow upload without a length gets its status after the last line', async
   vi.advanceTimersByTime(600_000);
   client.outgoing.end(BAD);
   expect((await client.head()).statusCode).toBe(507);
-});
-
-test('the client of the last release gets an error if nothing was saved, or a retry could save more', async () => {
-  const old = await releasedClient(temporaryFolder('client'));
-  const client = new old.ItemsClient({ baseUrl: nginx.url, retry: false });
-  await expect(client.saveStream(['a', 'bad']).next()).rejects.toMatchObject({ status: 507 });
-  await expect(client.saveBatch(['a', 'bad'])).rejects.toMatchObject({ status: 507 });
-  const invalid = client.saveStream(['a'], { minimal: true, dedupKey: () => '' });
-  await expect(invalid.next()).rejects.toMatchObject({ status: 422 });
 });

@@ -5,7 +5,7 @@ import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { runKeyCommand } from '../../src/operator/keys/key-command.ts';
 import { previousRelease } from '../../src/app/previous-release.ts';
-import { LAST_RELEASE, startReleasedRedis } from '../support/released/archive.ts';
+import { startReleasedRedis } from '../support/released/archive.ts';
 import { ServiceProcess } from '../support/service-process.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
@@ -18,7 +18,7 @@ async function check(settings: Record<string, string>, ...args: string[]) {
 }
 
 async function releasedData() {
-  const { url } = await startReleasedRedis(LAST_RELEASE);
+  const { url } = await startReleasedRedis(previousRelease());
   const redis = new Redis(url, { maxRetriesPerRequest: null }).on('error', () => {});
   onTestFinished(() => redis.disconnect());
   return { redis, REDIS_URL: url };
