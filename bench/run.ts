@@ -16,6 +16,7 @@ import { overload } from './scenarios/overload.ts';
 import { ordinary } from './scenarios/ordinary.ts';
 import { ratios, saves } from './scenarios/ratios.ts';
 import { rebuild } from './scenarios/rebuild.ts';
+import { recovery } from './scenarios/recovery.ts';
 import { rewrite } from './scenarios/rewrite.ts';
 import { scaling } from './scenarios/scaling.ts';
 import { shards } from './scenarios/shards.ts';
@@ -43,6 +44,7 @@ const SCENARIOS: readonly Scenario[] = [
   versions,
   wide,
   rebuild,
+  recovery,
   forget,
   rewrite,
   takeover,
@@ -58,7 +60,7 @@ const HELP = `npm run bench -- [options]
   --parts A,B     only these parts of the scenario
   --rounds N      1 to 100 (15)
   --milliseconds  of each sample, 100 to 10000 (300)
-  --items N       the most items in "stored", "archive", "versions" and "takeover", 10000 to 100000000 (10000000, which takes 7 GB of memory)
+  --items N       the most items in "stored", "archive", "versions", "recovery" and "takeover", 10000 to 100000000 (10000000, which takes 7 GB of memory)
 
 For "wide", which takes about 10 minutes:
   --rows PATTERN  only the rows whose name matches this regular expression

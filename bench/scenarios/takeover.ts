@@ -1,23 +1,17 @@
 // The time of a takeover by the number of real events. The first site is stopped during each, and its archive is away.
-import { execFile } from 'node:child_process';
 import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { SOURCES } from '../../stack/events.ts';
 import { pour } from '../../stack/pour.ts';
-import { ROOT } from '../../stack/root.ts';
-import { loginSettings } from '../../stack/secrets.ts';
 import { type Stack, startStack } from '../../stack/stack.ts';
 import { waitFor } from '../../stack/wait.ts';
+import { PATIENCE_MS, runArchiveCommand, savedAt, type Settings, untilArchived } from '../archive-jobs.ts';
 import type { Figure } from '../report.ts';
 import type { Scenario } from '../scenario.ts';
 
 const MOST_EVENTS = 1_000_000;
 /** Each size is a tenth of the next. */
 const FEWEST_EVENTS = 1_000;
-const PATIENCE_MS = 3_600_000;
-
-type Settings = Readonly<Record<string, string>>;
 
 export const takeover: Scenario = {
   name: 'takeover',
@@ -52,32 +46,21 @@ export const takeover: Scenario = {
 
 const start = (dir: string, env: Settings): Promise<Stack> => startStack({ dir, env, instances: 1, archivers: 1 });
 
-const savedAt = async ({ url }: Stack): Promise<number | undefined> =>
-  ((await (await fetch(`${url}/v1/stats`)).json()) as { readonly saved?: number }).saved;
-
 /** Sends the events from `first` to before `end`, and stops when the archive has them. */
 async function fill(dir: string, env: Settings, first: number, end: number): Promise<void> {
   await using site = await start(dir, env);
   await pour(site.url, { first, count: end - first });
   await waitFor(async () => (await savedAt(site)) === end, { what: 'not all events were saved', everyMs: 500 });
-  const savedAtMs = Date.now();
-  const isArchived = async (): Promise<boolean> => {
-    const askedAtMs = Date.now();
-    const text = await (await fetch(`${site.archivers[0]?.url}/metrics`)).text();
-    return 1_000 * Number(/^archive_lag_seconds (\S+)/m.exec(text)?.[1]) < askedAtMs - savedAtMs;
-  };
-  await waitFor(isArchived, { what: 'the archive lacks events', everyMs: 1_000, timeoutMs: PATIENCE_MS });
+  await untilArchived(site);
 }
 
 async function timeTakeover(dir: string, env: Settings, size: number): Promise<number> {
   await using site = await start(dir, env);
   const isCopied = (): boolean => readdirSync(env['ARCHIVE_URL'] ?? '').includes('archive.json');
   await waitFor(isCopied, { what: 'the standby has no copy', everyMs: 500, timeoutMs: PATIENCE_MS });
-  // The first data centre is gone, with its archive.
-  const settings = { ...site.redis.settings, ...loginSettings(site.redis.secrets, 'archiver') };
-  const options = { cwd: ROOT, env: { ...settings, ...env, STANDBY_OF: join(dir, 'gone') } };
   const startedMs = performance.now();
-  await promisify(execFile)(process.execPath, ['src/archiver/command.ts', 'take-over', '--yes'], options);
+  // The first data centre is gone, with its archive.
+  await runArchiveCommand(site, { ...env, STANDBY_OF: join(dir, 'gone') }, 'take-over', '--yes');
   await waitFor(async () => (await savedAt(site)) === size, { what: 'the new site lacks events', everyMs: 100 });
   return (performance.now() - startedMs) / 1_000;
 }
