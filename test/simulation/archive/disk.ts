@@ -58,7 +58,7 @@ export function spoiled(file: DiskFile, isCut: boolean): DiskFile {
   const bytes = Buffer.from(file.bytes.subarray(0, isCut ? file.bytes.length >> 1 : undefined));
   // A second wrong byte must not make it right again.
   if (!isCut) bytes.writeUInt8((bytes.readUInt8(FRAME_HEADER_BYTES) + 1) % 256, FRAME_HEADER_BYTES);
-  return { ...file, bytes, ids: new Set(), parts: [] };
+  return { ...file, bytes, ids: new Set(), parts: [], condemned: [] };
 }
 
 /** The same files, as if they had been written now. */
