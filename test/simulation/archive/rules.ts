@@ -138,8 +138,10 @@ export class Rules {
     const [sealed] = await this.#at.counts(partition, 'sealed');
     if (rankOf(sealed ?? '0-0') > rankOf(planEnd))
       this.#violate('catalog-marks', call.actor, `writes a catalog that ends before the sealed ${sealed}`);
-    const files = this.witness.seenBy(call).filesOfPlan;
-    const condemned = new Set(files.flatMap((name) => this.#at.disk.get(name)?.condemned ?? []).map(baseOf));
+    const { filesOfPlan, diskOfPlan } = this.witness.seenBy(call);
+    const named = filesOfPlan.flatMap((name) => this.#at.disk.get(name)?.condemned ?? []);
+    // A deleted segment stays in the catalog as a lost one, if no other file has its range.
+    const condemned = new Set(named.filter((name) => diskOfPlan.includes(name)).map(baseOf));
     for (const name of members.map(baseOf).filter((one) => condemned.has(one)))
       this.#violate('took-condemned', call.actor, `puts ${name} into the catalog, which a sweep may delete`);
   }

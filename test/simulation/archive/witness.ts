@@ -43,6 +43,8 @@ class Seen {
   readonly files = new Set<string>();
   /** Those that it had read when it last listed the segments. A plan cannot know of later ones. */
   filesOfPlan: readonly string[] = [];
+  /** The files that existed then. */
+  diskOfPlan: readonly string[] = [];
   lastWritten = '';
   /** Since its last listing. It can write the segments of several partitions at once. */
   readonly justWritten = new Set<string>();
@@ -155,7 +157,7 @@ export class Witness {
     const seen = this.seenBy(call);
     seen.segment = this.segmentOf(call);
     if (kind.startsWith('read:') && outcome.status === 'fulfilled') seen.files.add(name);
-    if (kind === 'list:items') seen.filesOfPlan = [...seen.files];
+    if (kind === 'list:items') [seen.filesOfPlan, seen.diskOfPlan] = [[...seen.files], [...this.#at.disk.keys()]];
     if (kind.startsWith('list:')) seen.justWritten.clear();
     if (kind === 'write:items') seen.justWritten.add(name);
     if (kind.startsWith('write:')) {
