@@ -5,7 +5,7 @@ import { FileError, unlessLost } from '../lib/object-store/errors.ts';
 import { openSegment } from '../features/archive/format/file-reader.ts';
 import { type Forgotten, forgottenAfter, furthest } from '../features/archive/format/forgotten.ts';
 import type { IdSet } from '../features/archive/format/id-set.ts';
-import { isAfter, isIn, latest, NO_ID } from '../model/log-id.ts';
+import { isAfter, isEmpty, isIn, latest, NO_ID, overlaps } from '../model/log-id.ts';
 import { isVersionDigest } from '../model/object-digest.ts';
 import { describeRange, type Journaled, readJournal } from '../features/archive/format/inventory.ts';
 import type { ItemKey } from '../features/archive/format/line.ts';
@@ -23,7 +23,7 @@ import { isLastBefore, restoreVersions } from './confirmed-versions.ts';
 import { chunksOf, type Context } from './context.ts';
 import { readAllNotes, restoreDigests } from './erased-digests.ts';
 import { restoreErasedHeads } from './erased-heads.ts';
-import type { ListedErasures } from './incomplete-rivals.ts';
+import { type Lacks, type ListedErasures, readLacking } from './incomplete-rivals.ts';
 import { recount } from './losses.ts';
 import { keysOfSuspects, readErasures, type Suspect } from './missed-erasures.ts';
 import { findLargeSubscriptions, restoreSubscriptions, type Stamps, withTrueStates } from './restore-subscriptions.ts';
@@ -209,6 +209,7 @@ class PartitionCatchUp {
     this.#planDigest = hash('sha1', chain.map(({ last, items }) => `${last} ${items}`).join());
     const known = latest(state.sealed, forgotten.last);
     if (!erased.isEmpty) await this.#eraseInNewcomers(chain.filter(({ last }) => !isAfter(last, known)));
+    await this.#eraseLeftovers(chain);
     await this.#writeCatalog(chain);
     let added = 0;
     for (const segment of chain) if (isAfter(segment.last, known)) added += await this.#index(segment);
@@ -277,11 +278,29 @@ class PartitionCatchUp {
 
   /** A file that takes the place of one in the catalog can be an earlier version, with items that Redis counts as swept. */
   async #eraseInNewcomers(segments: readonly Segment[]): Promise<void> {
-    const names = new Set(await Array.fromAsync(this.#reader.catalog.allAfter(NO_ID), ({ name }) => name));
-    for (const segment of segments.filter(({ name }) => !names.has(name))) {
+    for (const segment of await this.#newcomersAmong(segments)) {
       const keys = await unlessLost(openSegment(this.#context.files, segment, 'parts').then((file) => file.keys()));
       await this.#erase((keys ?? []).filter((key) => !this.#isForgotten(key)));
     }
+  }
+
+  /** An unfinished catch-up can have indexed another file. What the present one lacks was erased before it was written. */
+  async #eraseLeftovers(chain: readonly Segment[]): Promise<void> {
+    const { sealed, trimmed } = this.#found.state;
+    const indexed = { after: sealed, last: trimmed };
+    if (isEmpty(indexed)) return;
+    const lacking: Lacks[] = [];
+    for (const segment of await this.#newcomersAmong(chain.filter((one) => overlaps(one, indexed))))
+      lacking.push(await readLacking(this.#context.files, segment));
+    if (lacking.length === 0) return;
+    const isLeftover = (key: ItemKey): boolean => isIn(key.id, indexed) && lacking.some((lacks) => lacks(key));
+    for await (const keys of this.#reader.index()) await this.#erase(keys, isLeftover);
+  }
+
+  /** Those that the catalog does not have yet. */
+  async #newcomersAmong(segments: readonly Segment[]): Promise<Segment[]> {
+    const names = new Set(await Array.fromAsync(this.#reader.catalog.allAfter(NO_ID), ({ name }) => name));
+    return segments.filter(({ name }) => !names.has(name));
   }
 
   async #writeCatalog(chain: readonly Segment[]): Promise<void> {
@@ -321,8 +340,8 @@ class PartitionCatchUp {
     return added;
   }
 
-  async #erase(keys: readonly ItemKey[]): Promise<void> {
-    for (const some of chunksOf(keys.filter(this.#isErased), KEYS_PER_STEP)) {
+  async #erase(keys: readonly ItemKey[], isErased = this.#isErased): Promise<void> {
+    for (const some of chunksOf(keys.filter(isErased), KEYS_PER_STEP)) {
       await this.#context.store.catchUp(this.#found.state, this.#round, 'erase', { items: some.map(this.#entryOf) });
     }
   }

@@ -49,10 +49,10 @@ export async function incompleteRivals(
   return incomplete;
 }
 
-type Lacks = (item: { readonly id: string }) => boolean;
+export type Lacks = (item: { readonly id: string }) => boolean;
 
 /** A copy of an archive can have a file without forgotten items, and no journal file that says so. */
-async function readLacking(files: FileStore, file: Segment): Promise<Lacks> {
+export async function readLacking(files: FileStore, file: Segment): Promise<Lacks> {
   const opened = await openSegment(files, file, 'parts');
   const ids = new Set((await opened.keys()).map(({ id }) => id));
   const range = { after: latest(file.after, opened.table.about.forgotten?.last ?? NO_ID), last: file.last };

@@ -286,6 +286,15 @@ test('a lost item leaves the index before an empty segment hides its loss', asyn
   expect(await indexed()).toEqual([1, 3]);
 });
 
+test('an item of an unfinished catch-up counts as erased if the file in the place of its lost one lacks it', async () => {
+  const { run, files, state, indexed } = await lostAfterIndexing(2, 3);
+  // Of a former history, in which the item 2 was erased.
+  await storeSegment(files, new FileWriter(), { partition: 0, after: '1-0', last: '2-0', expired: NO_ID }, 0);
+  await run();
+  expect(await indexed()).toEqual([1, 3]);
+  expect(await state()).toMatchObject({ round: NEXT_EPOCH, saved: 3, deleted: 1 });
+});
+
 test('no catch-up goes on with a catalog that another has begun to replace', async () => {
   const { run, store, steps, state, addJournal } = await behind();
   await addJournal(0, 2);
