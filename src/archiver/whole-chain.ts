@@ -46,6 +46,8 @@ type Found = {
 type Parts = {
   readonly state: PartitionState;
   readonly chain: readonly Segment[];
+  /** The names in the catalog of Redis. */
+  readonly catalogued: ReadonlySet<string>;
   /** The ranges without a segment. */
   readonly gaps: readonly IdRange[];
   /** The readable files with items of the gaps, ordered by their beginning: the journal, and segments that fit no chain. */
@@ -103,7 +105,8 @@ export class ChainPlan {
     // If such a file is lost, Redis still has the keys of its items, and readers get errors.
     const { catalog } = new PartitionReader(context.store.keyspace, state);
     const found = new Set(usable.map(rangeText));
-    const known = (await Array.fromAsync(catalog.allAfter(NO_ID))).filter(
+    const members = await Array.fromAsync(catalog.allAfter(NO_ID));
+    const known = members.filter(
       (segment) =>
         !isAfter(segment.last, earliest(state.left, state.sealed)) &&
         !found.has(rangeText(segment)) &&
@@ -127,6 +130,7 @@ export class ChainPlan {
     return new ChainPlan(context, {
       state,
       chain,
+      catalogued: new Set(members.map(({ name }) => name)),
       gaps,
       sources,
       journaledSegmentsEnd: journaled.newest.sealed,
@@ -194,8 +198,10 @@ export class ChainPlan {
    */
   async #withLog(segment: Segment, isListed: boolean, takeUnlisted: () => Promise<boolean>): Promise<Segment> {
     const { files, store, observer } = this.#context;
-    const { state, journaledSegmentsEnd, version } = this.#parts;
-    if (!overlaps(segment, { after: latest(state.sealed, state.left), last: state.tail })) return segment;
+    const { state, catalogued, journaledSegmentsEnd, version } = this.#parts;
+    // Only the segments that Redis has sealed itself are known to have its entries.
+    const known = catalogued.has(segment.name) ? state.sealed : NO_ID;
+    if (!overlaps(segment, { after: latest(known, state.left), last: state.tail })) return segment;
     const file = await openSegment(files, segment, 'parts');
     const keys = await file.keys();
     const ids = new Set(keys.map(({ id }) => id));

@@ -452,6 +452,18 @@ test('a catch-up takes no repaired segment that lacks an item whose erasure Redi
   expect((await catalog())[0]?.name).toBe(first!.name);
 });
 
+test('an item in the log stays if a repaired segment lacks it, and Redis has lost its erasure', async () => {
+  const { archiver, save, writeSegments, addFile, snapshot, rebuild, catalog } = await installation();
+  await writeSegments(2);
+  const restore = await snapshot();
+  await save(1);
+  await archiver.journal.write();
+  await addFile(0, 2, 1, [itemOf(1)]);
+  await restore();
+  await rebuild();
+  expect((await catalog()).map(({ items }) => items)).toEqual([2, 1]);
+});
+
 test('a catch-up does not finish with the catalog of another plan, whose files it has not read', async () => {
   const { archiver, context, writeSegments, addFile, emptyRedis, rebuild } = await installation();
   await writeSegments(2);
