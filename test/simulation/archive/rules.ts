@@ -40,6 +40,10 @@ export class Rules {
     const seen = this.witness.seenBy(call);
     if (/^write:(items|journal)$/.test(kind) && seen.staleness !== null)
       this.#violate('stale-file', actor, `writes ${name} ${seen.staleness}`);
+    const isRefused = (partition: number): boolean =>
+      kind === 'write:journal' || (kind === 'write:items' && Number(name.split('/')[1]) === partition);
+    if (seen.refusedUploads.values().some(isRefused))
+      this.#violate('stale-file', actor, `writes ${name} although Redis has refused its upload`);
     if (!/^remove:(items|journal|erased)$/.test(kind)) return;
     const doubt = seen.sweep === undefined ? 'outside a sweep' : seen.sweep.doubt;
     if (doubt !== null) return this.#violate('deleted-in-doubt', actor, `deletes ${name} ${doubt}`);

@@ -56,6 +56,8 @@ class Seen {
   knowsOfLoss = false;
   /** Why it may write no segment and no journal file. */
   staleness: string | null = null;
+  /** The partitions whose last upload Redis has refused. It writes the segments of several at once. */
+  readonly refusedUploads = new Set<number>();
   /** Whether Redis has refused a step of its catch-up since its last state. */
   isOvertaken = false;
   sweep: Sweep | undefined;
@@ -181,7 +183,8 @@ export class Witness {
     if (kind === 'step:state' && archive !== '') this.#noteState(actor, seen, step);
     if (kind === 'step:fence') this.partition(partition).fenceMs = Math.max(ms, this.partition(partition).fenceMs);
     if (kind === 'step:beginUpload') {
-      seen.staleness = step.isAccepted ? null : 'although Redis has refused its upload';
+      seen.refusedUploads[step.isAccepted ? 'delete' : 'add'](partition);
+      if (step.isAccepted) seen.staleness = null;
       if (step.isAccepted) this.#unguardedOf(actor).add(task);
     }
     if (step.isOfCatchUp) this.partition(partition).isCatchingUp = true;
@@ -199,6 +202,7 @@ export class Witness {
     if (seen.sweep?.hasCheckpointBegun === false) seen.sweep.setbacks = setbacks;
     seen.epochs.set(partition, epochOf(round));
     const process = this.#at.processes.values().find((one) => one.actor === actor);
+    seen.refusedUploads.clear();
     Object.assign(seen, {
       setbacks,
       staleness: null,
