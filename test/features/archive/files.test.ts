@@ -416,6 +416,11 @@ test('a chain goes on after each of several gaps, at the nearest segment', () =>
   expect(chainOf(segments.toReversed())).toEqual(segments);
 });
 
+test('of equal versions, a chain takes the one with the most items', () => {
+  const [fewer, more] = [1, 2].map((items) => ({ ...segmentOf(0, 10), items }));
+  expect([chainOf([fewer!, more!]), chainOf([more!, fewer!])]).toEqual([[more], [more]]);
+});
+
 test('a chain takes the newest versions, avoids dead ends, and shows its gaps', () => {
   const right = [segmentOf(0, 10), segmentOf(10, 20, 2), segmentOf(20, 30), segmentOf(40, 50)];
   const others = [segmentOf(0, 5), segmentOf(10, 25), segmentOf(10, 20, 1)];

@@ -59,7 +59,8 @@ export async function readJournal(files: FileStore): Promise<JournalInventory> {
  * those of an archiver that lost a race. Where one is missing, the chain goes on after the gap.
  */
 export function chainOf(segments: readonly Segment[]): Segment[] {
-  const ordered = segments.toSorted((a, b) => compareIds(a.last, b.last) || b.version - a.version);
+  // A rival with fewer items was written after an erasure, which Redis may have lost.
+  const ordered = segments.toSorted((a, b) => compareIds(a.last, b.last) || b.version - a.version || b.items - a.items);
   const chain: Segment[] = [];
   for (let start: string | undefined = NO_ID; start !== undefined;) {
     const reaching = new Map<string, Segment | null>([[start, null]]);
