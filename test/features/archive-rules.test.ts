@@ -439,29 +439,30 @@ test('a catch-up keeps a trimmed segment although a late file reaches further, i
   ]);
 });
 
-test('a catch-up takes no repaired segment that lacks an item whose erasure Redis has lost', async () => {
-  const { archiver, save, writeSegments, leaveLog, addFile, snapshot, rebuild, catalog } = await installation();
-  const [first] = await writeSegments(2);
-  await leaveLog('trimmed', 2);
+/** Restores a snapshot with the items 1 and 2, after their segment was written again without the second. */
+async function restoreBeforeRepair(storage: Awaited<ReturnType<typeof installation>>): Promise<void> {
+  const { archiver, save, addFile, snapshot, rebuild } = storage;
   const restore = await snapshot();
   await save(1);
   await archiver.journal.write();
   await addFile(0, 2, 1, [itemOf(1)]);
   await restore();
   await rebuild();
-  expect((await catalog())[0]?.name).toBe(first!.name);
+}
+
+test('a catch-up takes no repaired segment that lacks an item whose erasure Redis has lost', async () => {
+  const storage = await installation();
+  const [first] = await storage.writeSegments(2);
+  await storage.leaveLog('trimmed', 2);
+  await restoreBeforeRepair(storage);
+  expect((await storage.catalog())[0]?.name).toBe(first!.name);
 });
 
 test('an item in the log stays if a repaired segment lacks it, and Redis has lost its erasure', async () => {
-  const { archiver, save, writeSegments, addFile, snapshot, rebuild, catalog } = await installation();
-  await writeSegments(2);
-  const restore = await snapshot();
-  await save(1);
-  await archiver.journal.write();
-  await addFile(0, 2, 1, [itemOf(1)]);
-  await restore();
-  await rebuild();
-  expect((await catalog()).map(({ items }) => items)).toEqual([2, 1]);
+  const storage = await installation();
+  await storage.writeSegments(2);
+  await restoreBeforeRepair(storage);
+  expect((await storage.catalog()).map(({ items }) => items)).toEqual([2, 1]);
 });
 
 test('a catch-up does not finish with the catalog of another plan, whose files it has not read', async () => {
