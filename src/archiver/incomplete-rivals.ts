@@ -32,7 +32,7 @@ export async function incompleteRivals(
   );
   const rivals = new Map<Segment, Lacks>();
   for (const file of listed.filter((one) => overlaps(one, trimmed))) {
-    // Saves wait while the index is read, so that is left out for a file that lacks only the items of listed erasures.
+    // Reading the index makes saves wait. So a file is not checked if listed erasures explain all that it lacks.
     const fewer = (itemsIn.get(rangeText(file)) ?? Infinity) - file.items;
     const lacks = fewer > 0 ? await unlessLost(readLacking(files, file)) : null;
     if (lacks === null) continue;
