@@ -33,7 +33,8 @@ export type Journaling = {
 
 type WriteOptions = {
   readonly isForced?: boolean;
-  readonly isBeforeSegment?: boolean;
+  /** Whether a segment or a removal will rely on the file. Otherwise an archive without items gets none. */
+  readonly isReliedOn?: boolean;
   readonly condemned?: readonly string[];
   readonly leftOut?: ReadonlySet<number>;
   readonly mustEnd?: (() => Promise<boolean>) | undefined;
@@ -96,12 +97,12 @@ export class Journal {
    * writes all confirmed versions and large subscriptions again, so that no earlier file is needed for them. `condemned` names
    * the segments and configurations that the caller is about to delete.
    */
-  checkpoint(condemned: readonly string[] = []): Promise<Journaling> {
+  checkpoint(condemned: readonly string[] = [], isBeforeRemoval = false): Promise<Journaling> {
     return this.#queue(async () => {
       this.#versions.beginAnew();
       for (let beginsCheckpoint = true; ; beginsCheckpoint = false) {
         const states = await this.#reconciler.allStates({ ...this.#purpose, beginsCheckpoint });
-        const written = await this.#write(states, { isForced: true, condemned });
+        const written = await this.#write(states, { isForced: true, isReliedOn: isBeforeRemoval, condemned });
         if (!written.isCutShort) return written;
       }
     });
@@ -114,7 +115,7 @@ export class Journal {
     await this.#queue(async () => {
       if (isDescribed()) return;
       const states = await this.#reconciler.states(this.#purpose);
-      await this.#write(states, { leftOut: new Set(states.map((state) => state.partition)), isBeforeSegment: true });
+      await this.#write(states, { leftOut: new Set(states.map((state) => state.partition)), isReliedOn: true });
     });
     if (!isDescribed()) throw new Interrupted(`partition ${partition} is not available`);
   }
@@ -125,7 +126,7 @@ export class Journal {
 
   async #write(
     states: readonly PartitionState[],
-    { isForced = false, isBeforeSegment = false, condemned = [], leftOut, mustEnd }: WriteOptions,
+    { isForced = false, isReliedOn = false, condemned = [], leftOut, mustEnd }: WriteOptions,
   ): Promise<Journaling & { isCutShort: boolean }> {
     const { files, store, observer, probe } = this.#context;
     this.lacksSinceMs = lackOf(states, archivedUpTo);
@@ -153,7 +154,7 @@ export class Journal {
       !isCutShort && states.every((state, i) => isLeftOut(state) || !isAfter(state.tail, parts[i]?.last ?? NO_ID));
     const result = { states, isComplete, isCutShort };
     // An archive without items and configuration demands nothing of the next Redis.
-    const hasItems = isBeforeSegment || this.#reconciler.journaled.size > 0 || parts.some(({ last }) => last !== NO_ID);
+    const hasItems = isReliedOn || this.#reconciler.journaled.size > 0 || parts.some(({ last }) => last !== NO_ID);
     const isWanted = hasItems || parts[0]?.setup !== undefined || this.#context.isOfSite === true;
     const hasSections = versions.pages.length > 0 || subscriptions.hasSections;
     if (!hasSections && !(isWanted && (isForced || parts.some((part) => this.#isNew(part))))) {

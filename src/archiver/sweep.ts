@@ -170,15 +170,11 @@ export class Sweeper {
     ];
     // A checkpoint would only take the place of the last journal file, so that file alone is no reason for one.
     const earlierFiles = mustEmptyJournal ? journalFiles : journalFiles.slice(0, -1);
-    if (
-      journalFiles.length === 0 ||
-      needlessOf(
-        cleaned.map(({ state }) => state),
-        earlierFiles,
-      ).length > 0
-    ) {
+    const atHand = cleaned.map(({ state }) => state);
+    const removes = needlessOf(atHand, earlierFiles).length > 0;
+    if (removes || journalFiles.length === 0) {
       // A power cut can take the last steps from Redis. It then counts as older, and gets its catalog from the files.
-      const { states } = await this.#deps.journal.checkpoint(this.#namesForCheckpoint(condemned, cleaned));
+      const { states } = await this.#deps.journal.checkpoint(this.#namesForCheckpoint(condemned, cleaned), removes);
       // This step changes nothing. It fails unless Redis still has the catalog that has condemned the files, so every catch-up
       // that could take one of them comes later, and finds the checkpoint.
       await Promise.all(cleaned.map(({ state }) => store.step(state, 'journaled', { last: NO_ID })));
@@ -187,7 +183,7 @@ export class Sweeper {
     }
     for (const { name } of unfinished) await files.remove(name);
     await tidyErasedHeads(this.#context, this.#deps, await deleteExpiredDigests(this.#context));
-    await this.#gatherer.tidy(this.#catalogued(cleaned.map(({ state }) => state)));
+    await this.#gatherer.tidy(this.#catalogued(atHand));
     // A removal also succeeds in the empty folder of a disk that is not mounted, so the label must still be there.
     await requireLabel(files);
   }

@@ -49,8 +49,8 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   }),
   'nothing-is-condemned': inArchive({
     file: 'src/archiver/sweep.ts',
-    from: 'checkpoint(this.#namesForCheckpoint(condemned, cleaned))',
-    to: 'checkpoint([])',
+    from: 'checkpoint(this.#namesForCheckpoint(condemned, cleaned),',
+    to: 'checkpoint([],',
   }),
   'receipts-ignore-uploads': inArchive({
     file: 'src/features/archive/redis/store/steps.lua',

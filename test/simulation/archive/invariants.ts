@@ -6,6 +6,7 @@ import { UNOBSERVED } from '../actor.ts';
 import { copyOf, rankOf, type SegmentName, segmentNamed } from './disk.ts';
 import { type Instance, LEASE_MS } from './instance.ts';
 import type { Item, ItemState } from './ledger.ts';
+import { objectIn } from './object-names.ts';
 import { Objects } from './objects.ts';
 import type { Deployment } from './deployment.ts';
 
@@ -39,7 +40,11 @@ export class Invariants {
     }
     const wanted = ledger.live.filter((item) => stateOf(item) === 'live');
     ledger.compare(found, wanted, where, prefix);
-    if (new Set(found.map(([, text]) => text)).size < found.length)
+    // A version whose erasure was lost with Redis is back in its own place of the history, beside the one that followed it.
+    const mayBeBack = (item: Item): boolean =>
+      objectIn(item.text) !== undefined && item.erasedMs !== null && stateOf(item) === 'unsure';
+    const unique = found.filter(([id]) => !ledger.items.some((item) => item.id === id && mayBeBack(item)));
+    if (new Set(unique.map(([, text]) => text)).size < unique.length)
       story.violate(`${prefix}duplicate`, `${where} has a content twice`);
     for (const { id } of ledger.items.filter((item) => stateOf(item) === 'erased'))
       if (found.some(([one]) => one === id)) story.violate(`${prefix}erased-returns`, `${where} has the erased ${id}`);
