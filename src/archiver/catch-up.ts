@@ -200,6 +200,7 @@ class PartitionCatchUp {
     if (forgotten.last !== NO_ID) await this.#forget();
     const remembered = suspects?.filter(({ id }) => isAfter(id, forgotten.last)) ?? null;
     for await (const keys of keysOfSuspects(this.#context, state, remembered)) await this.#erase(keys);
+    await this.#erase(plan.excused);
     await restoreDigests(this.#context, state, this.#round, digests);
     // Before the plan writes segments without these items: the next attempt would then see no loss.
     const { lostButIndexed } = plan;
@@ -313,8 +314,8 @@ class PartitionCatchUp {
         after: segments[0]?.after ?? NO_ID,
         last: chunks[i + 1]?.[0]?.after,
         members: segments.map(memberOf),
-        planEnd: this.last,
         plan: this.#planDigest,
+        additions: state.additions,
         ticket,
       });
     }
@@ -335,6 +336,7 @@ class PartitionCatchUp {
       added += await store.catchUp(state, this.#round, 'index', {
         items: some.map(this.#entryOf),
         last: segment.last,
+        plan: this.#planDigest,
       });
     }
     return added;

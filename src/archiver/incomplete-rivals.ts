@@ -1,6 +1,7 @@
 // Finds the files that a catch-up must not put into the catalog, because an item would then be in the index and in no file.
 import { openSegment } from '../features/archive/format/file-reader.ts';
 import type { IdSet } from '../features/archive/format/id-set.ts';
+import type { ItemKey } from '../features/archive/format/line.ts';
 import type { Segment } from '../features/archive/format/names.ts';
 import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
 import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
@@ -15,16 +16,22 @@ export const rangeText = ({ after, last }: IdRange): string => `${after} ${last}
 /** The erasures that the archive lists, and those of them that Redis may lack. */
 export type ListedErasures = { readonly erased: IdSet; readonly suspects: readonly Suspect[] | null };
 
-/**
- * Returns the files that lack an item whose content has left Redis. Such a file was written after the item was erased. Redis
- * has since lost that erasure, so the item exists again.
- */
+export type Rivals = {
+  /** The files that lack a trimmed item of the index. They were written after an erasure that Redis has lost, and no list has. */
+  readonly incomplete: ReadonlySet<Segment>;
+  /**
+   * The items of the index whose lack a list excuses, so they must be erased. Not each is a suspect: Redis can lose a listed
+   * erasure before any journal file reveals that, and then count others.
+   */
+  readonly excused: readonly ItemKey[];
+};
+
 export async function incompleteRivals(
   { files, store }: Context,
   state: PartitionState,
   listed: readonly Segment[],
   { erased, suspects }: ListedErasures,
-): Promise<Set<Segment>> {
+): Promise<Rivals> {
   const reader = new PartitionReader(store.keyspace, state);
   const trimmed = { after: state.forgotten.last, last: earliest(state.left, state.sealed) };
   const itemsIn = new Map(
@@ -41,12 +48,15 @@ export async function incompleteRivals(
     if (explained < fewer) rivals.set(file, lacks);
   }
   const incomplete = new Set<Segment>();
-  if (rivals.size === 0) return incomplete;
-  for await (const keys of reader.index()) {
-    const kept = keys.filter((key) => isIn(key.id, trimmed) && !erased.has(key));
+  const excused: ItemKey[] = [];
+  for await (const keys of rivals.size === 0 ? [] : reader.index()) {
+    const ofTrimmed = keys.filter(({ id }) => isIn(id, trimmed));
+    const kept = ofTrimmed.filter((key) => !erased.has(key));
     for (const [file, lacks] of rivals) if (kept.some(lacks)) incomplete.add(file);
+    // With too many suspects, the catch-up compares the whole index with the lists anyway.
+    if (suspects !== null) excused.push(...ofTrimmed.filter((key) => erased.has(key)));
   }
-  return incomplete;
+  return { incomplete, excused };
 }
 
 export type Lacks = (item: { readonly id: string }) => boolean;

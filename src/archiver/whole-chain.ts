@@ -25,7 +25,7 @@ import { PartitionReader } from '../features/archive/redis/store/partition-reade
 import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import type { Context } from './context.ts';
 import { copyFromRedis, Overtaken } from './build-segment.ts';
-import { incompleteRivals, type ListedErasures, rangeText } from './incomplete-rivals.ts';
+import { incompleteRivals, type ListedErasures, rangeText, type Rivals } from './incomplete-rivals.ts';
 
 const differentHistories = ({ id, partition }: ItemKey, { name }: Segment): FileError =>
   new FileError(
@@ -41,6 +41,7 @@ type Found = {
   readonly listed: readonly Segment[];
   readonly doomed: ReadonlySet<string>;
   readonly usable: readonly Segment[];
+  readonly excused: Rivals['excused'];
 };
 
 type Parts = {
@@ -56,6 +57,7 @@ type Parts = {
   readonly journaledSegmentsEnd: string;
   /** Above that of every file. */
   readonly version: number;
+  readonly excused: Rivals['excused'];
 };
 
 export class ChainPlan {
@@ -80,11 +82,12 @@ export class ChainPlan {
       journaled,
       listed.filter(({ name }) => !doomed.has(name)),
     );
-    const incomplete = await incompleteRivals(context, state, [...usable, ...damaged], erasures);
+    const { incomplete, excused } = await incompleteRivals(context, state, [...usable, ...damaged], erasures);
     const planWith = (more: readonly Segment[]): Promise<ChainPlan> =>
       ChainPlan.#of(context, state, journaled, {
         listed,
         doomed,
+        excused,
         usable: [...new Set([...usable, ...more]).difference(incomplete)],
       });
     // Where nothing else has its items, a damaged segment still gives their keys and its whole blocks.
@@ -100,7 +103,7 @@ export class ChainPlan {
     context: Context,
     state: PartitionState,
     journaled: Journaled,
-    { listed, doomed, usable }: Found,
+    { listed, doomed, usable, excused }: Found,
   ): Promise<ChainPlan> {
     // If such a file is lost, Redis still has the keys of its items, and readers get errors.
     const { catalog } = new PartitionReader(context.store.keyspace, state);
@@ -135,6 +138,7 @@ export class ChainPlan {
       sources,
       journaledSegmentsEnd: journaled.newest.sealed,
       version,
+      excused,
     });
   }
 
@@ -149,6 +153,11 @@ export class ChainPlan {
     this.lost = gaps.flatMap((gap) =>
       gapsIn(gap, [{ after: NO_ID, last: state.forgotten.last }, ...inRedis, ...sources]),
     );
+  }
+
+  /** The plan relies on the erasure of these items. */
+  get excused(): readonly ItemKey[] {
+    return this.#parts.excused;
   }
 
   /** The lost ranges that an unfinished catch-up may have indexed. A resend of their items must not count as a duplicate. */

@@ -208,6 +208,29 @@ test('of the segments that two archivers write for one range, the catalog gets o
   expect(await indexed()).toEqual([2, 4]);
 });
 
+/** Returns a function that starts or continues the catch-up with a name, and holds it before a step. */
+function inTurns({ run, store, steps }: Awaited<ReturnType<typeof behind>>) {
+  const runs = new Map<string, Promise<unknown>>();
+  const goes = new Map<string, () => void>();
+  let turn = { who: '', step: '', stopped: Promise.withResolvers<void>() };
+  steps.mockImplementation(async (...args) => {
+    if (args[2] === turn.step) {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      goes.set(turn.who, resolve);
+      turn.stopped.resolve();
+      await promise;
+    }
+    return ArchiverStore.prototype.catchUp.apply(store, args);
+  });
+  const unlessInterrupted = () => run().catch((error) => error instanceof Interrupted || Promise.reject(error));
+  return async (who: string, step: string): Promise<void> => {
+    turn = { who, step, stopped: Promise.withResolvers<void>() };
+    if (runs.has(who)) goes.get(who)?.();
+    else runs.set(who, unlessInterrupted());
+    await Promise.race([turn.stopped.promise, runs.get(who)]);
+  };
+}
+
 test.each([
   'short catalog, long finish, short finish, long end, short end',
   'short catalog, long index, short finish, long end, short end',
@@ -215,27 +238,15 @@ test.each([
 ])(
   'the catalog has all that is sealed or trimmed while two catch-ups with different ends run to: %s',
   async (turns) => {
-    const { run, store, steps, state, addJournal, addSegment, catalog, indexed } = await behind();
+    const partition = await behind();
+    const { run, state, addJournal, addSegment, catalog, indexed } = partition;
     await addJournal(0, 2);
-    const runs = new Map<string, Promise<unknown>>();
-    const goes = new Map<string, () => void>();
-    let turn = { who: '', step: '', stopped: Promise.withResolvers<void>() };
-    steps.mockImplementation(async (...args) => {
-      if (args[2] === turn.step) {
-        const { promise, resolve } = Promise.withResolvers<void>();
-        goes.set(turn.who, resolve);
-        turn.stopped.resolve();
-        await promise;
-      }
-      return ArchiverStore.prototype.catchUp.apply(store, args);
-    });
-    const unlessInterrupted = () => run().catch((error) => error instanceof Interrupted || Promise.reject(error));
+    const runTo = inTurns(partition);
+    let isLate = true;
     for (const [who = '', step = ''] of turns.split(', ').map((one) => one.split(' '))) {
-      turn = { who, step, stopped: Promise.withResolvers<void>() };
-      if (who === 'long' && !runs.has(who)) await addSegment(3);
-      if (runs.has(who)) goes.get(who)?.();
-      else runs.set(who, unlessInterrupted());
-      await Promise.race([turn.stopped.promise, runs.get(who)]);
+      if (who === 'long' && isLate) await addSegment(3);
+      isLate &&= who !== 'long';
+      await runTo(who, step);
       const [{ sealed, trimmed }, segments] = [await state(), await catalog()];
       const end = segments.at(-1)?.last ?? NO_ID;
       expect(msOf(trimmed)).toBeLessThanOrEqual(msOf(end));
@@ -245,6 +256,39 @@ test.each([
     expect(await indexed()).toEqual([1, 2, 3]);
   },
 );
+
+test.each(['catalog', 'finish'])(
+  'the catalog has each indexed item if a catch-up adds items while one with an emptier file is before its %s',
+  async (step) => {
+    const partition = await behind();
+    const { run, files, addJournal, addSegment, catalog, indexed } = partition;
+    const fuller = await addSegment(1);
+    await storeSegment(files, new FileWriter(), { ...fuller, expired: NO_ID }, 0);
+    await addJournal(1, 1);
+    const runTo = inTurns(partition);
+    await runTo('fuller', 'index');
+    await files.remove(fuller.name);
+    await runTo('emptier', step);
+    await runTo('fuller', 'finish');
+    await runTo('emptier', 'end');
+    await run();
+    expect([await indexed(), await catalog()]).toMatchObject([[], [{ items: 0 }]]);
+  },
+);
+
+test('a listed erasure that a backup has lost is repeated, although the backup counts as many and is not older', async () => {
+  const { files, run, state, writeSegments, leaveLog, addJournal, indexed } = await behind();
+  const [own] = await writeSegments(2);
+  await leaveLog('trimmed', 2);
+  const { archive, round, currentMs, deleted } = await state();
+  await storeErased(files, ['1-0-0'], { listings: [{ partition: 0, archive, round, currentMs, deleted }] });
+  const writer = new FileWriter();
+  writer.add(itemOf(2));
+  await storeSegment(files, writer, { ...own!, expired: NO_ID }, 1);
+  await addJournal(2, 2, { sealed: '2-0' });
+  await run();
+  expect(await indexed()).toEqual([2]);
+});
 
 /** A catch-up has indexed the items 1 to 3 and was killed. Then the segment with one of them was lost. */
 async function lostAfterIndexing(lost: number, journaled: number) {
@@ -299,7 +343,7 @@ test('no catch-up goes on with a catalog that another has begun to replace', asy
   const { run, store, steps, state, addJournal } = await behind();
   await addJournal(0, 2);
   const before = await state();
-  const part = { after: NO_ID, last: '1-0', members: [], planEnd: '2-0', plan: '' };
+  const part = { after: NO_ID, last: '1-0', members: [], plan: '', additions: 0 };
   const write = (more = {}) =>
     ArchiverStore.prototype.catchUp.call(store, before, NEXT_EPOCH, 'catalog', { ...part, ...more });
   const [replaced, ticket] = [await write(), await write()];

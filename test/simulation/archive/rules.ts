@@ -137,10 +137,11 @@ export class Rules {
       this.#violate('stale-step', actor, `runs ${kind} with ${buckets} buckets, and the index has ${inUse}`);
   }
 
-  async #checkPlan(call: Call, { partition, planEnd, members = [] }: Args): Promise<void> {
-    if (planEnd === undefined) return;
+  async #checkPlan(call: Call, { partition, last, members }: Args): Promise<void> {
+    if (members === undefined) return;
+    const end = members.map(segmentNamed).at(-1)?.last ?? 0n;
     const [sealed] = await this.#at.counts(partition, 'sealed');
-    if (rankOf(sealed ?? '0-0') > rankOf(planEnd))
+    if (last === undefined && rankOf(sealed ?? '0-0') > end)
       this.#violate('catalog-marks', call.actor, `writes a catalog that ends before the sealed ${sealed}`);
     const { filesOfPlan, diskOfPlan } = this.witness.seenBy(call);
     const named = filesOfPlan.flatMap((name) => this.#at.disk.get(name)?.condemned ?? []);

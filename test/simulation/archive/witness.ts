@@ -15,7 +15,6 @@ export type Args = {
   readonly last?: string;
   readonly member?: string;
   readonly members?: readonly string[];
-  readonly planEnd?: string;
   readonly readMs?: number;
   readonly ms?: number;
 };

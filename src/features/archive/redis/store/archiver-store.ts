@@ -88,14 +88,14 @@ type CatchUpSteps = {
     after: string;
     last: string | undefined;
     members: readonly string[];
-    planEnd: string;
     plan: string;
+    additions: number;
     ticket?: number | undefined;
   };
   expire: { last: string };
   unindex: { items: readonly IndexEntry[] };
   erase: { items: readonly IndexEntry[] };
-  index: { items: readonly IndexEntry[]; last: string };
+  index: { items: readonly IndexEntry[]; last: string; plan: string };
   subscription: { name: string; saved: SavedKeys; stamp: string };
   subscriptionKey: SavedKey & { name: string; kind: string; stamp: string };
   erasedNotes: { notes: readonly (readonly [digest: string, note: string, untilMs: string])[] };

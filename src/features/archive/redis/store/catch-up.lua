@@ -1,12 +1,14 @@
 -- The steps that bring an empty or older Redis up to date. They add items only to the index, and leave their contents in the
 -- archive. All can be repeated, and `finish` comes last.
 
+local function isPlanned(keys, call) return redis.call('HGET', keys.counts, 'plan') == call.plan end
+
 -- Replaces the segments that end after `call.after`, up to `call.last` if it is given. In one step, because each archiver that
 -- catches up writes its own file for a range, and only one may count. A long catalog takes several steps. The first returns a
 -- ticket, which the others must pass. It is void once another catch-up begins its catalog: a mix of two plans can have a hole.
 function catchUp.catalog(keys, call)
-  -- Another catch-up has found a later segment, and has already added its items.
-  if isAfter(markOf(keys, 'trimmed'), call.planEnd) then return REFUSED end
+  -- Since this plan was made, a catch-up with another one has added items, which these segments may lack.
+  if not isPlanned(keys, call) and countOf(keys, 'additions') ~= call.additions then return REFUSED end
   if call.ticket and call.ticket ~= countOf(keys, 'cataloguing') then return REFUSED end
   local ticket = call.ticket or countOf(keys, 'catchingUp')
   if call.last then setCount(keys, 'cataloguing', ticket) else redis.call('HDEL', keys.counts, 'cataloguing') end
@@ -63,8 +65,8 @@ end
 -- The items are those of the segment that ends at `call.last`. If Redis lacks one, the whole segment counts as trimmed,
 -- because a log cannot get an entry before its last one. Returns how many were added.
 function catchUp.index(keys, call)
-  -- Another catch-up has written a shorter catalog.
-  if not redis.call('ZRANGEBYLEX', keys.catalog, '[' .. sortable(call.last), '+', 'LIMIT', 0, 1)[1] then return REFUSED end
+  -- Another catch-up has written a catalog whose segments may lack these items.
+  if not isPlanned(keys, call) then return REFUSED end
   local added, hasReplaced = 0, false
   for _, item in ipairs(withoutErased(keys, call.items)) do
     local index, digest, id = keys.index .. item[1], bytesOf(item[2]), item[3]
@@ -89,6 +91,7 @@ function catchUp.index(keys, call)
   end
   if added == 0 and not hasReplaced then return 0 end
   redis.call('HINCRBY', keys.counts, 'saved', added)
+  redis.call('HINCRBY', keys.counts, 'additions', 1)
   if redis.call('EXISTS', keys.meta) == 1 then raiseVersion(keys, DATA_VERSION) end
   advance(keys, 'trimmed', call.last)
   removeUpTo(keys, call.last)
@@ -127,7 +130,7 @@ end
 
 function catchUp.finish(keys, call)
   -- Another catch-up can be replacing the catalog, or have written one with other segments.
-  local isCatalogWhole = countOf(keys, 'cataloguing') == 0 and redis.call('HGET', keys.counts, 'plan') == call.plan
+  local isCatalogWhole = countOf(keys, 'cataloguing') == 0 and isPlanned(keys, call)
   if not isCatalogWhole or not endRestoring(keys, call.stamps) then return REFUSED end
   -- New ids must come after all that the archive has.
   if isAfter(call.last, tailOf(keys)) then
@@ -142,7 +145,7 @@ function catchUp.finish(keys, call)
   redis.call('HSET', keys.counts, 'archive', call.archive)
   setCount(keys, 'noted', math.max(0, countOf(keys, 'deleted') - call.unnoted))
   redis.call('HSET', keys.counts, 'sealed', call.last, 'journaled', call.last, 'cleared', NO_ID)
-  redis.call('HDEL', keys.counts, 'catchingUp', 'plan')
+  redis.call('HDEL', keys.counts, 'catchingUp', 'plan', 'additions')
   setCount(keys, 'round', call.round)
   noteCurrent(keys, call.currentMs)
   redis.call('HINCRBY', keys.counts, 'catchUps', 1)

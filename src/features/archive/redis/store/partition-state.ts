@@ -20,6 +20,7 @@ const NUMBERS = [
   'round',
   'catchUps',
   'caughtUpMs',
+  'additions',
   'checkpoints',
   'saved',
   'deleted',
