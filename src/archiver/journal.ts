@@ -95,7 +95,7 @@ export class Journal {
   /**
    * Writes a file about all partitions, even if nothing is new. A Redis that lacks an earlier step then counts as older. It also
    * writes all confirmed versions and large subscriptions again, so that no earlier file is needed for them. `condemned` names
-   * the segments and configurations that the caller is about to delete.
+   * the segments that the caller is about to delete.
    */
   checkpoint(condemned: readonly string[] = [], isBeforeRemoval = false): Promise<Journaling> {
     return this.#queue(async () => {
@@ -163,7 +163,7 @@ export class Journal {
     }
 
     const about = {
-      parts: [...parts, ...this.#othersThan(parts)],
+      parts: [...parts, ...(await this.#reconciler.othersThan(parts))],
       versionPages: versions.pages,
       ...(condemned.length > 0 && { condemned }),
     };
@@ -248,13 +248,5 @@ export class Journal {
 
   #isNew(part: JournalPart): boolean {
     return !isEmpty(part) || textOf(part) !== textOf(this.#reconciler.journaled.get(part.partition));
-  }
-
-  /** The last known state of the partitions that are not available, so that the newest file describes all. */
-  #othersThan(parts: readonly JournalPart[]): JournalPart[] {
-    const others = [...this.#reconciler.journaled.values()].filter(
-      (known) => !parts.some(({ partition }) => partition === known.partition),
-    );
-    return others.map((known) => ({ ...known, after: known.last }));
   }
 }

@@ -105,6 +105,16 @@ export class ArchiveReconciler {
     for (const part of parts) if (part.round > this.#roundOf(part.partition)) this.journaled.set(part.partition, part);
   }
 
+  /** The last known state of the partitions that are not available, so that the newest journal file describes all. */
+  async othersThan(parts: readonly JournalPart[]): Promise<JournalPart[]> {
+    const { files, store } = this.#context;
+    // Another archiver can have written a later one.
+    if (parts.length < store.keyspace.partitions) this.remember(await readNewestParts(files));
+    return [...this.journaled.values()]
+      .filter((known) => !parts.some(({ partition }) => partition === known.partition))
+      .map((known) => ({ ...known, after: known.last }));
+  }
+
   readonly #roundOf = (partition: number): number => this.journaled.get(partition)?.round ?? 0;
 
   /** Without a journal, an unknown partition only waits for its layout. */

@@ -1,8 +1,10 @@
 // Redis refuses an archiver's step if the data has changed since the archiver read it.
 import { expect, test, vi } from 'vitest';
 import { NO_ID } from '../../src/model/log-id.ts';
-import { readNewestParts } from '../../src/features/archive/format/journal-file.ts';
+import { readJournalParts, readNewestParts } from '../../src/features/archive/format/journal-file.ts';
 import { writeLabel } from '../../src/features/archive/format/label.ts';
+import { JOURNAL, listOurs } from '../../src/features/archive/format/names.ts';
+import { Archiver } from '../../src/archiver/archiver.ts';
 import type { Context } from '../../src/archiver/context.ts';
 import { copyFromRedis, Overtaken } from '../../src/archiver/build-segment.ts';
 import { IndexResize } from '../../src/archiver/index-resize.ts';
@@ -255,6 +257,19 @@ test('a partition that is moved does not count as described by the journal file 
   const { archiver, keyspace } = await numberedPartition(redis, { partitions: 2 });
   await redis.set(partitionLockKey(keyspace, 1), 'moving');
   await expect(archiver.journal.describe(1)).rejects.toThrow('partition 1 is not available');
+});
+
+test('a journal file describes a partition that is moved as another archiver has last seen it', async () => {
+  const { archiver, context, keyspace, files, save } = await numberedPartition(redis, { partitions: 2 });
+  await archiver.reconciler.states();
+  await save(1);
+  await new Archiver(context, { rebuilds: false }).journal.write();
+  const [, other] = await readNewestParts(files);
+  await redis.set(partitionLockKey(keyspace, 1), 'moving');
+  await save(1);
+  await archiver.journal.write();
+  const written = await Promise.all((await listOurs(files, JOURNAL)).map((file) => readJournalParts(files, file)));
+  expect(written.map((parts) => parts[1]?.round)).toEqual([other!.round, other!.round]);
 });
 
 test('no journal file is written into another archive that has taken the place of this one', async () => {
