@@ -10,7 +10,13 @@ import { isVersionDigest } from '../model/object-digest.ts';
 import { describeRange, type Journaled, readJournal } from '../features/archive/format/inventory.ts';
 import type { ItemKey } from '../features/archive/format/line.ts';
 import type { Segment } from '../features/archive/format/names.ts';
-import { LOST_SETUP, readNamedSetup, readSetup, type SavedSetup } from '../features/archive/format/setup-file.ts';
+import {
+  LOST_SETUP,
+  namedStamp,
+  readNamedSetup,
+  readSetup,
+  type SavedSetup,
+} from '../features/archive/format/setup-file.ts';
 import type { LargeSubscriptions } from '../features/archive/format/subscription-chains.ts';
 import { memberOf } from '../features/archive/redis/catalog.ts';
 import { type IndexEntry, indexEntryOf, Interrupted } from '../features/archive/redis/store/archiver-store.ts';
@@ -93,7 +99,7 @@ async function planAndRestore(
     const { plan, forgotten } = await planFor(context, state, journaled, journal.condemned, { erased, suspects });
     losses.push(...plan.lost.map((range) => describeRange(state.partition, range)));
     const named = state.partition === 0 ? await readNamedSetup(files, journal) : undefined;
-    if (named === null && journaled.newest.setup !== state.setup?.stamp) losses.push(LOST_SETUP);
+    if (named === null && namedStamp(journal) !== state.setup?.stamp) losses.push(LOST_SETUP);
     // Journal files of release 0.4.0 name none. Then, and if the named one is lost, it is the newest that can be read.
     const setup = state.partition === 0 ? (named ?? (await readSetup(files))) : null;
     const [digests = [], heads = []] = [notes.digests.get(state.partition), notes.heads.get(state.partition)];

@@ -52,7 +52,7 @@ export class SetupFiles {
 
   /**
    * Replaces damaged files of the present configuration. Returns the files of other ones, with their replaced secrets, which may go
-   * after a checkpoint that names them. `listed` must be older than `states`, and a journal file must have these states.
+   * after a checkpoint. `listed` must be older than `states`, and a journal file must have these states.
    */
   async tidy(listed: readonly StoredFile[], states: readonly PartitionState[]): Promise<StoredFile[]> {
     const stamp = states[0]?.setup?.stamp;

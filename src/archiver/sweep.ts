@@ -159,13 +159,14 @@ export class Sweeper {
     const { unfinished, mustEmptyJournal, journalFiles, states: journaled } = inventory;
     const { files, store, probe } = this.#context;
     const unreadable = cleaned.flatMap((one) => one.unreadable);
-    const condemned = [...cleaned.flatMap(({ needless }) => needless), ...replacedSetups];
+    const condemned = cleaned.flatMap(({ needless }) => needless);
     const lists = journaled.some(isForgetting) ? await this.#forgetter.needlessLists(journaled) : [];
     // This is asked twice. The states at hand say whether a checkpoint is worth a file. Only the states in the checkpoint
     // outlast a power cut, so only they may decide what is deleted.
     const needlessOf = (states: readonly PartitionState[], ofJournal: readonly StoredFile[]): StoredFile[] => [
       ...ofJournal.filter((file) => this.#journalRanges.isSealed(file, states, unreadable, inventory)),
       ...condemned,
+      ...replacedSetups,
       ...lists,
     ];
     // A checkpoint would only take the place of the last journal file, so that file alone is no reason for one.

@@ -24,7 +24,7 @@ export type JournalInventory = {
   readonly listed: readonly string[];
   /** The names of the damaged files. */
   readonly unreadable: readonly string[];
-  /** The names of the segments and configurations that a sweep may delete at any moment. */
+  /** The names of the segments that a sweep may delete at any moment. */
   readonly condemned: ReadonlySet<string>;
 };
 

@@ -59,7 +59,7 @@ export type JournalPart = IdRange & {
 export type AboutJournal = {
   readonly parts: readonly JournalPart[];
   readonly versionPages?: readonly VersionPage[];
-  /** Only in a checkpoint: the names of the segments and configurations that its sweep deletes. No catch-up relies on them. */
+  /** Only in a checkpoint: the names of the segments that its sweep deletes. No catch-up relies on them. */
   readonly condemned?: readonly string[];
 };
 

@@ -39,17 +39,17 @@ export async function readSetup(files: FileStore, stamp?: string): Promise<Saved
   return null;
 }
 
-/**
- * The configuration that a rebuild needs: null if it is lost, and undefined if the journal names none. A journal file can arrive after
- * Redis has lost its configuration, and a sweep has condemned that. The checkpoint of that sweep is younger, and names the right one.
- */
+/** By time and not by round: a file from before a loss of Redis can arrive late with the highest round, and lack later changes. */
+export function namedStamp({ partitions }: JournalInventory): string | undefined {
+  const journaled = partitions.get(0);
+  return journaled?.youngest.setup ?? journaled?.newest.setup;
+}
+
+/** The configuration that a rebuild needs: null if it is lost, and undefined if the journal names none. */
 export async function readNamedSetup(
   files: FileStore,
-  { partitions, condemned }: JournalInventory,
+  journal: JournalInventory,
 ): Promise<SavedSetup | null | undefined> {
-  const stamp = partitions.get(0)?.newest.setup;
-  if (stamp === undefined) return undefined;
-  const youngest = partitions.get(0)?.youngest.setup ?? stamp;
-  const isCondemned = condemned.values().some((name) => hasStamp({ name }, stamp));
-  return (isCondemned ? null : await readSetup(files, stamp)) ?? readSetup(files, youngest);
+  const stamp = namedStamp(journal);
+  return stamp === undefined ? undefined : readSetup(files, stamp);
 }
