@@ -256,13 +256,15 @@ class PartitionCatchUp {
       ...args,
       plan: this.#planDigest,
       stamps: this.#stamps,
+      wasOlder: this.#isOlder,
       ...forgottenAfter(NO_ID, forgotten),
     });
   }
 
-  /** Otherwise it only lacks its catalog. */
+  /** Otherwise it only lacks its catalog. An archiver that knew an older journal can have raised its round since `wasOlder`. */
   get #isOlder(): boolean {
-    return isOlder(this.#found.state, this.#found.journaled.newest);
+    const { state, journaled } = this.#found;
+    return state.wasOlder > 0 || isOlder(state, journaled.newest);
   }
 
   /** A restored backup can still have the contents and the digests of forgotten items. */
@@ -322,6 +324,7 @@ class PartitionCatchUp {
         members: segments.map(memberOf),
         plan: this.#planDigest,
         additions: state.additions,
+        wasOlder: this.#isOlder,
         ticket,
       });
     }

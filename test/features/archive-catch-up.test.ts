@@ -276,6 +276,27 @@ test.each(['catalog', 'finish'])(
   },
 );
 
+test.each(['before', 'after'])(
+  'subscriptions are restored by a catch-up that finds Redis not older %s another one has begun to restore them',
+  async (when) => {
+    const partition = await behind();
+    const { keys, run, state, steps, addJournal } = partition;
+    await addJournal(0, 2, { subscriptions: { billing: {} } });
+    const runTo = inTurns(partition);
+    await runTo('older', 'catalog');
+    // By an archiver that does not know the journal file yet.
+    await redis.hset(keys.counts, 'round', ROUND);
+    if (when === 'before') await runTo('other', 'finish');
+    await runTo('older', 'subscription');
+    await runTo('other', 'end');
+    if ((await state()).round < NEXT_EPOCH) await run();
+    expect(steps.mock.calls.findLast(([, , step]) => step === 'finish')?.[3]).toMatchObject({
+      stamps: { billing: '' },
+    });
+    await runTo('older', 'end');
+  },
+);
+
 test('a listed erasure that a backup has lost is repeated, although the backup counts as many and is not older', async () => {
   const { files, run, state, writeSegments, leaveLog, addJournal, indexed } = await behind();
   const [own] = await writeSegments(2);

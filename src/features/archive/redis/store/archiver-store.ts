@@ -90,6 +90,7 @@ type CatchUpSteps = {
     members: readonly string[];
     plan: string;
     additions: number;
+    wasOlder?: boolean;
     ticket?: number | undefined;
   };
   expire: { last: string };
@@ -105,6 +106,7 @@ type CatchUpSteps = {
   finish: {
     archive: string;
     plan: string;
+    wasOlder: boolean;
     last: string;
     clock: string;
     expired: string;

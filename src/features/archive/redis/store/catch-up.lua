@@ -13,6 +13,7 @@ function catchUp.catalog(keys, call)
   local ticket = call.ticket or countOf(keys, 'catchingUp')
   if call.last then setCount(keys, 'cataloguing', ticket) else redis.call('HDEL', keys.counts, 'cataloguing') end
   redis.call('HSET', keys.counts, 'plan', call.plan)
+  if call.wasOlder then setCount(keys, 'wasOlder', 1) end
   local first, last = '[' .. sortable(call.after) .. '~', call.last and '(' .. sortable(call.last) .. '~' or '+'
   for _, member in ipairs(redis.call('ZRANGEBYLEX', keys.catalog, first, last)) do redis.call('ZREM', keys.catalog, member) end
   for _, member in ipairs(call.members) do redis.call('ZADD', keys.catalog, 0, member) end
@@ -129,6 +130,8 @@ local function finishCounts(keys, counts)
 end
 
 function catchUp.finish(keys, call)
+  -- Another catch-up may have restored a part of what this one has left alone.
+  if countOf(keys, 'wasOlder') > 0 and not call.wasOlder then return REFUSED end
   -- Another catch-up can be replacing the catalog, or have written one with other segments.
   local isCatalogWhole = countOf(keys, 'cataloguing') == 0 and isPlanned(keys, call)
   if not isCatalogWhole or not endRestoring(keys, call.stamps) then return REFUSED end
@@ -145,7 +148,7 @@ function catchUp.finish(keys, call)
   redis.call('HSET', keys.counts, 'archive', call.archive)
   setCount(keys, 'noted', math.max(0, countOf(keys, 'deleted') - call.unnoted))
   redis.call('HSET', keys.counts, 'sealed', call.last, 'journaled', call.last, 'cleared', NO_ID)
-  redis.call('HDEL', keys.counts, 'catchingUp', 'plan', 'additions')
+  redis.call('HDEL', keys.counts, 'catchingUp', 'plan', 'additions', 'wasOlder')
   setCount(keys, 'round', call.round)
   noteCurrent(keys, call.currentMs)
   redis.call('HINCRBY', keys.counts, 'catchUps', 1)

@@ -21,6 +21,7 @@
 --   cataloguing  the ticket of the catch-up that is writing its catalog in several steps. Each new catalog resets it
 --   plan         in a catch-up: a digest of the ranges and sizes in the catalog that was written last
 --   additions    in a catch-up: how many of its steps have added items to the index
+--   wasOlder     in a catch-up: set once one has found Redis older than the journal, and may have begun to restore subscriptions
 --   catchUps     how often Redis has caught up with the archive
 --   caughtUpMs   when it last did. Two catch-ups begin the same epoch if Redis is lost again before a journal file has it
 --   checkpoints  how many checkpoints have begun. Their sweeps delete the journal files that came before

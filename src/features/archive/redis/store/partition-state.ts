@@ -21,6 +21,7 @@ const NUMBERS = [
   'catchUps',
   'caughtUpMs',
   'additions',
+  'wasOlder',
   'checkpoints',
   'saved',
   'deleted',
