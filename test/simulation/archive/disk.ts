@@ -32,6 +32,7 @@ export type DiskFile = {
   readonly parts: readonly Part[];
   /** Of a checkpoint: the segments that its sweep deletes. */
   readonly condemned?: readonly string[];
+  readonly isSpoiled?: boolean;
   readonly writer: string;
   readonly arrivedMs: number;
 };
@@ -58,7 +59,7 @@ export function spoiled(file: DiskFile, isCut: boolean): DiskFile {
   const bytes = Buffer.from(file.bytes.subarray(0, isCut ? file.bytes.length >> 1 : undefined));
   // A second wrong byte must not make it right again.
   if (!isCut) bytes.writeUInt8((bytes.readUInt8(FRAME_HEADER_BYTES) + 1) % 256, FRAME_HEADER_BYTES);
-  return { ...file, bytes, ids: new Set(), parts: [], condemned: [] };
+  return { ...file, bytes, ids: new Set(), parts: [], condemned: [], isSpoiled: true };
 }
 
 /** The same files, as if they had been written now. */

@@ -59,6 +59,13 @@ export class Invariants {
     return wentBackMs > -Infinity && others.some((one) => one.after < last && after < one.last);
   }
 
+  /** A catch-up reads only the keys of a segment without a rival. So it takes a torn one while the right one is lost. */
+  async awaitsRepair(): Promise<boolean> {
+    const { partitions, disk } = this.#at;
+    const catalogs = await Promise.all(partitions.map((partition) => this.#at.catalog(partition)));
+    return catalogs.flat().some((segment) => disk.get(segment.name)?.isSpoiled && this.#hasLostSuccessor(segment));
+  }
+
   /** The catalog is a chain of existing files, which ends at `sealed`. */
   async checkCatalog(isRepaired = false): Promise<void> {
     const { partitions, disk, story, vanished } = this.#at;
