@@ -225,9 +225,9 @@ export class ChainPlan {
         extra.push({ key: item, line: item.unpack(lineOf) });
       }
     }
-    // Its plan may have an item that this one could no longer see.
+    // The segment may lack an item that this catch-up could no longer see.
     if (isAfter(await reader.trimmed(), latest(state.left, segment.after)))
-      throw new Overtaken('another catch-up has trimmed the log while it was read');
+      throw new Overtaken('another archiver has trimmed the log while it was read');
     if (extra.length === 0) return segment;
     const lines = new Map(await Array.fromAsync(file.allLines(), ({ id, bytes }) => [id, bytes] as const));
     const writer = new FileWriter();

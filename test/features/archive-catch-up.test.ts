@@ -9,6 +9,7 @@ import { readJournal } from '../../src/features/archive/format/inventory.ts';
 import { findLargeSubscriptions } from '../../src/archiver/restore-subscriptions.ts';
 import { catchUp } from '../../src/archiver/catch-up.ts';
 import { ArchiverStore, Interrupted } from '../../src/features/archive/redis/store/archiver-store.ts';
+import { PartitionReader } from '../../src/features/archive/redis/store/partition-reader.ts';
 import { memberOf } from '../../src/features/archive/redis/catalog.ts';
 import { itemOf, numberedPartition, shortName } from '../support/numbered-partition.ts';
 import { redisAtMaster } from '../support/open-store.ts';
@@ -296,6 +297,22 @@ test.each(['before', 'after'])(
     await runTo('older', 'end');
   },
 );
+
+test('a catch-up begins again if an archiver trims the log before it has compared a rival with it', async () => {
+  const { files, run, writeSegments, leaveLog, addJournal, catalog } = await behind();
+  const [own] = await writeSegments(2);
+  const writer = new FileWriter();
+  writer.add(itemOf(2));
+  await storeSegment(files, writer, { ...own!, expired: NO_ID }, 1);
+  await addJournal(2, 2, { sealed: '2-0' });
+  using _ = vi.spyOn(PartitionReader.prototype, 'items').mockImplementationOnce(async function* () {
+    await leaveLog('trimmed', 2);
+    yield { items: [], last: '2-0' };
+  });
+  await expect(run()).rejects.toBeInstanceOf(Interrupted);
+  await run();
+  expect(await catalog()).toEqual([own]);
+});
 
 test('a listed erasure that a backup has lost is repeated, although the backup counts as many and is not older', async () => {
   const { files, run, state, writeSegments, leaveLog, addJournal, indexed } = await behind();

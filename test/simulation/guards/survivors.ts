@@ -102,6 +102,10 @@ export const SURVIVORS: Readonly<Record<string, readonly string[]>> = {
       "catch-up.lua catchUp.versions: redis.call('ZADD', confirmed, 'GT', 'CH', one[2], one[1]) == 1",
       'subscriptions.lua catchUp.subscriptionKey: stampOf(keys, call.name) ~= call.stamp',
     ],
+  'It needs a trim beside a catch-up, by an archiver that knows no late journal file. If another catch-up trims, Redis refuses the plan':
+    ['whole-chain.ts #withLog: isAfter(await reader.trimmed(), latest(state.left, segment.after))'],
+  'It needs three archivers at once: one raises the round of an older Redis between the states that two catch-ups read':
+    ["catch-up.lua catchUp.finish: countOf(keys, 'wasOlder') > 0 and not call.wasOlder"],
   'Without it, a catch-up removes confirmed versions that it then restores. Only a second one beside it could lose them for good':
     ['catch-up.lua catchUp.forgetVersions: tonumber(first) < (tonumber(call.first) or math.huge)'],
   'It keeps a configuration when Redis and the newest journal file name different ones. The ledger does not answer for a change that only a late file has, and each archiver writes the present one again':
