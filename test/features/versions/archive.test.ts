@@ -142,6 +142,26 @@ test('a resize of the index and a repair keep all objects and their histories', 
   await expectSameObjects(now, one, heads);
 });
 
+test('lost versions that a late segment brings back neither hide a later one, nor lose their place to it', async () => {
+  const lost = await opened();
+  await lost.postAll('price', 10);
+  await lost.journal();
+  const { files } = newArchiveStorage();
+  await copyArchive(lost.storage.files, files, () => {});
+  const restored = await opened({ ...(await backUp(redis, lost.storage)), files });
+  const [, returned] = await lost.postAll('price', 12, 13);
+  await lost.archiver.sweeper.writeAllSegments();
+  await restored.postAll('price', 14);
+  await restored.journal();
+  for (const { name, size } of await listAll(lost.storage.files))
+    if (name.startsWith('items/')) await files.write(name, await lost.storage.files.read(name, 0, size));
+
+  const now = await rebuilt(restored.storage);
+  expect(await now.chain('price')).toEqual(['1: 10', '2: 14']);
+  expect(await now.post('price', 13)).toMatchObject({ kind: 'saved', item: { details: { versionNumber: 4 } } });
+  expect((await now.history('price')).map(({ item }) => item?.id)).toContain(returned);
+});
+
 test('a rebuild of other items puts nothing in the way of a rollback', async () => {
   const { storage, store, journal } = await opened();
   const [position] = await saved(store, plainItem('no version'));

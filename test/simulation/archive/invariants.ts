@@ -40,9 +40,8 @@ export class Invariants {
     }
     const wanted = ledger.live.filter((item) => stateOf(item) === 'live');
     ledger.compare(found, wanted, where, prefix);
-    // A version whose erasure was lost with Redis is back in its own place of the history, beside the one that followed it.
-    const mayBeBack = (item: Item): boolean =>
-      objectIn(item.text) !== undefined && item.erasedMs !== null && stateOf(item) === 'unsure';
+    // A version that was lost, or whose erasure was, can be back in its own place of the history, beside a resend in another.
+    const mayBeBack = (item: Item): boolean => objectIn(item.text) !== undefined && stateOf(item) === 'unsure';
     const unique = found.filter(([id]) => !ledger.items.some((item) => item.id === id && mayBeBack(item)));
     if (new Set(unique.map(([, text]) => text)).size < unique.length)
       story.violate(`${prefix}duplicate`, `${where} has a content twice`);

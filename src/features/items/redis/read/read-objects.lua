@@ -49,7 +49,9 @@ else
     local digests = redis.call('HKEYS', key)
     local id = ''
     for _, digest in ipairs(digests) do
-      if isVersion(digest) and digest:sub(1, #start) == start then id = redis.call('HGET', key, digest) end
+      -- A version that came back after a loss of Redis can have the number of a later one.
+      local other = isVersion(digest) and digest:sub(1, #start) == start and redis.call('HGET', key, digest)
+      if other and (id == '' or isAfter(other, id)) then id = other end
     end
     found[#found + 1] = id
     found[#found + 1] = found[1]

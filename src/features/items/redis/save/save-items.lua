@@ -264,8 +264,8 @@ local function decideNext(content, request)
   end
   local meta = kind .. ' ' .. source .. ' ' .. creator
   if version then
-    indexed, result = noteVersion(version, digest, items)
-    index, details, versioned[counts] = bucketKeyOf(indexStart, buckets, indexed), details:sub(1, -2) .. ',' .. result, true
+    index, indexed, result = noteVersion(version, indexStart, buckets, digest, items)
+    details, versioned[counts] = details:sub(1, -2) .. ',' .. result, true
   end
   if details == '' then
     id = append(items, 'c', content, 'm', meta)

@@ -135,13 +135,20 @@ do
     return false
   end
 
-  -- Makes the version the newest. Returns its digest, and the fields to add to its details, which end that JSON.
-  function noteVersion(version, object, items)
+  -- Makes the version the newest. Returns its bucket, its digest, and the fields to add to its details, which end that JSON.
+  function noteVersion(version, index, buckets, object, items)
     local head = version.head
     local highest = namedIn(version.mark) == '' and highestOf(head) or ''
-    head.number, head.count, head.mark, head.rest = head.number + 1, head.count + 1, version.mark, highest
+    head.count, head.mark, head.rest = head.count + 1, version.mark, highest
+    local bucket, digest
+    -- A late file can have brought back versions that Redis had lost, with numbers above the head. Their entries must stay.
+    repeat
+      head.number = head.number + 1
+      digest = versionDigest(object, head.number, head.mark)
+      bucket = bucketKeyOf(index, buckets, digest)
+    until not redis.call('HGET', bucket, digest)
     writeHead(head)
     local previous = version.previous and ',"previousId":"' .. version.previous .. '-' .. items:match('{(%d+)}$') .. '"' or ''
-    return versionDigest(object, head.number, head.mark), string.format('"versionNumber":%d%s}', head.number, previous)
+    return bucket, digest, string.format('"versionNumber":%d%s}', head.number, previous)
   end
 end
