@@ -239,7 +239,8 @@ class PartitionCatchUp {
   /** `newest` is the last id of all partitions, for the clock in partition 0. */
   async finish(archive: string, newest: string, isUnexpected: boolean, isTakeover: boolean): Promise<void> {
     const { state, journaled, forgotten } = this.#found;
-    const { meta, counts: known, currentMs = 0 } = journaled.newest;
+    const { meta, counts: known } = journaled.newest;
+    const { currentMs = 0 } = journaled.youngest;
     const counts = { ...known, deleted: known.deleted + this.#lost };
     const unnoted = state.archive === null ? 0 : state.deleted - state.noted;
     const hasAllVersions = this.#hasVersions && !isUnexpected && isLastBefore(archive, journaled.newest);
@@ -261,10 +262,10 @@ class PartitionCatchUp {
     });
   }
 
-  /** Otherwise it only lacks its catalog. An archiver that knew an older journal can have raised its round since `wasOlder`. */
+  /** Otherwise it only lacks its catalog. An archiver that knew an older journal can have raised its round meanwhile. */
   get #isOlder(): boolean {
     const { state, journaled } = this.#found;
-    return state.wasOlder > 0 || isOlder(state, journaled.newest);
+    return state.olderUntil > state.round || isOlder(state, journaled.newest);
   }
 
   /** A restored backup can still have the contents and the digests of forgotten items. */
@@ -322,6 +323,7 @@ class PartitionCatchUp {
         after: segments[0]?.after ?? NO_ID,
         last: chunks[i + 1]?.[0]?.after,
         members: segments.map(memberOf),
+        planEnd: this.last,
         plan: this.#planDigest,
         additions: state.additions,
         wasOlder: this.#isOlder,

@@ -65,7 +65,7 @@ export class SetupFiles {
       if ((await readSetupFile(files, file)) === null) await files.remove(file.name);
     const others = listed.filter((one) => !hasStamp(one, stamp));
     if (others.length === 0) return [];
-    // After a power cut, the newest journal file can have a change that Redis has lost, and that a catch-up will bring back.
+    // After a power cut, the newest journal file can have a change that Redis has lost. A catch-up of release 1.3.1 needs its file.
     const { setup = '' } = (await readNewestParts(files)).find(({ partition }) => partition === 0) ?? {};
     return others.filter((file) => !hasStamp(file, setup));
   }

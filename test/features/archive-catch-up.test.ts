@@ -6,6 +6,7 @@ import { msOf, NO_ID } from '../../src/model/log-id.ts';
 import { type JournalPart, storeJournal } from '../../src/features/archive/format/journal-file.ts';
 import { JOURNAL, listSegments, segmentFolder } from '../../src/features/archive/format/names.ts';
 import { readJournal } from '../../src/features/archive/format/inventory.ts';
+import { namedStamp } from '../../src/features/archive/format/setup-file.ts';
 import { findLargeSubscriptions } from '../../src/archiver/restore-subscriptions.ts';
 import { catchUp } from '../../src/archiver/catch-up.ts';
 import { ArchiverStore, Interrupted } from '../../src/features/archive/redis/store/archiver-store.ts';
@@ -209,8 +210,10 @@ test('of the segments that two archivers write for one range, the catalog gets o
   expect(await indexed()).toEqual([2, 4]);
 });
 
+type Partition = Awaited<ReturnType<typeof behind>>;
+
 /** Returns a function that starts or continues the catch-up with a name, and holds it before a step. */
-function inTurns({ run, store, steps }: Awaited<ReturnType<typeof behind>>) {
+function inTurns({ run, store, steps }: Partition) {
   const runs = new Map<string, Promise<unknown>>();
   const goes = new Map<string, () => void>();
   let turn = { who: '', step: '', stopped: Promise.withResolvers<void>() };
@@ -314,6 +317,34 @@ test('a catch-up begins again if an archiver trims the log before it has compare
   expect(await catalog()).toEqual([own]);
 });
 
+/** Release 1.3.1 changes Redis before this step, and notes no plan. */
+async function besideLastRelease(step: string, change: (keys: Partition['keys']) => Promise<unknown>) {
+  const { keys, run, store, steps, addJournal } = await behind();
+  await addJournal(0, 2);
+  steps.mockImplementation(async (...args) => {
+    if (args[2] === step) await change(keys);
+    return ArchiverStore.prototype.catchUp.apply(store, args);
+  });
+  await expect(run()).rejects.toBeInstanceOf(Interrupted);
+  expect(steps.mock.lastCall?.[2]).toBe(step);
+}
+
+test('a catch-up begins again if one of release 1.3.1 has added later items', async () => {
+  await besideLastRelease('catalog', ({ counts }) => redis.hset(counts, 'trimmed', '3-0'));
+});
+
+test('a catch-up begins again if one of release 1.3.1 has written a shorter catalog', async () => {
+  await besideLastRelease('index', ({ catalog }) => redis.del(catalog));
+});
+
+test('a catch-up that release 1.3.1 has finished makes no later one rewind the subscriptions', async () => {
+  const { keys, run, steps, addJournal } = await behind();
+  await addJournal(0, 2, { subscriptions: { billing: {} } });
+  await redis.hset(keys.counts, { olderUntil: NEXT_EPOCH, round: NEXT_EPOCH });
+  await run();
+  expect(steps.mock.calls.map(([, , step]) => step)).toEqual(['catalog', 'index', 'finish']);
+});
+
 test('a listed erasure that a backup has lost is repeated, although the backup counts as many and is not older', async () => {
   const { files, run, state, writeSegments, leaveLog, addJournal, indexed } = await behind();
   const [own] = await writeSegments(2);
@@ -381,7 +412,7 @@ test('no catch-up goes on with a catalog that another has begun to replace', asy
   const { run, store, steps, state, addJournal } = await behind();
   await addJournal(0, 2);
   const before = await state();
-  const part = { after: NO_ID, last: '1-0', members: [], plan: '', additions: 0 };
+  const part = { after: NO_ID, last: '1-0', members: [], planEnd: '2-0', plan: '', additions: 0 };
   const write = (more = {}) =>
     ArchiverStore.prototype.catchUp.call(store, before, NEXT_EPOCH, 'catalog', { ...part, ...more });
   const [replaced, ticket] = [await write(), await write()];
@@ -395,6 +426,16 @@ test('no catch-up goes on with a catalog that another has begun to replace', asy
   steps.mockRestore();
   await run();
   expect(await state()).toMatchObject({ round: NEXT_EPOCH, sealed: '2-0' });
+});
+
+test('the configuration is that of the latest time, unless the old site of a takeover has named it', async () => {
+  const { files, addJournal } = await behind();
+  const add = (round: number, currentMs: number, setup: string, archive: string) =>
+    addJournal(0, 0, { round, currentMs, setup, versions: { archive, kept: [] } });
+  await add(ROUND, 3_000, 'of a clock that is ahead', 'old');
+  await add(NEXT_EPOCH + 9, 1_000, 'lost with Redis', 'ours');
+  await add(NEXT_EPOCH + 1, 2_000, 'changed since', 'ours');
+  expect(namedStamp(await readJournal(files))).toBe('changed since');
 });
 
 test('a large subscription is not rewound because a sweep deletes its sections while the journal is read', async () => {

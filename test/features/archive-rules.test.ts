@@ -475,7 +475,14 @@ test('a catch-up does not finish with the catalog of another plan, whose files i
   store.catchUp = async (state, round, name, args) => {
     if (name === 'finish') {
       const members = [await addFile(0, 1), await addFile(1, 2)].map(memberOf);
-      await step(state, round, 'catalog', { after: NO_ID, last: undefined, members, plan: 'other', additions: 0 });
+      await step(state, round, 'catalog', {
+        after: NO_ID,
+        last: undefined,
+        members,
+        planEnd: '2-0',
+        plan: 'other',
+        additions: 0,
+      });
     }
     return step(state, round, name, args);
   };
@@ -780,7 +787,7 @@ describe('rounds never repeat', () => {
     await save(1);
     await archiver.journal.write();
     const before = await state();
-    const emptied = { after: NO_ID, last: undefined, members: [], plan: '', additions: 0 };
+    const emptied = { after: NO_ID, last: undefined, members: [], planEnd: NO_ID, plan: '', additions: 0 };
     await store.catchUp(before, 1_000_000_000, 'catalog', emptied);
     await expect(archiver.segmentWriter.writeAll(before)).rejects.toBeInstanceOf(Interrupted);
     expect(await catalog()).toEqual([]);

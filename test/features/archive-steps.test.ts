@@ -1,6 +1,6 @@
 // Redis refuses an archiver's step if the data has changed since the archiver read it.
 import { expect, test, vi } from 'vitest';
-import { NO_ID } from '../../src/model/log-id.ts';
+import { NO_ID, sortable } from '../../src/model/log-id.ts';
 import { readJournalParts, readNewestParts } from '../../src/features/archive/format/journal-file.ts';
 import { writeLabel } from '../../src/features/archive/format/label.ts';
 import { JOURNAL, listOurs } from '../../src/features/archive/format/names.ts';
@@ -109,7 +109,7 @@ test('a step is refused by a Redis that has become older since its state was rea
 
 test('catching up is refused after another archiver has finished it', async () => {
   const { archiverStore, look, state } = await sealed();
-  const call = { after: NO_ID, last: undefined, members: [], plan: '', additions: 0 };
+  const call = { after: NO_ID, last: undefined, members: [], planEnd: NO_ID, plan: '', additions: 0 };
   const late = archiverStore.catchUp(state, state.round, 'catalog', call);
   await expect(late).rejects.toThrow('refused');
   expect((await look()).untrimmed).toEqual(state.untrimmed);
@@ -197,6 +197,7 @@ test.each([
 ])('if the archive has a content under %s id than Redis, only the later item stays', async (_, id, isLater) => {
   const { keyspace, archiverStore, state, ids } = await sealed();
   await redis.hset(countsKey(keyspace, 0), 'plan', 'ours');
+  await redis.zadd(archiveKeys(keyspace, 0).catalog, 0, sortable(id));
   const { hex, digest } = webhook(0).identity;
   const bucket = bucketOf(keyspace, hex);
   const call = { items: [[`${bucket}`, hex, id] as const], last: id, plan: 'ours' };

@@ -35,6 +35,7 @@ export class Invariants {
     const { scheduler, ledger, story } = this.#at;
     const found = await scheduler.atOnce(() => instance.list()).catch((error: Error) => error);
     if (found instanceof Error) {
+      if (prefix === '' && (await this.#awaitsRepair())) return;
       const { message } = found.cause instanceof Error ? found.cause : found;
       return story.violate(`${prefix}unreadable`, `${where} gets 503: ${message}`);
     }
@@ -59,7 +60,7 @@ export class Invariants {
   }
 
   /** A catch-up reads only the keys of a segment without a rival. So it takes a torn one while the right one is lost. */
-  async awaitsRepair(): Promise<boolean> {
+  async #awaitsRepair(): Promise<boolean> {
     const { partitions, disk } = this.#at;
     const catalogs = await Promise.all(partitions.map((partition) => this.#at.catalog(partition)));
     return catalogs.flat().some((segment) => disk.get(segment.name)?.isSpoiled && this.#hasLostSuccessor(segment));

@@ -153,7 +153,7 @@ export class World {
       story.note('instance accepts Redis');
       await scheduler.atOnce(() => instance.prepare());
       // A restored archive lacks files until its repair has ended, so a list may get 503.
-      if (this.#at.vanished.size === 0 && !this.#isRestoringArchive && !(await this.#invariants.awaitsRepair()))
+      if (this.#at.vanished.size === 0 && !this.#isRestoringArchive)
         await this.#invariants.checkList(instance, 'a list');
     }
     const [archive] =

@@ -104,8 +104,12 @@ export const SURVIVORS: Readonly<Record<string, readonly string[]>> = {
     ],
   'It needs a trim beside a catch-up, by an archiver that knows no late journal file. If another catch-up trims, Redis refuses the plan':
     ['whole-chain.ts #withLog: isAfter(await reader.trimmed(), latest(state.left, segment.after))'],
+  'The digest of the plan tells the same, unless an archiver of release 1.3.1 catches up, which notes none': [
+    "catch-up.lua catchUp.catalog: isAfter(markOf(keys, 'trimmed'), call.planEnd)",
+    "catch-up.lua catchUp.index: not redis.call('ZRANGEBYLEX', keys.catalog, '[' .. sortable(call.last), '+', 'LIMIT', 0, 1)[1]",
+  ],
   'It needs three archivers at once: one raises the round of an older Redis between the states that two catch-ups read':
-    ["catch-up.lua catchUp.finish: countOf(keys, 'wasOlder') > 0 and not call.wasOlder"],
+    ["catch-up.lua catchUp.finish: countOf(keys, 'olderUntil') > countOf(keys, 'round') and not call.wasOlder"],
   'Without it, a catch-up removes confirmed versions that it then restores. Only a second one beside it could lose them for good':
     ['catch-up.lua catchUp.forgetVersions: tonumber(first) < (tonumber(call.first) or math.huge)'],
   'It keeps a configuration when Redis and the newest journal file name different ones. The ledger does not answer for a change that only a late file has, and each archiver writes the present one again':

@@ -10,7 +10,7 @@ export type JournalRange = IdRange & { readonly file: StoredFile };
 /** What the journal says about a partition. */
 export type Journaled = {
   readonly newest: JournalPart;
-  /** By the clock of Redis. It differs from `newest` if that is a late upload with a round that Redis has lost. */
+  /** By the clock of Redis, and not from the old site of a takeover. It differs from `newest` if that is a late upload with a round that Redis has lost. */
   readonly youngest: JournalPart;
   /** The last id that the journal knows. */
   readonly last: string;
@@ -28,12 +28,13 @@ export type JournalInventory = {
   readonly condemned: ReadonlySet<string>;
 };
 
+/** Each site has its own clock, and its own id of the archive. Only the parts of partition 0 have that id. */
+const clockOf = ({ partition, versions }: JournalPart): string => `${partition} ${versions?.archive}`;
+
 /** Reads the tables of all journal files. */
 export async function readJournal(files: FileStore): Promise<JournalInventory> {
-  const partitions = new Map<
-    number,
-    { newest: JournalPart; youngest: JournalPart; last: string; ranges: JournalRange[] }
-  >();
+  const found = new Map<number, { newest: JournalPart; last: string; ranges: JournalRange[] }>();
+  const youngest = new Map<string, JournalPart>();
   const unreadable: string[] = [];
   const condemned = new Set<string>();
   const listed = await listOurs(files, JOURNAL);
@@ -42,15 +43,19 @@ export async function readJournal(files: FileStore): Promise<JournalInventory> {
     if (about === null) unreadable.push(file.name);
     for (const name of about?.condemned ?? []) condemned.add(name);
     for (const part of about?.parts ?? []) {
-      const known = partitions.get(part.partition) ?? { newest: part, youngest: part, last: NO_ID, ranges: [] };
-      partitions.set(part.partition, known);
+      const known = found.get(part.partition) ?? { newest: part, last: NO_ID, ranges: [] };
+      found.set(part.partition, known);
       if (part.round > known.newest.round) known.newest = part;
-      if ((part.currentMs ?? 0) >= (known.youngest.currentMs ?? 0)) known.youngest = part;
+      if ((part.currentMs ?? 0) >= (youngest.get(clockOf(part))?.currentMs ?? 0)) youngest.set(clockOf(part), part);
       known.last = latest(known.last, part.last);
       if (!isEmpty(part)) known.ranges.push({ after: part.after, last: part.last, file });
     }
   }
-  for (const { ranges } of partitions.values()) ranges.sort((a, b) => compareIds(a.after, b.after));
+  const partitions = new Map<number, Journaled>();
+  for (const [partition, known] of found) {
+    known.ranges.sort((a, b) => compareIds(a.after, b.after));
+    partitions.set(partition, { ...known, youngest: youngest.get(clockOf(known.newest)) ?? known.newest });
+  }
   return { partitions, listed: listed.map(({ name }) => name), unreadable, condemned };
 }
 

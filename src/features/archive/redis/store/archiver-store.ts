@@ -88,6 +88,7 @@ type CatchUpSteps = {
     after: string;
     last: string | undefined;
     members: readonly string[];
+    planEnd: string;
     plan: string;
     additions: number;
     wasOlder?: boolean;

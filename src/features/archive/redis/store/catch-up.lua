@@ -9,11 +9,13 @@ local function isPlanned(keys, call) return redis.call('HGET', keys.counts, 'pla
 function catchUp.catalog(keys, call)
   -- Since this plan was made, a catch-up with another one has added items, which these segments may lack.
   if not isPlanned(keys, call) and countOf(keys, 'additions') ~= call.additions then return REFUSED end
+  -- An archiver of release 1.3.1 notes neither, so at least the end must cover its items.
+  if isAfter(markOf(keys, 'trimmed'), call.planEnd) then return REFUSED end
   if call.ticket and call.ticket ~= countOf(keys, 'cataloguing') then return REFUSED end
   local ticket = call.ticket or countOf(keys, 'catchingUp')
   if call.last then setCount(keys, 'cataloguing', ticket) else redis.call('HDEL', keys.counts, 'cataloguing') end
   redis.call('HSET', keys.counts, 'plan', call.plan)
-  if call.wasOlder then setCount(keys, 'wasOlder', 1) end
+  if call.wasOlder then setCount(keys, 'olderUntil', call.round) end
   local first, last = '[' .. sortable(call.after) .. '~', call.last and '(' .. sortable(call.last) .. '~' or '+'
   for _, member in ipairs(redis.call('ZRANGEBYLEX', keys.catalog, first, last)) do redis.call('ZREM', keys.catalog, member) end
   for _, member in ipairs(call.members) do redis.call('ZADD', keys.catalog, 0, member) end
@@ -68,6 +70,8 @@ end
 function catchUp.index(keys, call)
   -- Another catch-up has written a catalog whose segments may lack these items.
   if not isPlanned(keys, call) then return REFUSED end
+  -- An archiver of release 1.3.1 has written a shorter one.
+  if not redis.call('ZRANGEBYLEX', keys.catalog, '[' .. sortable(call.last), '+', 'LIMIT', 0, 1)[1] then return REFUSED end
   local added, hasReplaced = 0, false
   for _, item in ipairs(withoutErased(keys, call.items)) do
     local index, digest, id = keys.index .. item[1], bytesOf(item[2]), item[3]
@@ -131,7 +135,7 @@ end
 
 function catchUp.finish(keys, call)
   -- Another catch-up may have restored a part of what this one has left alone.
-  if countOf(keys, 'wasOlder') > 0 and not call.wasOlder then return REFUSED end
+  if countOf(keys, 'olderUntil') > countOf(keys, 'round') and not call.wasOlder then return REFUSED end
   -- Another catch-up can be replacing the catalog, or have written one with other segments.
   local isCatalogWhole = countOf(keys, 'cataloguing') == 0 and isPlanned(keys, call)
   if not isCatalogWhole or not endRestoring(keys, call.stamps) then return REFUSED end
@@ -148,7 +152,7 @@ function catchUp.finish(keys, call)
   redis.call('HSET', keys.counts, 'archive', call.archive)
   setCount(keys, 'noted', math.max(0, countOf(keys, 'deleted') - call.unnoted))
   redis.call('HSET', keys.counts, 'sealed', call.last, 'journaled', call.last, 'cleared', NO_ID)
-  redis.call('HDEL', keys.counts, 'catchingUp', 'plan', 'additions', 'wasOlder')
+  redis.call('HDEL', keys.counts, 'catchingUp', 'plan', 'additions', 'olderUntil')
   setCount(keys, 'round', call.round)
   noteCurrent(keys, call.currentMs)
   redis.call('HINCRBY', keys.counts, 'catchUps', 1)

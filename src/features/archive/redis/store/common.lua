@@ -9,7 +9,7 @@
 -- The keys of a partition, besides those of save-items.lua:
 --   catalog  sorted set  its segments, in the order of their ids; see catalog.ts
 --   erased   set         ids of erased items that the archive does not list yet
---   sweep    set         ids of erased items that it lists, and whose bytes may still be in a file
+--   sweep    set         ids of erased items that need no further list, and whose bytes may still be in a file
 --   digests  set         "DIGEST NOTE" of erased webhooks that the archive does not list yet, see erase-items.lua and
 --                        erased-heads.lua
 --   setup                only in partition 0: the keys of the stored sources and subscriptions, see keys.ts
@@ -21,7 +21,7 @@
 --   cataloguing  the ticket of the catch-up that is writing its catalog in several steps. Each new catalog resets it
 --   plan         in a catch-up: a digest of the ranges and sizes in the catalog that was written last
 --   additions    in a catch-up: how many of its steps have added items to the index
---   wasOlder     in a catch-up: set once one has found Redis older than the journal, and may have begun to restore subscriptions
+--   olderUntil   the round after a catch-up that has found Redis older, and may have restored a part of the subscriptions
 --   catchUps     how often Redis has caught up with the archive
 --   caughtUpMs   when it last did. Two catch-ups begin the same epoch if Redis is lost again before a journal file has it
 --   checkpoints  how many checkpoints have begun. Their sweeps delete the journal files that came before

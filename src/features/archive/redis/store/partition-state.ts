@@ -21,7 +21,7 @@ const NUMBERS = [
   'catchUps',
   'caughtUpMs',
   'additions',
-  'wasOlder',
+  'olderUntil',
   'checkpoints',
   'saved',
   'deleted',
