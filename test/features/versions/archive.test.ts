@@ -157,6 +157,15 @@ test('lost versions that a late segment brings back neither hide a later one, no
     if (name.startsWith('items/')) await files.write(name, await lost.storage.files.read(name, 0, size));
 
   const now = await rebuilt(restored.storage);
+  // A large hash has its fields in any order.
+  const scan = redis.scanStream({ match: `${now.storage.keyspace.prefix}index:*`, count: 10_000 });
+  for (const key of new Set((await Array.fromAsync(scan)).flat() as string[])) {
+    for (const field of (await redis.hkeysBuffer(key)).toReversed()) {
+      const value = await redis.hgetBuffer(key, field);
+      await redis.hdel(key, field);
+      await redis.hset(key, field, value!);
+    }
+  }
   expect(await now.chain('price')).toEqual(['1: 10', '2: 14']);
   expect(await now.post('price', 13)).toMatchObject({ kind: 'saved', item: { details: { versionNumber: 4 } } });
   expect((await now.history('price')).map(({ item }) => item?.id)).toContain(returned);
