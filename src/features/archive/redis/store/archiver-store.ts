@@ -315,7 +315,9 @@ export class ArchiverStore {
     return states;
   }
 
-  #followResize({ buckets }: Pick<PartitionState, 'buckets'>): void {
+  #followResize(state: Pick<PartitionState, 'buckets' | 'meta'>): void {
+    // A snapshot from before the first resize has its number only in the layout.
+    const buckets = state.buckets || Number(state.meta['buckets']);
     if (buckets > 0 && this.keyspace instanceof StoredKeyspace) this.keyspace.resize(buckets);
   }
 
