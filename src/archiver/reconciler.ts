@@ -152,12 +152,12 @@ export class ArchiveReconciler {
     return id;
   }
 
-  /** Begins an archive in an empty location, unless Redis has written to one. */
+  /** Begins an archive in an empty location, unless Redis has written to one, or has caught up with one. */
   async #begin(): Promise<string> {
     const { store, files, observer } = this.#context;
     const look = await store.states({ archive: null, roundOf: () => 0 });
     if (look.length < store.keyspace.partitions) throw new Interrupted('some partitions are not available');
-    if (look.some(({ journaled, sealed }) => latest(journaled, sealed) !== NO_ID)) {
+    if (look.some(({ journaled, sealed, catchUps }) => latest(journaled, sealed) !== NO_ID || catchUps > 0)) {
       throw refusal(
         `Redis has an archive, and ${files.location} has no ${LABEL}: correct ARCHIVE_URL or the volume, see "Restore the archive" in docs/backup.md`,
       );
