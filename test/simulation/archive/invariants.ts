@@ -59,11 +59,12 @@ export class Invariants {
     return wentBackMs > -Infinity && others.some((one) => one.after < last && after < one.last);
   }
 
-  /** A catch-up reads only the keys of a segment without a rival. So it takes a torn one while the right one is lost. */
+  /** While the right segment is lost, a catch-up keeps a deleted one, or takes a torn one of which it reads only the keys. */
   async #awaitsRepair(): Promise<boolean> {
     const { partitions, disk } = this.#at;
     const catalogs = await Promise.all(partitions.map((partition) => this.#at.catalog(partition)));
-    return catalogs.flat().some((segment) => disk.get(segment.name)?.isSpoiled && this.#hasLostSuccessor(segment));
+    const isBad = ({ name }: SegmentName): boolean => !disk.has(name) || disk.get(name)?.isSpoiled === true;
+    return catalogs.flat().some((segment) => isBad(segment) && this.#hasLostSuccessor(segment));
   }
 
   /** The catalog is a chain of existing files, which ends at `sealed`. */
