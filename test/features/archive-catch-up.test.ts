@@ -317,8 +317,8 @@ test('a catch-up begins again if an archiver trims the log before it has compare
   expect(await catalog()).toEqual([own]);
 });
 
-/** Release 1.3.1 changes Redis before this step, and notes no plan. */
-async function besideLastRelease(step: string, change: (keys: Partition['keys']) => Promise<unknown>) {
+/** Release 1.3.1 changes Redis before this step, and notes no plan. Returns the step at which the catch-up has ended. */
+async function endBesideLastRelease(step: string, change: (keys: Partition['keys']) => Promise<unknown>) {
   const { keys, run, store, steps, addJournal } = await behind();
   await addJournal(0, 2);
   steps.mockImplementation(async (...args) => {
@@ -326,15 +326,15 @@ async function besideLastRelease(step: string, change: (keys: Partition['keys'])
     return ArchiverStore.prototype.catchUp.apply(store, args);
   });
   await expect(run()).rejects.toBeInstanceOf(Interrupted);
-  expect(steps.mock.lastCall?.[2]).toBe(step);
+  return steps.mock.lastCall?.[2];
 }
 
 test('a catch-up begins again if one of release 1.3.1 has added later items', async () => {
-  await besideLastRelease('catalog', ({ counts }) => redis.hset(counts, 'trimmed', '3-0'));
+  expect(await endBesideLastRelease('catalog', ({ counts }) => redis.hset(counts, 'trimmed', '3-0'))).toBe('catalog');
 });
 
 test('a catch-up begins again if one of release 1.3.1 has written a shorter catalog', async () => {
-  await besideLastRelease('index', ({ catalog }) => redis.del(catalog));
+  expect(await endBesideLastRelease('index', ({ catalog }) => redis.del(catalog))).toBe('index');
 });
 
 test('a catch-up that release 1.3.1 has finished makes no later one rewind the subscriptions', async () => {
@@ -431,7 +431,7 @@ test('no catch-up goes on with a catalog that another has begun to replace', asy
 test('the configuration is that of the latest time, unless the old site of a takeover has named it', async () => {
   const { files, addJournal } = await behind();
   const add = (round: number, currentMs: number, setup: string, archive: string) =>
-    addJournal(0, 0, { round, currentMs, setup, versions: { archive, kept: [] } });
+    addJournal(0, 0, { round, currentMs, setup, versions: { archive, kept: {} } });
   await add(ROUND, 3_000, 'of a clock that is ahead', 'old');
   await add(NEXT_EPOCH + 9, 1_000, 'lost with Redis', 'ours');
   await add(NEXT_EPOCH + 1, 2_000, 'changed since', 'ours');

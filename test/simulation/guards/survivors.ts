@@ -108,6 +108,10 @@ export const SURVIVORS: Readonly<Record<string, readonly string[]>> = {
     "catch-up.lua catchUp.catalog: isAfter(markOf(keys, 'trimmed'), call.planEnd)",
     "catch-up.lua catchUp.index: not redis.call('ZRANGEBYLEX', keys.catalog, '[' .. sortable(call.last), '+', 'LIMIT', 0, 1)[1]",
   ],
+  'It needs two catch-ups whose plans have the same end and other items, which the first seeds do not reach': [
+    "catch-up.lua catchUp.catalog: not isPlanned(keys, call) and countOf(keys, 'additions') ~= call.additions",
+    'catch-up.lua catchUp.index: not isPlanned(keys, call)',
+  ],
   'It needs three archivers at once: one raises the round of an older Redis between the states that two catch-ups read':
     ["catch-up.lua catchUp.finish: countOf(keys, 'olderUntil') > countOf(keys, 'round') and not call.wasOlder"],
   'Without it, a catch-up removes confirmed versions that it then restores. Only a second one beside it could lose them for good':
