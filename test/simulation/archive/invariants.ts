@@ -6,7 +6,6 @@ import { UNOBSERVED } from '../actor.ts';
 import { copyOf, rankOf, type SegmentName, segmentNamed } from './disk.ts';
 import { type Instance, LEASE_MS } from './instance.ts';
 import type { Item, ItemState } from './ledger.ts';
-import { objectIn } from './object-names.ts';
 import { Objects } from './objects.ts';
 import type { Deployment } from './deployment.ts';
 
@@ -41,8 +40,7 @@ export class Invariants {
     }
     const wanted = ledger.live.filter((item) => stateOf(item) === 'live');
     ledger.compare(found, wanted, where, prefix);
-    // A version that was lost, or whose erasure was, can be back in its own place of the history, beside a resend in another.
-    const mayBeBack = (item: Item): boolean => objectIn(item.text) !== undefined && stateOf(item) === 'unsure';
+    const mayBeBack = (item: Item): boolean => stateOf(item) === 'unsure' && this.objects.mayRepeat(item);
     const unique = found.filter(([id]) => !ledger.items.some((item) => item.id === id && mayBeBack(item)));
     if (new Set(unique.map(([, text]) => text)).size < unique.length)
       story.violate(`${prefix}duplicate`, `${where} has a content twice`);

@@ -20,6 +20,8 @@ export class Objects {
   readonly #story: Story;
   readonly #numbers = new Map<string, number | undefined>();
 
+  readonly #previousIds = new Map<string, string | undefined>();
+
   constructor(ledger: Ledger, story: Story) {
     this.#ledger = ledger;
     this.#story = story;
@@ -31,11 +33,18 @@ export class Objects {
     return object !== undefined && this.#versionsOf(object).at(-1) !== item;
   }
 
+  /** Whether a version that a loss can have brought back may lie beside a resend: that was saved while it was lost or erased. */
+  mayRepeat(item: Item): boolean {
+    const follows = ({ id, text }: Item): boolean => text === item.text && this.#previousIds.get(id) === item.id;
+    return objectIn(item.text) !== undefined && (item.erasedMs !== null || !this.#ledger.items.some(follows));
+  }
+
   /** Call it before the ledger gets the result. */
   sent(text: string, { kind, id, versionNumber, previousId }: Saved): void {
     const object = objectIn(text);
     if (object === undefined || kind !== 'saved' || id === null) return;
     this.#numbers.set(id, versionNumber);
+    this.#previousIds.set(id, previousId);
     const { last, isKnown } = this.#expected(object, ({ state }) => state);
     if (last === undefined || !isKnown) return;
     if (last.state === 'erased') this.#story.count('a version follows an erased one');
