@@ -10,6 +10,7 @@ import { copyFromRedis, Overtaken } from '../../src/archiver/build-segment.ts';
 import { IndexResize } from '../../src/archiver/index-resize.ts';
 import { memberOf } from '../../src/features/archive/redis/catalog.ts';
 import { bucketOf } from '../../src/features/archive/redis/index-entries.ts';
+import { ArchiverStore } from '../../src/features/archive/redis/store/archiver-store.ts';
 import { PartitionReader } from '../../src/features/archive/redis/store/partition-reader.ts';
 import { NO_QUEUES, SubscriptionScan } from '../../src/features/archive/redis/store/subscription-scan.ts';
 import {
@@ -20,11 +21,12 @@ import {
   metaKey,
   partitionLockKey,
   setupKeys,
+  StoredKeyspace,
   subscriptionsKey,
 } from '../../src/redis/data/keys.ts';
 import { newArchiveStorage, openArchiver, openStoreAt, patiently, webhook, webhooks } from '../support/archive.ts';
 import { itemOf, numberedPartition } from '../support/numbered-partition.ts';
-import { redisAtMaster, saved, useFormat5 } from '../support/open-store.ts';
+import { onlyShard, recordingObservers, redisAtMaster, saved, useFormat5 } from '../support/open-store.ts';
 import { addBeforeErased, entriesAndNodes } from '../support/stream-nodes.ts';
 
 const redis = await redisAtMaster();
@@ -271,6 +273,19 @@ test('a journal file describes a partition that is moved as another archiver has
   await archiver.journal.write();
   const written = await Promise.all((await listOurs(files, JOURNAL)).map((file) => readJournalParts(files, file)));
   expect(written.map((parts) => parts[1]?.round)).toEqual([other!.round, other!.round]);
+});
+
+test("an archiver takes the buckets of a snapshot's layout, but not of one that an emptied Redis has got", async () => {
+  const { keyspace, keys, state } = await numberedPartition(redis);
+  await state();
+  const stored = new StoredKeyspace(keyspace.prefix);
+  stored.layout = { partitions: 1, buckets: 3 };
+  const store = new ArchiverStore(onlyShard(redis, stored), recordingObservers([]));
+  const bucketsAfterLook = () => store.states({ archive: null, roundOf: () => 0 }).then(() => stored.buckets);
+  expect(await bucketsAfterLook()).toBe(1);
+  await redis.del(keys.counts);
+  await redis.hset(keys.meta, 'buckets', 2);
+  expect(await bucketsAfterLook()).toBe(1);
 });
 
 test('no journal file is written into another archive that has taken the place of this one', async () => {

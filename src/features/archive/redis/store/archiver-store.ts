@@ -315,9 +315,10 @@ export class ArchiverStore {
     return states;
   }
 
-  #followResize(state: Pick<PartitionState, 'buckets' | 'meta'>): void {
-    // A snapshot from before the first resize has its number only in the layout.
-    const buckets = state.buckets || Number(state.meta['buckets']);
+  #followResize(state: Pick<PartitionState, 'archive' | 'buckets' | 'meta'>): void {
+    // A snapshot from before the first resize has its number only in the layout. That of an emptied Redis must not count,
+    // because an instance can write it in the middle of a rebuild.
+    const buckets = state.buckets || (state.archive === null ? 0 : Number(state.meta['buckets']));
     if (buckets > 0 && this.keyspace instanceof StoredKeyspace) this.keyspace.resize(buckets);
   }
 
