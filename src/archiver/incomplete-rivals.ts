@@ -20,8 +20,8 @@ export type Rivals = {
   /** The files that lack a trimmed item of the index. They were written after an erasure that Redis has lost, and no list has. */
   readonly incomplete: ReadonlySet<Segment>;
   /**
-   * The items of the index whose lack a list excuses, so they must be erased. Not each is a suspect: Redis can lose a listed
-   * erasure before any journal file reveals that, and then count others.
+   * Indexed items that a list names as erased. A file may lack them, so the catch-up must erase them. `suspects` can miss one,
+   * if Redis has lost its erasure and has counted other erasures since.
    */
   readonly excused: readonly ItemKey[];
 };

@@ -50,7 +50,7 @@ export async function writeVerified(files: FileStore, name: string, bytes: Buffe
   await files.write(name, bytes);
   const stored = await unlessLost(files.read(name, 0, bytes.length + 1));
   if (stored?.equals(bytes) === true) return;
-  // No removal, which could arrive after somebody has put the file back.
+  // A missing file is not deleted: a slow deletion could hit a copy that an operator has put back.
   if (stored === null) throw new VanishedFile(name, files.noun);
   await files.remove(name);
   throw new FileError('unavailable', `${name} was written to ${files.noun}, and came back changed`);

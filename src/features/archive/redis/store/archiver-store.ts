@@ -316,8 +316,8 @@ export class ArchiverStore {
   }
 
   #followResize(state: Pick<PartitionState, 'archive' | 'buckets' | 'meta'>): void {
-    // A snapshot from before the first resize has its number only in the layout. That of an emptied Redis must not count,
-    // because an instance can write it in the middle of a rebuild.
+    // A snapshot from before the first resize has its number only in the layout. The layout of an emptied Redis is
+    // ignored: an instance can write it during a rebuild, which must keep its own number.
     const buckets = state.buckets || (state.archive === null ? 0 : Number(state.meta['buckets']));
     if (buckets > 0 && this.keyspace instanceof StoredKeyspace) this.keyspace.resize(buckets);
   }

@@ -9,7 +9,7 @@ local function isPlanned(keys, call) return redis.call('HGET', keys.counts, 'pla
 function catchUp.catalog(keys, call)
   -- Since this plan was made, a catch-up with another one has added items, which these segments may lack.
   if not isPlanned(keys, call) and countOf(keys, 'additions') ~= call.additions then return REFUSED end
-  -- An archiver of release 1.3.1 notes neither, so at least the end must cover its items.
+  -- An archiver of release 1.3.1 has added later items. It changes neither `plan` nor `additions`.
   if isAfter(markOf(keys, 'trimmed'), call.planEnd) then return REFUSED end
   if call.ticket and call.ticket ~= countOf(keys, 'cataloguing') then return REFUSED end
   local ticket = call.ticket or countOf(keys, 'catchingUp')
@@ -70,7 +70,7 @@ end
 function catchUp.index(keys, call)
   -- Another catch-up has written a catalog whose segments may lack these items.
   if not isPlanned(keys, call) then return REFUSED end
-  -- An archiver of release 1.3.1 has written a shorter one.
+  -- An archiver of release 1.3.1 has written a shorter catalog. It does not change `plan`.
   if not redis.call('ZRANGEBYLEX', keys.catalog, '[' .. sortable(call.last), '+', 'LIMIT', 0, 1)[1] then return REFUSED end
   local added, hasReplaced = 0, false
   for _, item in ipairs(withoutErased(keys, call.items)) do
@@ -134,7 +134,7 @@ local function finishCounts(keys, counts)
 end
 
 function catchUp.finish(keys, call)
-  -- Another catch-up may have restored a part of what this one has left alone.
+  -- Another catch-up may have begun to restore the subscriptions, and this one has not completed that.
   if countOf(keys, 'olderUntil') > countOf(keys, 'round') and not call.wasOlder then return REFUSED end
   -- Another catch-up can be replacing the catalog, or have written one with other segments.
   local isCatalogWhole = countOf(keys, 'cataloguing') == 0 and isPlanned(keys, call)

@@ -141,7 +141,7 @@ do
     local highest = namedIn(version.mark) == '' and highestOf(head) or ''
     head.count, head.mark, head.rest = head.count + 1, version.mark, highest
     local bucket, digest
-    -- A late file can have brought back versions that Redis had lost, with numbers above the head. Their entries must stay.
+    -- Skip a number if its entry exists. That is a version which Redis had lost, and which a late file has brought back.
     repeat
       head.number = head.number + 1
       digest = versionDigest(object, head.number, head.mark)
