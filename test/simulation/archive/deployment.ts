@@ -17,7 +17,7 @@ import type { Scheduler } from '../scheduler.ts';
 import { type Detail, Story } from '../story.ts';
 import { inNewTask } from '../task.ts';
 import { beginVirtualTime } from '../virtual-time.ts';
-import { type Disk, filesOf, type SegmentName, segmentNamed } from './disk.ts';
+import { copyOf, type Disk, filesOf, type SegmentName, segmentNamed } from './disk.ts';
 import { Instance } from './instance.ts';
 import { type Item, Ledger } from './ledger.ts';
 import { MAX_BUCKETS, type Plan } from './plan.ts';
@@ -67,9 +67,9 @@ export class Deployment implements Surroundings {
   isShort = false;
   /** Whether the instance has ever noted that it can read the archive. */
   isReadByInstance = false;
-  /** When Redis was last lost, or its master replaced. */
   /** Also those that are back. */
   readonly everVanished = new Set<string>();
+  /** When Redis was last lost, or its master replaced. */
   wentBackMs = -Infinity;
   /** The number that a process finds at its start. */
   buckets = BUCKETS;
@@ -148,6 +148,12 @@ export class Deployment implements Surroundings {
     const [{ client }, key] = [this.server, itemsKey(this.keyspace, partition)];
     const info = (await client.exists(key)) ? ((await client.xinfo('STREAM', key)) as string[]) : [];
     return info[info.indexOf('last-generated-id') + 1] ?? '0-0';
+  }
+
+  /** A verified copy takes the place of the files. */
+  restoreFiles(copy: Disk): void {
+    this.disk = copyOf(copy);
+    for (const name of copy.keys()) this.vanished.delete(name);
   }
 
   /** Whether a journal file is whole. */

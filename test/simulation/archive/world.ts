@@ -11,7 +11,7 @@ import type { RedisServer, Snapshot } from '../redis-server.ts';
 import type { Detail, Story } from '../story.ts';
 import { wallMs } from '../virtual-time.ts';
 import { Deployment, PREFIX } from './deployment.ts';
-import { copyOf, type Disk, filesOf, isInRange, lateWinnersIn, rankOf, segmentNamed, spoiled } from './disk.ts';
+import { type Disk, filesOf, isInRange, lateWinnersIn, rankOf, segmentNamed, spoiled } from './disk.ts';
 import { Faults } from './faults.ts';
 import { Invariants } from './invariants.ts';
 import { LastCopies } from './last-copies.ts';
@@ -326,6 +326,9 @@ export class World {
     story.note(`client   erases ${item.id}: ${outcome}`);
     if (!['erased', 'absent'].includes(outcome) && (await this.#meetsResize())) return;
     if (outcome === 'erased' || vanished.size === 0) ledger.erased(item, outcome);
+    // Redis was emptied before the first journal file. No list gets an erasure from before it has the archive.
+    if (item.state === 'erased' && (await this.#at.counts(item.partition, 'archive'))[0] === null)
+      item.erasedMs = Infinity;
   }
 
   async #consume({ count, disposition }: Extract<Action, { do: 'consume' }>): Promise<void> {
@@ -386,10 +389,14 @@ export class World {
     // It can find files that a restored archive really lacks, although their repair ends before it does.
     const beganInRestore = this.#isRestoringArchive;
     const { code, lines, isDisturbed } = await this.#at.command([name], onKill);
-    const isBeforeCatchUp = this.#wasEmptiedEarly && lines.some((line) => line.includes('Redis does not know'));
-    const mayFail = isDisturbed || beganInRestore || isBeforeCatchUp || !this.#isUsable || this.#hasDamage;
+    const mayFail = isDisturbed || beganInRestore || this.#isBeforeCatchUp(lines) || !this.#isUsable || this.#hasDamage;
     if (code !== 0 && !mayFail) this.#at.story.violate(`${name}-fails`, lines.slice(-2).join(' '));
     return code === 0;
+  }
+
+  /** Whether these messages ask for a rebuild, although the instance works. */
+  #isBeforeCatchUp(messages: readonly string[]): boolean {
+    return this.#wasEmptiedEarly && messages.some((text) => text.includes('Redis does not know'));
   }
 
   #visit({ jobs, stop }: Extract<Action, { do: 'visit' }>): void {
@@ -466,7 +473,8 @@ export class World {
     story.note(`== ${name} ${isSpoiled ? 'gets a wrong byte' : 'vanishes'}`);
     if (isSpoiled) disk.set(name, spoiled(file, false));
     else disk.delete(name);
-    vanished.set(name, { sinceMs: scheduler.nowMs, ids: file.ids });
+    const loss = { sinceMs: scheduler.nowMs, ids: file.ids };
+    vanished.set(name, loss);
     this.#at.everVanished.add(name);
     this.#hasDamage = true;
     this.#faults.lastFor(forMs);
@@ -474,7 +482,7 @@ export class World {
       story.note(`operator copies ${name} back`);
       disk.set(name, { ...file, arrivedMs: wallMs() });
       this.#unknownFiles.add(name);
-      vanished.delete(name);
+      if (vanished.get(name) === loss) vanished.delete(name);
     });
   }
 
@@ -499,7 +507,8 @@ export class World {
     story.note('== the archive goes back to its copy');
     for (const process of processes) this.#at.kill(process);
     this.#losses++;
-    [this.#at.disk, this.#backups, this.#isRestoringArchive] = [copyOf(backup.disk), [backup], true];
+    this.#at.restoreFiles(backup.disk);
+    [this.#backups, this.#isRestoringArchive] = [[backup], true];
     ledger.archiveWentBack();
     this.#rules.witness.losses++;
     const gone = new Set<string>();
@@ -533,7 +542,7 @@ export class World {
     await server.restore(PREFIX, backup.snapshot);
     this.#rules.witness.redisWentBack(true);
     this.#catchUps.clear();
-    if (withFiles && backup.disk !== null) this.#at.disk = copyOf(backup.disk);
+    if (withFiles && backup.disk !== null) this.#at.restoreFiles(backup.disk);
     this.#at.buckets = await this.#at.readBuckets();
     // By design, a snapshot with items that the archive never got is refused from now on.
     const isAbandoned = ({ known }: Backup): boolean =>
@@ -616,7 +625,8 @@ export class World {
     this.#faults.clear();
     await scheduler.run(Math.max(0, this.#faults.endMs - scheduler.nowMs) + limits.journalMs + LOOK_MS);
     const archivers = () => [...processes].flatMap(({ archiver }) => archiver ?? []);
-    const isQuiet = (): boolean => this.#isUsable && archivers().length === processes.size;
+    const isUnknown = (): boolean => this.#isBeforeCatchUp(archivers().flatMap(({ problems }) => problems));
+    const isQuiet = (): boolean => this.#isUsable && archivers().length === processes.size && !isUnknown();
     const fail = (kind: string, text: string): false => {
       story.violate(kind, `${text}: ${archivers().flatMap(({ problems }) => problems)[0]}`);
       return false;
