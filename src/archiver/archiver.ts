@@ -73,7 +73,7 @@ export class Archiver {
     const context = { ...given, files: besideLabel(given.files) };
     const estimates = new Estimates();
     this.#context = context;
-    this.reconciler = new ArchiveReconciler(context, options);
+    this.reconciler = new ArchiveReconciler(context, options, given.files);
     this.journal = new Journal(context, this.reconciler, estimates);
     this.segmentWriter = new SegmentWriter(
       { ...context, describe: (one) => this.journal.describe(one) },

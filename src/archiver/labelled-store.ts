@@ -1,19 +1,27 @@
-// A volume that is unmounted leaves an empty, writable folder. A file that is written there would be hidden when it returns.
-import { FileError } from '../lib/object-store/errors.ts';
-import type { FileStore } from '../lib/object-store/file-store.ts';
+// A volume that is unmounted leaves an empty, writable folder. A file that is written there would be hidden when it returns,
+// all files would seem lost, and a removal would do nothing.
+import { FileError, isMissing } from '../lib/object-store/errors.ts';
+import type { FileStore, StoredFile } from '../lib/object-store/file-store.ts';
 import { readLabel } from '../features/archive/format/label.ts';
-import { LABEL } from '../features/archive/format/names.ts';
+import { LABEL, TAKEOVER } from '../features/archive/format/names.ts';
 
 const withoutArchive = ({ location }: FileStore): FileError =>
   new FileError('refused', `${location} no longer has the archive`);
 
-/** Throws if the location has no archive. */
-export async function requireLabel(files: FileStore): Promise<void> {
+async function checkMounted(files: FileStore): Promise<void> {
+  // A bucket is never unmounted, and charges for each request.
+  if (files.isBucket === true) return;
   if ((await readLabel(files)) === null) throw withoutArchive(files);
 }
 
-/** The same store, whose writes fail unless the label is beside the new file. */
+async function* listBesideLabel(files: FileStore, listing: AsyncIterable<StoredFile>): AsyncGenerator<StoredFile> {
+  yield* listing;
+  await checkMounted(files);
+}
+
+/** The same store. A call that may have met the empty folder fails unless the label is there afterwards. */
 export function besideLabel(files: FileStore): FileStore {
+  const backwards = files.listBackwards?.bind(files);
   return {
     location: files.location,
     noun: files.noun,
@@ -27,10 +35,17 @@ export function besideLabel(files: FileStore): FileStore {
         throw withoutArchive(files);
       }
     },
-    read: (name, at, length) => files.read(name, at, length),
-    list: (folder, after) => files.list(folder, after),
-    ...(files.listBackwards && { listBackwards: files.listBackwards.bind(files) }),
-    remove: (name) => files.remove(name),
+    read: (name, at, length) =>
+      files.read(name, at, length).catch(async (error: unknown) => {
+        if (isMissing(error) && name !== LABEL && name !== TAKEOVER) await checkMounted(files);
+        throw error;
+      }),
+    list: (folder, after) => listBesideLabel(files, files.list(folder, after)),
+    ...(backwards && { listBackwards: (folder) => listBesideLabel(files, backwards(folder)) }),
+    async remove(name) {
+      await files.remove(name);
+      if (name !== LABEL) await checkMounted(files);
+    },
     formerCopies: async () => (await files.formerCopies?.()) ?? null,
     diskSpace: () => files.diskSpace(),
     close: () => files.close(),

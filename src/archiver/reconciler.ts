@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import pLimit from 'p-limit';
 import { FileError } from '../lib/object-store/errors.ts';
+import type { FileStore } from '../lib/object-store/file-store.ts';
 import { latest, NO_ID } from '../model/log-id.ts';
 import { type JournalPart, readNewestParts } from '../features/archive/format/journal-file.ts';
 import { readLabel, rightId, writeLabel } from '../features/archive/format/label.ts';
@@ -33,6 +34,8 @@ export class ArchiveReconciler {
   problem: string | null = null;
   readonly #context: Context;
   readonly #options: ReconcilerOptions;
+  /** The same files, which can also be listed before they have a label. */
+  readonly #location: FileStore;
   /** Connections since whose start the journal was read. After a reconnect, the same address can have older data. */
   readonly #surveyed = new WeakSet<object>();
   readonly #resize: IndexResize;
@@ -41,8 +44,9 @@ export class ArchiveReconciler {
   /** The archive with which this process has worked on this Redis. If Redis then loses its data, no person is needed. */
   #pairedWith: string | null = null;
 
-  constructor(context: Context, options: ReconcilerOptions) {
+  constructor(context: Context, options: ReconcilerOptions, location = context.files) {
     this.#context = context;
+    this.#location = location;
     this.#options = options;
     this.#resize = new IndexResize(context, options.buckets);
   }
@@ -162,7 +166,7 @@ export class ArchiveReconciler {
         `Redis has an archive, and ${files.location} has no ${LABEL}: correct ARCHIVE_URL or the volume, see "Restore the archive" in docs/backup.md`,
       );
     }
-    if ((await readNewestParts(files)).length > 0)
+    if ((await readNewestParts(this.#location)).length > 0)
       throw refusal(`${files.location} has files of an archive, but no ${LABEL}`);
     // Redis chooses between archivers that begin at the same time.
     const archive = await store.chooseArchive(look.find((state) => state.archive !== null)?.archive ?? randomUUID());

@@ -15,7 +15,6 @@ import { tidyErasedHeads } from './erased-heads.ts';
 import { Forgetter, isForgetting } from './forgetter.ts';
 import { type Catalogued, Gatherer } from './gatherer.ts';
 import type { Journal } from './journal.ts';
-import { requireLabel } from './labelled-store.ts';
 import { type JournalRange, LateFiles } from './late-files.ts';
 import { migratePartition } from './migrate.ts';
 import { writeAllSegments, type SegmentDeps } from './write-all-segments.ts';
@@ -185,8 +184,6 @@ export class Sweeper {
     for (const { name } of unfinished) await files.remove(name);
     await tidyErasedHeads(this.#context, this.#deps, await deleteExpiredDigests(this.#context));
     await this.#gatherer.tidy(this.#catalogued(atHand));
-    // A removal also succeeds in the empty folder of a disk that is not mounted, so the label must still be there.
-    await requireLabel(files);
   }
 
   /** It takes the place of earlier checkpoints, and a deletion after one of those can still be under way. */

@@ -25,6 +25,7 @@ import {
   subscriptionsKey,
 } from '../../src/redis/data/keys.ts';
 import { newArchiveStorage, openArchiver, openStoreAt, patiently, webhook, webhooks } from '../support/archive.ts';
+import type { MemoryFiles } from '../support/memory-files.ts';
 import { itemOf, numberedPartition } from '../support/numbered-partition.ts';
 import { onlyShard, recordingObservers, redisAtMaster, saved, useFormat5 } from '../support/open-store.ts';
 import { addBeforeErased, entriesAndNodes } from '../support/stream-nodes.ts';
@@ -295,6 +296,37 @@ test('no journal file is written into another archive that has taken the place o
   await writeLabel(files, 'another');
   await expect(archiver.journal.write()).rejects.toThrow('no longer has the archive');
   expect(await readNewestParts(files)).toEqual([]);
+});
+
+/** The volume is away from the next listing on. Returns how to mount it again. */
+function unmountAtListing(files: MemoryFiles): () => void {
+  const mounted = new Map(files.bytes);
+  vi.spyOn(files, 'list').mockImplementationOnce((...args) => {
+    files.bytes.clear();
+    return files.list(...args);
+  });
+  return () => mounted.forEach((bytes, name) => files.bytes.set(name, bytes));
+}
+
+test('the empty journal of an unmounted volume does not make an older Redis count as current', async () => {
+  const { archiver, rival, files, keys, save, state } = await numberedPartition(redis);
+  await save(1);
+  await archiver.journal.write();
+  await redis.hset(keys.counts, { round: 0, currentMs: 0 });
+  const [{ reconciler }, mount] = [rival(), unmountAtListing(files)];
+  await expect(reconciler.states()).rejects.toThrow('no longer has the archive');
+  mount();
+  await reconciler.states();
+  expect(await state()).toMatchObject({ catchUps: 1 });
+});
+
+test('a repair gives up no item for the empty folder of an unmounted volume', async () => {
+  const { archiver, files, keys, writeSegments, leaveLog, state } = await numberedPartition(redis);
+  const [segment] = await writeSegments(2);
+  await leaveLog('trimmed', 2);
+  unmountAtListing(files);
+  await expect(archiver.damage.giveUp(await state(), segment!)).rejects.toThrow('no longer has the archive');
+  expect(await redis.hlen(keys.index)).toBe(2);
 });
 
 test('the end of an upload leaves an empty Redis empty', async () => {
