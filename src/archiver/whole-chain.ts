@@ -19,7 +19,7 @@ import {
 import { chainOf, type Journaled, type JournalRange } from '../features/archive/format/inventory.ts';
 import { type ItemKey, lineOf } from '../features/archive/format/line.ts';
 import { listSegments, type Segment } from '../features/archive/format/names.ts';
-import { salvageLines } from '../features/archive/format/salvage.ts';
+import { readLines } from '../features/archive/format/salvage.ts';
 import type { AboutSegment } from '../features/archive/format/table.ts';
 import { PartitionReader } from '../features/archive/redis/store/partition-reader.ts';
 import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
@@ -250,7 +250,8 @@ export class ChainPlan {
       last: earliest(range.last, state.left),
     };
     const copies = isEmpty(trimmed) ? [] : sources.filter((source) => overlaps(source, trimmed));
-    const lines = await salvageLines(
+    // The plan counts on each of them. Without one, the new segment would have only the keys of its items.
+    const lines = await readLines(
       files,
       copies.map(({ file }) => file),
       trimmed,

@@ -19,12 +19,13 @@ local function run(keys, call)
   end
   -- The caller has found the buckets of its items with another number.
   if tonumber(redis.call('HGET', keys.counts, 'buckets') or call.buckets) ~= call.buckets then return { 'refused' } end
+  -- A catch-up has ended since the caller has read its state.
+  if countOf(keys, 'caughtUpMs') ~= call.caughtUpMs then return { 'refused' } end
   local round = countOf(keys, 'round')
   if steps[step] then
     -- Since the archiver has read its state, Redis was replaced by an older one, or a catch-up has begun another history.
     local isSameEpoch = math.floor(round / EPOCH_ROUNDS) == math.floor(call.round / EPOCH_ROUNDS)
     if round < call.round or not isSameEpoch or isCatchingUp(keys) then return { 'refused' } end
-    if countOf(keys, 'caughtUpMs') ~= call.caughtUpMs then return { 'refused' } end
     redis.call('HINCRBY', keys.counts, 'round', 1)
     return { 'done', steps[step](keys, call) }
   end
