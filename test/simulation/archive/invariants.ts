@@ -34,7 +34,7 @@ export class Invariants {
     const { scheduler, ledger, story } = this.#at;
     const found = await scheduler.atOnce(() => instance.list()).catch((error: Error) => error);
     if (found instanceof Error) {
-      if (prefix === '' && (await this.#awaitsRepair())) return;
+      if (prefix === '' && (await this.awaitsRepair())) return;
       const { message } = found.cause instanceof Error ? found.cause : found;
       return story.violate(`${prefix}unreadable`, `${where} gets 503: ${message}`);
     }
@@ -58,7 +58,7 @@ export class Invariants {
   }
 
   /** While the right segment is lost, a catch-up keeps a deleted one, or takes a torn one of which it reads only the keys. */
-  async #awaitsRepair(): Promise<boolean> {
+  async awaitsRepair(): Promise<boolean> {
     const { partitions, disk } = this.#at;
     const catalogs = await Promise.all(partitions.map((partition) => this.#at.catalog(partition)));
     const isBad = ({ name }: SegmentName): boolean => !disk.has(name) || disk.get(name)?.isSpoiled === true;
@@ -148,6 +148,23 @@ export class Invariants {
     }
   }
 
+  /** A late journal file can name a segment whose items Redis has lost, after a sweep has deleted that. The refusal is then true. */
+  async lacksLostItems(messages: readonly string[]): Promise<boolean> {
+    const { ledger } = this.#at;
+    const ranges = [...messages.join().matchAll(/the items of partition (\d+) after (\S+) up to (\d+-\d+)/g)];
+    for (const [, partition, after = '', last = ''] of ranges) {
+      const items = ledger.items.filter(
+        (one) =>
+          one.partition === Number(partition) && rankOf(after) < rankOf(one.id) && rankOf(one.id) <= rankOf(last),
+      );
+      if (!items.some(({ state }) => state === 'unsure')) return false;
+      for (const item of items)
+        if (item.state === 'live' || this.#at.fileWith(item) !== undefined || (await this.#at.isInLog(item)))
+          return false;
+    }
+    return ranges.length > 0;
+  }
+
   /** Rebuilds another Redis from a copy of the files as they are now. */
   async checkRebuild(): Promise<void> {
     const { scheduler, server, ledger, story, limits, disk, vanished } = this.#at;
@@ -165,7 +182,10 @@ export class Invariants {
     };
     const { reconciler } = new Archiver(context, { rebuilds: true });
     const failure = await scheduler.atOnce(() => reconciler.allStates()).catch((error: Error) => error);
-    if (failure instanceof Error) return story.violate('trial-refused', `a rebuild fails: ${failure.message}`);
+    if (failure instanceof Error) {
+      if (await this.lacksLostItems([failure.message])) return;
+      return story.violate('trial-refused', `a rebuild fails: ${failure.message}`);
+    }
     await this.checkList(trial, 'a rebuild from the files', 'trial-', (item) => states.get(item));
     ledger.configuration.compare(await scheduler.atOnce(() => trial.configuration()), true, story);
     const due = ledger.live.filter((item) => states.get(item) === 'live' && item.confirmed === 'never');

@@ -99,6 +99,7 @@ export class Witness {
   losses = 0;
   readonly #at: Deployment;
   readonly #seen = new WeakMap<Task, Seen>();
+  readonly #takingBack = new WeakSet<Call>();
   readonly #partitions = new Map<number, Partition>();
   readonly #catchUps = new Map<number, number>();
   /** By process, partition and round. The last state that was not current has the round `behind`. */
@@ -137,7 +138,10 @@ export class Witness {
   /** A process takes back a file that it has just written if that has come back changed, or lies beside no label. */
   takesBack(call: Call): boolean {
     const { lastWritten, justWritten } = this.seenBy(call);
-    return call.kind.startsWith('remove:') && (call.name === lastWritten || justWritten.has(call.name));
+    // A slow call is asked twice, and a late write can arrive in between.
+    if (call.kind.startsWith('remove:') && (call.name === lastWritten || justWritten.has(call.name)))
+      this.#takingBack.add(call);
+    return this.#takingBack.has(call);
   }
 
   /** Whether only a new connection would tell this process that Redis is empty. No round protects it at the moment. */
@@ -159,6 +163,8 @@ export class Witness {
     seen.segment = this.segmentOf(call);
     if (kind.startsWith('read:') && outcome.status === 'fulfilled') seen.files.add(name);
     if (kind === 'list:items') [seen.filesOfPlan, seen.diskOfPlan] = [[...seen.files], [...this.#at.disk.keys()]];
+    if (kind === 'stat:items' && outcome.status === 'fulfilled' && outcome.value === false)
+      seen.diskOfPlan = seen.diskOfPlan.filter((one) => one !== name);
     if (kind.startsWith('list:')) seen.justWritten.clear();
     if (kind === 'write:items') seen.justWritten.add(name);
     if (kind.startsWith('write:')) {

@@ -11,7 +11,7 @@ import type { RedisServer, Snapshot } from '../redis-server.ts';
 import type { Detail, Story } from '../story.ts';
 import { wallMs } from '../virtual-time.ts';
 import { Deployment, PREFIX } from './deployment.ts';
-import { type Disk, filesOf, isInRange, lateWinnersIn, rankOf, segmentNamed, spoiled } from './disk.ts';
+import { type Disk, filesOf, isInRange, lateWinnersIn, segmentNamed, spoiled } from './disk.ts';
 import { Faults } from './faults.ts';
 import { Invariants } from './invariants.ts';
 import { LastCopies } from './last-copies.ts';
@@ -161,6 +161,12 @@ export class World {
     // Contents leave Redis only after an instance has noted that it can read the archive.
     if (archive) this.#hasNoted = (await server.client.hset(metaKey(keyspace, 0), `reads archive ${archive}`, 1)) >= 0;
     this.#at.isReadByInstance ||= this.#hasNoted;
+  }
+
+  /** Requests for its items may then fail. */
+  async #lacksSegment(): Promise<boolean> {
+    const { vanished, everVanished } = this.#at;
+    return vanished.size > 0 || (everVanished.size > 0 && this.#invariants.awaitsRepair());
   }
 
   async #meetsResize(): Promise<boolean> {
@@ -320,20 +326,20 @@ export class World {
   }
 
   async #erase(item: Item | undefined): Promise<void> {
-    const { scheduler, instance, ledger, story, vanished } = this.#at;
+    const { scheduler, instance, ledger, story } = this.#at;
     if (!this.#isUsable || item === undefined) return;
     const outcome = await scheduler.atOnce(() => instance.erase(item.id)).catch((error: Error) => error.message);
     story.note(`client   erases ${item.id}: ${outcome}`);
     if (!['erased', 'absent'].includes(outcome) && (await this.#meetsResize())) return;
-    if (outcome === 'erased' || vanished.size === 0) ledger.erased(item, outcome);
+    if (outcome === 'erased' || !(await this.#lacksSegment())) ledger.erased(item, outcome);
     // Redis was emptied before the first journal file. No list gets an erasure from before it has the archive.
     if (item.state === 'erased' && (await this.#at.counts(item.partition, 'archive'))[0] === null)
       item.erasedMs = Infinity;
   }
 
   async #consume({ count, disposition }: Extract<Action, { do: 'consume' }>): Promise<void> {
-    const { scheduler, instance, ledger, story, plan, vanished } = this.#at;
-    if (!this.#isUsable || !plan.hasSubscription || vanished.size > 0 || (await this.#meetsResize())) return;
+    const { scheduler, instance, ledger, story, plan } = this.#at;
+    if (!this.#isUsable || !plan.hasSubscription || (await this.#lacksSegment()) || (await this.#meetsResize())) return;
     const got = await scheduler.atOnce(() => instance.pull(count, disposition));
     story.note(
       `consumer gets ${got.flatMap(({ id, freshness }) => [id, freshness ?? []].flat()).join(' ')}: ${disposition}`,
@@ -351,8 +357,8 @@ export class World {
 
   /** The real periods are longer than any item waits for its segment. */
   async #expire(): Promise<void> {
-    const { scheduler, instance, plan, partitions, vanished } = this.#at;
-    if (!this.#isUsable || this.#isCalm || vanished.size > 0) return;
+    const { scheduler, instance, plan, partitions } = this.#at;
+    if (!this.#isUsable || this.#isCalm || (await this.#lacksSegment())) return;
     for (const partition of partitions) {
       const [sealed] = await this.#at.counts(partition, 'sealed');
       const next = await this.#at.firstEntry(partition, `(${sealed ?? '0-0'}`);
@@ -390,7 +396,8 @@ export class World {
     const beganInRestore = this.#isRestoringArchive;
     const { code, lines, isDisturbed } = await this.#at.command([name], onKill);
     const mayFail = isDisturbed || beganInRestore || this.#isBeforeCatchUp(lines) || !this.#isUsable || this.#hasDamage;
-    if (code !== 0 && !mayFail) this.#at.story.violate(`${name}-fails`, lines.slice(-2).join(' '));
+    if (code !== 0 && !mayFail && !(await this.#invariants.lacksLostItems(lines)))
+      this.#at.story.violate(`${name}-fails`, lines.slice(-2).join(' '));
     return code === 0;
   }
 
@@ -447,11 +454,14 @@ export class World {
     if (!this.#isUsable || (await this.#at.counts(0, 'journaled'))[0] === null) return;
     const backup = await this.#snapshot();
     this.#backups.push(backup);
+    const catalogs = await Promise.all(this.#at.partitions.map((partition) => this.#at.catalog(partition)));
     const process = this.#at.start('backup');
     const disk: Disk = new Map();
     const copy = filesOf(process.actor, { disk: () => disk, isFolder: false, prefix: 'copy-' });
     const isWhole = async (): Promise<boolean> => {
       await copyArchive(process.instance.files, copy, () => {});
+      // No copy can have a lost segment, and none can tell that before a journal file names it.
+      if (catalogs.flat().some(({ name }) => this.#at.everVanished.has(name) && !disk.has(name))) return false;
       return (await verifyArchive(copy, () => {})).problems.length === 0;
     };
     void (async () => {
@@ -538,7 +548,7 @@ export class World {
     ledger.redisWentBack(backup.known, withFiles);
     // Before the first journal file, an empty Redis looks like a new installation.
     ledger.isLossKnown = backup === EMPTY && this.#at.hasJournal;
-    this.#wasEmptiedEarly = backup === EMPTY && !this.#at.hasJournal;
+    this.#wasEmptiedEarly = (backup === EMPTY || this.#wasEmptiedEarly) && !this.#at.hasJournal;
     await server.restore(PREFIX, backup.snapshot);
     this.#rules.witness.redisWentBack(true);
     this.#catchUps.clear();
@@ -598,24 +608,6 @@ export class World {
     await scheduler.atOnce(() => instance.erase(item.id));
   }
 
-  /** A late journal file can name a segment whose items Redis has lost, after a sweep has deleted that. The refusal is then true. */
-  async #lacksLostItems(): Promise<boolean> {
-    const { processes, ledger } = this.#at;
-    const problems = [...processes].flatMap(({ archiver }) => archiver?.problems ?? []).join();
-    const ranges = [...problems.matchAll(/the items of partition (\d+) after (\S+) up to (\d+-\d+)/g)];
-    for (const [, partition, after = '', last = ''] of ranges) {
-      const items = ledger.items.filter(
-        (one) =>
-          one.partition === Number(partition) && rankOf(after) < rankOf(one.id) && rankOf(one.id) <= rankOf(last),
-      );
-      if (!items.some(({ state }) => state === 'unsure')) return false;
-      for (const item of items)
-        if (item.state === 'live' || this.#at.fileWith(item) !== undefined || (await this.#at.isInLog(item)))
-          return false;
-    }
-    return ranges.length > 0;
-  }
-
   /** No new fault begins. An operator does what the manual says, and each archiver sweeps twice. False if that fails. */
   async #calmDown(): Promise<boolean> {
     const { scheduler, story, processes, limits } = this.#at;
@@ -625,14 +617,17 @@ export class World {
     this.#faults.clear();
     await scheduler.run(Math.max(0, this.#faults.endMs - scheduler.nowMs) + limits.journalMs + LOOK_MS);
     const archivers = () => [...processes].flatMap(({ archiver }) => archiver ?? []);
-    const isUnknown = (): boolean => this.#isBeforeCatchUp(archivers().flatMap(({ problems }) => problems));
-    const isQuiet = (): boolean => this.#isUsable && archivers().length === processes.size && !isUnknown();
+    const problems = (): string[] => archivers().flatMap((one) => one.problems);
+    // After a late journal file, an archiver can ask for a rebuild although the instance works.
+    const needsRebuild = (): boolean =>
+      this.#isBeforeCatchUp(problems()) || problems().some((text) => text.includes('rebuild --accept-loss'));
+    const isQuiet = (): boolean => this.#isUsable && archivers().length === processes.size && !needsRebuild();
     const fail = (kind: string, text: string): false => {
-      story.violate(kind, `${text}: ${archivers().flatMap(({ problems }) => problems)[0]}`);
+      story.violate(kind, `${text}: ${problems()[0]}`);
       return false;
     };
     if (!(await scheduler.run(3 * limits.sweepMs, isQuiet))) {
-      if (await this.#lacksLostItems()) void this.#at.command(['rebuild', '--accept-loss']);
+      if (await this.#invariants.lacksLostItems(problems())) void this.#at.command(['rebuild', '--accept-loss']);
       else this.#operate(['rebuild']);
       if (!(await scheduler.run(10 * limits.sweepMs, isQuiet))) return fail('end-closed', 'the instance still waits');
     }
