@@ -28,6 +28,7 @@ export const SURVIVORS: Readonly<Record<string, readonly string[]>> = {
     'catch-up.ts checkNotOvertaken: states.some(({ partition, catchUps }) => counts.get(partition) !== catchUps)',
     'catch-up.ts planAndRestore: await checkNotOvertaken(context, states);',
     'labelled-store.ts besideLabel: (await readLabel(files)) === null',
+    'labelled-store.ts besideLabel: await checkMounted(files);',
   ],
   'The time of the last step tells the same, unless a clock is wrong. The simulation has one right clock': [
     'late-files.ts isEarlier: epochOf(round) < epochOf(state.round)',
@@ -35,6 +36,7 @@ export const SURVIVORS: Readonly<Record<string, readonly string[]>> = {
   ],
   'The time of the catch-up tells the same, unless an archiver of release 1.3.1 has caught up, which notes none': [
     'run.lua run: not isSameEpoch',
+    'run.lua run: round >= call.round',
   ],
   'The caller has checked it with an earlier state. The script checks again, because the step gives up data for good': [
     "forget.lua steps.forget: isAfter(call.last, markOf(keys, 'forgettable'))",
