@@ -34,8 +34,8 @@ export class Damage {
   readonly cold = new Map<string, Segment>();
   readonly #context: Context;
   #journal: JournalInventory | null = null;
-  /** The files that did not have all items of a lost segment. They are read again only when another one has appeared. */
-  readonly #tried = new WeakMap<Segment, ReadonlySet<string>>();
+  /** The files that did not have all items of a lost segment, each with its state then. */
+  readonly #tried = new WeakMap<Segment, ReadonlyMap<string, 'read' | 'damaged'>>();
   /** For each partition, where the samples go on, and when they began with the first segment. */
   readonly #sampled = new Map<number, { readonly after: string; readonly beganMs: number }>();
 
@@ -142,15 +142,25 @@ export class Damage {
   /** Writes a lost segment again if other files have every item that the index has in its range. */
   async #restore(state: PartitionState, segment: Segment): Promise<boolean> {
     const sources = await this.#sourcesOf(segment);
-    const tried = this.#tried.get(segment);
-    if (tried !== undefined && sources.every(({ name }) => tried.has(name))) return false;
-    const lines = await salvageLines(this.#context.files, sources, segment).catch(ignoreCold);
+    if (!(await this.#isWorthTrying(segment, sources))) return false;
+    const tried = new Map<string, 'read' | 'damaged'>(sources.map(({ name }) => [name, 'read']));
+    const onDamaged = ({ name }: StoredFile): void => void tried.set(name, 'damaged');
+    const lines = await salvageLines(this.#context.files, sources, segment, onDamaged).catch(ignoreCold);
     // Asking the index means reading all of it, which is too much for each of thousands of missing files.
     const hasHope = lines !== null && (lines.size > 0 || sources.some(({ name }) => name !== segment.name));
     const isWhole = hasHope && (await keysWithoutLine(this.#context, state, segment, lines)).length === 0;
     if (isWhole) await this.#replace(state, segment, lines);
-    else this.#tried.set(segment, new Set(sources.map(({ name }) => name)));
+    else this.#tried.set(segment, tried);
     return isWhole;
+  }
+
+  /** After an attempt, only if another file has appeared, or somebody has copied a damaged one back. */
+  async #isWorthTrying(segment: Segment, sources: readonly StoredFile[]): Promise<boolean> {
+    const tried = this.#tried.get(segment);
+    if (tried === undefined || sources.some(({ name }) => !tried.has(name))) return true;
+    for (const file of sources.filter(({ name }) => name !== segment.name && tried.get(name) === 'damaged'))
+      if ((await unlessLost(readWhole(this.#context.files, file)).catch(ignoreCold)) !== null) return true;
+    return false;
   }
 
   async #sourcesOf(segment: Segment): Promise<StoredFile[]> {

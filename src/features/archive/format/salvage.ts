@@ -16,11 +16,13 @@ export async function salvageLines(
   files: FileStore,
   sources: readonly StoredFile[],
   range: PartitionRange,
+  onDamaged: (file: StoredFile) => void = () => {},
 ): Promise<Lines> {
   const lines = new Map<string, Line>();
   for (const file of sources) {
-    const reader =
-      (await unlessLost(openFile(files, file, 'whole'))) ?? (await unlessLost(openFile(files, file, 'parts')));
+    const whole = await unlessLost(openFile(files, file, 'whole'));
+    if (whole === null) onDamaged(file);
+    const reader = whole ?? (await unlessLost(openFile(files, file, 'parts')));
     if (reader === null) continue;
     for (const block of reader.table.blocks)
       for (const line of (await unlessLost(reader.lines(block))) ?? []) addIfIn(range, lines, line);
