@@ -69,12 +69,14 @@ export async function catchUp(
   }
 }
 
-/** An archiver that has finished first writes and deletes files, so these no longer fit the states. */
+const progressOf = ({ partition, catchUps, checkpoints }: PartitionState): string =>
+  [partition, catchUps, checkpoints].join();
+
+/** An archiver that has finished first, or takes Redis for current, changes the files, so these no longer fit the states. */
 async function checkNotOvertaken({ store }: Context, states: readonly PartitionState[]): Promise<void> {
   const present = await store.states({ archive: null, roundOf: () => 0 });
-  const counts = new Map(present.map(({ partition, catchUps }) => [partition, catchUps]));
-  if (states.some(({ partition, catchUps }) => counts.get(partition) !== catchUps))
-    throw new Interrupted('another archiver has caught up first, or a partition is not available');
+  if (!new Set(states.map(progressOf)).isSubsetOf(new Set(present.map(progressOf))))
+    throw new Interrupted('another archiver has caught up or swept, or a partition is not available');
 }
 
 async function planAndRestore(

@@ -1,6 +1,6 @@
 // A volume that is unmounted leaves an empty, writable folder. A file that is written there would be hidden when it returns,
 // all files would seem lost, and a removal would do nothing.
-import { FileError, isMissing } from '../lib/object-store/errors.ts';
+import { FileError, isMissing, unlessLost } from '../lib/object-store/errors.ts';
 import type { FileStore, StoredFile } from '../lib/object-store/file-store.ts';
 import { readLabel } from '../features/archive/format/label.ts';
 import { LABEL, TAKEOVER } from '../features/archive/format/names.ts';
@@ -11,7 +11,8 @@ const withoutArchive = ({ location }: FileStore): FileError =>
 async function checkMounted(files: FileStore): Promise<void> {
   // A bucket is never unmounted, and charges for each request.
   if (files.isBucket === true) return;
-  if ((await readLabel(files)) === null) throw withoutArchive(files);
+  // Not `readLabel`: the caller would take the error of a damaged label for that of its own file.
+  if ((await unlessLost(files.read(LABEL, 0, 1))) === null) throw withoutArchive(files);
 }
 
 async function* listBesideLabel(files: FileStore, listing: AsyncIterable<StoredFile>): AsyncGenerator<StoredFile> {

@@ -3,7 +3,7 @@ import { Archiver } from '../../../src/archiver/archiver.ts';
 import { ArchiverStore } from '../../../src/features/archive/redis/store/archiver-store.ts';
 import type { StoredKeyspace } from '../../../src/redis/data/keys.ts';
 import { UNOBSERVED } from '../actor.ts';
-import { copyOf, rankOf, type SegmentName, segmentNamed } from './disk.ts';
+import { copyOf, type DiskFile, rankOf, type SegmentName, segmentNamed } from './disk.ts';
 import { type Instance, LEASE_MS } from './instance.ts';
 import type { Item, ItemState } from './ledger.ts';
 import { Objects } from './objects.ts';
@@ -151,18 +151,23 @@ export class Invariants {
   /** A late journal file can name a segment whose items Redis has lost, after a sweep has deleted that. The refusal is then true. */
   async lacksLostItems(messages: readonly string[]): Promise<boolean> {
     const { ledger } = this.#at;
-    const ranges = [...messages.join().matchAll(/the items of partition (\d+) after (\S+) up to (\d+-\d+)/g)];
+    const refusals = messages.filter((text) => text.includes('the archive lacks')).join();
+    const ranges = [...refusals.matchAll(/the items of partition (\d+) after (\S+) up to (\d+-\d+)/g)];
     for (const [, partition, after = '', last = ''] of ranges) {
       const items = ledger.items.filter(
         (one) =>
           one.partition === Number(partition) && rankOf(after) < rankOf(one.id) && rankOf(one.id) <= rankOf(last),
       );
       if (!items.some(({ state }) => state === 'unsure')) return false;
-      for (const item of items)
-        if (item.state === 'live' || this.#at.fileWith(item) !== undefined || (await this.#at.isInLog(item)))
-          return false;
+      // Only an unfinished catch-up may have indexed such an item.
+      const [catchingUp] = await this.#at.counts(Number(partition), 'catchingUp');
+      const indexed = catchingUp === null ? await this.#at.indexed(Number(partition)) : [];
+      for (const item of items) {
+        if (item.state === 'live' || indexed.some((id) => item.id === `${id}-${partition}`)) return false;
+        if (this.#at.fileWith(item) !== undefined || (await this.#at.isInLog(item))) return false;
+      }
     }
-    return ranges.length > 0;
+    return ranges.length > 0 && !/list of erased items|stored sources/.test(refusals);
   }
 
   /** Rebuilds another Redis from a copy of the files as they are now. */
@@ -220,8 +225,10 @@ export class Invariants {
       const name = this.#at.fileWith(item);
       if (name === undefined) continue;
       if (item.state === 'erased') story.violate('end-erased-in-file', `${name} has the erased ${item.id}`);
-      if (rankOf(item.id) <= rankOf(cleared ?? '0-0'))
-        story.violate('end-expired-in-file', `${name} has the expired ${item.id}`);
+      if (rankOf(item.id) > rankOf(cleared ?? '0-0')) continue;
+      for (const [other, file] of disk)
+        if (file.ids.has(item.id) && !(await this.#awaitsSegment(file)))
+          story.violate('end-expired-in-file', `${other} has the expired ${item.id}`);
     }
     const catalog = await this.#at.catalog(partition);
     const mayEnter = ({ after, last, version }: SegmentName): boolean =>
@@ -230,6 +237,17 @@ export class Invariants {
       if (!catalog.some((one) => one.name === name) && !mayEnter(segmentNamed(name)))
         story.violate('end-unused-file', `${name} is in no catalog`);
     }
+  }
+
+  /** Whether a journal file has an item of the log that is in no segment. The real retention is longer than that lasts. */
+  async #awaitsSegment({ parts }: DiskFile): Promise<boolean> {
+    for (const { partition, after, last } of parts) {
+      const [sealed] = await this.#at.counts(partition, 'sealed');
+      const from = rankOf(after) > rankOf(sealed ?? '0-0') ? after : (sealed ?? '0-0');
+      const next = await this.#at.firstEntry(partition, `(${from}`);
+      if (next !== undefined && rankOf(next) <= rankOf(last)) return true;
+    }
+    return false;
   }
 
   /** A repeat of each item in the index is refused, so the item must exist. Also one that a loss of Redis could have taken. */

@@ -84,16 +84,18 @@ export class Ledger {
     Object.assign(item, { state: outcome === 'erased' ? 'erased' : 'unsure', isFiled: false, erasedMs: wallMs() });
   }
 
-  delivered(deliveries: readonly Delivered[], areConfirmed: boolean): void {
+  delivered(deliveries: readonly Delivered[], areConfirmed: boolean, isRewinding = false): void {
     const { items: all, isLossKnown } = this;
     for (const { id, freshness } of deliveries) {
       const item = all.findLast((one) => one.id === id);
       if (item === undefined) continue;
       if (freshness !== undefined) checkFreshness(item, freshness, { all, isLossKnown }, this.#story);
       if (item.state === 'erased') this.#story.violate('erased-returns', `the erased ${label(item)} is delivered`);
+      if (isRewinding && item.confirmed === 'firmly') item.confirmed = 'once';
       if (item.confirmed === 'firmly' && item.state === 'live')
         this.#story.violate('confirmed-again', `${label(item)} is delivered after its confirmation`);
-      if (areConfirmed) Object.assign(item, { confirmed: 'firmly', confirmedMs: wallMs(), isConfirmationFiled: false });
+      const confirmed = isRewinding ? 'once' : 'firmly';
+      if (areConfirmed) Object.assign(item, { confirmed, confirmedMs: wallMs(), isConfirmationFiled: false });
     }
   }
 

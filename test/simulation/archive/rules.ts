@@ -78,7 +78,10 @@ export class Rules {
     const [file, folder] = [segmentNamed(name), name.slice(0, name.lastIndexOf('/'))];
     if (mayEnter(file, await this.#at.catalog(Number(folder.split('/')[1]))))
       this.#violate('deleted-too-early', actor, `deletes ${name}, which a step can still put into the catalog`);
-    const others = [...files].filter((one) => one !== name && one.startsWith(folder)).map(segmentNamed);
+    // Another task of the process can have found that a lost segment is back.
+    const { everVanished, vanished, disk } = this.#at;
+    const back = [...everVanished].filter((one) => !vanished.has(one) && disk.has(one));
+    const others = [...files, ...back].filter((one) => one !== name && one.startsWith(folder)).map(segmentNamed);
     if (!others.some(({ after, last }) => after < file.last && file.after < last))
       this.#violate('deleted-in-doubt', actor, `deletes ${name}, and has read no other file of its range`);
   }

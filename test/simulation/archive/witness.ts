@@ -3,6 +3,7 @@ import { STATE_FIELDS } from '../../../src/features/archive/redis/store/partitio
 import type { Actor, Call } from '../actor.ts';
 import type { Task } from '../task.ts';
 import type { Deployment } from './deployment.ts';
+import type { Disk } from './disk.ts';
 
 /** Of one partition in a step. */
 export type Args = {
@@ -40,6 +41,8 @@ export type Sweep = {
 class Seen {
   /** Those that it has read. */
   readonly files = new Set<string>();
+  /** As they were then. */
+  readonly journal: Disk = new Map();
   /** Those that it had read when it last listed the segments. A plan cannot know of later ones. */
   filesOfPlan: readonly string[] = [];
   /** The files that existed then. */
@@ -162,6 +165,8 @@ export class Witness {
     const seen = this.seenBy(call);
     seen.segment = this.segmentOf(call);
     if (kind.startsWith('read:') && outcome.status === 'fulfilled') seen.files.add(name);
+    const file = kind === 'read:journal' ? this.#at.disk.get(name) : undefined;
+    if (file !== undefined) seen.journal.set(name, file);
     if (kind === 'list:items') [seen.filesOfPlan, seen.diskOfPlan] = [[...seen.files], [...this.#at.disk.keys()]];
     if (kind === 'stat:items' && outcome.status === 'fulfilled' && outcome.value === false)
       seen.diskOfPlan = seen.diskOfPlan.filter((one) => one !== name);

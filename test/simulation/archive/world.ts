@@ -214,7 +214,8 @@ export class World {
     const file = kind === 'read:journal' ? disk.get(name) : undefined;
     if (file?.writer === actor.name && !actor.isDisturbed) ledger.filed(file);
     if (kind === 'step:subscription') {
-      for (const part of lateWinnersIn(disk)) ledger.tookLatePart(part);
+      for (const part of [disk, this.#rules.witness.seenBy(call).journal].flatMap(lateWinnersIn))
+        ledger.tookLatePart(part);
       ledger.subscriptionWentBack();
       ledger.isLossKnown = true;
     }
@@ -344,7 +345,13 @@ export class World {
     story.note(
       `consumer gets ${got.flatMap(({ id, freshness }) => [id, freshness ?? []].flat()).join(' ')}: ${disposition}`,
     );
-    ledger.delivered(got, disposition === 'done');
+    // A late journal file can start a catch-up beside the consumer. Its steps rewind the subscription one after the other.
+    const marks = await Promise.all(this.#at.partitions.map((partition) => this.#at.counts(partition, 'catchingUp')));
+    ledger.delivered(
+      got,
+      disposition === 'done',
+      marks.some(([catchingUp]) => catchingUp !== null),
+    );
   }
 
   async #configure(source: string): Promise<void> {

@@ -19,6 +19,7 @@ export const NO_GUARDS: Readonly<Record<string, readonly string[]>> = {
     'trim.ts #writeSegmentEarly',
     'trim.ts #prepare: this.#isRaised',
     'damage.ts check',
+    'damage.ts #restore: !(await this.#isWorthTrying',
     'sweep-journal.ts read',
     'sweep.ts hasErasures',
     'sweep-segments.ts #compare: free.length',

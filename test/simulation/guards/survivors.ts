@@ -25,7 +25,7 @@ export const SURVIVORS: Readonly<Record<string, readonly string[]>> = {
   'A later step or read fails, too. Without this guard, the work is in vain, or ends with a misleading error': [
     'archiver-store.ts chooseArchive: !state?.archive',
     'catch-up.ts catchUp: await checkNotOvertaken(context, states);',
-    'catch-up.ts checkNotOvertaken: states.some(({ partition, catchUps }) => counts.get(partition) !== catchUps)',
+    'catch-up.ts checkNotOvertaken: !new Set(states.map(progressOf)).isSubsetOf(new Set(present.map(progressOf)))',
     'catch-up.ts planAndRestore: await checkNotOvertaken(context, states);',
     'labelled-store.ts besideLabel: (await readLabel(files)) === null',
     'labelled-store.ts besideLabel: await checkMounted(files);',

@@ -32,7 +32,7 @@ const CALLS = {
 describe.each(Object.entries(CALLS))('a %s', (_, call) => {
   test('fails in a folder until that has the label', async () => {
     const files = new MemoryFiles();
-    const labelled = besideLabel(Object.assign(files, { listBackwards: files.list }));
+    const labelled = besideLabel(Object.assign(files, { listBackwards: files.list.bind(files) }));
     await expect(call(labelled)).rejects.toThrow('no longer has the archive');
     await writeLabel(files, 'ours');
     await call(labelled);
@@ -41,7 +41,7 @@ describe.each(Object.entries(CALLS))('a %s', (_, call) => {
   test('costs no request for the label of a bucket', async () => {
     const files = new MemoryFiles();
     const read = vi.spyOn(files, 'read');
-    await call(besideLabel(Object.assign(files, { isBucket: true, listBackwards: files.list })));
+    await call(besideLabel(Object.assign(files, { isBucket: true, listBackwards: files.list.bind(files) })));
     expect(read.mock.calls.filter(([name]) => name !== NAME)).toEqual([]);
   });
 });

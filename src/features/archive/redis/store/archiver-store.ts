@@ -338,6 +338,7 @@ export class ArchiverStore {
       ...argsOf(state),
       partition: state.partition,
       caughtUpMs: state.caughtUpMs,
+      checkpoints: state.checkpoints,
     }));
     const replies = await this.#run(shard, step, calls);
     return calls.map(({ partition }, i) => {
