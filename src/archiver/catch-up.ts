@@ -69,10 +69,10 @@ export async function catchUp(
   }
 }
 
-const progressOf = ({ partition, catchUps, checkpoints }: PartitionState): string =>
-  [partition, catchUps, checkpoints].join();
+const progressOf = ({ partition, catchUps, removals }: PartitionState): string =>
+  [partition, catchUps, removals].join();
 
-/** An archiver that has finished first, or takes Redis for current, changes the files, so these no longer fit the states. */
+/** Another archiver may have caught up or swept since these states were read. The files then no longer fit them. */
 async function checkNotOvertaken({ store }: Context, states: readonly PartitionState[]): Promise<void> {
   const present = await store.states({ archive: null, roundOf: () => 0 });
   if (!new Set(states.map(progressOf)).isSubsetOf(new Set(present.map(progressOf))))

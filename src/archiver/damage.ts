@@ -4,7 +4,7 @@ import type { StoredFile } from '../lib/object-store/file-store.ts';
 import { readWhole } from '../features/archive/format/file-reader.ts';
 import { type JournalInventory, readJournal } from '../features/archive/format/inventory.ts';
 import { earliest, idBefore, type IdRange, isAfter, isEmpty, NO_ID, overlaps } from '../model/log-id.ts';
-import { listSegments, type Segment } from '../features/archive/format/names.ts';
+import { JOURNAL, listSegments, type Segment } from '../features/archive/format/names.ts';
 import { type Lines, salvageLines } from '../features/archive/format/salvage.ts';
 import { memberOf } from '../features/archive/redis/catalog.ts';
 import { Interrupted } from '../features/archive/redis/store/archiver-store.ts';
@@ -34,7 +34,7 @@ export class Damage {
   readonly cold = new Map<string, Segment>();
   readonly #context: Context;
   #journal: JournalInventory | null = null;
-  /** The files that did not have all items of a lost segment, each with its state then. */
+  /** The files that did not have all items of a lost segment, and whether each was damaged. */
   readonly #tried = new WeakMap<Segment, ReadonlyMap<string, 'read' | 'damaged'>>();
   /** For each partition, where the samples go on, and when they began with the first segment. */
   readonly #sampled = new Map<number, { readonly after: string; readonly beganMs: number }>();
@@ -154,11 +154,13 @@ export class Damage {
     return isWhole;
   }
 
-  /** After an attempt, only if another file has appeared, or somebody has copied a damaged one back. */
+  /** A second attempt is worthwhile only if another file has appeared, or somebody has copied a damaged segment back. */
   async #isWorthTrying(segment: Segment, sources: readonly StoredFile[]): Promise<boolean> {
     const tried = this.#tried.get(segment);
     if (tried === undefined || sources.some(({ name }) => !tried.has(name))) return true;
-    for (const file of sources.filter(({ name }) => name !== segment.name && tried.get(name) === 'damaged'))
+    // No journal files: their list is not read again, and a sweep may have deleted thousands of them since.
+    const rivals = sources.filter(({ name }) => name !== segment.name && !name.startsWith(JOURNAL));
+    for (const file of rivals.filter(({ name }) => tried.get(name) === 'damaged'))
       if ((await unlessLost(readWhole(this.#context.files, file)).catch(ignoreCold)) !== null) return true;
     return false;
   }

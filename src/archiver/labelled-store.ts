@@ -11,7 +11,7 @@ const withoutArchive = ({ location }: FileStore): FileError =>
 async function checkMounted(files: FileStore): Promise<void> {
   // A bucket is never unmounted, and charges for each request.
   if (files.isBucket === true) return;
-  // Not `readLabel`: the caller would take the error of a damaged label for that of its own file.
+  // Not `readLabel`: a damaged label would look like damage to the caller's file.
   if ((await unlessLost(files.read(LABEL, 0, 1))) === null) throw withoutArchive(files);
 }
 
@@ -20,7 +20,7 @@ async function* listBesideLabel(files: FileStore, listing: AsyncIterable<StoredF
   await checkMounted(files);
 }
 
-/** The same store. A call that may have met the empty folder fails unless the label is there afterwards. */
+/** The same store. A call that may have run in the empty folder fails unless the label is there afterwards. */
 export function besideLabel(files: FileStore): FileStore {
   const backwards = files.listBackwards?.bind(files);
   return {

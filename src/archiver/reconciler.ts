@@ -126,14 +126,24 @@ export class ArchiveReconciler {
     status === 'unknown' && this.#roundOf(partition) > 0;
 
   async #read(purpose: Purpose): Promise<PartitionState[]> {
-    const { store, files } = this.#context;
+    const { store } = this.#context;
     const archive = (this.#archive ??= (await this.#correctedLabel()) ?? (await this.#begin()));
     const { connections } = store;
-    if (!connections.every((connection) => this.#surveyed.has(connection))) this.remember(await readNewestParts(files));
+    if (!connections.every((connection) => this.#surveyed.has(connection))) await this.#survey();
     for (const connection of connections) this.#surveyed.add(connection);
     const currentMsOf = (partition: number): number => this.journaled.get(partition)?.currentMs ?? 0;
     const states = await store.states({ archive, roundOf: this.#roundOf, currentMsOf, ...purpose });
     return states.filter(({ connection }) => this.#surveyed.has(connection.stream));
+  }
+
+  async #survey(): Promise<void> {
+    try {
+      this.remember(await readNewestParts(this.#context.files));
+    } catch (error) {
+      // If the label is gone, the next attempt says what to do, or begins an archive.
+      this.#archive = null;
+      throw error;
+    }
   }
 
   /** Writes the id of a takeover again, if a late upload of the copy has undone it. */

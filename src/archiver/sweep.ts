@@ -175,9 +175,9 @@ export class Sweeper {
     if (removes || journalFiles.length === 0) {
       // A power cut can take the last steps from Redis. It then counts as older, and gets its catalog from the files.
       const { states } = await this.#deps.journal.checkpoint(this.#namesForCheckpoint(condemned, cleaned), removes);
-      // This step changes nothing. It fails unless Redis still has the catalog that has condemned the files, so every catch-up
-      // that could take one of them comes later, and finds the checkpoint.
-      await Promise.all(cleaned.map(({ state }) => store.step(state, 'journaled', { last: NO_ID })));
+      // This step fails unless Redis still has the catalog that has condemned the files. Afterwards, Redis refuses each
+      // catch-up that was planned before it, and a later one finds the checkpoint.
+      await Promise.all(cleaned.map(({ state }) => store.step(state, 'journaled', { last: NO_ID, removes: true })));
       await probe?.('before-removal');
       for (const { name } of needlessOf(states, journalFiles)) await files.remove(name);
     }

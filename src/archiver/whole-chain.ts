@@ -250,7 +250,7 @@ export class ChainPlan {
       last: earliest(range.last, state.left),
     };
     const copies = isEmpty(trimmed) ? [] : sources.filter((source) => overlaps(source, trimmed));
-    // The plan counts on each of them. Without one, the new segment would have only the keys of its items.
+    // The plan needs all these files. If one is gone, the new segment would have only the keys of its items.
     const lines = await readLines(
       files,
       copies.map(({ file }) => file),

@@ -118,6 +118,15 @@ test('catching up is refused after another archiver has finished it', async () =
   expect((await look()).untrimmed).toEqual(state.untrimmed);
 });
 
+test('catching up is refused after a sweep whose checkpoint had begun before the plan', async () => {
+  const { store, archiver, state } = await numberedPartition(redis);
+  const [sweeping] = await archiver.reconciler.states({ beginsCheckpoint: true });
+  const planned = await state();
+  await store.step(sweeping!, 'journaled', { last: NO_ID, removes: true });
+  await expect(store.catchUp(planned, 100, 'erase', { items: [] })).rejects.toThrow('refused');
+  expect(await store.catchUp(await state(), 100, 'erase', { items: [] })).toBe(1);
+});
+
 test('nothing changes in a partition while it is moved', async () => {
   const { keyspace, archiverStore, state, segment, counts, inLog } = await sealed();
   await redis.hset(counts, 'raised', 1);
@@ -315,6 +324,7 @@ test('the empty journal of an unmounted volume does not make an older Redis coun
   await redis.hset(keys.counts, { round: 0, currentMs: 0 });
   const [{ reconciler }, mount] = [rival(), unmountAtListing(files)];
   await expect(reconciler.states()).rejects.toThrow('no longer has the archive');
+  await expect(reconciler.states()).rejects.toThrow('correct ARCHIVE_URL or the volume');
   mount();
   await reconciler.states();
   expect(await state()).toMatchObject({ catchUps: 1 });

@@ -59,7 +59,7 @@ type Upload = { readonly ticket: string; readonly readMs: number };
 
 /** The arguments of steps.lua, uploads.lua and forget.lua. `member` and `old` are members of the catalog. */
 type Steps = {
-  journaled: { last: string };
+  journaled: { last: string; removes?: true };
   /** Takes or renews the lease on a partition. Log lines have the name of the step. */
   claim: { owner: string; after: string; forMs: number; isForced: boolean; freesMemory: boolean };
   release: { owner: string };
@@ -338,7 +338,7 @@ export class ArchiverStore {
       ...argsOf(state),
       partition: state.partition,
       caughtUpMs: state.caughtUpMs,
-      checkpoints: state.checkpoints,
+      removals: state.removals,
     }));
     const replies = await this.#run(shard, step, calls);
     return calls.map(({ partition }, i) => {

@@ -25,6 +25,7 @@
 --   catchUps     how often Redis has caught up with the archive
 --   caughtUpMs   when it last did. Two catch-ups begin the same epoch if Redis is lost again before a journal file has it
 --   checkpoints  how many checkpoints have begun. Their sweeps delete the journal files that came before
+--   removals     how many of these sweeps have been allowed to delete
 --   restoring NAME  during a catch-up: the stamp of a subscription that is restored in several steps
 --   journaled    the last id in the journal
 --   sealed       the last id in a segment; sealedItems: about how many items were saved until then

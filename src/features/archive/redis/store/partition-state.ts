@@ -23,6 +23,7 @@ const NUMBERS = [
   'additions',
   'olderUntil',
   'checkpoints',
+  'removals',
   'saved',
   'deleted',
   'duplicates',

@@ -32,7 +32,7 @@ local function run(keys, call)
   -- Another archiver has finished first, or has written segments that the plan lacks. Saves may have begun.
   if round >= call.round or markOf(keys, 'sealed') ~= call.sealed then return { 'refused' } end
   -- An archiver that has not seen a late journal file has swept, and may delete files of the plan.
-  if countOf(keys, 'checkpoints') ~= call.checkpoints then return { 'refused' } end
+  if countOf(keys, 'removals') ~= call.removals then return { 'refused' } end
   redis.call('HINCRBY', keys.counts, 'catchingUp', 1)
   local reply = catchUp[step](keys, call)
   return reply == REFUSED and { 'refused' } or { 'done', reply }

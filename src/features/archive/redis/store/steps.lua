@@ -79,6 +79,7 @@ end
 
 function steps.journaled(keys, call)
   advance(keys, 'journaled', call.last)
+  if call.removes then redis.call('HINCRBY', keys.counts, 'removals', 1) end
   return 1
 end
 
