@@ -207,8 +207,9 @@ class PartitionCatchUp {
     // First, because a forgotten or erased item may have been saved again.
     if (forgotten.last !== NO_ID) await this.#forget();
     const remembered = suspects?.filter(({ id }) => isAfter(id, forgotten.last)) ?? null;
-    for await (const keys of keysOfSuspects(this.#context, state, remembered)) await this.#erase(keys);
-    await this.#erase(plan.excused);
+    for await (const keys of keysOfSuspects(this.#context, state, plan.excused.areAll ? [] : remembered))
+      await this.#erase(keys);
+    await this.#erase(plan.excused.keys);
     await restoreDigests(this.#context, state, this.#round, digests);
     // Before the plan writes segments without these items: the next attempt would then see no loss.
     const { lostButIndexed } = plan;

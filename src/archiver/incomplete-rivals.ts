@@ -7,7 +7,7 @@ import { PartitionReader } from '../features/archive/redis/store/partition-reade
 import type { PartitionState } from '../features/archive/redis/store/partition-state.ts';
 import { unlessLost } from '../lib/object-store/errors.ts';
 import type { FileStore } from '../lib/object-store/file-store.ts';
-import { earliest, type IdRange, isIn, latest, NO_ID, overlaps } from '../model/log-id.ts';
+import { earliest, type IdRange, isAfter, isIn, latest, NO_ID, overlaps } from '../model/log-id.ts';
 import type { Context } from './context.ts';
 import type { Suspect } from './missed-erasures.ts';
 
@@ -21,9 +21,9 @@ export type Rivals = {
   readonly incomplete: ReadonlySet<Segment>;
   /**
    * Indexed items that a list names as erased. A file may lack them, so the catch-up must erase them. `suspects` can miss one,
-   * if Redis has lost its erasure and has counted other erasures since.
+   * if Redis has lost its erasure and has counted other erasures since. `areAll` if the whole index was read for them.
    */
-  readonly excused: readonly ItemKey[];
+  readonly excused: { readonly keys: readonly ItemKey[]; readonly areAll: boolean };
 };
 
 export async function incompleteRivals(
@@ -34,29 +34,34 @@ export async function incompleteRivals(
 ): Promise<Rivals> {
   const reader = new PartitionReader(store.keyspace, state);
   const trimmed = { after: state.forgotten.last, last: earliest(state.left, state.sealed) };
-  const itemsIn = new Map(
-    await Array.fromAsync(reader.catalog.allAfter(NO_ID), (one) => [rangeText(one), one.items] as const),
+  const catalog = new Map(
+    await Array.fromAsync(reader.catalog.allAfter(NO_ID), (one) => [rangeText(one), one] as const),
   );
+  const names = new Set(listed.map(({ name }) => name));
   const rivals = new Map<Segment, Lacks>();
+  const lacked: (ItemKey[] | null)[] = [];
   for (const file of listed.filter((one) => overlaps(one, trimmed))) {
-    // Reading the index makes saves wait. So a file is not checked if listed erasures explain all that it lacks.
-    const fewer = (itemsIn.get(rangeText(file)) ?? Infinity) - file.items;
-    const lacks = fewer > 0 ? await unlessLost(readLacking(files, file)) : null;
+    const own = catalog.get(rangeText(file));
+    // Reading the index makes saves wait, and an expiry replaces many segments by ones with as many items.
+    if (own !== undefined && (names.has(own.name) ? own.name === file.name : file.items >= own.items)) continue;
+    const lacks = await unlessLost(readLacking(files, file));
     if (lacks === null) continue;
-    // The catalog's segment may already lack the items of the erasures that wait in Redis.
-    const explained = new Set(suspects?.filter(lacks).map(({ id }) => id)).size - state.erasures;
-    if (explained < fewer) rivals.set(file, lacks);
+    rivals.set(file, lacks);
+    const keys = own && (await unlessLost(openSegment(files, own, 'parts').then((opened) => opened.keys())));
+    lacked.push(keys?.filter(lacks) ?? null);
   }
+  const needsIndex = lacked.includes(null);
   const incomplete = new Set<Segment>();
   const excused: ItemKey[] = [];
-  for await (const keys of rivals.size === 0 ? [] : reader.index()) {
-    const ofTrimmed = keys.filter(({ id }) => isIn(id, trimmed));
-    const kept = ofTrimmed.filter((key) => !erased.has(key));
+  for await (const keys of needsIndex
+    ? reader.index()
+    : [await reader.existing(lacked.flatMap((some) => some ?? []))]) {
+    const kept = keys.filter((key) => isIn(key.id, trimmed) && !erased.has(key));
     for (const [file, lacks] of rivals) if (kept.some(lacks)) incomplete.add(file);
     // With too many suspects, the catch-up compares the whole index with the lists anyway.
-    if (suspects !== null) excused.push(...ofTrimmed.filter((key) => erased.has(key)));
+    if (suspects !== null) excused.push(...keys.filter((key) => isAfter(key.id, trimmed.after) && erased.has(key)));
   }
-  return { incomplete, excused };
+  return { incomplete, excused: { keys: excused, areAll: needsIndex && suspects !== null } };
 }
 
 export type Lacks = (item: { readonly id: string }) => boolean;

@@ -156,7 +156,7 @@ export class ChainPlan {
   }
 
   /** The plan relies on the erasure of these items. */
-  get excused(): readonly ItemKey[] {
+  get excused(): Rivals['excused'] {
     return this.#parts.excused;
   }
 

@@ -458,6 +458,21 @@ test('a catch-up takes no repaired segment that lacks an item whose erasure Redi
   expect((await storage.catalog())[0]?.name).toBe(first!.name);
 });
 
+test('a catch-up takes no such segment either if it has an erased item in place of the one that it lacks', async () => {
+  const { archiver, save, writeSegments, leaveLog, erase, addFile, snapshot, rebuild, catalog } = await installation();
+  await writeSegments(3);
+  await leaveLog('trimmed', 3);
+  await erase(3);
+  await archiver.sweeper.sweep();
+  const [[own], restore] = [await catalog(), await snapshot()];
+  await save(1);
+  await archiver.journal.write();
+  await addFile(0, 3, 2, [itemOf(1), itemOf(3)]);
+  await restore();
+  await rebuild();
+  expect((await catalog())[0]).toEqual(own);
+});
+
 test('an item in the log stays if a repaired segment lacks it, and Redis has lost its erasure', async () => {
   const storage = await installation();
   await storage.writeSegments(2);
