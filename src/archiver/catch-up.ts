@@ -1,6 +1,7 @@
 // Brings an empty or older Redis up to date from the files. Only the index returns to Redis; contents stay in the archive.
 import { hash } from 'node:crypto';
 import type { ErasedDigest, ErasedHead } from '../features/archive/format/digest-file.ts';
+import { checksumIn } from '../lib/object-store/checked-name.ts';
 import { FileError, unlessLost } from '../lib/object-store/errors.ts';
 import { openSegment } from '../features/archive/format/file-reader.ts';
 import { type Forgotten, forgottenAfter, furthest } from '../features/archive/format/forgotten.ts';
@@ -29,7 +30,7 @@ import { isLastBefore, restoreVersions } from './confirmed-versions.ts';
 import { chunksOf, type Context } from './context.ts';
 import { readAllNotes, restoreDigests } from './erased-digests.ts';
 import { restoreErasedHeads } from './erased-heads.ts';
-import { type Lacks, type ListedErasures, readLacking } from './incomplete-rivals.ts';
+import { type Lacks, type ListedErasures, readContents } from './incomplete-rivals.ts';
 import { recount } from './losses.ts';
 import { keysOfSuspects, readErasures, type Suspect } from './missed-erasures.ts';
 import { findLargeSubscriptions, restoreSubscriptions, type Stamps, withTrueStates } from './restore-subscriptions.ts';
@@ -188,7 +189,7 @@ class PartitionCatchUp {
   /** Whether Redis has all confirmed versions that it had at the newest journal file. */
   #hasVersions = false;
   #stamps: Stamps = {};
-  /** Without the names, because catch-ups that run at once write equal segments of their own. */
+  /** Of the checksums and not the names, because catch-ups that run at once write equal segments of their own. */
   #planDigest = '';
 
   constructor(context: Context, found: Found) {
@@ -216,7 +217,7 @@ class PartitionCatchUp {
     if (lostButIndexed.length > 0) await this.#unindex(({ id }) => lostButIndexed.some((range) => isIn(id, range)));
     const chain = await plan.complete(() => countUnlisted(this.#context, state, newest.counts.deleted, erased));
     this.last = chain.at(-1)?.last ?? NO_ID;
-    this.#planDigest = hash('sha1', chain.map(({ last, items }) => `${last} ${items}`).join());
+    this.#planDigest = hash('sha1', chain.map(({ name }) => checksumIn(name)).join());
     const known = latest(state.sealed, forgotten.last);
     if (!erased.isEmpty) await this.#eraseInNewcomers(chain.filter(({ last }) => !isAfter(last, known)));
     await this.#eraseLeftovers(chain);
@@ -304,7 +305,7 @@ class PartitionCatchUp {
     if (isEmpty(indexed)) return;
     const lacking: Lacks[] = [];
     for (const segment of await this.#newcomersAmong(chain.filter((one) => overlaps(one, indexed))))
-      lacking.push(await readLacking(this.#context.files, segment));
+      lacking.push((await readContents(this.#context.files, segment)).lacks);
     if (lacking.length === 0) return;
     const isLeftover = (key: ItemKey): boolean => isIn(key.id, indexed) && lacking.some((lacks) => lacks(key));
     for await (const keys of this.#reader.index()) await this.#erase(keys, isLeftover);

@@ -72,6 +72,33 @@ test('the index has the digest of an item whose segment was swept since', async 
   expect(await run()).toMatchObject({ walks: 1, gone: [1, 7] });
 });
 
+test('of several segments that were swept since, only the one whose erasure is in no list stays', async () => {
+  const { files, erase, archiver, restore, run, catalog } = await withSnapshot(6);
+  const before = await catalog();
+  await erase(7, 15, 21, 30);
+  await archiver.sweeper.sweep();
+  await restore();
+  for (const { name } of await listOurs(files, ERASED)) await files.remove(name);
+  await storeErased(files, ['1-0-0', '7-0-0', '15-0-0', '30-0-0']);
+  expect(await run()).toMatchObject({ walks: 1, gone: [1, 7, 15, 30] });
+  expect((await catalog()).slice(0, 6).map(({ name }, i) => name === before[i]?.name)).toEqual([
+    true,
+    false,
+    false,
+    true,
+    true,
+    false,
+  ]);
+});
+
+test('segments whose contents have expired since do not cost the index', async () => {
+  const { keys, archiver, restore, run } = await withSnapshot();
+  await redis.hset(keys.counts, 'expired', '10-0');
+  await archiver.sweeper.sweep();
+  await restore();
+  expect(await run()).toMatchObject({ walks: 0, gone: [1] });
+});
+
 test.each([
   ['a round and a time that an archiver with an older journal has raised', { round: 1e6, currentMs: 1e15 }],
   ['the round and the erasures of a former history', { round: 1e6, deleted: 9, noted: 9, currentMs: 1 }],

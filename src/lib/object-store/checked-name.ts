@@ -8,4 +8,5 @@ const checksumOf = (bytes: Buffer): string => hash('sha256', bytes).slice(0, 16)
 export const endingFor = (bytes: Buffer): string =>
   `_${checksumOf(bytes)}_${randomBytes(4).toString('hex')}${EXTENSION}`;
 
-export const hasChecksumOf = (name: string, bytes: Buffer): boolean => ENDING.exec(name)?.[1] === checksumOf(bytes);
+export const checksumIn = (name: string): string | undefined => ENDING.exec(name)?.[1];
+export const hasChecksumOf = (name: string, bytes: Buffer): boolean => checksumIn(name) === checksumOf(bytes);
