@@ -2,6 +2,7 @@
 // all files would seem lost, and a removal would do nothing.
 import { FileError, isMissing, unlessLost } from '../lib/object-store/errors.ts';
 import type { FileStore, StoredFile } from '../lib/object-store/file-store.ts';
+import { UNFINISHED } from '../lib/object-store/folder-store.ts';
 import { readLabel } from '../features/archive/format/label.ts';
 import { LABEL, TAKEOVER } from '../features/archive/format/names.ts';
 
@@ -41,7 +42,9 @@ export function besideLabel(files: FileStore): FileStore {
         if (isMissing(error) && name !== LABEL && name !== TAKEOVER) await checkMounted(files);
         throw error;
       }),
-    list: (folder, after) => listBesideLabel(files, files.list(folder, after)),
+    // A sweep lists the unfinished files first, also where the archive has yet to begin.
+    list: (folder, after) =>
+      folder === UNFINISHED ? files.list(folder, after) : listBesideLabel(files, files.list(folder, after)),
     ...(backwards && { listBackwards: (folder) => listBesideLabel(files, backwards(folder)) }),
     async remove(name) {
       await files.remove(name);
