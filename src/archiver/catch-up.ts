@@ -219,7 +219,7 @@ class PartitionCatchUp {
     this.last = chain.at(-1)?.last ?? NO_ID;
     this.#planDigest = hash('sha1', chain.map(({ name }) => checksumIn(name)).join());
     const known = latest(state.sealed, forgotten.last);
-    if (!erased.isEmpty) await this.#eraseInNewcomers(chain.filter(({ last }) => !isAfter(last, known)));
+    await this.#followNewcomers(chain.filter(({ last }) => !isAfter(last, known)));
     await this.#eraseLeftovers(chain);
     await this.#writeCatalog(chain);
     let added = 0;
@@ -290,11 +290,20 @@ class PartitionCatchUp {
     }
   }
 
-  /** A file that takes the place of one in the catalog can be an earlier version, with items that Redis counts as swept. */
-  async #eraseInNewcomers(segments: readonly Segment[]): Promise<void> {
+  /**
+   * A file that takes the place of one in the catalog can be an earlier version, with items that Redis counts as swept. Or it
+   * is a later one, without contents whose expiry no journal file has.
+   */
+  async #followNewcomers(segments: readonly Segment[]): Promise<void> {
+    const { files, store } = this.#context;
+    const { state, erased } = this.#found;
     for (const segment of await this.#newcomersAmong(segments)) {
-      const keys = await unlessLost(openSegment(this.#context.files, segment, 'parts').then((file) => file.keys()));
+      const file = await unlessLost(openSegment(files, segment, 'parts'));
+      const keys = file === null || erased.isEmpty ? null : await unlessLost(file.keys());
       await this.#erase((keys ?? []).filter((key) => !this.#isForgotten(key)));
+      const last = file?.table.about.expired ?? NO_ID;
+      // Now, because it is no newcomer for the next attempt.
+      if (isAfter(last, this.#expired)) await store.catchUp(state, this.#round, 'expire', { last });
     }
   }
 

@@ -359,6 +359,19 @@ test('a listed erasure that a backup has lost is repeated, although the backup c
   expect(await indexed()).toEqual([2]);
 });
 
+test('contents count as expired if the segment that replaces that of the catalog lacks them for this reason', async () => {
+  const { files, run, state, writeSegments, leaveLog, addJournal, catalog } = await behind();
+  const [own] = await writeSegments(2);
+  await leaveLog('trimmed', 2);
+  await addJournal(2, 2, { sealed: '2-0' });
+  const writer = new FileWriter();
+  writer.addKey(itemOf(1));
+  writer.add(itemOf(2));
+  const later = await storeSegment(files, writer, { ...own!, expired: '1-0' }, 1);
+  await run();
+  expect([await catalog(), await state()]).toMatchObject([[later], { expired: '1-0' }]);
+});
+
 /** A catch-up has indexed the items 1 to 3 and was killed. Then the segment with one of them was lost. */
 async function lostAfterIndexing(lost: number, journaled: number) {
   const partition = await behind();
