@@ -149,10 +149,12 @@ export class Cluster {
       const { master } = shard;
       if (shard.replica !== replica || master.state !== 'up' || !master.canConfirm) return;
       master.data.copyTo(replica.data);
-      Object.assign(replica, { owner: master.owner, ownerEpoch: master.ownerEpoch });
+      // A replica claims the slots that its master has in its own view. It can know more than a master that was frozen.
+      const knowsMore = master.claims && replica.owner.shard !== shard && replica.ownerEpoch > master.configEpoch;
+      if (!knowsMore) Object.assign(replica, { owner: master.owner, ownerEpoch: master.ownerEpoch });
       this.#elect(replica);
-      Object.assign(master, { owner: replica.owner, isImporting: false });
-      if (replica.claims) master.ownerEpoch = replica.configEpoch;
+      const ownerEpoch = replica.claims ? replica.configEpoch : replica.ownerEpoch;
+      Object.assign(master, { owner: replica.owner, ownerEpoch, isImporting: false });
       shard.replica = master;
       this.#around.story.count('a planned failover');
     });
