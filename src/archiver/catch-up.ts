@@ -189,7 +189,7 @@ class PartitionCatchUp {
   /** Whether Redis has all confirmed versions that it had at the newest journal file. */
   #hasVersions = false;
   #stamps: Stamps = {};
-  /** Of the checksums and not the names, because catch-ups that run at once write equal segments of their own. */
+  /** It covers the checksums, because catch-ups that run at once write equal segments under different names. */
   #planDigest = '';
 
   constructor(context: Context, found: Found) {
@@ -302,7 +302,7 @@ class PartitionCatchUp {
       const keys = file === null || erased.isEmpty ? null : await unlessLost(file.keys());
       await this.#erase((keys ?? []).filter((key) => !this.#isForgotten(key)));
       const last = file?.table.about.expired ?? NO_ID;
-      // Now, because it is no newcomer for the next attempt.
+      // This cannot wait for `finish`: after a crash, the file is in the catalog, and nobody reads its mark again.
       if (isAfter(last, this.#expired)) await store.catchUp(state, this.#round, 'expire', { last });
     }
   }

@@ -158,7 +158,7 @@ export class Damage {
   async #isWorthTrying(segment: Segment, sources: readonly StoredFile[]): Promise<boolean> {
     const tried = this.#tried.get(segment);
     if (tried === undefined || sources.some(({ name }) => !tried.has(name))) return true;
-    // No journal files: their list is not read again, and a sweep may have deleted thousands of them since.
+    // Journal files are left out. Their list is cached, and a sweep may have deleted thousands of them since.
     const rivals = sources.filter(({ name }) => name !== segment.name && !name.startsWith(JOURNAL));
     for (const file of rivals.filter(({ name }) => tried.get(name) === 'damaged'))
       if ((await unlessLost(readWhole(this.#context.files, file)).catch(ignoreCold)) !== null) return true;

@@ -31,7 +31,7 @@ export type Rivals = {
   readonly incomplete: ReadonlySet<Segment>;
   /**
    * Indexed items that a list names as erased. A file may lack them, so the catch-up must erase them. `suspects` can miss one,
-   * if Redis has lost its erasure and has counted other erasures since. `areAll` if the whole index was read for them.
+   * if Redis has lost its erasure and has counted other erasures since. `areAll` means that no other listed item is in the index.
    */
   readonly excused: { readonly keys: readonly ItemKey[]; readonly areAll: boolean };
 };

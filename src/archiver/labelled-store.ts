@@ -12,7 +12,7 @@ const withoutArchive = ({ location }: FileStore): FileError =>
 async function checkMounted(files: FileStore): Promise<void> {
   // A bucket is never unmounted, and charges for each request.
   if (files.isBucket === true) return;
-  // Not `readLabel`: a damaged label would look like damage to the caller's file.
+  // `readLabel` throws if the label is damaged, and the caller would think that its own file is.
   if ((await unlessLost(files.read(LABEL, 0, 1))) === null) throw withoutArchive(files);
 }
 

@@ -78,7 +78,7 @@ export class Rules {
     const [file, folder] = [segmentNamed(name), name.slice(0, name.lastIndexOf('/'))];
     if (mayEnter(file, await this.#at.catalog(Number(folder.split('/')[1]))))
       this.#violate('deleted-too-early', actor, `deletes ${name}, which a step can still put into the catalog`);
-    // Another task of the process can have found that a lost segment is back.
+    // If a lost segment was copied back, another task of the process may have read it.
     const { everVanished, vanished, disk } = this.#at;
     const back = [...everVanished].filter((one) => !vanished.has(one) && disk.has(one));
     const others = [...files, ...back].filter((one) => one !== name && one.startsWith(folder)).map(segmentNamed);

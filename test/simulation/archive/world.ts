@@ -345,7 +345,7 @@ export class World {
     story.note(
       `consumer gets ${got.flatMap(({ id, freshness }) => [id, freshness ?? []].flat()).join(' ')}: ${disposition}`,
     );
-    // A late journal file can start a catch-up beside the consumer. Its steps rewind the subscription one after the other.
+    // A late journal file can start a catch-up while the consumer pulls. Until that ends, confirmed items can come again.
     const marks = await Promise.all(this.#at.partitions.map((partition) => this.#at.counts(partition, 'catchingUp')));
     ledger.delivered(
       got,

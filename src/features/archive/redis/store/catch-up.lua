@@ -134,7 +134,7 @@ local function finishCounts(keys, counts)
 end
 
 function catchUp.finish(keys, call)
-  -- Another catch-up may have begun to restore the subscriptions, and this one has not completed that.
+  -- Another catch-up may have left the subscriptions half restored, and this one has not restored them.
   if countOf(keys, 'olderUntil') > countOf(keys, 'round') and not call.wasOlder then return REFUSED end
   -- Another catch-up can be replacing the catalog, or have written one with other segments.
   local isCatalogWhole = countOf(keys, 'cataloguing') == 0 and isPlanned(keys, call)

@@ -19,7 +19,7 @@ local function run(keys, call)
   end
   -- The caller has found the buckets of its items with another number.
   if tonumber(redis.call('HGET', keys.counts, 'buckets') or call.buckets) ~= call.buckets then return { 'refused' } end
-  -- A catch-up has ended since the caller has read its state.
+  -- The caller read its state before the last catch-up ended.
   if countOf(keys, 'caughtUpMs') ~= call.caughtUpMs then return { 'refused' } end
   local round = countOf(keys, 'round')
   if steps[step] then
